@@ -4,8 +4,13 @@
  * Positions are counted from 0 over the whole life of the group; `compactedIndex` entries were forgotten because the
  * applied state covers them, and `length` is the position the next entry gets.
  */
+import { fnv1a } from '@kvorum/common';
 import type { Entry } from './entry.ts';
 import { entryBytes } from './entry.ts';
+
+/** What tells a log from another one: so many entries, and so many bytes at the beginning of each, where it says whose commands it has. */
+const COMPARED_ENTRIES = 16;
+const COMPARED_BYTES = 256;
 
 export class Log {
   #compactedIndex: number;
@@ -67,6 +72,15 @@ export class Log {
     return from >= this.#compactedIndex && from + this.chunk(from, maxBytes).length === this.length;
   }
 
+  /** Of the entries before `index`, to compare them with those of another log; undefined when they are not all in memory. */
+  fingerprint(index: number): number | undefined {
+    const from = Math.max(0, index - COMPARED_ENTRIES);
+    if (from < this.#compactedIndex || index > this.length) return undefined;
+    const add = (sum: number, { payload }: Entry): number =>
+      fnv1a(payload, 0, Math.min(payload.length, COMPARED_BYTES), sum);
+    return 1 + this.slice(from, index).reduce(add, 0);
+  }
+
   append(entries: readonly Entry[]): void {
     for (const entry of entries) {
       this.#entries.push(entry);
@@ -88,4 +102,9 @@ export class Log {
   #forget(entries: readonly Entry[]): void {
     for (const entry of entries) this.#bytes -= entryBytes(entry);
   }
+}
+
+/** Of two fingerprints for the same place: whether the logs differ before it, as far as is known. */
+export function differs(one: number | undefined, other: number | undefined): boolean {
+  return one !== undefined && other !== undefined && one !== other;
 }

@@ -143,6 +143,11 @@ export type LogEvent =
   | { readonly type: 'learner-waits'; readonly missing: readonly NodeId[] }
   /** This replica may have forgotten something, and has all of it again: it is a member like any other from now on. */
   | { readonly type: 'learner-done' }
+  /**
+   * That member has decided something else than this one: one of them, or a third one, took part with an older copy of its data. This replica
+   * cannot follow it (`follows`), or does not count its promise.
+   */
+  | { readonly type: 'other-log'; readonly from: NodeId; readonly follows: boolean }
   /** The log cannot catch up by entries alone: install a state of at least `atLeast` from this member. */
   | { readonly type: 'snapshot-needed'; readonly from: NodeId; readonly atLeast: number };
 

@@ -79,6 +79,8 @@ function peerPart(message: Exclude<PeerMessage, { type: 'commits' }>, { from, to
       return part('layout', NO_GROUP, `layout, epoch ${message.layout.epoch}`);
     case 'snapshot-request':
       return part('snapshot', message.group, `snapshot request, part ${message.part}`);
+    case 'snapshot-retain':
+      return part('snapshot', message.group, `keep the log from ${message.index} on`);
     case 'snapshot-lost':
       return part('snapshot', message.group, 'snapshot transfer is not known');
     case 'snapshot-part':

@@ -26,6 +26,7 @@ import { protocols } from './protocols.ts';
 import { routing } from './routing.ts';
 import { seeds } from './seeds.ts';
 import { fullBacklog, overload, singleFaults, slowReader } from './single-faults.ts';
+import { interruptedTransfer } from './transfers.ts';
 
 export const scenarios: readonly Scenario[] = [
   formation,
@@ -38,6 +39,7 @@ export const scenarios: readonly Scenario[] = [
   leaderCrash,
   followerCrash,
   snapshotCatchUp,
+  interruptedTransfer,
   rollingRestart,
   restartOfAll,
   followersDie,

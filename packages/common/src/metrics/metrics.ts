@@ -197,6 +197,12 @@ export const metricFamilies = {
     help: 'Times that this node asked the node that should lead a group to take over from it.',
     labels: {},
   },
+  log_retention_exceeded_total: {
+    kind: 'counter',
+    unit: 'none',
+    help: 'Times that a log grew too long to be kept for a member that was fetching the state.',
+    labels: {},
+  },
   snapshot_transfers_total: {
     kind: 'counter',
     unit: 'none',

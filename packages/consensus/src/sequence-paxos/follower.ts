@@ -10,6 +10,7 @@ import { mark } from '../marks.ts';
 import type { Outbox } from '../outbox.ts';
 import { compareBallots, sameBallot } from './ballot.ts';
 import type { Entry } from '../entry.ts';
+import { differs } from '../log.ts';
 import type { Message } from './messages.ts';
 import type { ReplicaState } from './replica-state.ts';
 import type { RoleParts } from './role.ts';
@@ -53,6 +54,7 @@ export class Follower {
       logLength: log.length,
       decidedIndex: state.decidedIndex,
       suffixFrom: start,
+      before: log.fingerprint(start),
       suffix: log.chunk(start, this.#limits.messageEntryBytesMax),
     });
   }
@@ -69,6 +71,10 @@ export class Follower {
   onAcceptSync(from: NodeId, message: MessageOf<'accept-sync'>): void {
     const state = this.#state;
     if (!sameBallot(message.ballot, state.promisedBallot)) return;
+    if (differs(message.before, state.log.fingerprint(message.from))) {
+      this.#outbox.emit({ type: 'other-log', from, follows: true });
+      return;
+    }
     const entries = this.#collect(message);
     if (entries === undefined) return;
     if (sameBallot(state.acceptedBallot, message.ballot)) {

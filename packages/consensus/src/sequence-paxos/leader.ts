@@ -14,6 +14,7 @@ import type { Ballot } from './ballot.ts';
 import { compareBallots, sameBallot } from './ballot.ts';
 import type { Entry } from '../entry.ts';
 import { invariant } from '../invariant.ts';
+import { differs } from '../log.ts';
 import type { Message } from './messages.ts';
 import { majorityOf } from '../quorum.ts';
 import type { Refusal } from '../replicated-log.ts';
@@ -108,6 +109,10 @@ export class Leader {
       mark('promise-after-majority');
       return this.#synchronize(from, message);
     }
+    if (this.#isOfOtherLog(message)) {
+      this.#outbox.emit({ type: 'other-log', from, follows: false });
+      return;
+    }
     const promise = this.#collect(from, message, this.#phase.promises.get(from));
     if (promise === undefined) return;
     this.#phase.promises.set(from, promise);
@@ -116,6 +121,16 @@ export class Leader {
       this.#outbox.send(from, this.#prepare(endOf(promise)));
     }
     this.#adoptIfPromised();
+  }
+
+  /**
+   * Whether the member has decided something else than this replica. A log that was accepted in no lower ballot has all that is known here as
+   * decided, unless somebody took part with an older copy of its data.
+   */
+  #isOfOtherLog({ acceptedBallot, suffixFrom, before }: MessageOf<'promise'>): boolean {
+    const state = this.#state;
+    if (suffixFrom > state.decidedIndex || compareBallots(acceptedBallot, state.acceptedBallot) < 0) return false;
+    return differs(before, state.log.fingerprint(suffixFrom));
   }
 
   /** Joins the parts of a promise; undefined when this part is of no use. */
@@ -198,10 +213,11 @@ export class Leader {
     }
     const to = Math.max(from, this.#phase.adoptedLength);
     invariant(to <= log.length, 'the log only grows in the accept phase');
+    const range = { from, to, before: log.fingerprint(from), decidedIndex };
     let at = from;
     do {
       const entries = log.chunk(at, this.#limits.messageEntryBytesMax).slice(0, to - at);
-      this.#outbox.send(member, { type: 'accept-sync', ballot: this.ballot, from, to, at, entries, decidedIndex });
+      this.#outbox.send(member, { type: 'accept-sync', ballot: this.ballot, ...range, at, entries });
       at += entries.length;
     } while (at < to);
     this.#phase.progress.set(member, {

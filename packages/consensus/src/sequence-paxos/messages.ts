@@ -39,6 +39,8 @@ export type Message =
       /** The position of the first suffix entry. Above what was asked for: the member has compacted that part. */
       readonly suffixFrom: number;
       readonly suffix: readonly Entry[];
+      /** The fingerprint of what stands before it; undefined when the member does not have that any more. */
+      readonly before?: number | undefined;
     }
   /** Member to leader: "I lack something of your round, prepare me again". Proves nothing. */
   | { readonly type: 'prepare-request' }
@@ -56,6 +58,8 @@ export type Message =
       readonly at: number;
       readonly entries: readonly Entry[];
       readonly decidedIndex: number;
+      /** The fingerprint of what stands before `from`; undefined when the leader does not have that any more. */
+      readonly before?: number | undefined;
     }
   /** Leader to a synchronized member: the entries that follow position `from` in the leader's log. */
   | {
@@ -119,11 +123,20 @@ export function writeMessage(writer: Writer, message: Message): void {
       return;
     case 'promise':
       writeBallot(writer, message.acceptedBallot);
-      writer.uint(message.logLength).uint(message.decidedIndex).uint(message.suffixFrom);
+      writer
+        .uint(message.logLength)
+        .uint(message.decidedIndex)
+        .uint(message.suffixFrom)
+        .uint(message.before ?? 0);
       writeEntries(writer, message.suffix);
       return;
     case 'accept-sync':
-      writer.uint(message.from).uint(message.to).uint(message.at).uint(message.decidedIndex);
+      writer
+        .uint(message.from)
+        .uint(message.to)
+        .uint(message.at)
+        .uint(message.decidedIndex)
+        .uint(message.before ?? 0);
       writeEntries(writer, message.entries);
       return;
     case 'accept':
@@ -177,6 +190,7 @@ export function readMessage(reader: Reader): Message {
         logLength: reader.uint(),
         decidedIndex: reader.uint(),
         suffixFrom: reader.uint(),
+        before: reader.uint() || undefined,
         suffix: readEntries(reader),
       };
     case 'accept-sync':
@@ -187,6 +201,7 @@ export function readMessage(reader: Reader): Message {
         to: reader.uint(),
         at: reader.uint(),
         decidedIndex: reader.uint(),
+        before: reader.uint() || undefined,
         entries: readEntries(reader),
       };
     case 'accept':

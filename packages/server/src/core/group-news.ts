@@ -15,8 +15,10 @@ type NewsKind =
   | 'quorum-lost'
   | 'stepped-down'
   | 'snapshot-needed'
+  | 'retention-exceeded'
   | 'learner-waits'
-  | 'learner-done';
+  | 'learner-done'
+  | 'other-log';
 
 interface Item {
   readonly group: GroupId;
@@ -86,8 +88,12 @@ export class GroupNews {
       case 'learner-waits':
         this.#add(event.type, group, '', event.missing.map(nodeName).join(' and '));
         return;
+      case 'retention-exceeded':
       case 'learner-done':
         this.#add(event.type, group, '', '');
+        return;
+      case 'other-log':
+        this.#add(event.type, group, '', nodeName(event.from));
         return;
       case 'applied':
       case 'standing':
@@ -165,9 +171,21 @@ export class GroupNews {
       case 'learner-done':
         this.#logger.info(`has caught up with all that it may have forgotten, and votes again in ${groups}`, fields);
         return;
+      case 'retention-exceeded':
+        this.#logger.warn(
+          `keeps the log of ${groups} no longer for a member that fetches the state, which will have to fetch it again: more is written than it can catch up with`,
+          fields,
+        );
+        return;
+      case 'other-log':
+        this.#logger.error(
+          `does not count the vote of ${why} in ${groups}: it has decided something else. One of the nodes was started with an older copy of its data`,
+          fields,
+        );
+        return;
       case 'snapshot-needed':
         this.#logger.info(
-          `fetches a snapshot of ${groups} from ${why}: the log no longer reaches back far enough`,
+          `fetches a snapshot of ${groups}: the log of ${why} no longer reaches back far enough`,
           fields,
         );
         return;

@@ -33,12 +33,13 @@ import { isLayoutChange, layoutChange, storedLayout } from './membership/replica
 import type { NodeLoop } from './node-loop.ts';
 import type { NodeMeasures } from './node-measures.ts';
 import type { PeerMessage } from './peer-protocol.ts';
-import { decodePeerFrame } from './peer-protocol.ts';
+import { decodePeerFrame, SNAPSHOT_WINDOW } from './peer-protocol.ts';
 import { Flusher } from './replication/flusher.ts';
 import { GroupReplica } from './replication/group-replica.ts';
 import type { ProtocolTable, ReplicaEvent } from './replication/replication-protocol.ts';
 import { unknownProtocol, UnknownProtocol } from './replication/replication-protocol.ts';
-import { Snapshots } from './replication/snapshots.ts';
+import { SnapshotReceiver } from './replication/snapshot-receiver.ts';
+import { SnapshotSender } from './replication/snapshot-sender.ts';
 import { Exports } from './requests/exports.ts';
 import { Router } from './requests/router.ts';
 import type { StateMachineFactory } from './state/state-machine.ts';
@@ -74,6 +75,8 @@ export interface HostOptions {
   readonly onLearnt: (group: GroupId) => void;
   /** Nobody answers: the cluster may have another node in the place of this one. */
   readonly onAlone: () => void;
+  /** What this node has of the group is not what its leader has, though both were decided. */
+  readonly onOtherLog: (group: GroupId, leader: NodeId) => void;
   /** Another node has heard of more commits than there are: this node has forgotten something. */
   readonly onForgotten: (witness: NodeId, count: number) => void;
 }
@@ -95,7 +98,8 @@ export class HostedGroups {
   readonly #loop: NodeLoop;
   readonly #replicas = new Map<GroupId, GroupReplica>();
   readonly #heartbeats: Heartbeats;
-  readonly #snapshots: Snapshots;
+  readonly #sender: SnapshotSender;
+  readonly #receiver: SnapshotReceiver;
   readonly #flusher: Flusher;
   readonly #news: GroupNews;
   readonly #preferredLeaders: PreferredLeaders;
@@ -161,9 +165,11 @@ export class HostedGroups {
     const host = {
       ...shared,
       applied: (group: GroupId) => this.#replicas.get(group)?.applied,
+      othersOf: (group: GroupId) => this.#replicas.get(group)?.members.filter((member) => member !== self) ?? [],
       onInstalled: (group: GroupId) => this.#replicas.get(group)?.input({ type: 'snapshot-installed' }),
     };
-    this.#snapshots = new Snapshots(
+    this.#sender = new SnapshotSender(ports.stateStorage, host, settings, options.measures.metrics);
+    this.#receiver = new SnapshotReceiver(
       ports,
       host,
       incarnation * TRANSFERS_PER_INCARNATION,
@@ -172,7 +178,7 @@ export class HostedGroups {
     );
     const flusherHost = {
       replicas: this.#replicas,
-      retainFrom: (group: GroupId) => this.#snapshots.retainFrom(group),
+      retainFrom: (group: GroupId) => this.#sender.retainFrom(group),
     };
     this.#flusher = new Flusher(
       ports.clock,
@@ -243,7 +249,8 @@ export class HostedGroups {
     this.#stopped = true;
     this.#heartbeats.stop();
     this.#flusher.stop();
-    this.#snapshots.close();
+    this.#sender.close();
+    this.#receiver.close();
     this.exports.close();
   }
 
@@ -315,7 +322,8 @@ export class HostedGroups {
   #close(group: GroupId): void {
     this.#replicas.get(group)?.close();
     this.#replicas.delete(group);
-    this.#snapshots.forget(group);
+    this.#sender.forget(group);
+    this.#receiver.forget(group);
     this.#news.forget(group);
   }
 
@@ -431,13 +439,16 @@ export class HostedGroups {
         this.adoptLayout(message.layout);
         return;
       case 'snapshot-request':
-        this.#snapshots.onRequest(from, message);
+        this.#sender.onRequest(from, message);
+        return;
+      case 'snapshot-retain':
+        this.#sender.onRetain(from, message);
         return;
       case 'snapshot-part':
-        this.#snapshots.onPart(from, message);
+        this.#receiver.onPart(from, message);
         return;
       case 'snapshot-lost':
-        this.#snapshots.onLost(from, message);
+        this.#receiver.onLost(from, message);
         return;
     }
   }
@@ -488,7 +499,8 @@ export class HostedGroups {
       this.#onHandedOver = undefined;
     }
     this.router.onHeartbeatRound();
-    this.#snapshots.onHeartbeatRound();
+    this.#sender.onHeartbeatRound();
+    this.#receiver.onHeartbeatRound();
     this.exports.onHeartbeatRound();
   }
 
@@ -496,9 +508,7 @@ export class HostedGroups {
   #isCatchingUp(): boolean {
     const replicas = [...this.#replicas.values()];
     return (
-      this.#learning.size > 0 ||
-      this.#snapshots.isFetching ||
-      replicas.some(({ applied }) => applied?.isBehind === true)
+      this.#learning.size > 0 || this.#receiver.isFetching || replicas.some(({ applied }) => applied?.isBehind === true)
     );
   }
 
@@ -579,17 +589,26 @@ export class HostedGroups {
       case 'learner-waits':
         this.#news.tell(group, event);
         return;
+      case 'other-log':
+        if (!event.follows) this.#news.tell(group, event);
+        // The turn comes to its end first.
+        else this.#ports.clock.defer(() => this.#options.onOtherLog(group, event.from));
+        return;
       case 'learner-done':
         this.#learning.delete(group);
         this.#news.tell(group, event);
         // What the replica has learnt in this step is not written yet.
         this.#ports.clock.defer(() => this.#loop.whenCommitted(() => this.#options.onLearnt(group)));
         return;
+      case 'retention-exceeded':
+        this.#options.measures.retentionExceeded.add(1);
+        this.#news.tell(group, event);
+        return;
       case 'applied':
         this.#onApplied(group);
         return;
       case 'snapshot-needed':
-        if (!this.#snapshots.fetch(group, event.from, event.atLeast)) return;
+        if (!this.#receiver.fetch(group, event.from, event.atLeast)) return;
         this.#news.tell(group, event);
         return;
     }
@@ -683,7 +702,7 @@ function questionOf(message: PeerMessage): string | undefined {
     case 'layout-request':
       return message.type;
     case 'snapshot-request':
-      return `${message.type} ${message.group}`;
+      return `${message.type} ${message.group} ${message.part % SNAPSHOT_WINDOW}`;
     default:
       return undefined;
   }

@@ -16,6 +16,7 @@ export class NodeMeasures {
   readonly pending: Gauge;
   readonly elections: Readonly<Record<ElectionCause, Counter>>;
   readonly leaderChanges: Counter;
+  readonly retentionExceeded: Counter;
   readonly leaderTransfers: Counter;
   readonly leaderless: Counter;
   readonly suspicions: Counter;
@@ -42,6 +43,7 @@ export class NodeMeasures {
       asked: electionsBy('asked'),
     };
     this.leaderChanges = metrics.counter('leader_changes_total');
+    this.retentionExceeded = metrics.counter('log_retention_exceeded_total');
     this.leaderTransfers = metrics.counter('leader_transfers_total');
     this.leaderless = metrics.counter('leaderless_seconds_total');
     this.suspicions = metrics.counter('suspicions_total');

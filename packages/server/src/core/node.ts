@@ -673,6 +673,9 @@ export class Node {
         if (this.#groups === groups) this.#onLearnt(group);
       },
       onForgotten: (witness, count) => this.#onForgotten(groups, witness, count),
+      onOtherLog: (group, leader) => {
+        if (this.#groups === groups) this.#onOtherLog(group, leader);
+      },
       onAlone: () => {
         if (this.#checkIn?.target === undefined) this.#startCheckIn();
       },
@@ -711,6 +714,16 @@ export class Node {
         });
       });
     });
+  }
+
+  /** Whatever it would add to either of them, somebody would read what was never written, or miss what was. */
+  #onOtherLog(group: GroupId, leader: NodeId): void {
+    this.stop();
+    this.#options.onRejected(
+      `what this node has of group ${group} is not what ${nodeName(leader)} has, which leads it, though both were acknowledged: one of the nodes ` +
+        'was started with an older copy of its data, and others have written since. The others go on without this one. "kvorum server repair ' +
+        '--force DATA_DIR" has it take what they have; what only this one has is lost then',
+    );
   }
 
   #onLearnt(group: GroupId): void {

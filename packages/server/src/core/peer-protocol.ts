@@ -71,6 +71,10 @@ export type PeerMessage =
       readonly group: GroupId;
       readonly transfer: number;
       readonly part: number;
+      /** Log entries whose effects the state must have. */
+      readonly atLeast: number;
+      /** What I have of an earlier transfer: leave it out if your state is of the same position. */
+      readonly resume: SnapshotProgress | undefined;
     }
   /** An empty part is the last. */
   | {
@@ -78,14 +82,29 @@ export type PeerMessage =
       readonly group: GroupId;
       readonly transfer: number;
       readonly part: number;
-      /** What the sender's log says of the state, in the encoding of the group's protocol. */
       /** Log entries whose effects the state has. */
       readonly index: number;
+      /** What the sender's log says of the state, in the encoding of the group's protocol. */
       readonly proof: Uint8Array;
+      /** Of all records of the transfer up to the end of this part. */
+      readonly checksum: number;
       readonly records: readonly StateRecord[];
     }
-  /** That transfer is unknown here, or no longer known: begin another one. */
-  | { readonly type: 'snapshot-lost'; readonly group: GroupId; readonly transfer: number };
+  /** That transfer cannot be served here, or no longer: begin another one. */
+  | { readonly type: 'snapshot-lost'; readonly group: GroupId; readonly transfer: number }
+  /** I am fetching a state: keep your log from this position on. To every member, each round. */
+  | { readonly type: 'snapshot-retain'; readonly group: GroupId; readonly index: number };
+
+export type PeerMessageOf<Type extends PeerMessage['type']> = Extract<PeerMessage, { type: Type }>;
+
+/** The records of the state at this log position, up to and with this key. */
+export interface SnapshotProgress {
+  readonly index: number;
+  readonly lastKey: Uint8Array;
+}
+
+/** Parts of a snapshot that are asked for at a time. */
+export const SNAPSHOT_WINDOW = 4;
 
 const kinds = [
   'heartbeat-request',
@@ -99,10 +118,13 @@ const kinds = [
   'snapshot-request',
   'snapshot-part',
   'snapshot-lost',
+  'snapshot-retain',
 ] as const;
 
 /** How often a node can be started, far beyond any that is. */
 export const INCARNATION_MAX = 2 ** 24;
+/** The longest that a storage takes. */
+const RECORD_KEY_BYTES_MAX = 2 ** 15;
 const PROOF_BYTES_MAX = 1024;
 const HEARTBEAT_BYTES_MAX = 1024;
 
@@ -144,11 +166,16 @@ export function writePeerMessage(writer: Writer, message: PeerMessage): void {
       writeLayout(writer, message.layout);
       return;
     case 'snapshot-request':
-      writer.uint(message.group).uint(message.transfer).uint(message.part);
+      writer.uint(message.group).uint(message.transfer).uint(message.part).uint(message.atLeast);
+      writer.bool(message.resume !== undefined);
+      if (message.resume !== undefined) writer.uint(message.resume.index).bytes(message.resume.lastKey);
+      return;
+    case 'snapshot-retain':
+      writer.uint(message.group).uint(message.index);
       return;
     case 'snapshot-part':
       writer.uint(message.group).uint(message.transfer).uint(message.part).uint(message.index);
-      writer.bytes(message.proof);
+      writer.bytes(message.proof).uint(message.checksum);
       writer.list(message.records, (w, record) => w.bytes(record.key).bytes(record.value ?? new Uint8Array()));
       return;
     case 'snapshot-lost':
@@ -206,7 +233,16 @@ function readPeerMessage(reader: Reader, before: readonly GroupHeartbeat[]): Pee
     case 'layout':
       return { type, layout: readLayout(reader) };
     case 'snapshot-request':
-      return { type, group: reader.uint(PARTITIONS_MAX), transfer: reader.uint(), part: reader.uint() };
+      return {
+        type,
+        group: reader.uint(PARTITIONS_MAX),
+        transfer: reader.uint(),
+        part: reader.uint(),
+        atLeast: reader.uint(),
+        resume: reader.bool() ? { index: reader.uint(), lastKey: reader.bytes(RECORD_KEY_BYTES_MAX) } : undefined,
+      };
+    case 'snapshot-retain':
+      return { type, group: reader.uint(PARTITIONS_MAX), index: reader.uint() };
     case 'snapshot-lost':
       return { type, group: reader.uint(PARTITIONS_MAX), transfer: reader.uint() };
     case 'snapshot-part':
@@ -217,8 +253,9 @@ function readPeerMessage(reader: Reader, before: readonly GroupHeartbeat[]): Pee
         part: reader.uint(),
         index: reader.uint(),
         proof: reader.bytes(PROOF_BYTES_MAX),
+        checksum: reader.uint(),
         records: reader.list(FRAME_BYTES_MAX, (r) => ({
-          key: r.bytes(FRAME_BYTES_MAX),
+          key: r.bytes(RECORD_KEY_BYTES_MAX),
           value: r.bytes(FRAME_BYTES_MAX),
         })),
       };

@@ -82,6 +82,7 @@ class Rig {
       onLearnt: () => undefined,
       onAlone: () => undefined,
       onForgotten: (witness, count) => this.forgotten.push({ witness, count }),
+      onOtherLog: () => undefined,
     });
     this.groups.start();
     this.clock.settle();
@@ -353,8 +354,10 @@ describe('what a replica tells its node', () => {
   it('of a log that it cannot catch up with has a snapshot fetched, one at a time', () => {
     const needed = { type: 'snapshot-needed', from: 2, atLeast: 5 } as const;
     const rig = told(needed, needed);
-    expect(rig.sent.map(({ type }) => type)).toEqual(['snapshot-request']);
-    expect(rig.logger.lines.filter((line) => line.includes('fetches a snapshot of group 1 from n2'))).toHaveLength(1);
+    expect(rig.sent.map(({ type }) => type)).toEqual(['snapshot-retain', 'snapshot-retain', 'snapshot-request']);
+    expect(
+      rig.logger.lines.filter((line) => line.includes('fetches a snapshot of group 1: the log of n2')),
+    ).toHaveLength(1);
   });
 });
 

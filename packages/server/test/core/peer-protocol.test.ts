@@ -30,13 +30,22 @@ const message: fc.Arbitrary<PeerMessage> = fc.oneof(
   fc.record({ type: type('forwarded'), id: uint, reply: groupReply }),
   fc.record({ type: type('layout-request') }),
   fc.record({ type: type('layout'), layout }),
-  fc.record({ type: type('snapshot-request'), group, transfer: uint, part: uint }),
+  fc.record({
+    type: type('snapshot-request'),
+    group,
+    transfer: uint,
+    part: uint,
+    atLeast: uint,
+    resume: fc.option(fc.record({ index: uint, lastKey: fc.uint8Array() }), { nil: undefined }),
+  }),
+  fc.record({ type: type('snapshot-retain'), group, index: uint }),
   fc.record({ type: type('snapshot-lost'), group, transfer: uint }),
   fc.record({
     type: type('snapshot-part'),
     group,
     transfer: uint,
     part: uint,
+    checksum: uint,
     index: uint,
     proof: bytes,
     records: fc.array(fc.record({ key: bytes, value: bytes }), { maxLength: 4 }),
@@ -61,7 +70,7 @@ describe('peer messages', () => {
       expect(decodePeerFrame(encode(sent))).toEqual(sent);
     });
     fc.assert(property, { seed: 20260101, numRuns: 400 });
-    expect(seen.size).toBe(11);
+    expect(seen.size).toBe(12);
   });
 
   it('read the same whatever their sender said before, and keep what it says again', () => {

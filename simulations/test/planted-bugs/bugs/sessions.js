@@ -111,8 +111,8 @@ export const sessionBugs = [
     edits: [
       {
         at: 'LogReplica.step',
-        find: 'this.#apply(nowMs);',
-        replace: 'this.#state.nowMs = Math.floor(nowMs); this.#apply(nowMs);',
+        find: 'this.#apply(nowMs, share);',
+        replace: 'this.#state.nowMs = Math.floor(nowMs); this.#apply(nowMs, share);',
       },
       {
         at: 'GroupState.#timeAfter',

@@ -302,9 +302,26 @@ export const storageBugs = [
     scenario: 'power-3',
     edits: [
       {
-        at: 'Snapshots.onRequest',
-        find: 'if (message.part === sending.part + 1) {',
-        replace: 'if (message.part >= sending.part) {',
+        at: 'SnapshotSender.onRequest',
+        find: 'while (nextPart(sending) <= part &&',
+        replace:
+          'if (nextPart(sending) === part + 1 && !isRead(sending)) sending.parts.pop(); while (nextPart(sending) <= part &&',
+      },
+    ],
+  },
+  {
+    name: 'transfer-of-two-positions',
+    breaks: 'safety',
+    area: 'storage',
+    wrong:
+      'A transfer that was interrupted goes on behind its last key at a member whose state is of another position.',
+    scenario: 'interrupted-transfer',
+    edits: [
+      { at: 'SnapshotSender.#open', find: 'resume?.index === index', replace: 'resume !== undefined' },
+      {
+        at: 'SnapshotReceiver.#resumeAt',
+        find: 'this.#discard(fetch); fetch.install = this.#ports.stateStorage.install(fetch.group);',
+        replace: '',
       },
     ],
   },
@@ -316,7 +333,7 @@ export const storageBugs = [
     scenario: 'chaos-3',
     edits: [
       {
-        at: 'Snapshots.onRequest',
+        at: 'SnapshotSender.#readPart',
         find: '.filter((record) => !isInstalledRecord(record));',
         replace: '.filter((record) => !isInstalledRecord(record) && record.key[0] !== 0x73);',
       },

@@ -26,7 +26,7 @@ import { entryBytes, invariant } from '@kvorum/consensus';
 import { mark } from '../marks.ts';
 import { groupReply, notLeader, refusal } from '../replies.ts';
 import type { LoggedCommand } from '../state/batch.ts';
-import { GroupState } from '../state/group-state.ts';
+import { GroupState, storedApplied } from '../state/group-state.ts';
 import type { LogWrite, StateRecord } from '../storage/storage-ports.ts';
 import { LogClock } from './log-clock.ts';
 import type { LogProtocol } from './log-protocol.ts';
@@ -220,8 +220,8 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
     return this.hasUnflushed ? this.#state.machine.unflushedBytes : 0;
   }
 
-  get durableIndex(): number {
-    return this.#state.durableIndex;
+  storedIndex(): number {
+    return storedApplied(this.#seat.group, this.#seat.stateStorage).index;
   }
 
   startFlush(): ReturnType<AppliedState['startFlush']> {
@@ -481,6 +481,7 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
       bytes -= entryBytes(entry);
       index += 1;
     }
+    if (this.#log.compactedIndex <= retainFrom && retainFrom < index) this.#events.push({ type: 'retention-exceeded' });
     this.#inputs.push({ type: 'compact', index });
   }
 

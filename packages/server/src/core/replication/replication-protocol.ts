@@ -169,6 +169,10 @@ export type ReplicaEvent =
   | { readonly type: 'learner-waits'; readonly missing: readonly NodeId[] }
   /** It was a learner, and is a member like any other once what this step writes is on disk. */
   | { readonly type: 'learner-done' }
+  /** That member has decided something else than this one, which cannot follow it (`follows`), or does not count its vote. */
+  | { readonly type: 'other-log'; readonly from: NodeId; readonly follows: boolean }
+  /** The log has grown beyond its bound while a member fetches a state, and is not kept for that one any longer. */
+  | { readonly type: 'retention-exceeded' }
   /** Entries were applied: `applied` has something to flush. */
   | { readonly type: 'applied' };
 
@@ -218,8 +222,8 @@ export interface AppliedState {
   readonly hasUnflushed: boolean;
   /** About how much was changed since the last flush began. */
   readonly unflushedBytes: number;
-  /** Log entries whose effects are in the storage. */
-  readonly durableIndex: number;
+  /** Log entries whose effects are in the storage, as that says itself: a flush is there a moment before it is known to be. */
+  storedIndex(): number;
   startFlush(): Flush | undefined;
   /** A fetched state is taking the place of the stored one, and `snapshotProof` may be of either: nothing can be handed on. */
   readonly isBeingReplaced: boolean;

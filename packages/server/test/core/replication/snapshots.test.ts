@@ -1,18 +1,20 @@
 import type { NodeId } from '@kvorum/common';
-import { crc32, defaultLimits, defaultSettings, marked, MetricsRegistry } from '@kvorum/common';
+import { crc32, defaultLimits, defaultSettings, MetricsRegistry } from '@kvorum/common';
 import { ManualClock, MemoryStateStorage } from '@kvorum/testing';
 import { describe, expect, it } from 'vitest';
 import { installedRecord, isInstalledRecord } from '../../../src/core/state/group-state.ts';
 import type { PeerMessage } from '../../../src/core/index.ts';
 import type { AppliedState } from '../../../src/core/index.ts';
 import { CorruptRecord, seal, unseal } from '../../../src/core/index.ts';
-import { Snapshots } from '../../../src/core/replication/snapshots.ts';
+import { SnapshotReceiver } from '../../../src/core/replication/snapshot-receiver.ts';
+import { SnapshotSender } from '../../../src/core/replication/snapshot-sender.ts';
 import { b, text } from '../values.ts';
 
 const GROUP = 3;
 /** More than a part asks for. */
 const PAUSE_MS = 100;
 const sealed = (body: Uint8Array): Uint8Array => seal(1, (writer) => writer.raw(body));
+const asked = { type: 'snapshot-request', group: GROUP, atLeast: 10, resume: undefined } as const;
 const old = [`old: 5 of ${crc32(b('state'))}`];
 
 class Side {
@@ -29,25 +31,28 @@ class Side {
   readonly replacing: number[] = [];
   /** Of the other side, as this one knows it. */
   incarnation = 1;
-  alive = true;
+  suspects: NodeId[] = [];
+  others: NodeId[] = [2];
+  /** Whom it asked to keep the log, from where on. */
+  readonly retained: [NodeId, number][] = [];
   readonly metrics = new MetricsRegistry();
-  readonly snapshots: Snapshots;
+  readonly receiving: SnapshotReceiver;
+  readonly sending: SnapshotSender;
 
   constructor(firstTransfer = 100) {
     this.storage.commits.immediate = true;
-    this.snapshots = new Snapshots(
-      { clock: this.clock, stateStorage: this.storage },
-      {
-        send: (to, message) => this.sent.push({ to, message }),
-        incarnationOf: () => this.incarnation,
-        isAlive: () => this.alive,
-        applied: () => (this.isMember ? this.#applied() : undefined),
-        onInstalled: () => (this.installed += 1),
-      },
-      firstTransfer,
-      defaultSettings,
-      this.metrics,
-    );
+    const host = {
+      send: (to: NodeId, message: PeerMessage) =>
+        message.type === 'snapshot-retain' ? this.retained.push([to, message.index]) : this.sent.push({ to, message }),
+      othersOf: () => this.others,
+      incarnationOf: () => this.incarnation,
+      isAlive: (node: NodeId) => !this.suspects.includes(node),
+      applied: () => (this.isMember ? this.#applied() : undefined),
+      onInstalled: () => (this.installed += 1),
+    };
+    const ports = { clock: this.clock, stateStorage: this.storage };
+    this.receiving = new SnapshotReceiver(ports, host, firstTransfer, defaultSettings, this.metrics);
+    this.sending = new SnapshotSender(this.storage, host, defaultSettings, this.metrics);
   }
 
   #applied(): AppliedState {
@@ -57,7 +62,7 @@ class Side {
       isBehind: false,
       hasUnflushed: false,
       unflushedBytes: 0,
-      durableIndex: this.durableIndex,
+      storedIndex: () => this.durableIndex,
       startFlush: () => undefined,
       isBeingReplaced: this.isBeingReplaced,
       snapshotProof: () => this.proof,
@@ -71,7 +76,10 @@ class Side {
   }
 
   rounds(count: number): void {
-    for (let round = 0; round < count; round += 1) this.snapshots.onHeartbeatRound();
+    for (let round = 0; round < count; round += 1) {
+      this.receiving.onHeartbeatRound();
+      this.sending.onHeartbeatRound();
+    }
   }
 }
 
@@ -83,10 +91,11 @@ function stateOf(side: Side): string[] {
 
 const installedRecordsOf = (side: Side): unknown => side.storage.dump(GROUP).filter(isInstalledRecord);
 
-/** Node 1 fetches from node 2. */
+/** Node 1 fetches from node 2, or from node 3 where that is a member. */
 class Pair {
   readonly receiver = new Side();
   readonly sender = new Side();
+  readonly third = new Side();
   /** Parts that arrived, with their number of records. */
   readonly parts: number[] = [];
 
@@ -95,7 +104,7 @@ class Pair {
       key: b(`k${i}`),
       value: sealed(new Uint8Array(bytes).fill(i)),
     }));
-    this.sender.storage.write(GROUP, records);
+    for (const side of [this.sender, this.third]) side.storage.write(GROUP, records);
     this.receiver.storage.write(GROUP, [{ key: b('old'), value: b('state') }]);
   }
 
@@ -103,14 +112,17 @@ class Pair {
   exchange(drop: (message: PeerMessage) => boolean = () => false): void {
     for (;;) {
       this.receiver.clock.advance(PAUSE_MS);
-      const message = (this.receiver.sent.shift() ?? this.sender.sent.shift())?.message;
-      if (message === undefined) return;
+      const from = this.sender.sent.length > 0 ? 2 : 3;
+      const sideOf = (node: NodeId): Side => (node === 2 ? this.sender : this.third);
+      const next = this.receiver.sent.shift() ?? sideOf(from).sent.shift();
+      if (next === undefined) return;
+      const { to, message } = next;
       if (drop(message)) continue;
-      if (message.type === 'snapshot-request') this.sender.snapshots.onRequest(1, message);
+      if (message.type === 'snapshot-request') sideOf(to).sending.onRequest(1, message);
       else if (message.type === 'snapshot-part') {
         this.parts.push(message.records.length);
-        this.receiver.snapshots.onPart(2, message);
-      } else if (message.type === 'snapshot-lost') this.receiver.snapshots.onLost(2, message);
+        this.receiver.receiving.onPart(from, message);
+      } else if (message.type === 'snapshot-lost') this.receiver.receiving.onLost(from, message);
     }
   }
 
@@ -122,7 +134,7 @@ class Pair {
 describe('a transfer', () => {
   it('pulls part after part and puts the whole state, with its installed record, in place of the old one', () => {
     const pair = new Pair();
-    pair.receiver.snapshots.fetch(GROUP, 2, 10);
+    pair.receiver.receiving.fetch(GROUP, 2, 10);
     pair.exchange();
     expect(pair.parts).toEqual([2, 2, 1, 0]);
     expect(pair.received).toEqual(stateOf(pair.sender));
@@ -137,27 +149,27 @@ describe('a transfer', () => {
   it('leaves room for others: one group at a time, and so much a second', () => {
     const pair = new Pair();
     const { receiver, sender } = pair;
-    expect(receiver.snapshots.fetch(GROUP, 2, 10)).toBe(true);
-    expect(receiver.snapshots.fetch(GROUP + 1, 2, 10)).toBe(false);
+    expect(receiver.receiving.fetch(GROUP, 2, 10)).toBe(true);
+    expect(receiver.receiving.fetch(GROUP + 1, 2, 10)).toBe(false);
     const request = receiver.sent.shift()?.message as never;
-    sender.snapshots.onRequest(1, request);
+    sender.sending.onRequest(1, request);
     const part = sender.sent.shift()?.message as never;
-    receiver.snapshots.onPart(2, part);
+    receiver.receiving.onPart(2, part);
     const dueMs = (1000 * defaultLimits.snapshotChunkBytes) / defaultLimits.snapshotBytesPerSecond;
     receiver.clock.advance(dueMs);
     expect(receiver.sent).toEqual([]);
     receiver.clock.advance(dueMs);
-    expect(receiver.sent).toHaveLength(1);
+    expect(receiver.sent.map(({ message }) => 'part' in message && message.part)).toEqual([1, 2, 3, 4]);
     pair.exchange();
     expect(receiver.installed).toBe(1);
-    expect(receiver.snapshots.fetch(GROUP + 1, 2, 10)).toBe(true);
+    expect(receiver.receiving.fetch(GROUP + 1, 2, 10)).toBe(true);
   });
 
   it('never passes a damaged record on: the sender stops instead', () => {
     const pair = new Pair();
     const damaged = sealed(b('value')).fill(0x55, 5, 6);
     pair.sender.storage.write(GROUP, [{ key: b('k3'), value: damaged }]);
-    pair.receiver.snapshots.fetch(GROUP, 2, 10);
+    pair.receiver.receiving.fetch(GROUP, 2, 10);
     expect(() => pair.exchange()).toThrow(CorruptRecord);
     expect(pair.received).toEqual(old);
   });
@@ -166,7 +178,7 @@ describe('a transfer', () => {
     const pair = new Pair();
     const before = stateOf(pair.sender);
     let written = false;
-    pair.receiver.snapshots.fetch(GROUP, 2, 10);
+    pair.receiver.receiving.fetch(GROUP, 2, 10);
     pair.exchange((message) => {
       if (message.type === 'snapshot-part' && !written) {
         written = true;
@@ -182,7 +194,7 @@ describe('a transfer', () => {
   it('leaves the sender’s own installed record behind', () => {
     const pair = new Pair(1);
     pair.sender.storage.write(GROUP, [installedRecord(b('proof 1'))]);
-    pair.receiver.snapshots.fetch(GROUP, 2, 10);
+    pair.receiver.receiving.fetch(GROUP, 2, 10);
     pair.exchange();
     expect(installedRecordsOf(pair.receiver)).toEqual([installedRecord(b('proof 4'))]);
   });
@@ -190,7 +202,7 @@ describe('a transfer', () => {
   it('writes one part after the other, and nothing is in force before the last', () => {
     const pair = new Pair();
     pair.receiver.storage.commits.immediate = false;
-    pair.receiver.snapshots.fetch(GROUP, 2, 10);
+    pair.receiver.receiving.fetch(GROUP, 2, 10);
     for (let commits = 0; commits < 5; commits += 1) {
       pair.exchange();
       expect(pair.received).toEqual(old);
@@ -208,7 +220,7 @@ describe('a part that was lost', () => {
     for (const lost of [0, 1, 2, 3]) {
       const pair = new Pair();
       const losses = new Set<string>();
-      pair.receiver.snapshots.fetch(GROUP, 2, 10);
+      pair.receiver.receiving.fetch(GROUP, 2, 10);
       for (let round = 0; round < 10; round += 1) {
         pair.exchange((message) => {
           if (message.type !== type || message.part !== lost || losses.size > 0) return false;
@@ -227,7 +239,7 @@ describe('a part that was lost', () => {
   it('is not asked for while one is being written', () => {
     const pair = new Pair();
     pair.receiver.storage.commits.immediate = false;
-    pair.receiver.snapshots.fetch(GROUP, 2, 10);
+    pair.receiver.receiving.fetch(GROUP, 2, 10);
     pair.exchange();
     pair.receiver.rounds(100);
     expect(pair.receiver.sent).toEqual([]);
@@ -236,14 +248,14 @@ describe('a part that was lost', () => {
 
   it('and comes twice, or from another transfer, is taken once', () => {
     const pair = new Pair();
-    pair.receiver.snapshots.fetch(GROUP, 2, 10);
+    pair.receiver.receiving.fetch(GROUP, 2, 10);
     pair.exchange((message) => {
       if (message.type !== 'snapshot-part') return false;
       const records = [{ key: b('wrong'), value: b('part') }];
-      pair.receiver.snapshots.onPart(3, { ...message, records });
-      pair.receiver.snapshots.onPart(2, { ...message, records, transfer: message.transfer - 1 });
-      pair.receiver.snapshots.onPart(2, { ...message, records, part: message.part + 1 });
-      pair.receiver.snapshots.onPart(2, message);
+      pair.receiver.receiving.onPart(3, { ...message, records });
+      pair.receiver.receiving.onPart(2, { ...message, records, transfer: message.transfer - 1 });
+      pair.receiver.receiving.onPart(2, { ...message, records, part: message.part + 4 });
+      pair.receiver.receiving.onPart(2, message);
       return false;
     });
     expect(pair.received).toEqual(stateOf(pair.sender));
@@ -251,59 +263,126 @@ describe('a part that was lost', () => {
   });
 });
 
-describe('a transfer that comes to nothing', () => {
-  it('is given up at once when the sender was started again: it knows nothing of the transfer', () => {
+describe('a transfer that is interrupted', () => {
+  /** The first part has come, from node 3 if that is a member. */
+  function interrupted(others: NodeId[]): Pair {
     const pair = new Pair();
-    pair.receiver.snapshots.fetch(GROUP, 2, 10);
-    pair.exchange((message) => message.type === 'snapshot-part' && message.part === 1);
-    pair.receiver.rounds(1);
+    pair.receiver.others = others;
+    pair.receiver.receiving.fetch(GROUP, 2, 10);
+    pair.exchange((message) => message.type === 'snapshot-request' && message.part > 0);
+    return pair;
+  }
+
+  function expectResumed(pair: Pair): void {
+    pair.exchange();
+    expect(pair.parts).toEqual([2, 2, 1, 0]);
+    expect(pair.received).toEqual(stateOf(pair.sender));
     expect(pair.receiver.storage.aborted).toBe(0);
+  }
+
+  it('goes on behind the last key when the sender was started again', () => {
+    const pair = interrupted([2]);
+    pair.sender.sending.close();
     pair.receiver.incarnation = 2;
     pair.receiver.rounds(1);
-    expect(pair.receiver.storage.aborted).toBe(1);
-    expect(pair.receiver.snapshots.fetch(GROUP, 2, 10)).toBe(true);
+    expectResumed(pair);
   });
 
   // chaos-5, seed 5340: the disk of the receiver hung for longer than the sender keeps a transfer.
-  it('is given up at once when the sender no longer knows it', () => {
-    const pair = new Pair();
-    pair.receiver.snapshots.fetch(GROUP, 2, 10);
-    pair.exchange((message) => message.type === 'snapshot-request' && message.part === 1);
+  it('goes on when the sender no longer knows it', () => {
+    const pair = interrupted([2]);
     pair.sender.rounds(51);
     pair.receiver.rounds(5);
-    pair.exchange();
-    expect(pair.receiver.storage.aborted).toBe(1);
-    expect(pair.receiver.snapshots.fetch(GROUP, 2, 10)).toBe(true);
+    expectResumed(pair);
+  });
+
+  it('goes on from the same view after the receiver was cut off, though the sender has written since', () => {
+    const pair = interrupted([2, 3]);
+    pair.receiver.suspects = [2, 3];
+    pair.receiver.rounds(20);
+    pair.exchange(() => true);
+    pair.third.durableIndex += 1;
+    pair.receiver.suspects = [];
+    pair.receiver.rounds(5);
+    expectResumed(pair);
+  });
+
+  it('goes on at another member that has the same position', () => {
+    const pair = interrupted([2, 3]);
+    pair.receiver.suspects = [3];
+    pair.receiver.rounds(2);
+    expect(pair.receiver.sent.map(({ to }) => to)).toEqual([2]);
+    expectResumed(pair);
+  });
+
+  it('begins anew at one that has another position: nothing of the first one stays', () => {
+    const pair = interrupted([2, 3]);
+    pair.sender.durableIndex += 1;
+    pair.sender.storage.write(GROUP, [{ key: b('k0'), value: undefined }]);
+    pair.receiver.suspects = [3];
+    pair.receiver.rounds(2);
     pair.exchange();
     expect(pair.received).toEqual(stateOf(pair.sender));
-  });
-
-  it('is given up soon when the sender is suspected', () => {
-    const pair = new Pair();
-    pair.receiver.snapshots.fetch(GROUP, 2, 10);
-    pair.receiver.alive = false;
-    pair.receiver.rounds(6);
     expect(pair.receiver.storage.aborted).toBe(1);
   });
 
-  it('is given up when no part comes, and a new one has a number of its own', () => {
-    const pair = new Pair();
-    pair.receiver.snapshots.fetch(GROUP, 2, 10);
-    pair.exchange((message) => message.type === 'snapshot-part' && message.part === 1);
-    pair.receiver.rounds(51);
-    expect(pair.receiver.storage.aborted).toBe(1);
+  it('is not begun again for a new leader', () => {
+    const pair = interrupted([2, 3]);
+    expect(pair.receiver.receiving.fetch(GROUP, 3, 20)).toBe(false);
+    pair.receiver.rounds(5);
+    expectResumed(pair);
+  });
+
+  it('gives way to that of another group while its sender is out of reach', () => {
+    const { receiver } = interrupted([2]);
+    receiver.suspects = [2];
+    expect(receiver.receiving.fetch(GROUP + 1, 4, 10)).toBe(false);
+    receiver.rounds(2);
+    expect(receiver.receiving.fetch(GROUP + 1, 4, 10)).toBe(true);
+  });
+
+  it('is given up when no part comes any more', () => {
+    const pair = interrupted([2]);
+    pair.receiver.rounds(2 * 51);
+    expect(pair.receiver.receiving.isFetching).toBe(false);
     expect(pair.received).toEqual(old);
-    const asked = pair.receiver.sent.splice(0).length;
-    expect(asked).toBeGreaterThan(5);
-    pair.receiver.snapshots.fetch(GROUP, 2, 10);
-    expect(pair.receiver.sent[0]?.message).toMatchObject({ transfer: 102, part: 0 });
+  });
+});
+
+describe('the sender', () => {
+  it.each([
+    ['a follower', 10, [0, 1]],
+    ['the leader where no follower is far enough', 9, [1, 0]],
+  ])('is %s', (_, index, views) => {
+    const pair = new Pair();
+    pair.receiver.others = [2, 3];
+    pair.third.durableIndex = index;
+    pair.receiver.receiving.fetch(GROUP, 2, 10);
     pair.exchange();
-    expect(pair.received).toEqual(stateOf(pair.sender));
+    expect([pair.sender.storage.openViews, pair.third.storage.openViews]).toEqual(views);
+    expect(pair.receiver.installed).toBe(1);
+  });
+});
+
+describe('a transfer that comes to nothing', () => {
+  it.each(['key', 'value'])('replaces nothing when a %s was changed on the way', (field) => {
+    const pair = new Pair();
+    pair.receiver.receiving.fetch(GROUP, 2, 10);
+    pair.exchange((message) => {
+      if (message.type !== 'snapshot-part') return false;
+      const records = message.records.map((record) =>
+        text(record.key) === 'k3' ? { ...record, [field]: b('k3x') } : record,
+      );
+      pair.receiver.receiving.onPart(2, { ...message, records });
+      return true;
+    });
+    expect(pair.received).toEqual(old);
+    expect(pair.receiver.receiving.isFetching).toBe(false);
   });
 
   it('closes the sender’s view when nobody asks any more', () => {
     const pair = new Pair();
-    pair.receiver.snapshots.fetch(GROUP, 2, 10);
+    pair.receiver.receiving.fetch(GROUP, 2, 10);
     pair.exchange((message) => message.type === 'snapshot-part');
     expect(pair.sender.storage.openViews).toBe(1);
     pair.sender.rounds(51);
@@ -313,7 +392,7 @@ describe('a transfer that comes to nothing', () => {
   it('is not installed when the log has caught up meanwhile', () => {
     const pair = new Pair();
     pair.receiver.stillOfUse = false;
-    pair.receiver.snapshots.fetch(GROUP, 2, 10);
+    pair.receiver.receiving.fetch(GROUP, 2, 10);
     pair.exchange();
     expect(pair.received).toEqual(old);
     expect(pair.receiver).toMatchObject({ installed: 0 });
@@ -322,113 +401,91 @@ describe('a transfer that comes to nothing', () => {
 
   it('is wanted from where the log ended on', () => {
     const pair = new Pair();
-    pair.receiver.snapshots.fetch(GROUP, 2, 10);
+    pair.receiver.receiving.fetch(GROUP, 2, 10);
     pair.exchange();
     expect(pair.receiver.replacing).toEqual([10]);
   });
 
   it('ends with the replica, on both sides, and leaves nothing open', () => {
     const pair = new Pair();
-    pair.receiver.snapshots.fetch(GROUP, 2, 10);
+    pair.receiver.receiving.fetch(GROUP, 2, 10);
     pair.exchange((message) => message.type === 'snapshot-part' && message.part === 1);
-    pair.sender.snapshots.forget(GROUP + 1);
+    pair.sender.sending.forget(GROUP + 1);
     expect(pair.sender.storage.openViews).toBe(1);
-    pair.sender.snapshots.forget(GROUP);
-    pair.receiver.snapshots.forget(GROUP);
+    pair.sender.sending.forget(GROUP);
+    pair.receiver.receiving.forget(GROUP);
     expect(pair.sender.storage.openViews).toBe(0);
     expect(pair.receiver.storage.aborted).toBe(1);
     pair.exchange();
     expect(pair.received).toEqual(old);
-    expect(pair.receiver.snapshots.fetch(GROUP, 2, 10)).toBe(true);
+    expect(pair.receiver.receiving.fetch(GROUP, 2, 10)).toBe(true);
   });
 
-  it('keeps the log of the sender from its end on, as long as it is under way', () => {
+  it('has all members keep their logs, until they hear of it no more', () => {
     const pair = new Pair();
-    expect(pair.sender.snapshots.retainFrom(GROUP)).toBe(Infinity);
-    pair.sender.snapshots.onRequest(1, { type: 'snapshot-request', group: GROUP, transfer: 5, part: 0 });
-    expect([GROUP, GROUP + 1].map((group) => pair.sender.snapshots.retainFrom(group))).toEqual([1000, Infinity]);
-    pair.sender.snapshots.forget(GROUP);
-    expect(pair.sender.snapshots.retainFrom(GROUP)).toBe(Infinity);
-  });
-
-  it('from a suspected node gives way to one from another, but for a part that is being written', () => {
-    const { receiver } = new Pair();
-    expect(receiver.snapshots.fetch(GROUP, 2, 10)).toBe(true);
-    expect(receiver.snapshots.fetch(GROUP, 3, 10)).toBe(false);
-    receiver.alive = false;
-    expect(receiver.snapshots.fetch(GROUP, 3, 10)).toBe(true);
-    const requests = receiver.sent.map(({ to, message }) => [
-      to,
-      message.type === 'snapshot-request' && message.transfer,
-    ]);
-    expect(requests).toEqual([
-      [2, 101],
-      [3, 102],
-    ]);
-    receiver.storage.commits.immediate = false;
-    const part = {
-      group: GROUP,
-      transfer: 102,
-      part: 0,
-      index: 1000,
-      proof: b('proof 4'),
-      records: [{ key: b('k'), value: sealed(b('v')) }],
-    };
-    receiver.snapshots.onPart(3, { type: 'snapshot-part', ...part });
-    expect(receiver.snapshots.fetch(GROUP, 4, 10)).toBe(false);
+    const { receiver, sender } = pair;
+    receiver.others = [2, 3];
+    receiver.receiving.fetch(GROUP, 2, 10);
+    pair.exchange((message) => message.type === 'snapshot-part' && message.part === 1);
+    receiver.rounds(1);
+    expect(receiver.retained.join(' ')).toBe('2,10 3,10 2,1000 3,1000');
+    sender.sending.onRetain(1, { type: 'snapshot-retain', group: GROUP, index: 1000 });
+    sender.rounds(50);
+    expect([GROUP, GROUP + 1].map((group) => sender.sending.retainFrom(group))).toEqual([1000, Infinity]);
+    sender.rounds(1);
+    expect(sender.sending.retainFrom(GROUP)).toBe(Infinity);
   });
 
   // aimed-5, seed 42: a replica that had applied 584 entries fell back to 543, and its log no longer had those between.
   it('is not installed when it has less than what was asked for', () => {
     const pair = new Pair();
     pair.sender.durableIndex = 9;
-    pair.receiver.snapshots.fetch(GROUP, 2, 10);
+    pair.receiver.receiving.fetch(GROUP, 2, 10);
     pair.exchange();
     expect([pair.receiver.installed, pair.receiver.replacing, stateOf(pair.receiver)]).toEqual([0, [], old]);
-    expect(marked('snapshot-cancelled')).toBeGreaterThan(0);
-    expect(pair.receiver.snapshots.fetch(GROUP, 2, 9)).toBe(true);
+    expect(pair.receiver.receiving.fetch(GROUP, 2, 9)).toBe(true);
     pair.exchange();
     expect(pair.receiver.installed).toBe(1);
   });
 
   it('is one at a time for each group', () => {
     const pair = new Pair();
-    pair.receiver.snapshots.fetch(GROUP, 2, 10);
-    pair.receiver.snapshots.fetch(GROUP, 3, 10);
+    pair.receiver.receiving.fetch(GROUP, 2, 10);
+    pair.receiver.receiving.fetch(GROUP, 3, 10);
     expect(pair.receiver.sent).toHaveLength(1);
   });
 
   it('does not begin in the middle, nor of a group that the node is no member of', () => {
     const sender = new Side();
-    sender.snapshots.onRequest(1, { type: 'snapshot-request', group: GROUP, transfer: 5, part: 2 });
+    sender.sending.onRequest(1, { ...asked, transfer: 5, part: 2 });
     const lost = { type: 'snapshot-lost', group: GROUP, transfer: 5 };
     expect(sender.sent.splice(0)).toEqual([{ to: 1, message: lost }]);
     sender.isMember = false;
-    sender.snapshots.onRequest(1, { type: 'snapshot-request', group: GROUP, transfer: 5, part: 0 });
-    expect(sender.sent).toEqual([]);
+    sender.sending.onRequest(1, { ...asked, transfer: 5, part: 0 });
+    expect(sender.sent).toEqual([{ to: 1, message: lost }]);
     expect(sender.storage.openViews).toBe(0);
   });
 
   it('does not begin while another state takes the place of the one that is asked for: what is known may be of either', () => {
     const sender = new Side();
-    const request = { type: 'snapshot-request', group: GROUP, transfer: 5, part: 0 } as const;
+    const request = { ...asked, transfer: 5, part: 0 } as const;
     sender.isBeingReplaced = true;
-    sender.snapshots.onRequest(1, request);
-    expect(sender.sent).toEqual([]);
+    sender.sending.onRequest(1, request);
+    expect(sender.sent.splice(0)).toMatchObject([{ message: { type: 'snapshot-lost' } }]);
     sender.isBeingReplaced = false;
-    sender.snapshots.onRequest(1, request);
-    expect(sender.sent).toHaveLength(1);
+    sender.sending.onRequest(1, request);
+    expect(sender.sent).toMatchObject([{ message: { type: 'snapshot-part' } }]);
   });
 
   it('leaves nothing open when the node stops, nor when the receiver begins anew', () => {
     const pair = new Pair();
     for (const transfer of [5, 6, 7]) {
-      pair.sender.snapshots.onRequest(1, { type: 'snapshot-request', group: GROUP, transfer, part: 0 });
+      pair.sender.sending.onRequest(1, { ...asked, transfer, part: 0 });
       expect(pair.sender.storage.openViews).toBe(1);
     }
-    pair.receiver.snapshots.fetch(GROUP, 2, 10);
-    pair.sender.snapshots.close();
-    pair.receiver.snapshots.close();
+    pair.receiver.receiving.fetch(GROUP, 2, 10);
+    pair.sender.sending.close();
+    pair.receiver.receiving.close();
     expect(pair.sender.storage.openViews).toBe(0);
     expect(pair.receiver.storage.aborted).toBe(1);
   });

@@ -1,0 +1,167 @@
+/**
+ * Serves a group's applied state to a replica whose log cannot catch up by entries, part by part as that one asks, from a view of the storage
+ * that later writes do not change. Any member does; all of them keep their logs for the receiver meanwhile, since any may lead when it is done.
+ *
+ * State: by receiver and group, the transfer under way and from where on the log is kept. Invariant: all parts of a transfer are of one position.
+ */
+import type { Counter, GroupId, Metrics, NodeId, Settings } from '@kvorum/common';
+import { crc32, fnv1a } from '@kvorum/common';
+import type { PeerMessage, PeerMessageOf } from '../peer-protocol.ts';
+import { SNAPSHOT_WINDOW } from '../peer-protocol.ts';
+import { isInstalledRecord } from '../state/group-state.ts';
+import type { AppliedStateStorage, StateRecord, StateSnapshot } from '../storage/storage-ports.ts';
+import type { AppliedState } from './replication-protocol.ts';
+
+export interface SenderHost {
+  send(to: NodeId, message: PeerMessage): void;
+  /** The applied state of this node's replica of the group, if it has one. */
+  applied(group: GroupId): AppliedState | undefined;
+}
+
+interface Sending {
+  readonly to: NodeId;
+  readonly group: GroupId;
+  readonly transfer: number;
+  /** Entries that the state has applied. */
+  readonly index: number;
+  /** What this node's log says of the state. */
+  readonly proof: Uint8Array;
+  readonly applied: AppliedState;
+  readonly view: StateSnapshot;
+  /** Those that were read last, which may be asked for again. */
+  readonly parts: PeerMessageOf<'snapshot-part'>[];
+  idleRounds: number;
+}
+
+interface Retained {
+  readonly group: GroupId;
+  readonly index: number;
+  idleRounds: number;
+}
+
+export class SnapshotSender {
+  readonly #storage: AppliedStateStorage;
+  readonly #host: SenderHost;
+  readonly #settings: Settings;
+  readonly #sentBytes: Counter;
+  readonly #sending = new Map<string, Sending>();
+  readonly #retained = new Map<string, Retained>();
+
+  constructor(storage: AppliedStateStorage, host: SenderHost, settings: Settings, metrics: Metrics) {
+    this.#storage = storage;
+    this.#host = host;
+    this.#settings = settings;
+    this.#sentBytes = metrics.counter('snapshot_bytes_total', { direction: 'sent' });
+  }
+
+  /** The lowest log position that a receiver will go on from; Infinity for none. */
+  retainFrom(group: GroupId): number {
+    let index = Infinity;
+    for (const retained of this.#retained.values())
+      if (retained.group === group) index = Math.min(index, retained.index);
+    return index;
+  }
+
+  onRetain(from: NodeId, { group, index }: PeerMessageOf<'snapshot-retain'>): void {
+    this.#retained.set(`${from}/${group}`, { group, index, idleRounds: 0 });
+  }
+
+  onRequest(from: NodeId, request: PeerMessageOf<'snapshot-request'>): void {
+    const { group, transfer, part } = request;
+    const known = this.#sending.get(`${from}/${group}`);
+    // A late request of a transfer that the receiver has given up.
+    if (known !== undefined && transfer < known.transfer) return;
+    const sending = known?.transfer === transfer ? known : this.#open(from, request);
+    if (sending === undefined) {
+      this.#host.send(from, { type: 'snapshot-lost', group, transfer });
+      return;
+    }
+    sending.idleRounds = 0;
+    if (part >= nextPart(sending) + SNAPSHOT_WINDOW) return;
+    while (nextPart(sending) <= part && !isRead(sending)) this.#readPart(sending);
+    const answer = sending.parts.find((each) => each.part === part);
+    if (answer === undefined) return;
+    this.#sentBytes.add(recordBytes(answer.records));
+    this.#host.send(from, answer);
+  }
+
+  /** Undefined when this node cannot serve it. */
+  #open(
+    to: NodeId,
+    { group, transfer, part, atLeast, resume }: PeerMessageOf<'snapshot-request'>,
+  ): Sending | undefined {
+    const applied = this.#host.applied(group);
+    // A later part is one of an earlier start of this node, or its receiver was silent for too long.
+    if (part !== 0 || applied === undefined || applied.isBeingReplaced) return undefined;
+    const index = applied.storedIndex();
+    if (index < atLeast) return undefined;
+    this.#end((sending) => sending.to === to && (sending.group === group || isRead(sending)));
+    // All members have the same at one position, so what the receiver has of another one counts.
+    const start = resume?.index === index ? Uint8Array.of(...resume.lastKey, 0) : new Uint8Array();
+    const view = this.#storage.snapshot(group, { start, end: undefined });
+    const proof = applied.snapshotProof();
+    const sending = { to, group, transfer, index, proof, applied, view, parts: [], idleRounds: 0 };
+    this.#sending.set(`${to}/${group}`, sending);
+    return sending;
+  }
+
+  /** Throws CorruptRecord: what is damaged is not handed on. */
+  #readPart(sending: Sending): void {
+    const { group, transfer, index, proof, applied, view, parts } = sending;
+    const read = view.next(this.#settings.limits.snapshotChunkBytes);
+    for (const record of read) applied.checkSnapshotRecord(record);
+    const records = read.filter((record) => !isInstalledRecord(record));
+    // It would be taken for the last one.
+    if (records.length === 0 && read.length > 0) return;
+    const checksum = checksumAfter(parts.at(-1)?.checksum ?? 0, records);
+    parts.push({ type: 'snapshot-part', group, transfer, part: nextPart(sending), index, proof, checksum, records });
+    if (parts.length > SNAPSHOT_WINDOW) parts.shift();
+  }
+
+  onHeartbeatRound(): void {
+    const { snapshotIdleRoundsMax } = this.#settings.timings;
+    for (const sending of this.#sending.values()) sending.idleRounds += 1;
+    this.#end(({ idleRounds }) => idleRounds > snapshotIdleRoundsMax);
+    for (const [name, retained] of this.#retained) {
+      retained.idleRounds += 1;
+      if (retained.idleRounds > snapshotIdleRoundsMax) this.#retained.delete(name);
+    }
+  }
+
+  /** The group's replica here ends: so do its transfers. */
+  forget(group: GroupId): void {
+    this.#end((sending) => sending.group === group);
+  }
+
+  close(): void {
+    this.#end(() => true);
+  }
+
+  #end(isOver: (sending: Sending) => boolean): void {
+    for (const [name, sending] of this.#sending) {
+      if (!isOver(sending)) continue;
+      sending.view.close();
+      this.#sending.delete(name);
+    }
+  }
+}
+
+function nextPart({ parts }: Sending): number {
+  return (parts.at(-1)?.part ?? -1) + 1;
+}
+
+/** Whether its last part was read. */
+function isRead({ parts }: Sending): boolean {
+  return parts.at(-1)?.records.length === 0;
+}
+
+/** Of a transfer up to and with these records, from that of those before them. */
+export function checksumAfter(before: number, records: readonly StateRecord[]): number {
+  const add = (sum: number, { key, value }: StateRecord): number =>
+    fnv1a(key, 0, key.length, value === undefined ? sum : sum ^ crc32(value));
+  return records.reduce(add, before);
+}
+
+export function recordBytes(records: readonly StateRecord[]): number {
+  return records.reduce((sum, { key, value }) => sum + key.length + (value?.length ?? 0), 0);
+}

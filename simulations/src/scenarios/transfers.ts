@@ -1,0 +1,35 @@
+/** A state that is fetched slowly, while those who send it come and go. */
+import type { Scenario } from '../run/run.ts';
+
+export const interruptedTransfer: Scenario = {
+  name: 'interrupted-transfer',
+  summary:
+    'a follower fetches a state while the others crash and are cut off in turn; what it installs is of one position',
+  nodes: 3,
+  partitions: 1,
+  seconds: 6,
+  limits: () => ({ retainedEntriesMax: 10, flushBytes: 1000, snapshotChunkBytes: 60, snapshotBytesPerSecond: 4000 }),
+  run(run) {
+    const { world, nemesis, random } = run;
+    run.form();
+    // So many that what a transfer gets wrong is not written over before anybody looks.
+    run.startLoad({ pauseMs: [0, 30], keys: 60 });
+    for (const endMs = world.nowMs + run.durationMs; world.nowMs < endMs;) {
+      const leader = run.leaderOf(1);
+      const [away, sender] = random.shuffle(world.processes.filter((process) => process !== leader)) as [
+        number,
+        number,
+      ];
+      nemesis.crash(away);
+      world.runFor(800);
+      world.start(away);
+      world.runFor(random.int(150, 450));
+      if (random.chance(0.7)) nemesis.cut(away, sender);
+      else nemesis.crash(random.pick([leader, sender]));
+      world.runFor(1000);
+      run.heal();
+      world.runFor(500);
+    }
+    run.finish({ okShareMin: 0.3, faultyShareMin: 0.1 });
+  },
+};

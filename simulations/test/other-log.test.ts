@@ -1,0 +1,42 @@
+/** An older copy of a node's data that nobody was there to notice: members have acknowledged different things, and must not go on as if not. */
+import { encodeUtf8 } from '@kvorum/common';
+import { expect, it } from 'vitest';
+import { World } from '../src/world/world.ts';
+
+function put(world: World, value: string, times: number): void {
+  const { core } = world.client();
+  for (let n = 0; n < times; n += 1) {
+    let outcome: unknown;
+    core.submit(
+      { type: 'put', key: encodeUtf8(value), value: encodeUtf8(value) },
+      5000,
+      (result) => (outcome = result),
+    );
+    world.runUntil(() => outcome !== undefined, 6000);
+    expect(outcome).toMatchObject({ type: 'result' });
+  }
+}
+
+it.each([1, 2, 3])('the member that alone has what the copy lacks stops, and says why (seed %i)', (seed) => {
+  const world = new World({ seed, nodes: 3, partitions: 1, replication: 3 });
+  const [witness, copied, absent] = world.processes as [number, number, number];
+  world.startAll();
+  expect(world.runUntil(() => world.processes.every((each) => world.node(each)?.healthy === true), 3000)).toBe(true);
+  put(world, 'all', 3);
+  world.crash(absent);
+  world.runFor(500);
+  const putBack = world.disk(copied).copy(false);
+  put(world, 'lost', 3);
+  world.runFor(1500);
+  world.crash(witness);
+  world.crash(copied);
+  putBack();
+  world.start(copied);
+  world.start(absent);
+  put(world, 'other', 30);
+  world.start(witness);
+  world.runFor(2000);
+  expect(world.up).toEqual([copied, absent]);
+  expect(world.trace.lines.join('\n')).toMatch(/what this node has of group 1 is not what n\d has.*repair --force/);
+  put(world, 'afterwards', 1);
+});
