@@ -1,7 +1,7 @@
 import { readdirSync } from 'node:fs';
 import { defineConfig } from 'vitest/config';
 import SampleReporter from './simulations/test/sample-reporter.ts';
-import { sampleOf } from './simulations/test/sample.ts';
+import { sampleName, sampleOf } from './simulations/test/sample.ts';
 
 // Workspace packages are tested from source, found by an export condition of their own.
 const conditions = ['kvorum-source'];
@@ -33,8 +33,11 @@ const onServers = readdirSync(new URL('packages', import.meta.url), { recursive:
   .map((file) => `packages/${file}`);
 /** A minute of many nodes that are cut off. */
 const LONG_TESTS = ['packages/maelstrom/test/workbench/availability.test.ts'];
-const sampled = [...onServers, ...BROWSER_TESTS, ...LONG_TESTS].sort();
-const { chosen, meta } = sampleOf('files of tests that take long', sampled, { quick: 15, change: 6 });
+/** CI has all its combinations of faults for every change. */
+const always = sampleName().startsWith('change') ? ['packages/server/test/process/faults.test.ts'] : [];
+const sampled = [...onServers, ...BROWSER_TESTS, ...LONG_TESTS].filter((file) => !always.includes(file)).sort();
+// Some files make a sample of their own by the same number: with a common divisor they would always make the same ones.
+const { chosen, meta } = sampleOf('files of tests that take long', sampled, { quick: 15, change: 7 });
 const leftOut = sampled.filter((file) => !chosen.includes(file));
 
 export default defineConfig({

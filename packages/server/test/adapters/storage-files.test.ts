@@ -1,5 +1,5 @@
-import { execFileSync } from 'node:child_process';
 /** The log on real files, which it makes, uses again and removes. */
+import { execFileSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';

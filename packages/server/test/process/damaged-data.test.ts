@@ -9,6 +9,7 @@ import { sharedBench, testBench } from './support/bench.ts';
 import { Cluster } from './support/cluster.ts';
 import { flipBitAt, flipByte, flipLastBit, makeNewer, OwnRecord, StateRecord } from './support/damage.ts';
 import { until } from './support/deadline.ts';
+import { killedAtChange } from './support/planted.ts';
 import type { ServerProcess } from './support/server-process.ts';
 import { SERVER } from './support/server-process.ts';
 import type { TestClient } from './support/test-client.ts';
@@ -220,6 +221,35 @@ describe('forgotten', () => {
     cluster.start(2);
     await expectVote(cluster, client);
   });
+
+  it('by a repair that is killed between any two writes: the node never votes on what is left, and it can be repaired again', async () => {
+    const { cluster, client, directory, copy } = await stoppedThree();
+    flipBitAt(path.join(directory, SEGMENT), after);
+    rmSync(copy, { recursive: true });
+    cpSync(directory, copy, { recursive: true });
+    const stateAfterStart = async (): Promise<string> => {
+      const server = cluster.start(2);
+      await until('a start or a refusal', 15_000, () => !server.alive || server.output.includes('is formed'));
+      if (!server.alive) return 'refuses';
+      const { groups } = await server.status();
+      await server.end('SIGKILL');
+      return groups.every(({ learner }) => learner === true) ? 'learns' : 'votes';
+    };
+    let change = 1;
+    for (; ; change += 1) {
+      rmSync(directory, { recursive: true });
+      cpSync(copy, directory, { recursive: true });
+      const { signal } = spawnSync(process.execPath, [...killedAtChange(change), SERVER, 'repair', directory]);
+      if (signal === null) break;
+      const left = await stateAfterStart();
+      expect(left, `killed at change ${change}`).not.toBe('votes');
+      if (left === 'refuses') expect(repair(directory)).toContain(`are in ${directory}/damaged-`);
+      expect(await stateAfterStart(), `killed at change ${change}`).toBe('learns');
+    }
+    expect(change).toBeGreaterThan(10);
+    cluster.startAll();
+    await expectVote(cluster, client);
+  }, 300_000);
 
   it('by a lost disk: a new node takes the place, and the lost one has none when it turns up', async () => {
     const { cluster, client, directory, copy } = await stoppedThree();

@@ -1,6 +1,7 @@
 /**
- * Real servers under faults of all kinds that a seed chooses: processes that are killed and stand still, links that carry nothing in one
- * direction or both. What clients saw is linearizable, and when all is well again all members have the same.
+ * Real servers under faults of all kinds that a seed chooses: processes that are killed, again and again too, and stand still, links that carry
+ * nothing in one direction or both, and as root disks that are full or fail.
+ * What clients saw is linearizable, and when all is well again all members have the same.
  *
  * `npm run soak` does the same for as long as it is told.
  */
@@ -11,15 +12,21 @@ import { sampleOf } from '../../../../simulations/test/sample.ts';
 import { Bench } from './support/bench.ts';
 import { Cluster } from './support/cluster.ts';
 import { pause } from './support/deadline.ts';
+import { failWrites, fill, smallDisk } from './support/disks.ts';
 import { behindLinks, Links } from './support/links.ts';
 import { print } from './support/print.ts';
 import { RecordedLoad } from './support/recorded-load.ts';
+import { whyNoTrace } from './support/system-calls.ts';
 
 const COMBINATIONS = 10;
 const FAULTS_MS = 20_000;
 const FAULT_MS: readonly [min: number, max: number] = [200, 2500];
 const QUIET_MS: readonly [min: number, max: number] = [100, 1500];
 const CLIENTS = 8;
+const THINK_MS = 10;
+const DISK_MIB = 256;
+/** More than the files of a log have room for, in values of 256 KiB. */
+const BALLAST_VALUES = 64;
 const HEALED_OPERATIONS = 200;
 
 /** Inflicts itself on one or two servers, and returns how it ends. */
@@ -27,7 +34,8 @@ type Fault = (on: {
   readonly cluster: Cluster;
   readonly links: Links;
   readonly places: readonly number[];
-}) => () => void;
+  readonly noise: Noise;
+}) => (() => void) | Promise<() => void>;
 
 const faults: Readonly<Record<string, Fault>> = {
   killed: ({ cluster, places: [place = 0] }) => {
@@ -36,6 +44,14 @@ const faults: Readonly<Record<string, Fault>> = {
   },
   'all killed': ({ cluster }) => {
     for (const server of cluster.servers) server.signal('SIGKILL');
+    return () => undefined;
+  },
+  'killed while it starts, again and again': async ({ cluster, noise, places: [place = 0] }) => {
+    for (let starts = 0; starts < 4; starts += 1) {
+      await cluster.server(place).end('SIGKILL');
+      cluster.start(place);
+      await pause(noise.below(1000));
+    }
     return () => undefined;
   },
   'stands still': ({ cluster, places: [place = 0] }) => {
@@ -61,8 +77,32 @@ const faults: Readonly<Record<string, Fault>> = {
   },
 };
 
+const failingDisk: Fault = async ({ cluster, places: [place = 0] }) => {
+  await cluster.healthy();
+  const server = cluster.server(place);
+  expect(await failWrites(server), server.output).toEqual({ code: 1, signal: null });
+  expect(server.output).toMatch(/a write to \S+ failed: EIO/);
+  expect(server.output).not.toMatch(/^ +at |undefined/m);
+  return () => undefined;
+};
+
+/** Of the first server. */
+function fullDisk(disk: string): Fault {
+  return async ({ cluster }) => {
+    await cluster.healthy();
+    const makeRoom = fill(disk);
+    const client = cluster.client();
+    for (let n = 0; n < BALLAST_VALUES && !(await cluster.server(0).status()).diskStalled; n += 1)
+      await client.put('ballast', 'v'.repeat(256 * 1024), 15_000);
+    return () => {
+      expect(cluster.server(0).alive, cluster.server(0).output).toBe(true);
+      makeRoom();
+    };
+  };
+}
+
 const seeds = Array.from({ length: COMBINATIONS }, (_, place) => place + 1);
-const { chosen, meta } = sampleOf('combinations of faults on real servers', seeds, { quick: 8, change: 4 });
+const { chosen, meta } = sampleOf('combinations of faults on real servers', seeds, { quick: 8 });
 
 it.concurrent.each(chosen)('combination %i', { meta }, endureFaults);
 
@@ -91,18 +131,25 @@ async function endure(seed: number, bench: Bench): Promise<void> {
     bench,
     cluster.addresses.map(({ port }) => port),
   );
+  const disk = smallDisk(bench, `node-${cluster.address(0).port}`, DISK_MIB);
+  const possible: Record<string, Fault> = { ...faults };
+  if (disk !== undefined) possible['full disk'] = fullDisk(disk);
+  if (disk !== undefined && whyNoTrace() === undefined) possible['failing disk'] = failingDisk;
   cluster.startAll();
   await cluster.healthy();
-  const load = new RecordedLoad(Array.from({ length: CLIENTS }, () => cluster.client()));
+  const load = new RecordedLoad(
+    Array.from({ length: CLIENTS }, () => cluster.client()),
+    { pauseMs: THINK_MS },
+  );
   await load.progress(HEALED_OPERATIONS);
-  const names = Object.keys(faults);
+  const names = Object.keys(possible);
   const done: string[] = [];
   for (const endMs = performance.now() + FAULTS_MS; performance.now() < endMs;) {
     const name = names[noise.below(names.length)] as string;
     const first = noise.below(cluster.servers.length);
     const places = [...cluster.servers.keys()].map((place) => (place + first) % cluster.servers.length);
     done.push(`${name} ${places[0]}`);
-    const end = (faults[name] as Fault)({ cluster, links, places });
+    const end = await (possible[name] as Fault)({ cluster, links, places, noise });
     await pause(between(FAULT_MS));
     end();
     for (const [place, server] of cluster.servers.entries()) if (!server.alive) cluster.start(place);
@@ -115,5 +162,7 @@ async function endure(seed: number, bench: Bench): Promise<void> {
   const story = [`seed ${seed}: ${done.join(', ')}`, ...findings.map(({ explanation }) => explanation)].join('\n');
   expect(verdict, story).toBe('linearizable');
   await cluster.caughtUp();
-  print(`seed ${seed}, ${cluster.servers.length} servers: ${load.calls.length} operations under ${done.length} faults`);
+  print(
+    `seed ${seed}, ${cluster.servers.length} servers: ${load.calls.length} operations under ${done.length} faults: ${done.join(', ')}`,
+  );
 }

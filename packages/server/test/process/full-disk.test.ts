@@ -2,14 +2,13 @@
  * A disk without room: a server writes nothing, lets others lead, and goes on by itself once there is room. Where files may not grow, which
  * no room would change, the process stops and says why. Nothing is acknowledged that is not on disk.
  */
-import { spawnSync } from 'node:child_process';
-import { mkdirSync, rmSync, statfsSync, writeFileSync } from 'node:fs';
+import { rmSync, statfsSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { expect, it } from 'vitest';
-import type { Bench } from './support/bench.ts';
 import { testBench } from './support/bench.ts';
 import { Cluster } from './support/cluster.ts';
 import { until } from './support/deadline.ts';
+import { smallDisk } from './support/disks.ts';
 import { missing } from './support/load.ts';
 import { print } from './support/print.ts';
 
@@ -70,7 +69,7 @@ it('that is full for a while: the server stays, others lead, and it writes again
   skip,
 }) => {
   const bench = testBench();
-  const disk = smallDisk(bench);
+  const disk = smallDisk(bench, 'small-disk', 64);
   if (disk === undefined) return skip('only root may mount a small disk');
   const cluster = await Cluster.plan(bench, 3, ['--partitions', '2']);
   cluster.start(0);
@@ -106,14 +105,3 @@ it('that is full for a while: the server stays, others lead, and it writes again
   expect(full.alive).toBe(true);
   expect(await missing(cluster.client(), acked)).toEqual([]);
 });
-
-/** Undefined where this user may not have one. */
-function smallDisk(bench: Bench): string | undefined {
-  const disk = bench.directory('small-disk');
-  mkdirSync(disk, { recursive: true });
-  const { status } = spawnSync('mount', ['-t', 'tmpfs', '-o', 'size=64m', 'none', disk]);
-  if (status !== 0) return undefined;
-  // Its server still runs then.
-  bench.atEnd(() => void spawnSync('umount', ['--lazy', disk]));
-  return disk;
-}

@@ -18,10 +18,16 @@ const PAUSE_MS = 20;
 /** At most one fault in this time. */
 const PERIOD_MS = 1000;
 const STANDSTILL_MS: readonly [min: number, max: number] = minutes > 0 ? [3000, 10_000] : [1000, 2000];
-/** On a machine that is busy with other work it may take several times as long as docs/evidence.md has it. */
-const WAIT_MS_MAX = 4000;
+/** A soak has the machine for itself. Beside other tests it may take several times as long. */
+const waitMsMax = (alone: number): number => (minutes > 0 ? alone : 4000);
 
-it.each(['SIGKILL', 'SIGSTOP'] as const)('%s', { timeout: (SECONDS + 120) * 1000 }, async (signal) => {
+const cases = [
+  { name: 'SIGKILL', signal: 'SIGKILL', longestMsMax: waitMsMax(500) },
+  { name: 'SIGSTOP', signal: 'SIGSTOP', longestMsMax: waitMsMax(600) },
+  { name: 'kills that wait for nobody', signal: 'SIGKILL', longestMsMax: undefined },
+] as const;
+
+it.each(cases)('$name', { timeout: (SECONDS + 120) * 1000 }, async ({ name, signal, longestMsMax }) => {
   const bench = testBench();
   const cluster = await Cluster.form(bench, 3);
   const noise = new Noise(1);
@@ -42,14 +48,25 @@ it.each(['SIGKILL', 'SIGSTOP'] as const)('%s', { timeout: (SECONDS + 120) * 1000
       await pause(STANDSTILL_MS[0] + noise.below(STANDSTILL_MS[1] - STANDSTILL_MS[0]));
       server.signal('SIGCONT');
     }
+    if (longestMsMax === undefined) {
+      await pause(noise.below(2 * PERIOD_MS));
+      continue;
+    }
     await cluster.healthy();
     await pause(Math.max(0, nextMs - performance.now()));
   }
+  await cluster.healthy();
+  await load.progress(4 * CLIENTS);
   await load.stop();
   const { verdict, findings } = checkHistory(load.calls);
   expect(verdict, findings.map(({ explanation }) => explanation).join('\n')).toBe('linearizable');
   const longestMs = Math.round(load.longestMs);
-  print(`${signal} ${faults} times: ${load.calls.length} operations, the longest took ${longestMs} ms`);
-  expect(longestMs).toBeLessThan(WAIT_MS_MAX);
+  print(
+    `${name}, ${faults} times: ${load.calls.length} operations, ${load.unanswered} without an answer, the longest took ${longestMs} ms`,
+  );
+  if (longestMsMax !== undefined) {
+    expect(load.unanswered).toBe(0);
+    expect(longestMs).toBeLessThanOrEqual(longestMsMax);
+  }
   await cluster.caughtUp();
 });

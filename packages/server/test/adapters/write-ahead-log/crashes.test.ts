@@ -2,8 +2,11 @@
  * Random work on a simulated directory: whatever happens to the process, the machine and single calls, and whenever, what was
  * acknowledged is there, the commit that was under way is there as a whole or not at all, and what was read once stays.
  */
+import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
 import { Noise } from '@kvorum/testing';
-import { expect, it } from 'vitest';
+import { expect, it, onTestFinished } from 'vitest';
 import type { KnownLog } from '../../../src/adapters/storage/write-ahead-log/recovery.ts';
 import { WriteAheadLog } from '../../../src/adapters/storage/write-ahead-log/write-ahead-log.ts';
 import { GROUPS, LogModel, showStored, someWrites } from './log-model.ts';
@@ -16,7 +19,7 @@ const LIVES = 6;
 const COMMITS = 60;
 
 /** Works on one directory through several lives of a process. Throws when the log is not what it must be. */
-async function live(seed: number, lie?: Lie): Promise<void> {
+async function live(seed: number, lie?: Lie, Log = WriteAheadLog): Promise<void> {
   const noise = new Noise(seed);
   const directory = new SimulatedDirectory(noise);
   /** What was noted of the log, some time ago. */
@@ -33,7 +36,7 @@ async function live(seed: number, lie?: Lie): Promise<void> {
           return 'ended';
         },
       );
-    const log = await attempt(WriteAheadLog.open(files, { known, newId: 1 + life, segmentBytes: SEGMENT_BYTES }));
+    const log = await attempt(Log.open(files, { known, newId: 1 + life, segmentBytes: SEGMENT_BYTES }));
     if (log !== 'ended') {
       known ??= log.known;
       const found = GROUPS.map((group) => showStored(log.read(group)));
@@ -72,4 +75,38 @@ it.each<Lie>(['writes', 'names'])('a disk is found out that does not sync %s', a
     for (let seed = 1; seed <= 100; seed += 1) await live(seed, lie);
   };
   await expect(all()).rejects.toThrow();
+});
+
+/** A copy of the compiled log with one text in place of another. */
+async function logWith(find: string, replace: string): Promise<typeof WriteAheadLog> {
+  const compiled = new URL('../../../dist/adapters/storage/write-ahead-log/', import.meta.url);
+  const common = new URL('../../../../common/dist/index.js', import.meta.url);
+  const copy = mkdtempSync(path.join(tmpdir(), 'kvorum-planted-'));
+  onTestFinished(() => rmSync(copy, { recursive: true }));
+  let places = 0;
+  for (const name of readdirSync(compiled).filter((each) => each.endsWith('.js'))) {
+    const parts = readFileSync(new URL(name, compiled), 'utf8').split(find);
+    places += parts.length - 1;
+    const text = parts
+      .join(replace)
+      .replaceAll('@kvorum/common', common.href)
+      .replace(/^\/\/# source.*/m, '');
+    writeFileSync(path.join(copy, name), text.replaceAll(/(?<=from ["'])\.\.\//g, `${compiled.href}../`));
+  }
+  expect(places).toBe(1);
+  return ((await import(path.join(copy, 'write-ahead-log.js'))) as { WriteAheadLog: typeof WriteAheadLog })
+    .WriteAheadLog;
+}
+
+it.each([
+  ['a segment is recycled too early', 'this.#oldest < oldest;', 'this.#oldest <= oldest && this.#oldest < segment;'],
+  ['the tail is cut too far', 'end: replayed.end,', 'end: replayed.last ?? replayed.end,'],
+  ['the name of a new segment is not synced', 'await this.#files.syncNames();', ''],
+  ['what a start has read is not synced', 'await secure(files, read, replayed);', ''],
+])('a planted bug is found out: %s', async (_, find, replace) => {
+  const Log = await logWith(find, replace);
+  const all = async (): Promise<void> => {
+    for (let seed = 1; seed <= SEEDS; seed += 1) await live(seed, undefined, Log);
+  };
+  await expect(all()).rejects.toThrow(/is missing|are missing|is damaged|instead of/);
 });

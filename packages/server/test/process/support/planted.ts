@@ -30,6 +30,23 @@ export function planted({ module, find, replace }: PlantedBug): readonly string[
   return ['--import', asModule(register)];
 }
 
+/** What Node.js is started with, so that it is killed before so many changes to files and their names are made. Zeros are no change. */
+export function killedAtChange(change: number): readonly string[] {
+  const source = `
+    import fs from 'node:fs';
+    import { syncBuiltinESMExports } from 'node:module';
+    let changes = 0;
+    for (const [of, name] of [[fs, 'write'], [fs, 'renameSync'], [fs, 'mkdirSync'], [fs.promises, 'rename'], [fs.promises, 'unlink']]) {
+      const call = of[name];
+      of[name] = (...args) => {
+        if ((name !== 'write' || args[1].some(Boolean)) && ++changes === ${change}) process.kill(process.pid, 'SIGKILL');
+        return call(...args);
+      };
+    }
+    syncBuiltinESMExports();`;
+  return ['--import', asModule(source)];
+}
+
 function asModule(source: string): string {
   return `data:text/javascript,${encodeURIComponent(source)}`;
 }

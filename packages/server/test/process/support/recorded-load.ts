@@ -12,8 +12,9 @@ export class RecordedLoad {
   readonly #workers: Promise<void>[];
   readonly #pauseMs: number;
   readonly #keys: number;
-  /** Of an operation that was answered, with how long that took. */
+  /** How long an operation took at most, answered or not. */
   longestMs = 0;
+  unanswered = 0;
   #stopping = false;
   #order = 0;
   #lastClient = 0;
@@ -58,22 +59,24 @@ export class RecordedLoad {
           const result = version === undefined ? 'unknown' : { version };
           this.calls.push({ ...call(returned), kind: 'put', value, result });
           if (version === undefined) id = this.#newClient();
-          else this.#onAnswer(startMs);
+          this.#onEnd(startMs, version !== undefined);
         } else {
           const found = await client.get(key, OPERATION_MS_MAX);
           const result = { value: found?.value, version: found?.version };
           this.calls.push({ ...call(this.#tick()), kind: 'get', result });
-          this.#onAnswer(startMs);
+          this.#onEnd(startMs, true);
         }
       } catch {
-        // A read without an answer tells nothing.
+        // A read without an answer has no place in the history.
+        this.#onEnd(startMs, false);
       }
       if (this.#pauseMs > 0) await pause(this.#pauseMs);
     }
   }
 
-  #onAnswer(startMs: number): void {
-    this.#answered += 1;
+  #onEnd(startMs: number, isAnswered: boolean): void {
+    if (isAnswered) this.#answered += 1;
+    else this.unanswered += 1;
     this.longestMs = Math.max(this.longestMs, performance.now() - startMs);
   }
 
