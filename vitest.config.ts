@@ -9,9 +9,15 @@ const conditions = ['kvorum-source'];
 const PROCESS_TESTS = 'packages/*/test/process/**/*.test.ts';
 /** Those with bounds on real time, which would tell nothing beside others. */
 const TIMED_TESTS = [
-  ...['failover', 'formation-time', 'many-connections', 'partial-partitions', 'six-nodes', 'slow-consumer'].map(
-    (name) => `packages/server/test/process/${name}.test.ts`,
-  ),
+  ...[
+    'failover',
+    'formation-time',
+    'many-connections',
+    'much-load',
+    'partial-partitions',
+    'six-nodes',
+    'slow-consumer',
+  ].map((name) => `packages/server/test/process/${name}.test.ts`),
   'simulations/test/report/page-speed.test.ts',
 ];
 const BROWSER_TESTS = ['page', 'page-speed', 'comparison'].map((name) => `simulations/test/report/${name}.test.ts`);

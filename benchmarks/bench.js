@@ -44,7 +44,7 @@ const flags = new Command('npm run bench --')
   .option('--partitions <list>', 'groups that the keys are spread over', numbers(1, PARTITIONS_MAX), [12])
   .option('--against <stores>', 'etcd, redis: the same load for them, in turns', names(['etcd', 'redis']), [])
   .option('--turns <n>', 'of each row', positiveInteger, 5)
-  .option('--turn-ms <ms>', 'how long each is', positiveInteger, 1000)
+  .option('--turn-ms <ms>', 'how long each is', positiveInteger, 2000)
   .option(
     '--warm-up <seconds>',
     'of load that does not count: a process that was just started is slow',
@@ -64,7 +64,9 @@ Columns, each the median of the turns:
   client, servers µs  processor time for one: of the processes that ask, and of all servers together
   main threads        the part of it that the servers' main threads took
   wire, disk bytes    for one: over loopback, in all directions, and written to the disks of all servers
-  for a sync          operations for each commit that a server synced
+  syncs a second      commits that all servers together synced
+  for a sync          operations for each of them
+  MiB                 memory of the server that has most
   garbage             of the time, in which a server collected garbage and did nothing else`,
   )
   .allowExcessArguments(false)
@@ -110,11 +112,13 @@ print([
   'client, servers µs',
   'main threads',
   'wire, disk bytes',
+  'syncs a second',
   'for a sync',
+  'MiB',
   'garbage',
   'failed',
 ]);
-print(['---', '---', ...Array(9).fill('--:')]);
+print(['---', '---', ...Array(11).fill('--:')]);
 for (const shape of combinations(dimensions, ['nodes', 'partitions', 'clients'])) await measureShape(shape);
 if (flags.json !== undefined) await writeFile(flags.json, `${JSON.stringify(rows, null, 1)}\n`);
 if (flags.chart !== undefined) await writeFile(flags.chart, chart());
@@ -139,7 +143,7 @@ async function measureShape(shape) {
   try {
     for (const name of ['kvorum', ...flags.against]) {
       const { start } = await import(`./stores/${name}.js`);
-      const store = await start(directory, shape);
+      const store = await start(directory, { ...shape, connected: shape.clients * Math.max(...flags.connected) });
       stores.push(store);
       for (const client of store.clients) drivers.push(await Driver.start(store, client, shape.clients));
     }
@@ -156,7 +160,7 @@ async function measureShape(shape) {
           ...loads[0],
           rate: undefined,
           operation,
-          outstanding: 100,
+          outstanding: 1000,
           ms: (flags.warmUp * 1000) / flags.operations.length,
         });
     let filled = '';
@@ -181,11 +185,11 @@ async function measureShape(shape) {
 async function measureLoad(drivers, shape, load) {
   const turns = drivers.map(() => []);
   // What is new about this load takes longer at first.
-  for (const driver of drivers) await driver.run(load);
+  for (const driver of drivers) await driver.measure(load, drivers.length > 1);
   for (let turn = 0; turn < flags.turns; turn += 1)
     for (let i = 0; i < drivers.length; i += 1) {
       const place = turn % 2 === 0 ? i : drivers.length - 1 - i;
-      turns[place].push(await drivers[place].measure(load));
+      turns[place].push(await drivers[place].measure(load, drivers.length > 1));
     }
   const own = turns[0];
   for (const [place, driver] of drivers.entries()) {
@@ -239,7 +243,9 @@ function printRow(row) {
     `${figure(row.clientUs, 1)}, ${figure(row.serversUs, 1)}`,
     figure(row.mainThreadsUs, 1),
     `${figure(row.wireBytes)}, ${figure(row.diskBytes)}`,
+    figure(row.syncsPerSecond),
     figure(row.perSync, 1),
+    figure(row.memoryBytes / 2 ** 20),
     Number.isFinite(row.garbageShare) ? `${figure(100 * row.garbageShare, 1)} %` : '',
     [figure(row.failed), ...Object.keys(row.failures)].join(' '),
   ]);

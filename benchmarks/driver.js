@@ -3,7 +3,7 @@ import { fork, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
-import { loopbackBytes, usageOf } from './processes.js';
+import { loopbackBytes, untilQuiet, usageOf } from './processes.js';
 
 /** One or more processes that load a store with the same client. */
 export class Driver {
@@ -59,10 +59,12 @@ export class Driver {
     };
   }
 
-  async measure(load) {
+  /** `settles`: what the servers still do about it afterwards counts, too, and is over before another store has its turn. */
+  async measure(load, settles = false) {
     const { pids, counts = () => ({}) } = this.#store;
     const before = [pids.map(usageOf), await counts(), loopbackBytes()];
     const { latencies, tookMs, cpuUs, failed, failures } = await this.run(load);
+    if (settles && load.operation !== 'get') await untilQuiet(pids, this.#store.postponesMs);
     const after = [pids.map(usageOf), await counts(), loopbackBytes()];
     const count = latencies.length;
     const used = (figure) => after[0].reduce((sum, usage, place) => sum + usage[figure] - before[0][place][figure], 0);
@@ -77,6 +79,8 @@ export class Driver {
       diskBytes: used('writtenBytes') / count,
       wireBytes: (after[2] - before[2]) / count,
       perSync: count / (after[1].syncs - before[1].syncs),
+      syncsPerSecond: ((after[1].syncs - before[1].syncs) / tookMs) * 1000,
+      memoryBytes: Math.max(...after[0].map(({ memoryBytes }) => memoryBytes)),
       garbageShare: (after[1].collectedMs - before[1].collectedMs) / tookMs / pids.length,
       failed,
       failures,

@@ -10,21 +10,27 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import {
+  decodeReplies,
   decodeRequests,
   defaultSettings,
+  encodeCommands,
   encodeReplies,
-  decodeReplies,
   encodeRequests,
   encodeUtf8,
   MetricsRegistry,
 } from '@kvorum/common';
 import { SequencePaxos } from '@kvorum/consensus';
-import { encodeBatch } from '@kvorum/server/core';
-import { MemoryStateStorage } from '@kvorum/testing';
+import { checkHistory } from '@kvorum/linearizability';
+import { encodeBatch, protocols } from '@kvorum/server/core';
+import { ManualClock, MemoryStateStorage } from '@kvorum/testing';
 import { openFiles } from '../packages/server/dist/adapters/storage/storage-files.js';
 import { WriteAheadLog } from '../packages/server/dist/adapters/storage/write-ahead-log/write-ahead-log.js';
+import { Gateway } from '../packages/server/dist/core/requests/gateway.js';
+import { RequestMetrics } from '../packages/server/dist/core/requests/request-metrics.js';
+import { Router } from '../packages/server/dist/core/requests/router.js';
 import { GroupState } from '../packages/server/dist/core/state/group-state.js';
 import { KeyValueMachine } from '../packages/server/dist/core/state/key-value/key-value-machine.js';
+import { World } from '../simulations/dist/world/world.js';
 
 const BATCH = 100;
 const ROUNDS = 300;
@@ -33,34 +39,40 @@ const MARGIN = 1.25;
 const GROUP = 1;
 const SESSION = 1;
 
+/** What is to be closed at the end. */
+const opened = [];
 const directory = await mkdtemp(path.join(tmpdir(), 'kvorum-micro-'));
 /** Each makes its round of a batch, and says what one command may leave. */
 const cases = {
-  'requests, encoded and decoded': { bytes: 500, round: requests() },
-  'replies, encoded and decoded': { bytes: 160, round: replies() },
+  'requests, encoded and decoded': { bytes: 260, round: requests() },
+  'replies, encoded and decoded': { bytes: 100, round: replies() },
+  'through gateway and router, and answered': { bytes: 40, round: gateway() },
   'consensus of three members': { bytes: 160, round: consensus() },
   // Half of it is the memory of the changes, which outgrew its place again and again.
-  'applied to the state': { bytes: 850, round: applied(() => undefined) },
-  'applied, and made records of': { bytes: 2000, round: applied(takeRecords) },
+  'applied to the state': { bytes: 700, round: applied(() => undefined) },
+  'applied, and made records of': { bytes: 1500, round: applied(takeRecords) },
   'synced to the log': { bytes: 200, round: await log() },
+  'checked for linearizability': { bytes: 2100, round: checked() },
+  'simulated, from the client to three disks and back': { bytes: 10_000, rounds: 100, round: simulated() },
 };
 
 let isTooMuch = false;
 print(['part', 'a second', 'bytes left', 'allowed']);
 print(['---', '--:', '--:', '--:']);
-for (const [name, { bytes: allowed, round }] of Object.entries(cases)) {
+for (const [name, { bytes: allowed, rounds = ROUNDS, round }] of Object.entries(cases)) {
   for (let i = 0; i < ROUNDS; i += 1) await round();
   globalThis.gc();
   // What buffers had is given back a moment later.
   await delay(20);
   const before = memory();
   const startMs = performance.now();
-  for (let i = 0; i < ROUNDS; i += 1) await round();
+  for (let i = 0; i < rounds; i += 1) await round();
   const seconds = (performance.now() - startMs) / 1000;
-  const bytes = (memory() - before) / ROUNDS / BATCH;
+  const bytes = (memory() - before) / rounds / BATCH;
   isTooMuch ||= bytes > allowed * MARGIN;
-  print([name, number((ROUNDS * BATCH) / seconds), number(bytes), number(allowed)]);
+  print([name, number((rounds * BATCH) / seconds), number(bytes), number(allowed)]);
 }
+for (const each of opened) await each.close();
 await rm(directory, { recursive: true, force: true });
 if (process.argv.includes('--check') && isTooMuch) {
   process.stderr.write('a part leaves more than it is allowed to: say why in benchmarks/micro.js, or mend it\n');
@@ -80,15 +92,91 @@ function numbered(round) {
   }));
 }
 
+function requestFrame(id, commands) {
+  const request = {
+    type: 'execute',
+    group: GROUP,
+    session: SESSION,
+    floor: 1,
+    after: 0,
+    commands: encodeCommands(commands),
+  };
+  return encodeRequests([{ id, body: { type: 'group', forward: false, request } }]);
+}
+
 function requests() {
-  const request = { type: 'execute', group: GROUP, session: SESSION, floor: 1, after: 0, commands: numbered(0) };
-  return () => decodeRequests(encodeRequests([{ id: 1, body: { type: 'group', forward: false, request } }]));
+  const commands = numbered(0);
+  return () => decodeRequests(requestFrame(1, commands));
+}
+
+function written() {
+  const results = Array.from({ length: BATCH }, (_, place) => ({ type: 'written', version: 1000 + place }));
+  return { type: 'results', results, served: { node: 1, ballot: 1, revision: 2000 } };
 }
 
 function replies() {
-  const results = Array.from({ length: BATCH }, (_, place) => ({ type: 'written', version: 1000 + place }));
-  const body = { type: 'results', results, served: { node: 1, ballot: 1, revision: 2000 } };
+  const body = written();
   return () => decodeReplies(encodeReplies([{ id: 1, body }]));
+}
+
+/** The replica answers at once. */
+function gateway() {
+  const [clock, reply, settings] = [new ManualClock(), written(), defaultSettings];
+  const layout = { routing: 'tag', groups: [0, GROUP].map((id) => ({ id, protocol: 'sequence-paxos', members: [1] })) };
+  let served = 0;
+  const submit = (_, waiter) => {
+    served += 1;
+    waiter.reply(reply);
+  };
+  const router = new Router({
+    self: 1,
+    incarnation: 1,
+    clock,
+    settings,
+    protocols,
+    layout: () => layout,
+    replica: () => ({ serves: true, submit }),
+  });
+  const measures = { clock, requests: new RequestMetrics(new MetricsRegistry()) };
+  const gateway = new Gateway(
+    ({ request }, responder) => router.submit(request, false, responder),
+    () => undefined,
+    settings.limits,
+    measures,
+  );
+  const link = gateway.open({ send: () => undefined, backlogBytes: () => 0 });
+  const frames = Array.from({ length: 2 * ROUNDS }, (_, round) => requestFrame(round, numbered(round)));
+  return () => {
+    const before = served;
+    gateway.onFrame(link, frames[served]);
+    gateway.flush();
+    if (served === before) throw new Error('the request did not reach the replica');
+  };
+}
+
+/** Four clients at one key at a time. */
+function checked() {
+  const calls = Array.from({ length: BATCH }, (_, place) => {
+    const [invokedAt, returnedAt] = [2 * place, 2 * place + 7];
+    const when = { invokedAt, returnedAt, order: [invokedAt, returnedAt] };
+    return { client: place % 4, key: 'key', ...when, kind: 'put', value: `${place}`, result: { version: place + 1 } };
+  });
+  return () => {
+    if (checkHistory(calls).verdict !== 'linearizable') throw new Error('the history is linearizable');
+  };
+}
+
+function simulated() {
+  const world = new World({ seed: 1, nodes: 3, partitions: 1, replication: 3 });
+  world.startAll();
+  const { core } = world.client();
+  const commands = numbered(0);
+  return () => {
+    let done = 0;
+    const count = (outcome) => (done += outcome.type === 'result' ? 1 : 0);
+    for (const { command } of commands) core.submit(command, 5000, count);
+    if (!world.runUntil(() => done === BATCH, 5000)) throw new Error('the simulated puts were not answered');
+  };
 }
 
 /** Messages arrive and writes are done at once. */
@@ -136,7 +224,7 @@ function applied(then) {
       session: SESSION,
       floor: 1 + round * BATCH,
       after: 0,
-      commands: numbered(round),
+      commands: encodeCommands(numbered(round)),
     };
     return encodeBatch({ ...elapsed, commands: [execute] });
   });
@@ -157,6 +245,7 @@ async function log() {
   const files = openFiles(path.join(directory, 'log'));
   const { logSegmentBytes: segmentBytes } = defaultSettings.limits;
   const log = await WriteAheadLog.open(files, { known: undefined, newId: 1, segmentBytes });
+  opened.push(log);
   const entries = [{ kind: 'command', payload: new Uint8Array(120 * BATCH) }];
   let from = 0;
   return () => {

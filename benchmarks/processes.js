@@ -1,5 +1,6 @@
 /** What processes have used since they were started, as Linux counts it. */
 import { readFileSync } from 'node:fs';
+import { setTimeout as delay } from 'node:timers/promises';
 
 /** Processor time comes in hundredths of a second. */
 const TICK_US = 10_000;
@@ -14,6 +15,17 @@ export function usageOf(pid) {
     writtenBytes: Number(/^write_bytes: (\d+)/m.exec(read('io'))[1]),
     memoryBytes: Number(/^VmRSS:\s+(\d+)/m.exec(read('status'))[1]) * 1024,
   };
+}
+
+/** Waits for so long, and then until the processes use less than a fifth of a core together; five seconds at most. */
+export async function untilQuiet(pids, atLeastMs = 0) {
+  const usedUs = () => pids.map(usageOf).reduce((sum, { mainUs, othersUs }) => sum + mainUs + othersUs, 0);
+  await delay(atLeastMs);
+  for (let looks = 0; looks < 25; looks += 1) {
+    const before = usedUs();
+    await delay(200);
+    if (usedUs() - before < 40_000) return;
+  }
 }
 
 function ticksOf(stat) {

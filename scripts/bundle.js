@@ -14,19 +14,16 @@ const program = fileURLToPath(new URL('../packages/kvorum/', import.meta.url));
 const directory = path.join(program, 'bundle');
 
 rmSync(directory, { recursive: true, force: true });
-const bundle = await rolldown({
-  input: path.join(program, 'dist/main.js'),
-  platform: 'node',
-  // What a package has for `require` may load its parts by names that nobody can know before.
-  resolve: { mainFields: ['module', 'main'] },
-});
-const { output } = await bundle.write({
-  dir: directory,
-  format: 'cjs',
-  entryFileNames: '[name].cjs',
-  chunkFileNames: '[name]-[hash].cjs',
-});
-await bundle.close();
+/** The server has a bundle of its own, with all that a request passes in one file: V8 does not inline what is called through another file's exports. */
+const SERVER = '@kvorum/server/dist/main.js';
+const output = [
+  ...(await bundle('main', path.join(program, 'dist/main.js'))),
+  ...(await bundle('server', fileURLToPath(import.meta.resolve(SERVER)), {
+    groups: [
+      { name: 'node', test: /packages\/(?:common\/dist|consensus\/dist|server\/dist\/(?:core|adapters\/storage))\// },
+    ],
+  })),
+];
 
 for (const { fileName } of output) {
   const file = path.join(directory, fileName);
@@ -43,6 +40,24 @@ const folders = output.flatMap(({ moduleIds = [] }) =>
 );
 const licenses = [...new Set(folders)].flatMap((folder) => (folder === undefined ? [] : licenseOf(folder))).sort();
 writeFileSync(path.join(directory, 'LICENSES'), licenses.join(`\n${'-'.repeat(80)}\n\n`));
+
+async function bundle(name, input, codeSplitting) {
+  // What a package has for `require` may load its parts by names that nobody can know before.
+  const resolve = { mainFields: ['module', 'main'] };
+  const built = await rolldown({ input, platform: 'node', external: [SERVER], resolve });
+  const { output } = await built.write({
+    dir: directory,
+    format: 'cjs',
+    strict: true,
+    entryFileNames: `${name}.cjs`,
+    chunkFileNames: `${name}-[name]-[hash].cjs`,
+    paths: { [SERVER]: './server.cjs' },
+    dynamicImportInCjs: false,
+    codeSplitting,
+  });
+  await built.close();
+  return output;
+}
 
 function licenseOf(folder) {
   const { name, version, license } = JSON.parse(readFileSync(path.join(folder, 'package.json'), 'utf8'));

@@ -4,6 +4,7 @@ import { once } from 'node:events';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { connect as connectClient } from '@kvorum/client';
+import { defaultLimits, defaultTimings } from '@kvorum/common';
 import { freePorts } from '../free-ports.js';
 import { untilHealthy } from './until-healthy.js';
 
@@ -12,9 +13,10 @@ const HOST = '127.0.0.1';
 const operations = ['put', 'get', 'mixed', 'cas', 'scan'];
 
 /** `environmentOf`: variables that a server gets besides those of this process, by its place. */
-export async function start(directory, { nodes, partitions }, environmentOf = () => ({})) {
+export async function start(directory, { nodes, partitions, connected = 1 }, environmentOf = () => ({})) {
   const ports = await freePorts(nodes);
   const shape = ['--cluster-size', `${nodes}`, '--partitions', `${partitions}`, '--log-level', 'error'];
+  if (connected > defaultLimits.clientConnectionsMax) shape.push('--connections-max', `${2 * connected}`);
   const processes = ports.map((port, place) => {
     const args = ['server', '-p', `${port}`, '--data-dir', path.join(directory, `n${place + 1}`), ...shape];
     if (place > 0) args.push('-s', `${HOST}:${ports[0]}`);
@@ -27,6 +29,8 @@ export async function start(directory, { nodes, partitions }, environmentOf = ()
   return {
     pids: processes.map(({ pid }) => pid),
     clients: [{ name: 'Kvorum', module: 'kvorum', servers: ports.map((port) => `${HOST}:${port}`), operations }],
+    // A group writes its state once it has been quiet for a whole interval.
+    postponesMs: 2 * defaultTimings.flushIntervalMs,
     counts: () => countsOf(ports),
     async stop() {
       for (const server of processes) server.kill('SIGTERM');

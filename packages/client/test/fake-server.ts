@@ -11,10 +11,11 @@ import {
   answerQuery,
   applyCommand,
   bytesToMapKey,
-  mapKeyToBytes,
   CLIENT_SUBPROTOCOL,
+  decodeCommands,
   decodeRequests,
   encodeReplies,
+  mapKeyToBytes,
 } from '@kvorum/common';
 
 export interface FakeServerOptions {
@@ -127,7 +128,7 @@ export class FakeServer {
     if (request.type === 'open-session') return { type: 'session', session: 9, served };
     if (request.type === 'revision') return { type: 'revision', served };
     if (request.type !== 'execute') return { ...answerQuery(this.#records, request.query), served };
-    const results = request.commands.map(({ command }) => {
+    const results = decodeCommands(request.commands).map(({ command }) => {
       const result = applyCommand(this.#records, command, this.#version + 1);
       if (result.type !== 'mismatch') this.#version += 1;
       return result;

@@ -105,7 +105,7 @@ test('nobody listens', async () => {
 });
 
 test('another protocol version', async () => {
-  const chosen = await start({ subprotocol: 'kvorum.client.9' });
+  const chosen = await start({ subprotocol: 'kvorum.client.99' });
   expect(await troubleWith(chosen.address)).toMatch(`another protocol version than ${CLIENT_SUBPROTOCOL}`);
   const refused = await start({ httpStatus: '426 Upgrade Required' });
   expect(await troubleWith(refused.address)).toBe(

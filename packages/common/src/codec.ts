@@ -4,6 +4,7 @@
  * Decoding is the validation of what comes from outside: every read is bounded by the bytes that are there, every
  * length and number by a limit the caller names, so that a hostile frame costs no more memory than its own size.
  */
+import type { Arena } from './arena.ts';
 
 /** Text encoding is a pure function of the language's hosts; only its type is missing from the ES2023 library. */
 declare const TextEncoder: new () => { encode(text: string): Uint8Array };
@@ -61,7 +62,7 @@ const SCRATCH_BYTES_MIN = 4096;
 const SCRATCH_BYTES_KEPT = 1024 * 1024;
 const SCRATCHES_KEPT = 32;
 
-const SHORT_PART = 256;
+const SHORT_PART = 40;
 
 /** Buffers of writers that have finished, for the next ones: as many as are written to at a time, one per peer and frame. */
 const spares: Uint8Array[] = [];
@@ -86,9 +87,9 @@ export class Writer {
     return this.#length;
   }
 
-  /** A copy of the bytes written. The writer is not used afterwards. */
-  finish(): Uint8Array {
-    const result = this.#bytes.slice(0, this.#length);
+  /** A copy of the bytes written, in the arena or in memory of its own. The writer is not used afterwards. */
+  finish(arena?: Arena): Uint8Array {
+    const result = arena?.copy(this.written) ?? this.#bytes.slice(0, this.#length);
     this.release();
     return result;
   }
@@ -108,6 +109,12 @@ export class Writer {
     if (this.#bytes.length <= SCRATCH_BYTES_KEPT && spares.length < SCRATCHES_KEPT) spares.push(this.#bytes);
     // Another writer may have them now.
     this.#bytes = nothing;
+  }
+
+  /** Forgets what was written behind so many bytes. */
+  truncate(length: number): this {
+    this.#length = length;
+    return this;
   }
 
   u8(value: number): this {
@@ -183,7 +190,8 @@ export class Writer {
     // To copy so few takes less time than to make a view of them.
     if (end - start > SHORT_PART) return this.raw(bytes.subarray(start, end));
     this.#reserve(end - start);
-    const [own, offset] = [this.#bytes, this.#length - start];
+    const own = this.#bytes;
+    const offset = this.#length - start;
     for (let i = start; i < end; i += 1) own[offset + i] = bytes[i] as number;
     this.#length += end - start;
     return this;
@@ -211,8 +219,10 @@ export class Writer {
   }
 
   #reserve(extra: number): void {
-    const needed = this.#length + extra;
-    if (needed <= this.#bytes.length) return;
+    if (this.#length + extra > this.#bytes.length) this.#grow(this.#length + extra);
+  }
+
+  #grow(needed: number): void {
     const grown = new Uint8Array(Math.max(needed, this.#bytes.length * 2));
     grown.set(this.#bytes.subarray(0, this.#length));
     this.#bytes = grown;
@@ -222,17 +232,21 @@ export class Writer {
 /** Reads values in the order they were written. Every method throws {@link DecodeError} rather than read past the end. */
 export class Reader {
   readonly #bytes: Uint8Array;
-  /** What they are a view of, from where on. */
-  readonly #buffer: ArrayBufferLike;
-  readonly #byteOffset: number;
+  readonly #arena: Arena | undefined;
+  /** What they are a view of, once a view is asked for: V8 moves a short array out of its heap to tell. */
+  #buffer: ArrayBufferLike | undefined;
   #offset: number;
 
-  /** `from`: where it begins. */
-  constructor(bytes: Uint8Array, from = 0) {
+  /** `from`: where it begins. `arena`: for the copies that `keptBytes` makes. */
+  constructor(bytes: Uint8Array, from = 0, arena?: Arena) {
     this.#bytes = bytes;
-    this.#buffer = bytes.buffer;
-    this.#byteOffset = bytes.byteOffset;
+    this.#arena = arena;
     this.#offset = from;
+  }
+
+  /** Of the next byte. */
+  get offset(): number {
+    return this.#offset;
   }
 
   get remaining(): number {
@@ -277,9 +291,12 @@ export class Reader {
 
   uint(max: number = Number.MAX_SAFE_INTEGER): number {
     // Most have one byte. Four fit into a small integer, and few numbers have more.
-    let value = this.u8();
-    if (value < 0x80) return atMost(value, max);
-    value &= 0x7f;
+    const first = this.u8();
+    return first < 0x80 ? atMost(first, max) : this.#longUint(first, max);
+  }
+
+  #longUint(first: number, max: number): number {
+    let value = first & 0x7f;
     for (let shift = 7; shift < 28; shift += 7) {
       const byte = this.u8();
       value |= (byte & 0x7f) << shift;
@@ -298,6 +315,19 @@ export class Reader {
     return this.raw(this.uint(maxBytes));
   }
 
+  /** As `bytes`, a copy. */
+  keptBytes(maxBytes: number): Uint8Array {
+    const view = this.bytes(maxBytes);
+    return this.#arena?.copy(view) ?? copyBytes(view);
+  }
+
+  /** Passes over what `bytes` would read, and returns its length. */
+  skipBytes(maxBytes: number): number {
+    const length = this.uint(maxBytes);
+    this.#take(length);
+    return length;
+  }
+
   /** As `bytes`; where they are the same as `before`, it is `before` itself. */
   bytesOr(before: Uint8Array | undefined, maxBytes: number): Uint8Array {
     const length = this.uint(maxBytes);
@@ -307,9 +337,14 @@ export class Reader {
   }
 
   raw(length: number): Uint8Array {
-    const start = this.#take(length);
+    return this.since(this.#take(length));
+  }
+
+  /** A view of what was read from this offset on. */
+  since(start: number): Uint8Array {
+    this.#buffer ??= this.#bytes.buffer;
     // Half the time of `subarray`, and never a Buffer.
-    return new Uint8Array(this.#buffer, this.#byteOffset + start, length);
+    return new Uint8Array(this.#buffer, this.#bytes.byteOffset + start, this.#offset - start);
   }
 
   /** A view of what was written between `beginSized` and `endSized`. */
@@ -376,8 +411,8 @@ export function mapKeyToBytes(key: string): Uint8Array {
 }
 
 /** Reads a whole value, which begins there, and insists that nothing follows it. */
-export function decodeAll<T>(bytes: Uint8Array, read: (reader: Reader) => T, from = 0): T {
-  const reader = new Reader(bytes, from);
+export function decodeAll<T>(bytes: Uint8Array, read: (reader: Reader) => T, from = 0, arena?: Arena): T {
+  const reader = new Reader(bytes, from, arena);
   const value = read(reader);
   reader.end();
   return value;

@@ -23,6 +23,9 @@ export const defaultLimits = {
   valueBytesMax: 1024 * 1024,
   /** Unanswered requests of one client connection; the ones above are refused as busy. */
   requestsPerConnectionMax: 8192,
+  /** What the unanswered commands of one connection weigh, and those of all together; more are refused as busy. */
+  pendingBytesPerConnectionMax: 16 * 1024 * 1024,
+  pendingBytesPerNodeMax: 64 * 1024 * 1024,
   /** Client connections of one node; the ones above are refused with a reason. */
   clientConnectionsMax: 4096,
   /** Replies that a client has not taken off its connection; above it the connection is closed. */
@@ -56,6 +59,8 @@ export const defaultLimits = {
    * each write cheaper, since many keys change again, and a restart slower, which applies it again.
    */
   flushBytes: 4 * 1024 * 1024,
+  /** Once all groups of a node together have so much, the one that has most is written: it bounds what a restart applies, and groups take turns. */
+  flushBytesPerNode: 24 * 1024 * 1024,
   /** Records of the state storage that are in memory and its journal, before they become a file of their own. */
   memoryTableBytes: 1024 * 1024,
   /** What the state storage keeps of what was read lately, so that it need not be read again. */

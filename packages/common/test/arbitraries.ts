@@ -3,6 +3,7 @@ import fc from 'fast-check';
 import type { CheckInState, Command, CommandResult, GroupReply, GroupRequest, Layout, Served } from '../src/index.ts';
 import type { Reply, ReplyBody, Request, RequestBody } from '../src/index.ts';
 import { AGE_MS_MAX, CREDIT_BYTES_MAX, EPOCH_MAX, errorCodes, PARTITIONS_MAX } from '../src/index.ts';
+import { encodeCommands } from '../src/key-value/command-block.ts';
 
 /** Same properties, same cases on every run. */
 export const fixed = { seed: 20260101, numRuns: 300 } as const;
@@ -83,7 +84,9 @@ export const groupRequest: fc.Arbitrary<GroupRequest> = fc.oneof(
     session: uint,
     floor: uint,
     after: uint,
-    commands: fc.array(fc.record({ sequence: uint, command }), { minLength: 1, maxLength: 3 }),
+    commands: fc
+      .array(fc.record({ sequence: uint, command }), { minLength: 1, maxLength: 3 })
+      .map((commands) => encodeCommands(commands)),
   }),
   fc.record({
     type: fc.constant('read' as const),

@@ -1,11 +1,13 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import type { Reply, Request } from '../src/index.ts';
+import type { ExecuteRequest, Reply, Request } from '../src/index.ts';
 import {
   decodeAll,
+  decodeCommands,
   DecodeError,
   decodeReplies,
   decodeRequests,
+  encodeCommands,
   encodeReplies,
   encodeRequests,
   defaultLimits,
@@ -34,6 +36,7 @@ class Kinds {
     if (typeof value !== 'object' || value === null || ArrayBuffer.isView(value)) return;
     const { type } = value as { type?: string };
     if (type !== undefined) this.seen.add(type);
+    if (type === 'execute') this.note(decodeCommands((value as ExecuteRequest).commands));
     for (const inner of Object.values(value)) this.note(inner);
   }
 }
@@ -89,7 +92,7 @@ describe('requests', () => {
             session: 2,
             floor: 4,
             after: 9,
-            commands: [{ sequence: 3, command: { type: 'cas', key, expected: undefined, next: key } }],
+            commands: encodeCommands([{ sequence: 3, command: { type: 'cas', key, expected: undefined, next: key } }]),
           },
         },
       },
@@ -137,7 +140,7 @@ describe('requests', () => {
     const body = {
       type: 'group',
       forward: false,
-      request: { ...request, commands: [{ sequence: 1, command: { type: 'put', key, value } }] },
+      request: { ...request, commands: encodeCommands([{ sequence: 1, command: { type: 'put', key, value } }]) },
     } as const;
     expect(decodeRequests(encodeRequests([{ id: 1, body }]))).toHaveLength(1);
   });
@@ -197,7 +200,7 @@ describe('damaged frames', () => {
       decoded += Number(decodes(decodeReplies, noise.bytes(1 + noise.below(40))));
     }
     expect(decoded).toBeGreaterThan(200);
-    const sentRequests = fc.sample(requests, { seed: noise.next(), numRuns: 100 }).map(encodeRequests);
+    const sentRequests = fc.sample(requests, { seed: noise.next(), numRuns: 100 }).map((each) => encodeRequests(each));
     const sentReplies = fc.sample(replies, { seed: noise.next(), numRuns: 100 }).map(encodeReplies);
     for (let times = 0; times < 500; times += 1) {
       for (const frame of sentRequests) decodes(decodeRequests, noise.mutate(frame));

@@ -2,7 +2,7 @@
  * Log entries. Consensus orders them and never looks inside.
  */
 import type { Reader, Writer } from '@kvorum/common';
-import { copyBytes, FRAME_BYTES_MAX, readKind } from '@kvorum/common';
+import { FRAME_BYTES_MAX, readKind } from '@kvorum/common';
 
 export interface Entry {
   /**
@@ -28,7 +28,7 @@ export function writeEntries(writer: Writer, entries: readonly Entry[]): void {
 export function readEntries(reader: Reader): Entry[] {
   return reader.list(FRAME_BYTES_MAX, (r) => ({
     kind: readKind(r, kinds),
-    payload: copyBytes(r.bytes(FRAME_BYTES_MAX)),
+    payload: r.keptBytes(FRAME_BYTES_MAX),
   }));
 }
 

@@ -6,49 +6,54 @@ import type { NodeId } from '@kvorum/common';
 import type { Effects, LogEvent, LogTypes, Outgoing, ProposalOutcome, ReadOutcome } from './replicated-log.ts';
 
 export class Outbox<T extends LogTypes> {
-  readonly #send: Outgoing<T['message']>[] = [];
-  readonly #sendAfterPersist: Outgoing<T['message']>[] = [];
-  readonly #proposals: ProposalOutcome[] = [];
-  readonly #reads: ReadOutcome[] = [];
-  readonly #events: LogEvent[] = [];
+  // Undefined for none: most steps have nothing in most of them.
+  #send: Outgoing<T['message']>[] | undefined;
+  #sendAfterPersist: Outgoing<T['message']>[] | undefined;
+  #proposals: ProposalOutcome[] | undefined;
+  #reads: ReadOutcome[] | undefined;
+  #events: LogEvent[] | undefined;
 
   send(to: NodeId, message: T['message']): void {
-    this.#send.push({ to, message });
+    this.#send = added(this.#send, { to, message });
   }
 
   /** Leaves once everything that this step and the earlier ones persist is on disk. */
   sendAfterPersist(to: NodeId, message: T['message']): void {
-    this.#sendAfterPersist.push({ to, message });
+    this.#sendAfterPersist = added(this.#sendAfterPersist, { to, message });
   }
 
   emit(event: LogEvent): void {
-    this.#events.push(event);
+    this.#events = added(this.#events, event);
   }
 
   proposalOutcome(outcome: ProposalOutcome): void {
-    this.#proposals.push(outcome);
+    this.#proposals = added(this.#proposals, outcome);
   }
 
   readOutcome(outcome: ReadOutcome): void {
-    this.#reads.push(outcome);
+    this.#reads = added(this.#reads, outcome);
   }
 
   /** The effects of the step, with what it persists. */
   take(persist: Effects<T>['persist']): Effects<T> {
-    return {
+    const effects = {
       persist,
-      send: takeAll(this.#send),
-      sendAfterPersist: takeAll(this.#sendAfterPersist),
-      proposals: takeAll(this.#proposals),
-      reads: takeAll(this.#reads),
-      events: takeAll(this.#events),
+      send: this.#send ?? nothing,
+      sendAfterPersist: this.#sendAfterPersist ?? nothing,
+      proposals: this.#proposals ?? nothing,
+      reads: this.#reads ?? nothing,
+      events: this.#events ?? nothing,
     };
+    this.#send = this.#sendAfterPersist = this.#proposals = this.#reads = this.#events = undefined;
+    return effects;
   }
 }
 
-const nothing: readonly never[] = Object.freeze([]);
+const nothing: readonly never[] = [];
 
-/** Empties the list; most steps have nothing in most of them. */
-function takeAll<T>(list: T[]): readonly T[] {
-  return list.length === 0 ? nothing : list.splice(0);
+/** V8 makes room for 17 when one is pushed into an empty list. */
+function added<T>(list: T[] | undefined, item: T): T[] {
+  if (list === undefined) return [item];
+  list.push(item);
+  return list;
 }

@@ -6,6 +6,7 @@ import { isIPv4, isIPv6 } from 'node:net';
 import { Command, InvalidArgumentError, Option } from 'commander';
 import type { Address, NodeId } from '@kvorum/common';
 import {
+  defaultLimits,
   defaultTimings,
   isHost,
   isWildcard,
@@ -43,6 +44,8 @@ export interface ServerFlags {
   readonly electionTimeoutMs: number;
   /** What waits before it is sent to other nodes, for experiments. */
   readonly peerDelays: readonly PeerDelay[];
+  /** Of clients, at a time. */
+  readonly connectionsMax: number;
   /** `/metrics` has the coverage marks, too. */
   readonly metricsDebug?: boolean;
   readonly logLevel: LogLevel;
@@ -229,6 +232,12 @@ function createCommand(): Command {
       '--peer-delay <host:port=ms>',
       'for experiments: what is sent to that node waits so long; may be repeated (default: none)',
       peerDelay,
+    )
+    .option(
+      '--connections-max <n>',
+      'clients that may be connected at a time; each takes one of the open files that "ulimit -Hn" allows',
+      count(1_000_000),
+      defaultLimits.clientConnectionsMax,
     )
     .option('--metrics-debug', 'for those who develop Kvorum: /metrics counts rare branches of its code, too')
     .addOption(new Option('--log-level <level>', 'how much is logged, on stderr').choices(logLevels).default('info'))

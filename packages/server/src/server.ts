@@ -41,7 +41,10 @@ import type { Failure } from './start-failure.ts';
 import { describeFailure } from './start-failure.ts';
 
 const { heartbeatRoundMs, electionTimeoutMs } = flags;
-const settings = settingsWith({ timings: { heartbeatRoundMs, electionTimeoutMs } });
+const settings = settingsWith({
+  limits: { clientConnectionsMax: flags.connectionsMax },
+  timings: { heartbeatRoundMs, electionTimeoutMs },
+});
 const terminal = process.stderr.isTTY;
 const writer = createLogger({
   level: flags.logLevel,

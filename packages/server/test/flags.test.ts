@@ -52,6 +52,7 @@ describe('refuses with status 1 and a sentence', () => {
     ['--replace alone', ['--replace', 'n3'], /--replace needs -s or --seeds/],
     ['a cluster of none', ['--cluster-size', '0'], /whole number from 1 to 256/],
     ['a cluster too large', ['--cluster-size', '257'], /whole number from 1 to 256/],
+    ['no connections', ['--connections-max', '0'], /whole number from 1 to 1000000/],
     ['no partitions', ['--partitions', '0'], /whole number from 1 to 1024/],
     ['too many partitions', ['--partitions', '1025'], /whole number from 1 to 1024/],
     ['more replicas than nodes', ['--replication', '5'], /--replication 5 .*--cluster-size is 3; raise .* or lower/],

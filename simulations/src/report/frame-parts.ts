@@ -4,6 +4,7 @@
 import type { CommandOutcome, GroupReply, GroupRequest, ReplyBody, RequestBody } from '@kvorum/common';
 import {
   decodeAll,
+  decodeCommands,
   decodeReplies,
   decodeRequests,
   decodeUtf8,
@@ -115,7 +116,9 @@ function requestText(request: GroupRequest): string {
     case 'revision':
       return 'which revision is the latest?';
     case 'execute':
-      return several(request.commands.map(({ command }) => `${command.type} ${decodeUtf8(command.key)}`));
+      return several(
+        decodeCommands(request.commands).map(({ command }) => `${command.type} ${decodeUtf8(command.key)}`),
+      );
   }
 }
 

@@ -2,7 +2,7 @@
  * Somebody who asks one node, from the node's own process: what an operation takes is the servers' part alone.
  */
 import type { Command, Connection, GroupReply, GroupRequest, Query, RequestBody } from '@kvorum/common';
-import { decodeReplies, encodeRequests, isQuery } from '@kvorum/common';
+import { decodeReplies, encodeCommands, encodeRequests, isQuery } from '@kvorum/common';
 import type { ProcessId } from './network.ts';
 import type { World } from './world.ts';
 
@@ -47,7 +47,10 @@ export class DirectClient {
     this.#sequence += 1;
     const [session, sequence] = [this.#session, this.#sequence];
     const commands = [{ sequence, command: operation }];
-    this.#send({ type: 'execute', group, session, floor: sequence, after: 0, commands }, done);
+    this.#send(
+      { type: 'execute', group, session, floor: sequence, after: 0, commands: encodeCommands(commands) },
+      done,
+    );
   }
 
   #send(request: GroupRequest, done: (reply: GroupReply) => void): void {

@@ -20,11 +20,12 @@ import {
   applyCommand,
   bytesToMapKey,
   decodeAll,
+  decodeCommands,
   mapKeyToBytes,
   operationTypes,
   readCommandResult,
-  Writer,
   writeCommandResult,
+  Writer,
 } from '@kvorum/common';
 import type {
   Outcome,
@@ -145,7 +146,7 @@ export class SingleCopyReplica implements Replica {
         return { ...answer, served };
       }
       case 'execute': {
-        const results = request.commands.map(({ sequence, command }) => {
+        const results = decodeCommands(request.commands).map(({ sequence, command }) => {
           const name = `${request.session}/${sequence}`;
           return this.#answers.get(name) ?? this.#execute(name, command);
         });

@@ -1,6 +1,8 @@
 /**
  * The Clock port on the timers of Node.
  */
+// The global one is a getter, which takes as long as to read the clock.
+import { performance } from 'node:perf_hooks';
 import type { CancelTimer, Clock } from '@kvorum/common';
 
 /** What setTimeout can hold; a longer delay would fire at once. */

@@ -6,6 +6,7 @@ import type { CallOptions, GetOptions, RangeOptions, ScanOptions } from './clien
 import type { Freshness } from '../core/index.ts';
 import { fallbacks, levelNames, parseLevel } from '../core/index.ts';
 import {
+  Arena,
   bytesToMapKey,
   defaultLimits as limits,
   keysWith,
@@ -74,16 +75,34 @@ export function checkLimit(limit: unknown = Infinity): number {
   throw new KvorumError('bad-request', `limit is a whole number from 0, and this is ${describe(limit)}`);
 }
 
+/** Of keys and values while their operations are under way. */
+const arena = new Arena();
+/** Text up to that is quicker to copy than to hand to Node.js. */
+const SHORT_TEXT = 48;
+
 /** Bytes are copied: the caller may change its array while the operation is still under way. */
 function toBytes(value: unknown, what: string): Uint8Array {
   if (typeof value === 'string') {
+    const ascii = value.length <= SHORT_TEXT ? asciiBytes(value) : undefined;
+    if (ascii !== undefined) return ascii;
     // Different texts with halves of pairs would become the same bytes.
     if ((value as { isWellFormed?(): boolean }).isWellFormed?.() === false)
       throw new KvorumError('bad-request', `${what} has half of a surrogate pair, which UTF-8 cannot say; give bytes`);
     return plain(Buffer.from(value, 'utf8'));
   }
-  if (value instanceof Uint8Array) return plain(Buffer.from(value));
+  if (value instanceof Uint8Array) return arena.copy(value);
   throw new KvorumError('bad-request', `${what} must be a string or a Uint8Array, and is ${describe(value)}`);
+}
+
+/** Undefined for text with other letters. */
+function asciiBytes(text: string): Uint8Array | undefined {
+  const bytes = arena.allocate(text.length);
+  for (let i = 0; i < text.length; i += 1) {
+    const unit = text.charCodeAt(i);
+    if (unit > 0x7f) return undefined;
+    bytes[i] = unit;
+  }
+  return bytes;
 }
 
 /** A Buffer is made in memory that Node.js has ready: some of its own for each key and value would cost more than all else about it. */

@@ -46,6 +46,8 @@ const WAITING_SHARE = 0.8;
 
 const TOO_MUCH = 'this client asks for more than the cluster can do: too much waits already';
 
+type Refused = Problem & { readonly leader?: NodeId; readonly retryAfterMs?: number };
+
 const doNothing = (): void => undefined;
 
 export class ClientCore {
@@ -513,7 +515,7 @@ export class ClientCore {
     this.#attempt(task);
   }
 
-  #onRefused(task: Task, channel: GroupChannel, node: NodeId, refused: Problem & { readonly leader?: NodeId }): void {
+  #onRefused(task: Task, channel: GroupChannel, node: NodeId, refused: Refused): void {
     switch (refused.code) {
       case 'not-leader':
         if (task.freshness !== undefined) {
@@ -557,7 +559,7 @@ export class ClientCore {
         return;
       case 'busy':
         // All at once would find it busy again.
-        this.#retry(task, channel, refused.message, 'alone');
+        this.#retry(task, channel, refused.message, 'alone', refused.retryAfterMs);
         return;
       default:
         this.#fail(task, refused.code, refused.message);
@@ -578,7 +580,7 @@ export class ClientCore {
    * Tries again after a pause that grows and varies, unless the deadline comes first; together with all that wait for the same group. Each for
    * itself would be a storm of frames while nobody leads it.
    */
-  #retry(task: Task, channel: GroupChannel, trouble: string, how: 'together' | 'alone' = 'together'): void {
+  #retry(task: Task, channel: GroupChannel, trouble: string, how: 'together' | 'alone' = 'together', hintMs = 0): void {
     if (this.#ports.clock.monotonicMs() >= task.settlesFromMs) {
       if (task.weakerAtMs < Infinity) {
         this.#takeWeaker(task);
@@ -599,7 +601,7 @@ export class ClientCore {
     channel.rotation += 1;
     const tasks = [task];
     if (how === 'together') this.#retries.set(channel, tasks);
-    this.#ports.clock.setTimer(backoffMs(this.#ports, task.attempts), () => {
+    this.#ports.clock.setTimer(backoffMs(this.#ports, task.attempts, hintMs), () => {
       if (how === 'together') this.#retries.delete(channel);
       // While nobody is known to lead, each member is asked by some: one of them may stand still.
       const members = this.layout?.groups[channel.group]?.members.length ?? 1;
@@ -616,7 +618,7 @@ export class ClientCore {
     task.attempt?.cancel(task);
     task.hedge?.pending?.cancel();
     task.stopWaiting();
-    this.#waitingForLayout.delete(task);
+    if (this.#waitingForLayout.size > 0) this.#waitingForLayout.delete(task);
     if (task.window !== undefined) this.#leave(task.window, task.bytes);
     const { place } = task;
     if (place !== undefined && place.channel.session.type === 'open' && place.channel.session.id === place.session) {

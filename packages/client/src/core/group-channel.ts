@@ -73,7 +73,7 @@ export class GroupChannel {
     // Most come in their order, and need no place in a table.
     if (sequence === this.#floor) this.#floor += 1;
     else this.#settled.add(sequence);
-    while (this.#settled.delete(this.#floor)) this.#floor += 1;
+    while (this.#settled.size > 0 && this.#settled.delete(this.#floor)) this.#floor += 1;
   }
 
   sessionOpened(id: number): void {

@@ -17,7 +17,7 @@ import type {
 } from '@kvorum/common';
 import type { ClientTimings } from './timings.ts';
 import {
-  commandBytes,
+  Arena,
   DecodeError,
   decodeReplies,
   encodeRequests,
@@ -75,6 +75,9 @@ export interface ReplyStream {
 
 /** Requests are encoded up to here before a frame is cut. */
 const FRAME_BYTES_TARGET = 1024 * 1024;
+
+/** Of the frames that leave. */
+const arena = new Arena();
 
 export class NodeLink {
   readonly address: Address;
@@ -321,12 +324,12 @@ export class NodeLink {
         this.#measured = { id, askedMs: this.#clock.monotonicMs() };
       bytes += requestBytes(outstanding.body);
       if (bytes < FRAME_BYTES_TARGET && requests.length < REQUESTS_PER_FRAME_MAX) continue;
-      this.#connection?.send(encodeRequests(requests));
+      this.#connection?.send(encodeRequests(requests, arena));
       requests = [];
       bytes = 0;
     }
     this.#queue = [];
-    if (requests.length > 0) this.#connection?.send(encodeRequests(requests));
+    if (requests.length > 0) this.#connection?.send(encodeRequests(requests, arena));
   }
 }
 
@@ -339,5 +342,5 @@ function groupLed(body: RequestBody): GroupId | undefined {
 /** About how long a request is. */
 function requestBytes(body: RequestBody): number {
   if (body.type !== 'group' || body.request.type !== 'execute') return 64;
-  return body.request.commands.reduce((bytes, { command }) => bytes + commandBytes(command), 64);
+  return 64 + body.request.commands.weight;
 }

@@ -41,9 +41,10 @@ export interface Target {
   readonly forward: boolean;
 }
 
-/** A pause that grows with the attempts and varies, so that clients do not come back all at once. */
-export function backoffMs({ random, timings }: ClientPorts, attempts: number): number {
-  const ceiling = Math.min(timings.backoffMsMax, timings.backoffMsMin * 2 ** Math.min(attempts, 10));
+/** A pause that grows with the attempts and varies, so that clients do not come back all at once; as long as a node asked for at least. */
+export function backoffMs({ random, timings }: ClientPorts, attempts: number, hintMs = 0): number {
+  const grown = Math.min(timings.backoffMsMax, timings.backoffMsMin * 2 ** Math.min(attempts, 10));
+  const ceiling = Math.max(grown, 2 * hintMs);
   return ceiling / 2 + (random.nextUint32() / 2 ** 32) * (ceiling / 2);
 }
 

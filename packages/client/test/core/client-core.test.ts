@@ -1,6 +1,6 @@
 /** The engine of the client against nodes that do not answer, or know less than they will in a moment. */
 import type { Clock, ConnectionHandlers, Dialer, GroupRequest, Layout, ReplyBody } from '@kvorum/common';
-import { decodeRequests, encodeReplies, encodeUtf8 } from '@kvorum/common';
+import { decodeCommands, decodeRequests, encodeReplies, encodeUtf8 } from '@kvorum/common';
 import { describe, expect, it } from 'vitest';
 import type { Freshness, Seen } from '../../src/core/index.ts';
 import { ClientCore, defaultClientTimings } from '../../src/core/index.ts';
@@ -243,7 +243,8 @@ describe('a leader that falls silent', () => {
         const found = leader(clock.monotonicMs());
         return found === 0 ? refused('unavailable', 0) : { type: 'revision', served: { ...by, node: found } };
       }
-      const isUnanswered = request.type === 'execute' && request.commands.some(({ sequence }) => sequence > answered);
+      const isUnanswered =
+        request.type === 'execute' && decodeCommands(request.commands).some(({ sequence }) => sequence > answered);
       if (isUnanswered && node === 1) return undefined;
       return { type: 'results', results: [{ type: 'written', version: 1 }], served: by };
     };
@@ -532,4 +533,19 @@ it('keeps what is too much for its window to itself, and says in time that it wa
   expect(asked).toBe(room);
   expect(outcomes).toHaveLength(5);
   for (const outcome of outcomes) expect(outcome).toMatchObject({ code: 'busy', outcome: 'not-applied' });
+});
+
+it.each([
+  [0, 200],
+  [2 ** 31, 300],
+])('pauses for as long as a busy node says, and by chance up to as long again', (random, pauseMs) => {
+  const clock = new ManualClock();
+  const askedMs: number[] = [];
+  const busy = { type: 'refused', code: 'busy', message: 'full', leader: 0, epoch: 0, retryAfterMs: 200 } as const;
+  const { core } = answering(clock, [1], () => (askedMs.push(clock.monotonicMs()) === 1 ? busy : served(1)), {
+    random,
+  });
+  core.submit({ type: 'get', key: encodeUtf8('k') }, 5000, () => undefined);
+  clock.advance(1000);
+  expect(askedMs).toEqual([0, pauseMs]);
 });

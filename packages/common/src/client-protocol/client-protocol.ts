@@ -3,16 +3,17 @@
  * Ids grow on a connection: one that does not is a repetition, and closes it.
  * Nodes that want to join speak it too: a check-in is a request.
  */
+import type { Arena } from '../arena.ts';
 import { DecodeError, Reader, Writer } from '../codec.ts';
-import type { Answer, Command, CommandResult, Problem, Query, Version } from '../key-value/commands.ts';
+import type { CommandBlock } from '../key-value/command-block.ts';
+import { readCommandBlock, writeCommandBlock } from '../key-value/command-block.ts';
+import type { Answer, CommandResult, Problem, Query, Version } from '../key-value/commands.ts';
 import {
-  readCommand,
   readCommandResult,
   readFound,
   readKind,
   readPage,
   readQuery,
-  writeCommand,
   writeCommandResult,
   writeFound,
   writePage,
@@ -27,7 +28,7 @@ import { COMMANDS_PER_REQUEST_MAX, FRAME_BYTES_MAX, PARTITIONS_MAX, REQUESTS_PER
 
 /** Path and websocket subprotocol; another version of the protocol has another number. */
 export const CLIENT_PATH = '/client';
-export const CLIENT_PROTOCOL_VERSION = 8;
+export const CLIENT_PROTOCOL_VERSION = 9;
 export const CLIENT_SUBPROTOCOL = `kvorum.client.${CLIENT_PROTOCOL_VERSION}`;
 
 /** What a group is asked, by a client or on its behalf by another node. */
@@ -58,13 +59,7 @@ export interface ExecuteRequest {
   readonly floor: number;
   readonly after: Version;
   /** One at least; several weigh at most {@link COMMAND_BYTES_PER_REQUEST_MAX} together. */
-  readonly commands: readonly NumberedCommand[];
-}
-
-/** A command and its place in its session. */
-export interface NumberedCommand {
-  readonly sequence: number;
-  readonly command: Command;
+  readonly commands: CommandBlock;
 }
 
 export interface LocalRead {
@@ -154,6 +149,8 @@ export type GroupReply =
       readonly message: string;
       readonly leader: NodeId;
       readonly epoch: number;
+      /** With busy: it is of no use to ask again sooner, milliseconds. */
+      readonly retryAfterMs?: number;
     };
 
 export type CheckInState =
@@ -206,6 +203,9 @@ export interface Reply {
 /** The weakest bound on the age of a read: a day. */
 export const AGE_MS_MAX = 24 * 60 * 60 * 1000;
 
+/** The longest pause that a node may ask for. */
+export const RETRY_AFTER_MS_MAX = 250;
+
 /** What a client may grant at a time. */
 export const CREDIT_BYTES_MAX = 2 * 1024 * 1024;
 
@@ -224,13 +224,13 @@ const replyKinds = [
 ] as const;
 const checkInKinds = ['forming', 'member', 'spare', 'elsewhere', 'rejected', 'not-yet'] as const;
 
-export function encodeRequests(requests: readonly Request[]): Uint8Array {
+export function encodeRequests(requests: readonly Request[], arena?: Arena): Uint8Array {
   const writer = new Writer();
   for (const request of requests) {
     writer.uint(request.id).uint(request.credit ?? 0);
     writeRequestBody(writer, request.body);
   }
-  return writer.finish();
+  return writer.finish(arena);
 }
 
 /** Throws a {@link DecodeError} when the frame is not a list of requests. */
@@ -310,7 +310,7 @@ export function writeGroupRequest(writer: Writer, request: GroupRequest): void {
       return;
     case 'execute':
       writer.uint(request.session).uint(request.floor).uint(request.after);
-      writeNumberedCommands(writer, request.commands);
+      writeCommandBlock(writer, request.commands);
       return;
     case 'read':
       writeQuery(writer, request.query);
@@ -340,7 +340,7 @@ export function readGroupRequest(reader: Reader): GroupRequest {
         session: reader.uint(),
         floor: reader.uint(),
         after: reader.uint(),
-        commands: readNumberedCommands(reader),
+        commands: readCommandBlock(reader),
       };
     case 'read':
       return { type, group, query: readQuery(reader) };
@@ -352,19 +352,6 @@ export function readGroupRequest(reader: Reader): GroupRequest {
       return { type, group, floor, ageMsMax, after, query: readQuery(reader) };
     }
   }
-}
-
-export function writeNumberedCommands(writer: Writer, commands: readonly NumberedCommand[]): void {
-  writer.list(commands, (w, { sequence, command }) => {
-    w.uint(sequence);
-    writeCommand(w, command);
-  });
-}
-
-export function readNumberedCommands(reader: Reader): NumberedCommand[] {
-  const commands = reader.list(COMMANDS_PER_REQUEST_MAX, (r) => ({ sequence: r.uint(), command: readCommand(r) }));
-  if (commands.length === 0) throw new DecodeError('no command to execute');
-  return commands;
 }
 
 function writeOptionalUint(writer: Writer, value: number | undefined): void {
@@ -424,7 +411,7 @@ export function writeGroupReply(writer: Writer, reply: GroupReply): void {
       writeServed(writer, reply.served);
       return;
     case 'results':
-      writer.list(reply.results, writeCommandOutcome);
+      writeOutcomes(writer, reply.results);
       writeServed(writer, reply.served);
       return;
     case 'value':
@@ -440,6 +427,7 @@ export function writeGroupReply(writer: Writer, reply: GroupReply): void {
       return;
     case 'refused':
       writer.u8(errorCodes.indexOf(reply.code)).text(reply.message).uint(reply.leader).uint(reply.epoch);
+      writer.uint(reply.retryAfterMs ?? 0, RETRY_AFTER_MS_MAX);
       return;
   }
 }
@@ -458,21 +446,24 @@ function readReplyBody(reader: Reader): ReplyBody {
     case 'session':
       return { type, session: reader.uint(), served: readServed(reader) };
     case 'results':
-      return { type, results: reader.list(COMMANDS_PER_REQUEST_MAX, readCommandOutcome), served: readServed(reader) };
+      return { type, results: readOutcomes(reader), served: readServed(reader) };
     case 'value':
       return { type, found: readFound(reader), served: readServed(reader) };
     case 'page':
       return { type, ...readPage(reader), served: readServed(reader) };
     case 'revision':
       return { type, served: readServed(reader) };
-    case 'refused':
-      return {
+    case 'refused': {
+      const refused = {
         type,
         code: readKind(reader, errorCodes),
         message: reader.text(1024),
         leader: reader.uint(),
         epoch: reader.uint(),
       };
+      const retryAfterMs = reader.uint(RETRY_AFTER_MS_MAX);
+      return retryAfterMs === 0 ? refused : { ...refused, retryAfterMs };
+    }
     case 'layout':
       return { type, layout: reader.bool() ? readLayout(reader) : undefined };
     case 'status':
@@ -482,15 +473,32 @@ function readReplyBody(reader: Reader): ReplyBody {
   }
 }
 
-function writeCommandOutcome(writer: Writer, outcome: CommandOutcome): void {
-  writer.bool(outcome.type === 'refused');
-  if (outcome.type === 'refused') writer.u8(errorCodes.indexOf(outcome.code)).text(outcome.message);
-  else writeCommandResult(writer, outcome);
+/** How an outcome begins. Most were written with the version after that of the one before, and take that one byte. */
+const RESULT = 0;
+const REFUSED = 1;
+const WRITTEN_NEXT = 2;
+
+function writeOutcomes(writer: Writer, outcomes: readonly CommandOutcome[]): void {
+  writer.uint(outcomes.length);
+  let version = 0;
+  for (const outcome of outcomes) {
+    if (outcome.type === 'refused') writer.u8(REFUSED).u8(errorCodes.indexOf(outcome.code)).text(outcome.message);
+    else if (outcome.type === 'written' && outcome.version === version + 1) writer.u8(WRITTEN_NEXT);
+    else writeCommandResult(writer.u8(RESULT), outcome);
+    if (outcome.type === 'written') version = outcome.version;
+  }
 }
 
-function readCommandOutcome(reader: Reader): CommandOutcome {
-  if (!reader.bool()) return readCommandResult(reader);
-  return { type: 'refused', code: readKind(reader, errorCodes), message: reader.text(1024) };
+function readOutcomes(reader: Reader): CommandOutcome[] {
+  let version = 0;
+  return reader.list(COMMANDS_PER_REQUEST_MAX, (): CommandOutcome => {
+    const kind = reader.uint(version < Number.MAX_SAFE_INTEGER ? WRITTEN_NEXT : REFUSED);
+    if (kind === REFUSED) return { type: 'refused', code: readKind(reader, errorCodes), message: reader.text(1024) };
+    const result: CommandResult =
+      kind === RESULT ? readCommandResult(reader) : { type: 'written', version: version + 1 };
+    if (result.type === 'written') version = result.version;
+    return result;
+  });
 }
 
 function writeServed(writer: Writer, { node, ballot, revision, ageMs }: Served): void {

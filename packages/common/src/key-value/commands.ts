@@ -145,14 +145,16 @@ type KeyLimits = Pick<Limits, 'keyBytesMax' | 'valueBytesMax'>;
 
 interface CommandDefinition<C> extends OperationDefinition<C> {
   write(writer: Writer, command: C): void;
-  /** What stands behind the key. One object, made at once: every command is read several times on its way. */
+  /** What stands behind the key. */
   read(reader: Reader, key: Uint8Array): C;
+  /** Passes over the same, and returns the bytes of its values together. */
+  skip(reader: Reader): number;
   apply(records: Records, command: C, version: Version): CommandResult;
 }
 
 interface QueryDefinition<Q> extends OperationDefinition<Q> {
   write(writer: Writer, query: Q): void;
-  read(reader: Reader): Omit<Q, 'type' | 'key'>;
+  read(reader: Reader, key: Uint8Array): Q;
   answer(records: OrderedRecords, query: Q): Answer;
 }
 
@@ -161,6 +163,7 @@ const commands: { readonly [T in keyof CommandFields]: CommandDefinition<Command
     tag: 0,
     write: (writer, { value }) => void writer.bytes(value),
     read: (reader, key) => ({ type: 'put', key, value: reader.bytes(anyBytes) }),
+    skip: (reader) => reader.skipBytes(anyBytes),
     values: ({ value }) => [value],
     apply: (records, { key, value }, version) => written(records, key, version, value),
   },
@@ -171,6 +174,7 @@ const commands: { readonly [T in keyof CommandFields]: CommandDefinition<Command
       writer.bytes(next);
     },
     read: (reader, key) => ({ type: 'cas', key, expected: readOptionalBytes(reader), next: reader.bytes(anyBytes) }),
+    skip: (reader) => (reader.bool() ? reader.skipBytes(anyBytes) : 0) + reader.skipBytes(anyBytes),
     values: ({ expected, next }) => [expected, next],
     apply: (records, { key, expected, next }, version) => {
       const found = records.get(key);
@@ -183,6 +187,10 @@ const commands: { readonly [T in keyof CommandFields]: CommandDefinition<Command
     read: (reader, key) => {
       return { type: 'cas-version', key, expectedVersion: reader.uint(), next: reader.bytes(anyBytes) };
     },
+    skip: (reader) => {
+      reader.uint();
+      return reader.skipBytes(anyBytes);
+    },
     values: ({ next }) => [next],
     apply: (records, { key, expectedVersion, next }, version) => {
       const found = records.get(key);
@@ -193,6 +201,7 @@ const commands: { readonly [T in keyof CommandFields]: CommandDefinition<Command
     tag: 3,
     write: () => undefined,
     read: (_, key) => ({ type: 'delete', key }),
+    skip: () => 0,
     values: () => [],
     apply: (records, { key }, version) => {
       if (records.get(key) === undefined) return { type: 'deleted', existed: false, version: 0 };
@@ -204,6 +213,10 @@ const commands: { readonly [T in keyof CommandFields]: CommandDefinition<Command
     tag: 4,
     write: (writer, { delta }) => void writer.i64(delta),
     read: (reader, key) => ({ type: 'add', key, delta: reader.i64() }),
+    skip: (reader) => {
+      reader.i64();
+      return 0;
+    },
     values: () => [],
     apply: (records, { key, delta }, version) => {
       const found = records.get(key);
@@ -221,7 +234,7 @@ const queries: { readonly [T in keyof QueryFields]: QueryDefinition<QueryOf<T>> 
   get: {
     tag: 0,
     write: () => undefined,
-    read: () => ({}),
+    read: (_, key) => ({ type: 'get', key }),
     values: () => [],
     answer: (records, { key }) => ({ type: 'value', found: records.get(key) }),
   },
@@ -231,7 +244,9 @@ const queries: { readonly [T in keyof QueryFields]: QueryDefinition<QueryOf<T>> 
       writeOptionalBytes(writer, end);
       writer.bool(reverse).u8(scanDetails.indexOf(detail)).uint(keysMax);
     },
-    read: (reader) => ({
+    read: (reader, key) => ({
+      type: 'scan',
+      key,
       end: readOptionalBytes(reader),
       reverse: reader.bool(),
       detail: readKind(reader, scanDetails),
@@ -249,8 +264,8 @@ const queries: { readonly [T in keyof QueryFields]: QueryDefinition<QueryOf<T>> 
 
 const commandTypes = Object.keys(commands) as Command['type'][];
 const queryTypes = Object.keys(queries) as Query['type'][];
-const commandsByTag = new Map(commandTypes.map((type) => [commands[type].tag, type]));
-const queriesByTag = new Map(queryTypes.map((type) => [queries[type].tag, type]));
+const commandsByTag = byTag(commands);
+const queriesByTag = byTag(queries);
 // In wire order: the place of a type is its number, so new ones go to the end.
 const resultTypes = ['written', 'mismatch', 'deleted', 'added', 'failed'] as const;
 const failureCodes: readonly FailureCode[] = ['not-a-number', 'out-of-range'];
@@ -287,6 +302,34 @@ export function readCommand(reader: Reader): Command {
   return definitionOf(type).read(reader, reader.bytes(anyBytes));
 }
 
+/** What a command weighs besides its key and values. */
+const COMMAND_HEAD_BYTES = 40;
+
+/** What can be said of an encoded command without making an object of it. */
+export class CommandSpan {
+  type: Command['type'] = 'put';
+  /** Offsets of the reader. */
+  keyStart = 0;
+  keyEnd = 0;
+  /** Of all its values together. */
+  valueBytes = 0;
+
+  /** Moves to the reader's next command. Throws what {@link readCommand} would. */
+  passOver(reader: Reader): this {
+    this.type = readTag(reader, commandsByTag);
+    const keyBytes = reader.skipBytes(anyBytes);
+    this.keyEnd = reader.offset;
+    this.keyStart = this.keyEnd - keyBytes;
+    this.valueBytes = definitionOf(this.type).skip(reader);
+    return this;
+  }
+
+  /** Its {@link commandBytes}. */
+  get weight(): number {
+    return COMMAND_HEAD_BYTES + this.keyEnd - this.keyStart + this.valueBytes;
+  }
+}
+
 /** What it does to the records of its group at this place of the order. */
 export function applyCommand(records: Records, command: Command, version: Version): CommandResult {
   return definitionOf(command.type).apply(records, command, version);
@@ -299,8 +342,7 @@ export function writeQuery(writer: Writer, query: Query): void {
 
 export function readQuery(reader: Reader): Query {
   const type = readTag(reader, queriesByTag);
-  const key = reader.bytes(anyBytes);
-  return { type, key, ...definitionOfQuery(type).read(reader) } as Query;
+  return definitionOfQuery(type).read(reader, reader.bytes(anyBytes));
 }
 
 export function answerQuery(records: OrderedRecords, query: Query): Answer {
@@ -314,7 +356,7 @@ export function routingKey(operation: Command | Query): Uint8Array | undefined {
 
 /** About how long it is in a frame or an entry. */
 export function commandBytes(command: Command): number {
-  let bytes = 40 + command.key.length;
+  let bytes = COMMAND_HEAD_BYTES + command.key.length;
   for (const value of definitionOf(command.type).values(command)) bytes += value?.length ?? 0;
   return bytes;
 }
@@ -445,11 +487,17 @@ function readOptionalBytes(reader: Reader): Uint8Array | undefined {
   return reader.bool() ? reader.bytes(anyBytes) : undefined;
 }
 
+function byTag<K extends string>(table: Readonly<Record<K, { readonly tag: number }>>): readonly (K | undefined)[] {
+  const types: K[] = [];
+  for (const type in table) types[table[type].tag] = type;
+  return types;
+}
+
 /** Tags only grow: one that is not known here is that of a newer version. */
-function readTag<K extends string>(reader: Reader, types: ReadonlyMap<number, K>): K {
+function readTag<K extends string>(reader: Reader, types: readonly (K | undefined)[]): K {
   const tag = reader.u8();
-  const type = types.get(tag);
-  if (type === undefined) throw new OtherFormat('an operation', tag, Math.max(...types.keys()));
+  const type = types[tag];
+  if (type === undefined) throw new OtherFormat('an operation', tag, types.length - 1);
   return type;
 }
 

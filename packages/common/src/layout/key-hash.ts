@@ -7,11 +7,11 @@
 const C1 = 0xcc9e2d51;
 const C2 = 0x1b873593;
 
-/** The 32-bit hash of `bytes`, an unsigned integer. */
-export function murmur3(bytes: Uint8Array, seed = 0): number {
+/** The 32-bit hash of the bytes between these places, an unsigned integer. */
+export function murmur3(bytes: Uint8Array, seed = 0, start = 0, end = bytes.length): number {
   let hash = seed | 0;
-  const blocksEnd = bytes.length & ~3;
-  for (let i = 0; i < blocksEnd; i += 4) {
+  const blocksEnd = end - ((end - start) & 3);
+  for (let i = start; i < blocksEnd; i += 4) {
     const block =
       (bytes[i] as number) |
       ((bytes[i + 1] as number) << 8) |
@@ -22,9 +22,9 @@ export function murmur3(bytes: Uint8Array, seed = 0): number {
     hash = (Math.imul(hash, 5) + 0xe6546b64) | 0;
   }
   let tail = 0;
-  for (let i = bytes.length - 1; i >= blocksEnd; i -= 1) tail = (tail << 8) | (bytes[i] as number);
-  if (bytes.length > blocksEnd) hash ^= scramble(tail);
-  hash ^= bytes.length;
+  for (let i = end - 1; i >= blocksEnd; i -= 1) tail = (tail << 8) | (bytes[i] as number);
+  if (end > blocksEnd) hash ^= scramble(tail);
+  hash ^= end - start;
   hash = Math.imul(hash ^ (hash >>> 16), 0x85ebca6b);
   hash = Math.imul(hash ^ (hash >>> 13), 0xc2b2ae35);
   return (hash ^ (hash >>> 16)) >>> 0;

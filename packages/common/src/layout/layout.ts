@@ -61,14 +61,22 @@ export function routingTag(key: Uint8Array): Uint8Array {
   return close >= key.length || close === open + 1 ? key : key.subarray(open + 1, close);
 }
 
-/** The group that holds `key`: the hash scaled to the number of partitions, so that all of its bits count. */
-export function groupOfKey(layout: Pick<Layout, 'routing' | 'groups'>, key: Uint8Array): GroupId {
-  return groupOfHash(keyHash(layout, key), layout.groups.length - 1);
+/** The group that holds the key between these places: the hash scaled to the number of partitions, so that all of its bits count. */
+export function groupOfKey(
+  layout: Pick<Layout, 'routing' | 'groups'>,
+  key: Uint8Array,
+  start = 0,
+  end = key.length,
+): GroupId {
+  return groupOfHash(keyHash(layout, key, start, end), layout.groups.length - 1);
 }
 
 /** The hash of what decides the group of a key. */
-export function keyHash({ routing }: Pick<Layout, 'routing'>, key: Uint8Array): number {
-  return murmur3(routing === 'tag' ? routingTag(key) : key);
+export function keyHash({ routing }: Pick<Layout, 'routing'>, key: Uint8Array, start = 0, end = key.length): number {
+  if (routing === 'tag')
+    for (let at = start; at < end; at += 1)
+      if (key[at] === BRACE_OPEN) return murmur3(routingTag(key.subarray(start, end)));
+  return murmur3(key, 0, start, end);
 }
 
 /** As {@link groupOfKey}, from a 32-bit hash and the number of partitions. */

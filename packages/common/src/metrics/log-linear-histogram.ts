@@ -52,19 +52,19 @@ export class LogLinearHistogram {
   }
 
   /** A value on an edge counts below it, as `le` has it. What is no number of at least 0 is not counted. */
-  observe(value: number): void {
+  observe(value: number, times = 1): void {
     if (!(value >= 0)) return;
     if (this.#count === 0) this.#counts = new Float64Array(OCTAVES * STEPS);
-    this.#sum += value;
-    this.#count += 1;
+    this.#sum += value * times;
+    this.#count += times;
     const place = Math.min(Math.ceil(value * this.#stepsPerUnit), STEPS_MAX) - 1;
     if (place < STEPS) {
-      this.#counts[0] = (this.#counts[0] as number) + 1;
+      this.#counts[0] = (this.#counts[0] as number) + times;
       return;
     }
     const octave = 31 - STEP_BITS - Math.clz32(place);
     const step = (octave << STEP_BITS) + ((place >>> octave) & (STEPS - 1));
-    this.#counts[step] = (this.#counts[step] as number) + 1;
+    this.#counts[step] = (this.#counts[step] as number) + times;
   }
 
   /** The upper edge of the step that the quantile is in, 0 ≤ quantile ≤ 1; 0 when nothing was observed. */

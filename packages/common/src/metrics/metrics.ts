@@ -311,8 +311,8 @@ export interface Gauge {
 }
 
 export interface Histogram {
-  /** In the unit of the family. */
-  observe(value: number): void;
+  /** In the unit of the family; once, or so many times. */
+  observe(value: number, times?: number): void;
 }
 
 export interface Metrics {

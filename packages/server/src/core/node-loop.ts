@@ -6,7 +6,7 @@
  * that depends on a write leaves after the commit that holds the write, and so after every earlier one.
  */
 import type { Clock, GroupId, Histogram, NodeId, PeerTransport } from '@kvorum/common';
-import { FRAME_BYTES_MAX, Writer } from '@kvorum/common';
+import { Arena, FRAME_BYTES_MAX, Writer } from '@kvorum/common';
 import type { PeerCommits } from './membership/peer-commits.ts';
 import type { PeerMessage } from './peer-protocol.ts';
 import { beginReplicaMessage, writePeerMessage } from './peer-protocol.ts';
@@ -58,6 +58,8 @@ export class NodeLoop {
   readonly #ports: LoopPorts;
   #awake = new Set<GroupId>();
   #outbox = new Map<NodeId, Writer>();
+  /** Of the frames that leave. */
+  readonly #arena = new Arena();
   #scheduled = false;
   #running = false;
   #stopped = false;
@@ -130,9 +132,10 @@ export class NodeLoop {
     const startedMs = this.#ports.clock.monotonicMs();
     if (this.#awake.size > 0) this.#turnAwake(startedMs);
     this.#releaseIfNothingToWrite();
-    this.#flushOutbox();
-    this.#ports.endTurn();
+    // The disk takes longest. Clients come before peers, who are often only told what those wait for.
     this.#startCommit();
+    this.#ports.endTurn();
+    this.#flushOutbox();
     this.#ports.measures.turnDuration.observe(this.#secondsSince(startedMs));
     this.#running = false;
     if (this.#awake.size > 0) this.schedule();
@@ -142,9 +145,17 @@ export class NodeLoop {
     // Who is woken meanwhile has its turn in the next one, after what has come in by then.
     const awake = this.#awake;
     this.#awake = new Set();
+    const replicas: GroupReplica[] = [];
+    let urgent = 0;
     for (const group of awake) {
       const replica = this.#ports.replica(group);
-      if (replica !== undefined) this.#collect(replica, nowMs, 1 / awake.size);
+      if (replica === undefined) continue;
+      replicas.push(replica);
+      if (isUrgent(replica)) urgent += 1;
+    }
+    for (const replica of replicas) {
+      const share = urgent === 0 ? 1 / replicas.length : isUrgent(replica) ? 1 / urgent : 0;
+      this.#collect(replica, nowMs, share);
     }
   }
 
@@ -184,7 +195,8 @@ export class NodeLoop {
     for (const { replica, outgoing } of batch.messages) if (isOpen(replica)) this.#sendOf(replica, outgoing);
     for (const [replica, receipt] of batch.receipts) if (isOpen(replica)) replica.input({ type: 'persisted', receipt });
     for (const callback of batch.callbacks) callback();
-    this.#run();
+    // One turn for this and for all else that has come meanwhile.
+    this.schedule();
   }
 
   #secondsSince(ms: number): number {
@@ -208,6 +220,11 @@ export class NodeLoop {
   #sendFrame(to: NodeId, writer: Writer): void {
     const { storage, peerCommits, transport } = this.#ports;
     writePeerMessage(writer, { type: 'commits', own: peerCommits.own(storage.commitCount), yours: peerCommits.of(to) });
-    transport.send(to, writer.finish());
+    transport.send(to, writer.finish(this.#arena));
   }
+}
+
+/** Clients wait until a leader has applied what is decided, after a restart all of its log. The others apply one entry a turn meanwhile. */
+function isUrgent(replica: GroupReplica): boolean {
+  return replica.applied?.isBehind === true && replica.serves;
 }

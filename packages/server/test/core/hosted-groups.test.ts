@@ -1,6 +1,13 @@
 /** What a member hosts, as layouts come and go. */
 import type { GroupLayout, GroupReply, Layout } from '@kvorum/common';
-import { defaultLimits, defaultSettings, METADATA_PROTOCOL, MetricsRegistry, Writer } from '@kvorum/common';
+import {
+  defaultLimits,
+  defaultSettings,
+  encodeCommands,
+  METADATA_PROTOCOL,
+  MetricsRegistry,
+  Writer,
+} from '@kvorum/common';
 import {
   countingRandom,
   FakeTransport,
@@ -403,7 +410,10 @@ it('a group comes to a node that runs, serves, goes and comes back with what it 
   const command = { ...put('', 'value'), key };
   const head = { type: 'execute', group: 2, session: 0, floor: 0, after: 0 } as const;
   const commands = [{ sequence: 0, command }];
-  rig.groups.router.submitInternal({ ...head, commands }, { reply: (reply) => rig.replies.push(reply) });
+  rig.groups.router.submitInternal(
+    { ...head, commands: encodeCommands(commands) },
+    { reply: (reply) => rig.replies.push(reply) },
+  );
   finish();
   expect(rig.replies.pop()).toMatchObject({ type: 'results', results: [{ type: 'written' }] });
   adopt([2]);

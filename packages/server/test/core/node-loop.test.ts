@@ -45,6 +45,11 @@ class Rig {
     this.flushes = 0;
   }
 
+  finishCommit(): void {
+    this.storage.commits.finish();
+    this.clock.settle();
+  }
+
   open(group: GroupId): void {
     this.groups.set(group, scriptedReplica(group, { wake: (id) => this.loop.wake(id) }));
   }
@@ -150,13 +155,13 @@ describe('commits', () => {
     rig.turn(2, { persist: persist(2, 1, 0, 'c') });
     rig.turn(1, { persist: persist(1, 3, 1, 'B d') });
     expect(rig.storage.batches).toHaveLength(1);
-    rig.storage.commits.finish();
+    rig.finishCommit();
     expect(rig.storage.batches.map(describeBatch)).toEqual([
       ['group 1: 0 a, h1'],
       ['group 1: 1 b, h2', 'group 2: 0 c, h1', 'group 1: 1 B d, h3'],
     ]);
     expect(rig.storage.commits.waiting).toHaveLength(1);
-    rig.storage.commits.finish();
+    rig.finishCommit();
     expect(rig.storage.readLog(1)?.entries.map(({ payload }) => text(payload))).toEqual(['a', 'B', 'd']);
   });
 
@@ -168,9 +173,9 @@ describe('commits', () => {
     rig.turn(1, { persist: persist(1, 1) });
     rig.turn(2, { persist: persist(2, 1) });
     rig.clock.advance(30);
-    rig.storage.commits.finish();
+    rig.finishCommit();
     rig.clock.advance(8);
-    rig.storage.commits.finish();
+    rig.finishCommit();
     expect(stage('queue')).toBeCloseTo(0.03, 2);
     expect(stage('sync')).toBeCloseTo(0.03, 2);
   });
@@ -181,9 +186,9 @@ describe('commits', () => {
     rig.turn(1, { persist: persist(1, 2, 1) });
     rig.turn(1, { persist: persist(1, 3, 2) });
     expect(rig.receipts(1)).toEqual([]);
-    rig.storage.commits.finish();
+    rig.finishCommit();
     expect(rig.receipts(1)).toEqual([1]);
-    rig.storage.commits.finish();
+    rig.finishCommit();
     expect(rig.receipts(1)).toEqual([1, 3]);
   });
 
@@ -193,7 +198,7 @@ describe('commits', () => {
     rig.open(1);
     rig.clock.settle();
     const turns = rig.groups.get(1)?.script.steps.length;
-    rig.storage.commits.finish();
+    rig.finishCommit();
     rig.clock.settle();
     // Nor is it woken for one.
     expect([rig.receipts(1), rig.groups.get(1)?.script.steps.length]).toEqual([[], turns]);
@@ -210,9 +215,9 @@ describe('commits', () => {
     rig.loop.whenCommitted(() => done.push('second'));
     rig.turn(2, { persist: persist(2, 1, 0) });
     expect(done).toHaveLength(1);
-    rig.storage.commits.finish();
+    rig.finishCommit();
     expect(done.slice(1)).toEqual(['first']);
-    rig.storage.commits.finish();
+    rig.finishCommit();
     expect(done.slice(1)).toEqual(['first', 'second']);
   });
 
@@ -223,7 +228,7 @@ describe('commits', () => {
     rig.turn(1, { persist: persist(1, 1, 0) });
     expect(rounds(STALLED_COMMIT_ROUNDS_MAX)).not.toContain(true);
     expect(rounds(2)).toEqual([true, true]);
-    rig.storage.commits.finish();
+    rig.finishCommit();
     expect(rounds(1)).toEqual([false]);
   });
 });
@@ -233,7 +238,7 @@ describe('a message that depends on a write', () => {
     const rig = new Rig();
     rig.turn(1, { persist: persist(1, 1, 0), send: [to(2, 'a')], sendAfterPersist: [to(2, 'b')] });
     expect(rig.sent).toEqual(['2: 1.a']);
-    rig.storage.commits.finish();
+    rig.finishCommit();
     expect(rig.sent).toEqual(['2: 1.a', '2: 1.b']);
   });
 
@@ -242,9 +247,9 @@ describe('a message that depends on a write', () => {
     rig.turn(1, { persist: persist(1, 1, 0), sendAfterPersist: [to(2, 'a')] });
     rig.turn(1, { persist: persist(1, 2, 1), sendAfterPersist: [to(2, 'b')] });
     expect(rig.sent).toEqual([]);
-    rig.storage.commits.finish();
+    rig.finishCommit();
     expect(rig.sent).toEqual(['2: 1.a']);
-    rig.storage.commits.finish();
+    rig.finishCommit();
     expect(rig.sent).toEqual(['2: 1.a', '2: 1.b']);
   });
 
@@ -253,7 +258,7 @@ describe('a message that depends on a write', () => {
     rig.turn(1, { persist: persist(1, 1, 0) });
     rig.turn(1, { sendAfterPersist: [to(2, 'a')] });
     expect(rig.sent).toEqual([]);
-    rig.storage.commits.finish();
+    rig.finishCommit();
     expect(rig.sent).toEqual(['2: 1.a']);
   });
 
@@ -262,9 +267,9 @@ describe('a message that depends on a write', () => {
     rig.turn(2, { persist: persist(2, 1, 0) });
     rig.turn(1, { persist: persist(1, 1, 0) });
     rig.turn(1, { sendAfterPersist: [to(2, 'a')] });
-    rig.storage.commits.finish();
+    rig.finishCommit();
     expect(rig.sent).toEqual([]);
-    rig.storage.commits.finish();
+    rig.finishCommit();
     expect(rig.sent).toEqual(['2: 1.a']);
   });
 });
@@ -275,9 +280,20 @@ describe('a loop that was stopped', () => {
     rig.turn(1, { persist: persist(1, 1, 0), sendAfterPersist: [to(2, 'a')] });
     rig.loop.whenCommitted(() => expect.unreachable());
     rig.loop.stop();
-    rig.storage.commits.finish();
+    rig.finishCommit();
     rig.turn(1, { send: [to(2, 'b')] });
     expect(rig.sent).toEqual([]);
     expect(rig.storage.batches).toHaveLength(1);
   });
+});
+
+it('a commit that ends and what comes in with it are one turn', () => {
+  const rig = new Rig();
+  rig.groups.get(1)?.script.answers.push(() => ({ persist: persist(1, 1, 0) }));
+  rig.loop.wake(1);
+  rig.clock.settle();
+  rig.storage.commits.finish();
+  rig.loop.wake(2);
+  rig.clock.settle();
+  expect(rig.flushes).toBe(2);
 });

@@ -3,7 +3,7 @@
  */
 import { afterEach, beforeAll, describe, expect, it } from 'vitest';
 import type { Command, GroupRequest, Problem } from '@kvorum/common';
-import { defaultLimits } from '@kvorum/common';
+import { defaultLimits, encodeCommands } from '@kvorum/common';
 import { sharedBench } from './support/bench.ts';
 import { Cluster, expectServing } from './support/cluster.ts';
 import { keyOfGroupOne, leaderOf, openSession, read } from './support/group-requests.ts';
@@ -45,7 +45,7 @@ describe('requests that are refused', () => {
 
   const execute = (command: Command, session = 1): GroupRequest => ({
     ...{ type: 'execute', group: 1, session, floor: 1, after: 0 },
-    commands: [{ sequence: 1, command }],
+    commands: encodeCommands([{ sequence: 1, command }]),
   });
 
   it.each<[string, GroupRequest, string, RegExp]>([
@@ -123,7 +123,7 @@ describe('requests that are refused', () => {
     const commands = [{ sequence: defaultLimits.sessionWindowMax + 1, command }];
     const reply = await client.request({
       ...{ type: 'group', forward: true },
-      request: { type: 'execute', group: 1, session, floor: 1, after: 0, commands },
+      request: { type: 'execute', group: 1, session, floor: 1, after: 0, commands: encodeCommands(commands) },
     });
     expect(reply).toMatchObject({ type: 'results', results: [{ type: 'refused', code: 'busy' }] });
   });

@@ -3,7 +3,7 @@
  * written and on disk. The system calls of a real server show it.
  */
 import type { GroupId } from '@kvorum/common';
-import { CLIENT_PATH, decodeAll, decodeReplies, decodeRequests, decodeUtf8 } from '@kvorum/common';
+import { CLIENT_PATH, decodeAll, decodeCommands, decodeReplies, decodeRequests, decodeUtf8 } from '@kvorum/common';
 import { sequencePaxosCodec } from '@kvorum/consensus';
 import type { TestContext } from 'vitest';
 import { describe, expect, it } from 'vitest';
@@ -251,7 +251,7 @@ function repliesToPuts(calls: readonly SystemCall[]): Map<string, SystemCall> {
     for (const { payload } of framesOf(later.filter(({ kind }) => kind === 'read'))) {
       for (const { id, body } of decodeRequests(payload)) {
         if (body.type !== 'group' || body.request.type !== 'execute') continue;
-        const commands = body.request.commands.map(({ command }) => command);
+        const commands = decodeCommands(body.request.commands).map(({ command }) => command);
         asked.set(
           id,
           commands.map((command) => (command.type === 'put' ? decodeUtf8(command.value) : '')),

@@ -112,7 +112,7 @@ export const boundBugs = [
     'client',
     {
       at: 'ClientCore.#onRefused',
-      find: "this.#retry(task, channel, refused.message, 'alone');",
+      find: "this.#retry(task, channel, refused.message, 'alone', refused.retryAfterMs);",
       replace: "task.maybeApplied = true;\nthis.#fail(task, 'outcome-unknown', refused.message);",
     },
   ),

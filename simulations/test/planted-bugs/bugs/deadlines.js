@@ -40,7 +40,7 @@ export const deadlineBugs = [
     edits: [
       {
         at: 'ClientCore.#retry',
-        find: 'backoffMs(this.#ports, task.attempts)',
+        find: 'backoffMs(this.#ports, task.attempts, hintMs)',
         replace: '0.1',
       },
     ],
@@ -54,7 +54,7 @@ export const deadlineBugs = [
     edits: [
       {
         at: 'ClientCore.#retry',
-        find: 'backoffMs(this.#ports, task.attempts)',
+        find: 'backoffMs(this.#ports, task.attempts, hintMs)',
         replace: '1',
       },
     ],
@@ -138,7 +138,7 @@ export const deadlineBugs = [
     edits: [
       {
         at: 'ClientCore.#onRefused',
-        find: "this.#retry(task, channel, refused.message, 'alone');",
+        find: "this.#retry(task, channel, refused.message, 'alone', refused.retryAfterMs);",
         replace: 'this.#fail(task, refused.code, refused.message);',
       },
     ],

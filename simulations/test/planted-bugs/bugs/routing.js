@@ -10,8 +10,8 @@ export const routingBugs = [
     edits: [
       {
         at: 'Gateway.answer',
-        find: 'this.#reply(link, { id, body });',
-        replace: 'this.#reply(link, { id: link.lastRequestId, body });',
+        find: 'this.#reply(link, { id,',
+        replace: 'this.#reply(link, { id: link.lastRequestId,',
       },
     ],
   },

@@ -1,6 +1,7 @@
 /**
  * The Clock port on the process's own clocks.
  */
+import { performance } from 'node:perf_hooks';
 import type { Clock } from '@kvorum/common';
 
 export const systemClock: Clock = {

@@ -320,11 +320,12 @@ function* withPrefixes(
 ): Generator<RecordSpan, void, void> {
   const span = new RecordSpan();
   for (const { prefix, records } of parts) {
+    const writer = new Writer().raw(prefix);
     for (const { bytes, start, valueStart, end, isRemoved } of records) {
-      const writer = new Writer().raw(prefix).part(bytes, start, end);
+      writer.truncate(prefix.length).part(bytes, start, end);
       yield span.moveTo(writer.memory, 0, prefix.length + valueStart - start, writer.length, isRemoved);
-      writer.release();
     }
+    writer.release();
   }
 }
 

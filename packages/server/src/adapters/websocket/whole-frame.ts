@@ -3,10 +3,11 @@
  * few bytes that most frames between nodes have, that costs more than putting them together.
  */
 import type { Duplex } from 'node:stream';
+import { ARENA_BYTES_MAX } from '@kvorum/common';
 import { WebSocket } from 'ws';
 
-/** Longer ones are not worth a copy. */
-const COPIED_BYTES_MAX = 1024;
+/** Longer ones are not worth a copy, and have memory of their own: they keep nothing else there while they wait for a slow reader. */
+const COPIED_BYTES_MAX = ARENA_BYTES_MAX;
 const FINAL_BINARY = 0x82;
 const MASKED = 0x80;
 /** Up to here a length takes one byte; above, two more. */

@@ -3,7 +3,16 @@
  * the same time one is made again from the other's outcome.
  */
 import type { GroupRequest, Layout } from '@kvorum/common';
-import { decodeAll, DecodeError, encodeUtf8, equalBytes, METADATA_GROUP, readLayout } from '@kvorum/common';
+import {
+  decodeAll,
+  decodeCommands,
+  DecodeError,
+  encodeCommands,
+  encodeUtf8,
+  equalBytes,
+  METADATA_GROUP,
+  readLayout,
+} from '@kvorum/common';
 import type { AppliedState } from '../replication/replication-protocol.ts';
 import { CorruptRecord } from '../storage/storage-ports.ts';
 import { encodeLayout } from './identity.ts';
@@ -30,14 +39,14 @@ export function layoutChange(next: Layout, current: Layout | undefined): GroupRe
     expected: current && encodeLayout(current),
     next: encodeLayout(next),
   } as const;
-  const commands = [{ sequence: 0, command }];
+  const commands = encodeCommands([{ sequence: 0, command }]);
   return { type: 'execute', group: METADATA_GROUP, session: 0, floor: 0, after: 0, commands };
 }
 
 /** Whether it is such a change of the cluster's layout, made by whatever node. */
 export function isLayoutChange(request: GroupRequest, clusterId: string): boolean {
   if (request.group !== METADATA_GROUP || request.type !== 'execute' || request.session !== 0) return false;
-  const [command, ...others] = request.commands.map((numbered) => numbered.command);
+  const [command, ...others] = decodeCommands(request.commands).map((numbered) => numbered.command);
   if (command?.type !== 'cas' || others.length > 0 || !equalBytes(command.key, LAYOUT_KEY)) return false;
   try {
     return decodeAll(command.next, readLayout).clusterId === clusterId;

@@ -1,6 +1,6 @@
 /**
  * Writes applied state to the state storage in the background. What changes often is best written seldom: a group waits until
- * it has much, or until nothing was applied to it for an interval. Until then a restart applies it again from the log, which is trimmed
+ * it has much, or most of all that have much together, or until nothing was applied to it for an interval. Until then a restart applies it again from the log, which is trimmed
  * behind what was written.
  *
  * State: the groups that are due, of which one transaction after the other takes as many as make a good size together.
@@ -28,6 +28,10 @@ export class Flusher {
   readonly #intervalMs: number;
   /** So much is worth a transaction. */
   readonly #worthBytes: number;
+  readonly #nodeBytes: number;
+  /** What each group had to write when that was last looked at, and the sum of it. */
+  readonly #bytes: number[] = [];
+  #allBytes = 0;
   readonly #duration: Histogram;
   readonly #due = new Set<GroupId>();
   /** Groups that something was applied to in this interval. */
@@ -53,6 +57,7 @@ export class Flusher {
     this.#intervalMs = timings.flushIntervalMs;
     // In time before writes are refused.
     this.#worthBytes = Math.min(limits.flushBytes, limits.unflushedBytesMax / 2);
+    this.#nodeBytes = limits.flushBytesPerNode;
     this.#duration = duration;
   }
 
@@ -60,6 +65,26 @@ export class Flusher {
     this.#active.add(group);
     this.#beginInterval();
     if (this.#unflushedBytes(group) > this.#worthBytes) this.#add(group);
+    this.#count(group);
+    if (this.#allBytes > this.#nodeBytes && !this.#isBusy) this.#addLargest();
+  }
+
+  #count(group: GroupId): void {
+    const bytes = this.#unflushedBytes(group);
+    this.#allBytes += bytes - (this.#bytes[group] ?? 0);
+    this.#bytes[group] = bytes;
+  }
+
+  /** So many that a transaction is worth it. None while logs are still being applied, which clients wait for. */
+  #addLargest(): void {
+    if ([...this.#host.replicas.values()].some(({ applied }) => applied?.isBehind === true)) return;
+    for (const group of this.#bytes.keys()) this.#count(group);
+    let bytes = 0;
+    for (const group of this.#unflushed().sort((a, b) => this.#unflushedBytes(b) - this.#unflushedBytes(a))) {
+      this.#add(group);
+      bytes += this.#unflushedBytes(group);
+      if (bytes > this.#worthBytes / 2) return;
+    }
   }
 
   stop(): void {
@@ -119,6 +144,7 @@ export class Flusher {
       this.#due.delete(group);
       const replica = this.#host.replicas.get(group);
       const flush = replica?.applied?.startFlush();
+      this.#count(group);
       const served = this.#waiting.filter(({ groups }) => groups.has(group));
       if (flush !== undefined) mutations.push({ group, records: flush.records });
       flushed.push(() => {

@@ -20,12 +20,13 @@ import type {
   Version,
   Writer,
 } from '@kvorum/common';
-import { decodeAll, DecodeError, NumberMap, operationTypes, PAGE_BYTES_MAX } from '@kvorum/common';
+import { Arena, decodeAll, DecodeError, NumberMap, operationTypes, PAGE_BYTES_MAX } from '@kvorum/common';
 import type { Effects, Input, LogCodec, LogEvent, LogTypes, ReplicatedLog, Term } from '@kvorum/consensus';
 import { entryBytes, invariant } from '@kvorum/consensus';
 import { mark } from '../marks.ts';
 import { groupReply, notLeader, refusal } from '../replies.ts';
 import type { LoggedCommand } from '../state/batch.ts';
+import { checkBatch } from '../state/batch.ts';
 import { GroupState, storedApplied } from '../state/group-state.ts';
 import type { LogWrite, StateRecord } from '../storage/storage-ports.ts';
 import { LogClock } from './log-clock.ts';
@@ -80,6 +81,8 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
   readonly #state: GroupState;
   readonly #clock: LogClock;
   readonly #applying: Histogram;
+  /** Of the log's entries, which go in the order in which they came. */
+  readonly #arena = new Arena();
   #isBehind = false;
 
   /** What each member said last, and what that reads as. */
@@ -116,7 +119,7 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
     const { group, self, members, settings, metrics, stateStorage, isLearner, incarnation } = seat;
     this.#seat = seat;
     this.#limits = settings.limits;
-    this.#proposals = new Proposals(settings.limits, metrics);
+    this.#proposals = new Proposals(settings.limits, metrics, this.#arena);
     this.#protocol = protocol;
     this.#codec = protocol.codec;
     this.#state = new GroupState(group, stateStorage, seat.createMachine(group, stateStorage), seat);
@@ -416,9 +419,8 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
 
   #takeMessage(from: NodeId, body: Uint8Array): void {
     this.#decode(from, () => {
-      const message = decodeAll(body, this.#codec.readMessage);
-      for (const { kind, payload } of this.#codec.entriesIn(message))
-        if (kind === 'command') this.#state.expect(payload);
+      const message = decodeAll(body, this.#codec.readMessage, 0, this.#arena);
+      for (const { kind, payload } of this.#codec.entriesIn(message)) if (kind === 'command') checkBatch(payload);
       this.#inputs.push({ type: 'message', from, message });
     });
   }
@@ -494,9 +496,10 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
 
   /** Clients need not wait: another node may lead soon, and with a session a retry is safe. */
   #giveUpPending(why: string): void {
-    const unknown = refusal('outcome-unknown', `group ${this.#seat.group}: ${why} while the command was under way`);
     const tickets = this.#proposals.giveUp();
-    if (tickets.length > 0) mark('pending-given-up');
+    if (tickets.length === 0) return;
+    mark('pending-given-up');
+    const unknown = refusal('outcome-unknown', `group ${this.#seat.group}: ${why} while the command was under way`);
     this.#replyAll(tickets, unknown);
   }
 
@@ -507,7 +510,7 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
     if (from >= to) return;
     const startedMs = this.#seat.clock.monotonicMs();
     let bytes = 0;
-    for (const [offset, entry] of this.#log.entries(from, to).entries()) {
+    for (const entry of this.#log.entries(from, to)) {
       if (bytes > this.#limits.applyBytesPerTurnMax * share) {
         // Whoever waits for a heartbeat or a vote should not wait for all of it.
         mark('applied-in-parts');
@@ -516,14 +519,15 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
         break;
       }
       bytes += entryBytes(entry);
-      const index = from + offset;
+      const { index } = this.#state.applied;
       // The state ends where the configuration does: a snapshot never covers the stop-sign.
       if (entry.kind === 'stop-sign') break;
       const replies = this.#state.apply(index, entry.payload);
       const tickets = this.#proposals.decided(index, entry.payload, nowMs);
       if (tickets.length === 0) continue;
       const served = this.#served();
-      for (const [place, ticket] of tickets.entries()) {
+      for (let place = 0; place < tickets.length; place += 1) {
+        const ticket = tickets[place] as number;
         const reply = replies[place];
         if (reply === undefined) throw new Error(`entry ${index} of group ${this.#seat.group} lacks a reply`);
         this.#reply(ticket, groupReply(reply, served));

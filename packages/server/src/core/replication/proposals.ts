@@ -4,10 +4,10 @@
  * State: what was taken and not proposed, what was proposed in this step, and by log position what waits. Invariant: a ticket
  * that was taken is handed out again once, as refused, decided or given up.
  */
-import type { Histogram, Limits, Metrics, Version } from '@kvorum/common';
-import { NumberMap, Writer } from '@kvorum/common';
+import type { Arena, Histogram, Limits, Metrics, Version } from '@kvorum/common';
+import { NumberMap } from '@kvorum/common';
 import type { Elapsed, LoggedCommand } from '../state/batch.ts';
-import { assembleBatch, loggedBytes, loggedCount, writeLoggedCommand } from '../state/batch.ts';
+import { encodeBatch, loggedBytes, loggedCount } from '../state/batch.ts';
 import type { LogClock } from './log-clock.ts';
 
 /** An entry to be ordered. */
@@ -36,6 +36,7 @@ const noTime: Elapsed = { elapsedMs: 0, outageMs: 0 };
 
 export class Proposals {
   readonly #limits: Limits;
+  readonly #arena: Arena;
   readonly #replication: Histogram;
   #queue: QueuedCommand[] = [];
   #queueBytes = 0;
@@ -48,7 +49,9 @@ export class Proposals {
   #pendingBytes = 0;
   #pendingCommands = 0;
 
-  constructor(limits: Limits, metrics: Metrics) {
+  /** `arena`: where the group's entries are. */
+  constructor(limits: Limits, metrics: Metrics, arena: Arena) {
+    this.#arena = arena;
     this.#limits = limits;
     this.#replication = metrics.histogram('stage_duration_seconds', { stage: 'replicate' });
   }
@@ -82,17 +85,20 @@ export class Proposals {
     // All that passed belongs to the first of them.
     let elapsed = clock.take(nowMs);
     for (let next = 0; next < this.#queue.length;) {
-      const body = new Writer();
+      const logged: LoggedCommand[] = [];
+      let bytes = 0;
       const tickets: number[] = [];
       let commands = 0;
       for (; next < this.#queue.length && commands < this.#limits.entryCommandsMax; next += 1) {
         const { command, ticket } = this.#queue[next] as QueuedCommand;
-        if (tickets.length > 0 && body.length + loggedBytes(command) > this.#limits.entryBytesMax) break;
-        writeLoggedCommand(body, command, revision);
+        bytes += loggedBytes(command);
+        if (tickets.length > 0 && bytes > this.#limits.entryBytesMax) break;
+        logged.push(command);
         tickets.push(ticket);
         commands += loggedCount(command);
       }
-      const payload = assembleBatch(elapsed, tickets.length, body.finish());
+      const { elapsedMs, outageMs } = elapsed;
+      const payload = encodeBatch({ elapsedMs, outageMs, commands: logged }, revision, this.#arena);
       elapsed = noTime;
       this.#lastProposal += 1;
       this.#proposed.set(this.#lastProposal, { proposedMs: nowMs, payload, commands, tickets, index: undefined });

@@ -18,7 +18,7 @@ import type {
   Versioned,
   Writer,
 } from '@kvorum/common';
-import { applyCommand, decodeAll, DecodeError } from '@kvorum/common';
+import { applyCommand, decodeAll, decodeCommands, DecodeError } from '@kvorum/common';
 import type {
   RegisterCodec,
   RegisterEffects,
@@ -232,7 +232,7 @@ export class RegisterReplica<T extends RegisterTypes> implements Replica {
 
   /** The router lets one command in a request pass. */
   #execute(ticket: number, { session, floor, commands }: ExecuteRequest, nowMs: number): void {
-    const [{ sequence, command }] = commands as [NumberedCommand];
+    const [{ sequence, command }] = decodeCommands(commands) as [NumberedCommand];
     const name = `${session}/${sequence}`;
     const running = this.#commands.get(name);
     if (running !== undefined) {

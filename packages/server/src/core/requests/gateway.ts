@@ -6,7 +6,16 @@
  * and, up to the most that can be granted, not against the connection's backlog: who reads a stream slowly costs that stream.
  */
 import type { Clock, Connection, GroupReply, Limits, Reply, ReplyBody, Request, RequestBody } from '@kvorum/common';
-import { CREDIT_BYTES_MAX, DecodeError, decodeRequests, FRAME_BYTES_MAX, Writer, writeReply } from '@kvorum/common';
+import {
+  Arena,
+  CREDIT_BYTES_MAX,
+  DecodeError,
+  decodeRequests,
+  FRAME_BYTES_MAX,
+  RETRY_AFTER_MS_MAX,
+  Writer,
+  writeReply,
+} from '@kvorum/common';
 import { mark } from '../marks.ts';
 import { refusal } from '../replies.ts';
 import type { RequestMetrics } from './request-metrics.ts';
@@ -40,8 +49,11 @@ interface Stream {
 export class ClientLink {
   readonly #connection: Connection;
   readonly #backlogBytesMax: number;
+  readonly #arena: Arena;
   /** Requests that were not answered yet; one with several commands counts as so many. */
   unanswered = 0;
+  /** What their commands weigh. */
+  pendingBytes = 0;
   /** Ids grow on a connection: one that does not is a repetition, and must not be served again. */
   lastRequestId = -1;
   /** By request id. */
@@ -52,7 +64,8 @@ export class ClientLink {
   #pushedBacklogBytes = 0;
   #closed = false;
 
-  constructor(connection: Connection, backlogBytesMax: number) {
+  constructor(connection: Connection, backlogBytesMax: number, arena: Arena) {
+    this.#arena = arena;
     this.#connection = connection;
     this.#backlogBytesMax = backlogBytesMax;
   }
@@ -79,7 +92,7 @@ export class ClientLink {
     // A client that grants credit and reads nothing is not served without bound.
     this.#pushedBacklogBytes = Math.min(this.#pushedBacklogBytes + this.#pushedBytes, CREDIT_BYTES_MAX);
     this.#pushedBytes = 0;
-    this.#connection.send(this.#replies.finish());
+    this.#connection.send(this.#replies.finish(this.#arena));
     this.#replies = undefined;
     if (this.#connection.backlogBytes() - this.#pushedBacklogBytes > this.#backlogBytesMax) {
       mark('slow-reader-closed');
@@ -162,6 +175,12 @@ export class Gateway {
   /** Links with replies of this turn. */
   #dirty = new Set<ClientLink>();
   #badFrames = 0;
+  /** Of the frames that leave. */
+  readonly #arena = new Arena();
+  /** Of all links, closed ones too: their commands are still under way. */
+  #pendingBytes = 0;
+  /** How long the last request took that was served: in about that time those before a new one have made room. */
+  #servedInMs = 0;
 
   /** `schedule` has `flush` called at the end of the turn. */
   constructor(handler: RequestHandler, schedule: () => void, limits: Limits, measures: GatewayMeasures) {
@@ -187,7 +206,7 @@ export class Gateway {
   }
 
   open(connection: Connection): ClientLink {
-    const link = new ClientLink(connection, this.#limits.clientBacklogBytesMax);
+    const link = new ClientLink(connection, this.#limits.clientBacklogBytesMax, this.#arena);
     this.#links.add(link);
     return link;
   }
@@ -233,25 +252,52 @@ export class Gateway {
       this.#onStreamControl(link, body);
       return;
     }
-    if (link.unanswered >= this.#limits.requestsPerConnectionMax) {
-      const message = `the connection has its limit of ${this.#limits.requestsPerConnectionMax} unanswered requests`;
-      this.#reply(link, { id, body: refusal('busy', message) });
+    const bytes = bytesOf(body);
+    const full = this.#whatIsFull(link, bytes);
+    if (full !== undefined) {
+      this.#reply(link, { id, body: this.#withHint(refusal('busy', full)) });
       return;
     }
     link.unanswered += weightOf(body);
+    link.pendingBytes += bytes;
+    this.#pendingBytes += bytes;
+    // Commands have one reply, whatever is granted.
     const responder =
-      credit === undefined ? new OneReply(this, link, id, body, this.#cameInMs) : this.#stream(link, id, credit);
+      credit === undefined || bytes > 0
+        ? new OneReply(this, link, id, body, this.#cameInMs)
+        : this.#stream(link, id, credit);
     this.#handler(body, responder);
+  }
+
+  /** The last request that is let in may go beyond a limit of bytes, so that a large one has the same chance as a small one. */
+  #whatIsFull(link: ClientLink, bytes: number): string | undefined {
+    const { requestsPerConnectionMax, pendingBytesPerConnectionMax, pendingBytesPerNodeMax } = this.#limits;
+    if (link.unanswered >= requestsPerConnectionMax)
+      return `the connection has its limit of ${requestsPerConnectionMax} unanswered requests`;
+    if (bytes === 0) return undefined;
+    if (link.pendingBytes >= pendingBytesPerConnectionMax)
+      return `the connection has its limit of ${pendingBytesPerConnectionMax} bytes of unanswered commands`;
+    if (this.#pendingBytes >= pendingBytesPerNodeMax)
+      return `the node has its limit of ${pendingBytesPerNodeMax} bytes of unanswered commands`;
+    return undefined;
+  }
+
+  #withHint(body: ReplyBody): ReplyBody {
+    if (body.type !== 'refused' || body.code !== 'busy') return body;
+    return { ...body, retryAfterMs: Math.min(Math.floor(this.#servedInMs) + 1, RETRY_AFTER_MS_MAX) };
   }
 
   /** The one reply to what was asked. */
   answer(link: ClientLink, id: number, asked: RequestBody, body: ReplyBody, cameInMs: number): void {
     link.unanswered -= weightOf(asked);
+    link.pendingBytes -= bytesOf(asked);
+    this.#pendingBytes -= bytesOf(asked);
     if (asked.type === 'group') {
       this.#repliesMs ??= this.#measures.clock.monotonicMs();
       this.#measures.requests.note(asked.request, body as GroupReply, this.#repliesMs - cameInMs);
+      if (body.type !== 'refused') this.#servedInMs = this.#repliesMs - cameInMs;
     }
-    this.#reply(link, { id, body });
+    this.#reply(link, { id, body: this.#withHint(body) });
   }
 
   #stream(link: ClientLink, id: number, credit: number): Responder {
@@ -299,6 +345,10 @@ export class Gateway {
     this.#schedule();
     return bytes;
   }
+}
+
+function bytesOf(body: RequestBody): number {
+  return body.type === 'group' && body.request.type === 'execute' ? body.request.commands.weight : 0;
 }
 
 /** How many requests it counts as. */

@@ -10,10 +10,9 @@ import type {
   GroupRequest,
   Histogram,
   Metrics,
-  NumberedCommand,
   RequestOperation,
 } from '@kvorum/common';
-import { requestOperations, requestOutcomes } from '@kvorum/common';
+import { everyCommand, requestOperations, requestOutcomes } from '@kvorum/common';
 
 type RequestOutcome = (typeof requestOutcomes)[number];
 
@@ -42,21 +41,30 @@ export class RequestMetrics {
   /** Each command of a request counts by itself. */
   note(request: GroupRequest, reply: GroupReply, tookMs: number): void {
     if (request.type !== 'execute') {
-      this.#note(operationOf(request), outcomeOf(reply), tookMs);
+      this.#note(operationOf(request), outcomeOf(reply), tookMs, 1);
       return;
     }
     const results = reply.type === 'results' ? reply.results : undefined;
-    for (let place = 0; place < request.commands.length; place += 1) {
+    // Most are like the one before, and are counted with it.
+    let run = { type: 'put' as RequestOperation, outcome: 'ok' as RequestOutcome, count: 0 };
+    everyCommand(request.commands, ({ type }, place) => {
       const result = results?.[place];
       const outcome = result === undefined ? outcomeOf(reply) : commandOutcome(result);
-      this.#note((request.commands[place] as NumberedCommand).command.type, outcome, tookMs);
-    }
+      if (type !== run.type || outcome !== run.outcome) {
+        this.#note(run.type, run.outcome, tookMs, run.count);
+        run = { type, outcome, count: 0 };
+      }
+      run.count += 1;
+      return true;
+    });
+    this.#note(run.type, run.outcome, tookMs, run.count);
   }
 
-  #note(operation: RequestOperation, outcome: RequestOutcome, tookMs: number): void {
+  #note(operation: RequestOperation, outcome: RequestOutcome, tookMs: number, count: number): void {
+    if (count === 0) return;
     const handles = this.#handles.get(operation)?.get(outcome);
-    handles?.count.add(1);
-    handles?.duration.observe(tookMs / 1000);
+    handles?.count.add(count);
+    handles?.duration.observe(tookMs / 1000, count);
   }
 }
 

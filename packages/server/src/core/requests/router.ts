@@ -8,6 +8,7 @@
 import type {
   Clock,
   Command,
+  CommandBlock,
   ExecuteRequest,
   GroupId,
   GroupReply,
@@ -22,7 +23,8 @@ import type {
 } from '@kvorum/common';
 import {
   COMMAND_BYTES_PER_REQUEST_MAX,
-  commandBytes,
+  decodeCommands,
+  everyCommand,
   groupOfKey,
   isRead,
   METADATA_GROUP,
@@ -205,13 +207,13 @@ export class Router {
   /** What is wrong with one of them is told of all: the others can be asked for without it. */
   #checkCommands({ session, group, commands }: ExecuteRequest, layout: Layout): GroupReply | undefined {
     if (session === 0) return refusal('bad-request', 'session 0 is reserved');
-    let bytes = 0;
-    for (const { command } of commands) {
+    const suspects = this.#areClear(commands, group, layout) ? [] : decodeCommands(commands);
+    for (const { command } of suspects) {
       const problem = this.#checkOperation(command, group, layout);
       if (problem !== undefined) return problem;
-      bytes += commandBytes(command);
     }
     if (commands.length === 1) return undefined;
+    const bytes = commands.weight;
     if (bytes > COMMAND_BYTES_PER_REQUEST_MAX) {
       const message = `the ${commands.length} commands have ${bytes} bytes, the limit of several is ${COMMAND_BYTES_PER_REQUEST_MAX}`;
       return refusal('too-large', message);
@@ -220,6 +222,16 @@ export class Router {
     const protocol = layout.groups[group]?.protocol ?? '';
     if (this.#host.protocols.get(protocol)?.traits.order === 'log') return undefined;
     return refusal('unsupported', `group ${group} runs ${protocol}, which takes one command in a request`);
+  }
+
+  /** Whether their bytes show that nothing is wrong with any of them. */
+  #areClear(commands: CommandBlock, group: GroupId, layout: Layout): boolean {
+    const { keyBytesMax, valueBytesMax } = this.#host.settings.limits;
+    const offered = this.#host.protocols.get(layout.groups[group]?.protocol ?? '')?.traits.operations;
+    return everyCommand(commands, ({ type, keyStart, keyEnd, valueBytes }) => {
+      const fits = keyEnd > keyStart && keyEnd - keyStart <= keyBytesMax && valueBytes <= valueBytesMax;
+      return fits && offered?.has(type) === true && groupOfKey(layout, commands.bytes, keyStart, keyEnd) === group;
+    });
   }
 
   #checkOperation(operation: Command | Query, group: GroupId, layout: Layout): GroupReply | undefined {

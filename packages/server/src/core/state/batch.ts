@@ -1,15 +1,8 @@
 /**
  * What a log entry of a group holds: the commands of one turn, and how much time had passed since the entry before it.
  */
-import type { NumberedCommand, Version } from '@kvorum/common';
-import {
-  commandBytes,
-  decodeAll,
-  OtherFormat,
-  readNumberedCommands,
-  Writer,
-  writeNumberedCommands,
-} from '@kvorum/common';
+import type { Arena, CommandBlock, Version } from '@kvorum/common';
+import { decodeAll, OtherFormat, readCommandBlock, writeCommandBlock, Writer } from '@kvorum/common';
 
 export type LoggedCommand =
   | { readonly type: 'open-session' }
@@ -20,7 +13,7 @@ export type LoggedCommand =
       readonly floor: number;
       /** Their revisions are above this one, of whatever group. */
       readonly after: Version;
-      readonly commands: readonly NumberedCommand[];
+      readonly commands: CommandBlock;
     }
   /** Changes nothing but the revision, which is above this one then. */
   | { readonly type: 'advance'; readonly after: Version };
@@ -44,8 +37,7 @@ const AFTER_MAX = 2 ** 52;
 /** Only bounds the count: a list cannot be longer than its entry anyway. */
 const COMMANDS_MAX = 2 ** 31;
 
-/** `revision` is one that the group has reached: what comes after that anyway need not say so. */
-export function writeLoggedCommand(writer: Writer, logged: LoggedCommand, revision: Version): void {
+function writeLoggedCommand(writer: Writer, logged: LoggedCommand, revision: Version): void {
   if (logged.type === 'open-session') {
     writer.u8(kinds.indexOf('open-session'));
     return;
@@ -58,15 +50,12 @@ export function writeLoggedCommand(writer: Writer, logged: LoggedCommand, revisi
   if (after <= revision) writer.u8(kinds.indexOf('execute'));
   else writer.u8(kinds.indexOf('execute-after')).uint(after);
   writer.uint(logged.session).uint(logged.floor);
-  writeNumberedCommands(writer, logged.commands);
+  writeCommandBlock(writer, logged.commands);
 }
 
 /** About how long it is in an entry. */
 export function loggedBytes(logged: LoggedCommand): number {
-  if (logged.type !== 'execute') return 1;
-  let bytes = 0;
-  for (const { command } of logged.commands) bytes += commandBytes(command);
-  return bytes;
+  return logged.type === 'execute' ? logged.commands.weight : 1;
 }
 
 /** How many commands it is. */
@@ -74,15 +63,15 @@ export function loggedCount(logged: LoggedCommand): number {
   return logged.type === 'execute' ? logged.commands.length : 1;
 }
 
-export function encodeBatch(batch: Batch): Uint8Array {
-  const body = new Writer();
-  for (const command of batch.commands) writeLoggedCommand(body, command, 0);
-  return assembleBatch(batch, batch.commands.length, body.finish());
-}
-
-/** A batch of so many commands, already written one after the other. */
-export function assembleBatch({ elapsedMs, outageMs }: Elapsed, commands: number, body: Uint8Array): Uint8Array {
-  return new Writer().uint(elapsedMs, ELAPSED_MS_MAX).uint(outageMs, elapsedMs).uint(commands).raw(body).finish();
+/** `revision` is one that the group has reached: what comes after that anyway need not say so. */
+export function encodeBatch(
+  { elapsedMs, outageMs, commands }: Batch,
+  revision: Version = 0,
+  arena?: Arena,
+): Uint8Array {
+  const writer = new Writer().uint(elapsedMs, ELAPSED_MS_MAX).uint(outageMs, elapsedMs).uint(commands.length);
+  for (const command of commands) writeLoggedCommand(writer, command, revision);
+  return writer.finish(arena);
 }
 
 export function decodeBatch(payload: Uint8Array): Batch {
@@ -99,8 +88,20 @@ export function decodeBatch(payload: Uint8Array): Batch {
         if (type === 'open-session') return { type };
         const after = type === 'execute' ? 0 : r.uint(AFTER_MAX);
         if (type === 'advance') return { type, after };
-        return { type: 'execute', session: r.uint(), floor: r.uint(), after, commands: readNumberedCommands(r) };
+        return { type: 'execute', session: r.uint(), floor: r.uint(), after, commands: readCommandBlock(r) };
       }),
     };
   });
+}
+
+/**
+ * Throws DecodeError for an entry that no version writes: it must not be decided, for then no member could ever go on. What a newer version
+ * writes is let in.
+ */
+export function checkBatch(payload: Uint8Array): void {
+  try {
+    decodeBatch(payload);
+  } catch (error) {
+    if (!(error instanceof OtherFormat)) throw error;
+  }
 }

@@ -16,7 +16,7 @@ import type {
   Settings,
   Version,
 } from '@kvorum/common';
-import { keysWith, OtherFormat, Writer } from '@kvorum/common';
+import { decodeCommands, keysWith, OtherFormat, Writer } from '@kvorum/common';
 import { seal, readSealed, checkSeal } from '../storage/sealed-record.ts';
 import type { Flush } from '../storage/record-span.ts';
 import { inOneOrder, spansOf } from '../storage/record-span.ts';
@@ -103,8 +103,6 @@ export class GroupState {
   /** What the installed record says, while that stands. */
   #installedProof: Uint8Array | undefined;
   #removeInstalledRecord = false;
-  /** Entries that came from other members and are not applied yet, by their payloads. */
-  readonly #expected = new WeakMap<Uint8Array, Batch>();
 
   constructor(
     group: GroupId,
@@ -151,18 +149,6 @@ export class GroupState {
     return !this.#beingReplaced && this.#applied.index > this.#durableIndex;
   }
 
-  /**
-   * Decodes an entry that is on its way to the log, which is remembered until it is applied: what no version writes must not be decided, for
-   * then no member could ever go on. Throws DecodeError for that; what a newer version writes is let in.
-   */
-  expect(payload: Uint8Array): void {
-    try {
-      this.#expected.set(payload, decodeBatch(payload));
-    } catch (error) {
-      if (!(error instanceof OtherFormat)) throw error;
-    }
-  }
-
   /** Applies the entry at `index`; the replies are in the order of its commands. */
   apply(index: number, payload: Uint8Array): AppliedReply[] {
     const batch = this.#decode(payload);
@@ -176,11 +162,6 @@ export class GroupState {
 
   /** What an entry holds, which a newer version may have written. */
   #decode(payload: Uint8Array): Batch {
-    const expected = this.#expected.get(payload);
-    if (expected !== undefined) {
-      this.#expected.delete(payload);
-      return expected;
-    }
     try {
       return decodeBatch(payload);
     } catch (error) {
@@ -211,7 +192,7 @@ export class GroupState {
         return { type: 'revision' };
       case 'execute': {
         const { session, floor, after, commands } = logged;
-        const results = commands.map((each) => {
+        const results = decodeCommands(commands).map((each) => {
           return this.#applyCommand(each, session, floor, this.#nextRevision(after), leaseMs);
         });
         return { type: 'results', results };

@@ -54,7 +54,7 @@ export class Sessions {
   readonly #evicted: Counter;
   readonly #expired: Counter;
   #replyBytes = 0;
-  /** The one that was used last. */
+  /** The one that was used last, if it is there and noted as changed: the other commands of its block look nothing up. */
   #latest: Session | undefined;
 
   constructor({ limits, timings }: Settings, metrics: Metrics) {
@@ -96,7 +96,7 @@ export class Sessions {
 
   /** Looks a command up before it is executed, and forgets what the client no longer waits for. */
   admit(id: number, sequence: number, floor: number, revision: number, leaseMs: number): Admission {
-    const session = this.#byId.get(id);
+    const session = this.#find(id);
     if (session === undefined) {
       mark('session-expired');
       return { type: 'expired' };
@@ -124,7 +124,7 @@ export class Sessions {
 
   /** What came of a command that was admitted. */
   remember(id: number, sequence: number, result: CommandResult): void {
-    const session = this.#byId.get(id);
+    const session = this.#find(id);
     // It went while the command was executed: its bytes would never be taken off the sum again.
     if (session === undefined) return;
     // A copy: the value would otherwise keep the log entry it came with in memory.
@@ -150,15 +150,19 @@ export class Sessions {
       return { id, record: session === undefined ? undefined : encodeSession(session) };
     });
     this.#changed = new Set();
+    this.#latest = undefined;
     return changes;
+  }
+
+  #find(id: number): Session | undefined {
+    return this.#latest?.id === id ? this.#latest : this.#byId.get(id);
   }
 
   #touch(session: Session, revision: number, leaseMs: number): void {
     session.usedRevision = revision;
     session.usedMs = leaseMs;
-    this.#changed.add(session.id);
-    // Most commands come in the company of others of their session.
     if (session === this.#latest) return;
+    this.#changed.add(session.id);
     this.#latest = session;
     this.#byId.delete(session.id);
     this.#byId.set(session.id, session);
@@ -177,9 +181,9 @@ export class Sessions {
 
   /** Makes room, at the expense of who was away longest. */
   #evict(): void {
-    for (const session of this.#byId.values()) {
-      if (this.#byId.size <= this.#limits.sessionsPerGroupMax && this.#replyBytes <= this.#limits.sessionReplyBytesMax)
-        return;
+    const { sessionsPerGroupMax, sessionReplyBytesMax } = this.#limits;
+    while (this.#byId.size > sessionsPerGroupMax || this.#replyBytes > sessionReplyBytesMax) {
+      const session = this.#byId.values().next().value as Session;
       mark('session-evicted');
       this.#evicted.add(1);
       this.#drop(session);
@@ -187,6 +191,7 @@ export class Sessions {
   }
 
   #drop(session: Session): void {
+    if (session === this.#latest) this.#latest = undefined;
     this.#byId.delete(session.id);
     this.#changed.add(session.id);
     this.#replyBytes -= session.replyBytes;

@@ -19,7 +19,8 @@ export function compareKey(
 
 /** How many of so many things in order are before a place; `isBefore` says it of one. */
 export function countBefore(count: number, isBefore: (place: number) => boolean): number {
-  let [low, high] = [0, count];
+  let low = 0;
+  let high = count;
   while (low < high) {
     const middle = (low + high) >>> 1;
     if (isBefore(middle)) low = middle + 1;

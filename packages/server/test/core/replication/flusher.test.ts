@@ -1,4 +1,4 @@
-import type { GroupId } from '@kvorum/common';
+import type { GroupId, Limits } from '@kvorum/common';
 import { MetricsRegistry, settingsWith } from '@kvorum/common';
 import { ManualClock, MemoryStateStorage } from '@kvorum/testing';
 import { describe, expect, it } from 'vitest';
@@ -36,15 +36,16 @@ class Rig {
   readonly storage = new MemoryStateStorage();
   readonly groups = new Map<GroupId, { replica: GroupReplica; script: ScriptedReplica; values: Values }>();
   readonly replicas = new Map<GroupId, GroupReplica>();
-  readonly flusher = new Flusher(
-    this.clock,
-    this.storage,
-    { replicas: this.replicas, retainFrom: (group) => 100 + group },
-    settingsWith({ limits: { flushBytes: 2 }, timings: { flushIntervalMs: INTERVAL_MS } }),
-    new MetricsRegistry().histogram('checkpoint_duration_seconds'),
-  );
+  readonly flusher: Flusher;
 
-  constructor() {
+  constructor(limits: Partial<Limits> = { flushBytes: 2 }) {
+    this.flusher = new Flusher(
+      this.clock,
+      this.storage,
+      { replicas: this.replicas, retainFrom: (group) => 100 + group },
+      settingsWith({ limits, timings: { flushIntervalMs: INTERVAL_MS } }),
+      new MetricsRegistry().histogram('checkpoint_duration_seconds'),
+    );
     for (const group of [1, 2]) {
       const values = new Values();
       const { replica, script } = scriptedReplica(group);
@@ -203,4 +204,16 @@ describe('what was applied', () => {
     expect(rig.stored(1)).toBe('a');
     expect([told, rig.groups.get(1)?.script.steps]).toEqual([false, []]);
   });
+});
+
+it('of groups that have much together the one that has most is written', () => {
+  const rig = new Rig({ flushBytes: 4, flushBytesPerNode: 4 });
+  rig.storage.commits.immediate = true;
+  for (const value of ['a', 'b', 'c']) rig.apply(2, value);
+  rig.apply(1, 'd');
+  rig.clock.advance(1);
+  expect([rig.stored(1), rig.stored(2)]).toEqual(['', '']);
+  rig.apply(1, 'e');
+  rig.clock.advance(1);
+  expect([rig.stored(1), rig.stored(2)]).toEqual(['', 'a b c']);
 });

@@ -1,3 +1,4 @@
+import { encodeCommands } from '@kvorum/common';
 import type { GroupReply, GroupRequest } from '@kvorum/common';
 import { describe, expect, it } from 'vitest';
 import type { ReplicaEvent } from '../../../src/core/index.ts';
@@ -11,7 +12,7 @@ const write: GroupRequest = {
   session: 1,
   floor: 0,
   after: 0,
-  commands: [{ sequence: 1, command: put('k', 'v') }],
+  commands: encodeCommands([{ sequence: 1, command: put('k', 'v') }]),
 };
 const served = { node: 1, ballot: 5, revision: 3 };
 const found: GroupReply = { type: 'value', found: undefined, served };
@@ -54,7 +55,10 @@ describe('a turn', () => {
   it('counts each command that its node was asked for', () => {
     const { replica, submit } = rig();
     submit('a', read);
-    submit('b', { ...write, commands: [1, 2, 3].map((sequence) => ({ sequence, command: put('k', 'v') })) });
+    submit('b', {
+      ...write,
+      commands: encodeCommands([1, 2, 3].map((sequence) => ({ sequence, command: put('k', 'v') }))),
+    });
     expect(replica.takeOperations()).toBe(4);
     expect(replica.takeOperations()).toBe(0);
   });

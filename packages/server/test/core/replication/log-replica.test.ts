@@ -1,5 +1,5 @@
 import type { GroupReply, GroupRequest, Limits, Reader, Settings } from '@kvorum/common';
-import { DecodeError, MetricsRegistry, settingsWith, Writer } from '@kvorum/common';
+import { DecodeError, encodeCommands, MetricsRegistry, settingsWith, Writer } from '@kvorum/common';
 import type { Effects, Entry, Input, LogTypes, ReplicatedLog } from '@kvorum/consensus';
 import { entryBytes, InvariantViolation } from '@kvorum/consensus';
 import { MemoryLogStorage, MemoryStateStorage } from '@kvorum/testing';
@@ -128,7 +128,7 @@ class Rig {
 
   put(value: string): ReplicaInput {
     const head = { type: 'execute', group: 1, session: 0, floor: 0, after: 0 } as const;
-    return this.request({ ...head, commands: [{ sequence: 0, command: put('k', value) }] });
+    return this.request({ ...head, commands: encodeCommands([{ sequence: 0, command: put('k', value) }]) });
   }
 
   read(): ReplicaInput {

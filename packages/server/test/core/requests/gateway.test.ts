@@ -3,6 +3,7 @@ import {
   CREDIT_BYTES_MAX,
   decodeReplies,
   defaultLimits,
+  encodeCommands,
   encodeRequests,
   FRAME_BYTES_MAX,
   MetricsRegistry,
@@ -20,6 +21,7 @@ class Rig {
   readonly answers: ((body: ReplyBody) => void)[] = [];
   readonly responders: Responder[] = [];
   scheduled = 0;
+  readonly clock = new ManualClock();
   readonly gateway: Gateway;
   #id = 0;
 
@@ -30,7 +32,7 @@ class Rig {
       this.responders.push(responder);
     };
     this.gateway = new Gateway(handler, () => (this.scheduled += 1), limits, {
-      clock: new ManualClock(),
+      clock: this.clock,
       requests: new RequestMetrics(new MetricsRegistry()),
     });
   }
@@ -43,6 +45,17 @@ class Rig {
   ask(link: ClientLink, count = 1): void {
     const requests = Array.from({ length: count }, (): Request => ({ id: (this.#id += 1), body: { type: 'layout' } }));
     this.gateway.onFrame(link, encodeRequests(requests));
+  }
+
+  put(link: ClientLink, bytes: number, credit = 0): void {
+    const commands = encodeCommands([
+      { sequence: 1, command: { type: 'put', key: Uint8Array.of(1), value: new Uint8Array(bytes) } },
+    ]);
+    const request = { type: 'execute', group: 1, session: 1, floor: 1, after: 0, commands } as const;
+    this.gateway.onFrame(
+      link,
+      encodeRequests([{ id: (this.#id += 1), body: { type: 'group', forward: false, request }, credit }]),
+    );
   }
 
   answer(json = '{}'): void {
@@ -381,4 +394,42 @@ describe('a connection that is gone', () => {
     expect(connection.sent).toEqual([]);
     expect(rig.gateway.connections).toBe(0);
   });
+});
+
+describe('unanswered commands', () => {
+  const limits = { ...defaultLimits, pendingBytesPerConnectionMax: 1000, pendingBytesPerNodeMax: 2500 };
+
+  it('are bounded in bytes for a connection, which is told how long the others take; reads and other connections go on', () => {
+    const rig = new Rig(limits);
+    const { connection, link } = rig.open();
+    rig.put(link, 1000);
+    rig.clock.advance(40);
+    rig.answer();
+    rig.put(link, 1000);
+    rig.put(link, 1);
+    rig.ask(link);
+    rig.put(rig.open().link, 1);
+    rig.gateway.flush();
+    expect(rig.asked).toHaveLength(4);
+    expect(connection.sent.flatMap(decodeReplies).at(-1)).toMatchObject({
+      id: 3,
+      body: { code: 'busy', retryAfterMs: 41 },
+    });
+  });
+
+  it.each([0, 100])(
+    'are bounded for the node until they are answered, though their connections close (credit %i)',
+    (credit) => {
+      const rig = new Rig(limits);
+      for (let n = 0; n < 5; n += 1) {
+        const { link } = rig.open();
+        rig.put(link, 1000, credit);
+        rig.gateway.onClose(link);
+      }
+      expect(rig.asked).toHaveLength(3);
+      rig.answer();
+      rig.put(rig.open().link, 1000);
+      expect(rig.asked).toHaveLength(4);
+    },
+  );
 });

@@ -8,7 +8,14 @@ import type {
   LocalRead,
   NodeId,
 } from '@kvorum/common';
-import { defaultLimits, defaultSettings, METADATA_GROUP, METADATA_PROTOCOL, operationTypes } from '@kvorum/common';
+import {
+  defaultLimits,
+  defaultSettings,
+  encodeCommands,
+  METADATA_GROUP,
+  METADATA_PROTOCOL,
+  operationTypes,
+} from '@kvorum/common';
 import { describe, expect, it } from 'vitest';
 import type { GroupReplica } from '../../../src/core/replication/group-replica.ts';
 import type { AppliedState } from '../../../src/core/replication/replication-protocol.ts';
@@ -30,7 +37,7 @@ const commands = (...all: readonly Command[]): ExecuteRequest => ({
   session: 7,
   floor: 0,
   after: 0,
-  commands: all.map((command, place) => ({ sequence: 1 + place, command })),
+  commands: encodeCommands(all.map((command, place) => ({ sequence: 1 + place, command }))),
 });
 const put = (value: Uint8Array, part: Partial<ExecuteRequest> = {}): ExecuteRequest => ({
   ...commands({ type: 'put', key, value }),

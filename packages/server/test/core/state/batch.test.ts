@@ -1,26 +1,26 @@
-import { DecodeError, Writer } from '@kvorum/common';
+import { DecodeError, encodeCommands } from '@kvorum/common';
 import { Noise } from '@kvorum/testing';
 import { describe, expect, it } from 'vitest';
 import type { Batch, LoggedCommand } from '../../../src/core/index.ts';
-import { assembleBatch, decodeBatch, encodeBatch, loggedBytes, writeLoggedCommand } from '../../../src/core/index.ts';
+import { decodeBatch, encodeBatch, loggedBytes } from '../../../src/core/index.ts';
 import { add, cas, put } from '../values.ts';
 
 const commands: readonly LoggedCommand[] = [
   { type: 'open-session' },
   {
     ...{ type: 'execute', session: 7, floor: 2, after: 0 },
-    commands: [
+    commands: encodeCommands([
       { sequence: 3, command: put('k', 'v') },
       { sequence: 5, command: put('l', 'w') },
-    ],
+    ]),
   },
   {
     ...{ type: 'execute', session: 0, floor: 0, after: 0 },
-    commands: [{ sequence: 0, command: cas('k', undefined, 'v') }],
+    commands: encodeCommands([{ sequence: 0, command: cas('k', undefined, 'v') }]),
   },
   {
     ...{ type: 'execute', session: 1, floor: 1, after: 2 ** 52 },
-    commands: [{ sequence: 1, command: add('k', -(2n ** 63n)) }],
+    commands: encodeCommands([{ sequence: 1, command: add('k', -(2n ** 63n)) }]),
   },
   { type: 'advance', after: 9 },
 ];
@@ -42,7 +42,7 @@ describe('a batch', () => {
     ['time that goes back', { elapsedMs: -1, outageMs: 0 }],
     ['a part of a millisecond', { elapsedMs: 0.5, outageMs: 0 }],
   ])('with %s is not written: it could not be read', (_what, elapsed) => {
-    expect(() => assembleBatch(elapsed, 0, new Uint8Array())).toThrow(RangeError);
+    expect(() => encodeBatch({ ...elapsed, commands: [] })).toThrow(RangeError);
   });
 
   it('with more outage than time is not read', () => {
@@ -65,9 +65,8 @@ describe('a batch', () => {
   it('says what a command comes after only where that is ahead of the group, and no more than can be counted on', () => {
     const [, , , command] = commands as [LoggedCommand, LoggedCommand, LoggedCommand, LoggedCommand];
     const written = (after: number, revision: number): Batch => {
-      const body = new Writer();
-      writeLoggedCommand(body, { ...command, after } as LoggedCommand, revision);
-      return decodeBatch(assembleBatch({ elapsedMs: 0, outageMs: 0 }, 1, body.finish()));
+      const logged = { ...command, after } as LoggedCommand;
+      return decodeBatch(encodeBatch({ elapsedMs: 0, outageMs: 0, commands: [logged] }, revision));
     };
     expect(written(8, 8).commands).toEqual([{ ...command, after: 0 }]);
     expect(written(9, 8).commands).toEqual([{ ...command, after: 9 }]);
@@ -80,10 +79,10 @@ describe('a batch', () => {
       session: 1,
       floor: 0,
       after: 0,
-      commands: [
+      commands: encodeCommands([
         { sequence: 1, command: put('k', 'x'.repeat(3000)) },
         { sequence: 2, command: put('k', 'x'.repeat(2000)) },
-      ],
+      ]),
     } as const;
     const length = encodeBatch({ elapsedMs: 0, outageMs: 0, commands: [large] }).length;
     expect(loggedBytes(large)).toBeGreaterThanOrEqual(length);

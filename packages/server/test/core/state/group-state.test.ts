@@ -1,5 +1,5 @@
 import type { Command, CommandOutcome, Settings } from '@kvorum/common';
-import { defaultSettings, MetricsRegistry, settingsWith } from '@kvorum/common';
+import { defaultSettings, encodeCommands, MetricsRegistry, settingsWith } from '@kvorum/common';
 import { asNewerFormat, MemoryStateStorage, Noise, withFlippedBit } from '@kvorum/testing';
 import { describe, expect, it } from 'vitest';
 import type {
@@ -9,7 +9,7 @@ import type {
   StateMachine,
   StateRecord,
 } from '../../../src/core/index.ts';
-import { CorruptRecord, encodeBatch, storedApplied, UnknownFormat } from '../../../src/core/index.ts';
+import { CorruptRecord, checkBatch, encodeBatch, storedApplied, UnknownFormat } from '../../../src/core/index.ts';
 import type { AppliedReply } from '../../../src/core/state/group-state.ts';
 import { GroupState, installedRecord, isInstalledRecord } from '../../../src/core/state/group-state.ts';
 import { KeyValueMachine } from '../../../src/core/state/key-value/key-value-machine.ts';
@@ -18,7 +18,7 @@ import { b, put, remove, text } from '../values.ts';
 const GROUP = 4;
 
 function execute(session: number, sequence: number, command: Command) {
-  return { type: 'execute', session, floor: 0, after: 0, commands: [{ sequence, command }] } as const;
+  return { type: 'execute', session, floor: 0, after: 0, commands: encodeCommands([{ sequence, command }]) } as const;
 }
 
 class Rig {
@@ -510,7 +510,7 @@ it('refuses a command of a newer version by its number', () => {
   // The last byte but two is the command's tag: its key has a length and a letter.
   entry[entry.length - 3] = 77;
   // It may be decided: whoever knows it applies it.
-  expect(() => rig.state.expect(entry)).not.toThrow();
+  expect(() => checkBatch(entry)).not.toThrow();
   expect(() => rig.state.apply(0, entry)).toThrow(UnknownFormat);
   expect(() => rig.state.apply(0, entry)).toThrow(
     /a command in the log of group 4 has format 77; this version of Kvorum reads format \d/,

@@ -2,14 +2,21 @@
  * Requests to single groups, below the client library.
  */
 import type { Command, GroupRequest } from '@kvorum/common';
-import { encodeUtf8, groupOfKey, Writer } from '@kvorum/common';
+import { encodeCommands, encodeUtf8, groupOfKey, Writer } from '@kvorum/common';
 import type { Cluster } from './cluster.ts';
 import { until } from './deadline.ts';
 import type { RawClient } from './raw.ts';
 
 export function putTo(group: number, key: string, value: string): GroupRequest {
   const command: Command = { type: 'put', key: encodeUtf8(key), value: encodeUtf8(value) };
-  return { type: 'execute', group, session: 1, floor: 1, after: 0, commands: [{ sequence: 1, command }] };
+  return {
+    type: 'execute',
+    group,
+    session: 1,
+    floor: 1,
+    after: 0,
+    commands: encodeCommands([{ sequence: 1, command }]),
+  };
 }
 
 export function read(group: number, keyBytes: number): GroupRequest {

@@ -6,7 +6,7 @@
 import type { KeyRange } from '@kvorum/common';
 import { Writer } from '@kvorum/common';
 import type { StateRecord } from '../../../core/index.ts';
-import { compareKey, countBefore, RecordSpan, spansOf } from '../../../core/index.ts';
+import { compareKey, RecordSpan, spansOf } from '../../../core/index.ts';
 import type { Found, SortedTable } from './sorted-table.ts';
 import { REMOVED } from './sorted-table.ts';
 
@@ -61,11 +61,36 @@ export class Block implements SortedTable {
 
   /** How many records have a lower key. */
   countBefore(key: Uint8Array): number {
-    return countBefore(this.length, (place) => this.#compare(key, place) > 0);
+    const place = this.placeOf(key);
+    return place < 0 ? ~place : place;
   }
 
-  has(key: Uint8Array, place: number): boolean {
-    return place < this.length && this.#compare(key, place) === 0;
+  /** Of its record; where there is none, the complement (`~`) of the place that it would have. */
+  placeOf(key: Uint8Array): number {
+    const { bytes } = this;
+    let low = 0;
+    let high = this.length;
+    // What the key begins with as the records at both ends do, it does as all between them (Manber and Myers, "Suffix Arrays", 1993, section 2).
+    let sameAsLow = 0;
+    let sameAsHigh = 0;
+    while (low < high) {
+      const middle = (low + high) >>> 1;
+      const start = this.#startOf(middle) + HEAD_BYTES;
+      const length = this.#headAt(start - HEAD_BYTES) & ~REMOVED_BIT;
+      const shorter = Math.min(length, key.length);
+      let same = Math.min(sameAsLow, sameAsHigh);
+      while (same < shorter && key[same] === bytes[start + same]) same += 1;
+      const order = same < shorter ? (key[same] as number) - (bytes[start + same] as number) : key.length - length;
+      if (order === 0) return middle;
+      if (order > 0) {
+        low = middle + 1;
+        sameAsLow = same;
+      } else {
+        high = middle;
+        sameAsHigh = same;
+      }
+    }
+    return ~low;
   }
 
   /** Where the record's value begins in the block. */
@@ -87,8 +112,8 @@ export class Block implements SortedTable {
   }
 
   find(key: Uint8Array): Found {
-    const place = this.countBefore(key);
-    return this.has(key, place) ? (this.show(place, new RecordSpan()).value ?? REMOVED) : undefined;
+    const place = this.placeOf(key);
+    return place >= 0 ? (this.show(place, new RecordSpan()).value ?? REMOVED) : undefined;
   }
 
   *inOrder({ start, end }: KeyRange, reverse: boolean): Iterable<RecordSpan> {
@@ -96,10 +121,6 @@ export class Block implements SortedTable {
     const from = this.countBefore(start);
     const to = end === undefined ? this.length : this.countBefore(end);
     for (let taken = 0; taken < to - from; taken += 1) yield this.show(reverse ? to - 1 - taken : from + taken, span);
-  }
-
-  #compare(key: Uint8Array, place: number): number {
-    return compareKey(key, this.bytes, this.#startOf(place) + HEAD_BYTES, this.valueStart(place));
   }
 
   #startOf(place: number): number {

@@ -84,8 +84,8 @@ export class DiskTable implements SortedTable {
 
   find(key: Uint8Array): Found {
     const index = this.#readIndex();
-    const next = index.countBefore(key);
-    const place = index.has(key, next) ? next : next - 1;
+    const found = index.placeOf(key);
+    const place = found < 0 ? ~found - 1 : found;
     if (place < 0) return undefined;
     const filterStart = index.valueStart(place) + FILTER_AT;
     if (!mayHave(fnv1a(key), index.bytes, filterStart, index.valueEnd(place))) return undefined;

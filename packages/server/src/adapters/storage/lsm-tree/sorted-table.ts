@@ -39,9 +39,13 @@ export function* merged(sources: readonly Iterable<RecordSpan>[], reverse: boole
       const head = heads[place] as IteratorResult<RecordSpan, unknown>;
       if (head.done === true) continue;
       const order = first === undefined ? -1 : direction * compareRecords(head.value, first);
-      if (order < 0) [first, from] = [head.value, place];
-      // An earlier source has a later record of it.
-      else if (order === 0) heads[place] = (iterators[place] as Iterator<RecordSpan>).next();
+      if (order < 0) {
+        first = head.value;
+        from = place;
+      } else if (order === 0) {
+        // An earlier source has a later record of it.
+        heads[place] = (iterators[place] as Iterator<RecordSpan>).next();
+      }
     }
     if (first === undefined) return;
     yield first;

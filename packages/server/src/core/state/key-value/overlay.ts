@@ -3,7 +3,8 @@
  *
  * State: the keys, one behind the other; what each change gave them, likewise in a few pieces of memory, so that the garbage collector has nothing
  * to follow; where the key and the latest of that is; and a hash table of those places, with open addressing. The keys are by themselves because
- * they are looked at again and again: together they stay in the processor's cache.
+ * they are looked at again and again: together they stay in the processor's cache. A change is only appended, and comes into the table when somebody
+ * asks for a key: thousands in one go find it in that cache, where each by itself would wait for memory three times.
  */
 import type { Versioned } from '@kvorum/common';
 import { bytesToMapKey, fnv1a, Writer } from '@kvorum/common';
@@ -25,6 +26,8 @@ const END = 4;
 const HASH = 5;
 const FIELDS = 6;
 
+/** So many changes come into the table within a millisecond or two. */
+const APPENDED_MAX = 8192;
 const SLOTS_MIN = 16;
 /** Each piece is twice as large as the one before, up to the largest; a longer record has one for itself. */
 const PIECE_BYTES_MIN = 1024;
@@ -39,9 +42,10 @@ export class Overlay {
   readonly #pieces = [new Uint8Array(PIECE_BYTES_MIN)];
   /** Into the last one. */
   #writer = new Writer(this.#pieces[0]);
-  /** By number, in the order in which the keys were first changed. */
+  /** By number: the latest of each key in the table, in the order in which the keys were first changed; behind them those that were appended since. */
   #changes = new Int32Array((SLOTS_MIN / 2) * FIELDS);
   #count = 0;
+  #appended = 0;
   /** One more than the number of a change; 0: free, as half of them are at least. */
   #slots = new Int32Array(SLOTS_MIN);
   #seed = 0;
@@ -50,29 +54,49 @@ export class Overlay {
 
   /** What the key has now; undefined: it was not changed. */
   get(key: Uint8Array): { readonly found: Versioned | undefined } | undefined {
-    const taken = this.#slots[this.#slotOf(key, this.#hashOf(key))] as number;
+    this.#index();
+    if (this.#count === 0) return undefined;
+    const taken = this.#slots[this.#slotOf(key, 0, key.length, this.#hashOf(key, 0, key.length))] as number;
     return taken === 0 ? undefined : { found: this.#found(taken - 1) };
   }
 
   /** `found`: what the key has from now on; undefined: it is removed. */
   set(key: Uint8Array, found: Versioned | undefined): void {
-    const hash = this.#hashOf(key);
-    const slot = this.#slotOf(key, hash);
-    const isNew = this.#slots[slot] === 0;
-    if (isNew) this.#slots[slot] = this.#count += 1;
-    const at = ((this.#slots[slot] as number) - 1) * FIELDS;
-    if (isNew) {
-      this.#changes[at + KEY_START] = this.#keys.length;
-      this.#changes[at + KEY_END] = this.#keys.raw(key).length;
-      this.#changes[at + HASH] = hash;
+    const at = (this.#count + this.#appended) * FIELDS;
+    this.#appended += 1;
+    if (at === this.#changes.length) {
+      const changes = new Int32Array(2 * at);
+      changes.set(this.#changes);
+      this.#changes = changes;
     }
+    this.#changes[at + KEY_START] = this.#keys.length;
+    this.#changes[at + KEY_END] = this.#keys.part(key, 0, key.length).length;
     const writer = this.#writerFor(found === undefined ? 0 : HEAD_BYTES_MAX + found.value.length);
     this.#changes[at + PIECE] = this.#pieces.length - 1;
     this.#changes[at + START] = writer.length;
     if (found !== undefined) writeUnsealedKeyRecord(writer, found);
     this.#changes[at + END] = writer.length;
-    const distance = (slot - hash) & (this.#slots.length - 1);
-    if (2 * this.#count >= this.#slots.length || distance > DISTANCE_MAX) this.#rehash();
+    if (this.#appended === APPENDED_MAX) this.#index();
+  }
+
+  /** Takes what was appended into the table. */
+  #index(): void {
+    const { memory } = this.#keys;
+    const changes = this.#changes;
+    for (let change = this.#count; this.#appended > 0; this.#appended -= 1, change += 1) {
+      const start = this.#of(change, KEY_START);
+      const end = this.#of(change, KEY_END);
+      const hash = this.#hashOf(memory, start, end);
+      const slot = this.#slotOf(memory, start, end, hash);
+      const isNew = this.#slots[slot] === 0;
+      if (isNew) this.#slots[slot] = this.#count += 1;
+      const at = ((this.#slots[slot] as number) - 1) * FIELDS;
+      for (let field = isNew ? KEY_START : PIECE; field <= END; field += 1)
+        changes[at + field] = this.#of(change, field);
+      changes[at + HASH] = hash;
+      const distance = (slot - hash) & (this.#slots.length - 1);
+      if (2 * this.#count >= this.#slots.length || distance > DISTANCE_MAX) this.#rehash();
+    }
   }
 
   /** From this key on and before `end`, which undefined does not bound; `reverse`: the last one first. */
@@ -91,8 +115,9 @@ export class Overlay {
   /** All of them, as they are stored. */
   *records(): Iterable<RecordSpan> {
     const span = new RecordSpan();
+    const record = new Writer().u8(MACHINE_RECORD);
     for (const change of this.#order()) {
-      const record = new Writer().u8(MACHINE_RECORD);
+      record.truncate(1);
       record.part(this.#keys.memory, this.#of(change, KEY_START), this.#of(change, KEY_END));
       const valueStart = record.length;
       const isRemoved = this.#isRemoved(change);
@@ -101,8 +126,8 @@ export class Overlay {
         sealAt(record.memory, valueStart, record.length);
       }
       yield span.moveTo(record.memory, 0, valueStart, record.length, isRemoved);
-      record.release();
     }
+    record.release();
   }
 
   #of(change: number, field: number): number {
@@ -141,20 +166,21 @@ export class Overlay {
   }
 
   /** Negative if the key comes before that of the change. */
-  #compare(key: Uint8Array, change: number): number {
-    return compareKey(key, this.#keys.memory, this.#of(change, KEY_START), this.#of(change, KEY_END));
+  #compare(key: Uint8Array, change: number, start = 0, end = key.length): number {
+    return compareKey(key, this.#keys.memory, this.#of(change, KEY_START), this.#of(change, KEY_END), start, end);
   }
 
-  #hashOf(key: Uint8Array): number {
-    return fnv1a(key, 0, key.length, this.#seed) | 0;
+  #hashOf(key: Uint8Array, start: number, end: number): number {
+    return fnv1a(key, start, end, this.#seed) | 0;
   }
 
   /** Where the key is, or else the free slot where it would be. */
-  #slotOf(key: Uint8Array, hash: number): number {
+  #slotOf(key: Uint8Array, start: number, end: number, hash: number): number {
     const last = this.#slots.length - 1;
     for (let slot = hash & last; ; slot = (slot + 1) & last) {
       const taken = this.#slots[slot] as number;
-      if (taken === 0 || (this.#of(taken - 1, HASH) === hash && this.#compare(key, taken - 1) === 0)) return slot;
+      if (taken === 0 || (this.#of(taken - 1, HASH) === hash && this.#compare(key, taken - 1, start, end) === 0))
+        return slot;
     }
   }
 
@@ -162,12 +188,9 @@ export class Overlay {
   #rehash(): void {
     this.#seed += 1;
     const length = 2 * this.#count >= this.#slots.length ? 2 * this.#slots.length : this.#slots.length;
-    const changes = new Int32Array((length / 2) * FIELDS);
-    changes.set(this.#changes);
-    this.#changes = changes;
     this.#slots = new Int32Array(length);
     for (let change = 0; change < this.#count; change += 1) {
-      const hash = this.#hashOf(this.#keyOf(change));
+      const hash = this.#hashOf(this.#keys.memory, this.#of(change, KEY_START), this.#of(change, KEY_END));
       this.#changes[change * FIELDS + HASH] = hash;
       let slot = hash & (length - 1);
       while (this.#slots[slot] !== 0) slot = (slot + 1) & (length - 1);
@@ -176,6 +199,7 @@ export class Overlay {
   }
 
   #order(): readonly number[] {
+    this.#index();
     const before = this.#inOrder;
     if (before.length === this.#count) return before;
     const { memory } = this.#keys;

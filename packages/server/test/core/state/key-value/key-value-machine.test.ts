@@ -1,11 +1,12 @@
 import type { Command, CommandOutcome, Page, ScanQuery } from '@kvorum/common';
 import {
-  PAGE_BYTES_MAX,
-  PAGE_BYTES_READ_MAX,
   defaultLimits,
   defaultSettings,
   defaultTimings,
+  encodeCommands,
   MetricsRegistry,
+  PAGE_BYTES_MAX,
+  PAGE_BYTES_READ_MAX,
 } from '@kvorum/common';
 import { MemoryStateStorage, Noise } from '@kvorum/testing';
 import { describe, expect, it } from 'vitest';
@@ -58,7 +59,10 @@ class Machine {
 
   call(session: number, sequence: number, command: Command, floor = 0, elapsedMs?: number): CommandOutcome | undefined {
     const commands = [{ sequence, command }];
-    const [reply] = this.apply([{ type: 'execute', session, floor, after: 0, commands }], elapsedMs);
+    const [reply] = this.apply(
+      [{ type: 'execute', session, floor, after: 0, commands: encodeCommands(commands) }],
+      elapsedMs,
+    );
     return reply?.type === 'results' ? reply.results[0] : undefined;
   }
 
@@ -225,7 +229,13 @@ describe('sessions in the machine', () => {
     const machine = new Machine();
     const session = machine.open();
     const command = { sequence: 1, command: cas('k', undefined, 'one') };
-    const request = { type: 'execute', session, floor: 0, after: 0, commands: [command, command] } as const;
+    const request = {
+      type: 'execute',
+      session,
+      floor: 0,
+      after: 0,
+      commands: encodeCommands([command, command]),
+    } as const;
     const replies = machine.apply([request, request]);
     const written = { type: 'written', version: 2 };
     expect(replies).toEqual([1, 2].map(() => ({ type: 'results', results: [written, written] })));
@@ -309,10 +319,12 @@ function randomBatches(count: number): Uint8Array[] {
         session: noise.below(60),
         floor,
         after: 0,
-        commands: Array.from({ length: 1 + noise.below(3) }, () => ({
-          sequence: floor + noise.below(6),
-          command: command(),
-        })),
+        commands: encodeCommands(
+          Array.from({ length: 1 + noise.below(3) }, () => ({
+            sequence: floor + noise.below(6),
+            command: command(),
+          })),
+        ),
       };
     });
     return encodeBatch({ elapsedMs, outageMs, commands });

@@ -1,0 +1,75 @@
+/**
+ * The commands of one client's turn for one group, as bytes. The client encodes them; gateway, router and followers check them where they stand; frames,
+ * log entries and the disk carry the same bytes. Objects are made of them when they are applied.
+ */
+import type { Arena } from '../arena.ts';
+import { DecodeError, Reader, Writer } from '../codec.ts';
+import { COMMANDS_PER_REQUEST_MAX } from '../limits.ts';
+import type { Command } from './commands.ts';
+import { commandBytes, CommandSpan, readCommand, writeCommand } from './commands.ts';
+
+/** A command and its place in its session. */
+export interface NumberedCommand {
+  readonly sequence: number;
+  readonly command: Command;
+}
+
+/** Made by {@link encodeCommands} or {@link readCommandBlock}, and so known to decode. */
+export interface CommandBlock {
+  /** How many commands it has. */
+  readonly length: number;
+  /** What they count against limits: the sum of their {@link commandBytes}. */
+  readonly weight: number;
+  /** Of each its sequence, then the command. */
+  readonly bytes: Uint8Array;
+}
+
+export function encodeCommands(commands: readonly NumberedCommand[], arena?: Arena): CommandBlock {
+  const writer = new Writer();
+  let weight = 0;
+  for (const { sequence, command } of commands) {
+    writeCommand(writer.uint(sequence), command);
+    weight += commandBytes(command);
+  }
+  return { length: commands.length, weight, bytes: writer.finish(arena) };
+}
+
+/** Keys and values are views of the block. */
+export function decodeCommands({ bytes }: CommandBlock): NumberedCommand[] {
+  const reader = new Reader(bytes);
+  const commands: NumberedCommand[] = [];
+  while (reader.remaining > 0) commands.push({ sequence: reader.uint(), command: readCommand(reader) });
+  return commands;
+}
+
+/** Shows one span that moves from each command to the next, for as long as `goesOn` says so. Returns whether it did for all. */
+export function everyCommand(
+  { length, bytes }: CommandBlock,
+  goesOn: (span: CommandSpan, place: number) => boolean,
+): boolean {
+  const reader = new Reader(bytes);
+  const span = new CommandSpan();
+  for (let place = 0; place < length; place += 1) {
+    reader.uint();
+    if (!goesOn(span.passOver(reader), place)) return false;
+  }
+  return true;
+}
+
+export function writeCommandBlock(writer: Writer, { length, bytes }: CommandBlock): void {
+  writer.uint(length).raw(bytes);
+}
+
+/** A view. Throws DecodeError unless it has a command, and all of them decode. */
+export function readCommandBlock(reader: Reader): CommandBlock {
+  const length = reader.uint(COMMANDS_PER_REQUEST_MAX);
+  if (length === 0) throw new DecodeError('no command to execute');
+  const start = reader.offset;
+  const span = new CommandSpan();
+  let weight = 0;
+  for (let place = 0; place < length; place += 1) {
+    reader.uint();
+    weight += span.passOver(reader).weight;
+  }
+  return { length, weight, bytes: reader.since(start) };
+}

@@ -1,0 +1,64 @@
+/** What passes over commands must agree with what reads them: a block that was let into a log is decoded by every member. */
+import fc from 'fast-check';
+import { expect, it } from 'vitest';
+import {
+  commandBytes,
+  decodeAll,
+  decodeCommands,
+  DecodeError,
+  decodeReplies,
+  encodeCommands,
+  encodeReplies,
+  encodeUtf8,
+  everyCommand,
+  keyHash,
+  readCommandBlock,
+} from '../src/index.ts';
+import { command, fixed } from './arbitraries.ts';
+
+const numbered = fc.array(fc.record({ sequence: fc.nat(), command }), { minLength: 1 });
+
+it('a block has its commands, and shows their types, keys and weights where they stand', () => {
+  const property = fc.property(numbered, (commands) => {
+    const block = encodeCommands(commands);
+    expect(decodeCommands(block)).toEqual(commands);
+    const shown: unknown[] = [];
+    everyCommand(
+      block,
+      ({ type, keyStart, keyEnd, weight }) => shown.push([type, block.bytes.slice(keyStart, keyEnd), weight]) > 0,
+    );
+    expect(shown).toEqual(commands.map(({ command: each }) => [each.type, each.key, commandBytes(each)]));
+  });
+  fc.assert(property, fixed);
+});
+
+it('a block with a changed byte is refused, or decodes to what it was counted as', () => {
+  const property = fc.property(numbered, fc.nat(), fc.nat(255), (commands, at, byte) => {
+    const bytes = Uint8Array.of(commands.length, ...encodeCommands(commands).bytes);
+    bytes[at % bytes.length] = byte;
+    let block;
+    try {
+      block = decodeAll(bytes, readCommandBlock);
+    } catch (error) {
+      return error instanceof DecodeError;
+    }
+    const again = encodeCommands(decodeCommands(block));
+    return again.length === block.length && again.weight === block.weight;
+  });
+  fc.assert(property, { ...fixed, numRuns: 2000 });
+});
+
+it.each(['k', 'seven-b', 'a{tag}b', '{open', 'close}', '{}'])(
+  'the key %s has its hash whatever stands around it',
+  (key) => {
+    const layout = { routing: 'tag' } as const;
+    expect(keyHash(layout, encodeUtf8(`{x${key}y}`), 2, 2 + key.length)).toBe(keyHash(layout, encodeUtf8(key)));
+  },
+);
+
+it('versions that follow each other take a byte each in a reply', () => {
+  const results = Array.from({ length: 100 }, (_, place) => ({ type: 'written', version: 2 ** 40 + place }) as const);
+  const replies = [{ id: 1, body: { type: 'results', results, served: { node: 1, ballot: 1, revision: 1 } } }] as const;
+  expect(decodeReplies(encodeReplies(replies))).toEqual(replies);
+  expect(encodeReplies(replies).length).toBeLessThan(120);
+});
