@@ -87,7 +87,7 @@ async function start(place) {
   const args = ['-p', `${ports[place]}`, '--data-dir', path.join(directory, `${place}`), '--log-level', 'error'];
   if (place > 0) args.push('-s', `${HOST}:${ports[0]}`);
   // The channel ends it with this process.
-  servers[place] = spawn(process.execPath, ['packages/server/bin/server.js', ...args], {
+  servers[place] = spawn(process.execPath, ['packages/kvorum/bin/kvorum.js', 'server', ...args], {
     stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
   });
   for (;;) {

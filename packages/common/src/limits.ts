@@ -67,11 +67,11 @@ export const defaultLimits = {
   blockCacheBytes: 64 * 1024 * 1024,
   /** Applied data that is not in the state storage yet; above it writes are refused as busy. */
   unflushedBytesMax: 64 * 1024 * 1024,
-  snapshotChunkBytes: 256 * 1024,
+  snapshotChunkBytes: 64 * 1024,
   /** States that one node fetches at a time: the others go on by their logs meanwhile, or wait. */
   snapshotFetchesMax: 1,
   /** The most that a node writes of fetched states, so that there is room left on its disk and its links for what clients ask for. */
-  snapshotBytesPerSecond: 16 * 1024 * 1024,
+  snapshotBytesPerSecond: 8 * 1024 * 1024,
   /** Groups that one node streams to clients at a time, for backups; each keeps old pages of the storage in use. */
   exportsMax: 16,
   /** What is read of the storage for one page of them. */

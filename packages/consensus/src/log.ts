@@ -49,7 +49,7 @@ export class Log {
 
   /** Entries of [from, to), which must be in memory. */
   slice(from: number, to: number): Entry[] {
-    if (from < this.#compactedIndex || to > this.length) {
+    if (Math.min(from, to) < this.#compactedIndex || to > this.length) {
       throw new RangeError(`[${from}, ${to}) is not within [${this.#compactedIndex}, ${this.length})`);
     }
     return this.#entries.slice(from - this.#compactedIndex, to - this.#compactedIndex);

@@ -20,6 +20,7 @@ function filled(): MetricsRegistry {
   metrics.gauge('heap_bytes').set(1e22);
   metrics.counter('cpu_seconds_total').add(1.5);
   metrics.counter('gc_seconds_total').add(0.1);
+  metrics.counter('log_retention_exceeded_total').add(1);
   metrics.gauge('pending_commands').set(2);
   metrics.gauge('client_connections').set(3);
   for (const peer of ['n2', 'n3']) {

@@ -38,18 +38,14 @@ it('a log is the same when it is opened again, after many segments and larger on
   expect(names.filter((name) => statSync(path.join(directory, name)).size === SEGMENT_BYTES).length).toBeGreaterThan(2);
 });
 
-it('a file that cannot be made as a whole takes no room', async () => {
+it('a file that cannot be made as a whole takes no room', () => {
   const directory = mkdtempSync(path.join(tmpdir(), 'kvorum-log-'));
   onTestFinished(() => rmSync(directory, { recursive: true }));
-  // As on a full disk, what this process writes behind the middle of the file fails.
-  const limitFiles = (bytes: number | 'unlimited'): unknown =>
-    execFileSync('prlimit', ['--pid', `${process.pid}`, `--fsize=${bytes}:`]);
-  limitFiles(SEGMENT_BYTES / 2);
-  try {
-    await expect(openFiles(directory).create('fresh', SEGMENT_BYTES)).rejects.toThrow('EFBIG');
-  } finally {
-    limitFiles('unlimited');
-  }
+  // As on a full disk, what is written behind the middle of the file fails. In a process of its own: the limit comes with a signal.
+  const files = new URL('../../dist/adapters/storage/storage-files.js', import.meta.url);
+  const program = `import('${files.href}').then(({ openFiles }) => openFiles('.').create('fresh', 64 * 1024)).catch(({ code }) => console.log(code))`;
+  const limited = ['-c', 'ulimit -f 32; exec "$@"', 'bash', process.execPath, '-e', program];
+  expect(execFileSync('bash', limited, { cwd: directory, encoding: 'utf8' })).toBe('EFBIG\n');
   expect(statSync(path.join(directory, 'fresh')).size).toBe(0);
 });
 

@@ -476,6 +476,8 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
     const durableIndex = Math.min(this.#state.durableIndex, keep);
     let index = this.#log.compactedIndex;
     let bytes = this.#log.logBytes;
+    // It may ask for what was forgotten here already.
+    if (durableIndex <= index) return;
     // Twice the tail before anything is forgotten, so that it happens seldom.
     if (durableIndex - index <= 2 * retainedEntriesMax && bytes <= 2 * retainedBytesMax) return;
     for (const entry of this.#log.entries(index, Math.min(durableIndex, this.#log.logLength))) {

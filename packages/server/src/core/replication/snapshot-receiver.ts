@@ -35,9 +35,11 @@ export interface ReceiverPorts {
 
 interface Fetch {
   readonly group: GroupId;
-  readonly atLeast: number;
-  /** Who said last that a state is needed, and has one. */
+  /** Entries that the state of the present transfer must have applied. */
+  atLeast: number;
+  /** Who said last that a state is needed, and has one; and how far it is to be by now. */
   offeredBy: NodeId;
+  offered: number;
   /** Who has failed since the last part came. */
   failed: readonly NodeId[];
   install: StateInstall;
@@ -96,6 +98,7 @@ export class SnapshotReceiver {
     const current = this.#fetches.get(group);
     if (current !== undefined) {
       current.offeredBy = offeredBy;
+      current.offered = atLeast;
       return false;
     }
     if (this.#fetches.size >= this.#settings.limits.snapshotFetchesMax) {
@@ -103,7 +106,7 @@ export class SnapshotReceiver {
       if (stuck === undefined) return false;
       this.#giveUp(stuck);
     }
-    const wanted = { group, atLeast, offeredBy, failed: [] };
+    const wanted = { group, atLeast, offeredBy, offered: atLeast, failed: [] };
     const transfer = this.#transferFrom(this.#senderFor(wanted) ?? offeredBy);
     const install = this.#ports.stateStorage.install(group);
     const fetch = { ...wanted, install, progress: undefined, transfer, isWriting: false };
@@ -191,14 +194,18 @@ export class SnapshotReceiver {
     const bytes = recordBytes(records);
     this.#receivedBytes.add(bytes);
     const refillMs = (1000 * bytes) / this.#settings.limits.snapshotBytesPerSecond;
-    this.#refilledMs = Math.max(this.#refilledMs, clock.monotonicMs()) + refillMs;
     const goOn = (): void => {
       if (this.#fetches.get(fetch.group) !== fetch) return;
       fetch.isWriting = false;
       this.#ask(fetch);
       this.#takeNext(fetch);
     };
-    fetch.install.add(records, () => void clock.setTimer(Math.max(0, this.#refilledMs - clock.monotonicMs()), goOn));
+    fetch.install.add(records, () => {
+      // The bucket does not refill while a part is written: a node whose disk or processor is busy takes less.
+      const nowMs = clock.monotonicMs();
+      this.#refilledMs = Math.max(this.#refilledMs, nowMs) + refillMs;
+      clock.setTimer(this.#refilledMs - nowMs, goOn);
+    });
   }
 
   #finish(fetch: Fetch, proof: Uint8Array): void {
@@ -231,6 +238,7 @@ export class SnapshotReceiver {
       this.#giveUp(fetch);
       return;
     }
+    fetch.atLeast = fetch.offered;
     fetch.transfer = this.#transferFrom(from);
     this.#ask(fetch);
   }

@@ -223,6 +223,8 @@ export class Gateway {
       return;
     }
     this.#cameInMs = this.#measures.clock.monotonicMs();
+    // Nothing is answered before it came.
+    this.#repliesMs = undefined;
     for (const request of requests) {
       if (request.id <= link.lastRequestId) {
         link.close(`request id ${request.id} after ${link.lastRequestId}: the ids of a connection must grow`);

@@ -505,6 +505,14 @@ describe('a flush', () => {
     expect(compactedTo(3)).toEqual([]);
     rig.log.logBytes = 1001;
     expect(compactedTo(3)).toEqual([{ type: 'compact', index: 8 }]);
+    expect(rig.step({ type: 'flushed', retainFrom: 3 }).events).toEqual([{ type: 'retention-exceeded' }]);
+  });
+
+  it('forgets nothing when a transfer asks for what is forgotten already', () => {
+    const rig = new Rig({ retainedBytesMax: 10 }).lead();
+    Object.assign(rig.log, { compactedIndex: 5, logBytes: 1000 });
+    rig.step({ type: 'flushed', retainFrom: 4 });
+    expect(rig.log.steps.at(-1)).toEqual([]);
   });
 });
 

@@ -433,3 +433,17 @@ describe('unanswered commands', () => {
     },
   );
 });
+
+it('a request that comes later in a turn than its first reply took no less than no time: the hint is one that can be sent', () => {
+  const rig = new Rig({ ...defaultLimits, pendingBytesPerConnectionMax: 1 });
+  const { connection, link } = rig.open();
+  for (let n = 0; n < 2; n += 1) {
+    rig.put(link, 1);
+    rig.answer();
+    rig.clock.advance(5);
+  }
+  rig.put(link, 1);
+  rig.put(link, 1);
+  rig.gateway.flush();
+  expect(connection.sent.flatMap(decodeReplies).at(-1)?.body).toMatchObject({ code: 'busy', retryAfterMs: 1 });
+});
