@@ -35,6 +35,7 @@ it.each(cases)('$name', { timeout: (SECONDS + 120) * 1000 }, async ({ name, sign
     Array.from({ length: CLIENTS }, () => cluster.client()),
     { pauseMs: PAUSE_MS, keys: CLIENTS },
   );
+  await load.progress(24 * CLIENTS);
   let faults = 0;
   for (const endMs = performance.now() + SECONDS * 1000; performance.now() < endMs; faults += 1) {
     const nextMs = performance.now() + PERIOD_MS;
