@@ -47,6 +47,10 @@ function repeatAdvice(command: ParsedCommand | undefined): string {
 
 function hintFor(error: KvorumError, message: string, servers: readonly Address[]): string | undefined {
   if (error.code !== 'unavailable' || error.outcome === 'unknown') return undefined;
+  if (/has its limit of \d+ connections/.test(message))
+    return 'Start the server with a higher --connections-max, or use fewer clients.';
+  if (message.startsWith('the deadline passed'))
+    return 'A group answers while most of its members are up: "status" shows which are.';
   const [first] = servers;
   if (first === undefined || !/^(?:no answer from|none of)/.test(message)) return undefined;
   if (/local port/.test(message)) return undefined;

@@ -44,7 +44,7 @@ function describe(found: Inspection): string {
     ['directory', `${directory}, format ${format}; ${use}`],
     ['node', node === 0 ? 'waits for a cluster' : `${nodeName(node)} of cluster ${cluster}`],
     ['address', own === undefined ? '' : formatAddress(own.address)],
-    ['started', `${starts} times`],
+    ['incarnation', `${starts}`],
     ['log', commits === undefined ? '' : `${commits} commits`],
   ].filter(([, value]) => value !== '');
   const header = ['GROUP', 'PROTOCOL', 'LOG', 'LOG BYTES', 'APPLIED', 'KEYS', 'STATE BYTES'];
@@ -52,7 +52,12 @@ function describe(found: Inspection): string {
     ...columns(facts),
     ...(groups.length === 0 ? [] : ['', ...columns([header, ...groups.map(row)]), '']),
     ...tagLines(groups),
-    ...(damage.length === 0 ? ['Everything in it is whole.'] : damage.map((each) => `DAMAGE: ${each}`)),
+    ...(damage.length === 0
+      ? ['Everything in it is whole.']
+      : [
+          ...damage.map((each) => `DAMAGE: ${each}`),
+          `"kvorum server repair ${directory}" has the node get its data from the others.`,
+        ]),
   ].join('\n');
 }
 

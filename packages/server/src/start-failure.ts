@@ -28,7 +28,8 @@ export function describeFailure(error: unknown, where: Where): Failure {
     return {
       message:
         `the data in ${where.dataDir} cannot be used: ${error.message}. The other nodes go on without this one while most of them are up. ` +
-        `"kvorum server repair ${where.dataDir}" sets the damaged files aside, and has the node get everything from the others when it starts again; repair one node after the other`,
+        `"kvorum server repair ${where.dataDir}" sets the damaged files aside, and has the node get everything from the others when it starts again; repair one node after the other. ` +
+        'Where records/ is damaged, start it with an empty --data-dir and --replace NODE instead',
     };
   }
   // Before there is a node nothing waits for room.

@@ -665,7 +665,7 @@ export class HostedGroups {
     const unable = this.#whoCannotTeach(lost);
     if (unable !== undefined) {
       const whom = unable.map(nodeName).join(', ');
-      const reason = `most of those that have data of ${name} must be there and have caught up themselves, and it waits for ${whom}`;
+      const reason = `most of those that have data of ${name} must be there and have caught up themselves, and it waits for ${whom}; if their data are lost as well, restore a backup into a new cluster`;
       return { type: 'not-yet', reason };
     }
     const replaced = replaceNode(layout, lost, next);

@@ -66,7 +66,11 @@ describe('damaged', () => {
     const cluster = copyOf(template, testBench());
     const directory = directoryOf(cluster);
     flipBitAt(path.join(directory, SEGMENT), text);
+    const files = (): string[] =>
+      ['records', 'state', 'log'].flatMap((part) => readdirSync(path.join(directory, part)));
+    const before = files();
     const server = await expectStop(cluster, directory);
+    expect(files()).toEqual(before);
     expect(server.output).toMatch(/segment-0+1 is damaged at offset \d+: a later commit follows/);
   });
 

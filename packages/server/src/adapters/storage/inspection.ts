@@ -1,6 +1,7 @@
 /**
  * What is in a data directory, for people: read and checked from one end to the other, and left as it is, also while a server works in it.
  */
+import { statSync } from 'node:fs';
 import path from 'node:path';
 import type { Layout, NodeId } from '@kvorum/common';
 import { defaultLimits, defaultTimings } from '@kvorum/common';
@@ -78,7 +79,8 @@ export function optionsForPeople(readOnly: boolean): DatabaseOptions {
 
 /** Rejects with {@link NoDataDirectory} or UnknownFormat. */
 export async function inspect(directory: string): Promise<Inspection> {
-  const format = readDataFormat(directory);
+  const isDirectory = statSync(directory, { throwIfNoEntry: false })?.isDirectory() === true;
+  const format = isDirectory ? readDataFormat(directory) : undefined;
   if (format === undefined) throw new NoDataDirectory(`${directory} is no data directory of Kvorum`);
   if (format !== DATA_FORMAT) throw new UnknownFormat(`the data directory ${directory}`, format, DATA_FORMAT);
   const options = optionsForPeople(true);

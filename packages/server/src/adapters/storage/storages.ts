@@ -6,7 +6,7 @@ import path from 'node:path';
 import type { Reader } from '@kvorum/common';
 import type { AppliedStateStorage, NodeRecord, NodeRecords, ReplicatedLogStorage } from '../../core/index.ts';
 import { CorruptRecord, readSealed, seal } from '../../core/index.ts';
-import type { OwnState } from './databases.ts';
+import type { DatabaseOptions, OwnState } from './databases.ts';
 import { DiskRoom } from './disk-room.ts';
 import { openRecords, openState } from './databases.ts';
 import type { StorageOptions } from './log-storage.ts';
@@ -43,17 +43,18 @@ export async function openStorages(
 ): Promise<Storages> {
   const room = new DiskRoom(options.clock, options.timings.fullDiskRetryMs, onFull);
   const databaseOptions = { limits: options.limits, room, onFailure };
-  const own = await openRecords(directory, databaseOptions);
-  const { records, registers } = own;
-  const state = await openState(directory, databaseOptions);
-  await claimState(directory, records, state);
-  const known = readLogRecord(records);
+  // All three are read before a tree begins a new journal: a start that is refused leaves them as they were.
+  const known = await checkTrees(directory, { ...databaseOptions, readOnly: true });
   const files = openFiles(path.join(directory, 'log'));
   const writeAheadLog = await WriteAheadLog.open(files, {
     known,
     newId: randomInt(1, 2 ** 32),
     segmentBytes: options.limits.logSegmentBytes,
   });
+  const own = await openRecords(directory, databaseOptions);
+  const { records, registers } = own;
+  const state = await openState(directory, databaseOptions);
+  await claimState(directory, records, state);
   const note = (done = (): void => undefined): void => {
     records.write([logRecord(writeAheadLog.known)], done);
   };
@@ -69,6 +70,16 @@ export async function openStorages(
       await Promise.all([own.close(), state.close()]);
     },
   };
+}
+
+/** Returns what the records know of the log. */
+async function checkTrees(directory: string, options: DatabaseOptions): Promise<KnownLog | undefined> {
+  const own = await openRecords(directory, options);
+  const state = await openState(directory, options);
+  checkState(directory, own.records, state);
+  const known = readLogRecord(own.records);
+  await Promise.all([own.close(), state.close()]);
+  return known;
 }
 
 /** Of the state that belongs to the other data. */
