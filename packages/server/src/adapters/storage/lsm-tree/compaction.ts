@@ -7,15 +7,15 @@ import { RecordSpan } from '../../../core/index.ts';
 import type { DiskTable, IndexedBlock, TableWriter } from './disk-table.ts';
 import { compareRecords } from './sorted-table.ts';
 
-const WIDTH_MIN = 8;
+const WIDTH_MIN = 14;
 /** So many records or blocks are looked at before other work has its turn, though nothing is to be written. */
 const STEPS_PER_TURN = 1000;
 
 /**
  * Says how many tables are to become one, the newest first; 0: none. They are the newest ones, if there are several of about the same size; each
  * older one that is no larger than all of them together goes with them. So a record is written again about as often as the whole
- * has doubled since, and the tables stay few: with random keys each is written 2.7 times, and there are six tables, where all is 32 times
- * what comes at a time; 4.2 times, and seven, where it is 320 times.
+ * has doubled since, and the tables stay few: with random keys a change is written about twice, and there are nine tables, where all is 32 times
+ * what comes at a time; 3.5 times, and eleven, where it is 320 times.
  */
 export function tablesToMerge(sizes: readonly number[]): number {
   let count = 0;

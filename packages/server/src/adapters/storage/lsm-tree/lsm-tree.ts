@@ -34,7 +34,7 @@ export interface TreeOptions {
 }
 
 /** With more of them commits wait until some are merged. */
-const TABLES_MAX = 32;
+const TABLES_MAX = 40;
 /** What is in memory of a commit takes in that of the one before unless it is so many times larger. */
 const MEMORY_RATIO = 4;
 /** Of what the memory holds: a journal that had to be begun again for each few records would write more than they are. */
