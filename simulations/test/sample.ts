@@ -2,7 +2,7 @@
  * Samples of checks that are many of one kind and take minutes. SAMPLE says what is run:
  * - nothing, as when vitest is called by itself: all of them;
  * - `quick`, as `npm test` does: one of {@link SAMPLES} samples, by the commit, so that commit by commit all are run;
- * - `change`, as CI does: larger ones, by the commit too, so that `npm run check` takes no more than ten minutes;
+ * - `change`, as CI does: larger ones, by the commit too, so that `npm run check` takes less than a quarter of an hour;
  * - `quick-17` and `change-17`: that sample again, as the end of a run names it (see sample-reporter.ts).
  */
 import { sourceNow } from '../src/cli/source.ts';

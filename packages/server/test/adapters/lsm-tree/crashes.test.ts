@@ -10,7 +10,7 @@ import type { Lie, Trouble } from '../simulated-files.ts';
 import { SimulatedDirectory, SimulatedFiles } from '../simulated-files.ts';
 import { allKeys, contentOf, name, someRecords, withRecords } from './tree-model.ts';
 
-const SEEDS = 1000;
+const SEEDS = 2200;
 const LIVES = 6;
 const COMMITS = 60;
 
