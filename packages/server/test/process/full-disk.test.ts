@@ -24,7 +24,8 @@ it('stops with status 1 and a reason, and has every acknowledged write after a r
   await cluster.healthy();
   const client = cluster.client();
   const acked = new Map<string, string>();
-  for (let n = 0; server.alive && n < 200; n += 1) {
+  // Only tables that are merged make so large a file, which takes some hundred values.
+  for (let n = 0; server.alive && n < 1000; n += 1) {
     const written = await client.put(`full-${n}`, VALUE, 2000).catch(() => undefined);
     if (written !== undefined) acked.set(`full-${n}`, VALUE);
   }
