@@ -16,6 +16,7 @@ const SCAN_KEYS = 100;
 const FAILURE_PAUSE_MS = 1;
 const FILLERS = 200;
 const CONNECTED_AT_ONCE = 50;
+const INTRODUCING_PUTS = 50;
 let turn = 0;
 
 const operations = {
@@ -56,7 +57,15 @@ async function haveConnected(count = 1) {
   while (clients.length < count) {
     const next = Math.min(CONNECTED_AT_ONCE, count - clients.length);
     clients.push(...(await Promise.all(Array.from({ length: next }, () => connect(JSON.parse(servers))))));
+    if (count > 1) await Promise.all(clients.slice(-next).map(introduce));
   }
+}
+
+/** Writes to all servers and groups, so that connections and sessions are not made while it is measured. */
+function introduce(client) {
+  return Promise.all(
+    Array.from({ length: INTRODUCING_PUTS }, (_, key) => client.put(`first-${key}`, Uint8Array.of(1))),
+  );
 }
 
 /** One of them, by turns. */
@@ -123,20 +132,17 @@ async function openLoop(load) {
   const operation = operations[load.operation];
   const startMs = performance.now();
   const endMs = startMs + load.ms;
-  const outstanding = new Set();
+  let ended = 0;
+  const onFailure = (error) => {
+    results.failed(error);
+    ended += 1;
+  };
   const begin = (dueMs) => {
-    const call = operation(nextClient(), key(), value).then(
-      () => {
-        const now = performance.now();
-        if (now <= endMs) results.latencies.push(now - dueMs);
-        outstanding.delete(call);
-      },
-      (error) => {
-        results.failed(error);
-        outstanding.delete(call);
-      },
-    );
-    outstanding.add(call);
+    operation(nextClient(), key(), value).then(() => {
+      const now = performance.now();
+      if (now <= endMs) results.latencies.push(now - dueMs);
+      ended += 1;
+    }, onFailure);
   };
   let begun = 0;
   for (let now = startMs; now < endMs; now = performance.now()) {
@@ -145,7 +151,7 @@ async function openLoop(load) {
     // Not all the time: the servers need the processor, too.
     await delay(1);
   }
-  const late = outstanding.size;
-  await Promise.all(outstanding);
+  const late = begun - ended;
+  while (ended < begun) await delay(1);
   return { ...results, tookMs: load.ms, begun, late };
 }

@@ -48,12 +48,11 @@ const cases = {
   'replies, encoded and decoded': { bytes: 130, round: replies() },
   'through gateway and router, and answered': { bytes: 60, round: gateway() },
   'consensus of three members': { bytes: 160, round: consensus() },
-  // Half of it is the memory of the changes, which outgrew its place again and again.
-  'applied to the state': { bytes: 700, round: applied(() => undefined) },
-  'applied, and made records of': { bytes: 1500, round: applied(takeRecords) },
+  'applied to the state': { bytes: 150, round: applied(() => undefined) },
+  'applied, and made records of': { bytes: 900, round: applied(takeRecords) },
   'synced to the log': { bytes: 200, round: await log() },
   'checked for linearizability': { bytes: 2100, round: checked() },
-  'simulated, from the client to three disks and back': { bytes: 6000, rounds: 100, round: simulated() },
+  'simulated, from the client to three disks and back': { bytes: 3000, rounds: 100, round: simulated() },
 };
 
 let isTooMuch = false;

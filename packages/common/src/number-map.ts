@@ -22,16 +22,6 @@ export class NumberMap<Value extends object> {
     return this.#size;
   }
 
-  /** In the order of their numbers. */
-  entries(): [number, Value][] {
-    const entries: [number, Value][] = [];
-    for (let place = this.#first; place < this.#values.length; place += 1) {
-      const value = this.#values[place];
-      if (value !== undefined) entries.push([this.#numbers[place] as number, value]);
-    }
-    return entries;
-  }
-
   /** Those that are wanted, in the order of their numbers. */
   values(isWanted: (value: Value) => boolean = () => true): Value[] {
     const values: Value[] = [];
@@ -68,20 +58,6 @@ export class NumberMap<Value extends object> {
     this.#size -= 1;
     this.#close();
     return true;
-  }
-
-  /** Removes those below the number, and returns them. */
-  takeBelow(number: number): Value[] {
-    const taken: Value[] = [];
-    for (let place = this.#first; (this.#numbers[place] ?? Infinity) < number; place += 1) {
-      const value = this.#values[place];
-      if (value === undefined) continue;
-      taken.push(value);
-      this.#values[place] = undefined;
-    }
-    this.#size -= taken.length;
-    this.#close();
-    return taken;
   }
 
   /** The first place, from that of the lowest on, whose number is not below this one. */

@@ -10,7 +10,7 @@ import {
   encodeCommands,
   encodeReplies,
   encodeUtf8,
-  everyCommand,
+  CommandCursor,
   keyHash,
   readCommandBlock,
 } from '../src/index.ts';
@@ -23,10 +23,10 @@ it('a block has its commands, and shows their types, keys and weights where they
     const block = encodeCommands(commands);
     expect(decodeCommands(block)).toEqual(commands);
     const shown: unknown[] = [];
-    everyCommand(
-      block,
-      ({ type, keyStart, keyEnd, weight }) => shown.push([type, block.bytes.slice(keyStart, keyEnd), weight]) > 0,
-    );
+    for (const cursor = new CommandCursor(block); cursor.next();) {
+      expect({ sequence: cursor.sequence, command: cursor.decode() }).toEqual(commands[shown.length]);
+      shown.push([cursor.type, block.bytes.slice(cursor.keyStart, cursor.keyEnd), cursor.weight]);
+    }
     expect(shown).toEqual(commands.map(({ command: each }) => [each.type, each.key, commandBytes(each)]));
   });
   fc.assert(property, fixed);

@@ -5,7 +5,7 @@ import { fixed } from './arbitraries.ts';
 
 /** Few numbers, so that they come again, and some that are far apart. */
 const number = fc.oneof(fc.integer({ min: 0, max: 60 }), fc.integer({ min: 0, max: 2 ** 53 - 1 }));
-const change = fc.tuple(fc.constantFrom('set', 'set', 'delete', 'takeBelow'), number);
+const change = fc.tuple(fc.constantFrom('set', 'set', 'delete', 'deleteBelow'), number);
 
 describe('a NumberMap', () => {
   it('equals a Map, in the order of its numbers', () => {
@@ -14,10 +14,8 @@ describe('a NumberMap', () => {
         const [map, model] = [new NumberMap<{ place: number }>(), new Map<number, { place: number }>()];
         for (const [place, [what, n]] of changes.entries()) {
           if (what === 'delete') expect(map.delete(n)).toBe(model.delete(n));
-          else if (what === 'takeBelow') {
-            const below = [...model].filter(([each]) => each < n).sort(([a], [b]) => a - b);
-            for (const [each] of below) model.delete(each);
-            expect(map.takeBelow(n)).toEqual(below.map(([, value]) => value));
+          else if (what === 'deleteBelow') {
+            for (const each of [...model.keys()]) if (each < n) expect(map.delete(each)).toBe(model.delete(each));
           } else {
             map.set(n, { place });
             model.set(n, { place });
@@ -26,7 +24,7 @@ describe('a NumberMap', () => {
         }
         const inOrder = [...model].sort(([a], [b]) => a - b);
         expect(map.size).toBe(model.size);
-        expect(map.entries()).toEqual(inOrder);
+        expect(map.values()).toEqual(inOrder.map(([, value]) => value));
         expect(map.values(({ place }) => place % 2 === 0)).toEqual(
           inOrder.map(([, value]) => value).filter(({ place }) => place % 2 === 0),
         );

@@ -19,6 +19,7 @@ import {
 import { leadersComeHome, shutdown, standstills } from './leaders.ts';
 import { readLevels } from './levels.ts';
 import { limits } from './limits.ts';
+import { manyCallers } from './many-callers.ts';
 import { exactlyOnce, lossAndDuplication } from './messages.ts';
 import { partialPartitions, symmetricPartition } from './partitions.ts';
 import { power } from './power.ts';
@@ -56,6 +57,7 @@ export const scenarios: readonly Scenario[] = [
   ...partialPartitions,
   lossAndDuplication,
   exactlyOnce,
+  manyCallers,
   ...singleFaults,
   overload,
   slowReader,

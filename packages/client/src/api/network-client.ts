@@ -7,23 +7,13 @@ import { setMaxListeners } from 'node:events';
 import type {
   Address,
   Command,
-  CommandResult,
   GroupId,
   KvorumError as KvorumErrorType,
   Layout,
   NodeId,
   ScanDetail,
-  Versioned,
 } from '@kvorum/common';
-import {
-  formatAddress,
-  groupOfKey,
-  hasLeader,
-  KvorumError,
-  METADATA_GROUP,
-  METADATA_PROTOCOL,
-  plainLevel,
-} from '@kvorum/common';
+import { formatAddress, KvorumError, METADATA_GROUP, METADATA_PROTOCOL } from '@kvorum/common';
 import type { Bytes } from './arguments.ts';
 import {
   checkLevel,
@@ -57,11 +47,31 @@ import type {
   ScanResult,
   ServedBy,
 } from './client.ts';
-import type { ConnectionEvent, Freshness, KeyOperation, Operation, OperationResult, Seen } from '../core/index.ts';
+import type {
+  ConnectionEvent,
+  Done,
+  Freshness,
+  KeyOperation,
+  Operation,
+  OperationResult,
+  Seen,
+} from '../core/index.ts';
 import { ClientCore, defaultClientTimings } from '../core/index.ts';
 import { EventStream } from './event-stream.ts';
 import type { NodeStatus } from './node-status.ts';
 import { parseNodeStatus } from './node-status.ts';
+import type { Convert } from './results.ts';
+import {
+  addResult,
+  casResult,
+  deleteResult,
+  getResult,
+  putResult,
+  servedBy,
+  unexpected,
+  withKeyText,
+  withText,
+} from './results.ts';
 import type { AskForPage, Scanned } from './scan.ts';
 import { countGroups, scanGroups } from './scan.ts';
 import { formatToken } from './session-token.ts';
@@ -126,17 +136,8 @@ export class NetworkClient implements Client {
     return this.#core.leaderOf(group);
   }
 
-  get(key: Bytes, options: GetOptions = {}): Promise<GetResult | undefined> {
-    return this.#call(
-      () => ({ type: 'get', key: keyBytes(key) }) as const,
-      options,
-      (operation, reply) => {
-        if (reply.type !== 'value') throw unexpected(reply);
-        const served = this.#servedBy(operation, reply, options);
-        return reply.found && foundResult(reply.found, served);
-      },
-      checkLevel,
-    );
+  get(key: Bytes, options: GetOptions = NO_OPTIONS): Promise<GetResult | undefined> {
+    return this.#call(() => ({ type: 'get', key: keyBytes(key) }), options, getResult);
   }
 
   async getMany(keys: readonly Bytes[], options: GetOptions = {}): Promise<(GetResult | undefined)[]> {
@@ -181,11 +182,9 @@ export class NetworkClient implements Client {
   #pagesAt(options: GetOptions): AskForPage {
     const freshness = checkLevel(options);
     return async (group, query) => {
-      const reply = await this.#submit(query, options, freshness, group);
+      const { reply } = await this.#submit(query, options, freshness, group);
       if (reply.type !== 'page') throw unexpected(reply);
-      const served = servedBy(reply, group, this.#protocolOf(group), options);
-      options.onServed?.(served);
-      return { ...reply, served };
+      return { ...reply, served: this.#servedBy(reply, group, options) };
     };
   }
 
@@ -215,41 +214,20 @@ export class NetworkClient implements Client {
     return { timeoutMs: checkTimeout(timeoutMs), signal, onProgress, timings: defaultClientTimings };
   }
 
-  put(key: Bytes, value: Bytes, options: CallOptions = {}): Promise<PutResult> {
-    const command = () => ({ type: 'put', key: keyBytes(key), value: valueBytes(value) }) as const;
-    return this.#execute(command, options, (result, served) => {
-      if (result.type !== 'written') throw unexpected(result);
-      return { version: result.version, served };
-    });
+  put(key: Bytes, value: Bytes, options: CallOptions = NO_OPTIONS): Promise<PutResult> {
+    return this.#call(() => ({ type: 'put', key: keyBytes(key), value: valueBytes(value) }), options, putResult);
   }
 
-  cas(key: Bytes, expectation: Expectation, next: Bytes, options: CallOptions = {}): Promise<CasResult> {
-    return this.#execute(
-      () => casCommand(key, expectation, next),
-      options,
-      (result, served) => {
-        if (result.type === 'written') return { applied: true, version: result.version, served };
-        if (result.type !== 'mismatch') throw unexpected(result);
-        const value = result.value && new Uint8Array(result.value);
-        return withText({ applied: false, version: result.version, value, served });
-      },
-    );
+  cas(key: Bytes, expectation: Expectation, next: Bytes, options: CallOptions = NO_OPTIONS): Promise<CasResult> {
+    return this.#call(() => casCommand(key, expectation, next), options, casResult);
   }
 
-  add(key: Bytes, delta: number | bigint, options: CallOptions = {}): Promise<AddResult> {
-    const command = () => ({ type: 'add', key: keyBytes(key), delta: counterDelta(delta) }) as const;
-    return this.#execute(command, options, (result, served) => {
-      if (result.type !== 'added') throw unexpected(result);
-      return Object.defineProperty({ value: result.value, version: result.version, served }, 'toJSON', counterJson);
-    });
+  add(key: Bytes, delta: number | bigint, options: CallOptions = NO_OPTIONS): Promise<AddResult> {
+    return this.#call(() => ({ type: 'add', key: keyBytes(key), delta: counterDelta(delta) }), options, addResult);
   }
 
-  delete(key: Bytes, options: CallOptions = {}): Promise<DeleteResult> {
-    const command = () => ({ type: 'delete', key: keyBytes(key) }) as const;
-    return this.#execute(command, options, (result, served) => {
-      if (result.type !== 'deleted') throw unexpected(result);
-      return { existed: result.existed, version: result.version, served };
-    });
+  delete(key: Bytes, options: CallOptions = NO_OPTIONS): Promise<DeleteResult> {
+    return this.#call(() => ({ type: 'delete', key: keyBytes(key) }), options, deleteResult);
   }
 
   status(): AsyncIterableIterator<ConnectionEvent> {
@@ -315,30 +293,29 @@ export class NetworkClient implements Client {
     options: CallOptions,
     freshness?: Freshness,
     group?: GroupId,
-  ): Promise<OperationResult> {
+  ): Promise<{ readonly reply: OperationResult; readonly group: GroupId }> {
     const timeoutMs = checkTimeout(options.timeoutMs ?? this.#options.timeoutMs);
     const signal = checkSignal(options);
     return settleOnce(signal, (settle) => {
       let failed: KvorumErrorType | undefined;
-      const onOutcome = (outcome: OperationResult | KvorumErrorType): void => {
-        failed = outcome instanceof KvorumError ? outcome : undefined;
-        settle(
-          failed?.code === 'unavailable' && this.layout === undefined ? this.#explainUnavailable(failed) : outcome,
-        );
+      const onOutcome: Done = (outcome, asked) => {
+        if (!(outcome instanceof KvorumError)) return settle({ reply: outcome, group: asked });
+        failed = outcome;
+        settle(this.layout === undefined ? this.#explainUnavailable(failed) : failed);
       };
-      const cancel = this.#core.submit(operation, timeoutMs, onOutcome, freshness, group);
+      const call = this.#core.submit(operation, timeoutMs, onOutcome, freshness, group);
       // Who gave a layout speaks this version.
       const unwatch =
         this.layout === undefined
           ? this.#watchVersion((error) => {
               settle(error);
-              cancel();
+              this.#core.cancel(call);
             })
           : doNothing;
       return {
         // The engine knows whether it was sent.
         cancel: () => {
-          cancel();
+          this.#core.cancel(call);
           return failed ?? new KvorumError('cancelled', 'the operation was cancelled');
         },
         release: unwatch,
@@ -346,52 +323,42 @@ export class NetworkClient implements Client {
     });
   }
 
-  #execute<Result>(
-    command: () => Command,
-    options: CallOptions,
-    convert: (result: CommandResult, served: ServedBy) => Result,
-  ): Promise<Result> {
-    return this.#call(command, options, (operation, reply) => {
-      if (reply.type !== 'result') throw unexpected(reply);
-      return convert(reply.result, this.#servedBy(operation, reply, options));
-    });
-  }
-
   /** There is one promise for an operation, and what `create` and `convert` throw rejects it. */
-  #call<Asked extends KeyOperation, Result>(
-    create: () => Asked,
-    options: GetOptions,
-    convert: (operation: Asked, reply: OperationResult) => Result,
-    freshnessOf: (options: GetOptions) => Freshness | undefined = noFreshness,
-  ): Promise<Result> {
+  #call<Result>(create: () => KeyOperation, options: GetOptions, convert: Convert<Result>): Promise<Result> {
     return new Promise((resolve, reject) => {
+      // Before anything is made for it.
+      if (this.#core.isBusy) return this.#core.sayBusy(reject);
       const signal = checkSignal(options);
       const operation = create();
-      const freshness = freshnessOf(options);
+      const freshness = operation.type === 'get' ? checkLevel(options) : undefined;
+      const done = this.#settler(resolve, reject, options, convert);
       if (signal !== undefined || this.layout === undefined) {
-        resolve(this.#submit(operation, options, freshness).then((reply) => convert(operation, reply)));
+        this.#submit(operation, options, freshness).then(({ reply, group }) => done(reply, group), reject);
         return;
       }
       // Nothing but the engine ends it, and most calls are like that.
-      const timeoutMs = checkTimeout(options.timeoutMs ?? this.#options.timeoutMs);
-      const onOutcome = (outcome: OperationResult | KvorumErrorType): void => {
-        if (outcome instanceof KvorumError) {
-          reject(outcome);
-          return;
-        }
-        try {
-          resolve(convert(operation, outcome));
-        } catch (error) {
-          const reason = error as Error;
-          reject(reason);
-        }
-      };
-      this.#core.submit(operation, timeoutMs, onOutcome, freshness);
+      this.#core.submit(operation, checkTimeout(options.timeoutMs ?? this.#options.timeoutMs), done, freshness);
     });
   }
 
-  #servedBy(operation: Operation, reply: OperationResult, options: GetOptions): ServedBy {
-    const group = this.layout === undefined ? 0 : groupOfKey(this.layout, operation.key);
+  /** Apart from `#call`, so that it keeps nothing else in memory while the operation is under way. */
+  #settler<Result>(
+    resolve: (result: Result) => void,
+    reject: (error: unknown) => void,
+    options: GetOptions,
+    convert: Convert<Result>,
+  ): Done {
+    return (outcome, group) => {
+      if (outcome instanceof KvorumError) return reject(outcome);
+      try {
+        resolve(convert(outcome, this.#servedBy(outcome, group, options)));
+      } catch (error) {
+        reject(error);
+      }
+    };
+  }
+
+  #servedBy(reply: OperationResult, group: GroupId, options: GetOptions): ServedBy {
     const by = servedBy(reply, group, this.#protocolOf(group), options);
     options.onServed?.(by);
     return by;
@@ -443,65 +410,6 @@ export class NetworkClient implements Client {
   }
 }
 
-function servedBy(
-  { served, fellBack }: OperationResult,
-  group: GroupId,
-  protocol: string,
-  { level }: GetOptions,
-): ServedBy {
-  const { node, ballot, revision, ageMs } = served;
-  const plain = plainLevel(protocol);
-  const asked = level === 'linearizable:any' ? 'linearizable' : level;
-  if (asked === 'linearizable' && plain !== asked) {
-    const message = `group ${group} runs ${protocol}, whose reads are ${plain}: ask for eventual, or for no level`;
-    throw new KvorumError('unsupported', message);
-  }
-  // Without a leader every member answers alike.
-  const isPlain = fellBack === 'leader' || !hasLeader(protocol);
-  const given = isPlain ? plain : fellBack === 'weaker' ? 'eventual' : (asked ?? plain);
-  if (given === 'linearizable') return { node, ballot, revision, group, level: given, ageMs: 0 };
-  const by = { node, ballot, revision, group, level: given };
-  return ageMs === undefined ? by : { ageMs, ...by };
-}
-
-function foundResult(found: Versioned, served: ServedBy): GetResult {
-  // A copy: what the engine hands out is a view into a whole frame.
-  return withText({ value: new Uint8Array(found.value), version: found.version, served });
-}
-
-/** One for all results: V8 gives each object with a getter of its own a shape of its own, which outlives it for long. */
-const textProperty = {
-  enumerable: true,
-  get(this: { readonly value: Uint8Array | undefined }): string | undefined {
-    return this.value && textDecoder.decode(this.value);
-  },
-};
-const keyTextProperty = {
-  enumerable: true,
-  get(this: { readonly key: Uint8Array }): string {
-    return textDecoder.decode(this.key);
-  },
-};
-const counterJson = {
-  value(this: AddResult): object {
-    return { ...this, value: String(this.value) };
-  },
-};
-
-/** A value need not be text: what is none has U+FFFD for it. */
-const textDecoder = new TextDecoder('utf-8', { ignoreBOM: true });
-
-/** Adds `text`: the object's own, so that JSON and copies have it, and decoded only when asked for. */
-function withText<T extends { readonly value: Uint8Array | undefined }>(result: T) {
-  return Object.defineProperty(result, 'text', textProperty) as T & {
-    readonly text: T['value'] extends Uint8Array ? string : string | undefined;
-  };
-}
-
-function withKeyText<T extends { readonly key: Uint8Array }>(result: T) {
-  return Object.defineProperty(result, 'keyText', keyTextProperty) as T & { readonly keyText: string };
-}
-
 function casCommand(key: Bytes, expectation: Expectation, next: Bytes): Command {
   const given: unknown = expectation;
   const named = typeof given === 'object' && given !== null ? given : {};
@@ -516,12 +424,8 @@ function casCommand(key: Bytes, expectation: Expectation, next: Bytes): Command 
   return { type: 'cas', ...common, expected: absent ? undefined : valueBytes(expected, 'the expected value') };
 }
 
-function unexpected(reply: { readonly type: string }): Error {
-  return new KvorumError('bad-request', `the server gave a reply of another kind: ${reply.type}`);
-}
-
 const doNothing = (): void => undefined;
-const noFreshness = (): undefined => undefined;
+const NO_OPTIONS = {};
 
 interface Started {
   /** Stops it, and says what came of it. */

@@ -7,9 +7,9 @@
  */
 import type {
   Address,
-  Command,
-  CommandOutcome,
+  CommandResult,
   GroupId,
+  GroupReply,
   GroupRequest,
   Layout,
   NodeId,
@@ -20,8 +20,19 @@ import type {
   Served,
   Version,
 } from '@kvorum/common';
-import { commandBytes, failureText, formatAddress, isQuery, KvorumError, nodeName, NumberMap } from '@kvorum/common';
-import { CommandBatch } from './command-batch.ts';
+import {
+  commandBytes,
+  failureText,
+  formatAddress,
+  groupOfKey,
+  isQuery,
+  KvorumError,
+  nodeName,
+  NumberMap,
+} from '@kvorum/common';
+import type { Block } from './batcher.ts';
+import { Batcher } from './batcher.ts';
+import { BlockRequest } from './block-request.ts';
 import { GroupChannel } from './group-channel.ts';
 import { Hedges } from './hedges.ts';
 import type { Freshness, Seen } from './levels.ts';
@@ -31,22 +42,22 @@ import { mark } from './marks.ts';
 import { backoffMs, Routes } from './routes.ts';
 import { SessionOpener } from './session-opener.ts';
 import { Successors } from './successors.ts';
-import type { Operation, OperationResult, Task } from './task.ts';
-import { groupOf, mayBeApplied } from './task.ts';
+import type { Call, Done, Operation, OperationResult, Task } from './task.ts';
+import { groupOf, isOpen, mayBeApplied, operationOf } from './task.ts';
 import { OLDER_STATE, TokenCheck } from './token-check.ts';
-import { Backlog, Window } from './window.ts';
+import { Backlog, bytesInWindow, Window } from './window.ts';
 
 /** Refusals of a whole request that may be about one of its commands. */
 const ABOUT_ONE_COMMAND: ReadonlySet<string> = new Set(['bad-request', 'too-large', 'unsupported', 'wrong-group']);
 
-/** What an operation counts for besides its command: a connection has a limit of unanswered requests, too. */
-const OPERATION_BYTES = 768;
 /** Of its time, how long an operation may wait to be sent: so that it can still be answered. */
 const WAITING_SHARE = 0.8;
 
 const TOO_MUCH = 'this client asks for more than the cluster can do: too much waits already';
 
 type Refused = Problem & { readonly leader?: NodeId; readonly retryAfterMs?: number };
+
+type Results = Extract<GroupReply, { type: 'results' }>;
 
 const doNothing = (): void => undefined;
 
@@ -61,8 +72,7 @@ export class ClientCore {
   readonly #backlog: Backlog;
   /** Who was asked last to export a group and has not come to its end. */
   readonly #exporters = new Map<GroupId, NodeLink>();
-  /** The latest request with commands for each group: others join it until it leaves. */
-  readonly #batches = new Map<GroupId, CommandBatch<Task>>();
+  readonly #batcher: Batcher;
   /** By their ids. */
   readonly #tasks = new NumberMap<Task>();
   #lastTask = 0;
@@ -78,7 +88,7 @@ export class ClientCore {
   /** Why this client has no cluster any more. */
   #foreign: string | undefined;
   /** Callers whose operations are not taken, to be told when this turn is over. */
-  #refused: Task['done'][] = [];
+  readonly #refused: ((error: KvorumError) => void)[] = [];
   #sweeping = false;
   #closed = false;
 
@@ -90,14 +100,16 @@ export class ClientCore {
   ) {
     this.#ports = ports;
     this.#backlog = new Backlog(ports.clock, ports.timings);
+    this.#batcher = new Batcher(ports.clock, ports.timings, (block) => this.#startBlock(block));
     this.#after = after;
     this.#seen = Math.max(0, ...(after?.revisions.values() ?? []));
     this.#routes = new Routes(ports, seeds, {
       onEvent,
+      atEndOfTurn: (flush) => this.#batcher.atEndOfTurn(flush),
       onTrouble: (trouble) => this.#noteTrouble(trouble),
-      onLayout: () => {
+      onLayout: (layout) => {
         this.#foreign = undefined;
-        this.#retryWaiting();
+        this.#retryWaiting(layout);
       },
       onForeign: (what) => this.#leaveForeign(what),
       isAwaited: () => this.#waitingForLayout.size > 0,
@@ -126,68 +138,38 @@ export class ClientCore {
     return { clusterId: this.#after?.clusterId ?? layout.clusterId, revisions };
   }
 
+  /** Starts an operation; `done` is called once. `group`: whose page it is. */
+  submit(operation: Operation, timeoutMs: number, done: Done, wanted?: Freshness, group: GroupId = 0): Call {
+    const isRead = isQuery(operation);
+    const call: Call = { operation, weight: isRead ? 0 : commandBytes(operation), done, task: undefined, sequence: 0 };
+    const { layout } = this;
+    if (this.isBusy) this.#refuse(call);
+    else if (isRead || layout === undefined || this.#closed) this.#start([call], timeoutMs, undefined, wanted, group);
+    else this.#batch(call, layout, this.#ports.clock.monotonicMs() + timeoutMs);
+    return call;
+  }
+
+  /** Whether more is asked for than the cluster can do, so that it takes nothing now. */
+  get isBusy(): boolean {
+    return this.#backlog.isTooMuch(this.#batcher.commands);
+  }
+
   /**
-   * Starts an operation; `done` is called once, with its result or why there is none. Returns how to cancel it. `group`: whose
-   * page it is.
+   * Says that it is busy, with one error for all of this turn: who asks for too much has no time for more. Not at once, or a caller who asks
+   * again would never let an answer in.
    */
-  submit(
-    operation: Operation,
-    timeoutMs: number,
-    done: Task['done'],
-    wanted?: Freshness,
-    group: GroupId = 0,
-  ): () => void {
-    if (this.#backlog.isTooMuch) {
-      // Before anything is made for it: who asks for too much has no time for that. Not at once, before its caller waits for the answer.
-      if (this.#refused.length === 0) this.#ports.clock.defer(() => this.#tellRefused());
-      this.#refused.push(done);
-      return doNothing;
-    }
-    const now = this.#ports.clock.monotonicMs();
-    const isWeakest = wanted?.level === 'eventual';
-    const freshness: Freshness | undefined = isWeakest ? { level: 'eventual' } : wanted;
-    this.#lastTask += 1;
-    const task: Task = {
-      id: this.#lastTask,
-      operation,
-      group,
-      deadlineMs: now + timeoutMs,
-      done,
-      freshness,
-      floor: 0,
-      place: undefined,
-      maybeApplied: false,
-      attempts: 0,
-      atOnce: 0,
-      attemptEndsMs: Infinity,
-      attempt: undefined,
-      alone: false,
-      hedge: undefined,
-      fellBack: undefined,
-      settlesFromMs: now + Math.min(this.#ports.timings.leaderlessMsMax, timeoutMs / 2),
-      // So that a member still has time to answer.
-      weakerAtMs: freshness?.fallback === 'weaker' ? now + timeoutMs / 2 : Infinity,
-      bytes: OPERATION_BYTES + (isQuery(operation) ? 0 : commandBytes(operation)),
-      window: undefined,
-      waitsUntilMs: Infinity,
-      stopWaiting: doNothing,
-      link: undefined,
-      lastTrouble: this.#lastTrouble,
-    };
-    if (this.#closed) {
-      done(new KvorumError('closed', 'the client is closed'));
-      return doNothing;
-    }
-    this.#tasks.set(task.id, task);
-    if (this.#foreign !== undefined) {
-      // It may be back by the next time.
-      this.#routes.refresh();
-      this.#leaveForeign(this.#foreign);
-      return doNothing;
-    }
-    this.#sweepLater();
-    this.#attempt(task);
-    return () => this.#fail(task, 'cancelled', 'the operation was cancelled');
+  sayBusy(tell: (error: KvorumError) => void): void {
+    if (this.#refused.push(tell) > 1) return;
+    this.#ports.clock.defer(() => {
+      const busy = failure('busy', TOO_MUCH, false);
+      for (const each of this.#refused.splice(0)) each(busy);
+    });
+  }
+
+  /** Ends it now, unless it has ended. Others of its block go on. */
+  cancel(call: Call): void {
+    const isUnknown = call.task !== undefined && mayBeApplied(call.task);
+    this.#end(call, failure('cancelled', 'the operation was cancelled', isUnknown));
   }
 
   /** What this client writes from now on gets a higher version than that. */
@@ -257,14 +239,76 @@ export class ClientCore {
 
   close(): void {
     this.#closed = true;
+    this.#batcher.release();
     for (const task of this.#tasks.values()) this.#fail(task, 'closed', 'the client was closed');
     this.#routes.close();
   }
 
-  // ---- one operation ----
+  // ---- one task ----
 
-  #isUnderWay({ id }: Task): boolean {
-    return this.#tasks.get(id) !== undefined;
+  #batch(call: Call, layout: Layout, deadlineMs: number): void {
+    const { group, blockBytesMax } = this.#channel(groupOfKey(layout, call.operation.key));
+    this.#batcher.add(call, group, deadlineMs, blockBytesMax);
+  }
+
+  #startBlock(block: Block): void {
+    const calls = block.calls.every(isOpen) ? block.calls : block.calls.filter(isOpen);
+    if (calls.length === 0) this.#batcher.onEnded(block);
+    else this.#start(calls, block.deadlineMs - block.leftMs, block);
+  }
+
+  #start(calls: readonly Call[], timeoutMs: number, block?: Block, wanted?: Freshness, group: GroupId = 0): void {
+    const now = block?.leftMs ?? this.#ports.clock.monotonicMs();
+    const freshness: Freshness | undefined = wanted?.level === 'eventual' ? { level: 'eventual' } : wanted;
+    const task: Task = {
+      id: (this.#lastTask += 1),
+      calls,
+      open: calls.length,
+      block,
+      group,
+      deadlineMs: now + timeoutMs,
+      freshness,
+      floor: 0,
+      place: undefined,
+      maybeApplied: false,
+      attempts: 0,
+      atOnce: 0,
+      attemptEndsMs: Infinity,
+      attempt: undefined,
+      hedge: undefined,
+      fellBack: undefined,
+      settlesFromMs: now + Math.min(this.#ports.timings.leaderlessMsMax, timeoutMs / 2),
+      // So that a member still has time to answer.
+      weakerAtMs: freshness?.fallback === 'weaker' ? now + timeoutMs / 2 : Infinity,
+      bytes: 0,
+      window: undefined,
+      waitsUntilMs: Infinity,
+      stopWaiting: doNothing,
+      link: undefined,
+      lastTrouble: this.#lastTrouble,
+    };
+    this.#register(task);
+    if (this.#closed) this.#fail(task, 'closed', 'the client is closed');
+    else if (this.#foreign !== undefined) {
+      // It may be back by the next time.
+      this.#routes.refresh();
+      this.#leaveForeign(this.#foreign);
+    } else {
+      this.#sweepLater();
+      this.#attempt(task);
+    }
+  }
+
+  #register(task: Task): void {
+    this.#tasks.set(task.id, task);
+    for (const call of task.calls) {
+      call.task = task;
+      task.bytes += bytesInWindow(1, call.weight);
+    }
+  }
+
+  #isUnderWay({ open }: Task): boolean {
+    return open > 0;
   }
 
   #attempt(task: Task): void {
@@ -280,24 +324,22 @@ export class ClientCore {
       this.#fail(task, 'foreign-session', message);
       return;
     }
-    const channel = this.#channel(groupOf(task, layout));
+    task.group = groupOf(task, layout);
+    const channel = this.#channel(task.group);
     if (!this.#isLetIn(task, channel)) return;
-    const { operation } = task;
+    const operation = operationOf(task);
     if (isQuery(operation)) this.#read(task, channel, operation);
-    else this.#execute(task, channel, operation);
+    else this.#execute(task, channel);
   }
 
-  #tellRefused(): void {
-    const refused = this.#refused;
-    this.#refused = [];
-    const busy = (): KvorumError => new KvorumError('busy', TOO_MUCH, { outcome: 'not-applied' });
-    for (const done of refused) done(withoutStack(busy));
+  #refuse(call: Call): void {
+    this.sayBusy((error) => this.#end(call, error));
   }
 
   /** Whether it is under way; else it is attempted again when others have made room. */
   #isLetIn(task: Task, { window }: GroupChannel): boolean {
     if (task.window !== undefined) return true;
-    if (window.enter(task, task.bytes)) {
+    if (window.enter(task, task.bytes, task.open)) {
       task.window = window;
       return true;
     }
@@ -331,26 +373,16 @@ export class ClientCore {
     this.#send(task, channel, { type: 'local-read', group: channel.group, floor, ageMsMax, after, query });
   }
 
-  /** With the other commands of this turn for its group, once there is a session. */
-  #execute(task: Task, channel: GroupChannel, command: Command): void {
+  /** Once there is a session. */
+  #execute(task: Task, channel: GroupChannel): void {
     const place = this.#tokenCounts(task) ? this.#placeOf(task, channel) : undefined;
     const target = place && this.#begin(task, channel, this.#routes.target(channel));
     if (place === undefined || target === undefined) return;
-    const { session, sequence } = place;
     const { group, floor } = channel;
-    const numbered = { sequence, command };
-    const head = { group, session, floor, after: this.#seen };
-    const goesAlone = task.alone || !this.#routes.isLed(group);
-    let batch = goesAlone ? undefined : this.#batches.get(group);
-    if (batch?.add(task, numbered, target, head) !== true) {
-      const fresh = new CommandBatch<Task>(target, head, (answer) =>
-        this.#onBatchAnswer(fresh, channel, target.node, answer),
-      );
-      fresh.add(task, numbered, target, head);
-      if (!goesAlone) this.#batches.set(group, fresh);
-      batch = fresh;
-    }
-    task.attempt = batch;
+    const request = new BlockRequest({ group, session: place.session, floor, after: this.#seen }, task.calls);
+    task.attempt = target.link.request({ type: 'group', forward: target.forward, request }, (answer) =>
+      this.#onBlockAnswer(task, request, channel, target.node, answer),
+    );
   }
 
   /** Undefined when the task has to wait for a session first, or is over. */
@@ -367,7 +399,8 @@ export class ClientCore {
     const { id: session } = channel.session;
     if (task.place?.session !== session || task.place.channel !== channel) {
       if (task.maybeApplied) return this.#failWithSession(task);
-      task.place = { channel, session, sequence: channel.nextSequence() };
+      task.place = { channel, session };
+      for (const call of task.calls) if (isOpen(call)) call.sequence = channel.nextSequence();
     }
     return task.place;
   }
@@ -395,7 +428,7 @@ export class ClientCore {
 
   /** Its session is gone, so that nobody can tell any more whether it was executed. */
   #failWithSession(task: Task): undefined {
-    mark('session-lost-with-unknown-outcome');
+    for (const call of task.calls) if (isOpen(call)) mark('session-lost-with-unknown-outcome');
     this.#fail(task, 'outcome-unknown', 'the session expired while the outcome of the command was unknown');
   }
 
@@ -451,35 +484,62 @@ export class ClientCore {
     this.#finish(task, task.fellBack === undefined ? body : { ...body, fellBack: task.fellBack });
   }
 
-  #onBatchAnswer(batch: CommandBatch<Task>, channel: GroupChannel, node: NodeId, answer: Answer): void {
-    const { owners } = batch;
-    for (let place = 0; place < owners.length; place += 1) {
-      const task = owners[place] as Task;
-      // It may be under way again, or over.
-      if (task.attempt !== batch) continue;
-      task.attempt = undefined;
-      task.attemptEndsMs = Infinity;
-      if (answer.type === 'lost') this.#onLost(task, channel, node, answer);
-      else if (answer.body.type === 'results') this.#onOutcome(task, channel, answer.body, answer.body.results[place]);
-      else if (answer.body.type !== 'refused') this.#onOtherReply(task, node, answer.body);
-      else if (owners.length > 1 && ABOUT_ONE_COMMAND.has(answer.body.code)) {
-        task.alone = true;
-        this.#attempt(task);
-      } else this.#onRefused(task, channel, node, answer.body);
-    }
+  #onBlockAnswer(task: Task, { calls }: BlockRequest, channel: GroupChannel, node: NodeId, answer: Answer): void {
+    // While its attempt stands: a caller who is told may cancel the next command, which was executed.
+    const hasResults = answer.type === 'reply' && answer.body.type === 'results';
+    const refusals = hasResults ? this.#onResults(task, calls, channel, answer.body) : [];
+    const [refused] = refusals;
+    if (!this.#isUnderWay(task)) return;
+    task.attempt = undefined;
+    task.attemptEndsMs = Infinity;
+    if (answer.type === 'lost') this.#onLost(task, channel, node, answer);
+    else if (refusals.some(({ code }) => code !== refused?.code)) this.#split(task);
+    else if (refused !== undefined) this.#onRefused(task, channel, node, refused);
+    else if (answer.body.type !== 'refused') this.#onOtherReply(task, node, answer.body);
+    else if (calls.length > 1 && ABOUT_ONE_COMMAND.has(answer.body.code)) this.#split(task);
+    else this.#onRefused(task, channel, node, answer.body);
   }
 
-  #onOutcome(task: Task, channel: GroupChannel, { served }: { served: Served }, outcome?: CommandOutcome): void {
+  /** Ends the calls that have their outcome; returns why the others have none. */
+  #onResults(task: Task, calls: readonly Call[], channel: GroupChannel, { served, results }: Results): Refused[] {
     channel.leader = served.node;
-    if (outcome === undefined) this.#fail(task, 'bad-request', `${nodeName(served.node)} gave too few results`);
-    else if (outcome.type === 'refused') this.#onRefused(task, channel, served.node, outcome);
-    else {
-      const reply = { type: 'result', result: outcome, served } as const;
-      this.#noteSeen(channel, reply);
-      // It was executed, and its client has seen why nothing came of it.
-      if (outcome.type === 'failed') this.#fail(task, outcome.code, failureText(outcome.code));
-      else this.#finish(task, reply);
+    const refusals: Refused[] = [];
+    for (let place = 0; place < calls.length; place += 1) {
+      const call = calls[place] as Call;
+      const outcome = results[place];
+      if (outcome === undefined)
+        this.#end(call, failure('bad-request', `${nodeName(served.node)} gave too few results`, true));
+      else if (outcome.type !== 'refused') this.#onResult(task, call, channel, outcome, served);
+      else if (isOpen(call)) refusals.push(outcome);
     }
+    return refusals;
+  }
+
+  #onResult(task: Task, call: Call, channel: GroupChannel, result: CommandResult, served: Served): void {
+    const reply = { type: 'result', result, served } as const;
+    this.#noteSeen(channel, reply);
+    // It was executed, and its client has seen why nothing came of it.
+    if (result.type === 'failed') this.#end(call, failure(result.code, failureText(result.code), task.maybeApplied));
+    else this.#end(call, reply);
+  }
+
+  /** Refused for different reasons, or for what may be the fault of one command: each goes on alone, with its sequence and its part of the window. */
+  #split(task: Task): void {
+    const calls = task.calls.filter(isOpen);
+    task.calls = calls.splice(0, 1);
+    task.open = 1;
+    const others = calls.map((call) => ({
+      ...task,
+      id: (this.#lastTask += 1),
+      calls: [call],
+      block: undefined,
+      bytes: 0,
+    }));
+    for (const other of others) {
+      this.#register(other);
+      task.bytes -= other.bytes;
+    }
+    for (const each of [task, ...others]) this.#attempt(each);
   }
 
   #noteSeen(channel: GroupChannel, reply: OperationResult): void {
@@ -494,12 +554,12 @@ export class ClientCore {
   }
 
   #onOtherReply(task: Task, node: NodeId, { type }: ReplyBody): void {
-    this.#fail(task, 'bad-request', `${nodeName(node)} gave a ${type} reply to a ${task.operation.type}`);
+    this.#fail(task, 'bad-request', `${nodeName(node)} gave a ${type} reply to a ${operationOf(task).type}`);
   }
 
   /** Asks all members for what they have, however old: some may be out of reach, and nobody knows yet. */
   #takeWeaker(task: Task): void {
-    task.attempt?.cancel(task);
+    task.attempt?.cancel();
     task.weakerAtMs = Infinity;
     task.freshness = { level: 'eventual' };
     task.fellBack = 'weaker';
@@ -613,26 +673,34 @@ export class ClientCore {
     });
   }
 
-  #finish(task: Task, outcome: OperationResult | KvorumError): void {
-    if (!this.#tasks.delete(task.id)) return;
-    task.attempt?.cancel(task);
+  #end(call: Call, outcome: OperationResult | KvorumError): void {
+    const { done, task } = call;
+    if (done === undefined) return;
+    call.done = undefined;
+    if (task !== undefined) {
+      task.place?.channel.settle(task.place.session, call.sequence);
+      task.open -= 1;
+      if (task.open === 0) this.#forget(task);
+    }
+    done(outcome, task?.group ?? 0);
+  }
+
+  #forget(task: Task): void {
+    this.#tasks.delete(task.id);
+    task.attempt?.cancel();
     task.hedge?.pending?.cancel();
     task.stopWaiting();
+    if (task.block !== undefined) this.#batcher.onEnded(task.block);
     if (this.#waitingForLayout.size > 0) this.#waitingForLayout.delete(task);
     if (task.window !== undefined) this.#leave(task.window, task.bytes);
-    const { place } = task;
-    if (place !== undefined && place.channel.session.type === 'open' && place.channel.session.id === place.session) {
-      place.channel.settle(place.sequence);
-    }
-    task.done(outcome);
+  }
+
+  #finish(task: Task, outcome: OperationResult | KvorumError): void {
+    for (const call of task.calls) this.#end(call, outcome);
   }
 
   #fail(task: Task, code: KvorumError['code'], message: string): void {
-    const outcome = mayBeApplied(task) ? 'unknown' : 'not-applied';
-    this.#finish(
-      task,
-      withoutStack(() => new KvorumError(code, message, { outcome })),
-    );
+    this.#finish(task, failure(code, message, mayBeApplied(task)));
   }
 
   // ---- while nothing is known ----
@@ -649,11 +717,19 @@ export class ClientCore {
     for (const task of this.#tasks.values()) this.#fail(task, 'foreign-session', `${what}: connect again`);
   }
 
-  /** The layout is known now. */
-  #retryWaiting(): void {
+  /** The layout is known now, and with it which commands belong together. */
+  #retryWaiting(layout: Layout): void {
     const waiting = [...this.#waitingForLayout];
     this.#waitingForLayout.clear();
-    for (const task of waiting) this.#attempt(task);
+    for (const task of waiting) {
+      const call = task.calls[0] as Call;
+      if (isQuery(call.operation)) this.#attempt(task);
+      else {
+        this.#forget(task);
+        call.task = undefined;
+        this.#batch(call, layout, task.deadlineMs);
+      }
+    }
   }
 
   #channel(group: number): GroupChannel {
@@ -666,6 +742,8 @@ export class ClientCore {
         this.#routes.firstRotation(group),
         seen,
         new Window(windowBytes, this.#backlog),
+        // Without a leader each command is served by itself.
+        this.#routes.isLed(group) ? windowBytes / 2 : 0,
       );
       this.#channels.set(group, channel);
     }
@@ -709,12 +787,10 @@ export class ClientCore {
     const { link } = task;
     if (link === undefined) return;
     task.maybeApplied ||= task.attempt?.sent === true;
-    task.attempt?.cancel(task);
+    task.attempt?.cancel();
     task.attempt = undefined;
     task.attemptEndsMs = Infinity;
-    const { layout } = this;
-    const channel = layout && this.#channel(groupOf(task, layout));
-    if (channel === undefined) return;
+    const channel = this.#channel(task.group);
     channel.leader = 0;
     channel.reader = 0;
     this.#retry(task, channel, `${formatAddress(link.address)}: it did not answer in time`);
@@ -726,12 +802,12 @@ export class ClientCore {
   }
 }
 
-/** Where it is noticed nobody has made a mistake: a stack would tell nothing, and takes longer than an operation. */
-function withoutStack(create: () => KvorumError): KvorumError {
+/** Has no stack. Where it is noticed nobody has made a mistake: a stack would tell nothing, and takes longer than an operation. */
+function failure(code: KvorumError['code'], message: string, isUnknown: boolean): KvorumError {
   const errors = Error as { stackTraceLimit?: number };
   const { stackTraceLimit = 0 } = errors;
   errors.stackTraceLimit = 0;
-  const error = create();
+  const error = new KvorumError(code, message, { outcome: isUnknown ? 'unknown' : 'not-applied' });
   errors.stackTraceLimit = stackTraceLimit;
   return error;
 }

@@ -28,17 +28,20 @@ export class GroupChannel {
   rotation: number;
   /** What of it is under way. */
   readonly window: Window<Task>;
+  /** What a block of several commands may take of that. */
+  readonly blockBytesMax: number;
   #lastSequence = 0;
   /** The lowest sequence whose command is not settled. */
   #floor = 1;
   /** Those above it whose commands are. */
   readonly #settled = new Set<number>();
 
-  constructor(group: GroupId, rotation: number, seen: Version, window: Window<Task>) {
+  constructor(group: GroupId, rotation: number, seen: Version, window: Window<Task>, blockBytesMax: number) {
     this.group = group;
     this.seen = seen;
     this.rotation = rotation;
     this.window = window;
+    this.blockBytesMax = blockBytesMax;
   }
 
   get floor(): number {
@@ -69,7 +72,8 @@ export class GroupChannel {
   }
 
   /** The command was answered or given up: it will not be sent again. */
-  settle(sequence: number): void {
+  settle(session: number, sequence: number): void {
+    if (this.session.type !== 'open' || this.session.id !== session) return;
     // Most come in their order, and need no place in a table.
     if (sequence === this.#floor) this.#floor += 1;
     else this.#settled.add(sequence);

@@ -33,7 +33,9 @@ export type Answer =
   | { readonly type: 'reply'; readonly body: ReplyBody }
   | { readonly type: 'lost'; readonly sent: boolean; readonly reason: string; readonly successor?: NodeId };
 
-export interface LinkEvents {
+export interface LinkHost {
+  /** Calls back when nothing more is asked in this turn. */
+  atEndOfTurn(flush: () => void): void;
   onConnected(address: Address): void;
   onDisconnected(address: Address, reason: string): void;
   /** A connection did not come about. */
@@ -84,7 +86,7 @@ export class NodeLink {
   readonly #clock: Clock;
   readonly #dialer: Dialer;
   readonly #timings: ClientTimings;
-  readonly #events: LinkEvents;
+  readonly #host: LinkHost;
   #connection: Connection | undefined;
   #connectionNumber = 0;
   #open = false;
@@ -108,13 +110,13 @@ export class NodeLink {
   constructor(
     address: Address,
     ports: { readonly clock: Clock; readonly dialer: Dialer; readonly timings: ClientTimings },
-    events: LinkEvents,
+    host: LinkHost,
   ) {
     this.address = address;
     this.#clock = ports.clock;
     this.#dialer = ports.dialer;
     this.#timings = ports.timings;
-    this.#events = events;
+    this.#host = host;
   }
 
   get connected(): boolean {
@@ -227,7 +229,7 @@ export class NodeLink {
           this.#connectMs = this.#clock.monotonicMs() - startMs;
           this.#trouble = undefined;
           this.#unansweredSinceMs = undefined;
-          this.#events.onConnected(this.address);
+          this.#host.onConnected(this.address);
           this.#scheduleFlush();
         }),
       onFrame: (frame) => ifCurrent(() => this.#onFrame(frame)),
@@ -290,8 +292,8 @@ export class NodeLink {
     const wasOpen = this.#open;
     this.#open = false;
     connection?.close(reason);
-    if (connection !== undefined && wasOpen) this.#events.onDisconnected(this.address, reason);
-    if (connection !== undefined && !wasOpen) this.#events.onUnreachable();
+    if (connection !== undefined && wasOpen) this.#host.onDisconnected(this.address, reason);
+    if (connection !== undefined && !wasOpen) this.#host.onUnreachable();
     const lost = this.#outstanding.values();
     this.#outstanding = new NumberMap();
     this.#queue = [];
@@ -301,7 +303,7 @@ export class NodeLink {
   #scheduleFlush(): void {
     if (this.#flushScheduled || !this.#open) return;
     this.#flushScheduled = true;
-    this.#clock.defer(() => {
+    this.#host.atEndOfTurn(() => {
       this.#flushScheduled = false;
       this.#flush();
     });

@@ -8,6 +8,7 @@ import { formatAddress, hasLeader, KvorumError } from '@kvorum/common';
 import type { GroupChannel } from './group-channel.ts';
 import { Latencies } from './latencies.ts';
 import { mark } from './marks.ts';
+import type { LinkHost } from './node-link.ts';
 import { NodeLink } from './node-link.ts';
 import type { ClientTimings } from './timings.ts';
 
@@ -23,11 +24,11 @@ export type ConnectionEvent =
   | { readonly type: 'disconnected'; readonly address: Address; readonly reason: string }
   | { readonly type: 'layout'; readonly layout: Layout };
 
-export interface RoutesHost {
+export interface RoutesHost extends Pick<LinkHost, 'atEndOfTurn'> {
   onEvent(event: ConnectionEvent): void;
   /** Why the layout could not be had this time. */
   onTrouble(trouble: string): void;
-  onLayout(): void;
+  onLayout(layout: Layout): void;
   /** Every node that answers is of another cluster than the one that this client knows. */
   onForeign(what: string): void;
   /** Whether somebody waits for the first layout. */
@@ -208,6 +209,7 @@ export class Routes {
     let link = this.#links.get(name);
     if (link === undefined) {
       link = new NodeLink(address, this.#ports, {
+        atEndOfTurn: (flush) => this.#host.atEndOfTurn(flush),
         onConnected: (to) => this.#host.onEvent({ type: 'connected', address: to }),
         onDisconnected: (to, reason) => {
           this.#host.onEvent({ type: 'disconnected', address: to, reason });
@@ -270,7 +272,7 @@ export class Routes {
         this.#nodeLinks.clear();
         this.#host.onEvent({ type: 'layout', layout: reply.layout });
       }
-      this.#host.onLayout();
+      this.#host.onLayout(this.#layout);
       return true;
     }
     this.#host.onTrouble(

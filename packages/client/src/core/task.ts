@@ -1,5 +1,5 @@
 /**
- * An operation that is under way: what was asked, and how far it has come.
+ * What is under way, and how far it has come. A call is what one caller waits for; a task is what is routed, timed and tried again: a read, or a block of commands.
  */
 import type {
   Command,
@@ -14,10 +14,11 @@ import type {
   Version,
 } from '@kvorum/common';
 import { groupOfKey, isQuery, routingKey } from '@kvorum/common';
+import type { Block } from './batcher.ts';
 import type { GroupChannel } from './group-channel.ts';
 import type { Hedge } from './hedges.ts';
 import type { Fallback, Freshness } from './levels.ts';
-import type { NodeLink } from './node-link.ts';
+import type { NodeLink, PendingRequest } from './node-link.ts';
 import type { Window } from './window.ts';
 
 export type Operation = Query | Command;
@@ -33,20 +34,39 @@ export type OperationResult =
       readonly fellBack?: FellBack;
     });
 
+/** Takes the result, or why there is none, and the group that was asked. */
+export type Done = (outcome: OperationResult | KvorumError, group: GroupId) => void;
+
+export interface Call {
+  readonly operation: Operation;
+  /** What its command counts against limits; 0 for a read. */
+  readonly weight: number;
+  /** Undefined once it was called. */
+  done: Done | undefined;
+  /** Undefined until its block leaves. */
+  task: Task | undefined;
+  /** In the session of its task. */
+  sequence: number;
+}
+
 export interface Task {
   /** Counts those of this client. */
   readonly id: number;
-  readonly operation: Operation;
-  /** Who is asked for a page; other operations are asked of the group that has their key. */
-  readonly group: GroupId;
+  /** Those that are open have been in all its attempts, so that what is known of one is known of all. */
+  calls: readonly Call[];
+  /** How many of them are; it ends with the last. */
+  open: number;
+  /** What it began as; undefined for what did not wait for company. */
+  readonly block: Block | undefined;
+  /** Who is asked: for a page as its caller says, else the group that has the keys. */
+  group: GroupId;
   readonly deadlineMs: number;
-  readonly done: (outcome: OperationResult | KvorumError) => void;
   /** What a read asks of any member; undefined: the leader serves it. */
   freshness: Freshness | undefined;
   /** The revision that a read in the session was to see when it was asked of a member; 0 for others. */
   floor: Version;
-  /** Its place in the session, once it has one; the session must then still be that one. */
-  place: { readonly channel: GroupChannel; readonly session: number; readonly sequence: number } | undefined;
+  /** Where its commands have their sequences, once they do; the session must then still be that one. */
+  place: { readonly channel: GroupChannel; readonly session: number } | undefined;
   /** A copy of it left for a node that did not refuse it. */
   maybeApplied: boolean;
   attempts: number;
@@ -54,9 +74,7 @@ export interface Task {
   atOnce: number;
   /** When the attempt under way is given up. */
   attemptEndsMs: number;
-  attempt: Attempt | undefined;
-  /** Refused in company, for what may be the fault of another command: it goes alone. */
-  alone: boolean;
+  attempt: PendingRequest | undefined;
   /** Of a read that any member may answer. */
   hedge: Hedge | undefined;
   fellBack: FellBack | undefined;
@@ -65,7 +83,7 @@ export interface Task {
   /** When it takes whatever a member has; Infinity for one that does not, or that does so already. */
   weakerAtMs: number;
   /** What it counts for in the window of its group. */
-  readonly bytes: number;
+  bytes: number;
   /** Where it is under way; undefined while it waits for that. */
   window: Window<Task> | undefined;
   /** How long it does; Infinity while it does not. */
@@ -77,19 +95,22 @@ export interface Task {
   lastTrouble: string;
 }
 
-/** A request of its own, or its part in one of several commands. */
-interface Attempt {
-  /** Whether it may have reached the node. */
-  readonly sent: boolean;
-  cancel(task: Task): void;
+export function isOpen({ done }: Call): boolean {
+  return done !== undefined;
 }
 
-export function groupOf({ operation, group }: Task, layout: Layout): GroupId {
-  const key = routingKey(operation);
-  return key === undefined ? group : groupOfKey(layout, key);
+/** The read, or the first of the commands. */
+export function operationOf({ calls }: Task): Operation {
+  return (calls[0] as Call).operation;
+}
+
+export function groupOf(task: Task, layout: Layout): GroupId {
+  const key = routingKey(operationOf(task));
+  return key === undefined ? task.group : groupOfKey(layout, key);
 }
 
 /** Whether a copy of it may have been executed, or may yet be: the attempt under way may have reached its node. */
-export function mayBeApplied({ operation, maybeApplied, attempt }: Task): boolean {
-  return !isQuery(operation) && (maybeApplied || attempt?.sent === true);
+export function mayBeApplied(task: Task): boolean {
+  const { maybeApplied, attempt } = task;
+  return !isQuery(operationOf(task)) && (maybeApplied || attempt?.sent === true);
 }

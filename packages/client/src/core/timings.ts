@@ -9,6 +9,16 @@ export const defaultClientTimings = {
   /** Once some operation or other has waited for that all this time, no more than so many wait: others are refused as busy. */
   backlogMsMax: 500,
   backlogMax: 16_384,
+  /** Commands linger when so many callers write again in the turn of their answers, of so many in all: fewer do not keep servers busy. */
+  lingerCommandsMin: 4,
+  lingerCallersMin: 48,
+  /** No longer than that, and not once they weigh so much that a frame and a commit cost little beside them; more for each block, which is work for a group. */
+  lingerMsMax: 5,
+  lingerBytesMax: 64 * 1024,
+  lingerMsPerBlock: 0.1,
+  lingerBytesPerBlock: 1024,
+  /** Commands whose deadlines are no further apart can be one block. */
+  sharedDeadlineMsMax: 20,
   /** A leader that is silent for less has no successor yet: about an election timeout. */
   overdueMsMin: 100,
   /** A node may have moved while nothing was asked of it: a client at work asks for the layout this often. */

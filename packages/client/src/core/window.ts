@@ -7,6 +7,14 @@
 import type { Clock } from '@kvorum/common';
 import type { ClientTimings } from './timings.ts';
 
+/** What an operation counts for besides its command: a connection has a limit of unanswered operations, too. */
+const OPERATION_BYTES = 768;
+
+/** Of so many operations, whose commands weigh so much together. */
+export function bytesInWindow(operations: number, weight: number): number {
+  return operations * OPERATION_BYTES + weight;
+}
+
 /**
  * What waits in all groups together. What comes all at once may wait for as long as it can. Where more is asked for than can be done all the while,
  * to keep it all would take more time than the operations: there nothing more is taken while much waits.
@@ -23,24 +31,27 @@ export class Backlog {
     this.#timings = timings;
   }
 
-  get isTooMuch(): boolean {
+  /** `coming`: operations of this turn, which are in no window yet. */
+  isTooMuch(coming = 0): boolean {
     const { backlogMax, backlogMsMax } = this.#timings;
-    return this.#count > backlogMax && this.#clock.monotonicMs() - this.#sinceMs > backlogMsMax;
+    if (this.#count === 0 || this.#count + coming <= backlogMax) return false;
+    return this.#clock.monotonicMs() - this.#sinceMs > backlogMsMax;
   }
 
-  add(): void {
+  add(operations: number): void {
     if (this.#count === 0) this.#sinceMs = this.#clock.monotonicMs();
-    this.#count += 1;
+    this.#count += operations;
   }
 
-  remove(): void {
-    this.#count -= 1;
+  remove(operations: number): void {
+    this.#count -= operations;
   }
 }
 
 interface Waiting<Item> {
   readonly item: Item;
   readonly bytes: number;
+  readonly operations: number;
 }
 
 export class Window<Item> {
@@ -58,13 +69,13 @@ export class Window<Item> {
   }
 
   /** Whether the item is under way now; else it waits until `leave` lets it in. */
-  enter(item: Item, bytes: number): boolean {
+  enter(item: Item, bytes: number, operations = 1): boolean {
     if (this.#first === this.#waiting.length && this.#hasRoomFor(bytes)) {
       this.#bytes += bytes;
       return true;
     }
-    this.#waiting.push({ item, bytes });
-    this.#backlog.add();
+    this.#waiting.push({ item, bytes, operations });
+    this.#backlog.add(operations);
     return false;
   }
 
@@ -78,7 +89,7 @@ export class Window<Item> {
       if (next === undefined || !this.#hasRoomFor(next.bytes)) break;
       this.#first += 1;
       this.#bytes += next.bytes;
-      this.#backlog.remove();
+      this.#backlog.remove(next.operations);
       begin(next.item);
     }
     this.#isLettingIn = false;

@@ -1,6 +1,15 @@
 /** The engine of the client against nodes that do not answer, or know less than they will in a moment. */
-import type { Clock, ConnectionHandlers, Dialer, GroupRequest, Layout, ReplyBody } from '@kvorum/common';
-import { decodeCommands, decodeRequests, encodeReplies, encodeUtf8 } from '@kvorum/common';
+import type {
+  Clock,
+  CommandOutcome,
+  ConnectionHandlers,
+  Dialer,
+  ErrorCode,
+  GroupRequest,
+  Layout,
+  ReplyBody,
+} from '@kvorum/common';
+import { decodeCommands, decodeRequests, decodeUtf8, encodeReplies, encodeUtf8, KvorumError } from '@kvorum/common';
 import { describe, expect, it } from 'vitest';
 import type { Freshness, Seen } from '../../src/core/index.ts';
 import { ClientCore, defaultClientTimings } from '../../src/core/index.ts';
@@ -548,4 +557,78 @@ it.each([
   core.submit({ type: 'get', key: encodeUtf8('k') }, 5000, () => undefined);
   clock.advance(1000);
   expect(askedMs).toEqual([0, pauseMs]);
+});
+
+describe('the commands of a block', () => {
+  const written = { type: 'written', version: 1 } as const;
+  const refusal = (code: ErrorCode) => ({ type: 'refused', code, message: code, leader: 0, epoch: 0 }) as const;
+
+  /** Puts of a, b and c in one turn, before the layout is known. The node has these answers, and writes everything afterwards. */
+  function three(...answers: (CommandOutcome[] | ReplyBody | 'none')[]) {
+    const clock = new ManualClock();
+    const by = { node: 1, ballot: 1, revision: 1 };
+    const asked: string[] = [];
+    const { core } = answering(clock, [1], (_, request) => {
+      if (request.type !== 'execute') return { type: 'session', session: 1, served: by };
+      const commands = decodeCommands(request.commands);
+      const names = commands.map(({ sequence, command }) => `${decodeUtf8(command.key)}${sequence}`);
+      asked.push(`${names.join(' ')} from ${request.floor}`);
+      const answer = answers.shift() ?? commands.map(() => written);
+      if (answer === 'none') return undefined;
+      return Array.isArray(answer) ? { type: 'results', results: answer, served: by } : answer;
+    });
+    const ended: string[] = [];
+    const hooks = { onEnd: (): void => undefined };
+    const put = (key: string) =>
+      core.submit({ type: 'put', key: encodeUtf8(key), value: new Uint8Array() }, 5000, (outcome) => {
+        ended.push(outcome instanceof KvorumError ? `${key} ${outcome.code} ${outcome.outcome}` : key);
+        hooks.onEnd();
+      });
+    return { clock, core, asked, ended, hooks, put, calls: [put('a'), put('b'), put('c')] as const };
+  }
+
+  it('are tried again together, without those that have their result', () => {
+    const { clock, asked, ended } = three('none', [written, refusal('busy'), refusal('busy')]);
+    clock.advance(3000);
+    expect(asked).toEqual(['a1 b2 c3 from 1', 'a1 b2 c3 from 1', 'b2 c3 from 2']);
+    expect(ended).toEqual(['a', 'b', 'c']);
+  });
+
+  it.each([
+    ['all for one of them', refusal('too-large')],
+    ['for different reasons', [refusal('busy'), refusal('too-large'), refusal('unavailable')]],
+  ])('go on alone, with their sequences, when they are refused %s', (_, first) => {
+    const { clock, asked, ended } = three(first, [written], refusal('too-large'));
+    clock.advance(3000);
+    expect(asked).toEqual(['a1 b2 c3 from 1', 'a1 from 1', 'b2 from 1', 'c3 from 1']);
+    expect(ended).toEqual(['a', 'b too-large not-applied', 'c']);
+  });
+
+  it('leave without one that is cancelled, before or between their attempts', () => {
+    const { clock, core, asked, ended, calls } = three('none');
+    core.cancel(calls[1]);
+    clock.advance(10);
+    core.cancel(calls[0]);
+    clock.advance(3000);
+    expect(asked).toEqual(['a1 c2 from 1', 'c2 from 2']);
+    expect(ended).toEqual(['b cancelled not-applied', 'a cancelled unknown', 'c']);
+  });
+
+  it('may have been applied when the caller of the first closes the client', () => {
+    const { clock, core, ended, hooks } = three();
+    hooks.onEnd = () => core.close();
+    clock.advance(10);
+    expect(ended).toEqual(['a', 'b closed unknown', 'c closed unknown']);
+  });
+
+  it('are not sent when the client is closed in their turn', () => {
+    const { clock, core, asked, ended, put } = three();
+    clock.advance(10);
+    core.cancel(put('d'));
+    put('e');
+    core.close();
+    clock.advance(10);
+    expect(asked).toHaveLength(1);
+    expect(ended.slice(3)).toEqual(['d cancelled not-applied', 'e closed not-applied']);
+  });
 });

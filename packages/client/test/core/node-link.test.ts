@@ -26,7 +26,12 @@ function rig() {
   const link = new NodeLink(
     { host: 'n', port: 1 },
     { clock, dialer, timings: defaultClientTimings },
-    { onConnected: () => undefined, onDisconnected: () => undefined, onUnreachable: () => undefined },
+    {
+      atEndOfTurn: clock.defer,
+      onConnected: () => undefined,
+      onDisconnected: () => undefined,
+      onUnreachable: () => undefined,
+    },
   );
   return {
     link,

@@ -57,11 +57,11 @@ describe('a backlog', () => {
     const rig = new Rig();
     for (let n = 0; n < 101; n += 1) rig.window.enter('', 10);
     rig.clock.advance(5000);
-    expect(rig.backlog.isTooMuch).toBe(false);
+    expect(rig.backlog.isTooMuch()).toBe(false);
     for (let n = 0; n < 1000; n += 1) rig.window.enter('', 10);
     for (let n = 0; n < 1101; n += 1) rig.leave(10);
     for (let n = 0; n < 1000; n += 1) rig.window.enter('', 10);
-    expect(rig.backlog.isTooMuch).toBe(false);
+    expect(rig.backlog.isTooMuch()).toBe(false);
   });
 
   it('is too much where more comes than goes for a while, until enough of it is done', () => {
@@ -71,7 +71,7 @@ describe('a backlog', () => {
       let refused = 0;
       for (let at = 0; at < ms; at += 10) {
         for (let n = 0; n < 3; n += 1) {
-          if (rig.backlog.isTooMuch) refused += 1;
+          if (rig.backlog.isTooMuch()) refused += 1;
           else rig.window.enter('', 10);
         }
         rig.clock.advance(10);
@@ -86,6 +86,6 @@ describe('a backlog', () => {
     expect(rig.begun.length - before).toBe(100);
     rig.leave(10);
     rig.leave(10);
-    expect(rig.backlog.isTooMuch).toBe(false);
+    expect(rig.backlog.isTooMuch()).toBe(false);
   });
 });

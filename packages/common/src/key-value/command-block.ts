@@ -1,6 +1,6 @@
 /**
  * The commands of one client's turn for one group, as bytes. The client encodes them; gateway, router and followers check them where they stand; frames,
- * log entries and the disk carry the same bytes. Objects are made of them when they are applied.
+ * log entries and the disk carry the same bytes. A put is applied from there, too.
  */
 import type { Arena } from '../arena.ts';
 import { DecodeError, Reader, Writer } from '../codec.ts';
@@ -42,18 +42,31 @@ export function decodeCommands({ bytes }: CommandBlock): NumberedCommand[] {
   return commands;
 }
 
-/** Shows one span that moves from each command to the next, for as long as `goesOn` says so. Returns whether it did for all. */
-export function everyCommand(
-  { length, bytes }: CommandBlock,
-  goesOn: (span: CommandSpan, place: number) => boolean,
-): boolean {
-  const reader = new Reader(bytes);
-  const span = new CommandSpan();
-  for (let place = 0; place < length; place += 1) {
-    reader.uint();
-    if (!goesOn(span.passOver(reader), place)) return false;
+/** Goes through a block: it is the span of one command after the other. */
+export class CommandCursor extends CommandSpan {
+  /** What its offsets are in. */
+  readonly bytes: Uint8Array;
+  sequence = 0;
+  readonly #reader: Reader;
+
+  constructor({ bytes }: CommandBlock) {
+    super();
+    this.bytes = bytes;
+    this.#reader = new Reader(bytes);
   }
-  return true;
+
+  /** Moves to the first command, or the next one; false behind the last. */
+  next(): boolean {
+    if (this.#reader.remaining === 0) return false;
+    this.sequence = this.#reader.uint();
+    this.passOver(this.#reader);
+    return true;
+  }
+
+  /** Keys and values are views of the block. */
+  decode(): Command {
+    return readCommand(new Reader(this.bytes, this.start));
+  }
 }
 
 export function writeCommandBlock(writer: Writer, { length, bytes }: CommandBlock): void {

@@ -309,6 +309,8 @@ const COMMAND_HEAD_BYTES = 40;
 export class CommandSpan {
   type: Command['type'] = 'put';
   /** Offsets of the reader. */
+  start = 0;
+  end = 0;
   keyStart = 0;
   keyEnd = 0;
   /** Of all its values together. */
@@ -316,12 +318,21 @@ export class CommandSpan {
 
   /** Moves to the reader's next command. Throws what {@link readCommand} would. */
   passOver(reader: Reader): this {
+    this.start = reader.offset;
     this.type = readTag(reader, commandsByTag);
     const keyBytes = reader.skipBytes(anyBytes);
     this.keyEnd = reader.offset;
     this.keyStart = this.keyEnd - keyBytes;
     this.valueBytes = definitionOf(this.type).skip(reader);
+    this.end = reader.offset;
     return this;
+  }
+
+  /** Whether its size alone shows that it has no {@link operationProblem}. */
+  fits({ keyBytesMax, valueBytesMax }: KeyLimits): boolean {
+    return (
+      this.keyEnd > this.keyStart && this.keyEnd - this.keyStart <= keyBytesMax && this.valueBytes <= valueBytesMax
+    );
   }
 
   /** Its {@link commandBytes}. */

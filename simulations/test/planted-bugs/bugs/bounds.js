@@ -226,7 +226,11 @@ export const boundBugs = [
     'chaos-3',
     'while a partial partition stayed',
     'client',
-    { at: 'NodeLink.#scheduleFlush', find: 'this.#clock.defer(() => {', replace: 'this.#clock.setTimer(600, () => {' },
+    {
+      at: 'NodeLink.#scheduleFlush',
+      find: 'this.#host.atEndOfTurn(() => {',
+      replace: 'this.#clock.setTimer(600, () => {',
+    },
   ),
   late(
     'next-election-after-five-seconds',

@@ -67,7 +67,7 @@ export const deadlineBugs = [
     scenario: 'chaos-3',
     edits: [
       {
-        at: 'ClientCore.submit',
+        at: 'ClientCore.#start',
         find: 'deadlineMs: now + timeoutMs,',
         replace: 'deadlineMs: now + Math.max(timeoutMs, 1000),',
       },

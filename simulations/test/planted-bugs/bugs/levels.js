@@ -78,13 +78,13 @@ export const levelBugs = [
         at: 'ClientCore.#onAnswer',
         find: 'this.#noteSeen(channel, body);',
         replace:
-          'this.#noteSeen(channel, body); (channel.byKey ??= new Map()).set(String(task.operation.key), channel.seen);',
+          'this.#noteSeen(channel, body); (channel.byKey ??= new Map()).set(String(operationOf(task).key), channel.seen);',
       },
       {
-        at: 'ClientCore.#onOutcome',
+        at: 'ClientCore.#onResult',
         find: 'this.#noteSeen(channel, reply);',
         replace:
-          'this.#noteSeen(channel, reply); (channel.byKey ??= new Map()).set(String(task.operation.key), channel.seen);',
+          'this.#noteSeen(channel, reply); (channel.byKey ??= new Map()).set(String(call.operation.key), channel.seen);',
       },
     ],
   },

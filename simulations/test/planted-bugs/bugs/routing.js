@@ -194,7 +194,8 @@ export const routingBugs = [
       {
         at: 'ClientCore.#retry',
         find: 'task.atOnce = 0;',
-        replace: 'task.atOnce = 0; task.place?.channel.settle(task.place.sequence); task.place = undefined;',
+        replace:
+          'task.atOnce = 0; for (const call of task.calls.filter(isOpen)) task.place?.channel.settle(task.place.session, call.sequence); task.place = undefined;',
       },
     ],
   },
@@ -240,6 +241,30 @@ export const routingBugs = [
     edits: [{ at: 'ClientCore.#onLost', find: 'task.maybeApplied ||= answer.sent;', replace: '' }],
   },
   {
+    name: 'callers-drift-apart',
+    breaks: 'liveness',
+    area: 'client',
+    wrong: 'Commands never linger, so that frames and commits become small.',
+    scenario: 'many-callers',
+    edits: [{ at: 'Batcher.#endTurn', find: 'this.#lingers()', replace: 'false' }],
+  },
+  {
+    name: 'cancelled-means-not-applied',
+    breaks: 'safety',
+    area: 'client',
+    wrong: 'A command that is cancelled after its block has left is said not to be applied.',
+    scenario: 'many-callers',
+    edits: [{ at: 'ClientCore.cancel', find: 'mayBeApplied(call.task)', replace: 'false' }],
+  },
+  {
+    name: 'block-refused-for-one-command',
+    breaks: 'liveness',
+    area: 'client',
+    wrong: 'All commands of a block fail for what is wrong with one.',
+    scenario: 'many-callers',
+    edits: [{ at: 'ClientCore.#onBlockAnswer', find: 'calls.length > 1', replace: 'false' }],
+  },
+  {
     name: 'results-of-its-neighbours',
     breaks: 'safety',
     area: 'client',
@@ -247,9 +272,9 @@ export const routingBugs = [
     scenario: 'chaos-3',
     edits: [
       {
-        at: 'ClientCore.#onBatchAnswer',
-        find: 'answer.body.results[place]',
-        replace: 'answer.body.results[owners.length - 1 - place]',
+        at: 'ClientCore.#onResults',
+        find: 'results[place]',
+        replace: 'results[calls.length - 1 - place]',
       },
     ],
   },

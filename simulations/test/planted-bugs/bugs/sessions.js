@@ -21,7 +21,17 @@ export const sessionBugs = [
     area: 'session',
     wrong: 'The reply at the floor is forgotten although its client still waits for it.',
     scenario: 'chaos-3',
-    edits: [{ at: 'Sessions.#forgetBelow', find: 'takeBelow(floor)', replace: 'takeBelow(floor + 1)' }],
+    edits: [
+      { at: 'Sessions.#forgetBelow', find: 'replies.forgetBelow(floor)', replace: 'replies.forgetBelow(floor + 1)' },
+    ],
+  },
+  {
+    name: 'range-repeats-its-first-version',
+    breaks: 'safety',
+    area: 'session',
+    wrong: 'All commands of a range of kept replies are said to have the version of the first.',
+    scenario: 'chaos-3',
+    edits: [{ at: 'resultAt', find: 'result.version + (sequence - first)', replace: 'result.version' }],
   },
   {
     name: 'expired-session-served',

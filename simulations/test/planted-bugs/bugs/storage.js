@@ -246,8 +246,8 @@ export const storageBugs = [
     edits: [
       {
         at: 'KeyValueMachine.apply',
-        find: 'return applyCommand(this, command, version);',
-        replace: 'return applyCommand(this, command, (this.get(command.key)?.version ?? 0) + 1);',
+        find: "if (command.type !== 'put')",
+        replace: "version = (this.get(command.decode().key)?.version ?? 0) + 1; if (command.type !== 'put')",
       },
     ],
   },

@@ -81,8 +81,8 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
   readonly #state: GroupState;
   readonly #clock: LogClock;
   readonly #applying: Histogram;
-  /** Of the log's entries, which go in the order in which they came. */
-  readonly #arena = new Arena();
+  /** Of the log's entries. */
+  readonly #arena = new Arena({ inOrder: true });
   #isBehind = false;
 
   /** What each member said last, and what that reads as. */
@@ -382,7 +382,7 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
         });
         return;
       case 'flushed':
-        this.#compact(input.retainFrom);
+        this.#compact(input.retainFrom, input.share);
         return;
       case 'snapshot-installed':
         this.#state.reload();
@@ -469,8 +469,10 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
   }
 
   /** The applied state is on disk: the log keeps a tail for slow followers and forgets the rest. */
-  #compact(retainFrom: number): void {
-    const { retainedEntriesMax, retainedBytesMax, retainedForSnapshotBytesMax } = this.#limits;
+  #compact(retainFrom: number, share = 1): void {
+    const { retainedForSnapshotBytesMax } = this.#limits;
+    const retainedEntriesMax = share * this.#limits.retainedEntriesMax;
+    const retainedBytesMax = share * this.#limits.retainedBytesMax;
     // Also what a replica needs that is fetching a snapshot: it would find the log gone again when it has it.
     const keep = this.#log.logBytes > retainedForSnapshotBytesMax ? Infinity : retainFrom;
     const durableIndex = Math.min(this.#state.durableIndex, keep);

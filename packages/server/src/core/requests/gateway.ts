@@ -260,7 +260,7 @@ export class Gateway {
       this.#reply(link, { id, body: this.#withHint(refusal('busy', full)) });
       return;
     }
-    link.unanswered += weightOf(body);
+    link.unanswered += countOf(body);
     link.pendingBytes += bytes;
     this.#pendingBytes += bytes;
     // Commands have one reply, whatever is granted.
@@ -291,7 +291,7 @@ export class Gateway {
 
   /** The one reply to what was asked. */
   answer(link: ClientLink, id: number, asked: RequestBody, body: ReplyBody, cameInMs: number): void {
-    link.unanswered -= weightOf(asked);
+    link.unanswered -= countOf(asked);
     link.pendingBytes -= bytesOf(asked);
     this.#pendingBytes -= bytesOf(asked);
     if (asked.type === 'group') {
@@ -354,6 +354,6 @@ function bytesOf(body: RequestBody): number {
 }
 
 /** How many requests it counts as. */
-function weightOf(body: RequestBody): number {
+function countOf(body: RequestBody): number {
   return body.type === 'group' && body.request.type === 'execute' ? body.request.commands.length : 1;
 }

@@ -12,7 +12,7 @@ import type {
   Metrics,
   RequestOperation,
 } from '@kvorum/common';
-import { everyCommand, requestOperations, requestOutcomes } from '@kvorum/common';
+import { CommandCursor, requestOperations, requestOutcomes } from '@kvorum/common';
 
 type RequestOutcome = (typeof requestOutcomes)[number];
 
@@ -47,7 +47,9 @@ export class RequestMetrics {
     const results = reply.type === 'results' ? reply.results : undefined;
     // Most are like the one before, and are counted with it.
     let run = { type: 'put' as RequestOperation, outcome: 'ok' as RequestOutcome, count: 0 };
-    everyCommand(request.commands, ({ type }, place) => {
+    const command = new CommandCursor(request.commands);
+    for (let place = 0; command.next(); place += 1) {
+      const { type } = command;
       const result = results?.[place];
       const outcome = result === undefined ? outcomeOf(reply) : commandOutcome(result);
       if (type !== run.type || outcome !== run.outcome) {
@@ -55,8 +57,7 @@ export class RequestMetrics {
         run = { type, outcome, count: 0 };
       }
       run.count += 1;
-      return true;
-    });
+    }
     this.#note(run.type, run.outcome, tookMs, run.count);
   }
 

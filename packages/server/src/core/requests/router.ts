@@ -8,7 +8,6 @@
 import type {
   Clock,
   Command,
-  CommandBlock,
   ExecuteRequest,
   GroupId,
   GroupReply,
@@ -23,8 +22,7 @@ import type {
 } from '@kvorum/common';
 import {
   COMMAND_BYTES_PER_REQUEST_MAX,
-  decodeCommands,
-  everyCommand,
+  CommandCursor,
   groupOfKey,
   isRead,
   METADATA_GROUP,
@@ -207,9 +205,11 @@ export class Router {
   /** What is wrong with one of them is told of all: the others can be asked for without it. */
   #checkCommands({ session, group, commands }: ExecuteRequest, layout: Layout): GroupReply | undefined {
     if (session === 0) return refusal('bad-request', 'session 0 is reserved');
-    const suspects = this.#areClear(commands, group, layout) ? [] : decodeCommands(commands);
-    for (const { command } of suspects) {
-      const problem = this.#checkOperation(command, group, layout);
+    const offered = this.#host.protocols.get(layout.groups[group]?.protocol ?? '')?.traits.operations;
+    for (const command = new CommandCursor(commands); command.next();) {
+      const isOwn = groupOfKey(layout, command.bytes, command.keyStart, command.keyEnd) === group;
+      if (isOwn && command.fits(this.#host.settings.limits) && offered?.has(command.type) === true) continue;
+      const problem = this.#checkOperation(command.decode(), group, layout);
       if (problem !== undefined) return problem;
     }
     if (commands.length === 1) return undefined;
@@ -222,16 +222,6 @@ export class Router {
     const protocol = layout.groups[group]?.protocol ?? '';
     if (this.#host.protocols.get(protocol)?.traits.order === 'log') return undefined;
     return refusal('unsupported', `group ${group} runs ${protocol}, which takes one command in a request`);
-  }
-
-  /** Whether their bytes show that nothing is wrong with any of them. */
-  #areClear(commands: CommandBlock, group: GroupId, layout: Layout): boolean {
-    const { keyBytesMax, valueBytesMax } = this.#host.settings.limits;
-    const offered = this.#host.protocols.get(layout.groups[group]?.protocol ?? '')?.traits.operations;
-    return everyCommand(commands, ({ type, keyStart, keyEnd, valueBytes }) => {
-      const fits = keyEnd > keyStart && keyEnd - keyStart <= keyBytesMax && valueBytes <= valueBytesMax;
-      return fits && offered?.has(type) === true && groupOfKey(layout, commands.bytes, keyStart, keyEnd) === group;
-    });
   }
 
   #checkOperation(operation: Command | Query, group: GroupId, layout: Layout): GroupReply | undefined {

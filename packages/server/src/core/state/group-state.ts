@@ -5,18 +5,8 @@
  * Invariants: reads see every applied command; a flush writes a prefix of the applied entries, with their number, in one
  * transaction; log time never goes back.
  */
-import type {
-  Answer,
-  CommandOutcome,
-  GroupId,
-  GroupReply,
-  Metrics,
-  NumberedCommand,
-  Query,
-  Settings,
-  Version,
-} from '@kvorum/common';
-import { decodeCommands, keysWith, OtherFormat, Writer } from '@kvorum/common';
+import type { Answer, CommandOutcome, GroupId, GroupReply, Metrics, Query, Settings, Version } from '@kvorum/common';
+import { CommandCursor, keysWith, OtherFormat, Writer } from '@kvorum/common';
 import { seal, readSealed, checkSeal } from '../storage/sealed-record.ts';
 import type { Flush } from '../storage/record-span.ts';
 import { inOneOrder, spansOf } from '../storage/record-span.ts';
@@ -192,22 +182,24 @@ export class GroupState {
         return { type: 'revision' };
       case 'execute': {
         const { session, floor, after, commands } = logged;
-        const results = decodeCommands(commands).map((each) => {
-          return this.#applyCommand(each, session, floor, this.#nextRevision(after), leaseMs);
-        });
+        const results = new Array<CommandOutcome>(commands.length);
+        const command = new CommandCursor(commands);
+        for (let place = 0; command.next(); place += 1)
+          results[place] = this.#applyCommand(command, session, floor, this.#nextRevision(after), leaseMs);
         return { type: 'results', results };
       }
     }
   }
 
   #applyCommand(
-    { sequence, command }: NumberedCommand,
+    command: CommandCursor,
     session: number,
     floor: number,
     revision: Version,
     leaseMs: number,
   ): CommandOutcome {
     if (session === 0) return outcomeOf(this.machine.apply(command, revision));
+    const { sequence } = command;
     const admission = this.#sessions.admit(session, sequence, floor, revision, leaseMs);
     switch (admission.type) {
       case 'execute': {

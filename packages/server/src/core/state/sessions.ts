@@ -7,8 +7,9 @@
  * the revision that opened it.
  */
 import type { CommandResult, Counter, Limits, Metrics, Problem, Settings, Timings } from '@kvorum/common';
-import { copyBytes, decodeAll, NumberMap, readCommandResult, writeCommandResult, Writer } from '@kvorum/common';
+import { decodeAll, readCommandResult, writeCommandResult, Writer } from '@kvorum/common';
 import { mark } from '../marks.ts';
+import { KeptReplies } from './kept-replies.ts';
 
 interface Session {
   readonly id: number;
@@ -17,9 +18,7 @@ interface Session {
   usedMs: number;
   /** Replies below it are forgotten. */
   floor: number;
-  /** By their sequences. */
-  readonly replies: NumberMap<CommandResult>;
-  replyBytes: number;
+  readonly replies: KeptReplies;
 }
 
 /** What a session says about a command that is about to be executed. */
@@ -69,7 +68,7 @@ export class Sessions {
     const loaded = records.map(decodeSession).sort((a, b) => a.usedRevision - b.usedRevision);
     for (const session of loaded) {
       sessions.#byId.set(session.id, session);
-      sessions.#replyBytes += session.replyBytes;
+      sessions.#replyBytes += session.replies.bytes;
     }
     return sessions;
   }
@@ -85,8 +84,7 @@ export class Sessions {
       usedRevision: revision,
       usedMs: leaseMs,
       floor: 0,
-      replies: new NumberMap(),
-      replyBytes: 0,
+      replies: new KeptReplies(),
     };
     this.#byId.set(session.id, session);
     this.#latest = session;
@@ -117,7 +115,7 @@ export class Sessions {
       return { type: 'beyond-window' };
     }
     // Never the lowest one: the others wait for it before they can be forgotten.
-    const full = session.replyBytes >= this.#limits.replyBytesPerSessionMax;
+    const full = session.replies.bytes >= this.#limits.replyBytesPerSessionMax;
     if (full && sequence > session.floor) return { type: 'beyond-window' };
     return execute;
   }
@@ -127,10 +125,9 @@ export class Sessions {
     const session = this.#find(id);
     // It went while the command was executed: its bytes would never be taken off the sum again.
     if (session === undefined) return;
-    // A copy: the value would otherwise keep the log entry it came with in memory.
-    const kept = copyResult(result);
-    session.replies.set(sequence, kept);
-    this.#count(session, replyBytes(kept));
+    const { bytes } = session.replies;
+    session.replies.add(sequence, result);
+    this.#replyBytes += session.replies.bytes - bytes;
     this.#evict();
   }
 
@@ -170,13 +167,10 @@ export class Sessions {
 
   #forgetBelow(session: Session, floor: number): void {
     if (floor <= session.floor) return;
-    for (const reply of session.replies.takeBelow(floor)) this.#count(session, -replyBytes(reply));
+    const { bytes } = session.replies;
+    session.replies.forgetBelow(floor);
+    this.#replyBytes += session.replies.bytes - bytes;
     session.floor = floor;
-  }
-
-  #count(session: Session, bytes: number): void {
-    session.replyBytes += bytes;
-    this.#replyBytes += bytes;
   }
 
   /** Makes room, at the expense of who was away longest. */
@@ -194,21 +188,17 @@ export class Sessions {
     if (session === this.#latest) this.#latest = undefined;
     this.#byId.delete(session.id);
     this.#changed.add(session.id);
-    this.#replyBytes -= session.replyBytes;
+    this.#replyBytes -= session.replies.bytes;
   }
 }
 
 /** Only bounds the count: a list cannot be longer than its record anyway. */
 const REPLIES_MAX = 2 ** 31;
 
-function replyBytes(result: CommandResult): number {
-  return 32 + (result.type === 'mismatch' ? (result.value?.length ?? 0) : 0);
-}
-
 function encodeSession(session: Session): Uint8Array {
   const writer = new Writer();
   writer.uint(session.id).uint(session.usedRevision).uint(session.usedMs).uint(session.floor);
-  writer.list(session.replies.entries(), (w, [sequence, result]) => {
+  writer.list([...session.replies.entries()], (w, [sequence, result]) => {
     w.uint(sequence);
     writeCommandResult(w, result);
   });
@@ -218,16 +208,10 @@ function encodeSession(session: Session): Uint8Array {
 function decodeSession(record: Uint8Array): Session {
   return decodeAll(record, (reader) => {
     const head = { id: reader.uint(), usedRevision: reader.uint(), usedMs: reader.uint(), floor: reader.uint() };
-    const replies = new NumberMap<CommandResult>();
-    let bytes = 0;
+    const replies = new KeptReplies();
     for (const [sequence, result] of reader.list(REPLIES_MAX, (r) => [r.uint(), readCommandResult(r)] as const)) {
-      replies.set(sequence, copyResult(result));
-      bytes += replyBytes(result);
+      replies.add(sequence, result);
     }
-    return { ...head, replies, replyBytes: bytes };
+    return { ...head, replies };
   });
-}
-
-function copyResult(result: CommandResult): CommandResult {
-  return result.type === 'mismatch' && result.value ? { ...result, value: copyBytes(result.value) } : result;
 }

@@ -6,7 +6,7 @@
  * the first implementation. A snapshot is the records that it has flushed: the node reads them from the storage, and the machine need
  * do nothing for it.
  */
-import type { Answer, Command, CommandResult, GroupId, PageEntry, Problem, Query, Version } from '@kvorum/common';
+import type { Answer, CommandCursor, CommandResult, GroupId, PageEntry, Problem, Query, Version } from '@kvorum/common';
 import type { Flush } from '../storage/record-span.ts';
 import type { AppliedStateStorage, StateRecord } from '../storage/storage-ports.ts';
 
@@ -17,8 +17,8 @@ export type Execution =
   | ({ readonly type: 'not-executed' } & Problem);
 
 export interface StateMachine {
-  /** Executes a command; `version` is its place in the order of the group's commands. */
-  apply(command: Command, version: Version): Execution;
+  /** Executes the command that the cursor is at, whose bytes never change; `version` is its place in the order of the group's commands. */
+  apply(command: CommandCursor, version: Version): Execution;
   /** Reads what all commands so far led to. */
   query(query: Query): Answer;
   /** About how many bytes were changed since the last flush began. */

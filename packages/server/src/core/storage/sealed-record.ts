@@ -18,7 +18,7 @@ export function seal(format: number, write: (writer: Writer) => void): Uint8Arra
   return record;
 }
 
-/** Begins a record that stays in memory, and may never be stored: `sealAt` puts the checksum in then. */
+/** Begins a record, into which `sealAt` puts the checksum when it is whole. */
 export function beginUnsealed(writer: Writer, format: number): Writer {
   return writer.u32(0).u8(format);
 }
@@ -27,11 +27,6 @@ export function beginUnsealed(writer: Writer, format: number): Writer {
 export function sealAt(bytes: Uint8Array, start: number, end: number): void {
   const checksum = crc32(bytes, start + CHECKSUM_BYTES, end);
   for (let i = 0; i < CHECKSUM_BYTES; i += 1) bytes[start + i] = checksum >>> (24 - 8 * i);
-}
-
-/** Reads the body of a record that was never stored. */
-export function unsealedReader(record: Uint8Array): Reader {
-  return new Reader(record, HEAD_BYTES);
 }
 
 /**

@@ -454,7 +454,7 @@ class RefusingRig extends Rig {
     const machine = new KeyValueMachine(GROUP, storage);
     return {
       apply: (command, version) =>
-        this.refused.has(text(command.key))
+        this.refused.has(text(command.decode().key))
           ? { type: 'not-executed', code: 'unavailable', message: 'the transaction is under way' }
           : machine.apply(command, version),
       query: (query) => machine.query(query),

@@ -32,6 +32,8 @@ export function tablesToMerge(sizes: readonly number[]): number {
 class Source {
   readonly #table: DiskTable;
   readonly #span = new RecordSpan();
+  /** Each block is read over the one before. */
+  #memory = new Uint8Array();
   #next = 0;
   /** Undefined at the end. */
   block: IndexedBlock | undefined;
@@ -49,7 +51,10 @@ class Source {
   }
 
   nextBlock(): void {
-    this.block = this.#table.blockAt(this.#next);
+    this.block = this.#table.blockAt(this.#next, (length) => {
+      if (length > this.#memory.length) this.#memory = new Uint8Array(length);
+      return this.#memory.subarray(0, length);
+    });
     this.#next += 1;
     this.#place = 0;
     this.record = this.block?.block.show(0, this.#span);

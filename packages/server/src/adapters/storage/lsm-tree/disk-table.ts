@@ -109,12 +109,12 @@ export class DiskTable implements SortedTable {
   }
 
   /** Undefined behind the last one. */
-  blockAt(place: number): IndexedBlock | undefined {
+  blockAt(place: number, memoryFor: (length: number) => Uint8Array): IndexedBlock | undefined {
     const index = this.#readIndex();
     if (place >= index.length) return undefined;
     const at = index.valueStart(place);
     return {
-      block: this.#read(place),
+      block: this.#read(place, memoryFor),
       checksum: u32At(index.bytes, at + CHECKSUM_AT),
       hasRemoved: index.bytes[at + REMOVED_AT] === 1,
       filter: index.bytes.subarray(at + FILTER_AT, index.valueEnd(place)),

@@ -4,7 +4,7 @@
  */
 import type { Reader, Version, Writer } from '@kvorum/common';
 import { DecodeError } from '@kvorum/common';
-import { beginUnsealed, readSealed, unsealedReader } from '../../storage/sealed-record.ts';
+import { beginUnsealed, readSealed } from '../../storage/sealed-record.ts';
 
 export interface KeyRecord {
   readonly version: Version;
@@ -20,17 +20,12 @@ const HAS_DEADLINE = 1;
 const HAS_LEASE = 2;
 const FLAGS = HAS_DEADLINE | HAS_LEASE;
 
-/** As it stays in memory until it is stored: without its checksum. */
-export function writeUnsealedKeyRecord(writer: Writer, { version, value, deadlineMs, lease }: KeyRecord): void {
+/** All that stands before the value; `sealAt` ends the record. */
+export function beginKeyRecord(writer: Writer, { version, deadlineMs, lease }: Omit<KeyRecord, 'value'>): void {
   beginUnsealed(writer, FORMAT);
   writer.u8((deadlineMs === undefined ? 0 : HAS_DEADLINE) | (lease === undefined ? 0 : HAS_LEASE)).uint(version);
   if (deadlineMs !== undefined) writer.uint(deadlineMs);
   if (lease !== undefined) writer.uint(lease);
-  writer.raw(value);
-}
-
-export function readUnsealedKeyRecord(record: Uint8Array): KeyRecord {
-  return readKeyRecord(unsealedReader(record));
 }
 
 /** Throws CorruptRecord or UnknownFormat. */

@@ -6,7 +6,7 @@
  */
 import type {
   Answer,
-  Command,
+  CommandCursor,
   CommandResult,
   GroupId,
   KeyRange,
@@ -44,8 +44,13 @@ export class KeyValueMachine implements StateMachine, OrderedRecords {
     this.#storage = storage;
   }
 
-  apply(command: Command, version: Version): CommandResult {
-    return applyCommand(this, command, version);
+  apply(command: CommandCursor, version: Version): CommandResult {
+    if (command.type !== 'put') return applyCommand(this, command.decode(), version);
+    // It reads nothing, and ends with its value: that stays where it is.
+    const { bytes, keyStart, keyEnd, valueBytes, end } = command;
+    this.#overlay.append(bytes, keyStart, keyEnd, version, bytes, end - valueBytes, end);
+    this.#overlayBytes += keyEnd - keyStart + valueBytes + CHANGE_BYTES;
+    return { type: 'written', version };
   }
 
   query(query: Query): Answer {

@@ -1,23 +1,23 @@
 /**
  * Changes to keys that are not in the storage yet: the latest of each key, also in the order of the keys.
  *
- * State: the keys, one behind the other; what each change gave them, likewise in a few pieces of memory, so that the garbage collector has nothing
- * to follow; where the key and the latest of that is; and a hash table of those places, with open addressing. The keys are by themselves because
+ * State: the keys, one behind the other; the pieces of memory that the values came in, mostly log entries, which are kept until
+ * the flush anyway; where each key and its latest value are; and a hash table of those places, with open addressing. The keys are by themselves because
  * they are looked at again and again: together they stay in the processor's cache. A change is only appended, and comes into the table when somebody
  * asks for a key: thousands in one go find it in that cache, where each by itself would wait for memory three times.
  */
-import type { Versioned } from '@kvorum/common';
+import type { Version, Versioned } from '@kvorum/common';
 import { bytesToMapKey, fnv1a, Writer } from '@kvorum/common';
 import { compareKey, countBefore } from '../../storage/key-order.ts';
 import { RecordSpan } from '../../storage/record-span.ts';
 import { sealAt } from '../../storage/sealed-record.ts';
 import { MACHINE_RECORD } from '../state-machine.ts';
-import { readUnsealedKeyRecord, writeUnsealedKeyRecord } from './key-record.ts';
+import { beginKeyRecord } from './key-record.ts';
 
 /** A key by its name, and what it has now; undefined: it was removed. */
 export type Change = readonly [name: string, found: Versioned | undefined];
 
-/** What is known of a change: where the key begins and ends, in which piece the record of its value is, where that begins and ends, and the hash of the key. */
+/** What is known of a change: where the key begins and ends, in which piece its value is, where that begins and ends, and the hash of the key. */
 const KEY_START = 0;
 const KEY_END = 1;
 const PIECE = 2;
@@ -29,21 +29,21 @@ const FIELDS = 6;
 /** So many changes come into the table within a millisecond or two. */
 const APPENDED_MAX = 8192;
 const SLOTS_MIN = 16;
-/** Each piece is twice as large as the one before, up to the largest; a longer record has one for itself. */
-const PIECE_BYTES_MIN = 1024;
-const PIECE_BYTES_MAX = 256 * 1024;
-/** What a record has besides the value, at most. */
-const HEAD_BYTES_MAX = 32;
+const KEY_BYTES_MIN = 64;
+/** In place of a version. */
+const REMOVED = -1;
 /** A key that is so far from its place is among others that were chosen to collide: by another function they do not. */
 const DISTANCE_MAX = 100;
 
+const removal: Versioned = { version: REMOVED, value: new Uint8Array() };
+
 export class Overlay {
-  readonly #keys = new Writer(new Uint8Array(PIECE_BYTES_MIN));
-  readonly #pieces = [new Uint8Array(PIECE_BYTES_MIN)];
-  /** Into the last one. */
-  #writer = new Writer(this.#pieces[0]);
+  readonly #keys = new Writer(new Uint8Array(KEY_BYTES_MIN));
+  readonly #pieces: Uint8Array[] = [];
+  #lastPiece: Uint8Array | undefined;
   /** By number: the latest of each key in the table, in the order in which the keys were first changed; behind them those that were appended since. */
   #changes = new Int32Array((SLOTS_MIN / 2) * FIELDS);
+  #versions = new Float64Array(SLOTS_MIN / 2);
   #count = 0;
   #appended = 0;
   /** One more than the number of a change; 0: free, as half of them are at least. */
@@ -60,27 +60,49 @@ export class Overlay {
     return taken === 0 ? undefined : { found: this.#found(taken - 1) };
   }
 
-  /** `found`: what the key has from now on; undefined: it is removed. */
+  /** `found`: what the key has from now on, whose bytes never change; undefined: it is removed. */
   set(key: Uint8Array, found: Versioned | undefined): void {
-    const at = (this.#count + this.#appended) * FIELDS;
-    this.#appended += 1;
-    if (at === this.#changes.length) {
-      const changes = new Int32Array(2 * at);
-      changes.set(this.#changes);
-      this.#changes = changes;
-    }
+    const { version, value } = found ?? removal;
+    this.append(key, 0, key.length, version, value, 0, value.length);
+  }
+
+  /** The same for a key and a value that stand between these places. */
+  append(
+    key: Uint8Array,
+    keyStart: number,
+    keyEnd: number,
+    version: Version,
+    piece: Uint8Array,
+    start: number,
+    end: number,
+  ): void {
+    const change = this.#count + this.#appended;
+    if (change === this.#versions.length) this.#grow();
+    if (piece !== this.#lastPiece) this.#pieces.push((this.#lastPiece = piece));
+    const at = change * FIELDS;
     this.#changes[at + KEY_START] = this.#keys.length;
-    this.#changes[at + KEY_END] = this.#keys.part(key, 0, key.length).length;
-    const writer = this.#writerFor(found === undefined ? 0 : HEAD_BYTES_MAX + found.value.length);
+    this.#changes[at + KEY_END] = this.#keys.part(key, keyStart, keyEnd).length;
     this.#changes[at + PIECE] = this.#pieces.length - 1;
-    this.#changes[at + START] = writer.length;
-    if (found !== undefined) writeUnsealedKeyRecord(writer, found);
-    this.#changes[at + END] = writer.length;
+    this.#changes[at + START] = start;
+    this.#changes[at + END] = end;
+    this.#versions[change] = version;
+    this.#appended += 1;
     if (this.#appended === APPENDED_MAX) this.#index();
+  }
+
+  #grow(): void {
+    const [changes, versions] = [this.#changes, this.#versions];
+    this.#changes = new Int32Array(2 * changes.length);
+    this.#changes.set(changes);
+    this.#versions = new Float64Array(2 * versions.length);
+    this.#versions.set(versions);
   }
 
   /** Takes what was appended into the table. */
   #index(): void {
+    let slots = this.#slots.length;
+    while (slots <= 2 * (this.#count + this.#appended)) slots *= 2;
+    if (slots > this.#slots.length) this.#rehash(slots);
     const { memory } = this.#keys;
     const changes = this.#changes;
     for (let change = this.#count; this.#appended > 0; this.#appended -= 1, change += 1) {
@@ -90,12 +112,14 @@ export class Overlay {
       const slot = this.#slotOf(memory, start, end, hash);
       const isNew = this.#slots[slot] === 0;
       if (isNew) this.#slots[slot] = this.#count += 1;
-      const at = ((this.#slots[slot] as number) - 1) * FIELDS;
+      const latest = (this.#slots[slot] as number) - 1;
+      const at = latest * FIELDS;
+      this.#versions[latest] = this.#versions[change] as number;
       for (let field = isNew ? KEY_START : PIECE; field <= END; field += 1)
         changes[at + field] = this.#of(change, field);
       changes[at + HASH] = hash;
       const distance = (slot - hash) & (this.#slots.length - 1);
-      if (2 * this.#count >= this.#slots.length || distance > DISTANCE_MAX) this.#rehash();
+      if (distance > DISTANCE_MAX) this.#rehash(slots);
     }
   }
 
@@ -122,6 +146,7 @@ export class Overlay {
       const valueStart = record.length;
       const isRemoved = this.#isRemoved(change);
       if (!isRemoved) {
+        beginKeyRecord(record, { version: this.#versions[change] as number });
         record.part(this.#memoryOf(change), this.#of(change, START), this.#of(change, END));
         sealAt(record.memory, valueStart, record.length);
       }
@@ -134,35 +159,22 @@ export class Overlay {
     return this.#changes[change * FIELDS + field] as number;
   }
 
-  #writerFor(bytes: number): Writer {
-    const { length } = this.#memoryOfPiece(this.#pieces.length - 1);
-    if (this.#writer.length + bytes <= length) return this.#writer;
-    const piece = new Uint8Array(Math.max(bytes, Math.min(2 * length, PIECE_BYTES_MAX)));
-    this.#pieces.push(piece);
-    this.#writer = new Writer(piece);
-    return this.#writer;
-  }
-
-  #memoryOfPiece(piece: number): Uint8Array {
-    return this.#pieces[piece] as Uint8Array;
-  }
-
   #memoryOf(change: number): Uint8Array {
-    return this.#memoryOfPiece(this.#of(change, PIECE));
+    return this.#pieces[this.#of(change, PIECE)] as Uint8Array;
   }
 
   #keyOf(change: number): Uint8Array {
     return this.#keys.memory.subarray(this.#of(change, KEY_START), this.#of(change, KEY_END));
   }
 
-  /** Every value has a head. */
   #isRemoved(change: number): boolean {
-    return this.#of(change, START) === this.#of(change, END);
+    return this.#versions[change] === REMOVED;
   }
 
   #found(change: number): Versioned | undefined {
     if (this.#isRemoved(change)) return undefined;
-    return readUnsealedKeyRecord(this.#memoryOf(change).subarray(this.#of(change, START), this.#of(change, END)));
+    const value = this.#memoryOf(change).subarray(this.#of(change, START), this.#of(change, END));
+    return { version: this.#versions[change] as number, value };
   }
 
   /** Negative if the key comes before that of the change. */
@@ -184,10 +196,9 @@ export class Overlay {
     }
   }
 
-  /** By another function, and with room for as many again. */
-  #rehash(): void {
+  /** By another function, into so many slots. */
+  #rehash(length: number): void {
     this.#seed += 1;
-    const length = 2 * this.#count >= this.#slots.length ? 2 * this.#slots.length : this.#slots.length;
     this.#slots = new Int32Array(length);
     for (let change = 0; change < this.#count; change += 1) {
       const hash = this.#hashOf(this.#keys.memory, this.#of(change, KEY_START), this.#of(change, KEY_END));
@@ -244,6 +255,9 @@ export class Overlay {
         bytes = 256 * bytes + (at < end ? (memory[at] as number) : 0);
       marks[place] = Math.floor(bytes / coarse) * count + place;
     }
-    return Array.from(marks.sort(), (mark) => from + (mark % count));
+    marks.sort();
+    const changes: number[] = [];
+    for (const mark of marks) changes.push((from + mark - Math.floor(mark / count) * count) | 0);
+    return changes;
   }
 }

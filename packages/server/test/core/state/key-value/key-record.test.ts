@@ -3,18 +3,13 @@ import { withFlippedBit, asNewerFormat } from '@kvorum/testing';
 import { describe, expect, it } from 'vitest';
 import { CorruptRecord, seal, sealAt, UnknownFormat } from '../../../../src/core/index.ts';
 import type { KeyRecord } from '../../../../src/core/state/key-value/key-record.ts';
-import {
-  decodeKeyRecord,
-  readUnsealedKeyRecord,
-  writeUnsealedKeyRecord,
-} from '../../../../src/core/state/key-value/key-record.ts';
+import { beginKeyRecord, decodeKeyRecord } from '../../../../src/core/state/key-value/key-record.ts';
 import { b } from '../../values.ts';
 
 function encode(record: KeyRecord): Uint8Array {
   const writer = new Writer();
-  writeUnsealedKeyRecord(writer, record);
-  const bytes = writer.finish();
-  expect(readUnsealedKeyRecord(bytes)).toEqual(record);
+  beginKeyRecord(writer, record);
+  const bytes = writer.raw(record.value).finish();
   sealAt(bytes, 0, bytes.length);
   return bytes;
 }

@@ -1,0 +1,93 @@
+import { ManualClock } from '@kvorum/testing';
+import { describe, expect, it } from 'vitest';
+import type { Block } from '../../src/core/batcher.ts';
+import { Batcher } from '../../src/core/batcher.ts';
+import { defaultClientTimings } from '../../src/core/timings.ts';
+
+class Rig {
+  readonly clock = new ManualClock();
+  readonly left: Block[] = [];
+  readonly batcher = new Batcher(this.clock, defaultClientTimings, (block) => this.left.push(block));
+
+  add(group: number, count: number, { weight = 100, deadlineMs = 1000, bytesMax = Infinity } = {}): this {
+    const operation = { type: 'delete', key: new Uint8Array(1) } as const;
+    for (let n = 0; n < count; n += 1)
+      this.batcher.add(
+        { operation, weight, done: undefined, task: undefined, sequence: 0 },
+        group,
+        deadlineMs,
+        bytesMax,
+      );
+    return this;
+  }
+
+  answer(place: number): this {
+    this.batcher.onEnded(this.left[place] as Block);
+    return this;
+  }
+
+  /** The sizes of the blocks that leave within that time. */
+  after(ms: number): number[] {
+    const { length } = this.left;
+    this.clock.advance(ms);
+    return this.left.slice(length).map(({ calls }) => calls.length);
+  }
+}
+
+/** Two blocks have been under way for so long. */
+function underWay(count: number, ms = 3): Rig {
+  const rig = new Rig().add(1, count).add(2, count);
+  rig.after(0);
+  rig.after(ms);
+  return rig;
+}
+
+describe('the commands of a turn', () => {
+  it('are one block for each group, before the frames leave', () => {
+    const rig = new Rig();
+    let leftBefore = 0;
+    rig.batcher.atEndOfTurn(() => (leftBefore = rig.left.length));
+    expect(rig.add(1, 2).add(2, 1).add(1, 3).after(0)).toEqual([5, 1]);
+    expect(leftBefore).toBe(2);
+  });
+
+  it('are several, in their order, where they differ in their deadlines or are too much', () => {
+    const rig = new Rig();
+    for (const deadlineMs of [1000, 1015, 995, 994]) rig.add(1, 1, { deadlineMs });
+    expect(rig.after(0)).toEqual([3, 1]);
+    expect(rig.left[0]?.deadlineMs).toBe(1015);
+    expect(new Rig().add(1, 2).add(1, 1, { deadlineMs: 5 }).add(1, 3).after(0)).toEqual([2, 1, 3]);
+    expect(new Rig().add(1, 1025, { weight: 41 }).after(0)).toEqual([1024, 1]);
+    expect(new Rig().add(1, 3, { weight: 32 * 1024 }).after(0)).toEqual([2, 1]);
+    expect(new Rig().add(1, 2, { bytesMax: 0 }).after(0)).toEqual([1, 1]);
+  });
+});
+
+describe('callers who write again at once', () => {
+  it('leave with those who have their answer next', () => {
+    const rig = underWay(30);
+    expect(rig.answer(0).add(1, 30).after(1)).toEqual([]);
+    expect(rig.answer(1).add(1, 30).after(0)).toEqual([60]);
+  });
+
+  it.each([
+    [3, 3],
+    [100, 6],
+  ])('whose answer took %i ms wait %i ms for a slow node, once', (tookMs, lingerMs) => {
+    const rig = underWay(30, tookMs);
+    expect(rig.answer(0).add(1, 30).after(0)).toEqual([]);
+    expect(rig.after(lingerMs - 1)).toEqual([]);
+    expect(rig.after(1)).toEqual([30]);
+    expect(rig.answer(2).add(1, 30).after(0)).toEqual([30]);
+    expect(rig.answer(1).answer(3).add(1, 60).after(0)).toEqual([60]);
+  });
+
+  it('do not wait if they are few or many, or not all of them, or others', () => {
+    expect(underWay(20).answer(0).add(1, 20).after(0)).toEqual([20]);
+    expect(underWay(600).answer(0).add(1, 600).add(2, 100).after(0)).toEqual([600, 100]);
+    expect(underWay(30).answer(0).add(1, 29).after(0)).toEqual([29]);
+    const rig = underWay(30).answer(0);
+    rig.after(0);
+    expect(rig.add(1, 30).after(0)).toEqual([30]);
+  });
+});

@@ -1,0 +1,89 @@
+/**
+ * The replies that a session keeps for retries. Commands that were written one after the other are one range, however many they are: of a block of puts
+ * that is its first sequence, its last, and a version.
+ *
+ * Invariant: the ranges are in the order of their sequences, and apart.
+ */
+import type { CommandResult } from '@kvorum/common';
+import { copyBytes } from '@kvorum/common';
+import { countBefore } from '../storage/key-order.ts';
+
+interface Range {
+  first: number;
+  last: number;
+  /** Of the first. Each of the others was written with the next version. */
+  result: CommandResult;
+}
+
+/** What a reply counts for besides its value, also in a range: members agree on whom they evict, however their replies are kept. */
+const REPLY_BYTES = 32;
+
+export class KeptReplies {
+  readonly #ranges: Range[] = [];
+  #bytes = 0;
+
+  /** What they count against limits. */
+  get bytes(): number {
+    return this.#bytes;
+  }
+
+  get(sequence: number): CommandResult | undefined {
+    const place = this.#placeOf(sequence);
+    const range = place < this.#ranges.length ? this.#ranges[place] : undefined;
+    return range !== undefined && range.first <= sequence ? resultAt(range, sequence) : undefined;
+  }
+
+  /** Of a sequence that has none. */
+  add(sequence: number, result: CommandResult): void {
+    const place = this.#placeOf(sequence);
+    const before = place > 0 ? this.#ranges[place - 1] : undefined;
+    if (before !== undefined && continues(before, sequence, result)) before.last = sequence;
+    else this.#ranges.splice(place, 0, { first: sequence, last: sequence, result: copyOf(result) });
+    this.#bytes += bytesOf(result);
+  }
+
+  forgetBelow(floor: number): void {
+    for (const { first, last, result } of this.#ranges.splice(0, this.#placeOf(floor)))
+      this.#bytes -= (last - first + 1) * bytesOf(result);
+    const [range] = this.#ranges;
+    if (range === undefined || range.first >= floor) return;
+    this.#bytes -= (floor - range.first) * REPLY_BYTES;
+    range.result = resultAt(range, floor);
+    range.first = floor;
+  }
+
+  /** Each with its sequence, in their order. */
+  *entries(): Iterable<readonly [number, CommandResult]> {
+    for (const range of this.#ranges)
+      for (let sequence = range.first; sequence <= range.last; sequence += 1)
+        yield [sequence, resultAt(range, sequence)];
+  }
+
+  /** How many ranges are below the sequence: mostly all. */
+  #placeOf(sequence: number): number {
+    const { length } = this.#ranges;
+    return length === 0 || (this.#ranges[length - 1] as Range).last < sequence ? length : this.#search(sequence);
+  }
+
+  #search(sequence: number): number {
+    return countBefore(this.#ranges.length, (place) => (this.#ranges[place] as Range).last < sequence);
+  }
+}
+
+function continues({ first, last, result }: Range, sequence: number, next: CommandResult): boolean {
+  if (sequence !== last + 1 || result.type !== 'written' || next.type !== 'written') return false;
+  return next.version - result.version === sequence - first;
+}
+
+function resultAt({ first, result }: Range, sequence: number): CommandResult {
+  return result.type === 'written' ? { type: 'written', version: result.version + (sequence - first) } : result;
+}
+
+function bytesOf(result: CommandResult): number {
+  return REPLY_BYTES + (result.type === 'mismatch' ? (result.value?.length ?? 0) : 0);
+}
+
+/** The value would otherwise keep the log entry it came with in memory. */
+function copyOf(result: CommandResult): CommandResult {
+  return result.type === 'mismatch' && result.value ? { ...result, value: copyBytes(result.value) } : result;
+}
