@@ -54,8 +54,6 @@ export const defaultLimits = {
   /** Log entries kept behind what is durably applied, so that a slow follower needs no snapshot. */
   retainedEntriesMax: 4096,
   retainedBytesMax: 2 * 1024 * 1024,
-  /** So many groups of a node keep that much each; more of them share it. */
-  retainingGroupsMax: 16,
   /**
    * So much applied data of a group is written to the state storage though more is applied all the while. More of it makes
    * each write cheaper, since many keys change again, and a restart slower, which applies it again.

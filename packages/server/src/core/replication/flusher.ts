@@ -29,7 +29,6 @@ export class Flusher {
   /** So much is worth a transaction. */
   readonly #worthBytes: number;
   readonly #nodeBytes: number;
-  readonly #retainingGroupsMax: number;
   /** What each group had to write when that was last looked at, and the sum of it. */
   readonly #bytes: number[] = [];
   #allBytes = 0;
@@ -59,7 +58,6 @@ export class Flusher {
     // In time before writes are refused.
     this.#worthBytes = Math.min(limits.flushBytes, limits.unflushedBytesMax / 2);
     this.#nodeBytes = limits.flushBytesPerNode;
-    this.#retainingGroupsMax = limits.retainingGroupsMax;
     this.#duration = duration;
   }
 
@@ -135,16 +133,9 @@ export class Flusher {
     this.#clock.setTimer(0, () => this.#write());
   }
 
-  /** Of the usual tail of a log, what the group keeps: an equal part of what all keep together, or more if more of the changes are its own. */
-  #tailShare(group: GroupId, allBytes: number): number {
-    const part = Math.max(1 / this.#host.replicas.size, this.#unflushedBytes(group) / Math.max(1, allBytes));
-    return Math.min(1, this.#retainingGroupsMax * part);
-  }
-
   #write(): void {
     if (this.#stopped) return;
     const mutations: StateMutation[] = [];
-    const allBytes = this.#allBytes;
     const flushed: (() => void)[] = [];
     let bytes = 0;
     for (const group of this.#due) {
@@ -152,7 +143,6 @@ export class Flusher {
       if (mutations.length > 0 && bytes > this.#worthBytes) break;
       this.#due.delete(group);
       const replica = this.#host.replicas.get(group);
-      const share = this.#tailShare(group, allBytes);
       const flush = replica?.applied?.startFlush();
       this.#count(group);
       const served = this.#waiting.filter(({ groups }) => groups.has(group));
@@ -160,7 +150,7 @@ export class Flusher {
       flushed.push(() => {
         for (const { groups } of served) groups.delete(group);
         flush?.flushed();
-        if (flush !== undefined) replica?.input({ type: 'flushed', retainFrom: this.#host.retainFrom(group), share });
+        if (flush !== undefined) replica?.input({ type: 'flushed', retainFrom: this.#host.retainFrom(group) });
       });
     }
     const startedMs = this.#clock.monotonicMs();

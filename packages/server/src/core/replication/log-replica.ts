@@ -382,7 +382,7 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
         });
         return;
       case 'flushed':
-        this.#compact(input.retainFrom, input.share);
+        this.#compact(input.retainFrom);
         return;
       case 'snapshot-installed':
         this.#state.reload();
@@ -469,10 +469,8 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
   }
 
   /** The applied state is on disk: the log keeps a tail for slow followers and forgets the rest. */
-  #compact(retainFrom: number, share = 1): void {
-    const { retainedForSnapshotBytesMax } = this.#limits;
-    const retainedEntriesMax = share * this.#limits.retainedEntriesMax;
-    const retainedBytesMax = share * this.#limits.retainedBytesMax;
+  #compact(retainFrom: number): void {
+    const { retainedEntriesMax, retainedBytesMax, retainedForSnapshotBytesMax } = this.#limits;
     // Also what a replica needs that is fetching a snapshot: it would find the log gone again when it has it.
     const keep = this.#log.logBytes > retainedForSnapshotBytesMax ? Infinity : retainFrom;
     const durableIndex = Math.min(this.#state.durableIndex, keep);

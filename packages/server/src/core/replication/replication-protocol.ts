@@ -136,8 +136,8 @@ export type ReplicaInput =
   | { readonly type: 'transfer-leader'; readonly to: NodeId }
   /** What a member said of itself between two rounds. */
   | { readonly type: 'heartbeat-news'; readonly from: NodeId; readonly body: Uint8Array }
-  /** What `applied` gave to be flushed is on disk. Entries from `retainFrom` on are wanted by a snapshot under way; `share`: of the usual tail, all by default. */
-  | { readonly type: 'flushed'; readonly retainFrom: number; readonly share?: number }
+  /** What `applied` gave to be flushed is on disk. Entries from `retainFrom` on are wanted by a snapshot under way. */
+  | { readonly type: 'flushed'; readonly retainFrom: number }
   /** The storage holds a state of another replica now. */
   | { readonly type: 'snapshot-installed' };
 

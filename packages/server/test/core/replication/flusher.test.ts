@@ -98,18 +98,7 @@ describe('what was applied', () => {
     rig.storage.commits.finish();
     for (const { replica } of rig.groups.values()) replica.turn(0);
     expect(rig.groups.get(1)?.script.steps).toEqual([[]]);
-    expect(rig.groups.get(2)?.script.steps).toEqual([[{ type: 'flushed', retainFrom: 102, share: 1 }]]);
-  });
-
-  it('leaves each of many groups its part of a tail, and more to one that has more of the changes', () => {
-    const rig = new Rig({ retainingGroupsMax: 1 });
-    rig.apply(1, 'a');
-    for (const value of ['b', 'c', 'd']) rig.apply(2, value);
-    rig.clock.advance(2 * INTERVAL_MS);
-    rig.storage.commits.finish();
-    for (const { replica } of rig.groups.values()) replica.turn(0);
-    const inputs = [...rig.groups.values()].flatMap(({ script }) => script.steps.flat());
-    expect(inputs).toMatchObject([{ share: 0.5 }, { share: 0.75 }]);
+    expect(rig.groups.get(2)?.script.steps).toEqual([[{ type: 'flushed', retainFrom: 102 }]]);
   });
 
   it('while a transaction is under way is written with the next one, not before', () => {

@@ -494,14 +494,13 @@ describe('a flush', () => {
       rig.decide();
       rig.step(rig.put(`${n}`));
     }
-    const compactedTo = (retainFrom: number, share = 1): unknown => {
-      rig.step({ type: 'flushed', retainFrom, share });
+    const compactedTo = (retainFrom: number): unknown => {
+      rig.step({ type: 'flushed', retainFrom });
       return rig.log.steps.at(-1);
     };
     expect(compactedTo(Infinity)).toEqual([]);
     rig.replica.startFlush()?.flushed();
     expect(compactedTo(Infinity)).toEqual([{ type: 'compact', index: 8 }]);
-    expect(compactedTo(Infinity, 0.5)).toEqual([{ type: 'compact', index: 9 }]);
     expect(compactedTo(6)).toEqual([{ type: 'compact', index: 4 }]);
     expect(compactedTo(3)).toEqual([]);
     rig.log.logBytes = 1001;
