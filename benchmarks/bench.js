@@ -9,11 +9,11 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { Command } from 'commander';
+import { Command, Option } from 'commander';
 import { NODES_MAX, PARTITIONS_MAX } from '@kvorum/common';
 import { outputFile, positiveInteger } from '../simulations/dist/cli/flag-values.js';
 import { names, numbers } from '../simulations/dist/lab/flags.js';
-import { Driver, quantile } from './driver.js';
+import { Driver, failuresOf, quantile } from './driver.js';
 import { lineChart } from './line-chart.js';
 
 const flags = new Command('npm run bench --')
@@ -25,10 +25,10 @@ const flags = new Command('npm run bench --')
     ['put', 'get'],
   )
   .option('--outstanding <list>', 'operations that are under way all the time', numbers(1, 100_000), [1, 16, 100, 1000])
-  .option(
-    '--rates <list>',
-    'instead: operations that begin in a second, whatever became of those before',
-    numbers(1, 10_000_000),
+  .addOption(
+    new Option('--rates <list>', 'instead: operations that begin in a second, whatever became of those before')
+      .argParser(numbers(1, 10_000_000))
+      .conflicts('outstanding'),
   )
   .option('--value-bytes <list>', 'of each value', numbers(0, 1024 * 1024), [100])
   .option('--keys <list>', 'different keys', numbers(1, 100_000_000), [100_000])
@@ -42,7 +42,12 @@ const flags = new Command('npm run bench --')
   )
   .option('--nodes <list>', 'servers', numbers(1, NODES_MAX), [3])
   .option('--partitions <list>', 'groups that the keys are spread over', numbers(1, PARTITIONS_MAX), [12])
-  .option('--against <stores>', 'etcd, redis: the same load for them, in turns', names(['etcd', 'redis']), [])
+  .option(
+    '--against <stores>',
+    'etcd, redis: the same put, get and mixed for them, in turns',
+    names(['etcd', 'redis']),
+    [],
+  )
   .option('--turns <n>', 'of each row', positiveInteger, 5)
   .option('--turn-ms <ms>', 'how long each is', positiveInteger, 2000)
   .option(
@@ -51,23 +56,40 @@ const flags = new Command('npm run bench --')
     positiveInteger,
     10,
   )
-  .option('--trace-requests', 'instead of all that: where the time of a lone put goes, hop by hop')
+  .addOption(
+    new Option('--trace-requests', 'instead of the table: where the time of a lone put goes, hop by hop').conflicts([
+      'operations',
+      'outstanding',
+      'rates',
+      'zipf',
+      'clients',
+      'connected',
+      'nodes',
+      'against',
+      'json',
+      'chart',
+    ]),
+  )
   .option('--json <file>', 'write all figures', outputFile)
-  .option('--chart <file>', 'write a picture of the rates over the longest list, as SVG', outputFile)
+  .option('--chart <file>', 'write a picture of the operations a second over the longest list, as SVG', outputFile)
   .addHelpText(
     'after',
     `
+Lists are written like 1,16,100. The programs etcd and redis-server must be installed. etcd syncs on a majority, as Kvorum does; Redis
+has one replica and syncs on one disk (appendfsync always, WAIT 1).
+
 Columns, each the median of the turns:
-  a second            operations that succeeded
-  ratio               how many of them Kvorum did for one of this store, turn by turn
+  a second            operations that succeeded; in brackets the quartiles of the turns
+  ratios              Kvorum's figures divided by this store's, turn by turn; µs: those of the servers
   median, p99 ms      how long they took; with --rates from when they should have begun
   client, servers µs  processor time for one: of the processes that ask, and of all servers together
   main threads        the part of it that the servers' main threads took
-  wire, disk bytes    for one: over loopback, in all directions, and written to the disks of all servers
+  wire, disk bytes    for one: over loopback, those of other programs too, and written to the disks of all servers
   syncs a second      commits that all servers together synced
-  for a sync          operations for each of them
-  MiB                 memory of the server that has most
-  garbage             of the time, in which a server collected garbage and did nothing else`,
+  for a sync          operations for each of them; with three replicas a commit holds three times as many
+  MiB                 memory of the server that has most, at its peak
+  garbage             of the time, in which a server collected garbage and did nothing else
+  failed              operations of all turns together, by the codes of their errors`,
   )
   .allowExcessArguments(false)
   .parse()
@@ -107,7 +129,7 @@ print([
   'load',
   'store',
   'a second (quartiles)',
-  'ratio',
+  'ratios: rate, median, p99, µs',
   'median, p99 ms',
   'client, servers µs',
   'main threads',
@@ -136,7 +158,7 @@ async function printTrace() {
 /** All loads on servers of this shape. */
 async function measureShape(shape) {
   const directory = mkdtempSync(path.join(tmpdir(), 'kvorum-bench-'));
-  const clean = () => rmSync(directory, { recursive: true, force: true });
+  const clean = () => rmSync(directory, { recursive: true, force: true, maxRetries: 3 });
   process.once('exit', clean);
   const stores = [];
   const drivers = [];
@@ -168,6 +190,7 @@ async function measureShape(shape) {
       const { keys, valueBytes } = load;
       if (filled !== `${keys} ${valueBytes}`) for (const driver of drivers) await driver.fill({ keys, valueBytes });
       filled = `${keys} ${valueBytes}`;
+      for (const store of stores) await store.tidy?.();
       await measureLoad(
         drivers.filter((driver) => driver.can(load)),
         shape,
@@ -205,13 +228,17 @@ async function measureLoad(drivers, shape, load) {
         ]),
     );
     const rates = turns[place].map(({ perSecond }) => perSecond);
-    const ratio = quantile(
-      own.map(({ perSecond }, turn) => perSecond / rates[turn]),
-      0.5,
+    const ratioOf = (name) =>
+      quantile(
+        own.map((turn, at) => turn[name] / turns[place][at][name]),
+        0.5,
+      );
+    const ratios = Object.fromEntries(
+      ['perSecond', 'medianMs', 'p99Ms', 'serversUs'].map((name) => [name, ratioOf(name)]),
     );
     const quartiles = [0.25, 0.75].map((share) => quantile(rates, share));
-    const failures = Object.assign({}, ...turns[place].map((turn) => turn.failures));
-    const row = { store: driver.name, ...shape, ...load, ...figures, quartiles, ratio, failures };
+    const failures = failuresOf(turns[place]);
+    const row = { store: driver.name, ...shape, ...load, ...figures, quartiles, ratios, failures };
     rows.push(row);
     printRow(row);
   }
@@ -238,7 +265,11 @@ function printRow(row) {
     describe(row),
     row.store,
     `${figure(row.perSecond)} (${row.quartiles.map((rate) => figure(rate)).join(' to ')})`,
-    row.store === 'Kvorum' ? '' : figure(row.ratio, 2),
+    row.store === 'Kvorum'
+      ? ''
+      : Object.values(row.ratios)
+          .map((ratio) => figure(ratio, 2))
+          .join(', '),
     `${figure(row.medianMs, 2)}, ${figure(row.p99Ms, 1)}`,
     `${figure(row.clientUs, 1)}, ${figure(row.serversUs, 1)}`,
     figure(row.mainThreadsUs, 1),
@@ -247,7 +278,9 @@ function printRow(row) {
     figure(row.perSync, 1),
     figure(row.memoryBytes / 2 ** 20),
     Number.isFinite(row.garbageShare) ? `${figure(100 * row.garbageShare, 1)} %` : '',
-    [figure(row.failed), ...Object.keys(row.failures)].join(' '),
+    Object.entries(row.failures)
+      .map(([code, count]) => `${figure(count)} ${code}`)
+      .join(', ') || '0',
   ]);
 }
 

@@ -5,6 +5,8 @@ import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { loopbackBytes, untilQuiet, usageOf } from './processes.js';
 
+const MEMORY_WATCH_MS = 250;
+
 /** One or more processes that load a store with the same client. */
 export class Driver {
   #store;
@@ -29,8 +31,9 @@ export class Driver {
     return this.#client.name;
   }
 
-  can({ operation, rate }) {
-    return this.#client.operations.includes(operation) && (rate === undefined || this.#client.program === undefined);
+  can({ operation, rate, connected = 1 }) {
+    const isPlain = rate === undefined && connected === 1;
+    return this.#client.operations.includes(operation) && (isPlain || this.#client.program === undefined);
   }
 
   /** Has all keys there; whoever else loads the same servers finds them, too. */
@@ -54,8 +57,9 @@ export class Driver {
       latencies: results.flatMap(({ latencies }) => latencies).sort((a, b) => a - b),
       tookMs: Math.max(...results.map(({ tookMs }) => tookMs)),
       cpuUs: sum(({ cpuUs }) => cpuUs),
+      collectedMs: sum(({ collectedMs }) => collectedMs),
       failed: sum(({ failures = {} }) => Object.values(failures).reduce((total, count) => total + count, 0)),
-      failures: Object.assign({}, ...results.map(({ failures }) => failures)),
+      failures: failuresOf(results),
     };
   }
 
@@ -63,7 +67,11 @@ export class Driver {
   async measure(load, settles = false) {
     const { pids, counts = () => ({}) } = this.#store;
     const before = [pids.map(usageOf), await counts(), loopbackBytes()];
-    const { latencies, tookMs, cpuUs, failed, failures } = await this.run(load);
+    const memory = () => Math.max(...pids.map((pid) => usageOf(pid).memoryBytes));
+    let memoryBytes = 0;
+    const watch = setInterval(() => (memoryBytes = Math.max(memoryBytes, memory())), MEMORY_WATCH_MS);
+    const { latencies, tookMs, cpuUs, collectedMs, failed, failures } = await this.run(load);
+    clearInterval(watch);
     if (settles && load.operation !== 'get') await untilQuiet(pids, this.#store.postponesMs);
     const after = [pids.map(usageOf), await counts(), loopbackBytes()];
     const count = latencies.length;
@@ -80,8 +88,9 @@ export class Driver {
       wireBytes: (after[2] - before[2]) / count,
       perSync: count / (after[1].syncs - before[1].syncs),
       syncsPerSecond: ((after[1].syncs - before[1].syncs) / tookMs) * 1000,
-      memoryBytes: Math.max(...after[0].map(({ memoryBytes }) => memoryBytes)),
+      memoryBytes: Math.max(memoryBytes, memory()),
       garbageShare: (after[1].collectedMs - before[1].collectedMs) / tookMs / pids.length,
+      clientGarbageShare: collectedMs / tookMs / this.#processes.length,
       failed,
       failures,
     };
@@ -113,17 +122,28 @@ async function nodeLoad(module, servers, environment) {
 /** Takes and answers loads as lines of JSON. */
 function programLoad(program, servers) {
   const child = spawn(program, [servers.join(',')], { stdio: ['pipe', 'pipe', 'inherit'] });
-  const lines = createInterface({ input: child.stdout });
+  const lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]();
   return {
     async run(load) {
       child.stdin.write(`${JSON.stringify(load)}\n`);
-      return JSON.parse((await once(lines, 'line'))[0]);
+      const { done, value } = await lines.next();
+      if (done) throw new Error(`${program} has ended`);
+      return JSON.parse(value);
     },
     async stop() {
+      if (child.exitCode !== null) return;
       child.stdin.end();
       await once(child, 'exit');
     },
   };
+}
+
+/** Of all together, by their codes. */
+export function failuresOf(results) {
+  const all = {};
+  for (const { failures = {} } of results)
+    for (const [code, count] of Object.entries(failures)) all[code] = (all[code] ?? 0) + count;
+  return all;
 }
 
 export function quantile(values, share) {

@@ -79,7 +79,7 @@ function chooser({ keys, zipf }) {
   return zipf ? () => `key-${Math.floor(keys ** Math.random()) - 1}` : () => `key-${Math.floor(Math.random() * keys)}`;
 }
 
-/** How long each operation took that ended in time, milliseconds, and how many failed, by their codes. */
+/** How long each operation took that succeeded, milliseconds, and how many failed, by their codes. */
 class Results {
   latencies = [];
   failures = {};
@@ -139,8 +139,7 @@ async function openLoop(load) {
   };
   const begin = (dueMs) => {
     operation(nextClient(), key(), value).then(() => {
-      const now = performance.now();
-      if (now <= endMs) results.latencies.push(now - dueMs);
+      results.latencies.push(performance.now() - dueMs);
       ended += 1;
     }, onFailure);
   };
@@ -151,7 +150,7 @@ async function openLoop(load) {
     // Not all the time: the servers need the processor, too.
     await delay(1);
   }
-  const late = begun - ended;
+  // What is answered late counts, and so does the time until then.
   while (ended < begun) await delay(1);
-  return { ...results, tookMs: load.ms, begun, late };
+  return { ...results, tookMs: performance.now() - startMs };
 }

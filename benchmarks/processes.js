@@ -1,9 +1,35 @@
-/** What processes have used since they were started, as Linux counts it. */
+/** The processes of a benchmark: their start and end, and what they have used, as Linux counts it. */
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
 
 /** Processor time comes in hundredths of a second. */
 const TICK_US = 10_000;
+
+const running = new Set();
+// Before their directories are removed.
+process.prependListener('exit', () => {
+  for (const child of running) child.kill('SIGKILL');
+});
+
+/** Starts a server that ends with this process at the latest. */
+export function startServer(program, args, options) {
+  const child = spawn(program, args, options);
+  running.add(child);
+  child.once('exit', () => running.delete(child));
+  child.once('error', ({ code }) => {
+    process.stderr.write(`error: ${program} cannot be started (${code}); install it, so that it is on the PATH\n`);
+    process.exit(1);
+  });
+  return child;
+}
+
+export async function stopServers(servers) {
+  const alive = servers.filter((server) => running.has(server));
+  for (const server of alive) server.kill('SIGTERM');
+  await Promise.all(alive.map((server) => once(server, 'exit')));
+}
 
 /** Of one process: microseconds of its main thread and of all others, bytes that reached the disk, bytes of memory now. */
 export function usageOf(pid) {

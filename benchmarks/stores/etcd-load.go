@@ -52,6 +52,10 @@ func main() {
 
 func run(client *clientv3.Client, asked load) result {
 	value := strings.Repeat("A", asked.ValueBytes)
+	randoms := make([]*rand.Rand, asked.Outstanding)
+	for i := range randoms {
+		randoms[i] = rand.New(rand.NewSource(time.Now().UnixNano() + int64(i)))
+	}
 	start, cpu := time.Now(), cpuUs()
 	end := start.Add(time.Duration(asked.Ms) * time.Millisecond)
 	latencies := make([][]float64, asked.Outstanding)
@@ -60,7 +64,7 @@ func run(client *clientv3.Client, asked load) result {
 		done.Add(1)
 		go func(i int) {
 			defer done.Done()
-			random := rand.New(rand.NewSource(int64(i)))
+			random := randoms[i]
 			for now := time.Now(); now.Before(end); {
 				var err error
 				if asked.Operation == "put" || (asked.Operation == "mixed" && random.Float64() >= readShare) {

@@ -3,17 +3,20 @@
  * There are two clients: one in Go, with etcd's own library, where Go and Debian's golang-etcd-server-dev are there; and one in this language, which says
  * what etcd's protocol needs and nothing else.
  */
-import { execFile, spawn } from 'node:child_process';
+import { execFile } from 'node:child_process';
 import { once } from 'node:events';
 import { connect as connectHttp2 } from 'node:http2';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { freePorts } from '../free-ports.js';
+import { startServer, stopServers } from '../processes.js';
 import { untilHealthy } from './until-healthy.js';
 
 /** Where Debian puts the sources of Go packages. */
 const GO_SOURCES = '/usr/share/gocode';
+/** The most that etcd recommends; its default is a quarter. */
+const QUOTA_BYTES = 8 * 2 ** 30;
 /** What both clients can do. */
 const operations = ['put', 'get', 'mixed'];
 
@@ -24,10 +27,11 @@ export async function start(directory, { nodes }) {
   const servers = members.map((_, place) => {
     const [peer, client] = [url(ports[place]), url(ports[nodes + place])];
     const own = ['--name', `n${place}`, '--data-dir', path.join(directory, `etcd-${place}`)];
+    own.push('--quota-backend-bytes', `${QUOTA_BYTES}`);
     const peers = ['--listen-peer-urls', peer, '--initial-advertise-peer-urls', peer];
     const clients = ['--listen-client-urls', client, '--advertise-client-urls', client];
     const log = ['--logger', 'zap', '--log-level', 'error'];
-    return spawn('etcd', [...own, ...peers, ...clients, '--initial-cluster', members.join(','), ...log], {
+    return startServer('etcd', [...own, ...peers, ...clients, '--initial-cluster', members.join(','), ...log], {
       stdio: 'inherit',
     });
   });
@@ -35,17 +39,35 @@ export async function start(directory, { nodes }) {
   for (const each of urls) await untilHealthy(`${each}/health`);
   const program = await buildGoClient(directory);
   const go = { name: 'etcd, client in Go', program, servers: urls, operations };
+  const leader = urls[(await metric(urls, 'server_is_leader')).indexOf(1)];
+  // Spares the others passing requests on; the client does not do that by itself.
+  const atLeader = { ...go, name: 'etcd, client in Go, leader only', servers: [leader] };
   return {
     pids: servers.map(({ pid }) => pid),
     clients: [
-      ...(program === undefined ? [] : [go]),
+      ...(program === undefined ? [] : [go, atLeader]),
       { name: 'etcd, client in Node.js', module: 'etcd', servers: urls, operations },
     ],
-    async stop() {
-      for (const server of servers) server.kill('SIGTERM');
-      await Promise.all(servers.map((server) => server.exitCode ?? once(server, 'exit')));
-    },
+    counts: async () => ({
+      syncs: (await metric(urls, 'disk_wal_fsync_duration_seconds_count')).reduce((a, b) => a + b),
+    }),
+    tidy: () => compact(urls[0]),
+    stop: () => stopServers(servers),
   };
+}
+
+/** What each server says. */
+async function metric(urls, name) {
+  const texts = await Promise.all(urls.map(async (url) => (await fetch(`${url}/metrics`)).text()));
+  return texts.map((text) => Number(new RegExp(`^etcd_${name} (.*)$`, 'm').exec(text)?.[1]));
+}
+
+/** Forgets old revisions, which Kvorum does not keep. */
+async function compact(url) {
+  const post = async (name, body) =>
+    (await fetch(`${url}/v3/kv/${name}`, { method: 'POST', body: JSON.stringify(body) })).json();
+  const { header } = await post('range', { key: btoa('any') });
+  await post('compaction', { revision: header.revision, physical: true });
 }
 
 async function buildGoClient(directory) {

@@ -1,11 +1,10 @@
 /** Servers of this checkout. */
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { connect as connectClient } from '@kvorum/client';
 import { defaultLimits, defaultTimings } from '@kvorum/common';
 import { freePorts } from '../free-ports.js';
+import { startServer, stopServers } from '../processes.js';
 import { untilHealthy } from './until-healthy.js';
 
 const PROGRAM = fileURLToPath(new URL('../../packages/kvorum/bin/kvorum.js', import.meta.url));
@@ -20,7 +19,7 @@ export async function start(directory, { nodes, partitions, connected = 1 }, env
   const processes = ports.map((port, place) => {
     const args = ['server', '-p', `${port}`, '--data-dir', path.join(directory, `n${place + 1}`), ...shape];
     if (place > 0) args.push('-s', `${HOST}:${ports[0]}`);
-    return spawn(process.execPath, [PROGRAM, ...args], {
+    return startServer(process.execPath, [PROGRAM, ...args], {
       stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
       env: { ...process.env, ...environmentOf(place) },
     });
@@ -32,10 +31,7 @@ export async function start(directory, { nodes, partitions, connected = 1 }, env
     // A group writes its state once it has been quiet for a whole interval.
     postponesMs: 2 * defaultTimings.flushIntervalMs,
     counts: () => countsOf(ports),
-    async stop() {
-      for (const server of processes) server.kill('SIGTERM');
-      await Promise.all(processes.map((server) => server.exitCode ?? once(server, 'exit')));
-    },
+    stop: () => stopServers(processes),
   };
 }
 

@@ -2,13 +2,13 @@
  * A server of Redis and one replica (Debian's package redis-server), as a reference with weaker guarantees: a write is answered once it is synced here and the
  * replica has it in memory (`appendfsync always`, `WAIT 1`); when the server dies nobody takes over, and reads come from it alone.
  */
-import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync } from 'node:fs';
 import { connect as connectTcp } from 'node:net';
 import path from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { freePorts } from '../free-ports.js';
+import { startServer, stopServers } from '../processes.js';
 
 const HOST = '127.0.0.1';
 const START_MS_MAX = 30_000;
@@ -22,7 +22,7 @@ export async function start(directory) {
     const args = ['--port', `${port}`, '--bind', HOST, '--dir', own, '--save', '', '--loglevel', 'warning'];
     args.push('--appendonly', 'yes', '--appendfsync', 'always');
     if (place > 0) args.push('--replicaof', HOST, `${ports[0]}`);
-    return spawn('redis-server', args, { stdio: ['ignore', 'ignore', 'inherit'] });
+    return startServer('redis-server', args, { stdio: ['ignore', 'ignore', 'inherit'] });
   });
   const probe = async () => {
     const client = await connect([`${HOST}:${ports[0]}`]);
@@ -39,10 +39,7 @@ export async function start(directory) {
     clients: [
       { name: 'Redis', module: 'redis', servers: [`${HOST}:${ports[0]}`], operations: ['put', 'get', 'mixed'] },
     ],
-    async stop() {
-      for (const server of servers) server.kill('SIGTERM');
-      await Promise.all(servers.map((server) => server.exitCode ?? once(server, 'exit')));
-    },
+    stop: () => stopServers(servers),
   };
 }
 
