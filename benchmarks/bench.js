@@ -75,7 +75,7 @@ const flags = new Command('npm run bench --')
   .addHelpText(
     'after',
     `
-Lists are written like 1,16,100. The programs etcd and redis-server must be installed. etcd syncs on a majority, as Kvorum does; Redis
+Lists are written like 1,16,100. --against needs the program etcd or redis-server. etcd syncs on a majority, as Kvorum does; Redis
 has one replica and syncs on one disk (appendfsync always, WAIT 1).
 
 Columns, each the median of the turns:

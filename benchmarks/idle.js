@@ -15,16 +15,19 @@ const { chart } = new Command('npm run bench:idle --')
   .parse()
   .opts();
 
-process.stdout.write('| nodes | frames of each in a heartbeat round |\n| --: | --: |\n');
+process.stdout.write('| nodes | frames of each in a heartbeat round | their bytes |\n| --: | --: | --: |\n');
 const points = [3, 6, 12, 25, 50, 100].map((nodes) => {
   const world = new World({ seed: 1, nodes, partitions: nodes, replication: 3 });
   world.startAll();
   world.runFor(FORMED_MS);
-  let frames = 0;
-  world.network.watch(() => (frames += 1));
+  let [frames, bytes] = [0, 0];
+  world.network.watch((_from, _to, frame) => {
+    frames += 1;
+    bytes += frame.length;
+  });
   world.runFor(ROUNDS * defaultTimings.heartbeatRoundMs);
   const perRound = frames / ROUNDS / nodes;
-  process.stdout.write(`| ${nodes} | ${perRound.toFixed(1)} |\n`);
+  process.stdout.write(`| ${nodes} | ${perRound.toFixed(1)} | ${Math.round(bytes / ROUNDS / nodes)} |\n`);
   return { x: nodes, y: perRound };
 });
 if (chart !== undefined)

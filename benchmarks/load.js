@@ -4,7 +4,7 @@
  * those before; how long one took is counted from when it should have begun, so that a store that stands still is not spared
  * (Gil Tene calls the other way coordinated omission).
  */
-import { PerformanceObserver } from 'node:perf_hooks';
+import { performance, PerformanceObserver } from 'node:perf_hooks';
 import { setTimeout as delay } from 'node:timers/promises';
 
 const [store, servers] = process.argv.slice(2);

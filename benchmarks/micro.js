@@ -30,6 +30,7 @@ import { RequestMetrics } from '../packages/server/dist/core/requests/request-me
 import { Router } from '../packages/server/dist/core/requests/router.js';
 import { GroupState } from '../packages/server/dist/core/state/group-state.js';
 import { KeyValueMachine } from '../packages/server/dist/core/state/key-value/key-value-machine.js';
+import { RecordCache } from '../packages/server/dist/core/state/key-value/record-cache.js';
 import { World } from '../simulations/dist/world/world.js';
 
 const BATCH = 100;
@@ -52,7 +53,8 @@ const cases = {
   'applied, and made records of': { bytes: 900, round: applied(takeRecords) },
   'synced to the log': { bytes: 200, round: await log() },
   'checked for linearizability': { bytes: 2100, round: checked() },
-  'simulated, from the client to three disks and back': { bytes: 3000, rounds: 100, round: simulated() },
+  'simulated, from the client to three disks and back': { bytes: 3000, rounds: 100, round: simulated((put) => put) },
+  'simulated, a get of the same': { bytes: 1200, rounds: 100, round: simulated(({ key }) => ({ type: 'get', key })) },
 };
 
 let isTooMuch = false;
@@ -165,17 +167,22 @@ function checked() {
   };
 }
 
-function simulated() {
+/** `operationOf`: what is asked in place of each put, once that is stored. */
+function simulated(operationOf) {
   const world = new World({ seed: 1, nodes: 3, partitions: 1, replication: 3 });
   world.startAll();
   const { core } = world.client();
-  const commands = numbered(0);
-  return () => {
+  const puts = numbered(0).map(({ command }) => command);
+  const serve = (operations) => {
     let done = 0;
-    const count = (outcome) => (done += outcome.type === 'result' ? 1 : 0);
-    for (const { command } of commands) core.submit(command, 5000, count);
-    if (!world.runUntil(() => done === BATCH, 5000)) throw new Error('the simulated puts were not answered');
+    const count = (outcome) => (done += outcome instanceof Error ? 0 : 1);
+    for (const operation of operations) core.submit(operation, 5000, count);
+    if (!world.runUntil(() => done === BATCH, 5000)) throw new Error('the simulated operations were not answered');
   };
+  serve(puts);
+  world.runFor(3 * defaultSettings.timings.flushIntervalMs);
+  const operations = puts.map(operationOf);
+  return () => serve(operations);
 }
 
 /** Messages arrive and writes are done at once. */
@@ -213,7 +220,7 @@ function consensus() {
 function applied(then) {
   const storage = new MemoryStateStorage();
   storage.commits.immediate = true;
-  const machine = new KeyValueMachine(GROUP, storage);
+  const machine = new KeyValueMachine(GROUP, storage, new RecordCache(2 ** 24));
   const state = new GroupState(GROUP, storage, machine, { settings: defaultSettings, metrics: new MetricsRegistry() });
   const elapsed = { elapsedMs: 0, outageMs: 0 };
   state.apply(0, encodeBatch({ ...elapsed, commands: [{ type: 'open-session' }] }));

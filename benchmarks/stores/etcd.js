@@ -1,7 +1,7 @@
 /**
- * Servers of etcd (Debian's package etcd-server, or any that is on the path), with their defaults: a write is answered once a majority has synced it.
- * There are two clients: one in Go, with etcd's own library, where Go and Debian's golang-etcd-server-dev are there; and one in this language, which says
- * what etcd's protocol needs and nothing else.
+ * Servers of etcd (Debian's package etcd-server, or any that is on the path), with a larger quota and otherwise their defaults: a write is answered once a majority has synced it.
+ * There are two clients: one in Go, with etcd's own library, where Go and Debian's golang-etcd-server-dev are there, at all members or at the leader;
+ * and one in this language, which says what etcd's protocol needs and nothing else.
  */
 import { execFile } from 'node:child_process';
 import { once } from 'node:events';
@@ -39,7 +39,7 @@ export async function start(directory, { nodes }) {
   for (const each of urls) await untilHealthy(`${each}/health`);
   const program = await buildGoClient(directory);
   const go = { name: 'etcd, client in Go', program, servers: urls, operations };
-  const leader = urls[(await metric(urls, 'server_is_leader')).indexOf(1)];
+  const leader = await leaderOf(urls);
   // Spares the others passing requests on; the client does not do that by itself.
   const atLeader = { ...go, name: 'etcd, client in Go, leader only', servers: [leader] };
   return {
@@ -48,12 +48,18 @@ export async function start(directory, { nodes }) {
       ...(program === undefined ? [] : [go, atLeader]),
       { name: 'etcd, client in Node.js', module: 'etcd', servers: urls, operations },
     ],
-    counts: async () => ({
-      syncs: (await metric(urls, 'disk_wal_fsync_duration_seconds_count')).reduce((a, b) => a + b),
-    }),
+    async counts() {
+      if ((await leaderOf(urls)) !== leader)
+        process.stderr.write('etcd has another leader now, so that "leader only" is not its best: measure again\n');
+      return { syncs: (await metric(urls, 'disk_wal_fsync_duration_seconds_count')).reduce((a, b) => a + b) };
+    },
     tidy: () => compact(urls[0]),
     stop: () => stopServers(servers),
   };
+}
+
+async function leaderOf(urls) {
+  return urls[(await metric(urls, 'server_is_leader')).indexOf(1)];
 }
 
 /** What each server says. */
@@ -67,7 +73,9 @@ async function compact(url) {
   const post = async (name, body) =>
     (await fetch(`${url}/v3/kv/${name}`, { method: 'POST', body: JSON.stringify(body) })).json();
   const { header } = await post('range', { key: btoa('any') });
-  await post('compaction', { revision: header.revision, physical: true });
+  const { error } = await post('compaction', { revision: header.revision, physical: true });
+  // It says so when nothing was written since the last time.
+  if (error !== undefined && !error.includes('has been compacted')) throw new Error(`etcd did not compact: ${error}`);
 }
 
 async function buildGoClient(directory) {

@@ -6,7 +6,19 @@ import type { Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import type { WebSocket } from 'ws';
 import { WebSocketServer } from 'ws';
-import type { Address, Layout, OrderedRecords, ReplyBody, Request, Versioned } from '@kvorum/common';
+import type {
+  Address,
+  Answer,
+  GetBlock,
+  Layout,
+  OrderedRecords,
+  Query,
+  Records,
+  ReplyBody,
+  Request,
+  Values,
+  Versioned,
+} from '@kvorum/common';
 import {
   answerQuery,
   applyCommand,
@@ -15,6 +27,7 @@ import {
   decodeCommands,
   decodeRequests,
   encodeReplies,
+  GetCursor,
   mapKeyToBytes,
 } from '@kvorum/common';
 
@@ -36,7 +49,7 @@ export class FakeServer {
   readonly sockets = new Set<WebSocket>();
   readonly #http: Server;
   readonly #values = new Map<string, Versioned>();
-  readonly #records: OrderedRecords = {
+  readonly #records: Records & OrderedRecords = {
     get: (key) => this.#values.get(bytesToMapKey(key)),
     set: (key, version, value) => void this.#values.set(bytesToMapKey(key), { version, value: new Uint8Array(value) }),
     remove: (key) => void this.#values.delete(bytesToMapKey(key)),
@@ -119,6 +132,13 @@ export class FakeServer {
     };
   }
 
+  #read(query: Query | GetBlock): Answer | Values {
+    if (query.type !== 'gets') return answerQuery(this.#records, query);
+    const found = [];
+    for (const get = new GetCursor(query); get.next();) found.push(this.#records.get(get.decode().key));
+    return { type: 'values', found };
+  }
+
   #answer(body: Request['body']): ReplyBody {
     const served = { node: 1, ballot: 2, revision: Math.max(3, this.#version) };
     if (body.type === 'layout') return { type: 'layout', layout: this.#layout };
@@ -127,7 +147,7 @@ export class FakeServer {
     const { request } = body;
     if (request.type === 'open-session') return { type: 'session', session: 9, served };
     if (request.type === 'revision') return { type: 'revision', served };
-    if (request.type !== 'execute') return { ...answerQuery(this.#records, request.query), served };
+    if (request.type !== 'execute') return { ...this.#read(request.query), served };
     const results = decodeCommands(request.commands).map(({ command }) => {
       const result = applyCommand(this.#records, command, this.#version + 1);
       if (result.type !== 'mismatch') this.#version += 1;

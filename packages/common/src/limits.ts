@@ -10,7 +10,9 @@
 export const FRAME_BYTES_MAX = 8 * 1024 * 1024;
 /** Requests in one client frame. */
 export const REQUESTS_PER_FRAME_MAX = 4096;
-/** Commands in one request: those of a client's turn for one group. */
+/** Commands and gets in all of them together: each is looked at before the node does anything else. */
+export const OPERATIONS_PER_FRAME_MAX = 65_536;
+/** Commands or gets in one request: those of a client's turn for one group. */
 export const COMMANDS_PER_REQUEST_MAX = 1024;
 /** What they weigh together, if there are several: they share the fate of one request, and take the place of one log entry. */
 export const COMMAND_BYTES_PER_REQUEST_MAX = 64 * 1024;
@@ -38,6 +40,8 @@ export const defaultLimits = {
   pendingReadsPerGroupMax: 65_536,
   /** Values that one group reads for its clients before the other work of the node has its turn. */
   readBytesPerTurnMax: 4 * 1024 * 1024,
+  /** The reply to a block of gets ends with the value that takes it to this size. */
+  readBytesPerReplyMax: 256 * 1024,
   /** Entries that all groups of a node together apply before that: after a restart there are many. */
   applyBytesPerTurnMax: 1024 * 1024,
   /** Commands that share one log entry. */
@@ -65,6 +69,8 @@ export const defaultLimits = {
   memoryTableBytes: 1024 * 1024,
   /** What the state storage keeps of what was read lately, so that it need not be read again. */
   blockCacheBytes: 64 * 1024 * 1024,
+  /** What a node keeps of the small records that clients read lately, so that they need not be searched again. */
+  recordCacheBytes: 16 * 1024 * 1024,
   /** Applied data that is not in the state storage yet; above it writes are refused as busy. */
   unflushedBytesMax: 64 * 1024 * 1024,
   snapshotChunkBytes: 64 * 1024,

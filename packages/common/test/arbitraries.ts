@@ -4,6 +4,7 @@ import type { CheckInState, Command, CommandResult, GroupReply, GroupRequest, La
 import type { Reply, ReplyBody, Request, RequestBody } from '../src/index.ts';
 import { AGE_MS_MAX, CREDIT_BYTES_MAX, EPOCH_MAX, errorCodes, PARTITIONS_MAX } from '../src/index.ts';
 import { encodeCommands } from '../src/key-value/command-block.ts';
+import { encodeGets } from '../src/key-value/get-block.ts';
 
 /** Same properties, same cases on every run. */
 export const fixed = { seed: 20260101, numRuns: 300 } as const;
@@ -65,6 +66,7 @@ export const commandResult: fc.Arbitrary<CommandResult> = fc.oneof(
 );
 
 const query = fc.oneof(
+  fc.array(bytes, { minLength: 1, maxLength: 5 }).map((keys) => encodeGets(keys)),
   fc.record({ type: fc.constant('get' as const), key: bytes }),
   fc.record({
     type: fc.constant('scan' as const),
@@ -121,6 +123,11 @@ export const groupReply: fc.Arbitrary<GroupReply> = fc.oneof(
       ),
       { maxLength: 3 },
     ),
+    served,
+  }),
+  fc.record({
+    type: fc.constant('values' as const),
+    found: fc.array(fc.option(fc.record({ version: uint, value: bytes }), { nil: undefined })),
     served,
   }),
   fc.record({

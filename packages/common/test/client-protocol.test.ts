@@ -8,6 +8,7 @@ import {
   decodeReplies,
   decodeRequests,
   encodeCommands,
+  encodeGets,
   encodeReplies,
   encodeRequests,
   defaultLimits,
@@ -59,6 +60,7 @@ describe('requests', () => {
       'delete',
       'execute',
       'get',
+      'gets',
       'group',
       'layout',
       'local-read',
@@ -69,6 +71,14 @@ describe('requests', () => {
       'scan',
       'status',
     ]);
+  });
+
+  it('of one frame have a limit of operations together', () => {
+    const query = encodeGets(Array.from({ length: 1024 }, () => Uint8Array.of(1)));
+    const body = { type: 'group', forward: false, request: { type: 'read', group: 1, query } } as const;
+    const frame = (length: number): Uint8Array => encodeRequests(Array.from({ length }, (_, id) => ({ id, body })));
+    expect(decodeRequests(frame(64))).toHaveLength(64);
+    expect(() => decodeRequests(frame(65))).toThrow('more than 65536 operations in a frame');
   });
 
   it('have their place in the wire: golden bytes', () => {
@@ -107,20 +117,26 @@ describe('requests', () => {
           replaces: 3,
         },
       },
+      {
+        id: 7,
+        body: { type: 'group', forward: false, request: { type: 'read', group: 7, query: encodeGets([key, key]) } },
+      },
     ];
     const hex = Buffer.from(encodeRequests(sent)).toString('hex');
     expect(hex).toBe(
       '010000' +
         '020001' +
         '030002010007' +
-        'ac02000200020700016b' +
+        'ac0200020002070000016b' +
         '0500020001010204090103' +
         '0101' +
         '6b00016b' +
         '0600030169000168' +
         '50' +
         '0472616674' +
-        '03',
+        '03' +
+        '070002000207' +
+        '02016b016b',
     );
   });
 
@@ -156,7 +172,7 @@ describe('replies', () => {
     fc.assert(property, fixed);
     expect(kinds.seen).toEqual(
       new Set(
-        'session results value refused layout status checked-in written mismatch deleted added failed forming member spare elsewhere rejected not-yet revision page'.split(
+        'session results value values refused layout status checked-in written mismatch deleted added failed forming member spare elsewhere rejected not-yet revision page'.split(
           ' ',
         ),
       ),

@@ -2,7 +2,8 @@
  * The eventually perfect failure detector of a node: one heartbeat request and reply per peer and period, for all groups
  * together (Cachin, Guerraoui and Rodrigues, Introduction to Reliable and Secure Distributed Programming, 2nd edition,
  * section 2.6.4, "increasing timeout"). A round is as long as answers take, so that nodes far from each other, or short of processor
- * time, are not taken for dead. Distant peers, with which no group is shared, are asked less often.
+ * time, are not taken for dead. Of the distant peers, with which no group is shared, one is asked in a round, however many there are (Das, Gupta and
+ * Motivala, "SWIM", DSN 2002, section 4.3).
  *
  * Place in the data path: beside it; the node sends what `startRound` asks for and hands the replies of `endRound` to the
  * leader elections. Invariant: a peer is suspected exactly if it did not answer
@@ -22,8 +23,6 @@ export interface FailureDetectorOptions {
   readonly calmRounds: number;
   /** A peer that has not answered for so long, and for a round at least, is suspected. */
   readonly timeoutMs: number;
-  /** Each distant peer is asked once in such a time. */
-  readonly distantMs: number;
 }
 
 export interface RoundEnd {
@@ -37,6 +36,8 @@ export class FailureDetector {
   readonly #options: FailureDetectorOptions;
   #peers: readonly NodeId[];
   #distant: readonly NodeId[] = [];
+  /** To be asked in the next round, whoever's turn it is. */
+  readonly #needed = new Set<NodeId>();
   /** In the current round. */
   #asked: readonly NodeId[] = [];
   #round = 0;
@@ -71,6 +72,11 @@ export class FailureDetector {
     this.#asked = this.#asked.filter((peer) => this.knows(peer));
   }
 
+  /** Something depends on the peer now: it is asked in the next round, also if it is distant. */
+  need(peer: NodeId): void {
+    this.#needed.add(peer);
+  }
+
   knows(peer: NodeId): boolean {
     return this.#peers.includes(peer) || this.#distant.includes(peer);
   }
@@ -90,10 +96,10 @@ export class FailureDetector {
     this.#round += 1;
     this.#roundTrips.start(this.#round, nowMs);
     this.#alive.clear();
-    const count = Math.ceil((this.#distant.length * this.delayMs) / this.#options.distantMs);
-    const [due, others] = [this.#distant.slice(0, count), this.#distant.slice(count)];
+    const [due, others] = [this.#distant.slice(0, 1), this.#distant.slice(1)];
     this.#distant = [...others, ...due];
-    const owing = others.filter((peer) => (this.#silentRounds.get(peer) ?? 0) > 0);
+    const owing = others.filter((peer) => this.#needed.has(peer) || (this.#silentRounds.get(peer) ?? 0) > 0);
+    this.#needed.clear();
     this.#asked = [...this.#peers, ...due, ...owing];
     return { round: this.#round, ask: this.#asked };
   }
@@ -137,6 +143,8 @@ export class FailureDetector {
         suspected.push(peer);
       }
     }
+    // It may be this node that is cut off, which it should know soon.
+    if (this.#alive.size === 0) for (const peer of this.#distant) this.need(peer);
     this.#roundTrips.endRound();
     // Who answered this round as well had stood still. The others prove that the delay was too short.
     const isTooShort = [...this.#late].some((peer) => !this.#alive.has(peer));

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import type { RoundEnd } from '../src/failure-detector.ts';
 import { FailureDetector } from '../src/failure-detector.ts';
 
-const options = { delayMs: 100, delayStepMs: 50, delayMsMax: 220, calmRounds: 3, timeoutMs: 100, distantMs: 200 };
+const options = { delayMs: 100, delayStepMs: 50, delayMsMax: 220, calmRounds: 3, timeoutMs: 100 };
 const peers = [4, 40, 7];
 
 function detector(): FailureDetector {
@@ -101,15 +101,32 @@ describe('the failure detector', () => {
       for (const peer of ask) if (peer !== 8) fd.onReply(peer, number, 0);
       const end = fd.endRound();
       suspected.push(end.suspected);
-      expect([...end.alive].sort((a, b) => a - b)).toEqual(rounds === 0 ? [4, 7, 8, 9, 10] : [4, 7, 9, 10]);
+      expect([...end.alive].sort((a, b) => a - b)).toEqual(rounds < 2 ? [4, 7, 8, 9, 10] : [4, 7, 9, 10]);
     }
     expect(asked).toEqual([
-      [4, 7, 8],
-      [4, 9, 10, 8],
-      [4, 7, 8],
-      [4, 9, 10, 8],
+      [4, 7],
+      [4, 8],
+      [4, 9, 8],
+      [4, 10, 8],
     ]);
-    expect(suspected).toEqual([[], [8], [], []]);
+    expect(suspected).toEqual([[], [], [8], []]);
+  });
+
+  it('asks all distant peers once nobody answers', () => {
+    const fd = detector();
+    fd.setPeers([4], [7, 8, 9, 10]);
+    expect([round(fd), round(fd)]).toEqual([
+      [4, 7],
+      [8, 9, 10],
+    ]);
+  });
+
+  it('asks a distant peer out of its turn, once, when it is needed', () => {
+    const fd = detector();
+    fd.setPeers([4], [7, 8, 9, 10]);
+    for (const peer of [4, 7, 10, 99]) fd.need(peer);
+    expect(fd.startRound(0).ask).toEqual([4, 7, 10]);
+    expect(fd.startRound(0).ask).toEqual([4, 8]);
   });
 
   it('restores who answers again, and does not take an absence for a short delay', () => {
@@ -210,7 +227,7 @@ describe('the failure detector', () => {
 });
 
 describe('with answers that take their time', () => {
-  const wide = { delayMs: 100, delayStepMs: 20, delayMsMax: 1000, calmRounds: 100, timeoutMs: 100, distantMs: 200 };
+  const wide = { delayMs: 100, delayStepMs: 20, delayMsMax: 1000, calmRounds: 100, timeoutMs: 100 };
 
   /** Runs rounds for so long, in which each answer takes what `tookMs` says; returns when each peer was suspected. */
   function run(fd: FailureDetector, ms: number, tookMs: (peer: number, askedMs: number) => number): number[] {

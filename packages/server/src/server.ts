@@ -60,6 +60,10 @@ let stopping = false;
 // V8 would go through all objects several times a second: what the log and the state hold outside of its heap comes and goes fast, and is large
 // beside the little that is in it.
 setFlagsFromString('--heap-growing-percent=200');
+// After a quiet while the room for new objects is small, and would stay so under load, since hardly any of them live on: for so few, waking other
+// threads also takes longer than collecting.
+setFlagsFromString('--semi-space-growth-factor=16');
+setFlagsFromString('--no-parallel-scavenge');
 
 /** Ends the process once the reason is written; the node does nothing more from here on. */
 function fail({ message, fields }: Failure): void {

@@ -1,7 +1,7 @@
 /**
  * Frames as people read them: which messages a frame carries, about which groups.
  */
-import type { CommandOutcome, GroupReply, GroupRequest, ReplyBody, RequestBody } from '@kvorum/common';
+import type { CommandOutcome, GetBlock, GroupReply, GroupRequest, Query, ReplyBody, RequestBody } from '@kvorum/common';
 import {
   decodeAll,
   decodeCommands,
@@ -105,14 +105,18 @@ function requestPart(body: RequestBody): Part {
   return part('request', NO_GROUP, body.type);
 }
 
+function queryText(query: Query | GetBlock): string {
+  return query.type === 'gets' ? `get ${query.length} keys` : `${query.type} ${decodeUtf8(query.key)}`;
+}
+
 function requestText(request: GroupRequest): string {
   switch (request.type) {
     case 'open-session':
       return 'open session';
     case 'read':
-      return `${request.query.type} ${decodeUtf8(request.query.key)}`;
+      return queryText(request.query);
     case 'local-read':
-      return `${request.query.type} ${decodeUtf8(request.query.key)} from any member`;
+      return `${queryText(request.query)} from any member`;
     case 'revision':
       return 'which revision is the latest?';
     case 'execute':
@@ -136,6 +140,8 @@ function replyText(reply: GroupReply): string {
       return several(reply.results.map(resultText));
     case 'value':
       return reply.found === undefined ? 'absent' : `value of version ${reply.found.version}`;
+    case 'values':
+      return `values of ${reply.found.length} keys`;
     case 'page':
       return `page of ${reply.count}`;
     case 'revision':

@@ -20,6 +20,7 @@ import { leadersComeHome, shutdown, standstills } from './leaders.ts';
 import { readLevels } from './levels.ts';
 import { limits } from './limits.ts';
 import { manyCallers } from './many-callers.ts';
+import { manyReaders } from './many-readers.ts';
 import { exactlyOnce, lossAndDuplication } from './messages.ts';
 import { partialPartitions, symmetricPartition } from './partitions.ts';
 import { power } from './power.ts';
@@ -27,6 +28,7 @@ import { protocols } from './protocols.ts';
 import { routing } from './routing.ts';
 import { seeds } from './seeds.ts';
 import { fullBacklog, overload, singleFaults, slowReader } from './single-faults.ts';
+import { slowFollower } from './slow-follower.ts';
 import { interruptedTransfer } from './transfers.ts';
 
 export const scenarios: readonly Scenario[] = [
@@ -58,9 +60,11 @@ export const scenarios: readonly Scenario[] = [
   lossAndDuplication,
   exactlyOnce,
   manyCallers,
+  manyReaders,
   ...singleFaults,
   overload,
   slowReader,
+  slowFollower,
   fullBacklog,
   ...routing,
   ...aimed,

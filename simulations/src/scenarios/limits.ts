@@ -84,6 +84,8 @@ function smallestLimits(random: RandomStream): Limits {
     blockCacheBytes: 1,
     loggedSubjectsMax: 1,
     applyBytesPerTurnMax: random.int(1, 1000),
+    readBytesPerReplyMax: 1,
+    recordCacheBytes: 400,
   };
   const chosen = Object.entries(smallest).filter(([name]) => related.has(name) || random.chance(0.5));
   return { ...defaultLimits, ...Object.fromEntries(chosen) };

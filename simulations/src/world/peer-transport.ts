@@ -22,6 +22,7 @@ interface PeerLink {
   process: ProcessId;
   /** By the clock of the node. */
   heardMs: number;
+  sentMs: number;
   readonly dropped: Counter;
   readonly backlog: Gauge;
 }
@@ -158,6 +159,7 @@ export class SimulatedPeerTransport implements PeerTransport {
     const link = {
       process,
       heardMs: this.#clock.monotonicMs(),
+      sentMs: 0,
       dropped: metrics.counter('peer_frames_dropped_total', { peer }),
       backlog: metrics.gauge('peer_backlog_bytes', { peer }),
     };
@@ -165,12 +167,15 @@ export class SimulatedPeerTransport implements PeerTransport {
     return link;
   }
 
-  /** A node sends at least once in a heartbeat round, so that it is soon enough to look then. */
+  /** A node that waits for an answer sends in every heartbeat round, so that it is soon enough to look then. */
   #giveUpIfSilent(link: PeerLink): void {
     const { network, process, settings } = this.#world;
-    if (!network.isSilent(process, link.process)) return;
-    const { heartbeatRoundMs, peerSilenceRoundsMax } = settings.timings;
+    const { heartbeatRoundMs, peerSilenceRoundsMax, suspicionFactorMax } = settings.timings;
     const nowMs = this.#clock.monotonicMs();
+    // Time in which nothing was sent is no silence.
+    link.heardMs += Math.max(0, nowMs - Math.max(link.sentMs, link.heardMs) - suspicionFactorMax * heartbeatRoundMs);
+    link.sentMs = nowMs;
+    if (!network.isSilent(process, link.process)) return;
     if (nowMs - link.heardMs <= heartbeatRoundMs * peerSilenceRoundsMax) return;
     network.renewLink(process, link.process);
     link.heardMs = nowMs;

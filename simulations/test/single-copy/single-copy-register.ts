@@ -14,6 +14,7 @@ import type {
   GroupRequest,
   Versioned,
   OrderedRecords,
+  Records,
 } from '@kvorum/common';
 import {
   answerQuery,
@@ -142,6 +143,7 @@ export class SingleCopyReplica implements Replica {
         return { type: 'revision', served };
       case 'read':
       case 'local-read': {
+        if (request.query.type === 'gets') throw new Error('the router gives blocks to logs only');
         const answer: Answer = answerQuery(this.#records, request.query);
         return { ...answer, served };
       }
@@ -166,7 +168,7 @@ export class SingleCopyReplica implements Replica {
     return result;
   }
 
-  readonly #records: OrderedRecords = {
+  readonly #records: Records & OrderedRecords = {
     inOrder: () => [],
     get: (key: Uint8Array): Versioned | undefined => this.#values.get(bytesToMapKey(key)),
     set: (key: Uint8Array, version: number, value: Uint8Array): void => {

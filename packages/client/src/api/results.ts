@@ -70,18 +70,20 @@ export function servedBy(
 }
 
 /** One for all results: V8 gives each object with a getter of its own a shape of its own, which outlives it for long. */
-const textProperty = {
-  enumerable: true,
-  get(this: { readonly value: Uint8Array | undefined }): string | undefined {
-    return this.value && textDecoder.decode(this.value);
-  },
-};
-const keyTextProperty = {
-  enumerable: true,
-  get(this: { readonly key: Uint8Array }): string {
-    return textDecoder.decode(this.key);
-  },
-};
+function text(this: { readonly value: Uint8Array | undefined }): string | undefined {
+  return this.value && textDecoder.decode(this.value);
+}
+
+function keyText(this: { readonly key: Uint8Array }): string {
+  return textDecoder.decode(this.key);
+}
+
+/** An enumerable one, in a third of the time of `Object.defineProperty`, which was a tenth of a get. */
+function withGetter<T extends object>(result: T, name: string, get: (this: T) => unknown): T {
+  (result as T & { __defineGetter__(name: string, get: () => unknown): void }).__defineGetter__(name, get);
+  return result;
+}
+
 const counterJson = {
   value(this: AddResult): object {
     return { ...this, value: String(this.value) };
@@ -93,11 +95,11 @@ const textDecoder = new TextDecoder('utf-8', { ignoreBOM: true });
 
 /** Adds `text`: the object's own, so that JSON and copies have it, and decoded only when asked for. */
 export function withText<T extends { readonly value: Uint8Array | undefined }>(result: T) {
-  return Object.defineProperty(result, 'text', textProperty) as T & {
+  return withGetter(result, 'text', text) as T & {
     readonly text: T['value'] extends Uint8Array ? string : string | undefined;
   };
 }
 
 export function withKeyText<T extends { readonly key: Uint8Array }>(result: T) {
-  return Object.defineProperty(result, 'keyText', keyTextProperty) as T & { readonly keyText: string };
+  return withGetter(result, 'keyText', keyText) as T & { readonly keyText: string };
 }

@@ -1,39 +1,27 @@
 /**
- * Stage 1 of the data path: the commands of a turn become one block for each group, and the turn ends with one frame for each node.
+ * Stage 1 of the data path: the commands of a turn become one block for each group, its gets another one, and the turn ends with one frame for each node.
  *
  * Callers who write again as soon as they have their answer would drift apart: each node's answer is spread over all nodes anew, until frames and commits
- * are much smaller than they could be. So what they ask lingers for the answers that are still under way, and leaves with what those lead to. Reads never
- * wait, nor do a few callers or very many bytes; only an answer begins the wait.
+ * are much smaller than they could be. So what they ask lingers for the answers that are still under way, and leaves with what those lead to. Gets never
+ * linger, nor do a few callers or very many bytes; only an answer begins the wait.
  *
  * State: the blocks that have not left, and how many are awaited. Invariants: the blocks of a group leave in the order of their commands; none lingers
  * longer than the answer before it took; a block that was awaited in vain holds up no other one.
  */
-import type { CancelTimer, Clock, GroupId } from '@kvorum/common';
-import { COMMAND_BYTES_PER_REQUEST_MAX, COMMANDS_PER_REQUEST_MAX } from '@kvorum/common';
+import type { CancelTimer, Clock } from '@kvorum/common';
+import type { Block, Destination } from './blocks.ts';
+import { Blocks } from './blocks.ts';
+import type { Freshness } from './levels.ts';
 import type { Call } from './task.ts';
 import type { ClientTimings } from './timings.ts';
-import { bytesInWindow } from './window.ts';
-
-/** Commands for one group that share a request, a deadline and their attempts. */
-export interface Block {
-  readonly calls: Call[];
-  /** The earliest and the latest of their deadlines, which are close: the latest is that of all. */
-  earliestMs: number;
-  deadlineMs: number;
-  weight: number;
-  leftMs: number;
-}
 
 export class Batcher {
   readonly #clock: Clock;
   readonly #timings: ClientTimings;
   readonly #begin: (block: Block) => void;
-  #blocks: Block[] = [];
-  /** The latest of them for each group. */
-  #latest: (Block | undefined)[] = [];
-  #commands = 0;
-  #weight = 0;
-  /** Blocks that have left since that moment, and have not ended, and their commands. */
+  #commands: Blocks;
+  #gets: Blocks;
+  /** Blocks of commands that have left since that moment, and have not ended, and their commands. */
   #awaited = 0;
   #awaitedCommands = 0;
   #awaitedFromMs = -Infinity;
@@ -50,36 +38,22 @@ export class Batcher {
     this.#clock = clock;
     this.#timings = timings;
     this.#begin = begin;
+    this.#commands = new Blocks(timings);
+    this.#gets = new Blocks(timings);
   }
 
   /** Those that have not left. */
-  get commands(): number {
-    return this.#commands;
+  get calls(): number {
+    return this.#commands.calls + this.#gets.calls;
   }
 
-  /** `bytesMax`: what a block of several may take of the group's window. */
-  add(call: Call, group: GroupId, deadlineMs: number, bytesMax: number): void {
-    const latest = this.#latest[group];
-    if (latest !== undefined && this.#isClose(latest, deadlineMs) && hasRoom(latest, call, bytesMax)) {
-      latest.calls.push(call);
-      latest.earliestMs = Math.min(latest.earliestMs, deadlineMs);
-      latest.deadlineMs = Math.max(latest.deadlineMs, deadlineMs);
-      latest.weight += call.weight;
-    } else {
-      const block = { calls: [call], earliestMs: deadlineMs, deadlineMs, weight: call.weight, leftMs: Infinity };
-      this.#latest[group] = block;
-      this.#blocks.push(block);
-    }
-    this.#commands += 1;
-    this.#weight += call.weight;
+  add(call: Call, destination: Destination, deadlineMs: number, freshness?: Freshness): void {
+    (isGet(call) ? this.#gets : this.#commands).add(call, destination, deadlineMs, freshness);
     this.#awaitEndOfTurn();
   }
 
-  #isClose(block: Block, deadlineMs: number): boolean {
-    return Math.max(deadlineMs - block.earliestMs, block.deadlineMs - deadlineMs) <= this.#timings.sharedDeadlineMsMax;
-  }
-
   onEnded({ calls, leftMs }: Block): void {
+    if (isGet(calls[0] as Call)) return;
     if (leftMs >= this.#awaitedFromMs) {
       this.#awaited -= 1;
       this.#awaitedCommands -= calls.length;
@@ -96,15 +70,29 @@ export class Batcher {
 
   /** All blocks leave now. */
   release(): void {
-    const blocks = this.#blocks;
+    this.#releaseCommands();
+    this.#releaseGets();
+  }
+
+  #releaseCommands(): void {
+    const { all, calls } = this.#commands;
+    if (calls === 0) return;
     this.#cancelLinger?.();
     this.#cancelLinger = undefined;
-    this.#awaited += blocks.length;
-    this.#awaitedCommands += this.#commands;
-    this.#blocks = [];
-    this.#latest = [];
-    this.#commands = 0;
-    this.#weight = 0;
+    this.#awaited += all.length;
+    this.#awaitedCommands += calls;
+    this.#commands = new Blocks(this.#timings);
+    this.#beginAll(all);
+  }
+
+  #releaseGets(): void {
+    const { all, calls } = this.#gets;
+    if (calls === 0) return;
+    this.#gets = new Blocks(this.#timings);
+    this.#beginAll(all);
+  }
+
+  #beginAll(blocks: readonly Block[]): void {
     const nowMs = this.#clock.monotonicMs();
     for (const block of blocks) {
       block.leftMs = nowMs;
@@ -120,21 +108,23 @@ export class Batcher {
   #endTurn(): void {
     const lingers = this.#lingers();
     if (lingers) this.#cancelLinger ??= this.#limitLinger();
-    else if (this.#commands > 0) this.release();
+    else this.#releaseCommands();
+    this.#releaseGets();
     const flushes = this.#flushes ?? [];
     this.#flushes = undefined;
     this.#ended = 0;
     // Callers of what ended at once have asked again.
-    if (!lingers && this.#commands > 0) this.#awaitEndOfTurn();
+    if (this.#gets.calls > 0 || (!lingers && this.#commands.calls > 0)) this.#awaitEndOfTurn();
     for (const flush of flushes) flush();
   }
 
   #lingers(): boolean {
     const { lingerCommandsMin, lingerCallersMin, lingerBytesMax, lingerBytesPerBlock } = this.#timings;
-    if (this.#awaited === 0 || this.#weight > lingerBytesMax + this.#blocks.length * lingerBytesPerBlock) return false;
+    const { all, calls, weight } = this.#commands;
+    if (this.#awaited === 0 || weight > lingerBytesMax + all.length * lingerBytesPerBlock) return false;
     if (this.#cancelLinger !== undefined) return true;
-    const haveAllComeBack = this.#ended >= lingerCommandsMin && this.#commands >= this.#ended;
-    return haveAllComeBack && this.#commands + this.#awaitedCommands >= lingerCallersMin;
+    const haveAllComeBack = this.#ended >= lingerCommandsMin && calls >= this.#ended;
+    return haveAllComeBack && calls + this.#awaitedCommands >= lingerCallersMin;
   }
 
   #limitLinger(): CancelTimer {
@@ -145,14 +135,11 @@ export class Batcher {
       this.#awaited = 0;
       this.#awaitedCommands = 0;
       this.#awaitedFromMs = this.#clock.monotonicMs();
-      this.release();
+      this.#releaseCommands();
     });
   }
 }
 
-function hasRoom(block: Block, call: Call, bytesMax: number): boolean {
-  const commands = block.calls.length + 1;
-  const weight = block.weight + call.weight;
-  if (commands > COMMANDS_PER_REQUEST_MAX || weight > COMMAND_BYTES_PER_REQUEST_MAX) return false;
-  return bytesInWindow(commands, weight) <= bytesMax;
+function isGet({ operation }: Call): boolean {
+  return operation.type === 'get';
 }

@@ -1,12 +1,19 @@
-import type { Command, CommandBlock, ExecuteRequest } from '@kvorum/common';
-import { Arena, encodeCommands } from '@kvorum/common';
+import type { Command, CommandBlock, ExecuteRequest, GetBlock, Query } from '@kvorum/common';
+import { Arena, encodeCommands, encodeGets } from '@kvorum/common';
 import type { Call } from './task.ts';
-import { isOpen } from './task.ts';
+import { openOf } from './task.ts';
 
 /** Of blocks, which go when they are answered. */
 const arena = new Arena({ inOrder: true });
 
-/** One attempt at a block. It is encoded when it leaves, which may be after a connection was made: what is cancelled until then is never sent. */
+/** What reads ask for: several are gets. */
+export function queryOf(calls: readonly Call[]): Query | GetBlock {
+  if (calls.length === 1) return (calls[0] as Call).operation as Query;
+  const keys = calls.map(({ operation }) => operation.key);
+  return encodeGets(keys, arena);
+}
+
+/** One attempt at a block of commands. It is encoded when it leaves, which may be after a connection was made: what is cancelled until then is never sent. */
 export class BlockRequest implements ExecuteRequest {
   readonly type = 'execute';
   readonly group: number;
@@ -27,7 +34,7 @@ export class BlockRequest implements ExecuteRequest {
 
   get commands(): CommandBlock {
     if (this.#commands !== undefined) return this.#commands;
-    if (!this.calls.every(isOpen)) this.calls = this.calls.filter(isOpen);
+    this.calls = openOf(this.calls);
     const numbered = this.calls.map(({ sequence, operation }) => ({ sequence, command: operation as Command }));
     return (this.#commands = encodeCommands(numbered, arena));
   }

@@ -13,8 +13,6 @@ import type {
   GroupRequest,
   Layout,
   NodeId,
-  Problem,
-  Query,
   ReplyBody,
   RequestBody,
   Served,
@@ -23,39 +21,37 @@ import type {
 import {
   commandBytes,
   failureText,
-  formatAddress,
+  getBytes,
   groupOfKey,
   isQuery,
+  isReadReply,
   KvorumError,
   nodeName,
-  NumberMap,
 } from '@kvorum/common';
-import type { Block } from './batcher.ts';
+import type { Block } from './blocks.ts';
 import { Batcher } from './batcher.ts';
-import { BlockRequest } from './block-request.ts';
+import { BlockRequest, queryOf } from './block-request.ts';
 import { GroupChannel } from './group-channel.ts';
 import { Hedges } from './hedges.ts';
 import type { Freshness, Seen } from './levels.ts';
 import type { Answer, NodeLink, OnPushed, ReplyStream } from './node-link.ts';
 import type { ClientPorts, ConnectionEvent, Target } from './routes.ts';
 import { mark } from './marks.ts';
-import { backoffMs, Routes } from './routes.ts';
+import type { Refused } from './retries.ts';
+import { Retries } from './retries.ts';
+import { Routes } from './routes.ts';
 import { SessionOpener } from './session-opener.ts';
 import { Successors } from './successors.ts';
 import type { Call, Done, Operation, OperationResult, Task } from './task.ts';
-import { groupOf, isOpen, mayBeApplied, operationOf } from './task.ts';
+import { groupOf, isOpen, isUnderWay, mayBeApplied, openOf, operationOf } from './task.ts';
+import { failure, Tasks } from './tasks.ts';
 import { OLDER_STATE, TokenCheck } from './token-check.ts';
-import { Backlog, bytesInWindow, Window } from './window.ts';
+import { Backlog, Window } from './window.ts';
 
-/** Refusals of a whole request that may be about one of its commands. */
-const ABOUT_ONE_COMMAND: ReadonlySet<string> = new Set(['bad-request', 'too-large', 'unsupported', 'wrong-group']);
-
-/** Of its time, how long an operation may wait to be sent: so that it can still be answered. */
-const WAITING_SHARE = 0.8;
+/** Refusals of a whole request that may be about one of its operations. */
+const ABOUT_ONE: ReadonlySet<string> = new Set(['bad-request', 'too-large', 'unsupported', 'wrong-group']);
 
 const TOO_MUCH = 'this client asks for more than the cluster can do: too much waits already';
-
-type Refused = Problem & { readonly leader?: NodeId; readonly retryAfterMs?: number };
 
 type Results = Extract<GroupReply, { type: 'results' }>;
 
@@ -73,18 +69,14 @@ export class ClientCore {
   /** Who was asked last to export a group and has not come to its end. */
   readonly #exporters = new Map<GroupId, NodeLink>();
   readonly #batcher: Batcher;
-  /** By their ids. */
-  readonly #tasks = new NumberMap<Task>();
-  #lastTask = 0;
-  /** What is tried again after the same pause. */
-  readonly #retries = new Map<GroupChannel, Task[]>();
+  readonly #tasks: Tasks;
+  readonly #retries: Retries;
   /** Tasks that wait for the first layout. */
   readonly #waitingForLayout = new Set<Task>();
   /** Of the session that this one goes on from. */
   readonly #after: Seen | undefined;
   /** The latest revision, of whatever group, that this client has written or read. */
   #seen: Version;
-  #lastTrouble = 'no node has answered yet';
   /** Why this client has no cluster any more. */
   #foreign: string | undefined;
   /** Callers whose operations are not taken, to be told when this turn is over. */
@@ -101,12 +93,14 @@ export class ClientCore {
     this.#ports = ports;
     this.#backlog = new Backlog(ports.clock, ports.timings);
     this.#batcher = new Batcher(ports.clock, ports.timings, (block) => this.#startBlock(block));
+    const attempt = (task: Task): void => this.#attempt(task);
+    this.#tasks = new Tasks(ports, { attempt, onEnded: (task) => this.#onEnded(task) });
     this.#after = after;
     this.#seen = Math.max(0, ...(after?.revisions.values() ?? []));
     this.#routes = new Routes(ports, seeds, {
       onEvent,
       atEndOfTurn: (flush) => this.#batcher.atEndOfTurn(flush),
-      onTrouble: (trouble) => this.#noteTrouble(trouble),
+      onTrouble: (trouble) => this.#tasks.noteTrouble(trouble),
       onLayout: (layout) => {
         this.#foreign = undefined;
         this.#retryWaiting(layout);
@@ -115,9 +109,11 @@ export class ClientCore {
       isAwaited: () => this.#waitingForLayout.size > 0,
     });
     this.#tokenCheck = new TokenCheck(ports, this.#routes, after, () => this.#tasks.size > 0);
-    this.#hedges = new Hedges(ports, this.#routes, (...answer) => this.#onAnswer(...answer));
+    this.#hedges = new Hedges(ports, this.#routes);
+    const tokenCounts = (task: Task): boolean => this.#tokenCounts(task);
+    this.#retries = new Retries(ports, this.#routes, this.#tasks, this.#hedges, { attempt, tokenCounts });
     this.#successors = new Successors(ports, this.#routes);
-    this.#sessions = new SessionOpener(ports, this.#routes, (trouble) => this.#noteTrouble(trouble));
+    this.#sessions = new SessionOpener(ports, this.#routes, (trouble) => this.#tasks.noteTrouble(trouble));
   }
 
   get layout(): Layout | undefined {
@@ -140,18 +136,19 @@ export class ClientCore {
 
   /** Starts an operation; `done` is called once. `group`: whose page it is. */
   submit(operation: Operation, timeoutMs: number, done: Done, wanted?: Freshness, group: GroupId = 0): Call {
-    const isRead = isQuery(operation);
-    const call: Call = { operation, weight: isRead ? 0 : commandBytes(operation), done, task: undefined, sequence: 0 };
+    const weight = isQuery(operation) ? getBytes(operation.key) : commandBytes(operation);
+    const call: Call = { operation, weight, done, task: undefined, sequence: 0 };
     const { layout } = this;
     if (this.isBusy) this.#refuse(call);
-    else if (isRead || layout === undefined || this.#closed) this.#start([call], timeoutMs, undefined, wanted, group);
-    else this.#batch(call, layout, this.#ports.clock.monotonicMs() + timeoutMs);
+    else if (operation.type === 'scan' || layout === undefined || this.#closed)
+      this.#start([call], timeoutMs, undefined, wanted, group);
+    else this.#batch(call, layout, this.#ports.clock.monotonicMs() + timeoutMs, wanted);
     return call;
   }
 
   /** Whether more is asked for than the cluster can do, so that it takes nothing now. */
   get isBusy(): boolean {
-    return this.#backlog.isTooMuch(this.#batcher.commands);
+    return this.#backlog.isTooMuch(this.#batcher.calls);
   }
 
   /**
@@ -169,7 +166,7 @@ export class ClientCore {
   /** Ends it now, unless it has ended. Others of its block go on. */
   cancel(call: Call): void {
     const isUnknown = call.task !== undefined && mayBeApplied(call.task);
-    this.#end(call, failure('cancelled', 'the operation was cancelled', isUnknown));
+    this.#tasks.end(call, failure('cancelled', 'the operation was cancelled', isUnknown));
   }
 
   /** What this client writes from now on gets a higher version than that. */
@@ -225,7 +222,8 @@ export class ClientCore {
       if (cancelled) return;
       if (this.layout !== undefined) done(this.layout);
       else if (this.#closed) done(new KvorumError('closed', 'the client is closed'));
-      else if (this.#ports.clock.monotonicMs() >= deadlineMs) done(new KvorumError('unavailable', this.#lastTrouble));
+      else if (this.#ports.clock.monotonicMs() >= deadlineMs)
+        done(new KvorumError('unavailable', this.#tasks.lastTrouble));
       else {
         this.#routes.refresh();
         this.#ports.clock.setTimer(this.#ports.timings.sweepMs, check);
@@ -240,55 +238,25 @@ export class ClientCore {
   close(): void {
     this.#closed = true;
     this.#batcher.release();
-    for (const task of this.#tasks.values()) this.#fail(task, 'closed', 'the client was closed');
+    for (const task of this.#tasks.values()) this.#tasks.fail(task, 'closed', 'the client was closed');
     this.#routes.close();
   }
 
   // ---- one task ----
 
-  #batch(call: Call, layout: Layout, deadlineMs: number): void {
-    const { group, blockBytesMax } = this.#channel(groupOfKey(layout, call.operation.key));
-    this.#batcher.add(call, group, deadlineMs, blockBytesMax);
+  #batch(call: Call, layout: Layout, deadlineMs: number, wanted?: Freshness): void {
+    this.#batcher.add(call, this.#channel(groupOfKey(layout, call.operation.key)), deadlineMs, wanted);
   }
 
   #startBlock(block: Block): void {
-    const calls = block.calls.every(isOpen) ? block.calls : block.calls.filter(isOpen);
+    const calls = openOf(block.calls);
     if (calls.length === 0) this.#batcher.onEnded(block);
-    else this.#start(calls, block.deadlineMs - block.leftMs, block);
+    else this.#start(calls, block.deadlineMs - block.leftMs, block, block.freshness);
   }
 
   #start(calls: readonly Call[], timeoutMs: number, block?: Block, wanted?: Freshness, group: GroupId = 0): void {
-    const now = block?.leftMs ?? this.#ports.clock.monotonicMs();
-    const freshness: Freshness | undefined = wanted?.level === 'eventual' ? { level: 'eventual' } : wanted;
-    const task: Task = {
-      id: (this.#lastTask += 1),
-      calls,
-      open: calls.length,
-      block,
-      group,
-      deadlineMs: now + timeoutMs,
-      freshness,
-      floor: 0,
-      place: undefined,
-      maybeApplied: false,
-      attempts: 0,
-      atOnce: 0,
-      attemptEndsMs: Infinity,
-      attempt: undefined,
-      hedge: undefined,
-      fellBack: undefined,
-      settlesFromMs: now + Math.min(this.#ports.timings.leaderlessMsMax, timeoutMs / 2),
-      // So that a member still has time to answer.
-      weakerAtMs: freshness?.fallback === 'weaker' ? now + timeoutMs / 2 : Infinity,
-      bytes: 0,
-      window: undefined,
-      waitsUntilMs: Infinity,
-      stopWaiting: doNothing,
-      link: undefined,
-      lastTrouble: this.#lastTrouble,
-    };
-    this.#register(task);
-    if (this.#closed) this.#fail(task, 'closed', 'the client is closed');
+    const task = this.#tasks.add(calls, timeoutMs, block, wanted, group);
+    if (this.#closed) this.#tasks.fail(task, 'closed', 'the client is closed');
     else if (this.#foreign !== undefined) {
       // It may be back by the next time.
       this.#routes.refresh();
@@ -299,20 +267,8 @@ export class ClientCore {
     }
   }
 
-  #register(task: Task): void {
-    this.#tasks.set(task.id, task);
-    for (const call of task.calls) {
-      call.task = task;
-      task.bytes += bytesInWindow(1, call.weight);
-    }
-  }
-
-  #isUnderWay({ open }: Task): boolean {
-    return open > 0;
-  }
-
   #attempt(task: Task): void {
-    if (!this.#isUnderWay(task) || this.#closed) return;
+    if (!isUnderWay(task) || this.#closed) return;
     const { layout } = this;
     if (layout === undefined) {
       this.#waitingForLayout.add(task);
@@ -321,43 +277,23 @@ export class ClientCore {
     }
     if (this.#after !== undefined && this.#after.clusterId !== layout.clusterId) {
       const message = `the session token is of cluster ${this.#after.clusterId}, and this is ${layout.clusterId}`;
-      this.#fail(task, 'foreign-session', message);
+      this.#tasks.fail(task, 'foreign-session', message);
       return;
     }
     task.group = groupOf(task, layout);
     const channel = this.#channel(task.group);
-    if (!this.#isLetIn(task, channel)) return;
-    const operation = operationOf(task);
-    if (isQuery(operation)) this.#read(task, channel, operation);
+    if (!this.#tasks.isLetIn(task, channel)) return;
+    if (isQuery(operationOf(task))) this.#read(task, channel);
     else this.#execute(task, channel);
   }
 
   #refuse(call: Call): void {
-    this.sayBusy((error) => this.#end(call, error));
+    this.sayBusy((error) => this.#tasks.end(call, error));
   }
 
-  /** Whether it is under way; else it is attempted again when others have made room. */
-  #isLetIn(task: Task, { window }: GroupChannel): boolean {
-    if (task.window !== undefined) return true;
-    if (window.enter(task, task.bytes, task.open)) {
-      task.window = window;
-      return true;
-    }
-    const nowMs = this.#ports.clock.monotonicMs();
-    task.waitsUntilMs = nowMs + WAITING_SHARE * (task.deadlineMs - nowMs);
-    return false;
-  }
-
-  #leave(window: Window<Task>, bytes: number): void {
-    window.leave(bytes, (task) => {
-      task.window = window;
-      task.waitsUntilMs = Infinity;
-      if (this.#isUnderWay(task)) this.#attempt(task);
-      else this.#leave(window, task.bytes);
-    });
-  }
-
-  #read(task: Task, channel: GroupChannel, query: Query): void {
+  #read(task: Task, channel: GroupChannel): void {
+    task.calls = openOf(task.calls);
+    const query = queryOf(task.calls);
     const { freshness } = task;
     if (freshness === undefined) {
       task.floor = channel.seen;
@@ -409,7 +345,7 @@ export class ClientCore {
   #begin(task: Task, channel: GroupChannel, target: Target | KvorumError): Target | undefined {
     task.attempts += 1;
     if (target instanceof KvorumError) {
-      this.#retry(task, channel, target.message);
+      this.#retries.retry(task, channel, target.message);
       return undefined;
     }
     task.attemptEndsMs = this.#ports.clock.monotonicMs() + target.link.patienceMs;
@@ -422,14 +358,14 @@ export class ClientCore {
     if (this.#tokenCheck.isSound) return true;
     const { refused } = this.#tokenCheck;
     if (refused === undefined) task.stopWaiting = this.#tokenCheck.wait(() => this.#attempt(task));
-    else this.#fail(task, refused.code, refused.message);
+    else this.#tasks.fail(task, refused.code, refused.message);
     return false;
   }
 
   /** Its session is gone, so that nobody can tell any more whether it was executed. */
   #failWithSession(task: Task): undefined {
     for (const call of task.calls) if (isOpen(call)) mark('session-lost-with-unknown-outcome');
-    this.#fail(task, 'outcome-unknown', 'the session expired while the outcome of the command was unknown');
+    this.#tasks.fail(task, 'outcome-unknown', 'the session expired while the outcome of the command was unknown');
   }
 
   #send(task: Task, channel: GroupChannel, request: GroupRequest): void {
@@ -439,15 +375,17 @@ export class ClientCore {
     const target = this.#begin(task, channel, where);
     if (target === undefined) return;
     const body: RequestBody = { type: 'group', forward: target.forward, request };
+    const { calls } = task;
+    const onAnswer = (node: NodeId, answer: Answer): void => this.#onAnswer(task, calls, channel, node, answer);
     task.attempt = target.link.request(body, (answer) => {
       task.attempt = undefined;
       task.attemptEndsMs = Infinity;
       if (isLocal && answer.type === 'reply') this.#noteLatency(target.node, nowMs, answer.body.type !== 'refused');
-      this.#onAnswer(task, channel, target.node, answer);
+      onAnswer(target.node, answer);
     });
     task.hedge?.pending?.cancel();
     task.hedge = undefined;
-    if (isLocal) task.hedge = this.#hedges.begin(channel, request, target.node);
+    if (isLocal) task.hedge = this.#hedges.begin(channel, request, target.node, onAnswer);
   }
 
   #noteLatency(node: NodeId, askedMs: number, wasServed: boolean): void {
@@ -456,32 +394,46 @@ export class ClientCore {
     else this.#routes.latencies.noteRefusal(node, nowMs);
   }
 
-  /** Of a read. */
-  #onAnswer(task: Task, channel: GroupChannel, node: NodeId, answer: Answer): void {
-    if (!this.#isUnderWay(task)) return;
+  /** Of a read; `calls`: those that it was asked for. */
+  #onAnswer(task: Task, calls: readonly Call[], channel: GroupChannel, node: NodeId, answer: Answer): void {
+    if (!isUnderWay(task)) return;
     if (answer.type === 'lost') {
-      this.#onLost(task, channel, node, answer);
+      this.#retries.onLost(task, channel, node, answer);
       return;
     }
     const { body } = answer;
+    const isBlock = calls.length > 1;
     if (body.type === 'refused') {
-      this.#onRefused(task, channel, node, body);
+      if (isBlock && ABOUT_ONE.has(body.code)) this.#tasks.split(task);
+      else this.#retries.onRefused(task, channel, node, body);
       return;
     }
-    if (body.type !== 'value' && body.type !== 'page') {
+    if (!isReadReply(body) || (body.type === 'values') !== isBlock) {
       this.#onOtherReply(task, node, body);
       return;
     }
     if (body.served.revision < task.floor) {
       // Its member was behind, and the leader has everything that anybody can have seen.
       const message = `this session has seen revision ${task.floor} of group ${channel.group}, which has ${body.served.revision} only`;
-      this.#fail(task, 'foreign-session', `${message}: ${OLDER_STATE}`);
+      this.#tasks.fail(task, 'foreign-session', `${message}: ${OLDER_STATE}`);
       return;
     }
     // A follower may have passed the request on.
     if (task.freshness === undefined) channel.leader = body.served.node;
-    this.#noteSeen(channel, body);
-    this.#finish(task, task.fellBack === undefined ? body : { ...body, fellBack: task.fellBack });
+    const { fellBack } = task;
+    if (body.type !== 'values') {
+      this.#noteSeen(channel, body);
+      this.#tasks.finish(task, fellBack === undefined ? body : { ...body, fellBack });
+      return;
+    }
+    const { found, served } = body;
+    for (let place = 0; place < Math.min(calls.length, found.length); place += 1) {
+      const reply = { type: 'value', found: found[place], served, fellBack } as const;
+      this.#noteSeen(channel, reply);
+      this.#tasks.end(calls[place] as Call, reply);
+    }
+    // The reply was full. Where values are large, a request for each costs little beside them.
+    if (isUnderWay(task)) this.#tasks.split(task);
   }
 
   #onBlockAnswer(task: Task, { calls }: BlockRequest, channel: GroupChannel, node: NodeId, answer: Answer): void {
@@ -489,15 +441,15 @@ export class ClientCore {
     const hasResults = answer.type === 'reply' && answer.body.type === 'results';
     const refusals = hasResults ? this.#onResults(task, calls, channel, answer.body) : [];
     const [refused] = refusals;
-    if (!this.#isUnderWay(task)) return;
+    if (!isUnderWay(task)) return;
     task.attempt = undefined;
     task.attemptEndsMs = Infinity;
-    if (answer.type === 'lost') this.#onLost(task, channel, node, answer);
-    else if (refusals.some(({ code }) => code !== refused?.code)) this.#split(task);
-    else if (refused !== undefined) this.#onRefused(task, channel, node, refused);
+    if (answer.type === 'lost') this.#retries.onLost(task, channel, node, answer);
+    else if (refusals.some(({ code }) => code !== refused?.code)) this.#tasks.split(task);
+    else if (refused !== undefined) this.#retries.onRefused(task, channel, node, refused);
     else if (answer.body.type !== 'refused') this.#onOtherReply(task, node, answer.body);
-    else if (calls.length > 1 && ABOUT_ONE_COMMAND.has(answer.body.code)) this.#split(task);
-    else this.#onRefused(task, channel, node, answer.body);
+    else if (calls.length > 1 && ABOUT_ONE.has(answer.body.code)) this.#tasks.split(task);
+    else this.#retries.onRefused(task, channel, node, answer.body);
   }
 
   /** Ends the calls that have their outcome; returns why the others have none. */
@@ -508,7 +460,7 @@ export class ClientCore {
       const call = calls[place] as Call;
       const outcome = results[place];
       if (outcome === undefined)
-        this.#end(call, failure('bad-request', `${nodeName(served.node)} gave too few results`, true));
+        this.#tasks.end(call, failure('bad-request', `${nodeName(served.node)} gave too few results`, true));
       else if (outcome.type !== 'refused') this.#onResult(task, call, channel, outcome, served);
       else if (isOpen(call)) refusals.push(outcome);
     }
@@ -519,27 +471,9 @@ export class ClientCore {
     const reply = { type: 'result', result, served } as const;
     this.#noteSeen(channel, reply);
     // It was executed, and its client has seen why nothing came of it.
-    if (result.type === 'failed') this.#end(call, failure(result.code, failureText(result.code), task.maybeApplied));
-    else this.#end(call, reply);
-  }
-
-  /** Refused for different reasons, or for what may be the fault of one command: each goes on alone, with its sequence and its part of the window. */
-  #split(task: Task): void {
-    const calls = task.calls.filter(isOpen);
-    task.calls = calls.splice(0, 1);
-    task.open = 1;
-    const others = calls.map((call) => ({
-      ...task,
-      id: (this.#lastTask += 1),
-      calls: [call],
-      block: undefined,
-      bytes: 0,
-    }));
-    for (const other of others) {
-      this.#register(other);
-      task.bytes -= other.bytes;
-    }
-    for (const each of [task, ...others]) this.#attempt(each);
+    if (result.type === 'failed')
+      this.#tasks.end(call, failure(result.code, failureText(result.code), task.maybeApplied));
+    else this.#tasks.end(call, reply);
   }
 
   #noteSeen(channel: GroupChannel, reply: OperationResult): void {
@@ -547,174 +481,21 @@ export class ClientCore {
     this.#seen = Math.max(this.#seen, channel.seen);
   }
 
-  #onLost(task: Task, channel: GroupChannel, node: NodeId, answer: Extract<Answer, { type: 'lost' }>): void {
-    task.maybeApplied ||= answer.sent;
-    channel.lost(node, answer.successor);
-    this.#retry(task, channel, answer.reason);
-  }
-
   #onOtherReply(task: Task, node: NodeId, { type }: ReplyBody): void {
-    this.#fail(task, 'bad-request', `${nodeName(node)} gave a ${type} reply to a ${operationOf(task).type}`);
+    this.#tasks.fail(task, 'bad-request', `${nodeName(node)} gave a ${type} reply to a ${operationOf(task).type}`);
   }
 
-  /** Asks all members for what they have, however old: some may be out of reach, and nobody knows yet. */
-  #takeWeaker(task: Task): void {
-    task.attempt?.cancel();
-    task.weakerAtMs = Infinity;
-    task.freshness = { level: 'eventual' };
-    task.fellBack = 'weaker';
-    this.#attempt(task);
-    if (task.hedge !== undefined) this.#hedges.askAllOthers(task, task.hedge);
-  }
-
-  /** The leader may be in this client's reach, though not in that of the member that was asked, and has it. */
-  #askLeader(task: Task, channel: GroupChannel): void {
-    channel.reader = 0;
-    task.freshness = undefined;
-    task.fellBack = 'leader';
-    this.#attempt(task);
-  }
-
-  #onRefused(task: Task, channel: GroupChannel, node: NodeId, refused: Refused): void {
-    switch (refused.code) {
-      case 'not-leader':
-        if (task.freshness !== undefined) {
-          // It can ask no leader how far it must be, or is no member any more. Another one may.
-          channel.reader = 0;
-          this.#routes.refresh();
-          this.#retry(task, channel, refused.message);
-          return;
-        }
-        this.#routes.followHint(channel, node, refused.leader ?? 0);
-        // Where the leader is out of this client's reach a member passes the request on.
-        if ((refused.leader ?? 0) !== 0) this.#retryAtOnce(task, channel, refused.message);
-        else this.#retry(task, channel, refused.message);
-        return;
-      case 'session-expired':
-        if (channel.session.type === 'open' && channel.session.id === task.place?.session) channel.sessionLost();
-        this.#retryAtOnce(task, channel, refused.message);
-        return;
-      case 'outcome-unknown':
-        task.maybeApplied = true;
-        channel.lost(node);
-        this.#retry(task, channel, refused.message);
-        return;
-      case 'wrong-group':
-        this.#routes.refresh();
-        this.#retry(task, channel, refused.message);
-        return;
-      case 'unavailable':
-        channel.lost(node);
-        this.#retry(task, channel, refused.message);
-        return;
-      case 'behind':
-        if (task.freshness?.fallback === 'refuse') {
-          // Nobody will ever be as far as a token that is not of this cluster.
-          if (this.#tokenCounts(task)) this.#fail(task, 'behind', refused.message);
-          return;
-        }
-        mark('read-fell-back');
-        // For a sequential read, too: the group went as far as its client before its member could be behind.
-        this.#askLeader(task, channel);
-        return;
-      case 'busy':
-        // All at once would find it busy again.
-        this.#retry(task, channel, refused.message, 'alone', refused.retryAfterMs);
-        return;
-      default:
-        this.#fail(task, refused.code, refused.message);
-    }
-  }
-
-  /** Hints that lead in circles, and clients that push each other's sessions out, are not worth it without a pause. */
-  #retryAtOnce(task: Task, channel: GroupChannel, trouble: string): void {
-    if (task.atOnce >= this.#ports.timings.attemptsAtOnceMax) {
-      this.#retry(task, channel, trouble);
-      return;
-    }
-    task.atOnce += 1;
-    this.#attempt(task);
-  }
-
-  /**
-   * Tries again after a pause that grows and varies, unless the deadline comes first; together with all that wait for the same group. Each for
-   * itself would be a storm of frames while nobody leads it.
-   */
-  #retry(task: Task, channel: GroupChannel, trouble: string, how: 'together' | 'alone' = 'together', hintMs = 0): void {
-    if (this.#ports.clock.monotonicMs() >= task.settlesFromMs) {
-      if (task.weakerAtMs < Infinity) {
-        this.#takeWeaker(task);
-        return;
-      }
-      if (task.freshness?.fallback === 'refuse') {
-        this.#fail(task, 'behind', `nobody can tell how far group ${channel.group} must be: ${trouble}`);
-        return;
-      }
-    }
-    task.lastTrouble = trouble;
-    task.atOnce = 0;
-    const waiting = how === 'together' ? this.#retries.get(channel) : undefined;
-    if (waiting !== undefined) {
-      waiting.push(task);
-      return;
-    }
-    channel.rotation += 1;
-    const tasks = [task];
-    if (how === 'together') this.#retries.set(channel, tasks);
-    this.#ports.clock.setTimer(backoffMs(this.#ports, task.attempts, hintMs), () => {
-      if (how === 'together') this.#retries.delete(channel);
-      // While nobody is known to lead, each member is asked by some: one of them may stand still.
-      const members = this.layout?.groups[channel.group]?.members.length ?? 1;
-      const share = Math.ceil(tasks.length / members);
-      for (const [place, each] of tasks.entries()) {
-        if (place > 0 && place % share === 0) channel.rotation += 1;
-        this.#attempt(each);
-      }
-    });
-  }
-
-  #end(call: Call, outcome: OperationResult | KvorumError): void {
-    const { done, task } = call;
-    if (done === undefined) return;
-    call.done = undefined;
-    if (task !== undefined) {
-      task.place?.channel.settle(task.place.session, call.sequence);
-      task.open -= 1;
-      if (task.open === 0) this.#forget(task);
-    }
-    done(outcome, task?.group ?? 0);
-  }
-
-  #forget(task: Task): void {
-    this.#tasks.delete(task.id);
-    task.attempt?.cancel();
-    task.hedge?.pending?.cancel();
-    task.stopWaiting();
+  #onEnded(task: Task): void {
     if (task.block !== undefined) this.#batcher.onEnded(task.block);
     if (this.#waitingForLayout.size > 0) this.#waitingForLayout.delete(task);
-    if (task.window !== undefined) this.#leave(task.window, task.bytes);
-  }
-
-  #finish(task: Task, outcome: OperationResult | KvorumError): void {
-    for (const call of task.calls) this.#end(call, outcome);
-  }
-
-  #fail(task: Task, code: KvorumError['code'], message: string): void {
-    this.#finish(task, failure(code, message, mayBeApplied(task)));
   }
 
   // ---- while nothing is known ----
 
-  /** For operations that have not got as far as being sent. */
-  #noteTrouble(trouble: string): void {
-    this.#lastTrouble = trouble;
-    for (const task of this.#tasks.values(({ attempts }) => attempts === 0)) task.lastTrouble = trouble;
-  }
-
   /** What was asked of one cluster is none of another one's business. */
   #leaveForeign(what: string): void {
     this.#foreign = what;
-    for (const task of this.#tasks.values()) this.#fail(task, 'foreign-session', `${what}: connect again`);
+    for (const task of this.#tasks.values()) this.#tasks.fail(task, 'foreign-session', `${what}: connect again`);
   }
 
   /** The layout is known now, and with it which commands belong together. */
@@ -725,7 +506,7 @@ export class ClientCore {
       const call = task.calls[0] as Call;
       if (isQuery(call.operation)) this.#attempt(task);
       else {
-        this.#forget(task);
+        this.#tasks.forget(task);
         call.task = undefined;
         this.#batch(call, layout, task.deadlineMs);
       }
@@ -774,40 +555,17 @@ export class ClientCore {
       Math.min(task.waitsUntilMs, task.deadlineMs, task.weakerAtMs, task.attemptEndsMs, task.hedge?.atMs ?? Infinity);
     for (const task of this.#tasks.values(isDue)) {
       // One that ends may take others along.
-      if (!this.#isUnderWay(task)) continue;
-      if (now >= task.waitsUntilMs) this.#fail(task, 'busy', TOO_MUCH);
+      if (!isUnderWay(task)) continue;
+      if (now >= task.waitsUntilMs) this.#tasks.fail(task, 'busy', TOO_MUCH);
       else if (now >= task.deadlineMs) this.#timeOut(task);
-      else if (now >= task.weakerAtMs) this.#takeWeaker(task);
-      else if (now >= task.attemptEndsMs) this.#abandonAttempt(task);
+      else if (now >= task.weakerAtMs) this.#retries.takeWeaker(task);
+      else if (now >= task.attemptEndsMs) this.#retries.abandonAttempt(task, this.#channel(task.group));
       else if (task.hedge !== undefined && now >= task.hedge.atMs) this.#hedges.askAnother(task, task.hedge);
     }
   }
 
-  #abandonAttempt(task: Task): void {
-    const { link } = task;
-    if (link === undefined) return;
-    task.maybeApplied ||= task.attempt?.sent === true;
-    task.attempt?.cancel();
-    task.attempt = undefined;
-    task.attemptEndsMs = Infinity;
-    const channel = this.#channel(task.group);
-    channel.leader = 0;
-    channel.reader = 0;
-    this.#retry(task, channel, `${formatAddress(link.address)}: it did not answer in time`);
-  }
-
   #timeOut(task: Task): void {
     const trouble = `the deadline passed; last: ${task.lastTrouble}`;
-    this.#fail(task, mayBeApplied(task) ? 'timeout' : 'unavailable', trouble);
+    this.#tasks.fail(task, mayBeApplied(task) ? 'timeout' : 'unavailable', trouble);
   }
-}
-
-/** Has no stack. Where it is noticed nobody has made a mistake: a stack would tell nothing, and takes longer than an operation. */
-function failure(code: KvorumError['code'], message: string, isUnknown: boolean): KvorumError {
-  const errors = Error as { stackTraceLimit?: number };
-  const { stackTraceLimit = 0 } = errors;
-  errors.stackTraceLimit = 0;
-  const error = new KvorumError(code, message, { outcome: isUnknown ? 'unknown' : 'not-applied' });
-  errors.stackTraceLimit = stackTraceLimit;
-  return error;
 }

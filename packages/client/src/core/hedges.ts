@@ -5,6 +5,7 @@
  * State: how many may be asked twice. Each read adds a little, so that in the long run no more than a small share is.
  */
 import type { GroupRequest, NodeId } from '@kvorum/common';
+import { isReadReply } from '@kvorum/common';
 import type { GroupChannel } from './group-channel.ts';
 import { mark } from './marks.ts';
 import type { Answer, PendingRequest } from './node-link.ts';
@@ -15,32 +16,32 @@ import type { Task } from './task.ts';
 export interface Hedge {
   readonly channel: GroupChannel;
   readonly request: GroupRequest;
+  /** Takes an answer that has what was asked for. */
+  readonly onAnswer: OnAnswer;
   /** Infinity once it was. */
   atMs: number;
   pending: PendingRequest | undefined;
 }
 
-type OnAnswer = (task: Task, channel: GroupChannel, node: NodeId, answer: Answer) => void;
+type OnAnswer = (node: NodeId, answer: Answer) => void;
 
 export class Hedges {
   readonly #ports: ClientPorts;
   readonly #routes: Routes;
-  readonly #onAnswer: OnAnswer;
   #left: number;
 
-  constructor(ports: ClientPorts, routes: Routes, onAnswer: OnAnswer) {
+  constructor(ports: ClientPorts, routes: Routes) {
     this.#ports = ports;
     this.#routes = routes;
-    this.#onAnswer = onAnswer;
     this.#left = ports.timings.secondReadsMax;
   }
 
   /** A read was asked of that member. */
-  begin(channel: GroupChannel, request: GroupRequest, node: NodeId): Hedge {
+  begin(channel: GroupChannel, request: GroupRequest, node: NodeId, onAnswer: OnAnswer): Hedge {
     const { secondReadsMax, secondReadsPerRead } = this.#ports.timings;
     this.#left = Math.min(secondReadsMax, this.#left + secondReadsPerRead);
     const atMs = this.#ports.clock.monotonicMs() + this.#routes.latencies.longestMs(node);
-    return { channel, request, atMs, pending: undefined };
+    return { channel, request, onAnswer, atMs, pending: undefined };
   }
 
   /** It takes longer than usual. */
@@ -50,20 +51,20 @@ export class Hedges {
     if (target === undefined) return;
     mark('read-hedged');
     this.#left -= 1;
-    hedge.pending = this.#ask(task, hedge, target);
+    hedge.pending = this.#ask(hedge, target);
   }
 
   /** Some members may be out of reach, and nobody knows yet; others may be back. */
   askAllOthers(task: Task, hedge: Hedge): void {
-    for (const target of this.#routes.otherMembersOf(hedge.channel, task.link)) this.#ask(task, hedge, target);
+    for (const target of this.#routes.otherMembersOf(hedge.channel, task.link)) this.#ask(hedge, target);
   }
 
-  #ask(task: Task, { channel, request }: Hedge, { link, node }: Target): PendingRequest {
+  #ask({ channel, request, onAnswer }: Hedge, { link, node }: Target): PendingRequest {
     return link.request({ type: 'group', forward: false, request }, (answer) => {
       // What this one does not know the first one may.
-      if (answer.type !== 'reply' || (answer.body.type !== 'value' && answer.body.type !== 'page')) return;
+      if (answer.type !== 'reply' || !isReadReply(answer.body)) return;
       channel.reader = node;
-      this.#onAnswer(task, channel, node, answer);
+      onAnswer(node, answer);
     });
   }
 }

@@ -343,6 +343,8 @@ function groupLed(body: RequestBody): GroupId | undefined {
 
 /** About how long a request is. */
 function requestBytes(body: RequestBody): number {
-  if (body.type !== 'group' || body.request.type !== 'execute') return 64;
-  return 64 + body.request.commands.weight;
+  if (body.type !== 'group') return 64;
+  const { request } = body;
+  if (request.type === 'execute') return 64 + request.commands.weight;
+  return 64 + ('query' in request && request.query.type === 'gets' ? request.query.bytes.length : 0);
 }

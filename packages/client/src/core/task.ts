@@ -1,5 +1,5 @@
 /**
- * What is under way, and how far it has come. A call is what one caller waits for; a task is what is routed, timed and tried again: a read, or a block of commands.
+ * What is under way, and how far it has come. A call is what one caller waits for; a task is what is routed, timed and tried again: a block of commands, one of gets, or a page.
  */
 import type {
   Command,
@@ -14,7 +14,7 @@ import type {
   Version,
 } from '@kvorum/common';
 import { groupOfKey, isQuery, routingKey } from '@kvorum/common';
-import type { Block } from './batcher.ts';
+import type { Block } from './blocks.ts';
 import type { GroupChannel } from './group-channel.ts';
 import type { Hedge } from './hedges.ts';
 import type { Fallback, Freshness } from './levels.ts';
@@ -31,7 +31,7 @@ export type OperationResult =
   | { readonly type: 'result'; readonly result: CommandResult; readonly served: Served; readonly fellBack?: undefined }
   | (Extract<GroupReply, { type: 'value' | 'page' }> & {
       /** Who was asked could not serve the level: the leader answered instead, or a member with what it had. */
-      readonly fellBack?: FellBack;
+      readonly fellBack?: FellBack | undefined;
     });
 
 /** Takes the result, or why there is none, and the group that was asked. */
@@ -39,7 +39,7 @@ export type Done = (outcome: OperationResult | KvorumError, group: GroupId) => v
 
 export interface Call {
   readonly operation: Operation;
-  /** What its command counts against limits; 0 for a read. */
+  /** What it counts against limits. */
   readonly weight: number;
   /** Undefined once it was called. */
   done: Done | undefined;
@@ -99,7 +99,16 @@ export function isOpen({ done }: Call): boolean {
   return done !== undefined;
 }
 
-/** The read, or the first of the commands. */
+/** Those of them that are. */
+export function openOf(calls: readonly Call[]): readonly Call[] {
+  return calls.every(isOpen) ? calls : calls.filter(isOpen);
+}
+
+export function isUnderWay({ open }: Task): boolean {
+  return open > 0;
+}
+
+/** The first one: the others are of the same group, and read or write as it does. */
 export function operationOf({ calls }: Task): Operation {
   return (calls[0] as Call).operation;
 }

@@ -1,6 +1,6 @@
 import { ManualClock } from '@kvorum/testing';
 import { describe, expect, it } from 'vitest';
-import type { Block } from '../../src/core/batcher.ts';
+import type { Block } from '../../src/core/blocks.ts';
 import { Batcher } from '../../src/core/batcher.ts';
 import { defaultClientTimings } from '../../src/core/timings.ts';
 
@@ -14,9 +14,8 @@ class Rig {
     for (let n = 0; n < count; n += 1)
       this.batcher.add(
         { operation, weight, done: undefined, task: undefined, sequence: 0 },
-        group,
+        { group, blockBytesMax: bytesMax },
         deadlineMs,
-        bytesMax,
       );
     return this;
   }

@@ -9,7 +9,16 @@ import type {
   Layout,
   ReplyBody,
 } from '@kvorum/common';
-import { decodeCommands, decodeRequests, decodeUtf8, encodeReplies, encodeUtf8, KvorumError } from '@kvorum/common';
+import {
+  decodeCommands,
+  decodeRequests,
+  decodeUtf8,
+  encodeReplies,
+  encodeUtf8,
+  getBytes,
+  KvorumError,
+  operationsIn,
+} from '@kvorum/common';
 import { describe, expect, it } from 'vitest';
 import type { Freshness, Seen } from '../../src/core/index.ts';
 import { ClientCore, defaultClientTimings } from '../../src/core/index.ts';
@@ -145,8 +154,10 @@ function refused(code: 'unavailable' | 'not-leader', leader: number): ReplyBody 
   return { type: 'refused', code, message: 'an election', leader, epoch: 0 };
 }
 
-function served(node: number): ReplyBody {
-  return { type: 'value', found: undefined, served: { node, ballot: 1, revision: 1 } };
+function served(node: number, gets = 1): ReplyBody {
+  const by = { node, ballot: 1, revision: 1 };
+  if (gets === 1) return { type: 'value', found: undefined, served: by };
+  return { type: 'values', found: Array.from({ length: gets }, () => undefined), served: by };
 }
 
 it('follows a hint to a new leader at once, also after it has paused', () => {
@@ -212,9 +223,9 @@ it('goes elsewhere once a node has been silent for a second, also with what it h
   const clock = new ManualClock();
   let left = 2;
   const { core } = answering(clock, [1, 2], (node, request) => {
-    if (node === 2) return served(2);
+    if (node === 2) return served(2, operationsIn(request));
     // It answers the first and the last.
-    const isLast = request.type === 'read' && request.query.key.length === 4;
+    const isLast = request.type === 'read' && request.query.type === 'get' && request.query.key.length === 4;
     left -= 1;
     return left === 1 || isLast ? served(1) : undefined;
   });
@@ -534,7 +545,7 @@ it('keeps what is too much for its window to itself, and says in time that it wa
     return undefined;
   });
   const outcomes: unknown[] = [];
-  const room = defaultClientTimings.windowBytes / 2 / 768;
+  const room = Math.floor(defaultClientTimings.windowBytes / 2 / (768 + getBytes(encodeUtf8('k'))));
   for (let i = 0; i < room + 5; i += 1) {
     core.submit({ type: 'get', key: encodeUtf8('k') }, 900, (outcome) => outcomes.push(outcome));
   }
@@ -630,5 +641,82 @@ describe('the commands of a block', () => {
     clock.advance(10);
     expect(asked).toHaveLength(1);
     expect(ended.slice(3)).toEqual(['d cancelled not-applied', 'e closed not-applied']);
+  });
+});
+
+describe('the gets of a turn', () => {
+  /** Returns how many each request had, and what became of each. */
+  function ask(levels: readonly (Freshness | undefined)[], answer: (gets: number) => ReplyBody, protocol = 'raft') {
+    const clock = new ManualClock();
+    const requests: number[] = [];
+    const note = (_: number, request: GroupRequest): ReplyBody => {
+      requests.push(operationsIn(request));
+      return answer(operationsIn(request));
+    };
+    const { core } = answering(clock, [1], note, { protocol });
+    core.whenReady(100, () => undefined);
+    clock.advance(100);
+    const outcomes: string[] = [];
+    for (const level of levels)
+      core.submit(
+        { type: 'get', key: encodeUtf8('k') },
+        1000,
+        (outcome) => outcomes.push(outcome instanceof KvorumError ? outcome.code : outcome.type),
+        level,
+      );
+    clock.advance(0);
+    return { requests, outcomes };
+  }
+  const four = [undefined, undefined, undefined, undefined];
+  const values = four.map(() => 'value');
+  const all = (gets: number): ReplyBody => served(1, gets);
+
+  it('are one request, where one member leads', () => {
+    expect(ask(four, all)).toEqual({ requests: [4], outcomes: values });
+    expect(ask(four, all, 'abd')).toEqual({ requests: [1, 1, 1, 1], outcomes: values });
+  });
+
+  it('travel together only if they ask the same of a member', () => {
+    const levels: (Freshness | undefined)[] = [
+      { level: 'eventual' },
+      undefined,
+      { level: 'session' },
+      { level: 'session', fallback: 'refuse' },
+      { level: 'bounded', ageMsMax: 500 },
+      { level: 'bounded', ageMsMax: 5 },
+      { level: 'bounded', ageMsMax: 5 },
+    ];
+    expect(ask(levels, all).requests).toEqual([1, 1, 1, 1, 1, 2]);
+  });
+
+  it('are asked again at once where the reply had no room for them', () => {
+    expect(ask(four, (gets) => served(1, Math.min(gets, 2)))).toEqual({ requests: [4, 1, 1], outcomes: values });
+  });
+
+  // The pause ended with a second attempt, and the answer to the first was taken for one of an older state.
+  it('are asked again once where a second member answers some of them during a pause', () => {
+    const clock = new ManualClock();
+    const requests: number[] = [];
+    const busy = { type: 'refused', code: 'busy', message: 'full', leader: 0, epoch: 0, retryAfterMs: 250 } as const;
+    const answer = (_: number, request: GroupRequest): ReplyBody => {
+      requests.push(operationsIn(request));
+      return requests.length === 1 ? busy : served(1, Math.min(2, operationsIn(request)));
+    };
+    const { core } = answering(clock, [1, 2], answer, { delayMs: () => (requests.length > 0 ? 400 : 0) });
+    core.whenReady(100, () => undefined);
+    clock.advance(100);
+    const outcomes: unknown[] = [];
+    for (const key of ['a', 'b', 'c'])
+      core.submit({ type: 'get', key: encodeUtf8(key) }, 5000, (outcome) => outcomes.push(outcome), {
+        level: 'session',
+      });
+    clock.advance(850);
+    expect(requests).toEqual([3, 3, 1]);
+    clock.advance(1000);
+    expect(outcomes).toMatchObject([{ type: 'value' }, { type: 'value' }, { type: 'value' }]);
+  });
+
+  it.each([0, 1])('fail where a node gives every request %i values', (count) => {
+    expect(ask(four, () => served(1, count)).outcomes).toEqual(four.map(() => 'bad-request'));
   });
 });

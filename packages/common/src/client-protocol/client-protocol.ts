@@ -7,28 +7,34 @@ import type { Arena } from '../arena.ts';
 import { DecodeError, Reader, Writer } from '../codec.ts';
 import type { CommandBlock } from '../key-value/command-block.ts';
 import { readCommandBlock, writeCommandBlock } from '../key-value/command-block.ts';
-import type { Answer, CommandResult, Problem, Query, Version } from '../key-value/commands.ts';
+import type { Answer, CommandResult, Problem, Query, Version, Versioned } from '../key-value/commands.ts';
 import {
   readCommandResult,
   readFound,
   readKind,
   readPage,
-  readQuery,
   writeCommandResult,
   writeFound,
   writePage,
-  writeQuery,
 } from '../key-value/commands.ts';
+import type { GetBlock } from '../key-value/get-block.ts';
+import { readQueries, writeQueries } from '../key-value/get-block.ts';
 import type { ErrorCode } from '../errors.ts';
 import { errorCodes } from '../errors.ts';
 import type { Address, GroupId, NodeId } from '../ids.ts';
 import type { Layout } from '../layout/layout.ts';
 import { readAddress, readLayout, writeAddress, writeLayout } from '../layout/layout.ts';
-import { COMMANDS_PER_REQUEST_MAX, FRAME_BYTES_MAX, PARTITIONS_MAX, REQUESTS_PER_FRAME_MAX } from '../limits.ts';
+import {
+  COMMANDS_PER_REQUEST_MAX,
+  FRAME_BYTES_MAX,
+  OPERATIONS_PER_FRAME_MAX,
+  PARTITIONS_MAX,
+  REQUESTS_PER_FRAME_MAX,
+} from '../limits.ts';
 
 /** Path and websocket subprotocol; another version of the protocol has another number. */
 export const CLIENT_PATH = '/client';
-export const CLIENT_PROTOCOL_VERSION = 9;
+export const CLIENT_PROTOCOL_VERSION = 10;
 export const CLIENT_SUBPROTOCOL = `kvorum.client.${CLIENT_PROTOCOL_VERSION}`;
 
 /** What a group is asked, by a client or on its behalf by another node. */
@@ -37,7 +43,7 @@ export type GroupRequest =
   | { readonly type: 'open-session'; readonly group: GroupId }
   | ExecuteRequest
   /** A linearizable read, by whoever takes the group's commands. */
-  | { readonly type: 'read'; readonly group: GroupId; readonly query: Query }
+  | { readonly type: 'read'; readonly group: GroupId; readonly query: Query | GetBlock }
   /** A read that any member serves from what it has applied, once that is fresh enough. */
   | LocalRead
   /**
@@ -65,7 +71,7 @@ export interface ExecuteRequest {
 export interface LocalRead {
   readonly type: 'local-read';
   readonly group: GroupId;
-  readonly query: Query;
+  readonly query: Query | GetBlock;
   /** The member must have applied this revision, which its session has seen. Undefined: it belongs to none. */
   readonly floor: Version | undefined;
   /**
@@ -90,6 +96,12 @@ export interface ReadAfter {
 /** Whether it changes nothing, so that it can be asked again elsewhere. */
 export function isRead(request: GroupRequest): boolean {
   return request.type !== 'execute' && request.type !== 'open-session';
+}
+
+/** How many operations it counts as. */
+export function operationsIn(request: GroupRequest): number {
+  if (request.type === 'execute') return request.commands.length;
+  return 'query' in request && request.query.type === 'gets' ? request.query.length : 1;
 }
 
 export type RequestBody =
@@ -135,11 +147,23 @@ export interface Served {
 /** What became of one command: it was executed, or there is a reason why it was not. */
 export type CommandOutcome = CommandResult | ({ readonly type: 'refused' } & Problem);
 
+/** To the first gets of a block, one at least, in their order: it ends where the values become too large, and the others are to be asked again. */
+export interface Values {
+  readonly type: 'values';
+  readonly found: readonly (Versioned | undefined)[];
+}
+
+export type ReadReply = (Answer | Values) & { readonly served: Served };
+
+export function isReadReply(body: ReplyBody): body is ReadReply {
+  return body.type === 'value' || body.type === 'values' || body.type === 'page';
+}
+
 export type GroupReply =
   | { readonly type: 'session'; readonly session: number; readonly served: Served }
   /** To each command of the request, in their order. */
   | { readonly type: 'results'; readonly results: readonly CommandOutcome[]; readonly served: Served }
-  | (Answer & { readonly served: Served })
+  | ReadReply
   /** To a request of that type: it is in `served`. */
   | { readonly type: 'revision'; readonly served: Served }
   /** `leader` is a hint with not-leader, `epoch` the node's layout epoch with wrong-group; 0 for none. */
@@ -221,6 +245,7 @@ const replyKinds = [
   'checked-in',
   'revision',
   'page',
+  'values',
 ] as const;
 const checkInKinds = ['forming', 'member', 'spare', 'elsewhere', 'rejected', 'not-yet'] as const;
 
@@ -237,6 +262,7 @@ export function encodeRequests(requests: readonly Request[], arena?: Arena): Uin
 export function decodeRequests(frame: Uint8Array): Request[] {
   const reader = new Reader(frame);
   const requests: Request[] = [];
+  let operations = 0;
   while (reader.remaining > 0) {
     if (requests.length === REQUESTS_PER_FRAME_MAX) {
       throw new DecodeError(`more than ${REQUESTS_PER_FRAME_MAX} requests in a frame`);
@@ -244,6 +270,9 @@ export function decodeRequests(frame: Uint8Array): Request[] {
     const id = reader.uint();
     const credit = reader.uint(CREDIT_BYTES_MAX);
     const body = readRequestBody(reader);
+    if (body.type === 'group') operations += operationsIn(body.request);
+    if (operations > OPERATIONS_PER_FRAME_MAX)
+      throw new DecodeError(`more than ${OPERATIONS_PER_FRAME_MAX} operations in a frame`);
     requests.push(credit === 0 ? { id, body } : { id, body, credit });
   }
   return requests;
@@ -313,14 +342,14 @@ export function writeGroupRequest(writer: Writer, request: GroupRequest): void {
       writeCommandBlock(writer, request.commands);
       return;
     case 'read':
-      writeQuery(writer, request.query);
+      writeQueries(writer, request.query);
       return;
     case 'local-read':
       writeOptionalUint(writer, request.floor);
       writeOptionalUint(writer, request.ageMsMax);
       writeOptionalUint(writer, request.after?.revision);
       if (request.after !== undefined) writer.bool(request.after.inOneOrder);
-      writeQuery(writer, request.query);
+      writeQueries(writer, request.query);
       return;
   }
 }
@@ -343,13 +372,13 @@ export function readGroupRequest(reader: Reader): GroupRequest {
         commands: readCommandBlock(reader),
       };
     case 'read':
-      return { type, group, query: readQuery(reader) };
+      return { type, group, query: readQueries(reader) };
     case 'local-read': {
       const floor = readOptionalUint(reader);
       const ageMsMax = readOptionalUint(reader, AGE_MS_MAX);
       const revision = readOptionalUint(reader);
       const after = revision === undefined ? undefined : { revision, inOneOrder: reader.bool() };
-      return { type, group, floor, ageMsMax, after, query: readQuery(reader) };
+      return { type, group, floor, ageMsMax, after, query: readQueries(reader) };
     }
   }
 }
@@ -418,6 +447,9 @@ export function writeGroupReply(writer: Writer, reply: GroupReply): void {
       writeFound(writer, reply.found);
       writeServed(writer, reply.served);
       return;
+    case 'values':
+      writeServed(writer.list(reply.found, writeFound), reply.served);
+      return;
     case 'page':
       writePage(writer, reply);
       writeServed(writer, reply.served);
@@ -449,6 +481,8 @@ function readReplyBody(reader: Reader): ReplyBody {
       return { type, results: readOutcomes(reader), served: readServed(reader) };
     case 'value':
       return { type, found: readFound(reader), served: readServed(reader) };
+    case 'values':
+      return { type, found: reader.list(COMMANDS_PER_REQUEST_MAX, readFound), served: readServed(reader) };
     case 'page':
       return { type, ...readPage(reader), served: readServed(reader) };
     case 'revision':

@@ -42,8 +42,8 @@ export interface PageEntry {
   readonly value: Uint8Array | undefined;
 }
 
-/** The records of a group with their keys in order. */
-export interface OrderedRecords extends Records {
+/** The records of a group with their keys in order, as a query meets them. */
+export interface OrderedRecords extends Pick<Records, 'get'> {
   /** Those of the range, the last one first if it is `reverse`. */
   inOrder(range: KeyRange, reverse: boolean): Iterable<{ readonly key: Uint8Array } & Versioned>;
 }
@@ -329,10 +329,8 @@ export class CommandSpan {
   }
 
   /** Whether its size alone shows that it has no {@link operationProblem}. */
-  fits({ keyBytesMax, valueBytesMax }: KeyLimits): boolean {
-    return (
-      this.keyEnd > this.keyStart && this.keyEnd - this.keyStart <= keyBytesMax && this.valueBytes <= valueBytesMax
-    );
+  fits(limits: KeyLimits): boolean {
+    return sizeProblem(this.keyEnd - this.keyStart, this.valueBytes, limits) === undefined;
   }
 
   /** Its {@link commandBytes}. */
@@ -379,17 +377,17 @@ export function rangeEndBytesMax({ keyBytesMax }: Pick<Limits, 'keyBytesMax'>): 
 
 /** What is wrong with it before anyone looks at the data; undefined for nothing. */
 export function operationProblem(operation: Command | Query, limits: KeyLimits): Problem | undefined {
-  const { key } = operation;
   const definition = definitionOfOperation(operation);
   if (definition.range !== undefined) return definition.range(operation, limits);
-  if (key.length === 0) return { code: 'bad-request', message: 'the key is empty' };
-  if (key.length > limits.keyBytesMax) return tooLarge('key', key.length, limits.keyBytesMax);
-  for (const value of definition.values(operation)) {
-    if (value !== undefined && value.length > limits.valueBytesMax) {
-      return tooLarge('value', value.length, limits.valueBytesMax);
-    }
-  }
-  return undefined;
+  const lengths = definition.values(operation).map((value) => value?.length ?? 0);
+  return sizeProblem(operation.key.length, Math.max(0, ...lengths), limits);
+}
+
+/** What is wrong with a key and a value of so many bytes; undefined for nothing. */
+export function sizeProblem(keyBytes: number, valueBytes: number, limits: KeyLimits): Problem | undefined {
+  if (keyBytes === 0) return { code: 'bad-request', message: 'the key is empty' };
+  if (keyBytes > limits.keyBytesMax) return tooLarge('key', keyBytes, limits.keyBytesMax);
+  return valueBytes > limits.valueBytesMax ? tooLarge('value', valueBytes, limits.valueBytesMax) : undefined;
 }
 
 export function writeCommandResult(writer: Writer, result: CommandResult): void {

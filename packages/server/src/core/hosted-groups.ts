@@ -110,6 +110,8 @@ export class HostedGroups {
   #answers: HeartbeatAnswers = new Map();
   /** What heartbeats say of this node, as of its last round. */
   #reaches: readonly NodeId[] = [];
+  /** Those that it shares a group with. */
+  #partners: readonly NodeId[] = [];
   /** To be called when a round ends and this node leads nothing that others could take over. */
   #onHandedOver: (() => void) | undefined;
   #isDiskStalled = false;
@@ -159,7 +161,10 @@ export class HostedGroups {
       layout: () => this.#layout,
       replica: (group) => this.#replicas.get(group),
       isLayoutChange: (request) => isLayoutChange(request, this.#layout.clusterId),
-      onForward: (reason) => options.measures.forwards[reason].add(1),
+      onForward: (reason, to) => {
+        options.measures.forwards[reason].add(1);
+        this.#heartbeats.need(to);
+      },
       onRedirect: (reason) => options.measures.redirects[reason].add(1),
     });
     const host = {
@@ -329,7 +334,10 @@ export class HostedGroups {
 
   #connect(layout: Layout): void {
     const { peers, partners } = reconcile(this.#hosted(), layout, this.self);
-    const distant = peers.map(({ id }) => id).filter((id) => !partners.includes(id));
+    const others = peers.map(({ id }) => id).filter((id) => !partners.includes(id));
+    this.#partners = partners;
+    // Each node begins behind itself, so that not all ask the same one.
+    const distant = [...others.filter((id) => id > this.self), ...others.filter((id) => id < this.self)];
     this.#heartbeats.setPeers(partners, distant);
     this.#ports.transport.setPeers(this.self, layout.clusterId, peers, {
       onFrame: (from, frame) => this.#onFrame(from, frame),
@@ -482,7 +490,8 @@ export class HostedGroups {
     this.#answers = answers;
     // Nobody gives a group to a node that reaches nobody, nor any other node's place away.
     const isUnable = stalled || this.#preferredLeaders.isLeaving || this.#isCatchingUp();
-    this.#reaches = isUnable ? [] : [...answers.keys()];
+    const reached = [this.self, ...this.#partners.filter((node) => answers.has(node))];
+    this.#reaches = isUnable || answers.size === 0 ? [] : reached;
     const nowMs = this.#ports.clock.monotonicMs();
     const roundSeconds = (nowMs - this.#lastRoundMs) / 1000;
     this.#lastRoundMs = nowMs;
@@ -656,6 +665,7 @@ export class HostedGroups {
     const never = whyNoLearner(layout, lost, this.#options.protocols);
     if (never !== undefined)
       return { type: 'rejected', reason: `no other node can take the place of ${name}: ${never}` };
+    for (const member of groupsOf(layout, lost).flatMap(({ members }) => members)) this.#heartbeats.need(member);
     // Who stands still for a moment is not lost.
     const { lostAfterMs } = this.#options.settings.timings;
     if (this.#heartbeats.missedForMs(lost) < lostAfterMs) {

@@ -68,6 +68,7 @@ import { otherProtocol, protocolOf, unknownProtocol, UnknownProtocol } from './r
 import type { ClientLink, Responder } from './requests/gateway.ts';
 import { Gateway } from './requests/gateway.ts';
 import { KeyValueMachine } from './state/key-value/key-value-machine.ts';
+import { RecordCache } from './state/key-value/record-cache.ts';
 import type { StateMachineFactory } from './state/state-machine.ts';
 import type { NodeRecord, NodeRecords } from './storage/storage-ports.ts';
 
@@ -655,6 +656,7 @@ export class Node {
     if (this.#state.type === 'stopping') return;
     const { node: self, incarnation, instance } = this.#identity;
     const { address, createMachine } = this.#options;
+    const cache = new RecordCache(this.#settings.limits.recordCacheBytes);
     const groups = new HostedGroups(this.#ports, this.#loop, {
       self,
       incarnation,
@@ -664,7 +666,7 @@ export class Node {
       settings: this.#settings,
       protocols: this.#protocols,
       measures: this.#measures,
-      createMachine: createMachine ?? ((group, storage) => new KeyValueMachine(group, storage)),
+      createMachine: createMachine ?? ((group, storage) => new KeyValueMachine(group, storage, cache)),
       onLayout: (newer, done) => this.#persist([layoutRecord(newer)], done),
       peerCommits: this.#peerCommits,
       learning: this.#lost.learning,

@@ -43,7 +43,7 @@ export type PeerMessage =
       readonly number: number;
       /** Of the sender's layout. */
       readonly epoch: number;
-      /** Whom the sender would reach if it led: who answered in its last round; nobody while its disk does not finish its writes. */
+      /** Whom the sender would reach if it led: itself, and who of its groups answered in its last round; nobody while its disk does not finish its writes. */
       readonly reaches: readonly NodeId[];
       readonly groups: readonly GroupHeartbeat[];
     }

@@ -420,3 +420,23 @@ describe('peer transport on websockets', () => {
     expect(two.heard).toEqual([]);
   });
 });
+
+it('on websockets keeps a link that is seldom used, however long nothing comes', async () => {
+  vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
+  const rig = new RealRig();
+  onTestFinished(() => rig.close().then(() => void vi.useRealTimers()));
+  const [one, two] = (await rig.start(2)) as [RealEnd, RealEnd];
+  let [links, frames] = [0, 0];
+  const handlers = { onFrame: () => (frames += 1), onLinked: () => (links += 1), onEnded: () => undefined };
+  // Only one of them knows where the other is, so that there is one link from the start.
+  two.transport.setPeers(2, 'c0ffee', [{ id: 1, address: { host: '127.0.0.1', port: 1 } }], handlers);
+  one.transport.setPeers(1, 'c0ffee', [{ id: 2, address: two.address }], handlers);
+  await rig.until(() => links === 2);
+  // An answer, and much later a question.
+  for (const sent of [1, 2]) {
+    one.transport.send(2, Uint8Array.of(sent));
+    await rig.until(() => frames === sent);
+    vi.advanceTimersByTime(60_000);
+  }
+  expect([links, two.open.length]).toEqual([2, 1]);
+});

@@ -23,6 +23,7 @@ import type {
 import type { ReplicaHost } from '../../src/core/replication/group-replica.ts';
 import { GroupReplica } from '../../src/core/replication/group-replica.ts';
 import { KeyValueMachine } from '../../src/core/state/key-value/key-value-machine.ts';
+import { RecordCache } from '../../src/core/state/key-value/record-cache.ts';
 
 export const b = encodeUtf8;
 export const text = decodeUtf8;
@@ -145,7 +146,7 @@ export const seatOf = (group: GroupId, part: Partial<ReplicaSeat> = {}): Replica
   metrics: new MetricsRegistry(),
   logStorage: new MemoryLogStorage(),
   stateStorage: new MemoryStateStorage(),
-  createMachine: (id, storage) => new KeyValueMachine(id, storage),
+  createMachine: (id, storage) => new KeyValueMachine(id, storage, new RecordCache(4096)),
   clock: { monotonicMs: () => 0 },
   awaited: () => undefined,
   ...part,

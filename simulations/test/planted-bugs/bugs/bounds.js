@@ -99,8 +99,8 @@ export const boundBugs = [
       replace: 'if (false)',
     },
     {
-      at: 'LogReplica.#hasRoomForRead',
-      find: 'if (this.#pendingReads + this.#localReads.length < this.#limits.pendingReadsPerGroupMax)',
+      at: 'LogReplica.#admitRead',
+      find: 'if (this.#pendingReads < this.#limits.pendingReadsPerGroupMax)',
       replace: '',
     },
   ),
@@ -111,9 +111,9 @@ export const boundBugs = [
     'nobody knows whether they were applied',
     'client',
     {
-      at: 'ClientCore.#onRefused',
-      find: "this.#retry(task, channel, refused.message, 'alone', refused.retryAfterMs);",
-      replace: "task.maybeApplied = true;\nthis.#fail(task, 'outcome-unknown', refused.message);",
+      at: 'Retries.onRefused',
+      find: "this.retry(task, channel, refused.message, 'alone', refused.retryAfterMs);",
+      replace: "task.maybeApplied = true;\nthis.#tasks.fail(task, 'outcome-unknown', refused.message);",
     },
   ),
   late(

@@ -9,10 +9,10 @@ export const deadlineBugs = [
     scenario: 'chaos-5',
     edits: [
       {
-        at: 'ClientCore.#retry',
+        at: 'Retries.retry',
         find: 'task.lastTrouble = trouble;',
         replace:
-          "if (task.maybeApplied) return this.#fail(task, 'outcome-unknown', trouble);\ntask.lastTrouble = trouble;",
+          "if (task.maybeApplied) return this.#tasks.fail(task, 'outcome-unknown', trouble);\ntask.lastTrouble = trouble;",
       },
     ],
   },
@@ -25,7 +25,7 @@ export const deadlineBugs = [
     hard: 'nodes must name each other as the leader again and again while an operation lasts; tests of the client do not end with it',
     edits: [
       {
-        at: 'ClientCore.#retryAtOnce',
+        at: 'Retries.#retryAtOnce',
         find: 'task.atOnce >= this.#ports.timings.attemptsAtOnceMax',
         replace: 'false',
       },
@@ -39,7 +39,7 @@ export const deadlineBugs = [
     scenario: 'chaos-3',
     edits: [
       {
-        at: 'ClientCore.#retry',
+        at: 'Retries.retry',
         find: 'backoffMs(this.#ports, task.attempts, hintMs)',
         replace: '0.1',
       },
@@ -53,7 +53,7 @@ export const deadlineBugs = [
     scenario: 'chaos-limits',
     edits: [
       {
-        at: 'ClientCore.#retry',
+        at: 'Retries.retry',
         find: 'backoffMs(this.#ports, task.attempts, hintMs)',
         replace: '1',
       },
@@ -67,7 +67,7 @@ export const deadlineBugs = [
     scenario: 'chaos-3',
     edits: [
       {
-        at: 'ClientCore.#start',
+        at: 'Tasks.add',
         find: 'deadlineMs: now + timeoutMs,',
         replace: 'deadlineMs: now + Math.max(timeoutMs, 1000),',
       },
@@ -123,9 +123,10 @@ export const deadlineBugs = [
     scenario: 'chaos-3',
     edits: [
       {
-        at: 'ClientCore.#retry',
+        at: 'Retries.retry',
         find: 'task.lastTrouble = trouble;',
-        replace: 'task.lastTrouble = trouble; if (task.attempts >= 5) { this.#timeOut(task); return; }',
+        replace:
+          'task.lastTrouble = trouble; if (task.attempts >= 5) { this.#tasks.fail(task, task.maybeApplied ? "timeout" : "unavailable", trouble); return; }',
       },
     ],
   },
@@ -137,9 +138,9 @@ export const deadlineBugs = [
     scenario: 'chaos-3',
     edits: [
       {
-        at: 'ClientCore.#onRefused',
-        find: "this.#retry(task, channel, refused.message, 'alone', refused.retryAfterMs);",
-        replace: 'this.#fail(task, refused.code, refused.message);',
+        at: 'Retries.onRefused',
+        find: "this.retry(task, channel, refused.message, 'alone', refused.retryAfterMs);",
+        replace: 'this.#tasks.fail(task, refused.code, refused.message);',
       },
     ],
   },
@@ -151,9 +152,9 @@ export const deadlineBugs = [
     scenario: 'exactly-once-counter',
     edits: [
       {
-        at: 'ClientCore.#onRefused',
+        at: 'Retries.onRefused',
         find: 'channel.sessionLost(); this.#retryAtOnce(task, channel, refused.message); return;',
-        replace: 'channel.sessionLost(); this.#fail(task, refused.code, refused.message); return;',
+        replace: 'channel.sessionLost(); this.#tasks.fail(task, refused.code, refused.message); return;',
       },
     ],
   },

@@ -252,7 +252,7 @@ export const levelBugs = [
     scenario: 'pages-3',
     edits: [
       {
-        at: 'KeyValueMachine.inOrder',
+        at: 'KeyValueMachine.#inOrder',
         find: 'this.#flushing?.inOrder(start, end, reverse) ?? []',
         replace: '[]',
       },
@@ -266,7 +266,7 @@ export const levelBugs = [
     scenario: 'pages-3',
     edits: [
       {
-        at: 'KeyValueMachine.inOrder',
+        at: 'KeyValueMachine.#inOrder',
         find: 'merged(changes, ',
         replace: 'merged([...changes].filter(([, found]) => found !== undefined), ',
       },

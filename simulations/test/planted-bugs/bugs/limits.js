@@ -9,9 +9,9 @@ export const limitBugs = [
     scenario: 'chaos-limits',
     edits: [
       {
-        at: 'operationProblem',
-        find: 'value.length > limits.valueBytesMax',
-        replace: 'value.length >= limits.valueBytesMax',
+        at: 'sizeProblem',
+        find: 'valueBytes > limits.valueBytesMax',
+        replace: 'valueBytes >= limits.valueBytesMax',
       },
     ],
   },
@@ -23,9 +23,9 @@ export const limitBugs = [
     scenario: 'chaos-limits',
     edits: [
       {
-        at: 'operationProblem',
-        find: 'key.length > limits.keyBytesMax',
-        replace: 'key.length > limits.keyBytesMax + 1',
+        at: 'sizeProblem',
+        find: 'keyBytes > limits.keyBytesMax',
+        replace: 'keyBytes > limits.keyBytesMax + 1',
       },
     ],
   },

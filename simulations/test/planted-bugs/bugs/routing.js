@@ -192,10 +192,10 @@ export const routingBugs = [
         replace: 'task.place = {',
       },
       {
-        at: 'ClientCore.#retry',
+        at: 'Retries.retry',
         find: 'task.atOnce = 0;',
         replace:
-          'task.atOnce = 0; for (const call of task.calls.filter(isOpen)) task.place?.channel.settle(task.place.session, call.sequence); task.place = undefined;',
+          'task.atOnce = 0; for (const call of task.calls.filter(({ done }) => done)) task.place?.channel.settle(task.place.session, call.sequence); task.place = undefined;',
       },
     ],
   },
@@ -226,7 +226,7 @@ export const routingBugs = [
     scenario: 'chaos-3',
     edits: [
       {
-        at: 'ClientCore.#onRefused',
+        at: 'Retries.onRefused',
         find: "case 'outcome-unknown': task.maybeApplied = true;",
         replace: "case 'outcome-unknown':",
       },
@@ -238,7 +238,7 @@ export const routingBugs = [
     area: 'client',
     wrong: 'The client takes a request whose connection broke after it left for one that was not applied.',
     scenario: 'chaos-3',
-    edits: [{ at: 'ClientCore.#onLost', find: 'task.maybeApplied ||= answer.sent;', replace: '' }],
+    edits: [{ at: 'Retries.onLost', find: 'task.maybeApplied ||= answer.sent;', replace: '' }],
   },
   {
     name: 'callers-drift-apart',
@@ -263,6 +263,36 @@ export const routingBugs = [
     wrong: 'All commands of a block fail for what is wrong with one.',
     scenario: 'many-callers',
     edits: [{ at: 'ClientCore.#onBlockAnswer', find: 'calls.length > 1', replace: 'false' }],
+  },
+  {
+    name: 'values-of-its-neighbours',
+    breaks: 'safety',
+    area: 'client',
+    wrong: 'Where a get of a block is cancelled, those behind it are given the values before theirs.',
+    scenario: 'many-readers',
+    edits: [
+      {
+        at: 'ClientCore.#onAnswer',
+        find: 'const { found, served } = body;',
+        replace: 'const { found, served } = body; calls = openOf(calls);',
+      },
+    ],
+  },
+  {
+    name: 'cut-short-means-absent',
+    breaks: 'safety',
+    area: 'client',
+    wrong: 'Keys that the reply to a block had no room for are said to be absent.',
+    scenario: 'many-readers',
+    edits: [{ at: 'ClientCore.#onAnswer', find: 'Math.min(calls.length, found.length)', replace: 'calls.length' }],
+  },
+  {
+    name: 'block-refused-for-one-get',
+    breaks: 'liveness',
+    area: 'client',
+    wrong: 'All gets of a block fail for what is wrong with one.',
+    scenario: 'many-readers',
+    edits: [{ at: 'ClientCore.#onAnswer', find: 'ABOUT_ONE.has(body.code)', replace: 'false' }],
   },
   {
     name: 'results-of-its-neighbours',

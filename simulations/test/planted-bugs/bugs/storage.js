@@ -210,6 +210,14 @@ export const storageBugs = [
     ],
   },
   {
+    name: 'cache-keeps-what-is-flushed',
+    breaks: 'safety',
+    area: 'storage',
+    wrong: 'A record stays in the cache when a flush writes another one.',
+    scenario: 'many-readers',
+    edits: [{ at: 'KeyValueMachine.startFlush', find: 'owner !== undefined', replace: 'false' }],
+  },
+  {
     name: 'flush-hides-its-values',
     breaks: 'safety',
     area: 'storage',
@@ -217,7 +225,7 @@ export const storageBugs = [
     scenario: 'steady-load',
     edits: [
       {
-        at: 'KeyValueMachine.get',
+        at: 'KeyValueMachine.#changeOf',
         find: ' ?? this.#flushing?.get(key)',
         replace: '',
       },
@@ -231,9 +239,9 @@ export const storageBugs = [
     scenario: 'steady-load',
     edits: [
       {
-        at: 'KeyValueMachine.get',
-        find: 'if (change !== undefined)',
-        replace: 'if (change?.found !== undefined)',
+        at: 'KeyValueMachine.#changeOf',
+        find: 'return this.#overlay.get(key) ?? this.#flushing?.get(key);',
+        replace: 'const change = this.#overlay.get(key) ?? this.#flushing?.get(key); return change?.found && change;',
       },
     ],
   },

@@ -7,7 +7,7 @@ import { formatAddress, parseAddress } from '@kvorum/common';
 
 export const PEER_PATH = '/peer';
 /** Of the frames between nodes; another version of them has another number. */
-export const PEER_PROTOCOL_VERSION = 8;
+export const PEER_PROTOCOL_VERSION = 9;
 export const PEER_SUBPROTOCOL = `kvorum.peer.${PEER_PROTOCOL_VERSION}`;
 
 const CLUSTER = 'x-kvorum-cluster';

@@ -26,6 +26,8 @@ import { PEER_PATH, PEER_SUBPROTOCOL, peerHeaders, readPeerHeaders } from './pee
 import { readRefusal } from './read-refusal.ts';
 import { sendWhole } from './whole-frame.ts';
 
+const LOOKS_PER_SILENCE = 3;
+
 interface Link {
   readonly id: NodeId;
   address: Address;
@@ -37,7 +39,9 @@ interface Link {
   dialling: WebSocket | undefined;
   redialMs: number;
   redialTimer: NodeJS.Timeout | undefined;
-  heardMs: number;
+  /** How often it was found to be in use since a frame came over it, and whether something was sent since the last look. */
+  silentLooks: number;
+  isInUse: boolean;
   /** There was a connection, and since then nobody has said whether the process has ended. */
   isInDoubt: boolean;
   lastTrouble: string;
@@ -86,7 +90,7 @@ export class WsPeerTransport implements PeerTransport {
   setPeers(self: NodeId, clusterId: string, peers: readonly Peer[], handlers: PeerHandlers): void {
     this.#self = { clusterId, node: self, address: this.#listening };
     this.#handlers = handlers;
-    this.#silenceTimer ??= setInterval(() => this.#dropSilent(), this.#silenceMsMax / 3);
+    this.#silenceTimer ??= setInterval(() => this.#dropSilent(), this.#silenceMsMax / LOOKS_PER_SILENCE);
     for (const [id, link] of this.#links) if (!peers.some((peer) => peer.id === id)) this.#forget(link);
     for (const { id, address } of peers) {
       const link = this.#links.get(id);
@@ -103,7 +107,8 @@ export class WsPeerTransport implements PeerTransport {
         dialling: undefined,
         redialMs: this.#timings.redialMsMin,
         redialTimer: undefined,
-        heardMs: 0,
+        silentLooks: 0,
+        isInUse: false,
         isInDoubt: false,
         lastTrouble: '',
         backlog: this.#metrics.gauge('peer_backlog_bytes', { peer: nodeName(id) }),
@@ -125,6 +130,7 @@ export class WsPeerTransport implements PeerTransport {
   send(to: NodeId, frame: Uint8Array): void {
     const link = this.#links.get(to);
     if (link?.socket?.readyState !== WebSocket.OPEN || link.stream === undefined) return;
+    link.isInUse = true;
     if (link.socket.bufferedAmount > this.#backlogBytesMax) {
       this.#dropped += 1;
       link.dropped.add(1);
@@ -255,7 +261,7 @@ export class WsPeerTransport implements PeerTransport {
     link.stream = stream;
     link.dialler = dialler;
     link.redialMs = this.#timings.redialMsMin;
-    link.heardMs = performance.now();
+    link.silentLooks = 0;
     link.isInDoubt = false;
     link.lastTrouble = '';
     present?.terminate();
@@ -277,7 +283,7 @@ export class WsPeerTransport implements PeerTransport {
       socket.close(1003, 'binary frames only');
       return;
     }
-    link.heardMs = performance.now();
+    link.silentLooks = 0;
     this.#handlers?.onFrame(link.id, data);
   }
 
@@ -300,9 +306,10 @@ export class WsPeerTransport implements PeerTransport {
   }
 
   #dropSilent(): void {
-    const now = performance.now();
     for (const link of this.#links.values()) {
-      if (link.socket !== undefined && now - link.heardMs > this.#silenceMsMax) link.socket.terminate();
+      if (link.isInUse) link.silentLooks += 1;
+      link.isInUse = false;
+      if (link.silentLooks > LOOKS_PER_SILENCE) link.socket?.terminate();
     }
   }
 }

@@ -46,15 +46,12 @@ export class Heartbeats {
     this.#host = host;
     this.#timings = timings;
     const { heartbeatRoundMs, electionTimeoutMs, suspicionFactorMax, suspicionStepMs, calmRounds } = timings;
-    const { peerSilenceRoundsMax } = timings;
     this.#detector = new FailureDetector(peers, {
       delayMs: heartbeatRoundMs,
       delayStepMs: suspicionStepMs,
       delayMsMax: suspicionFactorMax * heartbeatRoundMs,
       calmRounds,
       timeoutMs: electionTimeoutMs,
-      // Links that nothing has come over for so long are given up.
-      distantMs: (peerSilenceRoundsMax * heartbeatRoundMs) / 2,
     });
   }
 
@@ -82,6 +79,11 @@ export class Heartbeats {
   setPeers(peers: readonly NodeId[], distant: readonly NodeId[] = []): void {
     this.#detector.setPeers(peers, distant);
     for (const peer of this.#answers.keys()) if (!this.#detector.knows(peer)) this.#answers.delete(peer);
+  }
+
+  /** It is asked in the next round, also if it is distant. */
+  need(peer: NodeId): void {
+    this.#detector.need(peer);
   }
 
   get delayMs(): number {

@@ -6,7 +6,7 @@
  * the replica is closed.
  */
 import type { GroupId, GroupReply, GroupRequest, LogFields, NodeId, Writer } from '@kvorum/common';
-import { isRead, NumberMap } from '@kvorum/common';
+import { isRead, NumberMap, operationsIn } from '@kvorum/common';
 import type { Term } from '@kvorum/consensus';
 import { noAnswer } from '../replies.ts';
 import type {
@@ -105,7 +105,7 @@ export class GroupReplica {
   }
 
   submit(request: GroupRequest, waiter: Waiter): void {
-    this.#operations += request.type === 'execute' ? request.commands.length : 1;
+    this.#operations += operationsIn(request);
     this.#lastTicket += 1;
     const ticket = this.#lastTicket;
     this.#waiting.set(ticket, { waiter, request });

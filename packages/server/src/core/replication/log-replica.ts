@@ -8,6 +8,7 @@
  */
 import type {
   Answer,
+  GetBlock,
   GroupReply,
   GroupRequest,
   Histogram,
@@ -16,11 +17,22 @@ import type {
   NodeId,
   PageEntry,
   Query,
+  ReadReply,
   Served,
   Version,
+  Versioned,
   Writer,
 } from '@kvorum/common';
-import { Arena, decodeAll, DecodeError, NumberMap, operationTypes, PAGE_BYTES_MAX } from '@kvorum/common';
+import {
+  Arena,
+  decodeAll,
+  DecodeError,
+  GetCursor,
+  NumberMap,
+  operationsIn,
+  operationTypes,
+  PAGE_BYTES_MAX,
+} from '@kvorum/common';
 import type { Effects, Input, LogCodec, LogEvent, LogTypes, ReplicatedLog, Term } from '@kvorum/consensus';
 import { entryBytes, invariant } from '@kvorum/consensus';
 import { mark } from '../marks.ts';
@@ -57,17 +69,22 @@ export const logTraits: Traits = {
 /** Why nobody can tell what became of a command. */
 const MOVED = 'leadership moved';
 
+interface Read {
+  readonly ticket: number;
+  /** Several for a block of gets. */
+  readonly operations: number;
+}
+
 /** Reads that see what was decided up to a position. */
 interface ReadsToServe {
   readonly index: number;
-  readonly tickets: readonly number[];
+  readonly all: readonly Read[];
   /** So many have their answer. */
   served: number;
 }
 
 /** A read that waits until this replica has applied what it must see. */
-interface WaitingRead {
-  readonly ticket: number;
+interface WaitingRead extends Read {
   readonly floor: Version;
   roundsLeft: number;
 }
@@ -102,12 +119,12 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
   #successor: NodeId = 0;
 
   readonly #proposals: Proposals;
-  /** Reads that were taken and not answered. */
+  /** Operations of the reads that were taken and not answered. */
   #pendingReads = 0;
   /** Those of this step, or that wait until this replica leads. */
-  #readsToAsk: number[] = [];
+  #readsToAsk: Read[] = [];
   /** Those that the log looks for a position for: all of a step together, under a ticket of their own. */
-  readonly #readsAsked = new NumberMap<readonly number[]>();
+  readonly #readsAsked = new NumberMap<readonly Read[]>();
   #lastReads = 0;
   /** Those whose position is known, in order of it. */
   #readsToServe: ReadsToServe[] = [];
@@ -392,18 +409,19 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
   }
 
   #takeRequest(ticket: number, request: GroupRequest): void {
+    const operations = operationsIn(request);
     switch (request.type) {
       case 'revision':
-        if (request.atLeast <= this.#state.applied.revision) this.#takeRead(ticket);
+        if (request.atLeast <= this.#state.applied.revision) this.#takeRead({ ticket, operations });
         else this.#takeWrite(ticket, { type: 'advance', after: request.atLeast });
         return;
       case 'read':
-        this.#takeRead(ticket);
+        this.#takeRead({ ticket, operations });
         return;
       case 'local-read': {
         const { localReadRoundsMax } = this.#seat.settings.timings;
-        if (this.#hasRoomForRead(ticket))
-          this.#localReads.push({ ticket, floor: request.floor ?? 0, roundsLeft: localReadRoundsMax });
+        const read = { ticket, operations, floor: request.floor ?? 0, roundsLeft: localReadRoundsMax };
+        if (this.#admitRead(read)) this.#localReads.push(read);
         return;
       }
       default:
@@ -411,10 +429,8 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
     }
   }
 
-  #takeRead(ticket: number): void {
-    if (!this.#hasRoomForRead(ticket)) return;
-    this.#pendingReads += 1;
-    this.#readsToAsk.push(ticket);
+  #takeRead(read: Read): void {
+    if (this.#admitRead(read)) this.#readsToAsk.push(read);
   }
 
   #takeMessage(from: NodeId, body: Uint8Array): void {
@@ -444,8 +460,11 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
     }
   }
 
-  #hasRoomForRead(ticket: number): boolean {
-    if (this.#pendingReads + this.#localReads.length < this.#limits.pendingReadsPerGroupMax) return true;
+  #admitRead({ ticket, operations }: Read): boolean {
+    if (this.#pendingReads < this.#limits.pendingReadsPerGroupMax) {
+      this.#pendingReads += operations;
+      return true;
+    }
     mark('busy');
     this.#reply(ticket, refusal('busy', `group ${this.#seat.group} has its limit of unanswered reads; try again`));
     return false;
@@ -541,14 +560,10 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
 
   #answerReads(effects: Effects<T>): void {
     for (const outcome of effects.reads) {
-      const tickets = this.#readsAsked.get(outcome.ticket) ?? [];
+      const all = this.#readsAsked.get(outcome.ticket) ?? [];
       this.#readsAsked.delete(outcome.ticket);
-      if ('index' in outcome) {
-        this.#readsToServe.push({ index: outcome.index, tickets, served: 0 });
-      } else {
-        this.#pendingReads -= tickets.length;
-        this.#replyAll(tickets, this.#refuse(outcome.refusal));
-      }
+      if ('index' in outcome) this.#readsToServe.push({ index: outcome.index, all, served: 0 });
+      else for (const read of all) this.#endRead(read, this.#refuse(outcome.refusal));
     }
     while (this.#readsToServe[0] !== undefined && this.#serveReads(this.#readsToServe[0])) this.#readsToServe.shift();
   }
@@ -557,10 +572,9 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
   #serveReads(reads: ReadsToServe): boolean {
     if (reads.index > this.#state.applied.index) return false;
     const served = this.#served();
-    for (; reads.served < reads.tickets.length; reads.served += 1) {
+    for (; reads.served < reads.all.length; reads.served += 1) {
       if (this.#hasReadEnough()) return false;
-      this.#pendingReads -= 1;
-      this.#answerRead(reads.tickets[reads.served] as number, served);
+      this.#answerRead(reads.all[reads.served] as Read, served);
     }
     return true;
   }
@@ -570,9 +584,9 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
     // Its storage may hold another state already.
     if (this.#localReads.length === 0 || this.#state.isBeingReplaced) return;
     const served = this.#served();
-    this.#localReads = this.#localReads.filter(({ ticket, floor }) => {
-      if (floor > served.revision || this.#hasReadEnough()) return true;
-      this.#answerRead(ticket, served);
+    this.#localReads = this.#localReads.filter((read) => {
+      if (read.floor > served.revision || this.#hasReadEnough()) return true;
+      this.#answerRead(read, served);
       return false;
     });
   }
@@ -583,18 +597,37 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
     return true;
   }
 
-  #answerRead(ticket: number, served: Served): void {
-    const request = this.#seat.awaited(ticket);
-    if (request?.type === 'revision') this.#reply(ticket, { type: 'revision', served });
-    if (request?.type !== 'read' && request?.type !== 'local-read') return;
-    const answer = this.#state.query(request.query);
-    if (answer.type === 'value') {
-      this.#readBytes += answer.found?.value.length ?? 0;
-      this.#reply(ticket, { type: 'value', found: answer.found, served });
-    } else {
-      this.#readBytes += PAGE_BYTES_MAX;
-      this.#reply(ticket, { ...answer, served });
+  #answerRead(read: Read, served: Served): void {
+    const request = this.#seat.awaited(read.ticket);
+    if (request === undefined) this.#endRead(read);
+    else this.#endRead(read, 'query' in request ? this.#replyTo(request.query, served) : { type: 'revision', served });
+  }
+
+  #replyTo(query: Query | GetBlock, served: Served): ReadReply {
+    if (query.type !== 'gets') {
+      const answer = this.#read(query);
+      return answer.type === 'value' ? { type: 'value', found: answer.found, served } : { ...answer, served };
     }
+    const found: (Versioned | undefined)[] = [];
+    const enough = this.#readBytes + this.#limits.readBytesPerReplyMax;
+    for (const get = new GetCursor(query); this.#readBytes < enough && get.next();) {
+      const answer = this.#read(get.decode());
+      invariant(answer.type === 'value', 'a get is answered with a value');
+      found.push(answer.found);
+    }
+    return { type: 'values', found, served };
+  }
+
+  #read(query: Query): Answer {
+    const answer = this.#state.query(query);
+    this.#readBytes += answer.type === 'value' ? (answer.found?.value.length ?? 0) : PAGE_BYTES_MAX;
+    return answer;
+  }
+
+  /** Without a reply where nobody waits for one any more. */
+  #endRead({ ticket, operations }: Read, reply?: GroupReply): void {
+    this.#pendingReads -= operations;
+    if (reply !== undefined) this.#reply(ticket, reply);
   }
 
   /** What this replica lacks may be long in coming: others may have it. */
@@ -605,9 +638,9 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
     mark('local-read-behind');
     this.#localReads = this.#localReads.filter(({ roundsLeft }) => roundsLeft > 0);
     const { revision } = this.#state.applied;
-    for (const { ticket, floor } of late) {
-      const message = `this member of group ${this.#seat.group} has applied revision ${revision}, the read needs ${floor}`;
-      this.#reply(ticket, refusal('behind', message));
+    for (const read of late) {
+      const message = `this member of group ${this.#seat.group} has applied revision ${revision}, the read needs ${read.floor}`;
+      this.#endRead(read, refusal('behind', message));
     }
   }
 

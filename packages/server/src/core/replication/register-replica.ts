@@ -210,6 +210,7 @@ export class RegisterReplica<T extends RegisterTypes> implements Replica {
       this.#reply(ticket, refusal('unsupported', `group ${group} has no order of all its commands`));
     } else if (request.type === 'read' || request.type === 'local-read') {
       const { query } = request;
+      invariant(query.type !== 'gets', 'the router gives blocks to logs only');
       const operation: RegisterOperation = {
         key: query.key,
         kind: 'read',

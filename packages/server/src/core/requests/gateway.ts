@@ -12,6 +12,7 @@ import {
   DecodeError,
   decodeRequests,
   FRAME_BYTES_MAX,
+  operationsIn,
   RETRY_AFTER_MS_MAX,
   Writer,
   writeReply,
@@ -50,7 +51,7 @@ export class ClientLink {
   readonly #connection: Connection;
   readonly #backlogBytesMax: number;
   readonly #arena: Arena;
-  /** Requests that were not answered yet; one with several commands counts as so many. */
+  /** Requests that were not answered yet; a block counts as its operations. */
   unanswered = 0;
   /** What their commands weigh. */
   pendingBytes = 0;
@@ -263,9 +264,9 @@ export class Gateway {
     link.unanswered += countOf(body);
     link.pendingBytes += bytes;
     this.#pendingBytes += bytes;
-    // Commands have one reply, whatever is granted.
+    // A block has one reply, whatever is granted.
     const responder =
-      credit === undefined || bytes > 0
+      credit === undefined || bytes > 0 || countOf(body) > 1
         ? new OneReply(this, link, id, body, this.#cameInMs)
         : this.#stream(link, id, credit);
     this.#handler(body, responder);
@@ -355,5 +356,5 @@ function bytesOf(body: RequestBody): number {
 
 /** How many requests it counts as. */
 function countOf(body: RequestBody): number {
-  return body.type === 'group' && body.request.type === 'execute' ? body.request.commands.length : 1;
+  return body.type === 'group' ? operationsIn(body.request) : 1;
 }

@@ -6,13 +6,15 @@ import type {
   CommandOutcome,
   Counter,
   ErrorCode,
+  ExecuteRequest,
   GroupReply,
   GroupRequest,
   Histogram,
   Metrics,
   RequestOperation,
+  Values,
 } from '@kvorum/common';
-import { CommandCursor, requestOperations, requestOutcomes } from '@kvorum/common';
+import { CommandCursor, operationsIn, requestOperations, requestOutcomes } from '@kvorum/common';
 
 type RequestOutcome = (typeof requestOutcomes)[number];
 
@@ -38,12 +40,20 @@ export class RequestMetrics {
     }
   }
 
-  /** Each command of a request counts by itself. */
+  /** Each operation of a request counts by itself. */
   note(request: GroupRequest, reply: GroupReply, tookMs: number): void {
-    if (request.type !== 'execute') {
-      this.#note(operationOf(request), outcomeOf(reply), tookMs, 1);
-      return;
-    }
+    if (request.type === 'execute') this.#noteCommands(request, reply, tookMs);
+    else if (reply.type === 'values') this.#noteGets(reply, tookMs);
+    else this.#note(operationOf(request), outcomeOf(reply), tookMs, operationsIn(request));
+  }
+
+  #noteGets({ found }: Values, tookMs: number): void {
+    const absent = found.filter((each) => each === undefined).length;
+    this.#note('get', 'ok', tookMs, found.length - absent);
+    this.#note('get', 'not_found', tookMs, absent);
+  }
+
+  #noteCommands(request: ExecuteRequest, reply: GroupReply, tookMs: number): void {
     const results = reply.type === 'results' ? reply.results : undefined;
     // Most are like the one before, and are counted with it.
     let run = { type: 'put' as RequestOperation, outcome: 'ok' as RequestOutcome, count: 0 };
@@ -75,7 +85,7 @@ function operationOf(request: Exclude<GroupRequest, { type: 'execute' }>): Reque
       return 'open-session';
     case 'read':
     case 'local-read':
-      return request.query.type;
+      return request.query.type === 'gets' ? 'get' : request.query.type;
     case 'revision':
       return request.type;
   }
@@ -86,11 +96,11 @@ function outcomeOf(reply: GroupReply): RequestOutcome {
     case 'session':
     case 'revision':
     case 'page':
+    case 'values':
+    case 'results':
       return 'ok';
     case 'value':
       return reply.found === undefined ? 'not_found' : 'ok';
-    case 'results':
-      return 'ok';
     case 'refused':
       return refusalOutcome(reply.code);
   }

@@ -9,6 +9,7 @@ import type {
   Clock,
   Command,
   ExecuteRequest,
+  GetBlock,
   GroupId,
   GroupReply,
   GroupRequest,
@@ -23,12 +24,15 @@ import type {
 import {
   COMMAND_BYTES_PER_REQUEST_MAX,
   CommandCursor,
+  GetCursor,
   groupOfKey,
   isRead,
+  isReadReply,
   METADATA_GROUP,
   nodeName,
   operationProblem,
   routingKey,
+  sizeProblem,
 } from '@kvorum/common';
 import { mark } from '../marks.ts';
 import type { PeerMessage } from '../peer-protocol.ts';
@@ -51,8 +55,8 @@ export interface RouterHost {
   send(to: NodeId, message: PeerMessage): void;
   /** Whether a node asks with it for another layout: the only thing that the metadata group is there for. */
   isLayoutChange(request: GroupRequest): boolean;
-  /** For whoever counts. */
-  onForward?(reason: ElsewhereReason): void;
+  /** For whoever counts, or watches who is waited for. */
+  onForward?(reason: ElsewhereReason, to: NodeId): void;
   onRedirect?(reason: ElsewhereReason): void;
 }
 
@@ -198,7 +202,9 @@ export class Router {
     if (request.type === 'revision') return undefined;
     if (request.type === 'open-session') return this.#unsupported(request.group, layout, request.type);
     if (request.type === 'execute') return this.#checkCommands(request, layout);
-    const problem = this.#checkOperation(request.query, request.group, layout);
+    const { query, group } = request;
+    const problem =
+      query.type === 'gets' ? this.#checkGets(query, group, layout) : this.#checkOperation(query, group, layout);
     return request.type === 'local-read' ? (problem ?? this.#notOffered(request, layout)) : problem;
   }
 
@@ -212,16 +218,30 @@ export class Router {
       const problem = this.#checkOperation(command.decode(), group, layout);
       if (problem !== undefined) return problem;
     }
-    if (commands.length === 1) return undefined;
-    const bytes = commands.weight;
+    return commands.length === 1
+      ? undefined
+      : this.#checkBlock('command', commands.length, commands.weight, group, layout);
+  }
+
+  #checkGets(gets: GetBlock, group: GroupId, layout: Layout): GroupReply | undefined {
+    for (const get = new GetCursor(gets); get.next();) {
+      const { keyStart, keyEnd } = get;
+      const fits = sizeProblem(keyEnd - keyStart, 0, this.#host.settings.limits) === undefined;
+      if (!fits || groupOfKey(layout, gets.bytes, keyStart, keyEnd) !== group)
+        return this.#checkOperation(get.decode(), group, layout);
+    }
+    return this.#checkBlock('get', gets.length, gets.bytes.length, group, layout);
+  }
+
+  #checkBlock(what: string, count: number, bytes: number, group: GroupId, layout: Layout): GroupReply | undefined {
     if (bytes > COMMAND_BYTES_PER_REQUEST_MAX) {
-      const message = `the ${commands.length} commands have ${bytes} bytes, the limit of several is ${COMMAND_BYTES_PER_REQUEST_MAX}`;
+      const message = `the ${count} ${what}s have ${bytes} bytes, the limit of several is ${COMMAND_BYTES_PER_REQUEST_MAX}`;
       return refusal('too-large', message);
     }
     // There each is served by itself, and may take its time.
     const protocol = layout.groups[group]?.protocol ?? '';
     if (this.#host.protocols.get(protocol)?.traits.order === 'log') return undefined;
-    return refusal('unsupported', `group ${group} runs ${protocol}, which takes one command in a request`);
+    return refusal('unsupported', `group ${group} runs ${protocol}, which takes one ${what} in a request`);
   }
 
   #checkOperation(operation: Command | Query, group: GroupId, layout: Layout): GroupReply | undefined {
@@ -284,7 +304,7 @@ export class Router {
       waiter.reply(notLeader(request.group, hint));
       return;
     }
-    this.#host.onForward?.(reason);
+    this.#host.onForward?.(reason, target);
     this.#lastForward += 1;
     const id = this.#lastForward;
     const incarnation = this.#host.incarnationOf(target);
@@ -341,7 +361,7 @@ export class Router {
     if (known === undefined) return waiter;
     const ageMs = Math.ceil(this.#msSince(known.asked) * CLOCK_DRIFT);
     const reply = (answer: GroupReply): void => {
-      const isKnown = (answer.type === 'value' || answer.type === 'page') && answer.served.revision >= known.revision;
+      const isKnown = isReadReply(answer) && answer.served.revision >= known.revision;
       waiter.reply(isKnown ? { ...answer, served: { ...answer.served, ageMs } } : answer);
     };
     return { reply, isAbandoned: () => waiter.isAbandoned?.() === true };

@@ -1,5 +1,5 @@
 import type { GroupReply, GroupRequest, Limits, Reader, Settings } from '@kvorum/common';
-import { DecodeError, encodeCommands, MetricsRegistry, settingsWith, Writer } from '@kvorum/common';
+import { DecodeError, encodeCommands, encodeGets, MetricsRegistry, settingsWith, Writer } from '@kvorum/common';
 import type { Effects, Entry, Input, LogTypes, ReplicatedLog } from '@kvorum/consensus';
 import { entryBytes, InvariantViolation } from '@kvorum/consensus';
 import { MemoryLogStorage, MemoryStateStorage } from '@kvorum/testing';
@@ -368,6 +368,33 @@ describe('reads', () => {
     expect([second.outcomes.length, second.again]).toEqual([2, true]);
     const third = rig.step();
     expect([third.outcomes.length, third.again]).toEqual([1, false]);
+  });
+
+  const gets = (rig: Rig, ...keys: string[]): ReplicaInput =>
+    rig.request({ type: 'read', group: 1, query: encodeGets(keys.map(b)) });
+
+  it('of a block have one reply, which ends with the value that fills it', () => {
+    const rig = new Rig({ readBytesPerReplyMax: 6 }).lead();
+    rig.decide();
+    rig.step(rig.put('abc'));
+    confirm(rig, 1);
+    const found = { version: 1, value: b('abc') };
+    expect(rig.step(gets(rig, 'k', 'absent', 'k', 'k'), gets(rig, 'k', 'absent')).outcomes).toMatchObject([
+      { reply: { type: 'values', found: [found, undefined, found] } },
+      { reply: { type: 'values', found: [found, undefined] } },
+    ]);
+  });
+
+  it('of a block count each against the limit, until they are answered or abandoned', () => {
+    const rig = new Rig({ pendingReadsPerGroupMax: 4 }).lead();
+    for (const first of [1, 4]) {
+      confirm(rig, 0);
+      rig.abandoned.add(first);
+      expect(replies(rig.step(gets(rig, 'a', 'b'), gets(rig, 'a', 'b'), rig.read()))).toEqual([
+        [first + 2, 'busy'],
+        [first + 1, 'values'],
+      ]);
+    }
   });
 
   it('above the limit are refused as busy', () => {

@@ -12,6 +12,7 @@ import {
   defaultLimits,
   defaultSettings,
   encodeCommands,
+  encodeGets,
   METADATA_GROUP,
   METADATA_PROTOCOL,
   operationTypes,
@@ -22,7 +23,7 @@ import type { AppliedState } from '../../../src/core/replication/replication-pro
 import type { PeerMessage } from '../../../src/core/index.ts';
 import { Router } from '../../../src/core/requests/router.ts';
 import type { ScriptedReplica } from '../values.ts';
-import { b, keyIn, layoutOf, ScriptedProtocol, scriptedReplica } from '../values.ts';
+import { b, keyIn, layoutOf, ScriptedProtocol, scriptedReplica, text } from '../values.ts';
 
 const whole = layoutOf(4);
 const key = keyIn(whole, 1);
@@ -31,6 +32,7 @@ const read = (group: GroupId = 1, name = key): GroupRequest => ({
   group,
   query: { type: 'get', key: name },
 });
+const gets = (...keys: Uint8Array[]): GroupRequest => ({ type: 'read', group: 1, query: encodeGets(keys) });
 const commands = (...all: readonly Command[]): ExecuteRequest => ({
   type: 'execute',
   group: 1,
@@ -133,6 +135,15 @@ describe('checks', () => {
       commands(...[1, 2].map(() => ({ type: 'put', key, value: new Uint8Array(33_000) }) as const)),
       'too-large',
       /2 commands have 66\d+ bytes/,
+    ],
+    ['gets of which one is of another group', gets(key, keyIn(whole, 2)), 'wrong-group', /not in group 1/],
+    ['gets of which one has no key', gets(key, b('')), 'bad-request', /key is empty/],
+    ['gets of which one is too long', gets(key, b(`{${text(key)}}`.padEnd(1025))), 'too-large', /1025 bytes/],
+    [
+      'gets that are too long together',
+      gets(...Array.from({ length: 70 }, () => b(`{${text(key)}}`.padEnd(1000)))),
+      'too-large',
+      /70 gets have 70140 bytes/,
     ],
     ['an empty key', read(1, b('')), 'bad-request', /key is empty/],
     ['group 0', read(0), 'bad-request', /group 0/],

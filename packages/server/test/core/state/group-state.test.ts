@@ -13,6 +13,7 @@ import { CorruptRecord, checkBatch, encodeBatch, storedApplied, UnknownFormat } 
 import type { AppliedReply } from '../../../src/core/state/group-state.ts';
 import { GroupState, installedRecord, isInstalledRecord } from '../../../src/core/state/group-state.ts';
 import { KeyValueMachine } from '../../../src/core/state/key-value/key-value-machine.ts';
+import { RecordCache } from '../../../src/core/state/key-value/record-cache.ts';
 import { b, put, remove, text } from '../values.ts';
 
 const GROUP = 4;
@@ -32,7 +33,7 @@ class Rig {
   }
 
   protected createMachine(storage: AppliedStateStorage): StateMachine {
-    return new KeyValueMachine(GROUP, storage);
+    return new KeyValueMachine(GROUP, storage, new RecordCache(4096));
   }
 
   #open(): GroupState {
@@ -451,7 +452,7 @@ class RefusingRig extends Rig {
   readonly refused = new Set<string>();
 
   protected override createMachine(storage: AppliedStateStorage): StateMachine {
-    const machine = new KeyValueMachine(GROUP, storage);
+    const machine = new KeyValueMachine(GROUP, storage, new RecordCache(4096));
     return {
       apply: (command, version) =>
         this.refused.has(text(command.decode().key))

@@ -2,7 +2,8 @@
  * The key-value state machine of a group: what each key has, in the storage and in what was applied since the last flush.
  * What the commands do is said by the table of commands in @kvorum/common.
  *
- * State: an overlay of changes in memory, and the one that is being flushed. Invariant: reads see every applied command.
+ * State: an overlay of changes in memory, and the one that is being flushed. Invariants: reads see every applied command; what the cache has of a key
+ * that is in neither is what the storage has.
  */
 import type {
   Answer,
@@ -13,6 +14,7 @@ import type {
   OrderedRecords,
   PageEntry,
   Query,
+  Records,
   Version,
   Versioned,
 } from '@kvorum/common';
@@ -25,21 +27,34 @@ import { MACHINE_RECORD } from '../state-machine.ts';
 import { decodeKeyRecord } from './key-record.ts';
 import type { Change } from './overlay.ts';
 import { Overlay } from './overlay.ts';
+import type { RecordCache } from './record-cache.ts';
 
 /** Of the storage, how much is read at a time. */
 const READ_BYTES = 16 * 1024;
 /** What a change counts besides its key and value. */
 const CHANGE_BYTES = 32;
 
-export class KeyValueMachine implements StateMachine, OrderedRecords {
+export class KeyValueMachine implements StateMachine, Records {
   readonly #group: GroupId;
   readonly #storage: Pick<AppliedStateStorage, 'get' | 'snapshot'>;
   #overlay = new Overlay();
   /** What the flush under way writes; reads still need it. */
   #flushing: Overlay | undefined;
   #overlayBytes = 0;
+  readonly #cache: RecordCache;
+  /** Its name there; undefined until a query reads the storage. */
+  #owner: number | undefined;
+  /** Commands do without the cache: they change what they read, and their replies are kept. */
+  readonly #ofQueries: OrderedRecords = {
+    get: (key) => {
+      const change = this.#changeOf(key);
+      return change === undefined ? this.#cached(key) : change.found;
+    },
+    inOrder: (range, reverse) => this.#inOrder(range, reverse),
+  };
 
-  constructor(group: GroupId, storage: Pick<AppliedStateStorage, 'get' | 'snapshot'>) {
+  constructor(group: GroupId, storage: Pick<AppliedStateStorage, 'get' | 'snapshot'>, cache: RecordCache) {
+    this.#cache = cache;
     this.#group = group;
     this.#storage = storage;
   }
@@ -54,7 +69,7 @@ export class KeyValueMachine implements StateMachine, OrderedRecords {
   }
 
   query(query: Query): Answer {
-    return answerQuery(this, query);
+    return answerQuery(this.#ofQueries, query);
   }
 
   get unflushedBytes(): number {
@@ -62,13 +77,29 @@ export class KeyValueMachine implements StateMachine, OrderedRecords {
   }
 
   get(key: Uint8Array): Versioned | undefined {
-    const change = this.#overlay.get(key) ?? this.#flushing?.get(key);
-    if (change !== undefined) return change.found;
+    const change = this.#changeOf(key);
+    return change === undefined ? this.#stored(key) : change.found;
+  }
+
+  #changeOf(key: Uint8Array): ReturnType<Overlay['get']> {
+    return this.#overlay.get(key) ?? this.#flushing?.get(key);
+  }
+
+  #cached(key: Uint8Array): Versioned | undefined {
+    this.#owner ??= this.#cache.newOwner();
+    const cached = this.#cache.get(this.#owner, key);
+    if (cached !== undefined) return cached;
+    const stored = this.#stored(key);
+    if (stored !== undefined) this.#cache.add(this.#owner, key, stored);
+    return stored;
+  }
+
+  #stored(key: Uint8Array): Versioned | undefined {
     const record = this.#storage.get(this.#group, recordKey(key));
     return record && decodeKeyRecord(record);
   }
 
-  *inOrder(range: KeyRange, reverse: boolean): Iterable<{ readonly key: Uint8Array } & Versioned> {
+  *#inOrder(range: KeyRange, reverse: boolean): Iterable<{ readonly key: Uint8Array } & Versioned> {
     const { start, end } = range;
     // What was applied last takes the place of what is being flushed, and that of what is stored.
     const flushing = this.#flushing?.inOrder(start, end, reverse) ?? [];
@@ -103,6 +134,8 @@ export class KeyValueMachine implements StateMachine, OrderedRecords {
 
   startFlush(): Flush {
     const flushing = this.#overlay;
+    const owner = this.#owner;
+    if (owner !== undefined) flushing.eachKey((bytes, start, end) => this.#cache.forget(owner, bytes, start, end));
     this.#flushing = flushing;
     this.#overlay = new Overlay();
     this.#overlayBytes = 0;
@@ -118,6 +151,7 @@ export class KeyValueMachine implements StateMachine, OrderedRecords {
   }
 
   restore(): void {
+    this.#owner = undefined;
     this.#overlay = new Overlay();
     this.#flushing = undefined;
     this.#overlayBytes = 0;

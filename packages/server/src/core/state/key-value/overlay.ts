@@ -136,6 +136,13 @@ export class Overlay {
     }
   }
 
+  /** Calls back with where each key stands. */
+  eachKey(take: (bytes: Uint8Array, start: number, end: number) => void): void {
+    this.#index();
+    for (let change = 0; change < this.#count; change += 1)
+      take(this.#keys.memory, this.#of(change, KEY_START), this.#of(change, KEY_END));
+  }
+
   /** All of them, as they are stored. */
   *records(): Iterable<RecordSpan> {
     const span = new RecordSpan();

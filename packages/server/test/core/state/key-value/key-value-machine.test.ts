@@ -9,12 +9,13 @@ import {
   PAGE_BYTES_READ_MAX,
 } from '@kvorum/common';
 import { MemoryStateStorage, Noise } from '@kvorum/testing';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import type { LoggedCommand } from '../../../../src/core/index.ts';
 import { decodeBatch, encodeBatch } from '../../../../src/core/index.ts';
 import type { AppliedReply } from '../../../../src/core/state/group-state.ts';
 import { GroupState } from '../../../../src/core/state/group-state.ts';
 import { KeyValueMachine } from '../../../../src/core/state/key-value/key-value-machine.ts';
+import { RecordCache } from '../../../../src/core/state/key-value/record-cache.ts';
 import { add, b, cas, casVersion, put, remove, text } from '../../values.ts';
 
 /** The machine in the state of a group, which knows sessions and versions. */
@@ -27,7 +28,7 @@ class Machine {
   }
 
   #open(): GroupState {
-    return new GroupState(1, this.storage, new KeyValueMachine(1, this.storage), {
+    return new GroupState(1, this.storage, new KeyValueMachine(1, this.storage, new RecordCache(4096)), {
       settings: defaultSettings,
       metrics: new MetricsRegistry(),
     });
@@ -330,3 +331,39 @@ function randomBatches(count: number): Uint8Array[] {
     return encodeBatch({ elapsedMs, outageMs, commands });
   });
 }
+
+describe('a stored key that was read', () => {
+  function readOnce(): Machine {
+    const machine = new Machine();
+    machine.run(put('k', 'one'));
+    machine.flush();
+    machine.get('k');
+    return machine;
+  }
+
+  it('is not searched again', () => {
+    const machine = readOnce();
+    const search = vi.spyOn(machine.storage, 'get');
+    expect(machine.get('k')).toBe('one@1');
+    expect(search).not.toHaveBeenCalled();
+  });
+
+  it.each([
+    [put('k', 'two'), 'two@2'],
+    [remove('k'), undefined],
+  ])('shows its change, before a flush and after it', (command, expected) => {
+    const machine = readOnce();
+    machine.run(command);
+    expect(machine.get('k')).toBe(expected);
+    machine.flush();
+    expect(machine.get('k')).toBe(expected);
+  });
+
+  it('is forgotten when another state takes the place of this one', () => {
+    const [machine, other] = [readOnce(), new Machine()];
+    other.run(put('k', 'other'));
+    machine.storage.write(1, other.state.startFlush()?.records ?? []);
+    machine.state.reload();
+    expect(machine.get('k')).toBe('other@1');
+  });
+});

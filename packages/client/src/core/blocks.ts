@@ -1,0 +1,70 @@
+/** Calls that wait for the end of a turn, in the blocks that they will leave in. Invariant: the blocks of a group are in the order of their calls. */
+import type { GroupId } from '@kvorum/common';
+import { COMMAND_BYTES_PER_REQUEST_MAX, COMMANDS_PER_REQUEST_MAX } from '@kvorum/common';
+import type { Freshness } from './levels.ts';
+import type { Call } from './task.ts';
+import { bytesInWindow } from './window.ts';
+
+/** Commands, or gets of one level, for one group, that share a request, a deadline and their attempts. */
+export interface Block {
+  readonly calls: Call[];
+  readonly freshness: Freshness | undefined;
+  /** The earliest and the latest of their deadlines, which are close: the latest is that of all. */
+  earliestMs: number;
+  deadlineMs: number;
+  weight: number;
+  leftMs: number;
+}
+
+export interface Destination {
+  readonly group: GroupId;
+  /** What a block of several may take of the group's window. */
+  readonly blockBytesMax: number;
+}
+
+export class Blocks {
+  readonly all: Block[] = [];
+  /** Of all together. */
+  calls = 0;
+  weight = 0;
+  /** By group. */
+  readonly #latest: (Block | undefined)[] = [];
+  readonly #sharedDeadlineMsMax: number;
+
+  constructor({ sharedDeadlineMsMax }: { readonly sharedDeadlineMsMax: number }) {
+    this.#sharedDeadlineMsMax = sharedDeadlineMsMax;
+  }
+
+  add(call: Call, { group, blockBytesMax }: Destination, deadlineMs: number, freshness: Freshness | undefined): void {
+    const latest = this.#latest[group];
+    const { weight } = call;
+    if (latest !== undefined && this.#isLike(latest, deadlineMs, freshness) && hasRoom(latest, call, blockBytesMax)) {
+      latest.calls.push(call);
+      latest.earliestMs = Math.min(latest.earliestMs, deadlineMs);
+      latest.deadlineMs = Math.max(latest.deadlineMs, deadlineMs);
+      latest.weight += weight;
+    } else {
+      const block = { calls: [call], freshness, earliestMs: deadlineMs, deadlineMs, weight, leftMs: Infinity };
+      this.#latest[group] = block;
+      this.all.push(block);
+    }
+    this.calls += 1;
+    this.weight += weight;
+  }
+
+  #isLike(block: Block, deadlineMs: number, freshness: Freshness | undefined): boolean {
+    const apartMs = Math.max(deadlineMs - block.earliestMs, block.deadlineMs - deadlineMs);
+    return apartMs <= this.#sharedDeadlineMsMax && asksTheSame(block.freshness, freshness);
+  }
+}
+
+function asksTheSame(a: Freshness | undefined, b: Freshness | undefined): boolean {
+  return a?.level === b?.level && a?.ageMsMax === b?.ageMsMax && a?.fallback === b?.fallback;
+}
+
+function hasRoom(block: Block, call: Call, bytesMax: number): boolean {
+  const calls = block.calls.length + 1;
+  const weight = block.weight + call.weight;
+  if (calls > COMMANDS_PER_REQUEST_MAX || weight > COMMAND_BYTES_PER_REQUEST_MAX) return false;
+  return bytesInWindow(calls, weight) <= bytesMax;
+}

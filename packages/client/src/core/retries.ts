@@ -1,0 +1,174 @@
+/**
+ * What follows an attempt that came to nothing: another one, elsewhere or later, a weaker read, or the end.
+ *
+ * State: the tasks that wait for the same pause. Invariant: a task that may have reached a node which did not refuse it is known as `maybeApplied`.
+ */
+import type { NodeId, Problem } from '@kvorum/common';
+import { formatAddress } from '@kvorum/common';
+import type { GroupChannel } from './group-channel.ts';
+import type { Hedges } from './hedges.ts';
+import { mark } from './marks.ts';
+import type { Answer } from './node-link.ts';
+import type { ClientPorts, Routes } from './routes.ts';
+import { backoffMs } from './routes.ts';
+import type { Task } from './task.ts';
+import type { Tasks } from './tasks.ts';
+
+export type Refused = Problem & { readonly leader?: NodeId; readonly retryAfterMs?: number };
+
+export interface RetriesHost {
+  attempt(task: Task): void;
+  /** Whether the session that the client goes on from is one of this cluster. Else the task is seen to. */
+  tokenCounts(task: Task): boolean;
+}
+
+export class Retries {
+  readonly #ports: ClientPorts;
+  readonly #routes: Routes;
+  readonly #tasks: Tasks;
+  readonly #hedges: Hedges;
+  readonly #host: RetriesHost;
+  readonly #pausing = new Map<GroupChannel, Task[]>();
+
+  constructor(ports: ClientPorts, routes: Routes, tasks: Tasks, hedges: Hedges, host: RetriesHost) {
+    this.#ports = ports;
+    this.#routes = routes;
+    this.#tasks = tasks;
+    this.#hedges = hedges;
+    this.#host = host;
+  }
+
+  onLost(task: Task, channel: GroupChannel, node: NodeId, answer: Extract<Answer, { type: 'lost' }>): void {
+    task.maybeApplied ||= answer.sent;
+    channel.lost(node, answer.successor);
+    this.retry(task, channel, answer.reason);
+  }
+
+  onRefused(task: Task, channel: GroupChannel, node: NodeId, refused: Refused): void {
+    switch (refused.code) {
+      case 'not-leader':
+        if (task.freshness !== undefined) {
+          // It can ask no leader how far it must be, or is no member any more. Another one may.
+          channel.reader = 0;
+          this.#routes.refresh();
+          this.retry(task, channel, refused.message);
+          return;
+        }
+        this.#routes.followHint(channel, node, refused.leader ?? 0);
+        // Where the leader is out of this client's reach a member passes the request on.
+        if ((refused.leader ?? 0) !== 0) this.#retryAtOnce(task, channel, refused.message);
+        else this.retry(task, channel, refused.message);
+        return;
+      case 'session-expired':
+        if (channel.session.type === 'open' && channel.session.id === task.place?.session) channel.sessionLost();
+        this.#retryAtOnce(task, channel, refused.message);
+        return;
+      case 'outcome-unknown':
+        task.maybeApplied = true;
+        channel.lost(node);
+        this.retry(task, channel, refused.message);
+        return;
+      case 'wrong-group':
+        this.#routes.refresh();
+        this.retry(task, channel, refused.message);
+        return;
+      case 'unavailable':
+        channel.lost(node);
+        this.retry(task, channel, refused.message);
+        return;
+      case 'behind':
+        if (task.freshness?.fallback === 'refuse') {
+          // Nobody will ever be as far as a token that is not of this cluster.
+          if (this.#host.tokenCounts(task)) this.#tasks.fail(task, 'behind', refused.message);
+          return;
+        }
+        mark('read-fell-back');
+        // For a sequential read, too: the group went as far as its client before its member could be behind.
+        this.#askLeader(task, channel);
+        return;
+      case 'busy':
+        // All at once would find it busy again.
+        this.retry(task, channel, refused.message, 'alone', refused.retryAfterMs);
+        return;
+      default:
+        this.#tasks.fail(task, refused.code, refused.message);
+    }
+  }
+
+  abandonAttempt(task: Task, channel: GroupChannel): void {
+    const { link } = task;
+    if (link === undefined) return;
+    task.maybeApplied ||= task.attempt?.sent === true;
+    task.attempt?.cancel();
+    task.attempt = undefined;
+    task.attemptEndsMs = Infinity;
+    channel.leader = 0;
+    channel.reader = 0;
+    this.retry(task, channel, `${formatAddress(link.address)}: it did not answer in time`);
+  }
+
+  /** Hints that lead in circles, and clients that push each other's sessions out, are not worth it without a pause. */
+  #retryAtOnce(task: Task, channel: GroupChannel, trouble: string): void {
+    if (task.atOnce >= this.#ports.timings.attemptsAtOnceMax) {
+      this.retry(task, channel, trouble);
+      return;
+    }
+    task.atOnce += 1;
+    this.#host.attempt(task);
+  }
+
+  /**
+   * Tries again after a pause that grows and varies, unless the deadline comes first; together with all that wait for the same group. Each for
+   * itself would be a storm of frames while nobody leads it.
+   */
+  retry(task: Task, channel: GroupChannel, trouble: string, how: 'together' | 'alone' = 'together', hintMs = 0): void {
+    if (this.#ports.clock.monotonicMs() >= task.settlesFromMs) {
+      if (task.weakerAtMs < Infinity) {
+        this.takeWeaker(task);
+        return;
+      }
+      if (task.freshness?.fallback === 'refuse') {
+        this.#tasks.fail(task, 'behind', `nobody can tell how far group ${channel.group} must be: ${trouble}`);
+        return;
+      }
+    }
+    task.lastTrouble = trouble;
+    task.atOnce = 0;
+    const waiting = how === 'together' ? this.#pausing.get(channel) : undefined;
+    if (waiting !== undefined) {
+      waiting.push(task);
+      return;
+    }
+    channel.rotation += 1;
+    const tasks = [task];
+    if (how === 'together') this.#pausing.set(channel, tasks);
+    this.#ports.clock.setTimer(backoffMs(this.#ports, task.attempts, hintMs), () => {
+      if (how === 'together') this.#pausing.delete(channel);
+      // While nobody is known to lead, each member is asked by some: one of them may stand still.
+      const members = this.#routes.layout?.groups[channel.group]?.members.length ?? 1;
+      const share = Math.ceil(tasks.length / members);
+      for (const [place, each] of tasks.entries()) {
+        if (place > 0 && place % share === 0) channel.rotation += 1;
+        this.#host.attempt(each);
+      }
+    });
+  }
+
+  /** Asks all members for what they have, however old: some may be out of reach, and nobody knows yet. */
+  takeWeaker(task: Task): void {
+    task.attempt?.cancel();
+    task.weakerAtMs = Infinity;
+    task.freshness = { level: 'eventual' };
+    task.fellBack = 'weaker';
+    this.#host.attempt(task);
+    if (task.hedge !== undefined) this.#hedges.askAllOthers(task, task.hedge);
+  }
+
+  /** The leader may be in this client's reach, though not in that of the member that was asked, and has it. */
+  #askLeader(task: Task, channel: GroupChannel): void {
+    channel.reader = 0;
+    task.freshness = undefined;
+    task.fellBack = 'leader';
+    this.#host.attempt(task);
+  }
+}

@@ -1,0 +1,186 @@
+/**
+ * The tasks of a client from their beginning to their end.
+ *
+ * State: those that are under way. Invariants: a call ends once; a task ends with its last call, and then holds no request, sequence or part of a window.
+ */
+import type { GroupId } from '@kvorum/common';
+import { KvorumError, NumberMap } from '@kvorum/common';
+import type { Block } from './blocks.ts';
+import type { GroupChannel } from './group-channel.ts';
+import type { Freshness } from './levels.ts';
+import type { ClientPorts } from './routes.ts';
+import type { Call, OperationResult, Task } from './task.ts';
+import { isUnderWay, mayBeApplied, openOf } from './task.ts';
+import type { Window } from './window.ts';
+import { bytesInWindow } from './window.ts';
+
+/** Of its time, how long an operation may wait to be sent: so that it can still be answered. */
+const WAITING_SHARE = 0.8;
+
+const doNothing = (): void => undefined;
+
+export interface TasksHost {
+  attempt(task: Task): void;
+  onEnded(task: Task): void;
+}
+
+export class Tasks {
+  readonly #ports: ClientPorts;
+  readonly #host: TasksHost;
+  /** By their ids. */
+  readonly #tasks = new NumberMap<Task>();
+  #lastTask = 0;
+  #lastTrouble = 'no node has answered yet';
+
+  constructor(ports: ClientPorts, host: TasksHost) {
+    this.#ports = ports;
+    this.#host = host;
+  }
+
+  get size(): number {
+    return this.#tasks.size;
+  }
+
+  get lastTrouble(): string {
+    return this.#lastTrouble;
+  }
+
+  values(isWanted?: (task: Task) => boolean): Task[] {
+    return this.#tasks.values(isWanted);
+  }
+
+  add(
+    calls: readonly Call[],
+    timeoutMs: number,
+    block: Block | undefined,
+    wanted: Freshness | undefined,
+    group: GroupId,
+  ): Task {
+    const now = block?.leftMs ?? this.#ports.clock.monotonicMs();
+    const freshness: Freshness | undefined = wanted?.level === 'eventual' ? { level: 'eventual' } : wanted;
+    const task: Task = {
+      id: (this.#lastTask += 1),
+      calls,
+      open: calls.length,
+      block,
+      group,
+      deadlineMs: now + timeoutMs,
+      freshness,
+      floor: 0,
+      place: undefined,
+      maybeApplied: false,
+      attempts: 0,
+      atOnce: 0,
+      attemptEndsMs: Infinity,
+      attempt: undefined,
+      hedge: undefined,
+      fellBack: undefined,
+      settlesFromMs: now + Math.min(this.#ports.timings.leaderlessMsMax, timeoutMs / 2),
+      // So that a member still has time to answer.
+      weakerAtMs: freshness?.fallback === 'weaker' ? now + timeoutMs / 2 : Infinity,
+      bytes: 0,
+      window: undefined,
+      waitsUntilMs: Infinity,
+      stopWaiting: doNothing,
+      link: undefined,
+      lastTrouble: this.#lastTrouble,
+    };
+    this.#register(task);
+    return task;
+  }
+
+  #register(task: Task): void {
+    this.#tasks.set(task.id, task);
+    for (const call of task.calls) {
+      call.task = task;
+      task.bytes += bytesInWindow(1, call.weight);
+    }
+  }
+
+  /** Whether it is under way; else it is attempted again when others have made room. */
+  isLetIn(task: Task, { window }: GroupChannel): boolean {
+    if (task.window !== undefined) return true;
+    if (window.enter(task, task.bytes, task.open)) {
+      task.window = window;
+      return true;
+    }
+    const nowMs = this.#ports.clock.monotonicMs();
+    task.waitsUntilMs = nowMs + WAITING_SHARE * (task.deadlineMs - nowMs);
+    return false;
+  }
+
+  #leave(window: Window<Task>, bytes: number): void {
+    window.leave(bytes, (task) => {
+      task.window = window;
+      task.waitsUntilMs = Infinity;
+      if (isUnderWay(task)) this.#host.attempt(task);
+      else this.#leave(window, task.bytes);
+    });
+  }
+
+  /** Its open calls no longer share a fate: each goes on alone, with its sequence and its part of the window. */
+  split(task: Task): void {
+    const fresh = {
+      open: 1,
+      block: undefined,
+      bytes: 0,
+      attempt: undefined,
+      attemptEndsMs: Infinity,
+      hedge: undefined,
+    };
+    const parts = openOf(task.calls).map((call) => ({ ...task, ...fresh, id: (this.#lastTask += 1), calls: [call] }));
+    // None of them is the old one, for which a pause may still end or a second member answer.
+    task.open = 0;
+    for (const part of parts) {
+      this.#register(part);
+      task.bytes -= part.bytes;
+    }
+    for (const part of parts) this.#host.attempt(part);
+    this.forget(task);
+  }
+
+  end(call: Call, outcome: OperationResult | KvorumError): void {
+    const { done, task } = call;
+    if (done === undefined) return;
+    call.done = undefined;
+    if (task !== undefined) {
+      task.place?.channel.settle(task.place.session, call.sequence);
+      task.open -= 1;
+      if (task.open === 0) this.forget(task);
+    }
+    done(outcome, task?.group ?? 0);
+  }
+
+  forget(task: Task): void {
+    this.#tasks.delete(task.id);
+    task.attempt?.cancel();
+    task.hedge?.pending?.cancel();
+    task.stopWaiting();
+    this.#host.onEnded(task);
+    if (task.window !== undefined) this.#leave(task.window, task.bytes);
+  }
+
+  finish(task: Task, outcome: OperationResult | KvorumError): void {
+    for (const call of task.calls) this.end(call, outcome);
+  }
+
+  fail(task: Task, code: KvorumError['code'], message: string): void {
+    this.finish(task, failure(code, message, mayBeApplied(task)));
+  }
+
+  /** For operations that have not got as far as being sent. */
+  noteTrouble(trouble: string): void {
+    this.#lastTrouble = trouble;
+    for (const task of this.#tasks.values(({ attempts }) => attempts === 0)) task.lastTrouble = trouble;
+  }
+}
+
+/** Has no stack. Where it is noticed nobody has made a mistake: a stack would tell nothing, and takes longer than an operation. */
+export function failure(code: KvorumError['code'], message: string, isUnknown: boolean): KvorumError {
+  const errors = Error as { stackTraceLimit?: number };
+  const { stackTraceLimit = 0 } = errors;
+  errors.stackTraceLimit = 0;
+  const error = new KvorumError(code, message, { outcome: isUnknown ? 'unknown' : 'not-applied' });
+  errors.stackTraceLimit = stackTraceLimit;
+  return error;
+}

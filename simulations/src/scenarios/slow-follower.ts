@@ -1,0 +1,57 @@
+/** A majority is enough: a group is as fast as its quicker follower. */
+import type { ClientCore, Operation } from '@kvorum/client/core';
+import { encodeUtf8, KvorumError } from '@kvorum/common';
+import type { Run, Scenario } from '../run/run.ts';
+
+const AT_ONCE = 20;
+/** More than a leader sends to a follower without an answer. */
+const ROUNDS = 200;
+const TIMEOUT_MS = 5000;
+const LINK_MS = 80;
+const DISK_FACTOR = 50;
+/** Of two quick followers the luckier one counted. To wait for the slow one would take fifty times as long. */
+const SLOWER_MAX = 1.5;
+
+export const slowFollower: Scenario = {
+  name: 'slow-follower',
+  summary: 'a follower has a slow disk and a slow link: writes and reads take about as long as before',
+  nodes: 3,
+  partitions: 1,
+  seconds: 1,
+  run(run) {
+    const { world, nemesis, random } = run;
+    run.form();
+    run.awaitLeadersAtHome();
+    const { core } = world.client();
+    const beforeMs = timeOfRounds(run, core);
+    const leader = run.leaderOf(1);
+    const slow = random.pick(world.up.filter((process) => process !== leader));
+    nemesis.slowLink(leader, slow, LINK_MS);
+    nemesis.slowDisk(slow, DISK_FACTOR);
+    const slower = timeOfRounds(run, core) / beforeMs;
+    run.expect(slower <= SLOWER_MAX, `beside a slow follower operations take ${slower.toFixed(1)} times as long`);
+    run.startLoad();
+    world.runFor(run.durationMs);
+    run.heal();
+    run.finish({ okShareMin: 0.3, okRateMin: 0.9 });
+  },
+};
+
+/** Of some puts at once, then as many gets, again and again; milliseconds. */
+function timeOfRounds(run: Run, core: ClientCore): number {
+  const { world } = run;
+  const keys = Array.from({ length: AT_ONCE }, (_, place) => encodeUtf8(`timed-${place}`));
+  const serve = (operations: readonly Operation[]): void => {
+    let served = 0;
+    for (const operation of operations)
+      core.submit(operation, TIMEOUT_MS, (outcome) => (served += outcome instanceof KvorumError ? 0 : 1));
+    const areServed = (): boolean => served === AT_ONCE;
+    run.require(world.runUntil(areServed, TIMEOUT_MS), 'a caller was not served');
+  };
+  const startMs = world.nowMs;
+  for (let round = 0; round < ROUNDS; round += 1) {
+    serve(keys.map((key) => ({ type: 'put', key, value: key })));
+    serve(keys.map((key) => ({ type: 'get', key })));
+  }
+  return world.nowMs - startMs;
+}
