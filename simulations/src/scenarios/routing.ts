@@ -88,6 +88,8 @@ export const allNodesMove: Scenario = {
     for (let moves = 0; world.nowMs < endMs; moves += 1) {
       const process = order[moves % order.length] ?? 0;
       nemesis.move(process);
+      // The steady load is so light that its operations overlap only by chance.
+      run.load.burst(BURST);
       const nextMs = world.nowMs + BETWEEN_MOVES_MS;
       while (world.nowMs < nextMs) {
         run.longest('longest gap ms', run.requireProgress(GAP_MS_MAX, `after ${processName(process)} had moved`));
