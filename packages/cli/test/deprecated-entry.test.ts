@@ -1,0 +1,29 @@
+import { spawnSync } from 'node:child_process';
+import { copyFileSync } from 'node:fs';
+import path from 'node:path';
+import { expect, expectTypeOf, test } from 'vitest';
+import * as deprecated from '@kvorum/client/cli';
+import type * as current from '../src/index.ts';
+import { FakeClient } from './fake-client.ts';
+import { temporaryDirectory } from './temporary-directory.ts';
+import { Streams } from './terminal.ts';
+
+test('@kvorum/client/cli runs scripts and commands', async () => {
+  expectTypeOf<typeof current>().toExtend<typeof deprecated>();
+  const streams = new Streams();
+  const { input, output, error } = streams;
+  const options = { client: new FakeClient(), input, output, error, interactive: false, timeoutMs: 1000, env: {} };
+  input.end('put a 1\n');
+  expect(await deprecated.runSession(options)).toBe(0);
+  expect(await deprecated.runCommands(options, { type: 'text', text: 'put a 2; get a' })).toBe(0);
+  expect(await deprecated.runCommands(options, { type: 'command', words: ['get', 'absent'] })).toBe(3);
+  expect(streams.out).toBe('OK version 1\nOK version 2\n2\n');
+});
+
+test('@kvorum/client/cli names the package to install when it is missing', () => {
+  const cwd = temporaryDirectory();
+  copyFileSync(new URL('../../client/dist/deprecated-cli.js', import.meta.url), path.join(cwd, 'cli.mjs'));
+  const program = 'import("./cli.mjs").then((cli) => cli.runSession({})).catch((error) => console.log(error.message))';
+  const { stdout } = spawnSync(process.execPath, ['-e', program], { cwd, encoding: 'utf8' });
+  expect(stdout).toContain('needs the package @kvorum/cli, which is not installed');
+});
