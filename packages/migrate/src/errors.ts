@@ -1,0 +1,33 @@
+import { DecodeError } from '@kvorum/common';
+
+/** The input cannot be migrated. The message names the cause and the next step. */
+export class MigrationError extends Error {
+  override readonly name: string = 'MigrationError';
+}
+
+/** The nodes stopped before they formed a cluster, so they hold no keys. */
+export class ClusterNeverFormed extends MigrationError {
+  override readonly name = 'ClusterNeverFormed';
+}
+
+export const OMIT_CORRUPT = 'leave the corrupt directory out (a majority of each group suffices) or use an intact copy';
+
+/** Attributes a decoding failure or an I/O error to the file being read. Returns other errors unchanged. */
+export function readFailure(file: string, error: unknown): unknown {
+  if (error instanceof DecodeError) return new MigrationError(`${file} is corrupt: ${error.message}; ${OMIT_CORRUPT}`);
+  if (!isSystemError(error)) return error;
+  return new MigrationError(`cannot read ${file} (${error.message}); make it readable, or leave the directory out`);
+}
+
+/** Runs `read` and attributes its failures to `file`. */
+export function reading<T>(file: string, read: () => T): T {
+  try {
+    return read();
+  } catch (error) {
+    throw readFailure(file, error);
+  }
+}
+
+export function isSystemError(error: unknown): error is NodeJS.ErrnoException {
+  return error instanceof Error && 'syscall' in error;
+}

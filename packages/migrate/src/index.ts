@@ -1,0 +1,2 @@
+export { ClusterNeverFormed, MigrationError } from './errors.ts';
+export { migrate } from './migrate.ts';
