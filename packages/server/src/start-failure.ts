@@ -6,6 +6,7 @@ import type { LogFields } from '@kvorum/common';
 import { formatAddress, InvalidSettings } from '@kvorum/common';
 import { DirectoryInUse, DirectoryUnusable } from './adapters/storage/data-directory.ts';
 import { NoRoom } from './adapters/storage/disk-room.ts';
+import { UnknownDirectoryFormat } from './adapters/storage/format-file.ts';
 import { CorruptRecord, OtherProtocol, UnknownFormat, UnknownProtocol } from './core/index.ts';
 import type { ServerFlags } from './flags.ts';
 
@@ -18,6 +19,7 @@ type Where = Pick<ServerFlags, 'host' | 'port' | 'dataDir'>;
 
 export function describeFailure(error: unknown, where: Where): Failure {
   if (error instanceof DirectoryInUse || error instanceof DirectoryUnusable) return { message: error.message };
+  if (error instanceof UnknownDirectoryFormat) return { message: error.message };
   if (error instanceof UnknownFormat || error instanceof UnknownProtocol) {
     return {
       message: `${error.message}; start the version of Kvorum that wrote ${where.dataDir}, or choose an empty --data-dir`,

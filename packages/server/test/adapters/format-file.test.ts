@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSyn
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { DirectoryUnusable } from '../../src/adapters/storage/data-directory.ts';
+import { claimDirectory, DirectoryUnusable } from '../../src/adapters/storage/data-directory.ts';
 import { checkDataFormat, DATA_FORMAT } from '../../src/adapters/storage/format-file.ts';
 import { UnknownFormat } from '../../src/core/index.ts';
 
@@ -43,9 +43,37 @@ describe('the format of a data directory', () => {
     mkdirSync(path.join(directory, name));
     expect(() => checkDataFormat(directory)).toThrow(DirectoryUnusable);
     expect(() => checkDataFormat(directory)).toThrow(
-      `${file()} is missing, and there are data. If this version of Kvorum has worked there, write ${DATA_FORMAT} into it`,
+      `${file()} is missing, and there are data. This version of Kvorum does not recognise the contents`,
     );
     expect(readdirSync(directory)).toEqual([name]);
+  });
+
+  it('may be copied from another node only if the node records are present', () => {
+    mkdirSync(path.join(directory, 'records'));
+    writeFileSync(path.join(directory, 'records', 'journal-000000000001'), '');
+    expect(() => checkDataFormat(directory)).toThrow('Copy FORMAT from another node of the same cluster');
+  });
+
+  it.each([
+    [1, 'never released'],
+    [3, 'never released'],
+    [DATA_FORMAT + 1, 'A newer version'],
+  ])('%i is refused before the lock is taken', (format, cause) => {
+    writeFileSync(file(), `${format}\n`);
+    expect(() => claimDirectory(directory)).toThrow(cause);
+    expect(readdirSync(directory)).toEqual(['FORMAT']);
+  });
+
+  it.each([undefined, '', '2', '4', '99'])('%j does not hide LMDB files', (format) => {
+    const old = path.join(directory, "it's old");
+    mkdirSync(path.join(old, 'state'), { recursive: true });
+    writeFileSync(path.join(old, 'state', 'data.mdb'), '');
+    writeFileSync(path.join(old, 'LOCK'), 'stale');
+    if (format !== undefined) writeFileSync(path.join(old, 'FORMAT'), format);
+    for (const open of [claimDirectory, checkDataFormat]) {
+      expect(() => open(old)).toThrow(`kvorum migrate '${directory}/it'\\''s old' `);
+    }
+    expect(readFileSync(path.join(old, 'LOCK'), 'utf8')).toBe('stale');
   });
 
   it.each([

@@ -18,11 +18,10 @@ import {
   writeFileSync,
 } from 'node:fs';
 import path from 'node:path';
+import { DirectoryUnusable } from './directory-unusable.ts';
+import { refuseOtherFormats } from './format-file.ts';
 
-/** The directory cannot hold a node's data; the message says what to do. */
-export class DirectoryUnusable extends Error {
-  override readonly name = 'DirectoryUnusable';
-}
+export { DirectoryUnusable };
 
 /** Another process works in the directory. */
 export class DirectoryInUse extends Error {
@@ -41,10 +40,12 @@ export interface DataDirectory {
   release(): void;
 }
 
-/** Creates the directory if need be. Throws {@link DirectoryInUse} or {@link DirectoryUnusable}. */
+/** Creates the directory if need be. Throws {@link DirectoryInUse}, {@link DirectoryUnusable} or UnknownFormat. */
 export function claimDirectory(directory: string): DataDirectory {
   try {
     makeDirectory(directory);
+    // Before the lock: a directory of another version stays untouched.
+    refuseOtherFormats(directory);
     checkRoom(directory);
     const descriptor = lockInSystem(directory);
     try {

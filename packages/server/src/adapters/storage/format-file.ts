@@ -2,14 +2,18 @@
  * The format of a data directory, in a file of its own that people can read. Looked at before anything else is opened, so that
  * what another version wrote is never taken for something else.
  */
-import { closeSync, existsSync, fsyncSync, openSync, readFileSync, renameSync, writeSync } from 'node:fs';
+import { closeSync, existsSync, fsyncSync, openSync, readdirSync, readFileSync, renameSync, writeSync } from 'node:fs';
 import path from 'node:path';
 import { UnknownFormat } from '../../core/index.ts';
-import { DirectoryUnusable } from './data-directory.ts';
+import { DirectoryUnusable } from './directory-unusable.ts';
+import { holdsLmdbFiles, migrationAdvice } from './lmdb-directory.ts';
 import { syncDirectory } from './sync-directory.ts';
 
 /** Grows when a program of the version before could not read what this one writes. */
 export const DATA_FORMAT = 4;
+
+/** Only development builds wrote lower formats. */
+const FIRST_RELEASED_FORMAT = 4;
 
 const NAME = 'FORMAT';
 const LENGTH_MAX = 20;
@@ -17,16 +21,56 @@ const LENGTH_MAX = 20;
 /** What a start makes after the format, and what versions had before there was one. */
 const DATA = ['records', 'log', 'state'];
 
-/** Undefined for a directory without data. Throws {@link DirectoryUnusable} where nobody can tell. */
+/** The format of a whole directory is unreleased or newer. The message includes the next step. */
+export class UnknownDirectoryFormat extends UnknownFormat {
+  constructor(directory: string, found: number) {
+    super(`the data directory ${directory}`, found, DATA_FORMAT);
+    const [cause, remedy] =
+      found > DATA_FORMAT
+        ? ['A newer version has used it', 'or a later one']
+        : ['That format was never released and has no migration', 'and copy the keys into a new cluster'];
+    this.message += `. ${cause}: start the version of Kvorum that wrote it, ${remedy}`;
+    if (holdsLmdbFiles(directory))
+      this.message += `. If ${NAME} was written by hand, remove it: ${migrationAdvice(directory)}`;
+  }
+}
+
+/** Throws {@link UnknownDirectoryFormat}, or {@link DirectoryUnusable} for data that needs migration. Writes nothing. */
+export function refuseOtherFormats(directory: string): void {
+  const found = declaredFormat(directory);
+  if (found !== undefined && (found < FIRST_RELEASED_FORMAT || found > DATA_FORMAT)) {
+    throw new UnknownDirectoryFormat(directory, found);
+  }
+  // A supported number proves nothing here: release b16603c advised operators to write one.
+  if (holdsLmdbFiles(directory)) throw new DirectoryUnusable(migrationAdvice(directory));
+}
+
+/**
+ * Returns a format that this version reads, or undefined for a directory without data. Throws like
+ * {@link refuseOtherFormats}, and {@link DirectoryUnusable} if the format cannot be determined.
+ */
 export function readDataFormat(directory: string): number | undefined {
+  refuseOtherFormats(directory);
+  const found = declaredFormat(directory);
+  if (found !== undefined || ![NAME, ...DATA].some((name) => existsSync(path.join(directory, name)))) return found;
   const file = path.join(directory, NAME);
-  const text = readIfThere(file)?.trim();
-  if (text === undefined && !DATA.some((name) => existsSync(path.join(directory, name)))) return undefined;
-  if (text !== undefined && text.length <= LENGTH_MAX && /^\d+$/.test(text)) return Number(text);
-  const fault = text === undefined ? 'is missing, and there are data' : 'is damaged: it is no number';
-  throw new DirectoryUnusable(
-    `${file} ${fault}. If this version of Kvorum has worked there, write ${DATA_FORMAT} into it; else start the version that has`,
-  );
+  const fault = existsSync(file) ? 'is damaged: it is no number' : 'is missing, and there are data';
+  // Without its records the node would start as a new one, on top of whatever the other files are.
+  const remedy = hasNodeRecords(directory)
+    ? `Copy ${NAME} from another node of the same cluster, or from a copy of this directory`
+    : 'This version of Kvorum does not recognise the contents; start the version that wrote them, or choose an empty --data-dir';
+  throw new DirectoryUnusable(`${file} ${fault}. ${remedy}`);
+}
+
+/** Undefined if the file is missing or holds no number. */
+function declaredFormat(directory: string): number | undefined {
+  const text = readIfThere(path.join(directory, NAME))?.trim() ?? '';
+  return text.length <= LENGTH_MAX && /^\d+$/.test(text) ? Number(text) : undefined;
+}
+
+function hasNodeRecords(directory: string): boolean {
+  const records = path.join(directory, 'records');
+  return existsSync(records) && readdirSync(records).some((name) => name.startsWith('journal-'));
 }
 
 function readIfThere(file: string): string | undefined {
@@ -40,9 +84,7 @@ function readIfThere(file: string): string | undefined {
 
 /** Notes the format in a new directory. Throws {@link DirectoryUnusable}, or {@link UnknownFormat} for that of another version. */
 export function checkDataFormat(directory: string): void {
-  const found = readDataFormat(directory);
-  if (found === DATA_FORMAT) return;
-  if (found !== undefined) throw new UnknownFormat(`the data directory ${directory}`, found, DATA_FORMAT);
+  if (readDataFormat(directory) !== undefined) return;
   const file = path.join(directory, NAME);
   const fresh = `${file}.new`;
   const descriptor = openSync(fresh, 'w', 0o600);

@@ -7,18 +7,11 @@ import type { Layout, NodeId } from '@kvorum/common';
 import { defaultLimits, defaultTimings } from '@kvorum/common';
 import type { StoredLog } from '../../core/index.ts';
 import type { TagFigures } from '../../core/index.ts';
-import {
-  checkFits,
-  CorruptRecord,
-  examineState,
-  readIdentity,
-  readStoredLayout,
-  UnknownFormat,
-} from '../../core/index.ts';
+import { checkFits, CorruptRecord, examineState, readIdentity, readStoredLayout } from '../../core/index.ts';
 import { systemClock } from '../process/system-clock.ts';
 import { runningOwner } from './data-directory.ts';
 import { DiskRoom } from './disk-room.ts';
-import { DATA_FORMAT, readDataFormat } from './format-file.ts';
+import { readDataFormat } from './format-file.ts';
 import type { DatabaseOptions } from './databases.ts';
 import { openRecords, openState } from './databases.ts';
 import { checkState, readLogRecord } from './storages.ts';
@@ -82,7 +75,6 @@ export async function inspect(directory: string): Promise<Inspection> {
   const isDirectory = statSync(directory, { throwIfNoEntry: false })?.isDirectory() === true;
   const format = isDirectory ? readDataFormat(directory) : undefined;
   if (format === undefined) throw new NoDataDirectory(`${directory} is no data directory of Kvorum`);
-  if (format !== DATA_FORMAT) throw new UnknownFormat(`the data directory ${directory}`, format, DATA_FORMAT);
   const options = optionsForPeople(true);
   const usedBy = runningOwner(directory);
   const attempts = usedBy === undefined ? 1 : ATTEMPTS_MAX;
@@ -130,7 +122,7 @@ export async function inspect(directory: string): Promise<Inspection> {
   await Promise.all([own?.close(), states?.close()]);
   return {
     directory,
-    format: DATA_FORMAT,
+    format,
     usedBy,
     cluster: identity?.clusterId ?? '',
     node,

@@ -9,6 +9,7 @@ import { CorruptRecord, readSealed, seal } from '../../core/index.ts';
 import type { DatabaseOptions, OwnState } from './databases.ts';
 import { DiskRoom } from './disk-room.ts';
 import { openRecords, openState } from './databases.ts';
+import { refuseOtherFormats } from './format-file.ts';
 import type { StorageOptions } from './log-storage.ts';
 import { LogStorage } from './log-storage.ts';
 import { openFiles } from './storage-files.ts';
@@ -35,12 +36,13 @@ export interface StorageEvents {
   readonly onFull: (isFull: boolean) => void;
 }
 
-/** Throws CorruptRecord or UnknownFormat. */
+/** Throws CorruptRecord, UnknownFormat or DirectoryUnusable. */
 export async function openStorages(
   directory: string,
   { onFailure, onFull }: StorageEvents,
   options: StorageOptions,
 ): Promise<Storages> {
+  refuseOtherFormats(directory);
   const room = new DiskRoom(options.clock, options.timings.fullDiskRetryMs, onFull);
   const databaseOptions = { limits: options.limits, room, onFailure };
   // All three are read before a tree begins a new journal: a start that is refused leaves them as they were.
