@@ -5,6 +5,8 @@
 import type { Address, GroupId, GroupLayout, KvorumError, Layout, NodeId } from '@kvorum/common';
 import { formatAddress, hasLeader, METADATA_GROUP, nodeName } from '@kvorum/common';
 import type { Client, GroupStatus, NodeStatus } from '@kvorum/client';
+import type { VersionView } from './version-view.ts';
+import { viewVersions } from './version-view.ts';
 
 export interface NodeView {
   readonly id: NodeId;
@@ -42,6 +44,7 @@ export interface GroupView {
 export interface ClusterView {
   readonly clusterId: string;
   readonly epoch: number;
+  readonly versions: VersionView;
   readonly nodes: readonly NodeView[];
   readonly groups: readonly GroupView[];
 }
@@ -68,7 +71,11 @@ export async function viewCluster(client: Client, layout: Layout, options: AskOp
     leads: groups.filter((group) => group.leader === id).map((group) => group.id),
     holds: groups.filter((group) => group.members.includes(id)).map((group) => group.id),
   }));
-  return { clusterId: layout.clusterId, epoch: layout.epoch, nodes, groups };
+  const versions = viewVersions(
+    layout,
+    answers.flatMap(({ status }) => status ?? []),
+  );
+  return { clusterId: layout.clusterId, epoch: layout.epoch, versions, nodes, groups };
 }
 
 /** How many groups have a leader, or serve without one. */

@@ -12,6 +12,7 @@ import type { ListedKey, Listing, Result, Timing } from './result.ts';
 import { showBytes } from './show-bytes.ts';
 import type { Paint } from './style.ts';
 import { alignColumns } from './table.ts';
+import { versionRows } from './version-view.ts';
 
 export class HumanPrinter implements Printer {
   readonly #output: Output;
@@ -103,6 +104,10 @@ function linesOf(result: ShownByLines, paint: Paint): string[] {
       });
       return [...lines, paint('red', `${result.differing} of ${result.keys} keys differ`)];
     }
+    case 'finalized':
+      return [
+        `${paint('green', 'OK')} the cluster version is ${result.changed ? 'now' : 'already'} ${result.clusterVersion}`,
+      ];
     case 'level':
       return [result.level];
     case 'forming':
@@ -122,7 +127,7 @@ function linesOf(result: ShownByLines, paint: Paint): string[] {
   }
 }
 
-function statusLines({ clusterId, epoch, nodes, groups }: ClusterView, paint: Paint): string[] {
+function statusLines({ clusterId, epoch, versions, nodes, groups }: ClusterView, paint: Paint): string[] {
   const up = nodes.filter((node) => node.status !== undefined).length;
   const led = countLed(groups);
   const judge = (good: boolean, text: string): string => paint(good ? 'green' : 'red', text);
@@ -138,6 +143,7 @@ function statusLines({ clusterId, epoch, nodes, groups }: ClusterView, paint: Pa
         `${led} of ${groups.length} ${groups.every(({ isLed }) => isLed) ? 'with a leader' : 'serve'}`,
       ),
     ],
+    ...versionRows(versions),
   ]);
   return [...facts, ...groupTroubles(groups).map((trouble) => paint('red', trouble))];
 }

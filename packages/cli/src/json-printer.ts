@@ -60,6 +60,8 @@ export function resultToJson(result: Result): Record<string, unknown> {
       return { command: 'backup', file: result.file, keys: result.keys, bytes: result.bytes };
     case 'restored':
       return { command: 'restore', file: result.file, keys: result.keys };
+    case 'finalized':
+      return { command: 'finalize', clusterVersion: result.clusterVersion, changed: result.changed };
     case 'token':
       return { command: 'token', token: result.token };
     case 'verified': {
@@ -85,7 +87,7 @@ export function resultToJson(result: Result): Record<string, unknown> {
       return { command: 'where', ...bytesToJson('key', result.key), hash: hexHash(hash), group, members, leader };
     }
     case 'status': {
-      const { clusterId, epoch, nodes, groups } = result.view;
+      const { clusterId, epoch, versions, nodes, groups } = result.view;
       const up = nodes.filter((node) => node.status !== undefined).length;
       const withLeader = countLed(groups);
       return {
@@ -96,6 +98,7 @@ export function resultToJson(result: Result): Record<string, unknown> {
         nodes: { up, total: nodes.length },
         groups: { withLeader, total: groups.length },
         troubles: groupTroubles(groups),
+        ...versions,
       };
     }
     case 'forming': {

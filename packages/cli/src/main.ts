@@ -14,6 +14,8 @@ import { withSpinner } from './spinner.ts';
 import { isTerminal } from './style.ts';
 import { ValueSource } from './value-source.ts';
 
+export { clusterMain } from './cluster-program.ts';
+
 /** With all servers refusing, waiting on is of little use; one that is being started still gets this long. */
 const GIVE_UP_REFUSED_MS = 2000;
 

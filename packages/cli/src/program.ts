@@ -2,9 +2,9 @@
  * The flags of `kvorum client`, and its help.
  */
 import { Command, InvalidArgumentError } from 'commander';
-import { parseAddress } from '@kvorum/common';
 import type { ReadLevel } from '@kvorum/client';
 import { DEFAULT_SERVER, DEFAULT_TIMEOUT_MS, levelNames, parseLevel } from '@kvorum/client';
+import { collectServers, parseTimeout } from './flag-values.ts';
 import { version } from './version.ts';
 
 export interface Invocation {
@@ -156,16 +156,6 @@ function help(what: string, standard: string, example: string): string {
   return `${what} (default: ${standard}; example: ${example})`;
 }
 
-function collectServers(text: string, before: string[] = []): string[] {
-  const servers = text.split(',').map((part) => part.trim());
-  for (const server of servers) {
-    if (parseAddress(server) === undefined) {
-      throw new InvalidArgumentError(`"${server}" is not HOST:PORT with a port from 1 to 65535.`);
-    }
-  }
-  return [...before, ...servers];
-}
-
 function collect(text: string, before: string[] = []): string[] {
   return [...before, text];
 }
@@ -185,10 +175,4 @@ function parseParallel(text: string): number {
   const lines = /^\d+$/.test(text) ? Number(text) : 0;
   if (lines >= 1 && lines <= PARALLEL_MAX) return lines;
   throw new InvalidArgumentError(`A whole number of lines from 1 to ${PARALLEL_MAX}.`);
-}
-
-function parseTimeout(text: string): number {
-  const timeoutMs = /^\d+$/.test(text) ? Number(text) : 0;
-  if (timeoutMs >= 1 && Number.isSafeInteger(timeoutMs)) return timeoutMs;
-  throw new InvalidArgumentError('A timeout is a whole number of milliseconds from 1.');
 }

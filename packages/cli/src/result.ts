@@ -44,6 +44,7 @@ export type Result =
   | { readonly type: 'restored'; readonly file: string; readonly keys: number }
   | ({ readonly type: 'verified' } & Verification)
   | { readonly type: 'counted'; readonly count: number }
+  | { readonly type: 'finalized'; readonly clusterVersion: number; readonly changed: boolean }
   | { readonly type: 'token'; readonly token: string }
   | { readonly type: 'level'; readonly level: ReadLevel }
   | { readonly type: 'added'; readonly key: Uint8Array; readonly value: bigint; readonly version: Version }

@@ -103,6 +103,8 @@ test('the tables', async () => {
       'protocol  sequence-paxos',
       'nodes     2 of 3 up',
       'groups    3 of 3 with a leader',
+      'release   0.1.0 on n1 n2',
+      'version   cluster version 1',
       '',
     ].join('\n'),
   );

@@ -303,6 +303,9 @@ describe('--json', () => {
     expect(await json(client, ['status'])).toEqual({
       command: 'status',
       state: 'formed',
+      clusterVersion: 1,
+      releases: { n1: '0.1.0', n2: '0.1.0', n3: '0.1.0' },
+      upgrade: 'none',
       clusterId: 'feedc0de',
       epoch: 1,
       nodes: { up: 3, total: 3 },

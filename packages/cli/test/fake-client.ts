@@ -37,6 +37,7 @@ type Bytes = string | Uint8Array;
 
 export class FakeClient implements Client {
   readonly session = { token: () => undefined };
+  readonly cluster = { finalize: () => Promise.reject(new Error('the fake has no cluster version')) };
   readonly servers: readonly Address[] = [{ host: '127.0.0.1', port: 7001 }];
   layout: Layout | undefined = layout;
   connected: Address[] = [{ host: '127.0.0.1', port: 7001 }];
@@ -219,7 +220,7 @@ export class FakeClient implements Client {
 
   #served(key: Bytes, options: CallOptions) {
     const group = groupOfKey(layout, keyBytes(key));
-    const served = { node: 1, ballot: 4, revision: 10, group, level: 'linearizable', ageMs: 0 } as const;
+    const served = { node: 1, ballot: 4, revision: 10, index: 10, group, level: 'linearizable', ageMs: 0 } as const;
     options.onServed?.(served);
     return served;
   }

@@ -18,6 +18,7 @@ export type {
 export { connect, createClient } from './api/client.ts';
 export type { BackupOptions } from './api/backup.ts';
 export type { Difference, Verification } from './api/verify.ts';
+export type { FinalizeResult } from './api/finalize.ts';
 export type { Bytes } from './api/arguments.ts';
 export { DEFAULT_SERVER, DEFAULT_TIMEOUT_MS, keyBytes, valueBytes } from './api/arguments.ts';
 export { EventStream } from './api/event-stream.ts';

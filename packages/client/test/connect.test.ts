@@ -38,7 +38,7 @@ async function failure(promise: Promise<unknown>): Promise<KvorumError> {
 describe('operations', () => {
   test('put, get, cas, delete', async () => {
     const { client } = await start();
-    const served = { node: 1, ballot: 2, revision: 3, group: 1, level: 'linearizable', ageMs: 0 };
+    const served = { node: 1, ballot: 2, revision: 3, index: 3, group: 1, level: 'linearizable', ageMs: 0 };
     expect(await client.get('a')).toBeUndefined();
     expect(await client.put('a', 'eins')).toEqual({ version: 1, served });
     const found = await client.get('a');
@@ -175,7 +175,7 @@ describe('operations', () => {
     const { client } = await start();
     const told: unknown[] = [];
     await client.get('a', { onServed: (served) => told.push(served) });
-    expect(told).toEqual([{ node: 1, ballot: 2, revision: 3, group: 1, level: 'linearizable', ageMs: 0 }]);
+    expect(told).toEqual([{ node: 1, ballot: 2, revision: 3, index: 3, group: 1, level: 'linearizable', ageMs: 0 }]);
   });
 });
 
@@ -243,7 +243,7 @@ describe('what does not work', () => {
       const error = await failure(connect({ servers: `${one.name},${two.name}`, timeoutMs: 20_000 }));
       expect(performance.now() - startedMs).toBeLessThan(5000);
       expect(error).toMatchObject({ code: 'unsupported-version', retryable: false, outcome: 'not-applied' });
-      const each = `it speaks client protocol 9, this client speaks ${CLIENT_PROTOCOL_VERSION}`;
+      const each = `it speaks client protocol 9, this client speaks 10 to ${CLIENT_PROTOCOL_VERSION}`;
       expect(error.message).toBe(`${one.name}: ${each}; ${two.name}: ${each}; use a client of the servers' version`);
     });
 
@@ -259,7 +259,7 @@ describe('what does not work', () => {
       const asked = await failure(client.inspect(server.address));
       expect(asked).toMatchObject({ code: 'unsupported-version' });
       expect(asked.message).toBe(
-        `${server.name}: it speaks client protocol 9, this client speaks ${CLIENT_PROTOCOL_VERSION}`,
+        `${server.name}: it speaks client protocol 9, this client speaks 10 to ${CLIENT_PROTOCOL_VERSION}`,
       );
       expect(performance.now() - startedMs).toBeLessThan(5000);
     });

@@ -117,7 +117,7 @@ test('another protocol version', async () => {
   });
   const dialer = new WsDialer(defaultClientTimings);
   expect(await troubleWith(newer.address, dialer)).toBe(
-    `it speaks client protocol 9, this client speaks ${CLIENT_PROTOCOL_VERSION}`,
+    `it speaks client protocol 9, this client speaks 10 to ${CLIENT_PROTOCOL_VERSION}`,
   );
   expect(dialer.trouble(newer.address)).toMatchObject({ refused: true, otherVersion: true });
 });

@@ -32,7 +32,7 @@ export type ErrorCode =
   | 'not-a-number'
   /** The result would not be a number that can be stored; nothing was changed. */
   | 'out-of-range'
-  /** Client and server speak different versions of the protocol, or a layout or record has a newer format. */
+  /** A client, a server or the cluster version is too old for the request or the data. The message names what to upgrade. */
   | 'unsupported-version'
   /** The member that was asked has not applied in time what the read must see. */
   | 'behind'

@@ -66,12 +66,16 @@ export interface PeerTransport {
   setPeers(self: NodeId, clusterId: string, peers: readonly Peer[], handlers: PeerHandlers): void;
   /** Sends, or drops when the peer is unreachable or its queue is full. */
   send(to: NodeId, frame: Uint8Array): void;
+  /** The protocol version negotiated with the peer; 0 while there is no link. Omit it if all nodes always run the same binary. */
+  protocolVersionOf?(peer: NodeId): number;
 }
 
 /** One end of a client connection. */
 export interface Connection {
   /** The other end's address, for logs. */
   readonly remote: string;
+  /** The client protocol version negotiated when the connection opened. Default: the newest. */
+  readonly protocolVersion?: number | undefined;
   send(frame: Uint8Array): void;
   /** Bytes handed to `send` that have not left yet. */
   backlogBytes(): number;

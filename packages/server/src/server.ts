@@ -27,7 +27,7 @@ import type { ThrottledLogger } from './adapters/logs/throttled-logger.ts';
 import { throttledLogger } from './adapters/logs/throttled-logger.ts';
 import { createLogger } from './adapters/logs/winston-logger.ts';
 import { DelayedTransport } from './adapters/websocket/delayed-transport.ts';
-import { readPeerHeaders } from './adapters/websocket/peer-handshake.ts';
+import { peerProtocolsAt, readPeerHeaders } from './adapters/websocket/peer-handshake.ts';
 import { attachClient } from './adapters/websocket/ws-client-gateway.ts';
 import { wsDialer } from './adapters/websocket/ws-dialer.ts';
 import { WsPeerTransport } from './adapters/websocket/ws-peer-transport.ts';
@@ -136,6 +136,10 @@ async function startServer(flags: ServerFlags, logger: ThrottledLogger): Promise
       ...(flags.protocol === undefined ? {} : { protocol: flags.protocol }),
       ...(flags.replace === undefined ? {} : { replaces: flags.replace }),
       settings,
+      release: packageVersion(),
+      onClusterVersion: (version) => {
+        transport.restrictTo(peerProtocolsAt(version));
+      },
       onRejected: (reason) => fail({ message: reason }),
     },
   );
@@ -188,6 +192,7 @@ async function startWeb(flags: ServerFlags, processMetrics: ProcessMetrics): Pro
         if (running.node === undefined) socket.terminate();
         else attachClient(socket, stream, running.node, settings.timings);
       },
+      peerProtocols: () => running.transport?.protocols ?? peerProtocolsAt(),
       checkPeer: (request) => {
         const caller = readPeerHeaders(request.headers);
         if (caller !== undefined) running.node?.onStranger(caller.address);

@@ -1,7 +1,7 @@
 /**
  * Why a server could not be reached, in words that help a person.
  */
-import { CLIENT_PROTOCOL_VERSION, CLIENT_SUBPROTOCOL } from '@kvorum/common';
+import { CLIENT_SUBPROTOCOL, clientProtocols } from '@kvorum/common';
 
 export interface DialTrouble {
   readonly reason: string;
@@ -61,11 +61,11 @@ export function explainStatus(status: number, body: string): DialTrouble {
 
 /** A server that refuses a version says which one it speaks. */
 function explainOtherVersion(said: string): DialTrouble {
-  const spoken = /\bspeaks client protocol (\d{1,9})\b/.exec(said)?.[1];
+  const spoken = /\bspeaks client protocol (\d{1,9}(?: to \d{1,9})?)\b/.exec(said)?.[1];
   const reason =
     spoken === undefined
       ? `it speaks another protocol version than ${CLIENT_SUBPROTOCOL}${said && `: ${said}`}`
-      : `it speaks client protocol ${spoken}, this client speaks ${CLIENT_PROTOCOL_VERSION}`;
+      : `it speaks client protocol ${spoken}, this client speaks ${clientProtocols.toString()}`;
   return { reason, refused: true, otherVersion: true };
 }
 

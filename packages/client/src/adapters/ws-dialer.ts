@@ -6,7 +6,7 @@
  */
 import type { ClientRequest, IncomingMessage } from 'node:http';
 import type { Address, Connection, ConnectionHandlers, Dialer } from '@kvorum/common';
-import { CLIENT_PATH, CLIENT_SUBPROTOCOL, formatAddress, FRAME_BYTES_MAX } from '@kvorum/common';
+import { CLIENT_PATH, clientProtocols, formatAddress, FRAME_BYTES_MAX } from '@kvorum/common';
 import type { ClientOptions, RawData } from 'ws';
 import { WebSocket } from 'ws';
 import type { DialTrouble } from './dial-trouble.ts';
@@ -47,7 +47,7 @@ export class WsDialer implements Dialer {
     const name = formatAddress(address);
     let socket: WebSocket;
     try {
-      socket = new WebSocket(`ws://${name}${CLIENT_PATH}`, CLIENT_SUBPROTOCOL, this.#socketOptions());
+      socket = new WebSocket(`ws://${name}${CLIENT_PATH}`, clientProtocols.subprotocols, this.#socketOptions());
     } catch (error) {
       const reason = `it cannot be an address: ${(error as Error).message}`;
       this.#troubles.set(name, { reason, refused: true });
@@ -133,6 +133,10 @@ class WsConnection implements Connection {
     // Also called after an open connection broke; `close` follows in any case.
     socket.on('error', (error) => this.#giveUp(explainDialError(error, localPort)));
     socket.on('close', (code, reason) => this.#onClose(code, reason.toString()));
+  }
+
+  get protocolVersion(): number | undefined {
+    return clientProtocols.versionOf(this.#socket.protocol);
   }
 
   send(frame: Uint8Array): void {

@@ -8,6 +8,7 @@ import type { BackupOptions } from './backup.ts';
 import type { Verification } from './verify.ts';
 import { checkLocalPort, checkTimeout, DEFAULT_TIMEOUT_MS, serverAddresses } from './arguments.ts';
 import type { ConnectionEvent, Fallback, ReadLevel } from '../core/index.ts';
+import type { FinalizeResult } from './finalize.ts';
 import { NetworkClient } from './network-client.ts';
 import type { NodeStatus } from './node-status.ts';
 import { parseToken } from './session-token.ts';
@@ -72,6 +73,8 @@ export interface ScanOptions extends RangeOptions {
 
 /** Who served an operation, where in the order of its group, and what that promises. */
 export interface ServedBy extends Served {
+  /** @deprecated Use `revision`, which has the same value. */
+  readonly index: number;
   readonly group: GroupId;
   /** What was asked for; 'linearizable' also where the leader answered because a member was not far enough. */
   readonly level: Exclude<ReadLevel, 'linearizable:any'>;
@@ -181,6 +184,15 @@ export interface Client extends AsyncDisposable {
   readonly session: {
     /** What this client has written and read so far: for `after` of another one, in whatever process. Undefined while that is nothing. */
     token(): string | undefined;
+  };
+
+  readonly cluster: {
+    /**
+     * Ends a rolling upgrade: raises the cluster version to the highest that the members support. No node can return to an older
+     * release afterwards. Rejects with 'unsupported-version' while a member runs an older release, and with 'unavailable' while one is
+     * down. Safe to repeat.
+     */
+    finalize(options?: CallOptions): Promise<FinalizeResult>;
   };
 
   /** The servers it was given. */

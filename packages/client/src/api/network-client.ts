@@ -58,6 +58,8 @@ import type {
 } from '../core/index.ts';
 import { ClientCore, defaultClientTimings } from '../core/index.ts';
 import { EventStream } from './event-stream.ts';
+import type { FinalizeResult } from './finalize.ts';
+import { finalizeUpgrade } from './finalize.ts';
 import type { NodeStatus } from './node-status.ts';
 import { parseNodeStatus } from './node-status.ts';
 import type { Convert } from './results.ts';
@@ -130,6 +132,16 @@ export class NetworkClient implements Client {
 
   readonly session = {
     token: (): string | undefined => this.#core.seen && formatToken(this.#core.seen),
+  };
+
+  readonly cluster = {
+    finalize: async (options: CallOptions = {}): Promise<FinalizeResult> => {
+      const settings = {
+        timeoutMs: checkTimeout(options.timeoutMs ?? this.#options.timeoutMs),
+        signal: checkSignal(options),
+      };
+      return finalizeUpgrade(this.#core, await this.ready(options), settings);
+    },
   };
 
   leaderOf(group: GroupId): NodeId {

@@ -24,6 +24,12 @@ export interface NodeStatus {
   readonly address: string;
   readonly state: string;
   readonly epoch: number;
+  /** The release that the node runs. Absent, like the next two fields, before 0.2.0. */
+  readonly release?: string | undefined;
+  /** The cluster version in force on the node. */
+  readonly clusterVersion?: number | undefined;
+  /** The highest cluster version that its binary supports. */
+  readonly clusterVersionMax?: number | undefined;
   /** While the cluster is formed, by the node that forms it: how many nodes have checked in, of how many. */
   readonly present: number | undefined;
   readonly wanted: number | undefined;
@@ -49,6 +55,9 @@ export function parseNodeStatus(json: string): NodeStatus | undefined {
     address: text(parsed['address']),
     state: text(parsed['state']),
     epoch: number(parsed['epoch']),
+    release: text(parsed['release']) || undefined,
+    clusterVersion: optionalNumber(parsed['clusterVersion']),
+    clusterVersionMax: optionalNumber(parsed['clusterVersionMax']),
     present: optionalNumber(parsed['present']),
     wanted: optionalNumber(parsed['wanted']),
     suspected: records(parsed['nodes'])

@@ -20,6 +20,7 @@ import {
   Arena,
   DecodeError,
   decodeReplies,
+  dialectOf,
   encodeRequests,
   formatAddress,
   nodeName,
@@ -90,6 +91,7 @@ export class NodeLink {
   #connection: Connection | undefined;
   #connectionNumber = 0;
   #open = false;
+  #dialect = dialectOf(undefined);
   #cancelConnectTimer: CancelTimer = () => undefined;
   #trouble: string | undefined;
   #probeMs = 0;
@@ -226,6 +228,7 @@ export class NodeLink {
         ifCurrent(() => {
           this.#cancelConnectTimer();
           this.#open = true;
+          this.#dialect = dialectOf(this.#connection?.protocolVersion);
           this.#connectMs = this.#clock.monotonicMs() - startMs;
           this.#trouble = undefined;
           this.#unansweredSinceMs = undefined;
@@ -300,6 +303,18 @@ export class NodeLink {
     for (const { done, sent } of lost) done({ type: 'lost', sent, reason: this.#trouble });
   }
 
+  /** Answers in the place of an older server, which would close the connection on a request that it cannot decode. */
+  #refuseUnsupported(id: number): void {
+    const outstanding = this.#outstanding.get(id);
+    if (outstanding === undefined) return;
+    this.#outstanding.delete(id);
+    const message = `${formatAddress(this.address)} runs an older release that does not support ${outstanding.body.type}; upgrade every member first`;
+    outstanding.done({
+      type: 'reply',
+      body: { type: 'refused', code: 'unsupported-version', message, leader: 0, epoch: 0 },
+    });
+  }
+
   #scheduleFlush(): void {
     if (this.#flushScheduled || !this.#open) return;
     this.#flushScheduled = true;
@@ -317,6 +332,10 @@ export class NodeLink {
       const outstanding = this.#outstanding.get(id);
       if (outstanding === undefined) continue;
       const { body, stream } = outstanding;
+      if (!this.#dialect.supports(body)) {
+        this.#clock.defer(() => this.#refuseUnsupported(id));
+        continue;
+      }
       outstanding.sent = true;
       requests.push(stream === undefined ? { id, body } : { id, body, credit: stream.credit });
       // A node says nothing to it, and nothing may be new to a stream for long.

@@ -32,9 +32,9 @@ import {
   REQUESTS_PER_FRAME_MAX,
 } from '../limits.ts';
 
-/** Path and websocket subprotocol; another version of the protocol has another number. */
+/** Path and WebSocket subprotocol of the newest version; negotiation.ts has the supported range. */
 export const CLIENT_PATH = '/client';
-export const CLIENT_PROTOCOL_VERSION = 10;
+export const CLIENT_PROTOCOL_VERSION = 11;
 export const CLIENT_SUBPROTOCOL = `kvorum.client.${CLIENT_PROTOCOL_VERSION}`;
 
 /** What a group is asked, by a client or on its behalf by another node. */
@@ -118,6 +118,8 @@ export type RequestBody =
    * All keys of a group with their values, as they are at one revision: a stream of pages, whose last reply is of type `revision`.
    */
   | { readonly type: 'export'; readonly group: GroupId }
+  /** Raises the cluster version to the highest that the node supports. The reply is the layout once that is done, and a refusal until then. */
+  | { readonly type: 'finalize' }
   /** From a node that wants to join. `instance` names its data directory, for good. */
   | {
       readonly type: 'check-in';
@@ -128,6 +130,8 @@ export type RequestBody =
       readonly protocol: string | undefined;
       /** A node whose data are lost, and whose place this one is to take. */
       readonly replaces: NodeId | undefined;
+      /** The highest cluster version that an older binary supports. Not encoded: the connection's dialect supplies it. */
+      readonly clusterVersionMax?: number;
     };
 
 /** Who served a request, and where in the order of its group. */
@@ -142,6 +146,8 @@ export interface Served {
    * Absent where that is not known.
    */
   readonly ageMs?: number;
+  /** @deprecated Use `revision`. Results of the client library set it to the same value. */
+  readonly index?: number;
 }
 
 /** What became of one command: it was executed, or there is a reason why it was not. */
@@ -233,7 +239,7 @@ export const RETRY_AFTER_MS_MAX = 250;
 /** What a client may grant at a time. */
 export const CREDIT_BYTES_MAX = 2 * 1024 * 1024;
 
-const requestKinds = ['layout', 'status', 'group', 'check-in', 'credit', 'cancel', 'export'] as const;
+const requestKinds = ['layout', 'status', 'group', 'check-in', 'credit', 'cancel', 'export', 'finalize'] as const;
 const groupRequestKinds = ['open-session', 'execute', 'read', 'local-read', 'revision'] as const;
 const replyKinds = [
   'session',
@@ -283,6 +289,7 @@ function writeRequestBody(writer: Writer, body: RequestBody): void {
   switch (body.type) {
     case 'layout':
     case 'status':
+    case 'finalize':
       return;
     case 'group':
       writer.bool(body.forward);
@@ -310,6 +317,7 @@ function readRequestBody(reader: Reader): RequestBody {
   switch (type) {
     case 'layout':
     case 'status':
+    case 'finalize':
       return { type };
     case 'group':
       return { type, forward: reader.bool(), request: readGroupRequest(reader) };

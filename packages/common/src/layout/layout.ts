@@ -34,14 +34,17 @@ export interface Layout {
   readonly clusterId: string;
   /** Grows with every change; who has the higher one is right. */
   readonly epoch: number;
+  /** Decides which log commands and disk formats the nodes may use, and only grows. Absent in version 1. */
+  readonly clusterVersion?: number;
   readonly routing: Routing;
   readonly nodes: readonly NodeLayout[];
   /** The metadata group first, then one group for each partition, in order. */
   readonly groups: readonly GroupLayout[];
 }
 
-/** The format that this program writes, and the only one that it reads. */
-const LAYOUT_FORMAT = 1;
+/** Format 2 adds the cluster version. A layout without one keeps format 1, which the binaries of cluster version 1 read. */
+const LAYOUT_FORMAT = 2;
+const UNVERSIONED_FORMAT = 1;
 /** Epochs up to here are read, and none above it is made. */
 export const EPOCH_MAX = 2 ** 48;
 const NAME_BYTES_MAX = 64;
@@ -84,6 +87,11 @@ export function groupOfHash(hash: number, partitions: number): GroupId {
   return 1 + Math.floor((hash / 2 ** 32) * partitions);
 }
 
+/** @internal */
+export function clusterVersionOf(layout: Layout): number {
+  return layout.clusterVersion ?? 1;
+}
+
 export function writeAddress(writer: Writer, address: Address): void {
   writer.text(address.host).uint(address.port);
 }
@@ -95,7 +103,9 @@ export function readAddress(reader: Reader): Address {
 }
 
 export function writeLayout(writer: Writer, layout: Layout): void {
-  writer.u8(LAYOUT_FORMAT).text(layout.clusterId).uint(layout.epoch, EPOCH_MAX).u8(routings.indexOf(layout.routing));
+  if (layout.clusterVersion === undefined) writer.u8(UNVERSIONED_FORMAT);
+  else writer.u8(LAYOUT_FORMAT).uint(layout.clusterVersion);
+  writer.text(layout.clusterId).uint(layout.epoch, EPOCH_MAX).u8(routings.indexOf(layout.routing));
   writer.list(layout.nodes, (w, node) => {
     w.uint(node.id);
     writeAddress(w, node.address);
@@ -111,7 +121,9 @@ export function writeLayout(writer: Writer, layout: Layout): void {
 /** Throws a DecodeError for what is no layout, or not one that a cluster can have. */
 export function readLayout(reader: Reader): Layout {
   const format = reader.u8();
-  if (format !== LAYOUT_FORMAT) throw new OtherFormat('a layout', format, LAYOUT_FORMAT);
+  if (format !== LAYOUT_FORMAT && format !== UNVERSIONED_FORMAT)
+    throw new OtherFormat('a layout', format, LAYOUT_FORMAT);
+  const versioned = format === LAYOUT_FORMAT && { clusterVersion: reader.uint() };
   const clusterId = reader.text(NAME_BYTES_MAX);
   const epoch = reader.uint(EPOCH_MAX);
   const routing = routings[reader.u8()];
@@ -119,6 +131,7 @@ export function readLayout(reader: Reader): Layout {
   const layout: Layout = {
     clusterId,
     epoch,
+    ...versioned,
     routing,
     nodes: reader.list(NODES_MAX, (r) => ({ id: r.uint(), address: readAddress(r), instance: r.text(NAME_BYTES_MAX) })),
     groups: reader.list(PARTITIONS_MAX + 1, (r) => ({
@@ -133,7 +146,9 @@ export function readLayout(reader: Reader): Layout {
 }
 
 /** What is wrong with a layout, whoever made it; undefined for nothing. */
-function layoutProblem({ nodes, groups }: Layout): string | undefined {
+function layoutProblem({ clusterVersion, nodes, groups }: Layout): string | undefined {
+  if (clusterVersion !== undefined && clusterVersion < 2)
+    return `a layout of format 2 with cluster version ${clusterVersion}`;
   const ids = new Set(nodes.map((node) => node.id));
   if (ids.size !== nodes.length || ids.has(0)) return 'a layout whose nodes do not have an id each';
   if (groups.length < 2) return 'a layout without a group for keys';

@@ -19,7 +19,7 @@ import type {
   Random,
   Settings,
 } from '@kvorum/common';
-import { DecodeError, formatAddress, METADATA_GROUP, nodeName } from '@kvorum/common';
+import { clusterVersionOf, DecodeError, formatAddress, METADATA_GROUP, nodeName } from '@kvorum/common';
 import { majorityOf } from '@kvorum/consensus';
 import { GroupNews } from './group-news.ts';
 import { mark } from './marks.ts';
@@ -44,6 +44,7 @@ import { Exports } from './requests/exports.ts';
 import { Router } from './requests/router.ts';
 import type { StateMachineFactory } from './state/state-machine.ts';
 import type { AppliedStateStorage, ReplicatedLogStorage } from './storage/storage-ports.ts';
+import { whyTooOld } from './versions/cluster-version.ts';
 
 export interface HostPorts {
   readonly clock: Clock;
@@ -366,6 +367,9 @@ export class HostedGroups {
 
   #whyNot(layout: Layout): string | undefined {
     if (layout.epoch > this.#layout.epoch + EPOCH_LEAP_MAX) return 'its epoch is far above all that can be';
+    if (clusterVersionOf(layout) < clusterVersionOf(this.#layout)) return 'it lowers the cluster version';
+    const tooOld = whyTooOld(clusterVersionOf(layout));
+    if (tooOld !== undefined) return tooOld;
     const { protocols } = this.#options;
     const own = groupsOf(layout, this.self);
     const foreign = unknownProtocol(layout, this.self, protocols);

@@ -20,6 +20,7 @@ import type {
 } from '@kvorum/common';
 import {
   checkSettings,
+  clusterVersionOf,
   defaultSettings,
   formatAddress,
   isSameAddress,
@@ -58,10 +59,11 @@ import {
   whyNoLearner,
 } from './membership/lost-data.ts';
 import type { NodeState } from './membership/node-state.ts';
-import { answerCheckIn } from './membership/node-state.ts';
+import { answerCheckIn, rejectOutdated } from './membership/node-state.ts';
 import { NodeLoop } from './node-loop.ts';
 import { NodeMeasures } from './node-measures.ts';
 import { refusal } from './replies.ts';
+import type { DeprecatedGroupView } from './replication/deprecated-group-view.ts';
 import { protocols as knownProtocols } from './replication/protocols.ts';
 import type { LogView, OtherProtocol, ProtocolTable } from './replication/replication-protocol.ts';
 import { otherProtocol, protocolOf, unknownProtocol, UnknownProtocol } from './replication/replication-protocol.ts';
@@ -71,6 +73,9 @@ import { KeyValueMachine } from './state/key-value/key-value-machine.ts';
 import { RecordCache } from './state/key-value/record-cache.ts';
 import type { StateMachineFactory } from './state/state-machine.ts';
 import type { NodeRecord, NodeRecords } from './storage/storage-ports.ts';
+import type { ClusterVersion } from './versions/cluster-version.ts';
+import { NEWEST_VERSION, versionOf } from './versions/cluster-version.ts';
+import { finalize } from './versions/finalize.ts';
 
 export interface NodePorts extends HostPorts {
   readonly dialer: Dialer;
@@ -89,6 +94,10 @@ export interface NodeOptions extends FormationOptions {
   readonly replaces?: NodeId;
   /** The cluster will not have this node: nothing is left to do but to stop. */
   readonly onRejected: (reason: string) => void;
+  /** Called before the node stores or serves a layout of this version, so that the adapters can lock out older binaries. */
+  readonly onClusterVersion?: (version: ClusterVersion) => void;
+  /** The release that `status` reports, such as "0.2.0". */
+  readonly release?: string;
   /** Default: {@link defaultSettings}. */
   readonly settings?: Settings;
   /** What groups can run here. Default: all that this program knows. */
@@ -98,7 +107,7 @@ export interface NodeOptions extends FormationOptions {
 }
 
 /** What can be seen of a replica from outside. */
-export interface GroupView {
+export interface GroupView extends DeprecatedGroupView {
   readonly serves: boolean;
   readonly leader: NodeId;
   readonly term: Term;
@@ -260,6 +269,7 @@ export class Node {
     const layout = this.#storedLayout;
     const state = this.#state;
     if (layout !== undefined) {
+      this.#useVersionOf(layout);
       this.#persist(this.#ownRecords(), () => {
         this.#startMember(layout);
         this.#announce(layout);
@@ -296,6 +306,12 @@ export class Node {
     groups.handOver(() => groups.flush(end));
   }
 
+  /** @deprecated Use `prepareToStop`, which also transfers leadership. */
+  flush(done: () => void): void {
+    if (this.#groups === undefined) done();
+    else this.#groups.flush(done);
+  }
+
   // ---- clients ----
 
   openClient(connection: Connection): ClientLink {
@@ -326,6 +342,9 @@ export class Node {
       case 'export':
         if (this.#groups === undefined) responder.reply(NO_MEMBER);
         else this.#groups.exports.start(body.group, responder);
+        return;
+      case 'finalize':
+        responder.reply(this.#groups === undefined ? NO_MEMBER : finalize(this.#groups, this.#ports.transport));
         return;
       case 'check-in':
         this.#onCheckIn(body, (answer) => responder.reply(answer));
@@ -363,7 +382,12 @@ export class Node {
       clusterId,
       address: formatAddress(this.#options.address),
       state: this.state === 'new' || this.state === 'joining' ? 'forming' : this.state,
+      release: this.#options.release,
+      clusterVersion: this.#knownLayout && clusterVersionOf(this.#knownLayout),
+      clusterVersionMax: NEWEST_VERSION.number,
       incarnation,
+      // Deprecated alias.
+      starts: incarnation,
       epoch: groups?.layout.epoch ?? 0,
       present: formation?.roster.length,
       wanted: formation?.wanted,
@@ -371,6 +395,7 @@ export class Node {
         id: entry.id,
         address: formatAddress(entry.address),
         suspected: groups.suspects(entry.id),
+        peerProtocol: this.#ports.transport.protocolVersionOf?.(entry.id) || undefined,
       })),
       heartbeatDelayMs: groups?.heartbeatDelayMs,
       diskStalled: groups?.isDiskStalled ?? false,
@@ -388,6 +413,8 @@ export class Node {
   // ---- formation, as the node that others check in at ----
 
   #onCheckIn(checkIn: CheckIn, reply: (body: ReplyBody) => void): void {
+    const outdated = rejectOutdated(this.#state, checkIn);
+    if (outdated !== undefined) return reply(outdated);
     const answer = (): void => reply(answerCheckIn(this.#state, checkIn));
     const { instance, clusterId, address } = checkIn;
     const called = this.#checkIn?.target;
@@ -646,10 +673,17 @@ export class Node {
     this.#state = { ...state, entering: true };
     this.#identity = { ...this.#identity, clusterId: layout.clusterId, node };
     this.#lost = lostBefore(layout, node);
+    this.#useVersionOf(layout);
     this.#persist([this.#identityRecord(), layoutRecord(layout), lostDataRecord(this.#lost)], () => {
       this.#startMember(layout);
       done();
     });
+  }
+
+  /** Throws UnknownFormat if this binary does not support it. */
+  #useVersionOf(layout: Layout): void {
+    const version = versionOf(layout);
+    this.#options.onClusterVersion?.(version);
   }
 
   #startMember(layout: Layout): void {
@@ -667,7 +701,10 @@ export class Node {
       protocols: this.#protocols,
       measures: this.#measures,
       createMachine: createMachine ?? ((group, storage) => new KeyValueMachine(group, storage, cache)),
-      onLayout: (newer, done) => this.#persist([layoutRecord(newer)], done),
+      onLayout: (newer, done) => {
+        this.#useVersionOf(newer);
+        this.#persist([layoutRecord(newer)], done);
+      },
       peerCommits: this.#peerCommits,
       learning: this.#lost.learning,
       onLearnt: (group) => {

@@ -14,7 +14,12 @@ import type { OpenedTransports, TransportEnd } from '@kvorum/testing';
 import { ListLogger, peerTransportSuite } from '@kvorum/testing';
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { WebSocket } from 'ws';
-import { PEER_PATH, PEER_SUBPROTOCOL, peerHeaders } from '../../src/adapters/websocket/peer-handshake.ts';
+import {
+  PEER_PATH,
+  PEER_SUBPROTOCOL,
+  peerHeaders,
+  peerProtocolsAt,
+} from '../../src/adapters/websocket/peer-handshake.ts';
 import type { WebServer } from '../../src/adapters/http/web-server.ts';
 import { listen } from '../../src/adapters/http/web-server.ts';
 import { WsPeerTransport } from '../../src/adapters/websocket/ws-peer-transport.ts';
@@ -60,6 +65,7 @@ class RealEnd implements TransportEnd {
       {
         ...fakeNode(),
         onClient: (socket) => socket.terminate(),
+        peerProtocols: () => peerProtocolsAt(),
         checkPeer: (request) => {
           const refusal = end.transport.check(request);
           if (refusal !== undefined) end.refusals.push(refusal);

@@ -4,6 +4,7 @@ import type { WebSocket } from 'ws';
 import { hostNames } from '../../src/adapters/http/origin-check.ts';
 import type { PageSources } from '../../src/adapters/http/pages.ts';
 import type { WebHandlers } from '../../src/adapters/http/web-server.ts';
+import { peerProtocolsAt } from '../../src/adapters/websocket/peer-handshake.ts';
 
 export const quietPages: PageSources = {
   liveness: () => [],
@@ -26,6 +27,7 @@ export function fakeNode(pages: Partial<PageSources> = {}, names: readonly strin
     hostNames: hostNames(names),
     pages: { ...quietPages, ...pages },
     onClient: (socket) => clients.push(socket),
+    peerProtocols: () => peerProtocolsAt(),
     checkPeer: () => 'this node is just starting',
     peerHeaders: () => [],
     onPeer: (socket) => socket.terminate(),

@@ -25,9 +25,12 @@ afterEach(() => expectServing(cluster, normal));
 
 describe('of clients', () => {
   it.each([
-    [`kvorum.client.${client + 1}`, `this server speaks client protocol ${client}, you offered ${client + 1}`],
-    ['', `this server speaks client protocol ${client}, you offered none`],
-    ['kvorum.peer.1', `this server speaks client protocol ${client}, you offered kvorum.peer.1`],
+    [
+      `kvorum.client.${client + 1}`,
+      `this server speaks client protocol 10 to ${client}, you offered ${client + 1}; upgrade this server`,
+    ],
+    ['', `this server speaks client protocol 10 to ${client}, you offered none`],
+    ['kvorum.peer.1', `this server speaks client protocol 10 to ${client}, you offered kvorum.peer.1`],
   ])('version "%s" is refused with 426', async (protocol, body) => {
     expect(await refusedUpgrade(cluster.address(0), { protocol })).toEqual({ status: 426, body });
   });
@@ -57,6 +60,12 @@ describe('of peers', () => {
       () => ({ ...peerHandshake(clusterId, 2), protocol: `kvorum.peer.${peer + 1}` }),
       426,
       new RegExp(`speaks peer protocol ${peer}, you offered ${peer + 1}`),
+    ],
+    [
+      'that is older than the cluster version',
+      () => ({ ...peerHandshake(clusterId, 2), protocol: 'kvorum.peer.9' }),
+      426,
+      /you offered 9; upgrade your node/,
     ],
     [
       'of another cluster',

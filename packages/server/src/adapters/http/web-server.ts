@@ -6,11 +6,11 @@ import type { IncomingMessage, Server } from 'node:http';
 import { createServer, STATUS_CODES } from 'node:http';
 import type { AddressInfo, Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
-import type { Address, Settings } from '@kvorum/common';
-import { CLIENT_PATH, CLIENT_PROTOCOL_VERSION, CLIENT_SUBPROTOCOL, FRAME_BYTES_MAX } from '@kvorum/common';
+import type { Address, ProtocolRange, Settings } from '@kvorum/common';
+import { CLIENT_PATH, clientProtocols, FRAME_BYTES_MAX } from '@kvorum/common';
 import type { WebSocket } from 'ws';
 import { WebSocketServer } from 'ws';
-import { PEER_PATH, PEER_PROTOCOL_VERSION, PEER_SUBPROTOCOL } from '../websocket/peer-handshake.ts';
+import { PEER_PATH } from '../websocket/peer-handshake.ts';
 import type { Asked, Refusal } from './origin-check.ts';
 import { refusalByOrigin } from './origin-check.ts';
 import type { PageSources } from './pages.ts';
@@ -24,6 +24,8 @@ export interface WebHandlers {
   /** A client connected. */
   /** `stream` is what the websocket runs on. */
   onClient(socket: WebSocket, stream: Socket): void;
+  /** The peer protocols that the cluster version allows now. */
+  peerProtocols(): ProtocolRange;
   /** Why a peer's request is refused; undefined: it is welcome. */
   checkPeer(request: IncomingMessage): string | undefined;
   /** Headers for the answer to a peer. */
@@ -68,8 +70,8 @@ export async function listen(at: Address, handlers: WebHandlers): Promise<WebSer
     perMessageDeflate: false,
     maxPayload: FRAME_BYTES_MAX,
     skipUTF8Validation: true,
-    // `refusalOf` has made sure that it was offered.
-    handleProtocols: (_offered, request) => spokenAt(pathOf(request)),
+    // `refusalOf` has made sure that there is a common version.
+    handleProtocols: (offered, request) => spokenAt(pathOf(request), handlers).choose([...offered]) ?? false,
   });
   sockets.on('headers', (headers, request) => {
     if (pathOf(request) === PEER_PATH) headers.push(...handlers.peerHeaders());
@@ -123,7 +125,8 @@ function refusalOf(request: IncomingMessage, handlers: WebHandlers, open: number
   if (unwelcome !== undefined) return unwelcome;
   if (path !== CLIENT_PATH && path !== PEER_PATH) return { status: 404, reason: `no websocket at ${path}` };
   const offered = (request.headers['sec-websocket-protocol'] ?? '').split(',').map((name) => name.trim());
-  if (!offered.includes(spokenAt(path))) return { status: 426, reason: describeMismatch(path, offered) };
+  const spoken = spokenAt(path, handlers);
+  if (spoken.choose(offered) === undefined) return { status: 426, reason: describeMismatch(spoken, offered) };
   if (path === CLIENT_PATH) {
     const { clientConnectionsMax } = handlers.settings.limits;
     if (open < clientConnectionsMax) return undefined;
@@ -138,16 +141,18 @@ function askedBy(request: IncomingMessage, upgrade: boolean): Asked {
   return { method: request.method ?? '', target: request.url ?? '', hosts, origins, upgrade };
 }
 
-function spokenAt(path: string): string {
-  return path === CLIENT_PATH ? CLIENT_SUBPROTOCOL : PEER_SUBPROTOCOL;
+function spokenAt(path: string, handlers: WebHandlers): ProtocolRange {
+  return path === CLIENT_PATH ? clientProtocols : handlers.peerProtocols();
 }
 
-/** Names both versions, as far as the other end said one. */
-function describeMismatch(path: string, offered: readonly string[]): string {
-  const [kind, version] = path === CLIENT_PATH ? ['client', CLIENT_PROTOCOL_VERSION] : ['peer', PEER_PROTOCOL_VERSION];
-  const prefix = `kvorum.${kind}.`;
-  const named = offered.map((name) => (name.startsWith(prefix) ? name.slice(prefix.length) : name)).join(', ');
-  return `this server speaks ${kind} protocol ${version}, you offered ${named || 'none'}`;
+/** Names the versions of both sides, and the side to upgrade. Released clients parse "speaks client protocol N". */
+function describeMismatch(spoken: ProtocolRange, offered: readonly string[]): string {
+  const named = offered.map((name) => spoken.versionOf(name) ?? name).join(', ');
+  const mismatch = `this server speaks ${spoken.kind} protocol ${spoken.toString()}, you offered ${named || 'none'}`;
+  const versions = offered.flatMap((name) => spoken.versionOf(name) ?? []);
+  if (versions.length === 0) return mismatch;
+  const caller = spoken.kind === 'client' ? 'your client' : 'your node';
+  return `${mismatch}; upgrade ${versions.some((version) => version > spoken.max) ? 'this server' : caller}`;
 }
 
 function refuse(socket: Duplex, { status, reason }: Refusal): void {

@@ -12,11 +12,11 @@ export interface PeerDelay {
 }
 
 export class DelayedTransport implements PeerTransport {
-  readonly #transport: PeerTransport;
+  readonly #transport: Required<PeerTransport>;
   readonly #byAddress: ReadonlyMap<string, number>;
   readonly #byNode = new Map<NodeId, number>();
 
-  constructor(transport: PeerTransport, delays: readonly PeerDelay[]) {
+  constructor(transport: Required<PeerTransport>, delays: readonly PeerDelay[]) {
     this.#transport = transport;
     this.#byAddress = new Map(delays.map(({ address, ms }) => [formatAddress(address), ms]));
   }
@@ -24,6 +24,10 @@ export class DelayedTransport implements PeerTransport {
   setPeers(self: NodeId, clusterId: string, peers: readonly Peer[], handlers: PeerHandlers): void {
     for (const { id, address } of peers) this.#byNode.set(id, this.#byAddress.get(formatAddress(address)) ?? 0);
     this.#transport.setPeers(self, clusterId, peers, handlers);
+  }
+
+  protocolVersionOf(peer: NodeId): number {
+    return this.#transport.protocolVersionOf(peer);
   }
 
   /** Timers of one length end in the order in which they began, so frames stay in order. */

@@ -3,12 +3,19 @@
  */
 import type { IncomingHttpHeaders } from 'node:http';
 import type { Address, NodeId } from '@kvorum/common';
-import { formatAddress, parseAddress } from '@kvorum/common';
+import { formatAddress, parseAddress, ProtocolRange } from '@kvorum/common';
+import type { ClusterVersion } from '../../core/versions/cluster-version.ts';
+import { NEWEST_VERSION, OLDEST_VERSION } from '../../core/versions/cluster-version.ts';
 
 export const PEER_PATH = '/peer';
-/** Of the frames between nodes; another version of them has another number. */
-export const PEER_PROTOCOL_VERSION = 9;
+/** The newest version of the frames between nodes. Version 10 adds layouts of format 2 to version 9. */
+export const PEER_PROTOCOL_VERSION = NEWEST_VERSION.peerProtocol;
 export const PEER_SUBPROTOCOL = `kvorum.peer.${PEER_PROTOCOL_VERSION}`;
+
+/** The peer protocols that a member of a cluster of this version speaks. */
+export function peerProtocolsAt(version: ClusterVersion = OLDEST_VERSION): ProtocolRange {
+  return new ProtocolRange('peer', version.peerProtocol, PEER_PROTOCOL_VERSION);
+}
 
 const CLUSTER = 'x-kvorum-cluster';
 const NODE = 'x-kvorum-node';

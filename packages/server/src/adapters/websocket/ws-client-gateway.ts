@@ -3,6 +3,7 @@
  */
 import type { Socket } from 'node:net';
 import type { Connection, Timings } from '@kvorum/common';
+import { clientProtocols } from '@kvorum/common';
 import type { RawData, WebSocket } from 'ws';
 import type { ClientLink } from '../../core/index.ts';
 import { sendWhole } from './whole-frame.ts';
@@ -31,6 +32,7 @@ export function attachClient(
   };
   const link = handlers.openClient({
     remote: `${stream.remoteAddress ?? '?'}:${stream.remotePort ?? 0}`,
+    protocolVersion: clientProtocols.versionOf(socket.protocol),
     send: (frame) => sendWhole(socket, stream, frame, false),
     backlogBytes: () => socket.bufferedAmount,
     close: (reason) => close(POLICY_VIOLATION, reason),

@@ -2,7 +2,7 @@
  * The Dialer port on websockets, for a node that checks in.
  */
 import type { Dialer } from '@kvorum/common';
-import { CLIENT_PATH, CLIENT_SUBPROTOCOL, formatAddress, FRAME_BYTES_MAX } from '@kvorum/common';
+import { CLIENT_PATH, clientProtocols, formatAddress, FRAME_BYTES_MAX } from '@kvorum/common';
 import { WebSocket } from 'ws';
 import type { Refusal } from './read-refusal.ts';
 import { readRefusal } from './read-refusal.ts';
@@ -12,7 +12,7 @@ export const wsDialer: Dialer = {
     const remote = formatAddress(address);
     let socket: WebSocket;
     try {
-      socket = new WebSocket(`ws://${remote}${CLIENT_PATH}`, CLIENT_SUBPROTOCOL, {
+      socket = new WebSocket(`ws://${remote}${CLIENT_PATH}`, clientProtocols.subprotocols, {
         perMessageDeflate: false,
         maxPayload: FRAME_BYTES_MAX,
         skipUTF8Validation: true,

@@ -16,13 +16,14 @@ import type {
   Peer,
   PeerHandlers,
   PeerTransport,
+  ProtocolRange,
   Settings,
   Timings,
 } from '@kvorum/common';
 import { formatAddress, FRAME_BYTES_MAX, nodeName } from '@kvorum/common';
 import { WebSocket } from 'ws';
 import type { PeerIdentity } from './peer-handshake.ts';
-import { PEER_PATH, PEER_SUBPROTOCOL, peerHeaders, readPeerHeaders } from './peer-handshake.ts';
+import { PEER_PATH, peerHeaders, peerProtocolsAt, readPeerHeaders } from './peer-handshake.ts';
 import { readRefusal } from './read-refusal.ts';
 import { sendWhole } from './whole-frame.ts';
 
@@ -70,6 +71,7 @@ export class WsPeerTransport implements PeerTransport {
   #listening: Address;
   #handlers: PeerHandlers | undefined;
   #silenceTimer: NodeJS.Timeout | undefined;
+  #protocols = peerProtocolsAt();
   #closed = false;
   /** Frames that did not leave because a queue was full. */
   #dropped = 0;
@@ -85,6 +87,25 @@ export class WsPeerTransport implements PeerTransport {
 
   get dropped(): number {
     return this.#dropped;
+  }
+
+  get protocols(): ProtocolRange {
+    return this.#protocols;
+  }
+
+  /** Speaks only these versions from now on, and closes the links that use an older one. */
+  restrictTo(protocols: ProtocolRange): void {
+    this.#protocols = protocols;
+    for (const { socket } of this.#links.values())
+      if (socket !== undefined && this.#isOutdated(socket)) socket.terminate();
+  }
+
+  #isOutdated(socket: WebSocket): boolean {
+    return !this.#protocols.subprotocols.includes(socket.protocol);
+  }
+
+  protocolVersionOf(peer: NodeId): number {
+    return this.#protocols.versionOf(this.#links.get(peer)?.socket?.protocol ?? '') ?? 0;
   }
 
   setPeers(self: NodeId, clusterId: string, peers: readonly Peer[], handlers: PeerHandlers): void {
@@ -202,11 +223,12 @@ export class WsPeerTransport implements PeerTransport {
       link.dialling = undefined;
       const answer = readPeerHeaders(answered.headers);
       const refusal = answer?.node === link.id ? this.#refusal(answer) : `it is not ${nodeName(link.id)}`;
-      if (refusal === undefined) {
+      // The cluster version may have risen during the handshake.
+      if (refusal === undefined && !this.#isOutdated(socket)) {
         this.#adopt(link, socket, answered.socket, self.node);
         return;
       }
-      this.#report(link, refusal);
+      this.#report(link, refusal ?? 'it runs an older release');
       socket.terminate();
       this.#redialLater(link);
     });
@@ -233,7 +255,7 @@ export class WsPeerTransport implements PeerTransport {
   /** Undefined where the address cannot be one; the layout may have another one later. */
   #open(link: Link, self: PeerIdentity): WebSocket | undefined {
     try {
-      return new WebSocket(`ws://${formatAddress(link.address)}${PEER_PATH}`, PEER_SUBPROTOCOL, {
+      return new WebSocket(`ws://${formatAddress(link.address)}${PEER_PATH}`, this.#protocols.subprotocols, {
         headers: peerHeaders(self),
         perMessageDeflate: false,
         maxPayload: FRAME_BYTES_MAX,

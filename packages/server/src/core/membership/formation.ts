@@ -14,6 +14,7 @@
  */
 import type { Address, Layout, NodeId, NodeLayout, PlacementOptions, RequestBody } from '@kvorum/common';
 import { computeLayout, EPOCH_MAX, isSameAddress, METADATA_PROTOCOL } from '@kvorum/common';
+import { NEWEST_VERSION } from '../versions/cluster-version.ts';
 import type { RosterEntry } from './identity.ts';
 
 export type CheckIn = Extract<RequestBody, { type: 'check-in' }>;
@@ -115,7 +116,7 @@ export class Formation {
   }
 
   computeLayout(clusterId: string): Layout {
-    return computeLayout(clusterId, this.#roster, this.#options);
+    return { ...computeLayout(clusterId, this.#roster, this.#options), clusterVersion: NEWEST_VERSION.number };
   }
 }
 

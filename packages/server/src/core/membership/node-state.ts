@@ -3,7 +3,9 @@
  * `entering`: what it becomes next is being written down.
  */
 import type { Address, CheckInState, Layout, NodeId, ReplyBody } from '@kvorum/common';
+import { clusterVersionOf } from '@kvorum/common';
 import type { HostedGroups } from '../hosted-groups.ts';
+import { NEWEST_VERSION, whyTooOld } from '../versions/cluster-version.ts';
 import type { CheckIn, Formation } from './formation.ts';
 
 export type NodeState =
@@ -49,6 +51,20 @@ export function answerCheckIn(state: NodeState, checkIn: CheckIn): CheckedIn {
   const { layout } = state.groups;
   const node = layout.nodes.find((entry) => entry.instance === checkIn.instance);
   return node === undefined ? answer(0, { type: 'spare', layout }) : answer(node.id, { type: 'member', layout });
+}
+
+/** The rejection of a node whose binary is too old for this cluster; undefined for any other node. */
+export function rejectOutdated(state: NodeState, checkIn: CheckIn): CheckedIn | undefined {
+  const version = versionToJoin(state, checkIn);
+  const reason = version === undefined ? undefined : whyTooOld(version, checkIn.clusterVersionMax);
+  if (reason === undefined) return undefined;
+  return { type: 'checked-in', clusterId: clusterIdOf(state), node: 0, state: { type: 'rejected', reason } };
+}
+
+/** A bootstrap node may be a member of an older cluster that lost its data, so it judges only the nodes that it would count. */
+function versionToJoin(state: NodeState, checkIn: CheckIn): number | undefined {
+  if (state.type === 'member') return clusterVersionOf(state.groups.layout);
+  return state.type === 'new' && state.formation.counts(checkIn, state.clusterId) ? NEWEST_VERSION.number : undefined;
 }
 
 function clusterIdOf(state: NodeState): string {

@@ -9,6 +9,7 @@ import type { GroupId, GroupReply, GroupRequest, LogFields, NodeId, Writer } fro
 import { isRead, NumberMap, operationsIn } from '@kvorum/common';
 import type { Term } from '@kvorum/consensus';
 import { noAnswer } from '../replies.ts';
+import { DeprecatedGroupView } from './deprecated-group-view.ts';
 import type {
   AppliedState,
   LogView,
@@ -39,7 +40,7 @@ interface Waiting {
   readonly request: GroupRequest;
 }
 
-export class GroupReplica {
+export class GroupReplica extends DeprecatedGroupView {
   readonly group: GroupId;
   readonly members: readonly NodeId[];
   readonly protocol: ReplicationProtocol;
@@ -54,6 +55,7 @@ export class GroupReplica {
 
   /** Throws CorruptRecord or UnknownFormat when what is on disk cannot be used. */
   constructor(protocol: ReplicationProtocol, seat: Omit<ReplicaSeat, 'awaited'>, host: ReplicaHost) {
+    super();
     this.group = seat.group;
     this.members = seat.members;
     this.protocol = protocol;

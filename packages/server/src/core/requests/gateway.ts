@@ -5,12 +5,23 @@
  * A request has one reply, or a stream of them that lives on credit: what is pushed counts against what the client granted
  * and, up to the most that can be granted, not against the connection's backlog: who reads a stream slowly costs that stream.
  */
-import type { Clock, Connection, GroupReply, Limits, Reply, ReplyBody, Request, RequestBody } from '@kvorum/common';
+import type {
+  Clock,
+  Connection,
+  Dialect,
+  GroupReply,
+  Limits,
+  Reply,
+  ReplyBody,
+  Request,
+  RequestBody,
+} from '@kvorum/common';
 import {
   Arena,
   CREDIT_BYTES_MAX,
   DecodeError,
   decodeRequests,
+  dialectOf,
   FRAME_BYTES_MAX,
   operationsIn,
   RETRY_AFTER_MS_MAX,
@@ -48,6 +59,7 @@ interface Stream {
 
 /** A client connection as the node sees it. */
 export class ClientLink {
+  readonly dialect: Dialect;
   readonly #connection: Connection;
   readonly #backlogBytesMax: number;
   readonly #arena: Arena;
@@ -66,6 +78,7 @@ export class ClientLink {
   #closed = false;
 
   constructor(connection: Connection, backlogBytesMax: number, arena: Arena) {
+    this.dialect = dialectOf(connection.protocolVersion);
     this.#arena = arena;
     this.#connection = connection;
     this.#backlogBytesMax = backlogBytesMax;
@@ -81,7 +94,8 @@ export class ClientLink {
     if (this.#replies !== undefined && this.#replies.length > FRAME_BYTES_MAX / 2) this.flush();
     this.#replies ??= new Writer();
     const before = this.#replies.length;
-    writeReply(this.#replies, reply);
+    const body = this.dialect.downgradeReply(reply.body);
+    writeReply(this.#replies, body === reply.body ? reply : { ...reply, body });
     const bytes = this.#replies.length - before;
     if (reply.more === true) this.#pushedBytes += bytes;
     return bytes;
@@ -269,7 +283,7 @@ export class Gateway {
       credit === undefined || bytes > 0 || countOf(body) > 1
         ? new OneReply(this, link, id, body, this.#cameInMs)
         : this.#stream(link, id, credit);
-    this.#handler(body, responder);
+    this.#handler(link.dialect.upgradeRequest(body), responder);
   }
 
   /** The last request that is let in may go beyond a limit of bytes, so that a large one has the same chance as a small one. */

@@ -22,6 +22,7 @@ import type {
   Version,
 } from '@kvorum/common';
 import {
+  clusterVersionOf,
   COMMAND_BYTES_PER_REQUEST_MAX,
   CommandCursor,
   GetCursor,
@@ -39,6 +40,7 @@ import type { PeerMessage } from '../peer-protocol.ts';
 import { noAnswer, notLeader, refusal, wrongGroup } from '../replies.ts';
 import type { GroupReplica, Waiter } from '../replication/group-replica.ts';
 import type { ProtocolTable } from '../replication/replication-protocol.ts';
+import { gate } from '../versions/feature-gate.ts';
 
 export interface RouterHost {
   readonly self: NodeId;
@@ -213,6 +215,8 @@ export class Router {
     if (session === 0) return refusal('bad-request', 'session 0 is reserved');
     const offered = this.#host.protocols.get(layout.groups[group]?.protocol ?? '')?.traits.operations;
     for (const command = new CommandCursor(commands); command.next();) {
+      const gated = gate(command.type, clusterVersionOf(layout));
+      if (gated !== undefined) return gated;
       const isOwn = groupOfKey(layout, command.bytes, command.keyStart, command.keyEnd) === group;
       if (isOwn && command.fits(this.#host.settings.limits) && offered?.has(command.type) === true) continue;
       const problem = this.#checkOperation(command.decode(), group, layout);
@@ -251,7 +255,7 @@ export class Router {
     if (key !== undefined && groupOfKey(layout, key) !== group) {
       return wrongGroup(layout, `the key is not in group ${group}`);
     }
-    return this.#unsupported(group, layout, operation.type);
+    return this.#unsupported(group, layout, operation.type) ?? gate(operation.type, clusterVersionOf(layout));
   }
 
   /** Why the protocol of the group cannot do that at all. */

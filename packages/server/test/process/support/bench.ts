@@ -33,6 +33,11 @@ export class Bench {
     return this.#register(new ServerProcess(args, this.directory('.')));
   }
 
+  /** Starts the server of another checkout. */
+  startScript(script: string, ...args: readonly string[]): ServerProcess {
+    return this.#register(new ServerProcess(args, this.directory('.'), { script }));
+  }
+
   /** Its files cannot grow beyond that. */
   startLimited(fileKibMax: number, ...args: readonly string[]): ServerProcess {
     return this.#register(new ServerProcess(args, this.directory('.'), { fileKibMax }));

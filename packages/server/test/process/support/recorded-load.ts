@@ -7,6 +7,8 @@ import type { TestClient } from './test-client.ts';
 
 const OPERATION_MS_MAX = 5000;
 
+export type LoadClient = Pick<TestClient, 'get' | 'put'>;
+
 export class RecordedLoad {
   readonly calls: Call[] = [];
   readonly #workers: Promise<void>[];
@@ -21,7 +23,7 @@ export class RecordedLoad {
   #answered = 0;
 
   /** `pauseMs`: how long a client thinks after each operation. */
-  constructor(clients: readonly TestClient[], { pauseMs = 0, keys = 5 } = {}) {
+  constructor(clients: readonly LoadClient[], { pauseMs = 0, keys = 5 } = {}) {
     this.#pauseMs = pauseMs;
     this.#keys = keys;
     this.#workers = clients.map((client, worker) => this.#work(client, worker));
@@ -38,7 +40,7 @@ export class RecordedLoad {
     await Promise.all(this.#workers);
   }
 
-  async #work(client: TestClient, worker: number): Promise<void> {
+  async #work(client: LoadClient, worker: number): Promise<void> {
     let id = this.#newClient();
     for (let n = 0; !this.#stopping; n += 1) {
       const key = `key-${(worker + n) % this.#keys}`;

@@ -21,6 +21,8 @@ export interface Launch {
   /** What starts the program in its place, with the program as its last arguments. */
   readonly wrapper?: readonly string[];
   readonly nodeOptions?: readonly string[];
+  /** The server of another checkout. */
+  readonly script?: string;
 }
 
 export interface LogLine {
@@ -52,6 +54,8 @@ export interface Status {
   readonly address: string;
   readonly state: 'forming' | 'member' | 'spare';
   readonly epoch: number;
+  readonly release?: string;
+  readonly clusterVersion?: number;
   readonly incarnation: number;
   readonly pid: number;
   readonly nodes?: readonly { readonly id: number; readonly address: string; readonly suspected: boolean }[];
@@ -70,9 +74,13 @@ export class ServerProcess {
   readonly #child: ChildProcess;
   #alive = true;
 
-  constructor(args: readonly string[], cwd: string, { fileKibMax, wrapper = [], nodeOptions = [] }: Launch = {}) {
+  constructor(
+    args: readonly string[],
+    cwd: string,
+    { fileKibMax, wrapper = [], nodeOptions = [], script = SERVER }: Launch = {},
+  ) {
     this.args = args;
-    const command = [...wrapper, process.execPath, ...nodeOptions, SERVER, ...args];
+    const command = [...wrapper, process.execPath, ...nodeOptions, script, ...args];
     const limited = ['bash', '-c', `ulimit -f ${fileKibMax}; exec "$@"`, 'bash', ...command];
     const [program = '', ...rest] = fileKibMax === undefined ? command : limited;
     this.#child = spawn(program, rest, { cwd, stdio: ['ignore', 'pipe', 'pipe'] });

@@ -1,0 +1,21 @@
+/**
+ * Parsers of the flags that `kvorum client` and `kvorum cluster` share.
+ */
+import { InvalidArgumentError } from 'commander';
+import { parseAddress } from '@kvorum/common';
+
+export function collectServers(text: string, before: string[] = []): string[] {
+  const servers = text.split(',').map((part) => part.trim());
+  for (const server of servers) {
+    if (parseAddress(server) === undefined) {
+      throw new InvalidArgumentError(`"${server}" is not HOST:PORT with a port from 1 to 65535.`);
+    }
+  }
+  return [...before, ...servers];
+}
+
+export function parseTimeout(text: string): number {
+  const timeoutMs = /^\d+$/.test(text) ? Number(text) : 0;
+  if (timeoutMs >= 1 && Number.isSafeInteger(timeoutMs)) return timeoutMs;
+  throw new InvalidArgumentError('A timeout is a whole number of milliseconds from 1.');
+}

@@ -1,0 +1,27 @@
+/**
+ * Older versions of the client protocol. A new version only adds encodings, so one decoder reads them all. A dialect translates
+ * messages at the connection, and the code behind it sees the current version only.
+ */
+import type { ReplyBody, RequestBody } from './client-protocol.ts';
+import { protocol10 } from './protocol-10.ts';
+
+/** @internal */
+export interface Dialect {
+  /** Whether a server of this version can decode the request. */
+  supports(request: RequestBody): boolean;
+  /** Adds to a received request what its version implies. */
+  upgradeRequest(request: RequestBody): RequestBody;
+  /** Removes from a reply what a client of this version cannot decode. */
+  downgradeReply(reply: ReplyBody): ReplyBody;
+}
+
+const current: Dialect = {
+  supports: () => true,
+  upgradeRequest: (request) => request,
+  downgradeReply: (reply) => reply,
+};
+
+/** The dialect of a connection's negotiated version. @internal */
+export function dialectOf(protocolVersion: number | undefined): Dialect {
+  return protocolVersion === 10 ? protocol10 : current;
+}

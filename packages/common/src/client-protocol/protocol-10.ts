@@ -1,0 +1,19 @@
+/**
+ * Client protocol 10, spoken by release b16603c. It lacks the `finalize` request and the cluster version in a layout.
+ */
+import type { Layout } from '../layout/layout.ts';
+import type { Dialect } from './dialect.ts';
+
+export const protocol10: Dialect = {
+  supports: (request) => request.type !== 'finalize',
+
+  upgradeRequest: (request) => (request.type === 'check-in' ? { ...request, clusterVersionMax: 1 } : request),
+
+  // A join reply needs no downgrade: a cluster above version 1 rejects a node that speaks this protocol.
+  downgradeReply: (reply) =>
+    reply.type === 'layout' ? { type: 'layout', layout: reply.layout && withoutVersion(reply.layout) } : reply,
+};
+
+function withoutVersion({ clusterId, epoch, routing, nodes, groups }: Layout): Layout {
+  return { clusterId, epoch, routing, nodes, groups };
+}

@@ -1,0 +1,34 @@
+import fc from 'fast-check';
+import { expect, it } from 'vitest';
+import { computeLayout, decodeReplies, dialectOf, encodeReplies, ProtocolRange } from '../src/index.ts';
+
+const ranges = fc
+  .tuple(fc.integer({ min: 1, max: 12 }), fc.nat(5))
+  .map(([min, more]) => new ProtocolRange('peer', min, min + more));
+
+it('picks the highest common version, in any order of the offer', () => {
+  const property = fc.property(ranges, ranges, fc.boolean(), (server, caller, reversed) => {
+    const chosen = server.choose(reversed ? [...caller.subprotocols].reverse() : caller.subprotocols);
+    const highest = Math.min(server.max, caller.max);
+    expect(chosen && server.versionOf(chosen)).toBe(highest >= Math.max(server.min, caller.min) ? highest : undefined);
+  });
+  fc.assert(property, { seed: 1 });
+});
+
+it.each(['', 'kvorum.client.9', 'kvorum.peer.', 'kvorum.peer.9x', 'kvorum.peer.-9'])(
+  'finds no peer version in "%s"',
+  (name) => {
+    expect(new ProtocolRange('peer', 9, 10).versionOf(name)).toBeUndefined();
+  },
+);
+
+it('sends the cluster version to protocol 11 and not to protocol 10', () => {
+  const nodes = [{ id: 1, instance: 'a', address: { host: 'h', port: 1 } }];
+  const unversioned = computeLayout('c', nodes, { partitions: 1, replication: 1 });
+  const layout = { ...unversioned, clusterVersion: 2 };
+  const received = (version: number) =>
+    decodeReplies(encodeReplies([{ id: 1, body: dialectOf(version).downgradeReply({ type: 'layout', layout }) }]))[0]
+      ?.body;
+  expect(received(11)).toStrictEqual({ type: 'layout', layout });
+  expect(received(10)).toStrictEqual({ type: 'layout', layout: unversioned });
+});

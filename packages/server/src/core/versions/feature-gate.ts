@@ -1,0 +1,27 @@
+/**
+ * Refuses operations that are newer than the cluster version, before they reach a log or a peer that may run an older binary.
+ */
+import type { GroupReply, OperationType } from '@kvorum/common';
+import { refusal } from '../replies.ts';
+
+/** The cluster version that introduced each operation. A new operation does not compile without an entry. */
+const introducedIn: Readonly<Record<OperationType, number>> = {
+  get: 1,
+  scan: 1,
+  put: 1,
+  cas: 1,
+  'cas-version': 1,
+  delete: 1,
+  add: 1,
+};
+
+/** Returns the refusal of an operation that the cluster does not support yet. */
+export function gate(operation: OperationType, clusterVersion: number): GroupReply | undefined {
+  const needed = introducedIn[operation];
+  if (needed <= clusterVersion) return undefined;
+  return refusal(
+    'unsupported-version',
+    `${operation} needs cluster version ${needed}, and the cluster has ${clusterVersion}; ` +
+      'upgrade every member, then run "kvorum cluster finalize"',
+  );
+}

@@ -1,0 +1,53 @@
+import type { Layout } from '@kvorum/common';
+import { describe, expect, it } from 'vitest';
+import { UnknownFormat } from '../../src/core/index.ts';
+import { versionOf } from '../../src/core/versions/cluster-version.ts';
+import { gate } from '../../src/core/versions/feature-gate.ts';
+import { finalize } from '../../src/core/versions/finalize.ts';
+import { layoutOf } from './values.ts';
+
+describe('finalize at n1', () => {
+  function attempt({ layout = layoutOf(2), protocolOfN3 = 10, suspected = 0 }) {
+    const proposed: Layout[] = [];
+    const reply = finalize(
+      { self: 1, layout, suspects: (node) => node === suspected, proposeLayout: (next) => proposed.push(next) },
+      { protocolVersionOf: (node) => (node === 3 ? protocolOfN3 : 10) },
+    );
+    return { reply, proposed };
+  }
+
+  it('proposes the next epoch when every member supports the version', () => {
+    const layout = layoutOf(2);
+    expect(attempt({ layout })).toMatchObject({
+      reply: { code: 'outcome-unknown' },
+      proposed: [{ ...layout, epoch: layout.epoch + 1, clusterVersion: 2 }],
+    });
+  });
+
+  it.each([
+    [{ protocolOfN3: 9 }, 'unsupported-version'],
+    [{ protocolOfN3: 0 }, 'unavailable'],
+    [{ suspected: 3 }, 'unavailable'],
+  ])('proposes nothing with %o', (state, code) => {
+    const { reply, proposed } = attempt(state);
+    expect(reply).toMatchObject({ code, message: expect.stringContaining(' n3; ') as string });
+    expect(proposed).toEqual([]);
+  });
+
+  it('succeeds again in a finalized cluster, even with a member down', () => {
+    const layout = { ...layoutOf(2), clusterVersion: 2 };
+    expect(attempt({ layout, protocolOfN3: 0 })).toEqual({ reply: { type: 'layout', layout }, proposed: [] });
+  });
+});
+
+it('refuses an operation that is newer than the cluster version, and names the next step', () => {
+  expect(gate('put', 1)).toBeUndefined();
+  expect(gate('put', 0)).toMatchObject({
+    code: 'unsupported-version',
+    message: expect.stringContaining('kvorum cluster finalize') as string,
+  });
+});
+
+it('refuses a cluster version that is newer than the binary', () => {
+  expect(() => versionOf({ ...layoutOf(2), clusterVersion: 3 })).toThrow(UnknownFormat);
+});

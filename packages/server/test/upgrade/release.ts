@@ -1,0 +1,61 @@
+/**
+ * A built checkout of Kvorum: this one, or an earlier release from git history.
+ */
+import { execFile } from 'node:child_process';
+import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
+import path from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { promisify } from 'node:util';
+import type * as library from '@kvorum/client';
+
+const run = promisify(execFile);
+const ROOT = fileURLToPath(new URL('../../../../', import.meta.url));
+
+export class Release {
+  static readonly current = new Release(ROOT);
+  readonly #root: string;
+
+  private constructor(root: string) {
+    this.#root = root;
+  }
+
+  /** Builds the commit with its own lock file, and keeps the result for the next run. */
+  static async build(commit: string): Promise<Release> {
+    const root = path.join(ROOT, '.kvorum', 'releases', commit);
+    const built = path.join(root, 'BUILT');
+    if (!existsSync(built)) {
+      rmSync(root, { recursive: true, force: true });
+      mkdirSync(root, { recursive: true });
+      await run('git', ['archive', '--output', path.join(root, 'source.tar'), commit], { cwd: ROOT }).catch(
+        (cause: unknown) => {
+          throw new Error(`release ${commit} is not in the git history; run "git fetch --unshallow"`, { cause });
+        },
+      );
+      await run('tar', ['-xf', 'source.tar'], { cwd: root });
+      await run('npm', ['ci', '--ignore-scripts', '--prefer-offline'], { cwd: root });
+      await run('npm', ['run', 'build'], { cwd: root });
+      writeFileSync(built, '');
+    }
+    return new Release(root);
+  }
+
+  get server(): string {
+    return path.join(this.#root, 'packages/server/bin/server.js');
+  }
+
+  /** Node.js loads it, so that its imports resolve inside its own checkout. */
+  get library(): typeof library {
+    return createRequire(import.meta.url)(path.join(this.#root, 'packages/client/dist/index.js')) as typeof library;
+  }
+
+  /** Runs the program `kvorum` to its end. */
+  kvorum(...args: string[]): Promise<{ status: unknown; output: string }> {
+    const program = path.join(this.#root, 'packages/kvorum/bin/kvorum.js');
+    return new Promise((resolve) => {
+      execFile(process.execPath, [program, ...args], { timeout: 60_000 }, (error, stdout, stderr) =>
+        resolve({ status: error === null ? 0 : error.code, output: stdout + stderr }),
+      );
+    });
+  }
+}
