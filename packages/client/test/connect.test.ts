@@ -162,9 +162,13 @@ describe('operations', () => {
     const { server, client } = await start();
     await client.put('a', '1');
     const before = server.requests.length;
+    // Only commands with similar deadlines share a request, so a pause of the process must not show.
+    const frozen = vi.spyOn(performance, 'now').mockReturnValue(performance.now());
     const small = Array.from({ length: COMMANDS_PER_REQUEST_MAX + 1 }, (_, i) => client.put(`k${i}`, 'v'));
     const large = client.put('large', new Uint8Array(COMMAND_BYTES_PER_REQUEST_MAX));
-    await Promise.all([...small, large, client.delete('a')]);
+    const deleted = client.delete('a');
+    frozen.mockRestore();
+    await Promise.all([...small, large, deleted]);
     const counts = server.requests.slice(before).map(({ body }) => {
       return body.type === 'group' && body.request.type === 'execute' ? body.request.commands.length : 0;
     });

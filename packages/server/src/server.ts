@@ -9,7 +9,7 @@ import type { Address } from '@kvorum/common';
 import { formatAddress, isWildcard, MetricsRegistry, settingsWith } from '@kvorum/common';
 import type { DataDirectory } from './adapters/storage/data-directory.ts';
 import { claimDirectory } from './adapters/storage/data-directory.ts';
-import { checkDataFormat } from './adapters/storage/format-file.ts';
+import { checkDataFormat, raiseDataFormat } from './adapters/storage/format-file.ts';
 import type { Storages } from './adapters/storage/storages.ts';
 import { openStorages } from './adapters/storage/storages.ts';
 import { systemClock } from './adapters/process/system-clock.ts';
@@ -138,6 +138,7 @@ async function startServer(flags: ServerFlags, logger: ThrottledLogger): Promise
       settings,
       release: packageVersion(),
       onClusterVersion: (version) => {
+        raiseDataFormat(directory.path, version.dataFormat);
         transport.restrictTo(peerProtocolsAt(version));
       },
       onRejected: (reason) => fail({ message: reason }),

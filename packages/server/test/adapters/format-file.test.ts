@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { claimDirectory, DirectoryUnusable } from '../../src/adapters/storage/data-directory.ts';
-import { checkDataFormat, DATA_FORMAT } from '../../src/adapters/storage/format-file.ts';
+import { checkDataFormat, DATA_FORMAT, raiseDataFormat } from '../../src/adapters/storage/format-file.ts';
 import { UnknownFormat } from '../../src/core/index.ts';
 
 describe('the format of a data directory', () => {
@@ -17,17 +17,25 @@ describe('the format of a data directory', () => {
 
   it('is noted in a new one, for people too, and found again', () => {
     checkDataFormat(directory);
-    expect(readFileSync(file(), 'utf8')).toBe(`${DATA_FORMAT}\n`);
+    expect(readFileSync(file(), 'utf8')).toBe('4\n');
     expect(readdirSync(directory)).toEqual(['FORMAT']);
     for (const database of ['log', 'state']) mkdirSync(path.join(directory, database));
     checkDataFormat(directory);
-    expect(readFileSync(file(), 'utf8')).toBe(`${DATA_FORMAT}\n`);
+    expect(readFileSync(file(), 'utf8')).toBe('4\n');
+  });
+
+  it('rises with the cluster version and never falls', () => {
+    checkDataFormat(directory);
+    raiseDataFormat(directory, 5);
+    raiseDataFormat(directory, 4);
+    checkDataFormat(directory);
+    expect(readFileSync(file(), 'utf8')).toBe('5\n');
   });
 
   it('is noted although an earlier start died while it wrote it down', () => {
     writeFileSync(`${file()}.new`, '');
     checkDataFormat(directory);
-    expect(readFileSync(file(), 'utf8')).toBe(`${DATA_FORMAT}\n`);
+    expect(readFileSync(file(), 'utf8')).toBe('4\n');
   });
 
   it('that is newer is refused, with both formats named, and left as it is', () => {

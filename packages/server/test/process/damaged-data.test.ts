@@ -307,10 +307,10 @@ describe('of another version', () => {
     const cluster = copyOf(template, testBench());
     const directory = directoryOf(cluster);
     const file = path.join(directory, 'FORMAT');
-    expect(readFileSync(file, 'utf8')).toBe('4\n');
+    expect(readFileSync(file, 'utf8')).toBe('5\n');
+    writeFileSync(file, '6\n');
+    await refused(cluster, `the data directory ${directory} has format 6`, 4);
     writeFileSync(file, '5\n');
-    await refused(cluster, `the data directory ${directory} has format 5`, 4);
-    writeFileSync(file, '4\n');
     cluster.start(0);
     await cluster.healthy();
   });

@@ -5,15 +5,16 @@
 import { closeSync, existsSync, fsyncSync, openSync, readdirSync, readFileSync, renameSync, writeSync } from 'node:fs';
 import path from 'node:path';
 import { UnknownFormat } from '../../core/index.ts';
+import { NEWEST_VERSION, OLDEST_VERSION } from '../../core/versions/cluster-version.ts';
 import { DirectoryUnusable } from './directory-unusable.ts';
 import { holdsLmdbFiles, migrationAdvice } from './lmdb-directory.ts';
 import { syncDirectory } from './sync-directory.ts';
 
 /** Grows when a program of the version before could not read what this one writes. */
-export const DATA_FORMAT = 4;
+export const DATA_FORMAT = NEWEST_VERSION.dataFormat;
 
 /** Only development builds wrote lower formats. */
-const FIRST_RELEASED_FORMAT = 4;
+const FIRST_RELEASED_FORMAT = OLDEST_VERSION.dataFormat;
 
 const NAME = 'FORMAT';
 const LENGTH_MAX = 20;
@@ -82,13 +83,24 @@ function readIfThere(file: string): string | undefined {
   }
 }
 
-/** Notes the format in a new directory. Throws {@link DirectoryUnusable}, or {@link UnknownFormat} for that of another version. */
+/**
+ * Gives a new directory the oldest format, because its node may join a cluster that can still be rolled back. Throws
+ * {@link DirectoryUnusable}, or {@link UnknownFormat} for that of another version.
+ */
 export function checkDataFormat(directory: string): void {
-  if (readDataFormat(directory) !== undefined) return;
+  if (readDataFormat(directory) === undefined) writeFormat(directory, FIRST_RELEASED_FORMAT);
+}
+
+/** Locks out the binaries that read only lower formats. Never lowers the format. */
+export function raiseDataFormat(directory: string, format: number): void {
+  if ((declaredFormat(directory) ?? 0) < format) writeFormat(directory, format);
+}
+
+function writeFormat(directory: string, format: number): void {
   const file = path.join(directory, NAME);
   const fresh = `${file}.new`;
   const descriptor = openSync(fresh, 'w', 0o600);
-  writeSync(descriptor, `${DATA_FORMAT}\n`);
+  writeSync(descriptor, `${format}\n`);
   fsyncSync(descriptor);
   closeSync(descriptor);
   renameSync(fresh, file);
