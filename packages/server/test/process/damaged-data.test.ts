@@ -309,7 +309,7 @@ describe('of another version', () => {
     const file = path.join(directory, 'FORMAT');
     expect(readFileSync(file, 'utf8')).toBe('5\n');
     writeFileSync(file, '6\n');
-    await refused(cluster, `the data directory ${directory} has format 6`, 4);
+    await refused(cluster, `the data directory ${directory} has format 6`, 5);
     writeFileSync(file, '5\n');
     cluster.start(0);
     await cluster.healthy();
@@ -319,7 +319,7 @@ describe('of another version', () => {
     const cluster = copyOf(template, testBench());
     const directory = directoryOf(cluster);
     writeFileSync(path.join(directory, 'FORMAT'), '3\n');
-    await refused(cluster, `the data directory ${directory} has format 3`, 4);
+    await refused(cluster, `the data directory ${directory} has format 3`, 5);
   });
 
   it('in one of its records: the node says both formats and stops', async () => {
