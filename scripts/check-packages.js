@@ -68,7 +68,7 @@ function checkTarball(manifest, packed) {
   for (const file of files) {
     assert(!/tsbuildinfo|tsconfig|\/test\//.test(file), `${manifest.name} has no use for ${file}`);
     const source = file.replace(/^dist\/(?:cjs\/)?/, 'src/').replace(/(?:\.d)?\.[jt]s(?:\.map)?$/, '.ts');
-    const generated = file.startsWith('dist/') && !file.endsWith('package.json');
+    const generated = /^dist\/(?!bundle\/)/.test(file) && !file.endsWith('package.json');
     if (generated)
       assert(files.includes(source), `${manifest.name}: ${file} comes from no source; npm run clean, then build`);
   }
@@ -210,7 +210,7 @@ function writeSources(project, address) {
   }
   const entries = libraries.flatMap(({ name, exports }) =>
     Object.keys(exports)
-      .filter((entry) => !entry.endsWith('.js'))
+      .filter((entry) => !/\.js(?:on)?$/.test(entry))
       .map((entry) => path.posix.join(name, entry)),
   );
   const namespaces = entries.map((entry, index) => ({ entry, name: `entry${index}` }));

@@ -1,11 +1,12 @@
 #!/usr/bin/env node
 // Old versions of Node.js read this file too, and get a sentence instead of a SyntaxError: nothing new may stand in it.
 const [major, minor] = process.versions.node.split('.').map(Number);
+const supported = major >= 24 || minor >= { 20: 19, 22: 13, 23: 5 }[major];
 const loader = new URL('../dist/load-bundle.js', import.meta.url).href;
 const notBuilt = 'kvorum is not built yet: run "npm run build" in the top directory of the checkout first\n';
 
-if (major < 20 || (major === 20 && minor < 19)) {
-  process.stderr.write(`kvorum needs Node.js 20.19 or newer, this is ${process.versions.node}\n`);
+if (!supported) {
+  process.stderr.write(`kvorum needs Node.js 20.19+, 22.13+ or 23.5 and newer, this is ${process.versions.node}\n`);
   process.exitCode = 1;
 } else {
   import(loader).then(

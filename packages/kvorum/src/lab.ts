@@ -1,5 +1,5 @@
 /**
- * `kvorum lab`: a node of a cluster that a file describes; and in a checkout the lab that simulates such clusters.
+ * `kvorum lab`: a node of a cluster that a file describes; and the lab that simulates such clusters.
  */
 import { formatAddress } from '@kvorum/common';
 import type { ClusterFile } from './cluster-file.ts';
@@ -13,8 +13,7 @@ const help = `Usage: kvorum lab node ID FILE [SERVER FLAGS...]
 The first one starts the node with that id of a cluster that a file of TOML or JSON describes: where its nodes
 are, what they run, and delays that are added to what they send each other. Server flags such as --data-dir go on.
 
-The second one compares replication protocols in simulation. It is part of the repository: in a checkout,
-"kvorum lab --help" and "npm run lab -- --help" explain its flags.
+The second one compares replication protocols in simulation; "kvorum lab --help" explains its flags.
 
 A file for two nodes:
   protocol = "abd"
@@ -31,7 +30,7 @@ export async function lab(
   importModule: ImportModule,
 ): Promise<void> {
   const [command, id, file, ...flags] = argv;
-  if (command !== 'node') return simulate('lab', argv, help, importModule);
+  if (command !== 'node') return simulate('lab', argv, importModule);
   if (id === undefined || file === undefined || id.startsWith('-')) {
     process.stdout.write(help);
     if (id === undefined || !id.startsWith('-')) process.exitCode = 1;

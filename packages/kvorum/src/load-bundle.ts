@@ -1,9 +1,9 @@
 /**
- * Loads the program from the files of scripts/bundle.js with the code that V8 made of them then: to compile them at each start takes as long
- * as Node.js itself. V8 takes only what the same version of it made, and compiles the text otherwise. It believes what it takes: a checksum
- * says whether that is whole, and of this text.
+ * Loads the bundled program with the V8 code cache from its build: compiling at each start takes as long as starting Node.js.
+ * V8 accepts a corrupt cache, or one from another Node.js build with the same V8 version, and then crashes. So a cache is used
+ * only if its checksum matches the code, the source text and the running Node.js; otherwise the text is compiled.
  */
-import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -34,10 +34,17 @@ export function scriptOf(file: string): Script {
 
 const codeOf = (file: string): string => `${file}.cache`;
 
+/** The size of the executable distinguishes builds of one release, such as the official one and a distribution's. */
+function checksumOf(code: Buffer, text: Buffer): number {
+  const { version, platform, arch, execPath } = process;
+  const runtime = [version, platform, arch, statSync(execPath, { throwIfNoEntry: false })?.size].join(' ');
+  return crc32(code, crc32(text, crc32(runtime)));
+}
+
 /** Keeps what V8 made of a file. */
 export function writeCode(file: string, code: Buffer): void {
   const checksum = Buffer.alloc(4);
-  checksum.writeUInt32LE(crc32(code, crc32(readFileSync(file))));
+  checksum.writeUInt32LE(checksumOf(code, readFileSync(file)));
   writeFileSync(codeOf(file), Buffer.concat([code, checksum]));
 }
 
@@ -45,8 +52,8 @@ function readCode(file: string, text: Buffer): Buffer | undefined {
   if (!existsSync(codeOf(file))) return undefined;
   const kept = readFileSync(codeOf(file));
   const code = kept.subarray(0, -4);
-  const isWhole = kept.length > 4 && crc32(code, crc32(text)) === kept.readUInt32LE(code.length);
-  return isWhole ? code : undefined;
+  const isValid = kept.length > 4 && checksumOf(code, text) === kept.readUInt32LE(code.length);
+  return isValid ? code : undefined;
 }
 
 function load(file: string): object {

@@ -3,6 +3,7 @@
  */
 import { readFileSync } from 'node:fs';
 import type { ImportModule } from './simulate.ts';
+import { simulate } from './simulate.ts';
 
 async function server(argv: readonly string[]): Promise<void> {
   // It reads its flags from where Node.js has them.
@@ -10,12 +11,6 @@ async function server(argv: readonly string[]): Promise<void> {
   const { main } = await import('@kvorum/server/dist/main.js');
   await main();
 }
-
-const levelsHelp = `Usage: kvorum levels FILE
-
-Simulates the servers and clients of a file, and checks that reads keep the consistency level it asks for. It is part
-of the repository: in a checkout, "npx kvorum levels --help" explains it.
-`;
 
 type Run = (argv: readonly string[], importModule: ImportModule) => Promise<void>;
 
@@ -33,10 +28,8 @@ const programs: Readonly<Record<string, Run>> = {
     const { lab } = await import('./lab.ts');
     await lab(argv, server, importModule);
   },
-  levels: async (argv, importModule) => {
-    const { simulate } = await import('./simulate.ts');
-    await simulate('levels', argv, levelsHelp, importModule);
-  },
+  levels: (argv, importModule) => simulate('levels', argv, importModule),
+  simulate: (argv, importModule) => simulate('simulate', argv, importModule),
 };
 
 const help = `Usage: kvorum COMMAND [ARGS...]
@@ -44,16 +37,17 @@ const help = `Usage: kvorum COMMAND [ARGS...]
 A partitioned, replicated, linearizable key-value store.
 
 Commands:
-  kvorum local    three servers on this machine and a prompt on them
-  kvorum server   a server; without -s the first one of a cluster. "server inspect DIR" and "server repair DIR" are for its data
-  kvorum client   reads and writes keys, or opens a prompt
-  kvorum lab      nodes of a cluster that a file describes, with slow links; compares replication protocols
-  kvorum levels   clients and servers of a file in simulation, and whether reads keep their consistency level
-  kvorum help     this text; "kvorum help server" explains the server's flags
+  kvorum local      three servers on this machine and a prompt on them
+  kvorum server     a server; without -s the first one of a cluster. "server inspect DIR" and "server repair DIR" are for its data
+  kvorum client     reads and writes keys, or opens a prompt
+  kvorum lab        nodes of a cluster that a file describes, with slow links; compares replication protocols
+  kvorum levels     clients and servers of a file in simulation, and whether reads keep their consistency level
+  kvorum simulate   runs seeded fault scenarios on a simulated cluster and checks every history
+  kvorum help       this text; "kvorum help server" explains the server's flags
 
 Flags:
-  --version       show the version of this program
-  --help          this text
+  --version         show the version of this program
+  --help            this text
 
 A cluster of three on this machine, each in a terminal of its own:
   kvorum server -p 45678
@@ -61,7 +55,7 @@ A cluster of three on this machine, each in a terminal of its own:
   kvorum server -p 45680 -s 127.0.0.1:45678
   kvorum client put city Stockholm
 
-In a checkout, and where it is not installed: npx kvorum COMMAND.
+In a checkout, or in a project that has it installed: npx kvorum COMMAND.
 `;
 
 /** Code that V8 made before, as of this program, cannot import: `importModule` does it. */

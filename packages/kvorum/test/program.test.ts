@@ -52,6 +52,19 @@ test('V8 takes the code that it made of the program when that was built', async 
   expect({ out, err }).toEqual({ out: `${files.length}\n`, err: '' });
 });
 
+test.each([
+  ['version', 'v20.0.1'],
+  ['platform', 'aix'],
+  ['arch', 'mips'],
+  ['execPath', kvorum],
+])('the code cache is not offered to a Node.js with another %s', async (property, value) => {
+  const script = `import { scriptOf } from ${JSON.stringify(path('../dist/load-bundle.js'))};
+    Object.defineProperty(process, '${property}', ${JSON.stringify({ value })});
+    console.log(String(scriptOf(process.argv[1]).cachedDataRejected));`;
+  const ran = await run(['--input-type=module', '-e', script, path('../bundle/main.cjs')]);
+  expect(ran).toEqual({ status: 0, out: 'undefined\n', err: '' });
+});
+
 test('a program is compiled from its text where the code that is kept of it is damaged, or of another text', () => {
   const directory = mkdtempSync(join(tmpdir(), 'kvorum-bundle-'));
   const file = join(directory, 'a.cjs');
@@ -78,7 +91,7 @@ describe('kvorum', () => {
   test.each([['help'], ['--help']])('%s names its programs', async (word) => {
     const { status, out, err } = await program(word);
     expect({ status, err }).toEqual({ status: 0, err: '' });
-    for (const name of ['local', 'server', 'client', 'lab', 'levels', 'help'])
+    for (const name of ['local', 'server', 'client', 'lab', 'levels', 'simulate', 'help'])
       expect(out).toContain(`  kvorum ${name} `);
   });
 
@@ -144,6 +157,7 @@ describe('kvorum', () => {
     ['client', '--local-port'],
     ['local', '--port'],
     ['levels', '--protocol'],
+    ['simulate', '--scenario'],
   ])('%s gets everything after its name, and "help %s" is its help', async (name, flag) => {
     const { status, out } = await program(name, '--help');
     expect(status).toBe(0);
@@ -177,13 +191,18 @@ describe('an old Node.js gets a sentence', () => {
   const onEach = (...versions: string[]): (readonly [bin: string, node: string])[] =>
     bins.flatMap((bin, place) => (place === 0 ? versions : versions.slice(-1)).map((node) => [bin, node] as const));
 
-  test.each(onEach('12.22.12', '18.20.8', '20.11.1', '20.18.3'))('%s on %s', async (bin, node) => {
-    const ran = await run(['--import', pretend(node), path(bin), '--help']);
-    expect(ran).toMatchObject({ status: 1, out: '' });
-    expect(ran.err).toMatch(new RegExp(`^kvorum[a-z ]* needs Node\\.js 20\\.19 or newer, this is ${node}\n$`));
-  });
+  test.each(onEach('12.22.12', '18.20.8', '20.11.1', '20.18.3', '21.7.3', '23.4.0', '22.12.0'))(
+    '%s on %s',
+    async (bin, node) => {
+      const ran = await run(['--import', pretend(node), path(bin), '--help']);
+      expect(ran).toMatchObject({ status: 1, out: '' });
+      expect(ran.err).toMatch(
+        new RegExp(`^kvorum[a-z ]* needs Node\\.js 20\\.19\\+, 22\\.13\\+ or 23\\.5 and newer, this is ${node}\n$`),
+      );
+    },
+  );
 
-  test.each(onEach('26.1.0', '22.0.0', '20.19.0'))('%s runs on %s', async (bin, node) => {
+  test.each(onEach('26.1.0', '24.0.0', '23.5.0', '22.13.0', '20.19.0'))('%s runs on %s', async (bin, node) => {
     expect(await run(['--import', pretend(node), path(bin), '--help'])).toMatchObject({ status: 0, err: '' });
   });
 });

@@ -2,11 +2,12 @@
  * The commands that make a run again.
  */
 import type { RunOptions, Scenario } from '../run/run.ts';
+import { invocation } from './bundled.ts';
 import { formatBranches } from './branches.ts';
 import { formatRanges } from './number-ranges.ts';
 import { NOT_REPEATABLE } from './task.ts';
 
-const SIMULATE = 'npm run simulate --';
+const SIMULATE = invocation('simulate');
 
 export interface FailedRun {
   readonly scenario: Scenario;

@@ -10,6 +10,7 @@ import { protocols } from '@kvorum/server/core';
 import type { Scenario } from '../run/run.ts';
 import type { Branch } from '../world/random-stream.ts';
 import { randomParts } from '../world/random-stream.ts';
+import { invocation } from './bundled.ts';
 import { parseBranches } from './branches.ts';
 import { nearNames } from './near-names.ts';
 import { parseRanges } from './number-ranges.ts';
@@ -117,7 +118,7 @@ function isDirectory(path: string): boolean {
 /** Flags only: refuses the name of a scenario that stands alone. */
 export function refuseArguments(command: Command, flag: string): void {
   if (command.args.length === 0) return;
-  const usage = `npm run ${command.name()} -- ${flag} ${command.args.join(',')}`;
+  const usage = `${invocation(command.name())} ${flag} ${command.args.join(',')}`;
   command.error(`error: unexpected "${command.args.join(' ')}": scenarios are named by a flag, as in "${usage}"`);
 }
 
@@ -139,6 +140,6 @@ function scenarioOf(scenarios: readonly Scenario[]): (name: string) => Scenario 
     const names = scenarios.map((scenario) => scenario.name);
     const near = nearNames(name, names);
     const hint = near.length === 0 ? '' : ` Did you mean ${near.join(' or ')}?`;
-    throw new InvalidArgumentError(`There is no such scenario.${hint} "npm run simulate -- --list" shows all.`);
+    throw new InvalidArgumentError(`There is no such scenario.${hint} "${invocation('simulate')} --list" shows all.`);
   };
 }

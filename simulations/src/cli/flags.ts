@@ -4,6 +4,7 @@
 import { Command, Option } from 'commander';
 import { protocols } from '@kvorum/server/core';
 import type { RunOptions, Scenario } from '../run/run.ts';
+import { invocation } from './bundled.ts';
 import type { PictureFiles } from './pictures.ts';
 import type { Branch } from '../world/random-stream.ts';
 import type { FirstSeed } from './flag-values.ts';
@@ -75,18 +76,19 @@ interface Parsed {
 /** Random streams take seeds of 32 bits: larger ones would be the same runs again. */
 const SEED_MAX = 2 ** 32 - 1;
 
+const SIMULATE = invocation('simulate');
 const EXAMPLES = `
 Examples:
-  npm run simulate -- --list
-  npm run simulate -- --scenario leader-crash --seed 7 --seeds 100
-  npm run simulate -- --scenario chaos-3,aimed-3 --seeds 50
-  npm run simulate -- --seed commit --seeds 20           seeds that nobody has run before
-  npm run simulate -- --scenario chaos-5 --seeds 2000 --steer
-  npm run simulate -- --seeds 1000 --jobs 4              every scenario, a thousand seeds each, on four cores
-  npm run simulate -- --scenario chaos-5 --seed 7 --trace
-  npm run simulate -- --scenario chaos-5 --seed 7 --report run.html
-  npm run simulate -- --scenario chaos-5 --seed 7 --shrink
-  npm run simulate -- --scenario chaos-5 --seed 7 --seconds 12 --nodes 3 --without 0-4,6,9-30 --trace
+  ${SIMULATE} --list
+  ${SIMULATE} --scenario leader-crash --seed 7 --seeds 100
+  ${SIMULATE} --scenario chaos-3,aimed-3 --seeds 50
+  ${SIMULATE} --seed commit --seeds 20           seeds that nobody has run before
+  ${SIMULATE} --scenario chaos-5 --seeds 2000 --steer
+  ${SIMULATE} --seeds 1000 --jobs 4              every scenario, a thousand seeds each, on four cores
+  ${SIMULATE} --scenario chaos-5 --seed 7 --trace
+  ${SIMULATE} --scenario chaos-5 --seed 7 --report run.html
+  ${SIMULATE} --scenario chaos-5 --seed 7 --shrink
+  ${SIMULATE} --scenario chaos-5 --seed 7 --seconds 12 --nodes 3 --without 0-4,6,9-30 --trace
 
 The exit status is 0 if every run passed, 1 if one failed or a flag is wrong, 130 after Ctrl-C or
 when nobody reads the output any more.
@@ -94,6 +96,7 @@ when nobody reads the output any more.
 
 export function simulateCommand(scenarios: readonly Scenario[]): Command {
   return new Command('simulate')
+    .configureHelp({ commandUsage: () => `${SIMULATE} [options]` })
     .description('Runs the production node and client on simulated time, network and disks, and checks every history.')
     .option('--list', 'list the scenarios')
     .option('--scenario <names>', 'run these only, with commas between them (default: all)', scenariosOf(scenarios))

@@ -4,6 +4,7 @@
 import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { fileURLToPath } from 'node:url';
+import { bundledSource } from './bundled.ts';
 
 /** The root of the project. */
 export const ROOT = new URL('../../../', import.meta.url);
@@ -19,6 +20,8 @@ export interface Source {
 }
 
 export function sourceNow(): Source {
+  // An installed program may lie inside the repository of another project.
+  if (bundledSource !== undefined) return bundledSource;
   try {
     const commit = git('rev-parse', '--short', 'HEAD').trim();
     const changed = git('diff', 'HEAD', '--', ...PATHS);

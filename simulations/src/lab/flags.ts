@@ -7,6 +7,7 @@ import { protocols } from '@kvorum/server/core';
 import { FileProblem, parseDelay, readClusterFile } from 'kvorum/cluster-file';
 import { outputFile, positiveInteger } from '../cli/flag-values.ts';
 import { nearNames } from '../cli/near-names.ts';
+import { invocation } from '../cli/bundled.ts';
 import type { Delay } from './lab-world.ts';
 import { faultNamed, faultNames, nodesStruck } from './outages.ts';
 
@@ -36,16 +37,16 @@ export const LOAD_DELAY_MS = 10;
 /** With longer ones clients and nodes would need other timeouts than a cluster has by default. */
 const FAULTS_DELAY_MS_MAX = 200;
 
-const USAGE = `npm run lab -- [options]
-       kvorum lab [options]
+const LAB = invocation('lab');
+const USAGE = `${LAB} [options]
        kvorum lab node ID FILE [server flags]   starts a real node of the cluster in that file`;
 
 const EXAMPLES = `
 Examples:
-  npm run lab                                                      all protocols, with 3 and 5 nodes
-  npm run lab -- --protocols raft,sequence-paxos --faults "constrained election"
-  npm run lab -- --nodes 3,5,7,9 --conflicts 0,50,100 --faults none --report lab.html
-  npm run lab -- --protocols raft,sequence-paxos --faults chained --side-by-side chained.html
+  ${LAB}                                                   all protocols, with 3 and 5 nodes
+  ${LAB} --protocols raft,sequence-paxos --faults "constrained election"
+  ${LAB} --nodes 3,5,7,9 --conflicts 0,50,100 --faults none --report lab.html
+  ${LAB} --protocols raft,sequence-paxos --faults chained --side-by-side chained.html
 `;
 
 export function labCommand(): Command {

@@ -5,6 +5,7 @@ import { writeFileSync } from 'node:fs';
 import { writeComparison } from '@kvorum/report';
 import { terminalOutput } from '../cli/console.ts';
 import { markdownTable, textTable } from '../cli/table.ts';
+import { invocation } from '../cli/bundled.ts';
 import { labCommand, readLabFlags } from './flags.ts';
 import { pageOf } from './page.ts';
 import { measureAll, violations } from './results.ts';
@@ -23,7 +24,7 @@ for (const { title, note, rows, alignments } of tables) {
   output.print(['', title, note, '', ...textTable(rows, alignments)]);
 }
 
-const command = ['npm run lab --', ...argv.map((word) => (word.includes(' ') ? `"${word}"` : word))].join(' ');
+const command = [invocation('lab'), ...argv.map((word) => (word.includes(' ') ? `"${word}"` : word))].join(' ');
 const markdown = tables.flatMap(({ title, note, rows, alignments }) => [
   `## ${title}`,
   '',

@@ -24,7 +24,7 @@ A file: the first server has the number 0, a client sleeps for up to a second, a
     { "client_number": 0, "server_number": 0, "requests": [{ "type": "set", "key": "a", "value": 1 }] },
     { "client_number": 1, "server_number": 2, "requests": [{ "type": "sleep" }, { "type": "get", "key": "a" }] } ] }
 
-There are more in simulations/examples/levels.
+Kvorum's repository has more in simulations/examples/levels.
 `;
 
 interface LevelsFlags {

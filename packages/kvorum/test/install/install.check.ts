@@ -1,0 +1,153 @@
+/**
+ * Installs Kvorum outside the checkout in each documented way and uses it there. The git install takes the last commit; the
+ * tarballs take the working tree.
+ */
+import { execFile } from 'node:child_process';
+import { cpSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
+import { fileURLToPath, pathToFileURL } from 'node:url';
+import { promisify } from 'node:util';
+import { beforeAll, describe, expect, test } from 'vitest';
+import { formatAddress } from '@kvorum/common';
+import { sharedBench } from '../../../server/test/process/support/bench.ts';
+
+const root = path.resolve(fileURLToPath(import.meta.url), '../../../../..');
+const { version } = JSON.parse(readFileSync(path.join(root, 'lerna.json'), 'utf8')) as { version: string };
+const tarball = (name: string) => path.join(root, 'release', `${name}-${version}.tgz`);
+const bench = sharedBench();
+let address: string;
+
+async function run(cwd: string, program: string, args: readonly string[], input?: string): Promise<string> {
+  // Vitest's NODE_PATH would let an installed package find its missing dependencies in the checkout.
+  const running = promisify(execFile)(program, args, { cwd, env: { ...process.env, NODE_PATH: '' } });
+  running.child.stdin?.end(input);
+  return (await running).stdout;
+}
+
+async function install(project: string, ...args: string[]): Promise<void> {
+  mkdirSync(project);
+  writeFileSync(path.join(project, 'package.json'), '{ "private": true }');
+  await run(project, 'npm', ['install', '--no-audit', '--no-fund', '--prefer-offline', ...args]);
+}
+
+beforeAll(async () => {
+  await run(root, 'npm', [
+    'run',
+    'pack:all',
+    '--',
+    '--scope=kvorum',
+    '--scope=@kvorum/client',
+    '--scope=@kvorum/common',
+  ]);
+  await install(bench.directory('tools'), '--ignore-scripts', 'jest@30.5.2', 'esbuild@0.28.2');
+  address = formatAddress(await bench.start('-p', '0', '--cluster-size', '1').address());
+});
+
+describe('from git', () => {
+  const project = bench.directory('from git');
+  beforeAll(() => install(project, `git+${pathToFileURL(root).href}`));
+  testProgram(project, 'node_modules/.bin/kvorum');
+  testClient(project, 'kvorum');
+});
+
+describe('from the tarball, without optional dependencies', () => {
+  const project = bench.directory('from tarball');
+  beforeAll(() => install(project, '--omit=optional', tarball('kvorum')));
+  testProgram(project, 'node_modules/.bin/kvorum');
+  testClient(project, 'kvorum');
+});
+
+describe('globally, as in the Dockerfile', () => {
+  const prefix = bench.directory('global');
+  beforeAll(() => install(prefix, '--global', '--prefix', prefix, '--ignore-scripts', tarball('kvorum')));
+  testProgram(prefix, 'bin/kvorum');
+});
+
+describe('the client package', () => {
+  const project = bench.directory('client');
+  beforeAll(() => install(project, tarball('kvorum-client'), tarball('kvorum-common')));
+  testClient(project, '@kvorum/client');
+});
+
+function testProgram(project: string, bin: string): void {
+  const program = path.join(project, bin);
+  const kvorum = (line: string, input?: string) => run(project, program, line.split(' '), input);
+
+  test('every command in the help has a help of its own', async () => {
+    expect(await kvorum('--version')).toBe(`${version}\n`);
+    const commands = new Set((await kvorum('help')).match(/(?<=^ {2}kvorum )(?!help)\w+/gm));
+    expect(commands).toContain('simulate');
+    for (const command of commands) expect(await kvorum(`help ${command}`)).toContain(`Usage: kvorum ${command}`);
+  });
+
+  test('local serves put, cas and get', async () => {
+    expect(await kvorum('local -p 0', 'put a 1\ncas a 1 2\nget a\n')).toMatch(/^(OK version \d+\n){2}2\n$/);
+  });
+
+  test('simulate runs seeds in worker processes and writes a report', async () => {
+    const simulate = 'simulate --scenario leader-crash --seconds 1';
+    expect(await kvorum(`${simulate} --seed commit --seeds 2 --jobs 2`)).toContain('leader-crash');
+    await kvorum(`${simulate} --report run.html`);
+    expect(readFileSync(path.join(project, 'run.html'), 'utf8')).toContain('getContext');
+  });
+
+  test('lab compares protocols', async () => {
+    await kvorum('lab --protocols raft,abd --nodes 3 --faults none --seconds 1 --report lab.html');
+    expect(readFileSync(path.join(project, 'lab.html'), 'utf8')).toContain('kvorum lab --protocols raft,abd');
+  });
+
+  test('levels checks a file', async () => {
+    cpSync(path.join(root, 'simulations/examples/levels/t1-1.json'), path.join(project, 'levels.json'));
+    expect(JSON.parse(await kvorum('levels levels.json --json'))).toMatchObject({
+      level: 'linearizable',
+      complaints: [],
+    });
+  });
+}
+
+function testClient(project: string, name: string): void {
+  const write = (file: string, text: string) => writeFileSync(path.join(project, file), text);
+  const node = (...args: string[]) => run(project, process.execPath, args);
+  const tool = (bin: string, ...args: string[]) =>
+    run(project, bench.directory(`tools/node_modules/.bin/${bin}`), args);
+  const imported = `import { connect, KvorumError } from '${name}';`;
+  const required = `const { connect, KvorumError } = require('${name}');`;
+  const use = () => `
+    async function use() {
+      const client = await connect({ servers: '${address}' });
+      await client.put('city', new TextEncoder().encode('Oslo'));
+      await client.cas('city', { expected: 'Oslo' }, 'Bergen');
+      const found = await client.get('city');
+      // @ts-expect-error A number is no key.
+      const refused = await client.get(1).catch((error) => error instanceof KvorumError);
+      await client.close();
+      return found?.text + ' ' + refused;
+    }`;
+
+  test('import and require give the same typed client', async () => {
+    for (const file of ['typed.mts', 'typed.cts']) write(file, `${imported} ${use()} use().then(console.log);`);
+    const tsc = path.join(root, 'node_modules/typescript/bin/tsc');
+    await node(tsc, '--strict', '--target', 'es2022', '--module', 'node16', 'typed.mts', 'typed.cts');
+    for (const file of ['typed.mjs', 'typed.cjs']) expect(await node(file)).toBe('Bergen true\n');
+    const compare = `${required} import('${name}').then((other) => console.log(String(other.KvorumError === KvorumError)))`;
+    expect(await node('-e', compare)).toBe('true\n');
+  });
+
+  test('the client works in Jest without configuration', async () => {
+    write(
+      'client.test.js',
+      `${required} ${use()} test('use', () => expect(use()).resolves.toBe('Bergen true'), 60000);`,
+    );
+    expect(JSON.parse(await tool('jest', '--json'))).toMatchObject({ success: true, numPassedTests: 1 });
+  });
+
+  test.each([
+    ['esm', 'mjs'],
+    ['cjs', 'cjs'],
+  ])('the client works in an esbuild bundle of format %s', async (format, extension) => {
+    write('app.mjs', `${imported} ${use()} use().then(console.log);`);
+    const bundle = bench.directory(`bundled.${extension}`);
+    await tool('esbuild', 'app.mjs', '--bundle', '--platform=node', `--format=${format}`, `--outfile=${bundle}`);
+    expect(await node(bundle)).toBe('Bergen true\n');
+  });
+}

@@ -1,0 +1,21 @@
+/** A git install gets the root manifest and a tarball install gets this package's; both must describe the same package. */
+import { readFileSync } from 'node:fs';
+import { expect, test } from 'vitest';
+
+function manifest(file: string): Record<string, unknown> {
+  const text = readFileSync(new URL(file, import.meta.url), 'utf8').replaceAll('packages/kvorum/', '');
+  return JSON.parse(text, (key, value: unknown) => (key === 'kvorum-source' ? undefined : value)) as Record<
+    string,
+    unknown
+  >;
+}
+
+test.each(['name', 'version', 'engines', 'bin', 'types', 'exports', 'dependencies', 'optionalDependencies'])(
+  'the root manifest has the same %s',
+  (field) => {
+    // As text, because the order of export conditions matters.
+    expect(JSON.stringify(manifest('../../../package.json')[field])).toBe(
+      JSON.stringify(manifest('../package.json')[field]),
+    );
+  },
+);

@@ -1,0 +1,18 @@
+/** Collects the licenses of the third-party packages in a bundle. */
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
+
+export function writeLicenses(directory, chunks) {
+  const folders = chunks
+    .flatMap(({ moduleIds = [] }) => moduleIds)
+    .flatMap((id) => /^.*\/node_modules\/(?:@[^/]+\/)?[^/]+/.exec(id) ?? []);
+  const licenses = [...new Set(folders)].map(licenseOf).sort();
+  writeFileSync(path.join(directory, 'LICENSES'), licenses.join(`\n${'-'.repeat(80)}\n\n`));
+}
+
+function licenseOf(folder) {
+  const { name, version, license } = JSON.parse(readFileSync(path.join(folder, 'package.json'), 'utf8'));
+  const file = readdirSync(folder).find((each) => /^licen[cs]e/i.test(each));
+  const text = file === undefined ? `License: ${license}\n` : readFileSync(path.join(folder, file), 'utf8');
+  return `${name} ${version}\n\n${text}`;
+}
