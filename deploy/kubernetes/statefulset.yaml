@@ -1,0 +1,116 @@
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: kvorum
+spec:
+  # Must match --seeds. Changing it later does not resize the cluster.
+  replicas: 3
+  serviceName: kvorum-peers
+  # The cluster forms only when all seeds run at the same time.
+  podManagementPolicy: Parallel
+  # Gives a restarted node time to catch up before a rolling update stops the next one.
+  minReadySeconds: 15
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: kvorum
+  template:
+    metadata:
+      labels:
+        app.kubernetes.io/name: kvorum
+    spec:
+      # Otherwise the Service "kvorum" injects KVORUM_PORT=tcp://... and more into Kvorum's own variable prefix.
+      enableServiceLinks: false
+      automountServiceAccountToken: false
+      terminationGracePeriodSeconds: 60
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 10001
+        runAsGroup: 10001
+        fsGroup: 10001
+        fsGroupChangePolicy: OnRootMismatch
+        seccompProfile:
+          type: RuntimeDefault
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: kubernetes.io/hostname
+                labelSelector:
+                  matchLabels:
+                    app.kubernetes.io/name: kvorum
+      topologySpreadConstraints:
+        - topologyKey: topology.kubernetes.io/zone
+          maxSkew: 1
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels:
+              app.kubernetes.io/name: kvorum
+      containers:
+        - name: kvorum
+          image: kvorum
+          env:
+            - name: POD
+              valueFrom: { fieldRef: { fieldPath: metadata.name } }
+            - name: NAMESPACE
+              valueFrom: { fieldRef: { fieldPath: metadata.namespace } }
+            - name: PEERS
+              value: kvorum-peers.$(NAMESPACE).svc
+          args:
+            - server
+            - --host=0.0.0.0
+            - --port=45678
+            # A subdirectory, because the root of a volume belongs to root and may hold lost+found.
+            - --data-dir=/data/node
+            - --advertise=$(POD).$(PEERS)
+            - --seeds=kvorum-0.$(PEERS):45678,kvorum-1.$(PEERS):45678,kvorum-2.$(PEERS):45678
+            # The server answers 421 to a Host header that it does not know.
+            - --allowed-host=kvorum
+            - --allowed-host=kvorum.$(NAMESPACE)
+            - --allowed-host=kvorum.$(NAMESPACE).svc
+            - --allowed-host=kvorum.$(NAMESPACE).svc.cluster.local
+            - --allowed-host=kvorum-peers
+            - --allowed-host=kvorum-peers.$(NAMESPACE)
+            - --allowed-host=kvorum-peers.$(NAMESPACE).svc
+            - --allowed-host=kvorum-peers.$(NAMESPACE).svc.cluster.local
+            - --allowed-host=$(POD).kvorum-peers
+            - --allowed-host=$(POD).kvorum-peers.$(NAMESPACE)
+            - --allowed-host=$(POD).kvorum-peers.$(NAMESPACE).svc.cluster.local
+          ports:
+            - name: kvorum
+              containerPort: 45678
+          # No probe uses /healthz: it fails on every node while a majority is lost.
+          startupProbe:
+            httpGet: { path: /livez, port: kvorum }
+            periodSeconds: 2
+            timeoutSeconds: 2
+            failureThreshold: 300
+          livenessProbe:
+            httpGet: { path: /livez, port: kvorum }
+            periodSeconds: 10
+            timeoutSeconds: 5
+            failureThreshold: 6
+          readinessProbe:
+            httpGet: { path: /readyz, port: kvorum }
+            periodSeconds: 5
+            timeoutSeconds: 5
+          resources:
+            requests:
+              cpu: 500m
+              memory: 512Mi
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities:
+              drop: [ALL]
+          volumeMounts:
+            - name: data
+              mountPath: /data
+  volumeClaimTemplates:
+    - metadata:
+        name: data
+      spec:
+        accessModes: [ReadWriteOnce]
+        resources:
+          requests:
+            storage: 10Gi

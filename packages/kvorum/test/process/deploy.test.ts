@@ -1,0 +1,95 @@
+/**
+ * Runs the commands of the files in deploy/ as processes, each node on its own loopback address. Only the port number and the
+ * parent of the data directory differ from the files.
+ */
+import { execFile } from 'node:child_process';
+import { get } from 'node:http';
+import path from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { promisify } from 'node:util';
+import { expect, test } from 'vitest';
+import { freePort, testBench } from '../../../server/test/process/support/bench.ts';
+import { until } from '../../../server/test/process/support/deadline.ts';
+import type { DeployedNode } from './support/deployments.ts';
+import { compose, docker, kubernetes, systemd } from './support/deployments.ts';
+
+const BINS = fileURLToPath(new URL('../../../../node_modules/.bin', import.meta.url));
+const environment = {
+  PATH: [BINS, process.env['PATH']].join(path.delimiter),
+  NODE_OPTIONS: `--import=${new URL('support/virtual-host.js', import.meta.url).href}`,
+  // Kubernetes injects these into every pod of the namespace that has service links enabled.
+  KVORUM_PORT: 'tcp://127.0.0.1:1',
+  KVORUM_SERVICE_HOST: '127.0.0.1',
+  KVORUM_SERVICE_PORT: '1',
+};
+
+async function deploy(deployment: readonly DeployedNode[]) {
+  const bench = testBench();
+  const port = await freePort();
+  const nodes = deployment.map((node, index) => ({ ...node, ip: `127.0.0.${index + 1}` }));
+  const dns = Object.fromEntries(nodes.flatMap(({ names, ip }) => names.map((name) => [name, ip])));
+
+  const run = (command: readonly string[], hostname: string, addresses: object) => {
+    const [program = '', ...args] = command.map((word) =>
+      word.replaceAll('45678', `${port}`).replace('--data-dir=', `--data-dir=${bench.directory(hostname)}`),
+    );
+    const env = { ...environment, VIRTUAL_HOST: JSON.stringify({ hostname, addresses }) };
+    const running = promisify(execFile)(program, args, { env });
+    const ended = Promise.allSettled([running]);
+    bench.atEnd(async () => {
+      running.child.kill('SIGKILL');
+      await ended;
+    });
+    return running;
+  };
+  const status = (ip: string, route: string, host = ip) =>
+    new Promise((resolve, reject) => {
+      const request = { host: ip, port, path: route, headers: { host: `${host}:${port}` }, agent: false };
+      get(request, (response) => resolve(response.resume().statusCode)).on('error', reject);
+    });
+  const start = async () => {
+    const servers = nodes.map(({ command, hostname, ip }) => run(command, hostname, { ...dns, '0.0.0.0': ip }));
+    const healthy = nodes.map(({ ip }) =>
+      until(`healthy node at ${ip}`, 60_000, async () => (await status(ip, '/healthz')) === 200),
+    );
+    await Promise.race([Promise.all(healthy), ...servers]);
+    return servers;
+  };
+  return { nodes, dns, run, status, start };
+}
+
+test.each(Object.entries({ docker, compose, systemd, kubernetes }))(
+  '%s: nodes form a cluster, answer probes and their names, stop on SIGTERM and keep their data',
+  async (_name, read) => {
+    const { nodes, dns, run, status, start } = await deploy(read());
+    const servers = await start();
+    for (const { ip, hostname, names, probePaths = [], healthCommand } of nodes) {
+      for (const route of probePaths) expect(await status(ip, route), route).toBe(200);
+      if (healthCommand !== undefined) await run(healthCommand, hostname, { localhost: ip });
+      for (const name of names) expect(await status(ip, '/readyz', name), name).toBe(200);
+      expect(await status(ip, '/readyz', 'other.example')).toBe(421);
+    }
+
+    const keys = [...'abcdefghijkl'];
+    const client = (host: string | undefined, script: string[]) => [
+      'kvorum',
+      'client',
+      '-s',
+      `${host}:45678`,
+      '-e',
+      script.join(';'),
+    ];
+    const puts = keys.map((key) => `put ${key} ${key}`);
+    await run(client(nodes[0]?.names.at(-1), puts), 'application', dns);
+
+    for (const { child } of servers) child.kill('SIGTERM');
+    await Promise.all(servers);
+    expect(servers.map(({ child }) => child.exitCode)).toEqual(nodes.map(() => 0));
+
+    await start();
+    // A client behind a published port reaches one node and cannot resolve the names that the nodes advertise.
+    const gets = keys.map((key) => `get ${key}`);
+    const { stdout } = await run(client('127.0.0.1', gets), 'outside', {});
+    expect(stdout.trim().split('\n')).toEqual(keys);
+  },
+);
