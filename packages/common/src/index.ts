@@ -4,6 +4,7 @@ export * from './client-protocol/client-protocol.ts';
 export * from './client-protocol/dialect.ts';
 export * from './client-protocol/negotiation.ts';
 export * from './codec.ts';
+export * from './deprecated.ts';
 export * from './errors.ts';
 export * from './fnv1a.ts';
 export * from './ids.ts';

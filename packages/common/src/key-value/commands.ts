@@ -111,7 +111,7 @@ export type CommandResult =
   /** The counter after the addition. */
   | { readonly type: 'added'; readonly version: Version; readonly value: bigint }
   /** It was executed and changed nothing, for a reason that lies in the data. */
-  | { readonly type: 'failed'; readonly code: FailureCode };
+  | { readonly type: 'failed'; readonly code: FailureCode; readonly version?: undefined };
 
 export type FailureCode = Extract<ErrorCode, 'not-a-number' | 'out-of-range'>;
 

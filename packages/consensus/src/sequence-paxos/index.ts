@@ -1,7 +1,7 @@
 export * from './ballot.ts';
 export { sequencePaxosCodec } from './codec.ts';
 export type { Message } from './messages.ts';
-export { SequencePaxos, type SequencePaxosOptions } from './sequence-paxos.ts';
+export type { SequencePaxosOptions } from './sequence-paxos.ts';
 export type {
   GroupHeartbeat,
   HardState,

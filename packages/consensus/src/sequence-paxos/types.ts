@@ -13,6 +13,8 @@ export interface HardState {
   readonly acceptedBallot: Ballot;
   /** May lag behind; never ahead of the log that was written with it. */
   readonly decidedIndex: number;
+  /** @deprecated Use `Persist.compactedIndex`. */
+  readonly compactedIndex?: number;
 }
 
 /** What a replica starts from. */
@@ -30,6 +32,8 @@ export interface GroupHeartbeat {
   readonly ballot: Ballot;
   /** The ballot of the leader it knows. */
   readonly leaderBallot: Ballot;
+  /** @deprecated Use `leaderBallot`. */
+  readonly leader?: Ballot;
   /** Whether it sees a quorum-connected leader, itself included. */
   readonly happy: boolean;
   /** While it leads and has a majority's logs: what it knows to be decided. Otherwise 0. */

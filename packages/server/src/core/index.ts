@@ -1,3 +1,4 @@
+export * from './deprecated.ts';
 export type { ClientLink } from './requests/gateway.ts';
 export { HostedGroups } from './hosted-groups.ts';
 export { readIdentity, readStoredLayout, recordsOfMember } from './membership/identity.ts';

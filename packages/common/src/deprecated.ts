@@ -1,0 +1,80 @@
+/**
+ * Names of release ffc11a1, as aliases of current code. See docs/reference/deprecated.md.
+ */
+import type { Reader, Writer } from './codec.ts';
+import { defaultLimits, FRAME_BYTES_MAX, NODES_MAX, PARTITIONS_MAX, REQUESTS_PER_FRAME_MAX } from './limits.ts';
+import { declareMarks } from './marks.ts';
+import { defaultTimings } from './timings.ts';
+
+/** @deprecated Use `defaultLimits`, `defaultTimings` and constants such as `FRAME_BYTES_MAX`. */
+export const limits = {
+  ...defaultLimits,
+  frameBytesMax: FRAME_BYTES_MAX,
+  requestsPerFrameMax: REQUESTS_PER_FRAME_MAX,
+  partitionsMax: PARTITIONS_MAX,
+  nodesMax: NODES_MAX,
+  firstFrameTimeoutMs: defaultTimings.firstFrameTimeoutMs,
+  sessionIdleMs: defaultTimings.sessionIdleMs,
+} as const;
+
+/** @deprecated Use `Writer.bool`, then `Writer.bytes`. */
+export function writeOptionalBytes(writer: Writer, value: Uint8Array | undefined): void {
+  writer.bool(value !== undefined);
+  if (value !== undefined) writer.bytes(value);
+}
+
+/** @deprecated Use `Reader.bool`, then `Reader.bytes`. */
+export function readOptionalBytes(reader: Reader): Uint8Array | undefined {
+  return reader.bool() ? reader.bytes(FRAME_BYTES_MAX) : undefined;
+}
+
+/** @deprecated The marks of ffc11a1. The keys of `takeMarks()` are the current ones. */
+export const markNames = [
+  'accept-gap',
+  'accept-sync-in-parts',
+  'accept-sync-repeated',
+  'adopted-other-log',
+  'log-cut',
+  'persist-of-earlier-round',
+  'prepare-repeated',
+  'promise-after-majority',
+  'promise-in-parts',
+  'promised-by-snapshot',
+  'recovering',
+  'left-behind-round',
+  'left-behind-member',
+  'replicate-stalled',
+  'replicate-below-log',
+  'snapshot-offered',
+  'snapshot-needed-by-leader',
+  'read-round-repeated',
+  'reads-refused-without-quorum',
+  'reads-wait-for-inherited',
+  'stalled-disk',
+  'stood-still',
+  'late-heartbeat',
+  'pending-given-up',
+  'busy',
+  'forwarded-twice',
+  'forwarded-to-earlier-start',
+  'forward-given-up',
+  'snapshot-cancelled',
+  'snapshot-given-up',
+  'snapshot-mark-at-start',
+  'session-evicted',
+  'session-expired',
+  'session-reply-repeated',
+  'session-stale',
+  'session-window-full',
+  'slow-reader-closed',
+  'layout-moved',
+  'silent-connection',
+  'session-lost-with-unknown-outcome',
+] as const;
+
+/** @deprecated Each package declares its own marks with `declareMarks`. */
+export type Mark = (typeof markNames)[number];
+
+// Declares no names: they belong to the packages that pass them.
+/** @deprecated Use the function that `declareMarks` returns. */
+export const mark = declareMarks<Mark>('common', []);

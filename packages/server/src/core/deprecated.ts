@@ -1,0 +1,47 @@
+/**
+ * Names of release ffc11a1, as aliases of current code. See docs/reference/deprecated.md.
+ */
+import { crc32, decodeAll, DecodeError, defaultTimings, Writer } from '@kvorum/common';
+import type { HardState } from '@kvorum/consensus';
+import { sequencePaxosCodec } from '@kvorum/consensus';
+import type { StoredAppend } from './storage/log-record.ts';
+import { joinAppends } from './storage/log-record.ts';
+import { checkSeal } from './storage/sealed-record.ts';
+import type { AppliedStateStorage } from './storage/storage-ports.ts';
+import { CorruptRecord } from './storage/storage-ports.ts';
+
+const CHECKSUM_BYTES = 4;
+
+/** @deprecated Use `defaultTimings.electionTimeoutMs` of `@kvorum/common`. */
+export const ELECTION_TIMEOUT_MS = defaultTimings.electionTimeoutMs;
+
+/** @deprecated Use `StoredAppend`. */
+export type LogSegment = StoredAppend;
+
+/** @deprecated Use `joinAppends`. */
+export const joinSegments = joinAppends;
+
+/** @deprecated Use `AppliedStateStorage`. */
+export type StateStorage = AppliedStateStorage;
+
+/** @deprecated Writes the record of ffc11a1. Use `encodeLogHead` with `sequencePaxosCodec.writeHardState`. */
+export function encodeHardState(state: Required<HardState>): Uint8Array {
+  const writer = new Writer();
+  sequencePaxosCodec.writeHardState(writer, state);
+  const body = writer.uint(state.compactedIndex).finish();
+  return new Writer().u32(crc32(body)).raw(body).finish();
+}
+
+/** @deprecated Reads the record of ffc11a1. Use `decodeLogHead` with `sequencePaxosCodec.readHardState`. */
+export function decodeHardState(record: Uint8Array, what: string): Required<HardState> {
+  checkSeal(record, what);
+  try {
+    return decodeAll(record.subarray(CHECKSUM_BYTES), (reader) => ({
+      ...sequencePaxosCodec.readHardState(reader),
+      compactedIndex: reader.uint(),
+    }));
+  } catch (error) {
+    if (error instanceof DecodeError) throw new CorruptRecord(`${what} is damaged: ${error.message}`);
+    throw error;
+  }
+}
