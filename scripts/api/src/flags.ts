@@ -1,0 +1,50 @@
+/**
+ * Lists commands and flags: those of programs from their help, those of the client from its command table.
+ */
+import type { Program } from './program.ts';
+import { run } from './program.ts';
+
+interface Flag {
+  readonly name: string;
+}
+
+/** The part of packages/cli/src/command-table.ts that the check reads. */
+export interface ClientCommands {
+  readonly commonFlags: readonly Flag[];
+  readonly commandTable: readonly {
+    readonly name: string;
+    readonly aliases: readonly string[];
+    readonly flags: readonly Flag[];
+    readonly example: string;
+  }[];
+}
+
+/** An option at the start of a line; wrapped descriptions are indented further. */
+const OPTION = /^ {1,8}(--?\w[\w-]*(?:, --?\w[\w-]*)*)/gm;
+
+/** Follows every subcommand that the help names and that has a usage line of its own. */
+export function* listFlags(name: string, program: Program, words: readonly string[] = []): Iterable<string> {
+  const command = [name, ...words].join(' ');
+  const help = run(program, [...words, '--help']);
+  const usage = /^Usage:.*(?:\n .*)*/m.exec(help)?.[0];
+  if (usage === undefined || !usage.includes(words.at(-1) ?? '')) return;
+  yield command;
+  for (const [, flags = ''] of help.matchAll(OPTION)) for (const flag of flags.split(', ')) yield `${command} ${flag}`;
+  if (command.endsWith('client')) return;
+  for (const word of subcommandsIn(help, command)) {
+    if (![name, 'help', ...words].includes(word)) yield* listFlags(name, program, [...words, word]);
+  }
+}
+
+function subcommandsIn(help: string, command: string): Set<string> {
+  const spelledOut = help.matchAll(new RegExp(`^(?:Usage:)? *${command} ([a-z][\\w-]*)`, 'gm'));
+  const section = /^Commands:(?:\n .*)+/m.exec(help)?.[0] ?? '';
+  return new Set([...spelledOut, ...section.matchAll(/^ {2}([a-z][\w-]*)/gm)].map(([, word = '']) => word));
+}
+
+export function* listClientFlags({ commandTable, commonFlags }: ClientCommands): Iterable<string> {
+  for (const { name, aliases, flags } of commandTable) {
+    for (const word of [name, ...aliases]) yield `kvorum client ${word}`;
+    for (const flag of [...flags, ...commonFlags]) yield `kvorum client ${name} ${flag.name}`;
+  }
+}

@@ -1,0 +1,83 @@
+/**
+ * Lists routes, metrics and JSON fields by querying real servers: one that forms a cluster alone, and one that waits for
+ * its peers.
+ */
+import { setTimeout } from 'node:timers/promises';
+import type { ClientCommands } from './flags.ts';
+import type { Program } from './program.ts';
+import { run, TIMEOUT_MS, withServer } from './program.ts';
+
+const POLL_MS = 50;
+
+/** Results that the examples of the command table do not produce. Starts on an empty cluster. */
+const CLIENT_SCRIPT = String.raw`
+backup empty.kvorum
+restore empty.kvorum
+put user:{tag} 1
+put \xff \xff
+get \xff
+cas \xff other next
+where \xff
+scan
+keys
+delete \xff
+add \xff
+level
+no-such-command
+node n9
+`;
+
+export async function listOutputs(kvorum: Program, { commandTable }: ClientCommands): Promise<string[]> {
+  const examples = commandTable.filter(({ name }) => !['help', 'exit'].includes(name)).map(({ example }) => example);
+  const script = [CLIENT_SCRIPT, ...examples, 'timing on', 'put timed 1', 'get timed'].join('\n');
+  const formed = await withServer(kvorum, ['--cluster-size', '1', '--data-dir', 'formed'], async (address) => {
+    // Bounded by the lifetime of the server.
+    while (!(await fetch(`http://${address}/healthz`, { method: 'HEAD' })).ok) await setTimeout(POLL_MS);
+    return [...clientFields(kvorum, address, script), ...(await httpSurface(address)), ...inspectFields(kvorum, 'formed').filter((field) => field.endsWith('.usedBy'))];
+  });
+  const forming = await withServer(kvorum, ['--data-dir', 'forming'], async (address) => [
+    ...jsonFields('json client status', JSON.parse(run(kvorum, ['client', '-s', address, '--json', 'status']))),
+    ...(await httpSurface(address)),
+  ]);
+  return [...formed, ...forming, ...inspectFields(kvorum, 'formed')];
+}
+
+function* clientFields(kvorum: Program, address: string, script: string): Iterable<string> {
+  const output = run(kvorum, ['client', '-s', address, '--json', '--timeout', `${TIMEOUT_MS}`], script);
+  for (const line of output.trim().split('\n')) {
+    const result = JSON.parse(line) as { command?: string };
+    yield* jsonFields(`json client ${result.command ?? 'error'}`, result);
+  }
+}
+
+function inspectFields(kvorum: Program, directory: string): string[] {
+  return [...jsonFields('json server inspect', JSON.parse(run(kvorum, ['server', 'inspect', directory, '--json'])))];
+}
+
+/** The server names its routes in the answer to an unknown path. */
+async function httpSurface(address: string): Promise<string[]> {
+  const get = (route: string): Promise<Response> => fetch(`http://${address}${route}`, { headers: { connection: 'close' } });
+  const notFound = (await (await get('/no-such-route')).json()) as { error: string };
+  const found = [...jsonFields('json 404', notFound)];
+  for (const route of notFound.error.match(/\/[\w/-]+/g) ?? []) {
+    const response = await get(`${route}?verbose`);
+    const body = await response.text();
+    if (response.status === 404) continue;
+    found.push(`route ${route}`);
+    if (response.headers.get('content-type')?.includes('json')) found.push(...jsonFields(`json ${route}`, JSON.parse(body)));
+    for (const [, metric = ''] of body.matchAll(/^# TYPE (kvorum_.*)$/gm)) found.push(`metric ${metric}`);
+  }
+  return found;
+}
+
+/** Yields the path of every field in the notation of jq, such as `.groups[].leader`. */
+export function* jsonFields(source: string, value: unknown, path = ''): Iterable<string> {
+  if (Array.isArray(value)) {
+    for (const element of value) yield* jsonFields(source, element, `${path}[]`);
+  } else if (typeof value === 'object' && value !== null) {
+    for (const [key, field] of Object.entries(value)) {
+      yield `${source} ${path}.${key}`;
+      yield* jsonFields(source, field, `${path}.${key}`);
+    }
+  }
+}
