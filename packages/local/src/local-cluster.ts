@@ -8,15 +8,18 @@ import { chmodSync, mkdirSync } from 'node:fs';
 import { createServer } from 'node:net';
 import path from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { EventStream } from '@kvorum/client';
+import type { Client } from '@kvorum/client';
+import { connect, EventStream } from '@kvorum/client';
 import { describeOwner } from './describe-owner.ts';
+import { mayNeedMigration, NODE_FOLDERS } from './folders.ts';
 import { ServerProcess } from './server-process.ts';
 
-const NODES = 3;
+const NODES = NODE_FOLDERS.length;
 const HOST = '127.0.0.1';
 /** Where clients look first; other ports are used where these are taken. */
 export const FIRST_PORT = 45678;
 const START_TIMEOUT_MS = 20_000;
+const MIGRATION_CALL_TIMEOUT_MS = 60_000;
 const LOOK_MS = 25;
 const RESTART_PAUSE_MS = 250;
 /** A server that ends this often within the time is not started again. */
@@ -27,6 +30,8 @@ const OWNER_ONLY = 0o700;
 export interface LocalClusterOptions {
   /** The servers listen there and on the two ports above it, or elsewhere if one is taken. 0: the system chooses. */
   readonly firstPort?: number;
+  /** Receives messages for the user about data of an earlier release in the directory. */
+  readonly onNotice?: (message: string) => void;
 }
 
 export class LocalCluster {
@@ -50,10 +55,29 @@ export class LocalCluster {
     return this.#servers.map((server) => server.address);
   }
 
-  /** Starts the first servers; `ready` starts the others and tells when all of them serve. */
+  /** Migrates data of an earlier release and starts the first servers; `ready` starts the others and tells when all of them serve. */
   static async start(directory: string, options: LocalClusterOptions = {}): Promise<LocalCluster> {
     makePrivate(directory);
-    const ports = await freePorts(options.firstPort ?? FIRST_PORT);
+    if (mayNeedMigration(directory)) {
+      const { migrateOldFolders } = await import('./migration.ts');
+      await migrateOldFolders(directory, { withCluster: LocalCluster.#withCluster, notify: (message) => options.onNotice?.(message) });
+    }
+    return LocalCluster.#launch(directory, options.firstPort ?? FIRST_PORT);
+  }
+
+  static async #withCluster<T>(this: void, directory: string, use: (client: Client) => Promise<T>): Promise<T> {
+    const cluster = await LocalCluster.#launch(directory, 0);
+    try {
+      await cluster.ready();
+      const client = await connect({ servers: cluster.addresses, timeoutMs: MIGRATION_CALL_TIMEOUT_MS });
+      return await use(client).finally(() => client.close());
+    } finally {
+      await cluster.stop();
+    }
+  }
+
+  static async #launch(directory: string, firstPort: number): Promise<LocalCluster> {
+    const ports = await freePorts(firstPort);
     const servers = ports.map((port, index) => {
       const join = index === 0 ? undefined : `${HOST}:${ports[0] ?? 0}`;
       const dataDir = path.join(directory, `n${index + 1}`);

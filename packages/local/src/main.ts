@@ -13,7 +13,7 @@ const help = `Usage: kvorum local [-p PORT]
 
 Starts three servers on this machine and opens a prompt on them; leaving the prompt stops them. Their data and logs stay in
 .kvorum/local of the directory it is started in. A server that dies is started again. Without a terminal, standard input is
-a script.
+a script. Data of the first release, in the folders node-1..3, is migrated at the first start; those folders are kept.
 
   -p, --port PORT  the first of three ports (default: ${FIRST_PORT}, others if they are taken; 0 lets the system choose)
   -h, --help       show this help
@@ -55,9 +55,13 @@ const PORT_MAX = 65535;
 
 async function run(firstPort: number, directory: string, interactive: boolean): Promise<number> {
   const spinner = interactive ? yoctoSpinner({ text: 'Starting three servers ...' }).start() : undefined;
+  const onNotice = (message: string): void => {
+    if (spinner === undefined) process.stderr.write(`${message}\n`);
+    else spinner.info(message).start();
+  };
   let cluster: LocalCluster | undefined;
   try {
-    cluster = await LocalCluster.start(directory, { firstPort });
+    cluster = await LocalCluster.start(directory, { firstPort, onNotice });
     await cluster.ready();
     spinner?.success(`Three servers serve on ${cluster.addresses.join(', ')}, their data and logs are in ${directory}`);
     return await openSession(cluster, interactive);

@@ -1,0 +1,21 @@
+/**
+ * The folders in the directory of a local cluster. Apart from migration.ts, so that a normal start does not load it.
+ */
+import { existsSync, readdirSync } from 'node:fs';
+import path from 'node:path';
+
+export const NODE_FOLDERS = ['n1', 'n2', 'n3'];
+
+/** Holds a completely migrated cluster until its folders have been moved into place. */
+export const COMMITTED_FOLDER = 'migrated';
+
+/** Returns the paths of the folders of release ffc11a1 that hold more than a server.log. */
+export function oldFoldersIn(directory: string): string[] {
+  return ['node-1', 'node-2', 'node-3']
+    .map((name) => path.join(directory, name))
+    .filter((folder) => existsSync(folder) && readdirSync(folder).some((name) => name === 'log' || name === 'state'));
+}
+
+export function mayNeedMigration(directory: string): boolean {
+  return oldFoldersIn(directory).length > 0 || existsSync(path.join(directory, COMMITTED_FOLDER));
+}
