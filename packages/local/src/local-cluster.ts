@@ -60,7 +60,10 @@ export class LocalCluster {
     makePrivate(directory);
     if (mayNeedMigration(directory)) {
       const { migrateOldFolders } = await import('./migration.ts');
-      await migrateOldFolders(directory, { withCluster: LocalCluster.#withCluster, notify: (message) => options.onNotice?.(message) });
+      await migrateOldFolders(directory, {
+        withCluster: LocalCluster.#withCluster,
+        notify: (message) => options.onNotice?.(message),
+      });
     }
     return LocalCluster.#launch(directory, options.firstPort ?? FIRST_PORT);
   }

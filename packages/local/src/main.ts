@@ -52,6 +52,7 @@ function parseFlags(argv: readonly string[]): number | undefined {
 }
 
 const PORT_MAX = 65535;
+const FINALIZE_TIMEOUT_MS = 20_000;
 
 async function run(firstPort: number, directory: string, interactive: boolean): Promise<number> {
   const spinner = interactive ? yoctoSpinner({ text: 'Starting three servers ...' }).start() : undefined;
@@ -78,6 +79,8 @@ async function run(firstPort: number, directory: string, interactive: boolean): 
 async function openSession(cluster: LocalCluster, interactive: boolean): Promise<number> {
   const client = await connect({ servers: cluster.addresses });
   try {
+    // All three servers run this binary, so an upgrade is complete.
+    await client.cluster.finalize({ timeoutMs: FINALIZE_TIMEOUT_MS });
     return await runSession({ client, interactive, news: cluster.news.subscribe([]) });
   } finally {
     await client.close();

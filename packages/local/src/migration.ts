@@ -62,7 +62,10 @@ function lockAgainstOtherRuns(directory: string): DataDirectory {
     return claimDirectory(directory);
   } catch (error) {
     if (!(error instanceof DirectoryInUse)) throw error;
-    throw new Error(`${directory} is in use by another "kvorum local" that is migrating it; use that one, or stop it first`, { cause: error });
+    throw new Error(
+      `${directory} is in use by another "kvorum local" that is migrating it; use that one, or stop it first`,
+      { cause: error },
+    );
   }
 }
 

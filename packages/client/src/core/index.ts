@@ -1,4 +1,4 @@
-export { type Block as BackupBlock, type BackupEntry, encodeBlock as encodeBackupBlock } from './backup-blocks.ts';
+export { type BackupEntry, encodeBlock as encodeBackupBlock } from './backup-blocks.ts';
 export * from './client-core.ts';
 export * from './levels.ts';
 export type { Answer, OnPushed, ReplyStream } from './node-link.ts';

@@ -1,7 +1,8 @@
 /**
  * Names of release ffc11a1, as aliases of current code. See docs/reference/deprecated.md.
  */
-import { crc32, decodeAll, DecodeError, defaultTimings, Writer } from '@kvorum/common';
+import type { Command } from '@kvorum/common';
+import { crc32, decodeAll, DecodeError, defaultTimings, writeCommand, Writer } from '@kvorum/common';
 import type { HardState } from '@kvorum/consensus';
 import { sequencePaxosCodec } from '@kvorum/consensus';
 import type { StoredAppend } from './storage/log-record.ts';
@@ -44,4 +45,25 @@ export function decodeHardState(record: Uint8Array, what: string): Required<Hard
     if (error instanceof DecodeError) throw new CorruptRecord(`${what} is damaged: ${error.message}`);
     throw error;
   }
+}
+
+type SingleLoggedCommand =
+  | { readonly type: 'open-session' }
+  | {
+      readonly type: 'execute';
+      readonly session: number;
+      readonly sequence: number;
+      readonly floor: number;
+      readonly command: Command;
+    };
+
+/** @deprecated Writes the log format of ffc11a1, which `decodeBatch` does not read. Use `encodeBatch`. */
+export function writeLoggedCommand(writer: Writer, logged: SingleLoggedCommand): void {
+  if (logged.type === 'open-session') writer.u8(0);
+  else writeCommand(writer.u8(1).uint(logged.session).uint(logged.sequence).uint(logged.floor), logged.command);
+}
+
+/** @deprecated Writes the log format of ffc11a1, which `decodeBatch` does not read. Use `encodeBatch`. */
+export function assembleBatch(timeMs: number, commands: number, body: Uint8Array): Uint8Array {
+  return new Writer().uint(timeMs).uint(commands).raw(body).finish();
 }

@@ -1,0 +1,105 @@
+/** Real servers open a stored fixture of each released format. */
+import { execFileSync } from 'node:child_process';
+import { createReadStream, mkdirSync, readdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
+import path from 'node:path';
+import { fileURLToPath } from 'node:url';
+import type { Client } from '@kvorum/client';
+import { connect } from '@kvorum/client';
+import { LocalCluster } from '@kvorum/local';
+import { beforeEach, describe, expect, it } from 'vitest';
+import { temporaryDirectory } from '../../cli/test/temporary-directory.ts';
+import type { Contents } from '../../migrate/test/fixture.ts';
+import { fingerprint, hex, unpack } from '../../migrate/test/fixture.ts';
+
+const PROGRAM = fileURLToPath(new URL('../bin/kvorum.js', import.meta.url));
+let cwd: string;
+const at = (name: string) => path.join(cwd, '.kvorum/local', name);
+beforeEach(() => {
+  cwd = temporaryDirectory();
+  mkdirSync(at('.'), { recursive: true });
+});
+
+const local = (input: string) =>
+  execFileSync(process.execPath, [PROGRAM, 'local', '-p', '0'], { cwd, input, encoding: 'utf8', stdio: 'pipe' });
+const valuesOf = (contents: Contents) => new Map(Object.entries(contents).map(([key, { value }]) => [key, value]));
+
+/** Starts a cluster on the directory and reads all of it. */
+async function served(
+  directory: string,
+  { after, prepare }: { after?: string; prepare?: (client: Client) => Promise<unknown> } = {},
+) {
+  const cluster = await LocalCluster.start(directory, { firstPort: 0 });
+  try {
+    await cluster.ready();
+    await using client = await connect({ servers: cluster.addresses, timeoutMs: 30_000, after });
+    await prepare?.(client);
+    const found: Contents = {};
+    for await (const { key, version, value } of client.scan({
+      level: after === undefined ? 'linearizable' : 'session',
+    }))
+      found[hex(key)] = { version, value: hex(value) };
+    return found;
+  } finally {
+    await cluster.stop();
+  }
+}
+
+it.each([4, 5])('opens directories of format %i, with a session token of format 1', async (format) => {
+  const expected = unpack(`format-${format}`, at('.'));
+  expect(readdirSync(at('n1/state')).join()).toContain('table-');
+  expect(await served(at('.'), { after: readFileSync(at('session-token'), 'utf8') })).toEqual(expected);
+  expect(readFileSync(at('n1/FORMAT'), 'utf8')).toBe(`${format}\n`);
+});
+
+it('restores a backup of format 1', async () => {
+  const expected = unpack('format-4', at('.'));
+  const found = await served(at('new'), { prepare: (client) => client.restore(() => createReadStream(at('backup'))) });
+  expect(valuesOf(found)).toEqual(valuesOf(expected));
+});
+
+describe('kvorum local', () => {
+  function unpackOldFolders() {
+    const expected = unpack('lmdb', cwd);
+    for (const node of [1, 2, 3]) renameSync(path.join(cwd, `n${node}`), at(`node-${node}`));
+    return expected;
+  }
+
+  it('finalizes a cluster of b16603c', () => {
+    const expected = unpack('format-4', at('.'));
+    expect(local('count')).toBe(`${Object.keys(expected).length}\n`);
+    for (const node of [1, 2, 3]) expect(readFileSync(at(`n${node}/FORMAT`), 'utf8')).toBe('5\n');
+  });
+
+  it('migrates the folders of ffc11a1 once, keeps them, and recovers from interruptions', async () => {
+    const expected = valuesOf(unpackOldFolders());
+    const before = fingerprint(at('node-1'));
+    // As after a crash before the commit point.
+    mkdirSync(at('migrating/cluster-x/n1'), { recursive: true });
+    local('put A B');
+    // As after a crash behind it.
+    mkdirSync(at('migrated'));
+    renameSync(at('n3'), at('migrated/n3'));
+    expect(valuesOf(await served(at('.')))).toEqual(expected.set('41', '42'));
+    expect(fingerprint(at('node-1'))).toBe(before);
+    expect(readdirSync(at('.'))).toEqual(['n1', 'n2', 'n3', 'node-1', 'node-2', 'node-3']);
+  });
+
+  it('replaces an empty cluster beside the old folders', () => {
+    local('');
+    const keys = Object.keys(unpackOldFolders()).length;
+    expect(local('count')).toBe(`${keys}\n`);
+  });
+
+  it('keeps serving a cluster with keys of its own', () => {
+    local('put own 1');
+    unpackOldFolders();
+    expect(local('keys')).toBe('own\n');
+  });
+
+  it('forms no cluster beside folders that it cannot migrate', () => {
+    unpackOldFolders();
+    for (const node of [2, 3]) rmSync(at(`node-${node}`), { recursive: true });
+    expect(() => local('')).toThrow('too few directories');
+    expect(readdirSync(at('.'))).toEqual(['node-1']);
+  });
+});

@@ -1,0 +1,27 @@
+/** The stored fixtures of fixtures/README.md. */
+import { execFileSync } from 'node:child_process';
+import { createHash } from 'node:crypto';
+import { readdirSync, readFileSync, statSync } from 'node:fs';
+import path from 'node:path';
+import { fileURLToPath } from 'node:url';
+
+export type Contents = Record<string, { version: number; value: string }>;
+
+export const hex = (bytes: Uint8Array) => Buffer.from(bytes).toString('hex');
+
+/** Returns the keys that the fixture holds. */
+export function unpack(name: string, directory: string): Contents {
+  const archive = fileURLToPath(new URL(`../../../fixtures/${name}.tar.gz`, import.meta.url));
+  execFileSync('tar', ['-xzf', archive, '-C', directory]);
+  return JSON.parse(readFileSync(path.join(directory, 'expected.json'), 'utf8')) as Contents;
+}
+
+/** A hash of the names and contents of all files below the directory. */
+export function fingerprint(directory: string): string {
+  const hash = createHash('sha1');
+  for (const name of readdirSync(directory, { recursive: true, encoding: 'utf8' }).sort()) {
+    const file = path.join(directory, name);
+    hash.update(name).update(statSync(file).isFile() ? readFileSync(file) : '');
+  }
+  return hash.digest('hex');
+}

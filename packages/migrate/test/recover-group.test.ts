@@ -1,0 +1,38 @@
+import { encodeUtf8, Writer } from '@kvorum/common';
+import { assembleBatch, writeLoggedCommand } from '@kvorum/server/core';
+import { expect, it } from 'vitest';
+import { EMPTY_STATE } from '../src/legacy/stored-state.ts';
+import type { Replica } from '../src/recover-group.ts';
+import { recoverGroup } from '../src/recover-group.ts';
+
+function entry(logged: Parameters<typeof writeLoggedCommand>[1], timeMs = 0) {
+  const writer = new Writer();
+  writeLoggedCommand(writer, logged);
+  return assembleBatch(timeMs, 1, writer.finish());
+}
+
+function put(sequence: number, value: string, timeMs = 0) {
+  const command = { type: 'put', key: encodeUtf8('k'), value: encodeUtf8(value) } as const;
+  return entry({ type: 'execute', session: 1, sequence, floor: 0, command }, timeMs);
+}
+
+function replica(ballot: number, ...puts: Uint8Array[]): Replica {
+  const entries = [entry({ type: 'open-session' }), ...puts];
+  const acceptedBallot = { number: ballot, priority: 1, node: 1 };
+  return {
+    directory: 'd',
+    state: EMPTY_STATE,
+    log: { acceptedBallot, compactedIndex: 0, length: entries.length, entries },
+  };
+}
+
+it.each([
+  ['the longer log of one ballot', [replica(1, put(1, 'a')), replica(1, put(1, 'a'), put(2, 'right'))]],
+  ['a higher ballot before a longer log', [replica(1, put(1, 'a'), put(2, 'b')), replica(2, put(1, 'right'))]],
+  ['a retried write once', [replica(1, put(1, 'a'), put(2, 'right'), put(1, 'a'))]],
+  ['no write of an expired session', [replica(1, put(1, 'right'), put(2, 'late', 600_001))]],
+])('takes %s', (_, replicas) => {
+  for (const order of [replicas, replicas.toReversed()]) {
+    expect([...recoverGroup(1, order).entries].map(({ value }) => Buffer.from(value).toString())).toEqual(['right']);
+  }
+});
