@@ -35,13 +35,7 @@ export default tseslint.config(
     languageOptions: {
       parserOptions: {
         projectService: {
-          allowDefaultProject: [
-            'eslint.config.js',
-            'packages/*/bin/*.js',
-            'benchmarks/*.js',
-            'scripts/*.js',
-            'vitest.config.ts',
-          ],
+          allowDefaultProject: ['vitest.config.ts', 'vitest.upgrade.config.ts'],
         },
       },
     },

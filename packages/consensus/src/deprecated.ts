@@ -15,7 +15,13 @@ import { LeaderElection as BaseLeaderElection } from './sequence-paxos/leader-el
 import { readMessage as read, writeMessage as write } from './sequence-paxos/messages.ts';
 import type { SequencePaxosOptions } from './sequence-paxos/sequence-paxos.ts';
 import { SequencePaxos as BaseSequencePaxos } from './sequence-paxos/sequence-paxos.ts';
-import type { GroupHeartbeat, HardState, SequencePaxosEffects, SequencePaxosInput, SequencePaxosTypes } from './sequence-paxos/types.ts';
+import type {
+  GroupHeartbeat,
+  HardState,
+  SequencePaxosEffects,
+  SequencePaxosInput,
+  SequencePaxosTypes,
+} from './sequence-paxos/types.ts';
 
 /** @deprecated Use `formatTerm`. */
 export const formatBallot: (ballot: Ballot) => string = formatTerm;
@@ -48,7 +54,9 @@ interface AliasedEffects extends SequencePaxosEffects {
 
 /** One replica of a log that is replicated by Sequence Paxos with ballot leader election. */
 export class SequencePaxos extends BaseSequencePaxos {
-  constructor(options: SequencePaxosOptions | (Omit<SequencePaxosOptions, 'recovered'> & { readonly recovered?: Recovered })) {
+  constructor(
+    options: SequencePaxosOptions | (Omit<SequencePaxosOptions, 'recovered'> & { readonly recovered?: Recovered }),
+  ) {
     super({ ...options, recovered: toRecoveredLog(options.recovered) });
   }
 

@@ -20,6 +20,14 @@ const programs: Readonly<Record<string, Run>> = {
     const { main } = await import('@kvorum/cli/main');
     process.exitCode = await main(argv);
   },
+  cluster: async (argv) => {
+    const { clusterMain } = await import('@kvorum/cli/main');
+    process.exitCode = await clusterMain(argv);
+  },
+  migrate: async (argv) => {
+    const { main } = await import('@kvorum/migrate/main');
+    process.exitCode = await main(argv);
+  },
   local: async (argv) => {
     const { main } = await import('@kvorum/local/main');
     process.exitCode = await main(argv);
@@ -40,6 +48,8 @@ Commands:
   kvorum local      three servers on this machine and a prompt on them
   kvorum server     a server; without -s the first one of a cluster. "server inspect DIR" and "server repair DIR" are for its data
   kvorum client     reads and writes keys, or opens a prompt
+  kvorum cluster    shows the versions in a cluster, and finalizes an upgrade
+  kvorum migrate    turns the data directories of release ffc11a1 into a backup
   kvorum lab        nodes of a cluster that a file describes, with slow links; compares replication protocols
   kvorum levels     clients and servers of a file in simulation, and whether reads keep their consistency level
   kvorum simulate   runs seeded fault scenarios on a simulated cluster and checks every history

@@ -23,7 +23,8 @@ export function* listExports(entryPoints: readonly EntryPoint[]): Iterable<strin
     for (const variant of alternatives(type)) {
       if (variant.isStringLiteral()) yield `${name}['${variant.value}']`;
       const tag = variant.getProperty('type') ?? variant.getProperty('kind');
-      const tags = tag === undefined ? [] : alternatives(checker.getTypeOfSymbol(tag)).filter((each) => each.isStringLiteral());
+      const tags =
+        tag === undefined ? [] : alternatives(checker.getTypeOfSymbol(tag)).filter((each) => each.isStringLiteral());
       if (tags.length === 0) yield* describe(`${name}[*]`, variant);
       for (const { value } of tags) yield* describe(`${name}['${value}']`, variant);
     }
@@ -56,6 +57,7 @@ export function* listExports(entryPoints: readonly EntryPoint[]): Iterable<strin
     if (module === undefined) throw new Error(`${declarations} is missing or is not a module; run "npm run build"`);
     for (const exported of checker.getExportsOfModule(module)) {
       const symbol = exported.flags & ts.SymbolFlags.Alias ? checker.getAliasedSymbol(exported) : exported;
+      if (symbol.getJsDocTags().some(({ name }) => name === 'internal')) continue;
       // The module's own type lacks values that are exported with `export type`.
       if (checker.getTypeOfSymbol(module).getProperty(exported.name) !== undefined) {
         const name = `${specifier} ${exported.name}`;

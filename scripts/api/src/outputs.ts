@@ -33,7 +33,11 @@ export async function listOutputs(kvorum: Program, { commandTable }: ClientComma
   const formed = await withServer(kvorum, ['--cluster-size', '1', '--data-dir', 'formed'], async (address) => {
     // Bounded by the lifetime of the server.
     while (!(await fetch(`http://${address}/healthz`, { method: 'HEAD' })).ok) await setTimeout(POLL_MS);
-    return [...clientFields(kvorum, address, script), ...(await httpSurface(address)), ...inspectFields(kvorum, 'formed').filter((field) => field.endsWith('.usedBy'))];
+    return [
+      ...clientFields(kvorum, address, script),
+      ...(await httpSurface(address)),
+      ...inspectFields(kvorum, 'formed').filter((field) => field.endsWith('.usedBy')),
+    ];
   });
   const forming = await withServer(kvorum, ['--data-dir', 'forming'], async (address) => [
     ...jsonFields('json client status', JSON.parse(run(kvorum, ['client', '-s', address, '--json', 'status']))),
@@ -56,7 +60,8 @@ function inspectFields(kvorum: Program, directory: string): string[] {
 
 /** The server names its routes in the answer to an unknown path. */
 async function httpSurface(address: string): Promise<string[]> {
-  const get = (route: string): Promise<Response> => fetch(`http://${address}${route}`, { headers: { connection: 'close' } });
+  const get = (route: string): Promise<Response> =>
+    fetch(`http://${address}${route}`, { headers: { connection: 'close' } });
   const notFound = (await (await get('/no-such-route')).json()) as { error: string };
   const found = [...jsonFields('json 404', notFound)];
   for (const route of notFound.error.match(/\/[\w/-]+/g) ?? []) {
@@ -64,7 +69,8 @@ async function httpSurface(address: string): Promise<string[]> {
     const body = await response.text();
     if (response.status === 404) continue;
     found.push(`route ${route}`);
-    if (response.headers.get('content-type')?.includes('json')) found.push(...jsonFields(`json ${route}`, JSON.parse(body)));
+    if (response.headers.get('content-type')?.includes('json'))
+      found.push(...jsonFields(`json ${route}`, JSON.parse(body)));
     for (const [, metric = ''] of body.matchAll(/^# TYPE (kvorum_.*)$/gm)) found.push(`metric ${metric}`);
   }
   return found;

@@ -14,13 +14,22 @@ export interface Program {
 
 /** Returns the standard output whatever the exit status: error output is part of the interface too. */
 export function run({ script, cwd }: Program, args: readonly string[], input = ''): string {
-  const { stdout, error } = spawnSync(process.execPath, [script, ...args], { cwd, input, encoding: 'utf8', timeout: TIMEOUT_MS });
+  const { stdout, error } = spawnSync(process.execPath, [script, ...args], {
+    cwd,
+    input,
+    encoding: 'utf8',
+    timeout: TIMEOUT_MS,
+  });
   if (error !== undefined) throw error;
   return stdout;
 }
 
 /** Runs `kvorum server` on a free loopback port for the duration of `use`. */
-export async function withServer<T>({ script, cwd }: Program, flags: readonly string[], use: (address: string) => Promise<T>): Promise<T> {
+export async function withServer<T>(
+  { script, cwd }: Program,
+  flags: readonly string[],
+  use: (address: string) => Promise<T>,
+): Promise<T> {
   const args = [script, 'server', '--port', '0', ...flags];
   const server = spawn(process.execPath, args, { cwd, stdio: ['ignore', 'ignore', 'pipe'], timeout: TIMEOUT_MS });
   const closed = once(server, 'close');

@@ -41,7 +41,8 @@ export function readWorkspace(root: string): Workspace {
       const declarations = types && path.join(packageDirectory, types);
       entryPoints.push({ specifier: path.posix.join(manifest.name, subpath), packageDirectory, declarations });
     }
-    for (const [name, script] of Object.entries(manifest.bin ?? {})) programs.set(name, path.join(packageDirectory, script));
+    for (const [name, script] of Object.entries(manifest.bin ?? {}))
+      programs.set(name, path.join(packageDirectory, script));
   }
   return { entryPoints, programs };
 }

@@ -9,6 +9,7 @@ import { fileURLToPath, pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { formatAddress } from '@kvorum/common';
+import { unpack } from '../../../migrate/test/fixture.ts';
 import { sharedBench } from '../../../server/test/process/support/bench.ts';
 
 const root = path.resolve(fileURLToPath(import.meta.url), '../../../../..');
@@ -53,7 +54,7 @@ describe('from git', () => {
 describe('from the tarball, without optional dependencies', () => {
   const project = bench.directory('from tarball');
   beforeAll(() => install(project, '--omit=optional', tarball('kvorum')));
-  testProgram(project, 'node_modules/.bin/kvorum');
+  testProgram(project, 'node_modules/.bin/kvorum', 'needs the optional package lmdb');
   testClient(project, 'kvorum');
 });
 
@@ -69,7 +70,7 @@ describe('the client package', () => {
   testClient(project, '@kvorum/client');
 });
 
-function testProgram(project: string, bin: string): void {
+function testProgram(project: string, bin: string, migrateSays = 'keys to old.backup'): void {
   const program = path.join(project, bin);
   const kvorum = (line: string, input?: string) => run(project, program, line.split(' '), input);
 
@@ -82,6 +83,15 @@ function testProgram(project: string, bin: string): void {
 
   test('local serves put, cas and get', async () => {
     expect(await kvorum('local -p 0', 'put a 1\ncas a 1 2\nget a\n')).toMatch(/^(OK version \d+\n){2}2\n$/);
+  });
+
+  test('cluster finalizes', async () => {
+    expect(await kvorum(`cluster finalize -s ${address}`)).toContain('already');
+  });
+
+  test(`migrate says "${migrateSays}"`, async () => {
+    unpack('lmdb', project);
+    expect(await kvorum('migrate n1 n2 --out old.backup').catch(String)).toContain(migrateSays);
   });
 
   test('simulate runs seeds in worker processes and writes a report', async () => {

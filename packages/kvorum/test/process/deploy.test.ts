@@ -87,9 +87,8 @@ test.each(Object.entries({ docker, compose, systemd, kubernetes }))(
     expect(servers.map(({ child }) => child.exitCode)).toEqual(nodes.map(() => 0));
 
     await start();
-    // A client behind a published port reaches one node and cannot resolve the names that the nodes advertise.
     const gets = keys.map((key) => `get ${key}`);
-    const { stdout } = await run(client('127.0.0.1', gets), 'outside', {});
+    const { stdout } = await run(client(nodes[0]?.names.at(-1), gets), 'application', dns);
     expect(stdout.trim().split('\n')).toEqual(keys);
   },
 );
