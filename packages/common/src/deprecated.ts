@@ -6,7 +6,7 @@ import { defaultLimits, FRAME_BYTES_MAX, NODES_MAX, PARTITIONS_MAX, REQUESTS_PER
 import { declareMarks } from './marks.ts';
 import { defaultTimings } from './timings.ts';
 
-/** @deprecated Use `defaultLimits`, `defaultTimings` and constants such as `FRAME_BYTES_MAX`. */
+/** The default limits, with the members that ffc11a1 also listed. The client library exports them under this name. */
 export const limits = {
   ...defaultLimits,
   frameBytesMax: FRAME_BYTES_MAX,

@@ -9,6 +9,7 @@ import type { Address, Connection, ConnectionHandlers, Dialer } from '@kvorum/co
 import { CLIENT_PATH, clientProtocols, formatAddress, FRAME_BYTES_MAX } from '@kvorum/common';
 import type { ClientOptions, RawData } from 'ws';
 import { WebSocket } from 'ws';
+import { defaultClientTimings } from '../core/timings.ts';
 import type { DialTrouble } from './dial-trouble.ts';
 import { explainClose, explainDialError, explainStatus } from './dial-trouble.ts';
 
@@ -34,8 +35,8 @@ export class WsDialer implements Dialer {
   /** Of addresses that could not be reached the last time. One entry per address of the cluster. */
   readonly #troubles = new Map<string, DialTrouble>();
 
-  constructor(options: WsDialerOptions) {
-    this.#options = options;
+  constructor(options: Partial<WsDialerOptions> = {}) {
+    this.#options = { ...defaultClientTimings, ...options };
   }
 
   /** Why the last attempt to reach the address failed; undefined when it did not. */
