@@ -86,7 +86,7 @@ test.each(Object.entries({ docker, compose, systemd, kubernetes }))(
     await Promise.all(servers);
     expect(servers.map(({ child }) => child.exitCode)).toEqual(nodes.map(() => 0));
 
-    await start();
+    void (await start());
     const gets = keys.map((key) => `get ${key}`);
     const { stdout } = await run(client(nodes[0]?.names.at(-1), gets), 'application', dns);
     expect(stdout.trim().split('\n')).toEqual(keys);
