@@ -1,7 +1,7 @@
 /**
  * One API Extractor report for each typed entry point, so that every change of a signature shows in review.
  */
-import { mkdirSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { CompilerState, Extractor, ExtractorConfig, ExtractorLogLevel } from '@microsoft/api-extractor';
 import type { EntryPoint } from './workspace.ts';
@@ -38,7 +38,7 @@ export function checkReports(entryPoints: readonly EntryPoint[], options: Report
         apiReport: {
           enabled: true,
           reportFileName,
-          reportFolder: options.directory,
+          reportFolder: options.scratch,
           reportTempFolder: options.scratch,
           includeForgottenExports: true,
         },
@@ -47,11 +47,19 @@ export function checkReports(entryPoints: readonly EntryPoint[], options: Report
     compilerState ??= CompilerState.create(config, { additionalEntryPoints });
     const result = Extractor.invoke(config, {
       compilerState,
-      localBuild: options.update,
+      localBuild: true,
       messageCallback: (message) => (message.handled = message.logLevel !== ExtractorLogLevel.Error),
     });
     if (result.errorCount > 0) throw new Error(`API Extractor failed for ${specifier}`);
-    if (result.apiReportChanged) stale.push(reportFileName);
+    const report = sortLiteralUnions(readFileSync(path.join(options.scratch, reportFileName), 'utf8'));
+    const file = path.join(options.directory, reportFileName);
+    if (!existsSync(file) || readFileSync(file, 'utf8') !== report) stale.push(reportFileName);
+    if (options.update) writeFileSync(file, report);
   }
   return stale;
+}
+
+/** The compiler orders an inferred union differently in a full and in an incremental build. */
+function sortLiteralUnions(report: string): string {
+  return report.replaceAll(/"[^"\n]*"(?: \| "[^"\n]*")+/g, (union) => union.split(' | ').sort().join(' | '));
 }
