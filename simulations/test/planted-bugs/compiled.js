@@ -21,7 +21,8 @@ const CORES = [
 ];
 
 export function coreModules() {
-  return CORES.flatMap(modulesIn);
+  // Deprecated aliases repeat the names of the declarations that they forward to.
+  return CORES.flatMap(modulesIn).filter((file) => !file.endsWith('/deprecated.js'));
 }
 
 /** Of everything that a search runs: what one found is good for as long as this is the same. */
