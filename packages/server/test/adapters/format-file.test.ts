@@ -56,6 +56,27 @@ describe('the format of a data directory', () => {
     expect(readdirSync(directory)).toEqual([name]);
   });
 
+  function plant(...files: string[]): void {
+    writeFileSync(file(), '4\n');
+    for (const name of files) {
+      mkdirSync(path.dirname(path.join(directory, name)), { recursive: true });
+      writeFileSync(path.join(directory, name), '');
+    }
+  }
+
+  it.each(['log/000001.wal', 'state/000001.sst', 'state/journal-000000000001', 'records/table-000000000002'])(
+    'does not let a new node start on top of %s',
+    (name) => {
+      plant(name);
+      expect(() => checkDataFormat(directory)).toThrow(`holds ${name} but no node records`);
+    },
+  );
+
+  it('accepts what an interrupted first start leaves', () => {
+    plant('log/segment-000000000001', 'log/fresh', 'records/fresh', 'state/lost+found/x');
+    expect(() => checkDataFormat(directory)).not.toThrow();
+  });
+
   it('may be copied from another node only if the node records are present', () => {
     mkdirSync(path.join(directory, 'records'));
     writeFileSync(path.join(directory, 'records', 'journal-000000000001'), '');

@@ -70,8 +70,12 @@ function declaredFormat(directory: string): number | undefined {
 }
 
 function hasNodeRecords(directory: string): boolean {
-  const records = path.join(directory, 'records');
-  return existsSync(records) && readdirSync(records).some((name) => name.startsWith('journal-'));
+  return namesIn(path.join(directory, 'records')).some((name) => name.startsWith('journal-'));
+}
+
+/** Omits `lost+found`, which an empty file system has. */
+function namesIn(directory: string): string[] {
+  return existsSync(directory) ? readdirSync(directory).filter((name) => name !== 'lost+found') : [];
 }
 
 function readIfThere(file: string): string | undefined {
@@ -89,6 +93,21 @@ function readIfThere(file: string): string | undefined {
  */
 export function checkDataFormat(directory: string): void {
   if (readDataFormat(directory) === undefined) writeFormat(directory, FIRST_RELEASED_FORMAT);
+  else if (!hasNodeRecords(directory)) refuseOrphanedFiles(directory);
+}
+
+/** Without its records a node starts as a new one. Only the leftovers of an interrupted first start may lie beneath it. */
+function refuseOrphanedFiles(directory: string): void {
+  const files = DATA.flatMap((part) => namesIn(path.join(directory, part)).map((name) => `${part}/${name}`));
+  // Recovery of the log refuses one that has commits, and a state has no keys without them.
+  const hasLog = files.some((file) => file.startsWith('log/segment-'));
+  const expected = hasLog ? /^(?:log\/segment-\d+|state\/(?:journal|table)-\d+|\w+\/fresh)$/ : /^log\/fresh$/;
+  const orphan = files.find((file) => !expected.test(file));
+  if (orphan === undefined) return;
+  throw new DirectoryUnusable(
+    `the data directory ${directory} holds ${orphan} but no node records, so a new node would start on top of other data; ` +
+      'nothing was changed. Put the complete directory back, or choose an empty --data-dir',
+  );
 }
 
 /** Locks out the binaries that read only lower formats. Never lowers the format. */
