@@ -15,7 +15,10 @@ export function* listExports(entryPoints: readonly EntryPoint[]): Iterable<strin
     yield* calls(name, type);
     for (const member of type.getProperties().filter(isOwnPublicMember)) {
       yield `${name}.${member.name}`;
-      yield* calls(`${name}.${member.name}`, checker.getTypeOfSymbol(member));
+      const memberType = checker.getTypeOfSymbol(member).getNonNullableType();
+      // The members of a named type are listed under that name.
+      const isInline = member.declarations?.some(hasInlineObjectType) === true;
+      yield* (isInline ? describe : calls)(`${name}.${member.name}`, memberType);
     }
   }
 
@@ -77,6 +80,11 @@ export function* listExports(entryPoints: readonly EntryPoint[]): Iterable<strin
 
 function alternatives(type: ts.Type): readonly ts.Type[] {
   return type.isUnion() ? type.types : [type];
+}
+
+function hasInlineObjectType(node: ts.Declaration): boolean {
+  const isProperty = ts.isPropertySignature(node) || ts.isPropertyDeclaration(node);
+  return isProperty && node.type !== undefined && ts.isTypeLiteralNode(node.type);
 }
 
 function isPrivate(node: ts.Declaration): boolean {

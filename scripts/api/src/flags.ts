@@ -2,7 +2,7 @@
  * Lists commands and flags: those of programs from their help, those of the client from its command table.
  */
 import type { Program } from './program.ts';
-import { run } from './program.ts';
+import { run, runForErrors } from './program.ts';
 
 interface Flag {
   readonly name: string;
@@ -29,11 +29,20 @@ export function* listFlags(name: string, program: Program, words: readonly strin
   const usage = /^Usage:.*(?:\n .*)*/m.exec(help)?.[0];
   if (usage === undefined || !usage.includes(words.at(-1) ?? '')) return;
   yield command;
-  for (const [, flags = ''] of help.matchAll(OPTION)) for (const flag of flags.split(', ')) yield `${command} ${flag}`;
+  const isGenerated = /^Options:$/m.test(help);
+  for (const flag of [...help.matchAll(OPTION)].flatMap(([, flags = '']) => flags.split(', '))) {
+    if (isGenerated || isParsed(program, [...words, flag])) yield `${command} ${flag}`;
+  }
   if (command.endsWith('client')) return;
   for (const word of subcommandsIn(help, command)) {
     if (![name, 'help', ...words].includes(word)) yield* listFlags(name, program, [...words, word]);
   }
+}
+
+/** A help text written by hand may outlive a flag. The second unknown flag ends the program before it does anything. */
+function isParsed(program: Program, args: readonly string[]): boolean {
+  const complaint = runForErrors(program, [...args, '1', '--no-such-flag']);
+  return /unknown option '([^']+)'/i.exec(complaint)?.[1] !== args.at(-1);
 }
 
 function subcommandsIn(help: string, command: string): Set<string> {

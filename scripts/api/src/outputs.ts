@@ -1,7 +1,9 @@
 /**
- * Lists routes, metrics and JSON fields by querying real servers: one that forms a cluster alone, and one that waits for
- * its peers.
+ * Lists routes, metrics and JSON fields by querying real servers: a cluster of one, a server that waits for its peers, and
+ * a cluster of two that runs a register protocol.
  */
+import { readFileSync } from 'node:fs';
+import path from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import type { ClientCommands } from './flags.ts';
 import type { Program } from './program.ts';
@@ -31,9 +33,9 @@ export async function listOutputs(kvorum: Program, { commandTable }: ClientComma
   const examples = commandTable.filter(({ name }) => !['help', 'exit'].includes(name)).map(({ example }) => example);
   const script = [CLIENT_SCRIPT, ...examples, 'timing on', 'put timed 1', 'get timed'].join('\n');
   const formed = await withServer(kvorum, ['--cluster-size', '1', '--data-dir', 'formed'], async (address) => {
-    // Bounded by the lifetime of the server.
-    while (!(await fetch(`http://${address}/healthz`, { method: 'HEAD' })).ok) await setTimeout(POLL_MS);
+    await healthy(address);
     return [
+      ...jsonFields('json cluster finalize', JSON.parse(run(kvorum, ['cluster', 'finalize', '-s', address, '--json']))),
       ...clientFields(kvorum, address, script),
       ...(await httpSurface(address)),
       ...inspectFields(kvorum, 'formed').filter((field) => field.endsWith('.usedBy')),
@@ -43,7 +45,38 @@ export async function listOutputs(kvorum: Program, { commandTable }: ClientComma
     ...jsonFields('json client status', JSON.parse(run(kvorum, ['client', '-s', address, '--json', 'status']))),
     ...(await httpSurface(address)),
   ]);
-  return [...formed, ...forming, ...inspectFields(kvorum, 'formed')];
+  const pair = await withServer(
+    kvorum,
+    ['--cluster-size', '2', '--protocol', 'abd', '--data-dir', 'first'],
+    (address) =>
+      withServer(kvorum, ['-s', address, '--data-dir', 'second'], async () => {
+        await healthy(address);
+        return httpSurface(address);
+      }),
+  );
+  return [...formed, ...forming, ...pair, ...inspectFields(kvorum, 'formed'), ...labFields(kvorum)];
+}
+
+/** Bounded by the lifetime of the server. */
+async function healthy(address: string): Promise<void> {
+  while (!(await fetch(`http://${address}/healthz`, { method: 'HEAD' })).ok) await setTimeout(POLL_MS);
+}
+
+function labFields(kvorum: Program): Iterable<string> {
+  const smallest = [
+    '--protocols',
+    'raft',
+    '--nodes',
+    '3',
+    '--conflicts',
+    '0',
+    '--faults',
+    'leader killed',
+    '--seconds',
+    '1',
+  ];
+  run(kvorum, ['lab', ...smallest, '--json', 'lab.json']);
+  return jsonFields('json lab', JSON.parse(readFileSync(path.join(kvorum.cwd, 'lab.json'), 'utf8')));
 }
 
 function* clientFields(kvorum: Program, address: string, script: string): Iterable<string> {
@@ -77,13 +110,13 @@ async function httpSurface(address: string): Promise<string[]> {
 }
 
 /** Yields the path of every field in the notation of jq, such as `.groups[].leader`. */
-export function* jsonFields(source: string, value: unknown, path = ''): Iterable<string> {
+export function* jsonFields(source: string, value: unknown, parent = ''): Iterable<string> {
   if (Array.isArray(value)) {
-    for (const element of value) yield* jsonFields(source, element, `${path}[]`);
+    for (const element of value) yield* jsonFields(source, element, `${parent}[]`);
   } else if (typeof value === 'object' && value !== null) {
     for (const [key, field] of Object.entries(value)) {
-      yield `${source} ${path}.${key}`;
-      yield* jsonFields(source, field, `${path}.${key}`);
+      yield `${source} ${parent}.${key}`;
+      yield* jsonFields(source, field, `${parent}.${key}`);
     }
   }
 }

@@ -13,15 +13,27 @@ export interface Program {
 }
 
 /** Returns the standard output whatever the exit status: error output is part of the interface too. */
-export function run({ script, cwd }: Program, args: readonly string[], input = ''): string {
-  const { stdout, error } = spawnSync(process.execPath, [script, ...args], {
+export function run(program: Program, args: readonly string[], input = ''): string {
+  return runToEnd(program, args, input).stdout;
+}
+
+export function runForErrors(program: Program, args: readonly string[]): string {
+  return runToEnd(program, args, '').stderr;
+}
+
+function runToEnd(
+  { script, cwd }: Program,
+  args: readonly string[],
+  input: string,
+): { stdout: string; stderr: string } {
+  const { stdout, stderr, error } = spawnSync(process.execPath, [script, ...args], {
     cwd,
     input,
     encoding: 'utf8',
     timeout: TIMEOUT_MS,
   });
   if (error !== undefined) throw error;
-  return stdout;
+  return { stdout, stderr };
 }
 
 /** Runs `kvorum server` on a free loopback port for the duration of `use`. */
