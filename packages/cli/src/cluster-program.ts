@@ -24,7 +24,8 @@ const moreHelp = `
 To upgrade a cluster, restart one node at a time with the new release, then finalize. Until then, any node can return to the
 previous release. Afterwards none can.
 
-Exit status: 0 done; 1 usage; 2 a member is down or runs an older release; 4 the outcome is unknown, so repeat the command.
+Exit status: 0 done; 1 usage; 2 no node answers, or finalize finds a member that is down or runs an older release; 4 the
+outcome is unknown, so repeat the command.
 
 Examples:
   kvorum cluster status -s 10.0.0.1:45678

@@ -1,10 +1,11 @@
 /**
- * The client's side of finalizing an upgrade: asks every member until all that answer have the new cluster version.
+ * The client's side of finalizing an upgrade: checks that every member is up, then asks each until all have the new cluster version.
  */
 import { setTimeout as delay } from 'node:timers/promises';
-import type { Address, Layout, ReplyBody } from '@kvorum/common';
-import { clusterVersionOf, KvorumError } from '@kvorum/common';
+import type { Layout, NodeLayout, ReplyBody, RequestBody } from '@kvorum/common';
+import { clusterVersionOf, KvorumError, nodeName } from '@kvorum/common';
 import type { ClientCore } from '../core/index.ts';
+import { parseNodeStatus } from './node-status.ts';
 
 export interface FinalizeResult {
   /** The cluster version now in force. */
@@ -18,6 +19,8 @@ interface FinalizeSettings {
   readonly signal: AbortSignal | undefined;
 }
 
+type Answer = ReplyBody | KvorumError;
+
 const POLL_MS = 50;
 const ATTEMPT_MS_MAX = 2000;
 
@@ -27,29 +30,54 @@ export async function finalizeUpgrade(
   { timeoutMs, signal }: FinalizeSettings,
 ): Promise<FinalizeResult> {
   const deadlineMs = performance.now() + timeoutMs;
-  const ask = (address: Address): Promise<ReplyBody | KvorumError> =>
-    new Promise((resolve) => core.ask(address, { type: 'finalize' }, Math.min(timeoutMs, ATTEMPT_MS_MAX), resolve));
-  let isProposed = false;
+  const attemptMs = Math.min(timeoutMs, ATTEMPT_MS_MAX);
+  const members = (): readonly NodeLayout[] => (core.layout ?? layout).nodes;
+  const askAll = (nodes: readonly NodeLayout[], body: RequestBody): Promise<Answer[]> =>
+    Promise.all(nodes.map(({ address }) => new Promise<Answer>((done) => core.ask(address, body, attemptMs, done))));
+
+  const nodes = members();
+  const statuses = await askAll(nodes, { type: 'status' });
+  const wasFinal = statuses.some(isFinal);
+  // The members would need a while to suspect a peer that has just stopped.
+  if (!wasFinal) requireAllUp(nodes, statuses);
+
+  let mayBeProposed = false;
   const failure = ({ code, message }: Pick<KvorumError, 'code' | 'message'>): KvorumError =>
-    new KvorumError(code, message, { outcome: isProposed ? 'unknown' : 'not-applied' });
+    new KvorumError(code, message, { outcome: mayBeProposed ? 'unknown' : 'not-applied' });
 
   while (signal?.aborted !== true) {
-    const answers = await Promise.all((core.layout ?? layout).nodes.map(({ address }) => ask(address)));
+    const answers = await askAll(members(), { type: 'finalize' });
+    const lost = answers.filter((answer) => answer instanceof KvorumError);
     const replies = answers.flatMap((answer) => (answer instanceof KvorumError ? [] : answer));
     const refusals = replies.filter((reply) => reply.type === 'refused');
     const finalized = replies.find((reply) => reply.type === 'layout')?.layout;
-    // If no member answered, one may have proposed it unheard.
-    isProposed ||= replies.length === 0 || refusals.some(({ code }) => code === 'outcome-unknown');
+    mayBeProposed ||= lost.length > 0 || refusals.some(({ code }) => code === 'outcome-unknown');
 
-    const errors = [...refusals, ...answers.filter((answer) => answer instanceof KvorumError)].map(failure);
+    const errors = [...refusals, ...lost].map(failure);
     const permanent = errors.find(({ retryable }) => !retryable);
     if (permanent !== undefined) throw permanent;
     const isLate = performance.now() >= deadlineMs;
     if (finalized !== undefined && (refusals.length === 0 || isLate)) {
-      return { clusterVersion: clusterVersionOf(finalized), changed: isProposed };
+      return { clusterVersion: clusterVersionOf(finalized), changed: !wasFinal };
     }
     if (isLate) throw errors[0] ?? failure({ code: 'unavailable', message: 'no member reported its cluster version' });
     await delay(POLL_MS);
   }
   throw failure({ code: 'cancelled', message: 'finalize was cancelled' });
+}
+
+/** Whether the node already runs at the highest cluster version that it supports. */
+function isFinal(answer: Answer): boolean {
+  const status =
+    !(answer instanceof KvorumError) && answer.type === 'status' ? parseNodeStatus(answer.json) : undefined;
+  return status?.clusterVersion !== undefined && status.clusterVersion === status.clusterVersionMax;
+}
+
+function requireAllUp(nodes: readonly NodeLayout[], answers: readonly Answer[]): void {
+  const cause = answers.find((answer) => answer instanceof KvorumError);
+  if (cause === undefined) return;
+  if (cause.code === 'closed') throw cause;
+  const down = nodes.filter((_, index) => answers[index] instanceof KvorumError).map(({ id }) => nodeName(id));
+  const message = `cannot reach ${down.join(', ')}; start every member with the new release, then finalize again (${cause.message})`;
+  throw new KvorumError('unavailable', message, { cause });
 }

@@ -37,7 +37,7 @@ export function finalize(member: FinalizingMember, transport: Pick<PeerTransport
   }
   const silent = peers.filter(({ id }) => protocolOf(id) === 0 || member.suspects(id));
   if (silent.length > 0) {
-    const remedy = 'start every member with the new release, or replace a lost one with --replace, then finalize again';
+    const remedy = 'start every member with the new release, then finalize again';
     return refusal('unavailable', `${nodeName(member.self)} cannot reach ${names(silent)}; ${remedy}`);
   }
   member.proposeLayout({ ...layout, epoch: layout.epoch + 1, clusterVersion: number });

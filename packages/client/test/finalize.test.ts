@@ -1,0 +1,45 @@
+import type { Layout, ReplyBody } from '@kvorum/common';
+import { KvorumError } from '@kvorum/common';
+import { expect, it } from 'vitest';
+import { finalizeUpgrade } from '../src/api/finalize.ts';
+
+const layout: Layout = {
+  clusterId: 'c',
+  epoch: 1,
+  routing: 'tag',
+  nodes: [1, 2, 3].map((id) => ({ id, instance: `i${id}`, address: { host: 'h', port: id } })),
+  groups: [],
+};
+const silent = new KvorumError('unavailable', 'it does not answer');
+const finalized: ReplyBody = { type: 'layout', layout: { ...layout, clusterVersion: 2 } };
+
+function statusAt(clusterVersion: number): ReplyBody {
+  return { type: 'status', json: JSON.stringify({ node: 1, clusterVersion, clusterVersionMax: 2 }) };
+}
+
+function finalize(answer: (node: number, request: string) => ReplyBody | KvorumError) {
+  const settings = { timeoutMs: 1, signal: undefined };
+  return finalizeUpgrade({ layout, ask: ({ port }, { type }, _, done) => done(answer(port, type)) }, layout, settings);
+}
+
+it('proposes nothing while a member is silent', async () => {
+  const requests = new Set<string>();
+  const result = finalize((node, request) => {
+    requests.add(request);
+    return node === 3 ? silent : statusAt(1);
+  });
+  await expect(result).rejects.toThrow('cannot reach n3; start every member');
+  await expect(result).rejects.toMatchObject({ code: 'unavailable', outcome: 'not-applied' });
+  expect([...requests]).toEqual(['status']);
+});
+
+it('has an unknown outcome when one reply is lost', async () => {
+  const refused: ReplyBody = { type: 'refused', code: 'unavailable', message: 'no', leader: 0, epoch: 0 };
+  const result = finalize((node, request) => (request === 'status' ? statusAt(1) : node === 1 ? silent : refused));
+  await expect(result).rejects.toMatchObject({ outcome: 'unknown' });
+});
+
+it('can be repeated while a member is down', async () => {
+  const result = finalize((node, request) => (node === 3 ? silent : request === 'status' ? statusAt(2) : finalized));
+  expect(await result).toEqual({ clusterVersion: 2, changed: false });
+});
