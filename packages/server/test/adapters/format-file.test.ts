@@ -72,6 +72,18 @@ describe('the format of a data directory', () => {
     },
   );
 
+  it.each([
+    ['', ['n1/FORMAT', 'n1/records/journal-000000000001']],
+    ['', ['n1/log/data.mdb']],
+    ['n1/log', ['n1/log/data.mdb']],
+    ['n1/state', ['n1/FORMAT', 'n1/records/journal-000000000001', 'n1/state/journal-000000000001']],
+  ])('is not written to "%s", one level from %j', (named, files) => {
+    plant(...files);
+    rmSync(file());
+    expect(() => checkDataFormat(path.join(directory, named))).toThrow(`but ${path.join(directory, 'n1')} is;`);
+    expect(readdirSync(path.join(directory, named))).not.toContain('FORMAT');
+  });
+
   it('accepts what an interrupted first start leaves', () => {
     plant('log/segment-000000000001', 'log/fresh', 'records/fresh', 'state/lost+found/x');
     expect(() => checkDataFormat(directory)).not.toThrow();

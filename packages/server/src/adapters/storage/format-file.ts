@@ -30,7 +30,7 @@ export class UnknownDirectoryFormat extends UnknownFormat {
       found > DATA_FORMAT
         ? ['A newer version has used it', 'or a later one']
         : ['That format was never released and has no migration', 'and copy the keys into a new cluster'];
-    this.message += `. ${cause}: start the version of Kvorum that wrote it, ${remedy}`;
+    this.message += ` and back to ${FIRST_RELEASED_FORMAT}. ${cause}: start the version of Kvorum that wrote it, ${remedy}`;
     if (holdsLmdbFiles(directory))
       this.message += `. If ${NAME} was written by hand, remove it: ${migrationAdvice(directory)}`;
   }
@@ -92,8 +92,23 @@ function readIfThere(file: string): string | undefined {
  * {@link DirectoryUnusable}, or {@link UnknownFormat} for that of another version.
  */
 export function checkDataFormat(directory: string): void {
-  if (readDataFormat(directory) === undefined) writeFormat(directory, FIRST_RELEASED_FORMAT);
-  else if (!hasNodeRecords(directory)) refuseOrphanedFiles(directory);
+  if (readDataFormat(directory) === undefined) {
+    refuseWrongLevel(directory);
+    writeFormat(directory, FIRST_RELEASED_FORMAT);
+  } else if (!hasNodeRecords(directory)) refuseOrphanedFiles(directory);
+}
+
+/** A path one level above or below a node's data looks like a new directory. */
+function refuseWrongLevel(directory: string): void {
+  const parent = DATA.includes(path.basename(directory)) ? [path.dirname(directory)] : [];
+  const nearby = [...parent, ...namesIn(directory).map((name) => path.join(directory, name))];
+  const meant = nearby.find(
+    (each) => holdsLmdbFiles(each) || (existsSync(path.join(each, NAME)) && hasNodeRecords(each)),
+  );
+  if (meant === undefined) return;
+  throw new DirectoryUnusable(
+    `${directory} is not a data directory, but ${meant} is; nothing was changed. Name that one with --data-dir, or choose an empty directory`,
+  );
 }
 
 /** Without its records a node starts as a new one. Only the leftovers of an interrupted first start may lie beneath it. */
