@@ -251,6 +251,13 @@ describe('what does not work', () => {
       expect(error.message).toBe(`${one.name}: ${each}; ${two.name}: ${each}; use a client of the servers' version`);
     });
 
+    test('a server of the first release is said to need migration', async () => {
+      const refusal = 'this server speaks kvorum.client.1, you offered kvorum.client.11';
+      const server = await FakeServer.start({ httpStatus: '426 Upgrade Required', refusal });
+      cleanups.push(() => server.stop());
+      expect((await failure(connect({ servers: server.name }))).message).toContain('kvorum migrate');
+    });
+
     test('an operation and a question say so as well', async () => {
       const server = await newer();
       const client = createClient({ servers: server.name, timeoutMs: 20_000 });

@@ -13,6 +13,9 @@ export function checkOutput(file: string, inputs: readonly string[]): void {
     if (lstatSync(file, { throwIfNoEntry: false }) !== undefined) {
       throw new MigrationError(`${file} already exists and is never overwritten; choose another --out`);
     }
+    if (file.endsWith(path.sep) || !existsSync(path.dirname(file))) {
+      throw new MigrationError(`the directory of ${file} does not exist; create it, or choose another --out`);
+    }
     const parent = realpathSync(path.dirname(file)) + path.sep;
     const input = inputs.find((directory) => parent.startsWith(realpathSync(directory) + path.sep));
     if (input !== undefined) throw new MigrationError(`${file} is inside the input ${input}; choose another --out`);

@@ -66,6 +66,6 @@ function majorityOf(group: Group, layout: Layout, nodes: readonly StoppedNode[])
   if (present.length >= needed) return present;
   throw new MigrationError(
     `too few directories: group ${group.id} needs a majority, ${needed} of its ${group.members.length} members, ` +
-      `or acknowledged writes could be lost; add the directories of ${needed - present.length} of ${absent.join(', ')}`,
+      `or acknowledged writes could be lost; add ${needed - present.length} more. Missing: ${absent.join(', ')}`,
   );
 }

@@ -62,6 +62,10 @@ export function explainStatus(status: number, body: string): DialTrouble {
 /** A server that refuses a version says which one it speaks. */
 function explainOtherVersion(said: string): DialTrouble {
   const spoken = /\bspeaks client protocol (\d{1,9}(?: to \d{1,9})?)\b/.exec(said)?.[1];
+  if (/\bspeaks kvorum\.client\.1\b/.test(said)) {
+    const reason = 'it runs release ffc11a1, whose data "kvorum migrate" moves into a new cluster';
+    return { reason, refused: true, otherVersion: true };
+  }
   const reason =
     spoken === undefined
       ? `it speaks another protocol version than ${CLIENT_SUBPROTOCOL}${said && `: ${said}`}`
