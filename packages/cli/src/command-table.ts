@@ -202,6 +202,7 @@ export const commandTable: readonly CommandSpec[] = [
     details: [
       'What was acknowledged before is in it; each group is as it was at one moment. --timeout is how long a server may be',
       'silent. FILE is there when the backup is complete, and can be read by its owner only.',
+      'With "-" as FILE the backup goes to standard output: kvorum client backup - | gzip > friday.kvorum.gz',
     ],
   },
   {
@@ -215,6 +216,8 @@ export const commandTable: readonly CommandSpec[] = [
     details: [
       'The cluster may have another size and other partitions than the one that the backup is of. Nothing is written unless the',
       'whole file is sound. Versions of keys go on above the old ones.',
+      'With "-" as FILE the backup comes from standard input: gunzip < friday.kvorum.gz | kvorum client restore -',
+      'A restore that was interrupted completes when it is run again with the same backup.',
     ],
   },
   {

@@ -7,6 +7,7 @@ import { fallbacks, levelNames, parseLevel } from '@kvorum/client';
 import type { CommandName, CommandSpec, FlagSpec } from './command-table.ts';
 import { commandTable, commonFlags, findCommand, usageOf } from './command-table.ts';
 import { didYouMean } from './did-you-mean.ts';
+import { expandHome } from './home-path.ts';
 import type { Word } from './words.ts';
 import { UsageError } from './words.ts';
 
@@ -48,6 +49,7 @@ export type ParsedCommand = CommonFlags &
     | { readonly name: 'cas'; readonly key: Word; readonly expected: Expected; readonly next: Word }
     | { readonly name: 'delete' | 'where'; readonly key: Word }
     | { readonly name: 'add'; readonly key: Word; readonly delta: bigint }
+    /** The file "-" is standard output or standard input. */
     | { readonly name: 'backup' | 'restore'; readonly file: string }
     | { readonly name: 'status' | 'nodes' | 'groups' | 'token' | 'verify' }
     | { readonly name: 'exit' }
@@ -200,7 +202,7 @@ function build(name: Exclude<CommandName, 'cas'>, operands: readonly Word[], fla
       return { name, key: first, delta: operands[1] === undefined ? 1n : counterDelta(operands[1].text) };
     case 'backup':
     case 'restore':
-      return { name, file: first.text };
+      return { name, file: expandHome(first.text) };
     case 'status':
     case 'nodes':
     case 'groups':

@@ -5,6 +5,7 @@ import { open } from 'node:fs/promises';
 import type { Readable } from 'node:stream';
 import { KvorumError, defaultLimits } from '@kvorum/common';
 import { fileFault } from './file-fault.ts';
+import { expandHome } from './home-path.ts';
 import type { Word } from './words.ts';
 import { UsageError } from './words.ts';
 
@@ -21,7 +22,7 @@ export class ValueSource {
   async read(word: Word): Promise<Uint8Array> {
     if (word.literal) return word.bytes;
     if (word.text === '-') return this.#readInput();
-    if (word.text.startsWith('@') && word.text.length > 1) return readFile(word.text.slice(1));
+    if (word.text.startsWith('@') && word.text.length > 1) return readFile(expandHome(word.text.slice(1)));
     return word.bytes;
   }
 

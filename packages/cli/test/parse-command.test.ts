@@ -1,3 +1,4 @@
+import { homedir } from 'node:os';
 import { expect, test } from 'vitest';
 import { CommandReader } from '../src/command-reader.ts';
 import { commandTable } from '../src/command-table.ts';
@@ -39,6 +40,16 @@ test('a value may begin with a dash', () => {
   expect(parse('put a -5')).toMatchObject({ value: { text: '-5' } });
   expect(parse('put a -- --x')).toMatchObject({ value: { text: '--x', literal: true } });
   expect(parse('put a "--x"')).toMatchObject({ value: { text: '--x', literal: true } });
+});
+
+test.each(['backup', 'restore'])('%s expands "~" and passes "-" through', (name) => {
+  expect(parse(`${name} ~/friday.kvorum`)).toMatchObject({ file: `${homedir()}/friday.kvorum` });
+  expect(parse(`${name} "~/last friday"`)).toMatchObject({ file: `${homedir()}/last friday` });
+  for (const file of ['-', '~friday', './~/friday']) expect(parse(`${name} ${file}`)).toMatchObject({ file });
+});
+
+test('a timeout may exceed the 32 bits of a timer', () => {
+  expect(parse('verify --timeout 99999999999')).toMatchObject({ timeoutMs: 99_999_999_999 });
 });
 
 test('flags of every command', () => {
