@@ -2,7 +2,7 @@
  * What happened to groups, for the log: one line for all groups to which the same happened in one turn for the same reason,
  * rather than a line for each. A node that dies changes the leader of many groups at once.
  *
- * State: the lines of this turn, and of each group who leads it and why this node last set out to.
+ * State: the lines of this turn, and of each group who leads it and why this node last set out to; how long the disk has hung.
  */
 import type { GroupId, LogFields, Logger, NodeId } from '@kvorum/common';
 import { nodeName } from '@kvorum/common';
@@ -13,6 +13,7 @@ type NewsKind =
   | 'leading'
   | 'leader-transferred'
   | 'quorum-lost'
+  | 'disk-stalled'
   | 'stepped-down'
   | 'snapshot-needed'
   | 'retention-exceeded'
@@ -34,6 +35,8 @@ export type ElectionCause = 'no-leader' | 'silent' | 'unable' | 'asked';
 
 export interface GroupNewsHost {
   readonly self: NodeId;
+  /** Full or hanging. */
+  readonly isDiskStalled: boolean;
   suspects(node: NodeId): boolean;
 }
 
@@ -48,6 +51,8 @@ export class GroupNews {
   readonly #reasonsToLead = new Map<GroupId, string>();
   /** Who asked this node to lead the group in its place. */
   readonly #askedBy = new Map<GroupId, NodeId>();
+  /** As of the last heartbeat round; undefined while the disk responds. */
+  #hungCommitMs: number | undefined;
 
   constructor(logger: Logger, host: GroupNewsHost) {
     this.#logger = logger;
@@ -67,6 +72,9 @@ export class GroupNews {
         this.#askedBy.set(group, event.from);
         return;
       case 'quorum-lost':
+        // A leader with a stalled disk gives up its quorum on purpose, so that another member takes over.
+        this.#add(this.#host.isDiskStalled ? 'disk-stalled' : event.type, group, formatTerm(event.term), '');
+        return;
       case 'stepped-down':
         this.#add(event.type, group, formatTerm(event.term), '');
         return;
@@ -100,6 +108,25 @@ export class GroupNews {
       case 'heartbeat-changed':
       case 'bad-message':
         return;
+    }
+  }
+
+  /** Logs that the disk began to hang, or responds again. `hungCommitMs` is undefined unless a WAL write is overdue. */
+  onHeartbeatRound(hungCommitMs: number | undefined): void {
+    const before = this.#hungCommitMs;
+    this.#hungCommitMs = hungCommitMs;
+    if (before === undefined && hungCommitMs !== undefined) {
+      const waitedMs = Math.round(hungCommitMs);
+      this.#logger.warn(
+        `the disk is stalled: a WAL write has not completed for ${waitedMs} ms. This node acknowledges no writes and leads no group until it does; check the disk of the data directory`,
+        { event: 'disk.stalled', waitedMs },
+      );
+    } else if (before !== undefined && hungCommitMs === undefined) {
+      const waitedMs = Math.round(before);
+      this.#logger.info(`the disk responds again, after a stall of at least ${waitedMs} ms`, {
+        event: 'disk.recovered',
+        waitedMs,
+      });
     }
   }
 
@@ -157,6 +184,9 @@ export class GroupNews {
         // Comes again and again where a link flaps.
         this.#logger.warn(`leads ${groups} with ${ballots}, but reaches no majority`, fields);
         return;
+      case 'disk-stalled':
+        this.#logger.warn(`stops leading ${groups} with ${ballots}: its disk is stalled or full`, fields);
+        return;
       case 'stepped-down':
         this.#logger.info(`no longer leads ${groups}: a higher ballot than ${details} was seen`, fields);
         return;
@@ -206,6 +236,6 @@ function reasonOf(cause: ElectionCause, leader: NodeId): string {
     case 'silent':
       return `${nodeName(leader)}, which led it before, does not answer`;
     case 'unable':
-      return `${nodeName(leader)}, which led it before, lost its majority or has a lower ballot`;
+      return `${nodeName(leader)}, which led it before, answers but can no longer lead (see its log)`;
   }
 }

@@ -491,6 +491,7 @@ export class HostedGroups {
     const byGroup = answersByGroup(answers);
     const stalled = this.#loop.onHeartbeatRound();
     this.#isDiskStalled = stalled;
+    this.#news.onHeartbeatRound(this.#loop.hungCommitMs);
     this.#answers = answers;
     // Nobody gives a group to a node that reaches nobody, nor any other node's place away.
     const isUnable = stalled || this.#preferredLeaders.isLeaving || this.#isCatchingUp();

@@ -96,6 +96,17 @@ export class NodeLoop {
     return this.#ports.storage.isFull || this.#commitRounds > this.#ports.stalledCommitRoundsMax;
   }
 
+  /**
+   * How long the commit in flight has taken, if that makes the node unfit to lead. Undefined while it waits for disk space.
+   * @internal
+   */
+  get hungCommitMs(): number | undefined {
+    const { storage, clock, stalledCommitRoundsMax } = this.#ports;
+    if (this.#committing === undefined || storage.isFull || this.#commitRounds <= stalledCommitRoundsMax)
+      return undefined;
+    return clock.monotonicMs() - this.#committing.sinceMs;
+  }
+
   stop(): void {
     this.#stopped = true;
   }
