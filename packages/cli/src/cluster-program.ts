@@ -24,8 +24,8 @@ const moreHelp = `
 To upgrade a cluster, restart one node at a time with the new release, then finalize. Until then, any node can return to the
 previous release. Afterwards none can.
 
-Exit status: 0 done; 1 usage; 2 no node answers, or finalize finds a member that is down or runs an older release; 4 the
-outcome is unknown, so repeat the command.
+Exit status: 0 done; 1 usage, or the output cannot be written; 2 no node answers, or finalize finds a member that is down or
+runs an older release; 4 the outcome is unknown, so repeat the command.
 
 Examples:
   kvorum cluster status -s 10.0.0.1:45678
@@ -84,12 +84,10 @@ async function finalize(client: Client, { json = false }: Flags): Promise<number
   const printer = json ? new JsonPrinter(output) : new HumanPrinter(output);
   try {
     printer.result({ type: 'finalized', ...(await client.cluster.finalize()) }, undefined);
-    return exitStatus.done;
+    return await output.finish(exitStatus.done);
   } catch (error) {
     if (!(error instanceof KvorumError)) throw error;
     printer.error(error);
-    return statusOfError(error);
-  } finally {
-    await output.release();
+    return output.finish(statusOfError(error));
   }
 }

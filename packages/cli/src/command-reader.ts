@@ -4,12 +4,15 @@
  * Commands are separated by ";" or the end of the line. Outside quotes and in double quotes a backslash starts an escape:
  * \xHH is a byte, \" \' \\ and (outside quotes) \; \# and backslash-space are the character; in double quotes \n \r \t too.
  * Any other backslash stands for itself. Single quotes keep everything as it is; an apostrophe inside a word is plain text.
+ * After the word "--" only \" and \\ in double quotes are escapes, as in a POSIX shell.
  * A word that is a JSON object or array is taken as it stands. A # at the start of a command begins a comment.
  *
  * State: what of a line was read, and what is open at its end. A quote or JSON that is open goes on in the next line.
  */
 import { encodeUtf8 } from '@kvorum/common';
+import { commandTable, commonFlags } from './command-table.ts';
 import { JsonScan, jsonTrouble, looksLikeJson } from './json-word.ts';
+import { explainLookalike } from './lookalikes.ts';
 import type { Word } from './words.ts';
 import { hexEscape, UsageError } from './words.ts';
 
@@ -33,6 +36,12 @@ const doubleQuoteEscapes: Readonly<Record<string, string>> = {
   r: '\r',
   t: '\t',
 };
+const verbatimQuoteEscapes: Readonly<Record<string, string>> = { '\\': '\\', '"': '"' };
+
+/** A quote after one of these quotes the value and leaves the word a flag: --from="a b". */
+const inlineFlags = new Set(
+  [...commandTable.flatMap((spec) => spec.flags), ...commonFlags].map((flag) => `${flag.name}=`),
+);
 
 export class CommandReader {
   #line = '';
@@ -43,6 +52,8 @@ export class CommandReader {
   /** The word being read: runs of text, and single bytes from \xHH. Undefined between words. */
   #parts: (string | number)[] | undefined;
   #quoted = false;
+  /** The command has had the word "--". */
+  #verbatim = false;
   /** Whether what was read last is unquoted text of a word. */
   #inText = false;
   /** The JSON that is open: its lines so far. */
@@ -53,9 +64,12 @@ export class CommandReader {
     return this.#open;
   }
 
-  /** The commands that end with this line; undefined while something is open. After a UsageError it begins anew. */
-  push(line: string): Word[][] | undefined {
-    this.#line = this.#open === undefined ? line : `\n${line}`;
+  /**
+   * The commands that end with this line; undefined while something is open. After a UsageError it begins anew.
+   * `lineBreak` joins the line to a value that is open.
+   */
+  push(line: string, lineBreak = '\n'): Word[][] | undefined {
+    this.#line = this.#open === undefined ? line : lineBreak + line;
     this.#at = 0;
     try {
       while (this.#at < this.#line.length) this.#step();
@@ -77,6 +91,7 @@ export class CommandReader {
     this.#words = [];
     this.#parts = undefined;
     this.#quoted = false;
+    this.#verbatim = false;
     this.#inText = false;
   }
 
@@ -101,7 +116,7 @@ export class CommandReader {
     else if (char === '"' && this.#inText && this.#startsWithBracket()) throw notJson('its quotes would be lost');
     else if (char === '"') this.#openQuote(doubleQuote);
     else {
-      if (char === '\\') this.#escape(outsideEscapes, undefined);
+      if (char === '\\' && !this.#verbatim) this.#escape(outsideEscapes, undefined);
       else this.#add(char);
       this.#inText = true;
     }
@@ -112,7 +127,7 @@ export class CommandReader {
 
   #openQuote(quote: Open): void {
     this.#open = quote;
-    this.#quoted = true;
+    this.#quoted ||= !inlineFlags.has(String(this.#parts?.[0]));
     this.#add('');
   }
 
@@ -132,14 +147,14 @@ export class CommandReader {
   #insideDoubleQuotes(): void {
     const char = this.#line[this.#at] as string;
     if (char === '"') this.#closeQuote();
-    else if (char === '\\') this.#escape(undefined, doubleQuoteEscapes);
+    else if (char === '\\') this.#escape(undefined, this.#verbatim ? verbatimQuoteEscapes : doubleQuoteEscapes);
     else this.#add(char);
     this.#at += 1;
   }
 
   /** At a backslash; leaves `#at` on the last character of the escape. */
   #escape(themselves: ReadonlySet<string> | undefined, named: Readonly<Record<string, string>> | undefined): void {
-    const byte = hexEscape(this.#line, this.#at);
+    const byte = this.#verbatim ? undefined : hexEscape(this.#line, this.#at);
     if (byte !== undefined) {
       this.#add(byte);
       this.#at += 3;
@@ -187,7 +202,7 @@ export class CommandReader {
 
   #endJson(text: string, end: number): void {
     const trouble = this.#endsWord(end) ? jsonTrouble(text) : 'something follows its last bracket';
-    if (trouble !== undefined) throw notJson(trouble);
+    if (trouble !== undefined) throw notJson(explainLookalike(text.replaceAll(/"[^"]*"/g, '')) ?? trouble);
     this.#words.push({ bytes: encodeUtf8(text), text, literal: true });
     this.#at = end;
   }
@@ -215,7 +230,9 @@ export class CommandReader {
     this.#inText = false;
     if (this.#parts === undefined) return;
     const text = this.#parts.map((part) => (typeof part === 'string' ? part : String.fromCharCode(part))).join('');
-    this.#words.push({ bytes: joinParts(this.#parts), text, literal: this.#quoted || startsWithByte(this.#parts) });
+    const literal = this.#quoted || startsWithByte(this.#parts);
+    this.#words.push({ bytes: joinParts(this.#parts), text, literal });
+    this.#verbatim ||= text === '--' && !literal;
     this.#parts = undefined;
     this.#quoted = false;
   }
@@ -224,6 +241,7 @@ export class CommandReader {
     this.#endWord();
     if (this.#words.length > 0) this.#commands.push(this.#words);
     this.#words = [];
+    this.#verbatim = false;
   }
 }
 

@@ -86,14 +86,28 @@ const listFlags: readonly FlagSpec[] = [
   ...rangeFlags,
 ];
 const rangeNotes = [
+  'PREFIX is no pattern: "*" and "?" are ordinary characters.',
   'Keys are in the order of their bytes. They are read by pages, each as it is at one moment; what is written meanwhile may',
   'be in later pages. --timeout is that of a page.',
 ];
 
+/** Every escape; `kvorum client --help` shows these lines too. */
+export const escapeNotes = [
+  'Escapes in keys and values; any other backslash stands for itself:',
+  '  in an argument    \\xHH is a byte. An argument that is valid JSON has no escapes.',
+  '  at the prompt, in scripts and with -e:',
+  '    without quotes  \\xHH is a byte; \\\\ \\" \\\' \\; \\# and "\\ " are the second character',
+  '    "..."           \\xHH is a byte; \\\\ \\" \\\' are the second character; \\n \\r \\t are line feed, carriage return, tab',
+  "    '...' and JSON  no escapes: write Windows paths and patterns as 'C:\\new\\table'",
+  '  after "--"        no escapes, flags, @FILE or "-"; only \\\\ and \\" remain inside "...", as in a shell',
+];
+
 const valueNotes = [
-  'A value is taken as it is written; \\xHH is a byte. @FILE takes the content of a file, "-" what comes on standard',
-  'input (only for a command given as arguments). After "--" every word is taken as it stands. Quotes keep spaces, JSON is',
-  'taken as it stands, and what is open at the end of a line goes on in the next one: so a value gets several lines.',
+  '@FILE takes the content of a file ("~" is the home directory), "-" what comes on standard input (only for a command given',
+  'as arguments). Quotes keep spaces, JSON is taken as it stands, and what is open at the end of a line goes on in the next',
+  'one: so a value gets several lines.',
+  '',
+  ...escapeNotes,
 ];
 
 export const commandTable: readonly CommandSpec[] = [

@@ -5,6 +5,7 @@ import type { KvorumError } from '@kvorum/common';
 
 export const exitStatus = {
   done: 0,
+  /** Also input that cannot be read, and output that cannot be written. */
   usage: 1,
   /** No server answers, or no majority of a group does. */
   unreachable: 2,
@@ -14,6 +15,8 @@ export const exitStatus = {
   unknown: 4,
   /** Stopped with Ctrl-C before anything took effect; what shells use for that. */
   interrupted: 130,
+  /** The reader of the output went away; what shells report for SIGPIPE. */
+  closedPipe: 141,
 } as const;
 
 export function statusOfError(error: KvorumError): number {

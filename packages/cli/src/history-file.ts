@@ -1,10 +1,12 @@
 /**
  * The commands of earlier sessions, one to a line, oldest first. Only its owner may read the file: keys and values are in
  * it. Several sessions may append to it at the same time. A file that cannot be used costs the history, nothing else.
+ * Only a regular file is ever read or changed, so /dev/null turns the history off.
  */
-import { appendFileSync, chmodSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { appendFileSync, chmodSync, readFileSync, realpathSync, renameSync, statSync, writeFileSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
+import { expandHome } from './home-path.ts';
 import type { Environment } from './style.ts';
 
 export const HISTORY_LINES_MAX = 1000;
@@ -17,12 +19,12 @@ const OWNER_ONLY = 0o600;
 /** KVORUM_HISTFILE, or a file in the home directory; undefined when there is to be none. */
 export function historyPath(env: Environment): string | undefined {
   const named = env['KVORUM_HISTFILE'];
-  if (named !== undefined) return named === '' ? undefined : named;
+  if (named !== undefined) return named === '' ? undefined : expandHome(named, env['HOME']);
   return join(env['HOME'] ?? homedir(), '.kvorum_history');
 }
 
 export class HistoryFile {
-  readonly #path: string | undefined;
+  #path: string | undefined;
   #lines: string[] = [];
   /** Why the history is not kept; told once. */
   trouble: string | undefined;
@@ -45,17 +47,18 @@ export class HistoryFile {
 
   #load(): void {
     this.#attempt((path) => {
-      let content = '';
-      try {
-        content = readFileSync(path, 'utf8');
-      } catch (error) {
-        if ((error as NodeJS.ErrnoException).code === 'ENOENT') return;
-        throw error;
+      const found = statSync(path, { throwIfNoEntry: false });
+      if (found === undefined) return;
+      if (found.isDirectory()) throw new Error(`${path} is a directory`);
+      if (!found.isFile()) {
+        this.#path = undefined;
+        return;
       }
+      const content = readFileSync(path, 'utf8');
       chmodSync(path, OWNER_ONLY);
-      const lines = content.split('\n').filter((line) => line !== '');
+      const lines = content.split(/\r?\n/).filter((line) => line !== '');
       this.#lines = lines.slice(-HISTORY_LINES_MAX);
-      if (lines.length >= HISTORY_LINES_MAX * SLACK) this.#rewrite(path);
+      if (lines.length >= HISTORY_LINES_MAX * SLACK) this.#rewrite(realpathSync(path));
     });
   }
 

@@ -4,8 +4,8 @@
 import { homedir } from 'node:os';
 import { sep } from 'node:path';
 
-/** Replaces a leading "~" path segment with the home directory. "~user" and "./~" are ordinary names. */
-export function expandHome(path: string, home: string = homedir()): string {
+/** Replaces a leading "~" path segment with the home directory. "~user" and "./~" are ordinary names. @internal */
+export function expandHome(path: string, home?: string): string {
   const startsAtHome = path === '~' || path.startsWith('~/') || path.startsWith(`~${sep}`);
-  return startsAtHome ? home + path.slice(1) : path;
+  return startsAtHome ? (home ?? homedir()) + path.slice(1) : path;
 }

@@ -5,7 +5,6 @@
 import type { Readable, Writable } from 'node:stream';
 import type { Client, ReadLevel } from '@kvorum/client';
 import { DEFAULT_TIMEOUT_MS } from '@kvorum/client';
-import { exitStatus } from './exit-status.ts';
 import { HistoryFile, historyPath } from './history-file.ts';
 import { Output } from './output.ts';
 import { runLines, runText } from './script.ts';
@@ -107,9 +106,5 @@ async function withSession(
   const output = new Output(options.output ?? process.stdout, options.error ?? process.stderr, env);
   const context = { client, output, json, level, timeoutMs, values };
   const session = new Session(history === undefined ? context : { ...context, history: () => history.lines });
-  const status = await run({ session, output, signal });
-  await output.release();
-  if (output.failure === undefined) return status;
-  output.notice(`cannot write the output: ${output.failure.message}`);
-  return exitStatus.usage;
+  return output.finish(await run({ session, output, signal }));
 }

@@ -42,3 +42,7 @@ export function jsonTrouble(text: string): string | undefined {
     return (error as Error).message;
   }
 }
+
+export function isJson(text: string): boolean {
+  return jsonTrouble(text) === undefined;
+}

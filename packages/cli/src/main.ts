@@ -7,10 +7,12 @@ import { createClient } from '@kvorum/client';
 import { exitStatus } from './exit-status.ts';
 import { runCommands, runSession } from './index.ts';
 import { Output } from './output.ts';
+import { explainAlteredArguments } from './process-arguments.ts';
 import type { Invocation } from './program.ts';
 import { parseInvocation } from './program.ts';
 import { Session } from './session.ts';
 import { withSpinner } from './spinner.ts';
+import { guardStandardOutput } from './standard-streams.ts';
 import { isTerminal } from './style.ts';
 import { ValueSource } from './value-source.ts';
 
@@ -24,8 +26,12 @@ const SIGNALLED = 128;
 const signals = { SIGHUP: 1, SIGINT: 2, SIGTERM: 15 } as const;
 
 export async function main(argv: readonly string[]): Promise<number> {
-  // A reader of the help that goes away (`| head`) is no error; of data, Output takes care.
-  process.stdout.on('error', () => undefined);
+  guardStandardOutput();
+  const altered = explainAlteredArguments(argv);
+  if (altered !== undefined) {
+    process.stderr.write(`error: ${altered}\n`);
+    return exitStatus.usage;
+  }
   let invocation: Invocation;
   try {
     invocation = parseInvocation(argv);

@@ -1,9 +1,12 @@
 /**
  * The two ways out: data on one stream, everything else on the other.
  *
- * Invariant: a reader that goes away (`| head -1`) is no error; from then on nothing is written and `broken` is aborted.
+ * Invariant: after the first failed write of data (full disk, `| head -1`) no more data is written, `broken` is aborted, and
+ * `finish` does not return status 0.
  */
 import type { Writable } from 'node:stream';
+import { exitStatus } from './exit-status.ts';
+import { completeShortWrites, reportLostOutput } from './standard-streams.ts';
 import type { Environment, Paint } from './style.ts';
 import { painter } from './style.ts';
 
@@ -15,8 +18,9 @@ export class Output {
   readonly env: Environment;
   readonly paintData: Paint;
   readonly paintNotice: Paint;
-  /** An error of the data stream other than its reader going away. */
-  failure: Error | undefined;
+  #failure: Error | undefined;
+  /** Resolves when the latest write of data has succeeded or failed. */
+  #written: Promise<void> = Promise.resolve();
   #inLine = false;
   readonly #broken = new AbortController();
 
@@ -26,19 +30,25 @@ export class Output {
     this.env = env;
     this.paintData = painter(data, env);
     this.paintNotice = painter(notices, env);
+    completeShortWrites(data);
     data.on('error', this.#onError);
     notices.on('error', ignore);
   }
 
-  /** Aborted when nobody reads the data any more. */
+  /** Aborted when data can no longer be written. */
   get broken(): AbortSignal {
     return this.#broken.signal;
   }
 
   writeData(chunk: string | Uint8Array): void {
-    if (this.broken.aborted) return;
-    this.data.write(chunk);
-    if (chunk.length > 0) this.#inLine = chunk.at(-1) !== LINE_FEED && chunk.at(-1) !== '\n';
+    if (this.broken.aborted || chunk.length === 0) return;
+    this.#written = new Promise((resolve) => {
+      this.data.write(chunk, (error) => {
+        if (error) this.#onError(error);
+        resolve();
+      });
+    });
+    this.#inLine = chunk.at(-1) !== LINE_FEED && chunk.at(-1) !== '\n';
   }
 
   printLine(line: string): void {
@@ -56,35 +66,51 @@ export class Output {
 
   /** Waits until the data stream takes more. */
   async drained(): Promise<void> {
-    if (!this.data.writableNeedDrain || this.broken.aborted) return;
-    await new Promise<void>((resolve) => {
-      this.data.once('drain', resolve);
-      this.broken.addEventListener('abort', () => resolve(), { once: true });
-    });
+    if (this.data.writableNeedDrain) await this.flushed();
+  }
+
+  /** Waits until all data is written or `broken` is aborted. */
+  flushed(): Promise<void> {
+    return this.#unlessBroken(this.#written);
   }
 
   /** Leaves the streams as they were found, once what was written is out. */
   async release(): Promise<void> {
-    await this.drained();
-    await Promise.all([flushed(this.data, this.broken), flushed(this.notices, this.broken)]);
+    await Promise.all([this.flushed(), this.#unlessBroken(flush(this.notices))]);
     this.data.off('error', this.#onError);
     this.data.on('error', ignore);
   }
 
-  readonly #onError = (error: NodeJS.ErrnoException): void => {
-    if (error.code !== 'EPIPE' && error.code !== 'ERR_STREAM_DESTROYED') this.failure ??= error;
+  /** Releases the streams and returns the exit status. Lost output outranks every status but an unknown outcome. */
+  async finish(status: number): Promise<number> {
+    await this.release();
+    if (this.#failure === undefined) return status;
+    const lost = reportLostOutput(this.#failure, (line) => this.notice(line));
+    return status === exitStatus.unknown ? status : lost;
+  }
+
+  #unlessBroken(wait: Promise<void>): Promise<void> {
+    if (this.broken.aborted) return Promise.resolve();
+    return new Promise((resolve) => {
+      const done = (): void => {
+        this.broken.removeEventListener('abort', done);
+        resolve();
+      };
+      this.broken.addEventListener('abort', done);
+      void wait.then(done);
+    });
+  }
+
+  readonly #onError = (error: Error): void => {
+    this.#failure ??= error;
     this.#broken.abort();
   };
 }
 
 /** An empty write calls back when everything before it is out. */
-function flushed(stream: Writable, broken: AbortSignal): Promise<void> {
-  if (stream.destroyed || stream.writableEnded || stream.writableLength === 0 || broken.aborted)
-    return Promise.resolve();
-  return new Promise((resolve) => {
-    stream.write('', () => resolve());
-    broken.addEventListener('abort', () => resolve(), { once: true });
-  });
+function flush(stream: Writable): Promise<void> {
+  if (stream.destroyed || stream.writableEnded || stream.writableLength === 0) return Promise.resolve();
+  return new Promise((resolve) => stream.write('', () => resolve()));
 }
 
 function ignore(): void {}

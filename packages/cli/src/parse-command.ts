@@ -7,9 +7,11 @@ import { fallbacks, levelNames, parseLevel } from '@kvorum/client';
 import type { CommandName, CommandSpec, FlagSpec } from './command-table.ts';
 import { commandTable, commonFlags, findCommand, usageOf } from './command-table.ts';
 import { didYouMean } from './did-you-mean.ts';
-import { expandHome } from './home-path.ts';
+import { fileNameOf } from './file-name.ts';
+import { equivalentCommand, explainName, explainOperands } from './hints.ts';
+import { showBytes } from './show-bytes.ts';
 import type { Word } from './words.ts';
-import { UsageError } from './words.ts';
+import { UsageError, verbatim, withoutPrefix } from './words.ts';
 
 /** What a cas expects; a word may still stand for a file. */
 export type Expected =
@@ -77,7 +79,7 @@ export function parseCommand(words: readonly Word[]): ParsedCommand {
   const [first, ...rest] = words;
   if (first === undefined) throw new UsageError('there is no command');
   const spec = findCommand(first.text) ?? findCommand(first.text.toLowerCase());
-  if (spec === undefined) throw new UsageError(unknownCommand(first.text));
+  if (spec === undefined) throw new UsageError(unknownCommand(first));
   const { operands, flags } = splitFlags(spec, rest);
   if (flags.has('--help')) return { name: 'help', about: spec, json: false, timeoutMs: undefined };
   const timeout = flags.get('--timeout');
@@ -87,10 +89,11 @@ export function parseCommand(words: readonly Word[]): ParsedCommand {
   return { ...common, ...build(spec.name, operands, flags) };
 }
 
-function unknownCommand(typed: string): string {
-  const meant = didYouMean(typed, [...commandTable.flatMap((spec) => [spec.name, ...spec.aliases])]);
+function unknownCommand({ text, bytes }: Word): string {
+  const names = commandTable.flatMap((spec) => [spec.name, ...spec.aliases]);
+  const meant = equivalentCommand(text) ?? didYouMean(text, names);
   const hint = meant === undefined ? '"help" lists the commands' : `did you mean "${meant}"?`;
-  return `unknown command "${typed}"; ${hint}`;
+  return `unknown command "${showBytes(bytes)}"; ${explainName(text) ?? hint}`;
 }
 
 type Flags = Map<string, Word>;
@@ -103,7 +106,7 @@ function splitFlags(spec: CommandSpec, words: readonly Word[]): { operands: Word
   for (let i = 0; i < words.length; i += 1) {
     const word = words[i] as Word;
     if (!word.literal && word.text === '--') {
-      operands.push(...words.slice(i + 1).map((rest) => ({ ...rest, literal: true })));
+      operands.push(...words.slice(i + 1).map(verbatim));
       break;
     }
     if (word.literal || !word.text.startsWith('--')) {
@@ -119,7 +122,7 @@ function splitFlags(spec: CommandSpec, words: readonly Word[]): { operands: Word
       continue;
     }
     if (inline === undefined) i += 1;
-    const value = inline === undefined ? words[i] : { ...word, text: inline };
+    const value = inline === undefined ? words[i] : withoutPrefix(word, `${name}=`);
     if (value === undefined) throw new UsageError(`${name} needs a value: ${name} ${flag.value}`);
     flags.set(name, value);
   }
@@ -149,7 +152,8 @@ function checkCount(spec: CommandSpec, operands: readonly Word[], most: number, 
   if (operands.length < least) {
     const short = most < spec.arguments.length;
     const missing = spec.arguments[operands.length + (short && operands.length > 0 ? 1 : 0)]?.name ?? 'an argument';
-    const message = `${spec.name} needs ${missing}: ${usage}`;
+    const cause = explainOperands(operands);
+    const message = `${spec.name} needs ${missing}: ${usage}${cause === undefined ? '' : `; ${cause}`}`;
     throw short ? new UsageError(message) : new IncompleteCommand(spec, operands, message);
   }
   if (operands.length <= most) return;
@@ -157,8 +161,9 @@ function checkCount(spec: CommandSpec, operands: readonly Word[], most: number, 
   if (server !== -1 && parseAddress(operands[server + 1]?.text ?? '') !== undefined) {
     throw new UsageError(`-s belongs before the command: kvorum client -s HOST:PORT ${usage}`);
   }
-  const quotes = spec.name === 'put' || spec.name === 'cas' ? '; put quotes around a value with spaces' : '';
-  throw new UsageError(`too many arguments for ${spec.name}: ${usage}${quotes}`);
+  const quotes = spec.name === 'put' || spec.name === 'cas' ? 'put quotes around a value with spaces' : undefined;
+  const cause = explainOperands(operands) ?? quotes;
+  throw new UsageError(`too many arguments for ${spec.name}: ${usage}${cause === undefined ? '' : `; ${cause}`}`);
 }
 
 function parseCas(spec: CommandSpec, operands: readonly Word[], flags: Flags) {
@@ -202,7 +207,7 @@ function build(name: Exclude<CommandName, 'cas'>, operands: readonly Word[], fla
       return { name, key: first, delta: operands[1] === undefined ? 1n : counterDelta(operands[1].text) };
     case 'backup':
     case 'restore':
-      return { name, file: expandHome(first.text) };
+      return { name, file: fileNameOf(first) };
     case 'status':
     case 'nodes':
     case 'groups':
@@ -221,7 +226,7 @@ function build(name: Exclude<CommandName, 'cas'>, operands: readonly Word[], fla
     case 'history':
       return { name, search: operands[0]?.text ?? '' };
     case 'help':
-      return { name, about: operands[0] && aboutCommand(operands[0].text) };
+      return { name, about: operands[0] && aboutCommand(operands[0]) };
   }
 }
 
@@ -243,8 +248,8 @@ function counterDelta(text: string): bigint {
   throw new UsageError(`DELTA is a whole number of 64 bits, not "${text}"`);
 }
 
-function aboutCommand(name: string): CommandSpec {
-  const spec = findCommand(name.toLowerCase());
+function aboutCommand(name: Word): CommandSpec {
+  const spec = findCommand(name.text.toLowerCase());
   if (spec === undefined) throw new UsageError(unknownCommand(name));
   return spec;
 }

@@ -4,6 +4,7 @@
 import { Command, InvalidArgumentError } from 'commander';
 import type { ReadLevel } from '@kvorum/client';
 import { DEFAULT_SERVER, DEFAULT_TIMEOUT_MS, levelNames, parseLevel } from '@kvorum/client';
+import { escapeNotes } from './command-table.ts';
 import { collectServers, parseTimeout } from './flag-values.ts';
 import { version } from './version.ts';
 
@@ -39,12 +40,15 @@ const PARALLEL_MAX = 1000;
 
 const moreHelp = `
 Commands: "kvorum client help" lists them, "kvorum client help COMMAND" explains one. Without a COMMAND: a prompt on a
-terminal, else a script from standard input, a line at a time (# begins a comment line).
+terminal, else a script from standard input, a line at a time. A script is UTF-8 or UTF-16 with any line ending. A comment
+begins with # and needs a line of its own.
 
-Values: taken as they are written; \\xHH is a byte, @FILE the content of a file, "-" what comes on standard input.
-After "--" every word is taken as it stands. At the prompt, in scripts and with -e, ";" separates commands, quotes keep
-spaces (put city "New York"), JSON is taken as it stands (put city {"name": "New York"}), and a quote or JSON that is open
-at the end of a line goes on in the next one.
+Values: @FILE is the content of a file ("~" is the home directory), "-" what comes on standard input. After "--" every word
+of the command is taken as it stands: put -- dir 'D:\\build\\x64'. An argument that is not UTF-8 is refused. At the prompt, in
+scripts and with -e, ";" separates commands, quotes keep spaces (put city "New York"), JSON is taken as it stands
+(put city {"name": "New York"}), and a quote or JSON that is open at the end of a line goes on in the next one.
+
+${escapeNotes.join('\n')}
 
 Output: data goes to standard output, everything else to standard error. Bytes that do not print are shown as \\xHH;
 "get KEY --raw" gives them as they are. With --json there is one JSON object per result on standard output, for example
@@ -56,7 +60,8 @@ of the TypeScript client, and "usage"; the outcome "unknown" means that a write 
 
 Exit status: 0 done; 1 usage; 2 no server or no majority answers; 3 not found, cas found another value, add
 could not add, or verify found keys that differ; 4 the outcome of a write is unknown. A script goes on after a line that failed, and exits with the status of the first one that did. Of a
-line with several commands none is run if one is not understood.
+line with several commands none is run if one is not understood. Lost output stops a script: the status is 1 if the
+output cannot be written (a full disk), and 141 if its reader went away (| head).
 
 Environment: KVORUM_HISTFILE names the file of the prompt's history (default ~/.kvorum_history, empty for none); NO_COLOR
 turns colours off.

@@ -25,6 +25,8 @@ import { HealthWatch } from './watch-health.ts';
 import type { Word } from './words.ts';
 import { UsageError } from './words.ts';
 
+const SHOW_CURSOR = '\x1b[?25h';
+
 export interface ReplOptions {
   readonly client: Client;
   readonly session: Session;
@@ -60,7 +62,10 @@ class Repl {
 
   constructor(options: ReplOptions) {
     this.#options = options;
-    this.#input = new TerminalInput(options.input);
+    this.#input = new TerminalInput(options.input, {
+      onSuspend: () => this.#showCursor(),
+      onResume: () => this.#refreshPrompt(),
+    });
     this.#editor = createInterface({
       input: this.#input.editor,
       output: options.output.data,
@@ -156,6 +161,7 @@ class Repl {
         return false;
       }
       const complete = await this.#complete(commands);
+      refuseUndecoded(complete);
       const { exit } = await session.run(complete, { signal: this.#running.signal });
       output.endLine();
       return exit;
@@ -287,7 +293,16 @@ class Repl {
   /** The prompt shows how the cluster is. */
   #onHealth(news: string | undefined): void {
     if (news !== undefined) this.#tell(news);
-    else if (!this.#closed && !this.#searching && !this.#pumping) this.#prompt();
+    else this.#refreshPrompt();
+  }
+
+  #refreshPrompt(): void {
+    if (!this.#closed && !this.#searching && !this.#pumping) this.#prompt();
+  }
+
+  /** The spinner and the questions hide it. */
+  #showCursor(): void {
+    if (!this.#dumb) this.#options.output.data.write(SHOW_CURSOR);
   }
 
   /** News may come while somebody types: it goes above the line. */
@@ -317,4 +332,10 @@ class Repl {
     clearScreenDown(data);
     data.write(text);
   }
+}
+
+/** Readline replaces bytes that are not UTF-8 with U+FFFD. */
+function refuseUndecoded(commands: readonly (readonly Word[])[]): void {
+  if (!commands.flat().some((word) => word.text.includes('\ufffd'))) return;
+  throw new UsageError('the line is not UTF-8, or has U+FFFD; set the terminal to UTF-8, or write such bytes as \\xHH');
 }

@@ -9,6 +9,7 @@ import { execute } from './execute.ts';
 import { exitStatus, statusOfError } from './exit-status.ts';
 import { explainError } from './explain-error.ts';
 import { helpAbout, helpOverview } from './help.ts';
+import { curlyQuoteWarning, patternHint } from './hints.ts';
 import { HumanPrinter } from './human-printer.ts';
 import { JsonPrinter } from './json-printer.ts';
 import type { Output } from './output.ts';
@@ -89,11 +90,17 @@ export class Session {
     } catch (error) {
       return { status: this.showError(error, undefined, options.line), exit: false };
     }
+    const { output } = this.#context;
+    const warning = curlyQuoteWarning(line.flat());
+    if (warning !== undefined) output.notice(options.line === undefined ? warning : `line ${options.line}: ${warning}`);
     let status: number = exitStatus.done;
     for (const command of commands) {
       const ran = await this.#runOne(command, options);
       status ||= ran.status;
-      if (ran.exit || options.signal.aborted || this.#isCutOff(ran)) return { status, exit: ran.exit };
+      // No command runs after one whose result was lost: "get a; delete a" must not lose the value.
+      await output.flushed();
+      const isStopped = options.signal.aborted || output.broken.aborted;
+      if (ran.exit || isStopped || this.#isCutOff(ran)) return { status, exit: ran.exit };
     }
     return { status, exit: false };
   }
@@ -134,9 +141,9 @@ export class Session {
     const shown = explainError(error, command, this.#context.client.servers);
     if (shown === undefined) throw error;
     const place = line === undefined ? {} : { line };
-    // A command that was stopped because nobody reads any more is not worth a word.
-    const quiet = this.#context.output.broken.aborted;
-    if (!quiet) this.#printer(command?.json ?? false).error({ ...shown, ...place });
+    if (!this.#context.output.broken.aborted) this.#printer(command?.json ?? false).error({ ...shown, ...place });
+    // JSON errors are data, which can no longer be written. A command that the lost output cancelled needs no message.
+    else if (shown.code !== 'cancelled' || shown.outcome === 'unknown') this.#human.error({ ...shown, ...place });
     return error instanceof KvorumError ? statusOfError(error) : exitStatus.usage;
   }
 
@@ -166,25 +173,34 @@ export class Session {
       : work(() => undefined));
     await turn?.comes;
     if (isWeaker) output.notice('no leader can be asked: this is what a member has, however old');
-    if (result.type === 'listing') return this.#list(result, this.#printer(command.json), signal);
+    if (result.type === 'listing') return this.#list(result, command, signal);
+    if (result.type === 'counted' && result.count === 0) this.#hintAtPattern(command);
     // Who asks for a level is told what came of it, where that disturbs nobody.
     const isTold = asked !== undefined && (command.json || this.#context.json);
     const timing = this.#timing || isTold ? { durationMs: performance.now() - startedMs, served } : undefined;
     this.#noteKey(result);
     this.#printer(command.json).result(result, timing);
-    await output.drained();
     return statusOfResult(result);
   }
 
   /** Prints what comes while it comes, no faster than it is read. */
-  async #list({ command, entries }: Listing, printer: Printer, signal: AbortSignal): Promise<number> {
+  async #list(listing: Listing, command: ClusterCommand, signal: AbortSignal): Promise<number> {
     const { output } = this.#context;
-    for await (const entry of entries) {
-      printer.listed(command, entry);
+    const printer = this.#printer(command.json);
+    let isEmpty = true;
+    for await (const entry of listing.entries) {
+      isEmpty = false;
+      printer.listed(listing.command, entry);
       await output.drained();
-      if (signal.aborted || output.broken.aborted) break;
+      if (signal.aborted || output.broken.aborted) return exitStatus.interrupted;
     }
+    if (isEmpty) this.#hintAtPattern(command);
     return exitStatus.done;
+  }
+
+  #hintAtPattern(command: ClusterCommand): void {
+    const hint = 'prefix' in command ? patternHint(command.name, command.prefix) : undefined;
+    if (hint !== undefined) this.#context.output.notice(hint);
   }
 
   #runLocal(command: Exclude<ParsedCommand, ClusterCommand | { readonly name: 'exit' }>): number {

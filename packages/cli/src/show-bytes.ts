@@ -1,6 +1,7 @@
 /**
  * Keys and values for people: text as it is, everything that does not print as \xHH of its bytes. What is shown can be
- * typed back in double quotes: a backslash that would read as an escape is shown as \x5c.
+ * typed back in double quotes: backslashes that would read as an escape, or as part of one, are shown as \x5c. So text with an
+ * escape in it is never valid JSON, which is taken as it stands.
  */
 import { decodeUtf8, DecodeError, encodeUtf8 } from '@kvorum/common';
 
@@ -11,7 +12,10 @@ export function showBytes(bytes: Uint8Array): string {
   const text = textOf(bytes);
   if (text !== undefined) return showText(text);
   let shown = '';
-  for (const run of runsOf(bytes)) shown += typeof run === 'string' ? showText(run) : hex(Uint8Array.of(run));
+  const runs = [...runsOf(bytes)];
+  for (const [index, run] of runs.entries()) {
+    shown += typeof run === 'string' ? showText(run, index < runs.length - 1) : hex(Uint8Array.of(run));
+  }
   return shown;
 }
 
@@ -27,9 +31,13 @@ export function textOf(bytes: Uint8Array): string | undefined {
   }
 }
 
-function showText(text: string): string {
+function showText(text: string, byteFollows = false): string {
   // First the backslashes of the text itself, so that those of the escapes stay.
-  const unambiguous = text.replaceAll(/\\(?=x[0-9a-fA-F]{2})/g, '\\x5c');
+  const unambiguous = text.replaceAll(/\\+/g, (backslashes, at: number) => {
+    const next = text.slice(at + backslashes.length, at + backslashes.length + 3);
+    const isAmbiguous = next === '' ? byteFollows : /^x[0-9a-fA-F]{2}/.test(next) || unprintable.test(next.charAt(0));
+    return isAmbiguous ? '\\x5c'.repeat(backslashes.length) : backslashes;
+  });
   if (!unprintable.test(unambiguous)) return unambiguous;
   let shown = '';
   for (const char of unambiguous) shown += unprintable.test(char) ? hex(encodeUtf8(char)) : char;

@@ -13,10 +13,15 @@ export async function withSpinner<T>(
   work: (tell: (text: string) => void) => Promise<T>,
 ): Promise<T> {
   if (!isCapable(output.notices, output.env) || output.env['CI'] !== undefined) return work(() => undefined);
-  const spinner = yoctoSpinner({ text, stream: output.notices, handleSignals: false });
-  const timer = setTimeout(() => spinner.start(), SPINNER_AFTER_MS);
+  const spinner = yoctoSpinner({ stream: output.notices, handleSignals: false });
+  let latest = text;
+  const timer = setTimeout(() => spinner.start(latest), SPINNER_AFTER_MS);
   try {
-    return await work((told) => (spinner.text = told));
+    return await work((told) => {
+      latest = told;
+      // Setting the text draws it, and only a spinner that was started clears its line.
+      if (spinner.isSpinning) spinner.text = told;
+    });
   } finally {
     clearTimeout(timer);
     if (spinner.isSpinning) spinner.stop();

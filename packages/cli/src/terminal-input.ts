@@ -4,6 +4,9 @@
  */
 import type { Readable } from 'node:stream';
 import { PassThrough } from 'node:stream';
+import { isTerminal } from './style.ts';
+
+const CTRL_Z = 0x1a;
 
 /** Decides over a chunk before the line editor sees it; returns how many of its bytes the editor gets. */
 export type Intercept = (chunk: Buffer) => number;
@@ -11,6 +14,12 @@ export type Intercept = (chunk: Buffer) => number;
 export interface Diversion {
   onData(chunk: Buffer): void;
   onEnd(): void;
+}
+
+/** Lets the owner of the screen tidy up before Ctrl-Z stops the process, and redraw when it continues. */
+export interface JobControl {
+  onSuspend(): void;
+  onResume(): void;
 }
 
 interface RawInput extends Readable {
@@ -22,14 +31,18 @@ export class TerminalInput {
   /** What the line editor reads. */
   readonly editor = new PassThrough();
   readonly #input: RawInput;
+  /** Undefined where there is no job control: on Windows, and without a terminal. */
+  readonly #jobControl: JobControl | undefined;
   #diversion: Diversion | undefined;
   #intercept: Intercept = (chunk) => chunk.length;
   #ended = false;
   /** What a diversion left over, for whoever reads next. */
   #unread: Buffer[] = [];
 
-  constructor(input: Readable) {
+  constructor(input: Readable, jobControl: JobControl) {
     this.#input = input;
+    this.#jobControl = isTerminal(input) && process.platform !== 'win32' ? jobControl : undefined;
+    if (this.#jobControl !== undefined) process.on('SIGCONT', this.#onContinue);
     this.#input.setRawMode?.(true);
     input.on('data', this.#onData);
     input.on('end', this.#onEnd);
@@ -74,6 +87,7 @@ export class TerminalInput {
   }
 
   release(): void {
+    process.off('SIGCONT', this.#onContinue);
     this.#input.off('data', this.#onData);
     this.#input.off('end', this.#onEnd);
     this.#input.off('error', this.#onEnd);
@@ -84,12 +98,35 @@ export class TerminalInput {
   readonly #onData = (data: Buffer | string): void => {
     const chunk = typeof data === 'string' ? Buffer.from(data) : data;
     if (chunk.length === 0) return;
+    // No readline may see Ctrl-Z: it would stop the process with the terminal in raw mode, and stay paused afterwards.
+    if (chunk.includes(CTRL_Z)) {
+      this.#onData(Buffer.from(chunk.filter((byte) => byte !== CTRL_Z)));
+      this.#suspend();
+      return;
+    }
     if (this.#diversion !== undefined) {
       this.#diversion.onData(chunk);
       return;
     }
     const count = this.#intercept(chunk);
     if (count > 0) this.editor.write(chunk.subarray(0, count));
+  };
+
+  #suspend(): void {
+    if (this.#jobControl === undefined) return;
+    this.#jobControl.onSuspend();
+    this.#input.setRawMode?.(false);
+    // A terminal signals the whole job. The shell would keep waiting for a parent such as npx.
+    process.kill(0, 'SIGTSTP');
+    // Without a shell to continue the job, the signal is discarded and no SIGCONT follows.
+    this.#input.setRawMode?.(true);
+  }
+
+  readonly #onContinue = (): void => {
+    // The shell has reset the terminal, and Node.js skips a mode that it believes to be set.
+    this.#input.setRawMode?.(false);
+    this.#input.setRawMode?.(true);
+    this.#jobControl?.onResume();
   };
 
   readonly #onEnd = (): void => {

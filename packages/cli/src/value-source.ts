@@ -5,9 +5,10 @@ import { open } from 'node:fs/promises';
 import type { Readable } from 'node:stream';
 import { KvorumError, defaultLimits } from '@kvorum/common';
 import { fileFault } from './file-fault.ts';
-import { expandHome } from './home-path.ts';
+import { fileNameOf } from './file-name.ts';
+import { readInput } from './standard-streams.ts';
 import type { Word } from './words.ts';
-import { UsageError } from './words.ts';
+import { UsageError, withoutPrefix } from './words.ts';
 
 /** How files and standard input are read for a command. */
 export class ValueSource {
@@ -22,7 +23,7 @@ export class ValueSource {
   async read(word: Word): Promise<Uint8Array> {
     if (word.literal) return word.bytes;
     if (word.text === '-') return this.#readInput();
-    if (word.text.startsWith('@') && word.text.length > 1) return readFile(expandHome(word.text.slice(1)));
+    if (word.text.startsWith('@') && word.text.length > 1) return readFile(fileNameOf(withoutPrefix(word, '@')));
     return word.bytes;
   }
 
@@ -34,7 +35,7 @@ export class ValueSource {
     }
     if (this.#inputTaken) throw new UsageError('"-" can stand for one value only');
     this.#inputTaken = true;
-    return collect(this.#input, 'standard input');
+    return collect(readInput(this.#input), 'standard input');
   }
 }
 
@@ -51,14 +52,13 @@ async function readFile(path: string): Promise<Uint8Array> {
   }
 }
 
-async function collect(stream: Readable, what: string): Promise<Uint8Array> {
-  const chunks: Buffer[] = [];
+async function collect(stream: AsyncIterable<Uint8Array>, what: string): Promise<Uint8Array> {
+  const chunks: Uint8Array[] = [];
   let bytes = 0;
-  for await (const chunk of stream as AsyncIterable<Buffer | string>) {
-    const buffer = typeof chunk === 'string' ? Buffer.from(chunk) : chunk;
-    bytes += buffer.length;
+  for await (const chunk of stream) {
+    bytes += chunk.length;
     // Counted on, for the message; not kept.
-    if (bytes <= defaultLimits.valueBytesMax) chunks.push(buffer);
+    if (bytes <= defaultLimits.valueBytesMax) chunks.push(chunk);
   }
   if (bytes <= defaultLimits.valueBytesMax) return new Uint8Array(Buffer.concat(chunks));
   throw new KvorumError(

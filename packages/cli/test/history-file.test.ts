@@ -1,4 +1,5 @@
-import { chmodSync, existsSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { execFileSync } from 'node:child_process';
+import { chmodSync, existsSync, lstatSync, readFileSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { temporaryDirectory } from './temporary-directory.ts';
@@ -9,6 +10,7 @@ const newPath = (): string => join(temporaryDirectory(), 'history');
 
 test('where it is', () => {
   expect(historyPath({ KVORUM_HISTFILE: '/x/y' })).toBe('/x/y');
+  expect(historyPath({ KVORUM_HISTFILE: '~/y', HOME: '/home/me' })).toBe('/home/me/y');
   expect(historyPath({ KVORUM_HISTFILE: '' })).toBeUndefined();
   expect(historyPath({ HOME: '/home/me' })).toBe('/home/me/.kvorum_history');
 });
@@ -48,6 +50,24 @@ test('a file that cannot be written costs nothing else', () => {
   history.add('get a');
   expect(history.lines).toEqual(['get a']);
   expect(history.trouble).toContain('the history is not kept');
+});
+
+test.skipIf(process.platform === 'win32')('a file that is not regular is left alone', () => {
+  const path = newPath();
+  execFileSync('mkfifo', ['-m', '666', path]);
+  const history = new HistoryFile(path);
+  history.add('get a');
+  expect(history).toMatchObject({ lines: ['get a'], trouble: undefined });
+  expect(statSync(path).mode & 0o777).toBe(0o666);
+});
+
+test('shortening keeps a symbolic link', () => {
+  const [link, target] = [newPath(), newPath()];
+  writeFileSync(target, 'get a\n'.repeat(2 * HISTORY_LINES_MAX));
+  symlinkSync(target, link);
+  new HistoryFile(link);
+  expect(lstatSync(link).isSymbolicLink()).toBe(true);
+  expect(readFileSync(target, 'utf8')).toBe('get a\n'.repeat(HISTORY_LINES_MAX));
 });
 
 test('no path, no file', () => {

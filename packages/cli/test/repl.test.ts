@@ -1,6 +1,6 @@
-import { readFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterEach, expect, test } from 'vitest';
+import { afterEach, expect, onTestFinished, test, vi } from 'vitest';
 import { temporaryDirectory } from './temporary-directory.ts';
 import { runSession } from '../src/index.ts';
 import { EventStream } from '@kvorum/client';
@@ -29,9 +29,8 @@ afterEach(async () => {
   }
 });
 
-async function start(history = join(temporaryDirectory(), 'history')): Promise<Repl> {
+async function start(history = join(temporaryDirectory(), 'history'), terminal = new Streams()): Promise<Repl> {
   const client = new FakeClient().allUp();
-  const terminal = new Streams();
   const { input, output, error } = terminal;
   const env = { KVORUM_HISTFILE: history };
   const news = new EventStream<string>();
@@ -293,4 +292,41 @@ test('when the input ends with a quote open, that is said', async () => {
   expect(await status).toBe(0);
   expect(terminal.err).toContain('a double quote is not closed');
   expect(client.calls).toEqual([]);
+});
+
+test.skipIf(process.platform === 'win32')('Ctrl-Z stops the job, and the prompt works when it continues', async () => {
+  const steps: unknown[] = [];
+  const kill = vi.spyOn(process, 'kill').mockImplementation((...call) => {
+    steps.push(call);
+    return true;
+  });
+  onTestFinished(() => kill.mockRestore());
+  const terminal = new Streams();
+  Object.assign(terminal.input, { isTTY: true, setRawMode: (raw: boolean) => steps.push(raw) });
+  await start(undefined, terminal);
+  terminal.type('put a\x1a');
+  await terminal.see('put a');
+  expect(steps).toEqual([true, false, [0, 'SIGTSTP'], true]);
+  process.emit('SIGCONT');
+  await terminal.see(`${PROMPT}put a`);
+  expect(steps.slice(4)).toEqual([false, true]);
+  terminal.type(' 1\r');
+  await terminal.see('OK version 1\n');
+});
+
+test('bytes that are not UTF-8 are refused, not changed', async () => {
+  const { client, terminal } = await start();
+  terminal.input.write(Buffer.from('put a Göteborg\r', 'latin1'));
+  await terminal.seeError('the line is not UTF-8');
+  expect(client.calls).toEqual([]);
+});
+
+test('@FILE may begin with "~"', async () => {
+  const home = temporaryDirectory();
+  writeFileSync(join(home, 'value'), 'from home');
+  vi.stubEnv(process.platform === 'win32' ? 'USERPROFILE' : 'HOME', home);
+  onTestFinished(() => void vi.unstubAllEnvs());
+  const { terminal } = await start();
+  terminal.type('put a @~/value; get a\r');
+  await terminal.see('from home\n');
 });

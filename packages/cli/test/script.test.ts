@@ -1,6 +1,6 @@
 import { Writable } from 'node:stream';
 import { setImmediate } from 'node:timers/promises';
-import { expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { KvorumError } from '@kvorum/common';
 import { runCommands, runSession } from '../src/index.ts';
 import { EventStream } from '@kvorum/client';
@@ -101,20 +101,135 @@ test('timing goes to the error stream', async () => {
   expect(ran.err).toMatch(/ms, served by n1 for group 1, ballot 4, revision 10/);
 });
 
-test('a reader that goes away ends it quietly', async () => {
-  const streams = new Streams();
-  const client = new FakeClient();
-  const broken = new Writable({
+/** Takes so many writes, and then fails. */
+function failingOutput(code: string, writes = 0): Writable {
+  let left = writes;
+  return new Writable({
     write(_chunk, _encoding, done) {
-      done(Object.assign(new Error('write EPIPE'), { code: 'EPIPE' }));
+      left -= 1;
+      done(left >= 0 ? undefined : Object.assign(new Error(`write ${code}`), { code }));
     },
   });
-  streams.input.write('put a 1\nget a\nget a\n');
-  const { input, error } = streams;
-  // The input stays open: it must not be waited for.
-  const status = await runSession({ client, input, output: broken, error, interactive: false, env: {} });
-  expect(status).toBe(0);
-  expect(streams.err).toBe('');
+}
+
+describe('lost output', () => {
+  test.each([
+    ['EPIPE', 141, ''],
+    ['ENOSPC', 1, 'cannot write the output: there is no room left\n'],
+  ])('%s stops a script with status %i, and says where', async (code, status, message) => {
+    const streams = new Streams();
+    const { input, error } = streams;
+    const client = new FakeClient();
+    // The input stays open: it must not be waited for.
+    input.write('put a 1\nget a; delete a\nput b 2\n');
+    const output = failingOutput(code, 1);
+    expect(await runSession({ client, input, output, error, interactive: false, env: {} })).toBe(status);
+    expect(client.calls).toEqual(['put a', 'get a']);
+    expect(streams.err).toBe(`the output was lost, so the script stopped; no line after line 2 was run\n${message}`);
+  });
+
+  test.each([['get', 'a'], ['get', 'a', '--raw'], ['get', 'b', '--json'], ['scan'], ['count'], ['help']])(
+    'of one command is never status 0: %s %s',
+    async (...words) => {
+      const client = new FakeClient();
+      await client.put('a', '1');
+      const streams = new Streams();
+      const run = (code: string): Promise<number> =>
+        runCommands({ client, output: failingOutput(code), error: streams.error, env: {} }, { type: 'command', words });
+      expect([await run('EPIPE'), streams.err]).toEqual([141, '']);
+      expect([await run('EIO'), streams.err]).toEqual([1, 'cannot write the output: write EIO\n']);
+    },
+  );
+
+  test('does not hide a write whose outcome is unknown', async () => {
+    const client = new FakeClient();
+    client.failures.push(new KvorumError('timeout', 'late'));
+    const options = { client, output: failingOutput('EPIPE'), error: new Streams().error, json: true, env: {} };
+    expect(await runCommands(options, { type: 'text', text: 'put a 1' })).toBe(4);
+  });
+});
+
+test('a script that is stopped or cannot be read to its end does not give 0', async () => {
+  for (const [how, status] of [
+    ['abort', 130],
+    ['fail', 1],
+  ] as const) {
+    const streams = new Streams();
+    const { input, output, error } = streams;
+    const [client, stop] = [new FakeClient(), new AbortController()];
+    const session = runSession({ client, input, output, error, signal: stop.signal, env: {} });
+    input.write('put a 1\nput b unfini');
+    await streams.see('OK');
+    if (how === 'abort') stop.abort();
+    else input.destroy(new Error('read EIO'));
+    expect(await session).toBe(status);
+    expect(client.calls).toEqual(['put a']);
+    expect(streams.err).toBe(how === 'abort' ? '' : 'cannot read standard input: read EIO\n');
+  }
+});
+
+describe('scripts as editors save them', () => {
+  const lines = ['# seed data', 'put a "Göte', 'borg"', 'frob', 'get a --raw', ''];
+  const encodings = {
+    'UTF-8': (text: string) => Buffer.from(text),
+    'UTF-16LE': (text: string) => Buffer.from(`\ufeff${text}`, 'utf16le'),
+    'UTF-16BE': (text: string) => Buffer.from(text, 'utf16le').swap16(),
+  };
+
+  describe.each(Object.entries(encodings))('%s', (_name, encode) => {
+    test.each(['\n', '\r\n', '\r'])('with %j', async (ending) => {
+      const { out, err } = await script(encode(lines.join(ending)));
+      expect(out).toBe('OK version 1\nGöte\nborg');
+      expect(err).toMatch(/^line 4: unknown command "frob"[^\n]*\n$/);
+    });
+  });
+
+  test('a bare CR in quotes stays in the value where lines end otherwise', async () => {
+    expect((await script('put a "x\ry"\nput b "x\ry"\nget a; get b\n')).out).toContain('x\\x0dy\nx\\x0dy\n');
+  });
+
+  test('concatenated files, a Latin-1 comment and the end mark of DOS', async () => {
+    const ran = await script(['\ufeffput a 1\n', Buffer.from('# Göteborg\n', 'latin1'), '\ufeffget a\n\x1a']);
+    expect(ran).toEqual({ status: 0, out: 'OK version 1\n1\n', err: '' });
+  });
+
+  test('a line that cannot be decoded and opens a quote ends the script', async () => {
+    const client = new FakeClient();
+    expect((await script(Buffer.from('put a "ö\ndelete b\n"\n', 'latin1'), client)).status).toBe(1);
+    expect(client.calls).toEqual([]);
+  });
+
+  test('UTF-32 is refused in one line', async () => {
+    const ran = await script(Buffer.from('fffe0000610000000a000000', 'hex'));
+    expect(ran).toEqual({ status: 1, out: '', err: 'the script is UTF-32; save it as UTF-8\n' });
+  });
+
+  test.each([
+    ['put a “Oslo”', 0, 'line 1: warning: curly quotes do not quote'],
+    ['put a “New York”', 1, 'curly quotes do not quote'],
+    ['put a {"b": “c”}', 1, 'curly quotes do not quote'],
+    ['put a it’s late', 1, 'put quotes around a value with spaces'],
+    ['put a 1 # note', 1, 'a comment needs a line of its own'],
+    ['// note', 1, 'a comment begins with "#"'],
+    ['put\u00a0a 1', 1, 'U+00A0 is a no-break'],
+    ['put a\u00a01', 1, 'U+00A0 is a no-break'],
+    ['scan a –limit 1', 1, 'U+2013 is a typographic dash'],
+    ['set a 1', 1, 'did you mean "put"?'],
+    ['keys user:*', 0, 'keys takes a prefix, not a pattern; try "keys user:"'],
+    ['count *', 0, 'try "count"'],
+  ])('%s gets a hint', async (line, status, hint) => {
+    const ran = await script(line);
+    expect(ran.err).toContain(hint);
+    expect(ran.status).toBe(status);
+  });
+
+  test('what is meant as written gets no hint', async () => {
+    expect(await script('put a* "“Oslo”"\nkeys a*\nkeys b\n')).toEqual({
+      status: 0,
+      out: 'OK version 1\na*\n',
+      err: '',
+    });
+  });
 });
 
 test('-e runs commands separated by semicolons', async () => {

@@ -39,6 +39,11 @@ test('what is shown can be given as an argument again', () => {
   );
 });
 
+test.each(['{"dir":"D:\\\\x64"}', '"a\\\x01"', '"a\\\xff"'])('%j is not shown as JSON with another meaning', (text) => {
+  const bytes = Buffer.from(text, 'latin1');
+  expect(Buffer.from(shellWord(showBytes(bytes)).bytes)).toEqual(bytes);
+});
+
 test('what completion offers reads as the same bytes', () => {
   fc.assert(
     fc.property(anyBytes, (bytes) => {

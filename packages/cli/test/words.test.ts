@@ -1,6 +1,56 @@
+import fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { CommandReader } from '../src/command-reader.ts';
+import type { ParsedCommand } from '../src/parse-command.ts';
+import { parseCommand } from '../src/parse-command.ts';
 import { shellWord } from '../src/words.ts';
 
 test('of what the shell has split only \\xHH is special', () => {
   expect(Buffer.from(shellWord('a "b" \\n \\x00').bytes).toString()).toBe('a "b" \\n \0');
+});
+
+const text = (bytes: Uint8Array | undefined): string => Buffer.from(bytes ?? []).toString();
+const fromShell = (...words: string[]): ParsedCommand => parseCommand(words.map(shellWord));
+const fromLine = (line: string): ParsedCommand => parseCommand(new CommandReader().push(line)?.[0] ?? []);
+const valueOf = (command: ParsedCommand): string => text(command.name === 'put' ? command.value.bytes : undefined);
+
+const tricky = fc.string({ unit: fc.constantFrom('\\', 'x', '64', 'n', '@', '-', 'ö', '#'), minLength: 1 });
+
+test('after "--" every word is taken as it stands, in arguments and in lines', () => {
+  fc.assert(
+    fc.property(tricky, (value) => {
+      expect(valueOf(fromShell('put', '--', 'k', value))).toBe(value);
+      expect(valueOf(fromLine(`put -- k ${value}`))).toBe(value);
+    }),
+    { seed: 1 },
+  );
+});
+
+test('double quotes after "--" work as in a shell, and the next command has escapes again', () => {
+  expect(valueOf(fromLine(String.raw`put -- k "C:\new\x64 \"a\" \\"`))).toBe('C:\\new\\x64 "a" \\');
+  expect(text(new CommandReader().push(String.raw`get -- a; get \x41`)?.[1]?.[1]?.bytes)).toBe('A');
+});
+
+test('an argument that is JSON is taken as it stands', () => {
+  fc.assert(
+    fc.property(tricky, (value) => {
+      for (const json of [value, [value], { value }].map((each) => JSON.stringify(each))) {
+        expect(valueOf(fromShell('put', 'k', json))).toBe(json);
+      }
+    }),
+    { seed: 1 },
+  );
+});
+
+test('the key of --from=KEY is what follows the sign', () => {
+  const from = (command: ParsedCommand): string => text('from' in command ? command.from : undefined);
+  expect(from(fromShell('scan', '--from=ö\\x41'))).toBe('öA');
+  expect(from(fromLine('scan --from=ö\\x41'))).toBe('öA');
+  expect(from(fromLine('scan --from="a b"'))).toBe('a b');
+});
+
+test('a file name is exact or refused', () => {
+  expect(fromShell('backup', 'D:\\x64\\a')).toMatchObject({ file: 'D:\\x64\\a' });
+  expect(fromLine('backup \\xc3\\xb6')).toMatchObject({ file: 'ö' });
+  expect(() => fromLine('backup \\xff')).toThrow('is not a valid file name');
 });

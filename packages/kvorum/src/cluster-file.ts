@@ -1,6 +1,6 @@
 /**
  * The file that describes a cluster for the lab: where its nodes are, what they run, and how long messages between them take.
- * TOML, or JSON where its name ends so; the fields are the same. The files of `kvorum levels` will do, too: they say how many
+ * TOML, or JSON where its name ends so or it begins with a brace; the fields are the same. The files of `kvorum levels` will do, too: they say how many
  * servers there are and what their ports are.
  */
 import type { Address } from '@kvorum/common';

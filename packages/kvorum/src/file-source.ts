@@ -1,10 +1,12 @@
 /**
  * A file of TOML or JSON whose fields know the line they stand in.
  */
-import { readFileSync, statSync } from 'node:fs';
 import type { Node as JsonNode, ParseError } from 'jsonc-parser';
-import { findNodeAtLocation, getNodeValue, parseTree, printParseErrorCode } from 'jsonc-parser';
+import { findNodeAtLocation, getNodeValue, parseTree } from 'jsonc-parser';
 import { parse as parseToml, TomlError } from 'smol-toml';
+import { explainJsonError, explainTomlError } from './syntax-errors.ts';
+import type { TextFile } from './text-file.ts';
+import { readTextFile } from './text-file.ts';
 
 /** The message is a sentence for whoever wrote the file. */
 export class FileProblem extends Error {}
@@ -18,8 +20,6 @@ interface Source {
   /** Undefined for a field that is not there. */
   lineOf(path: Path): number | undefined;
 }
-
-const FILE_BYTES_MAX = 256 * 1024;
 
 export class Field {
   readonly #source: Source;
@@ -85,21 +85,21 @@ export function described(value: unknown): string {
 
 /** Throws a FileProblem with the line of what cannot be read. */
 export function readSource(file: string): { readonly root: Field } {
-  const text = readText(file);
-  const source = file.endsWith('.json') ? jsonSource(file, text) : tomlSource(file, text);
+  const { text, malformed } = readText(file);
+  // No TOML begins with a brace, which tells the format of a pipe or of "levels.json.txt".
+  const isJson = /\.json$/i.test(file) || text.trimStart().startsWith('{');
+  const source = isJson ? jsonSource(file, text) : tomlSource(file, text);
+  // Bytes in another encoding do no harm in a comment.
+  if (malformed !== undefined && JSON.stringify(source.value).includes('\ufffd')) throw new FileProblem(malformed);
   if (!isTable(source.value)) throw new FileProblem(`${file}:1: it must be an object with fields`);
   return { root: new Field(source, []) };
 }
 
-function readText(file: string): string {
+function readText(file: string): TextFile {
   try {
-    const { size } = statSync(file);
-    if (size > FILE_BYTES_MAX)
-      throw new FileProblem(`${file} is larger than ${FILE_BYTES_MAX / 1024} KiB: is it the right one?`);
-    return readFileSync(file, 'utf8');
+    return readTextFile(file);
   } catch (error) {
-    if (error instanceof FileProblem) throw error;
-    throw new FileProblem(`${file} cannot be read: ${(error as Error).message}`);
+    throw new FileProblem((error as Error).message);
   }
 }
 
@@ -128,8 +128,7 @@ function tomlOf(file: string, text: string): unknown {
     return parseToml(text);
   } catch (error) {
     if (!(error instanceof TomlError)) throw error;
-    const [, reason = error.message] = /^Invalid TOML document: (.*)/.exec(error.message) ?? [];
-    throw new FileProblem(`${file}:${error.line}:${error.column}: ${reason}`);
+    throw new FileProblem(`${file}:${error.line}:${error.column}: ${explainTomlError(error, text)}`);
   }
 }
 
@@ -139,7 +138,7 @@ function jsonSource(file: string, text: string): Source {
   const root = parseTree(text, errors, { disallowComments: true, allowTrailingComma: false });
   const [error] = errors;
   if (root === undefined || error !== undefined) {
-    const reason = error === undefined ? 'it is empty' : printParseErrorCode(error.error);
+    const reason = error === undefined ? 'it is empty' : explainJsonError(error, text);
     throw new FileProblem(`${file}:${lineAt(error?.offset ?? 0)}: no JSON: ${reason}`);
   }
   const repeated = repeatedProperty(root);

@@ -2,6 +2,7 @@
  * The program `kvorum`: hands everything after the name of a program on to that program.
  */
 import { readFileSync } from 'node:fs';
+import { explainAlteredArguments, guardStandardOutput } from '@kvorum/cli/internal';
 import type { ImportModule } from './simulate.ts';
 import { simulate } from './simulate.ts';
 
@@ -70,8 +71,10 @@ In a checkout, or in a project that has it installed: npx kvorum COMMAND.
 
 /** Code that V8 made before, as of this program, cannot import: `importModule` does it. */
 export async function main([command, ...rest]: readonly string[], importModule: ImportModule): Promise<void> {
-  // A reader that goes away (`| head`) is no error.
-  process.stdout.on('error', () => undefined);
+  // The client checks its own arguments, since it has a program of its own too.
+  const altered = command === 'client' ? undefined : explainAlteredArguments(rest);
+  if (altered !== undefined) return fail(altered);
+  if (!startsServer(command, rest)) guardStandardOutput();
   if (command === 'help' || command === '--help' || command === '-h') await showHelp(rest, importModule);
   else if (isVersion(command) || (isVersion(rest[0]) && rest.length === 1)) process.stdout.write(`${version()}\n`);
   else if (command !== undefined && Object.hasOwn(programs, command)) await programs[command]?.(rest, importModule);
@@ -81,6 +84,13 @@ export async function main([command, ...rest]: readonly string[], importModule: 
 /** Of `kvorum`, and of each of its commands, which are one program. */
 const isVersion = (word: string | undefined): boolean => word === '--version' || word === '-V';
 
+/** A server prints no results, and losing its log does not change its exit status. */
+function startsServer(command: string | undefined, rest: readonly string[]): boolean {
+  if (rest.some((word) => word === '--help' || word === '-h' || isVersion(word))) return false;
+  if (command === 'lab') return rest[0] === 'node';
+  return command === 'server' && rest[0] !== 'inspect' && rest[0] !== 'repair';
+}
+
 async function showHelp([about, ...command]: readonly string[], importModule: ImportModule): Promise<void> {
   if (about === undefined) process.stdout.write(help);
   else if (Object.hasOwn(programs, about)) await programs[about]?.([...command, '--help'], importModule);
@@ -88,8 +98,14 @@ async function showHelp([about, ...command]: readonly string[], importModule: Im
 }
 
 async function refuse(command: string | undefined): Promise<void> {
+  if (command !== undefined) return fail(await explainUnknown(command));
   process.exitCode = 1;
-  process.stderr.write(command === undefined ? help : `kvorum: ${await explainUnknown(command)}\n`);
+  process.stderr.write(help);
+}
+
+function fail(message: string): void {
+  process.exitCode = 1;
+  process.stderr.write(`kvorum: ${message}\n`);
 }
 
 async function explainUnknown(command: string): Promise<string> {

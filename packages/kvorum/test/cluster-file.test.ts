@@ -8,13 +8,13 @@ import { parseDelay, readClusterFile } from '../src/cluster-file.ts';
 const folder = mkdtempSync(path.join(tmpdir(), 'kvorum-cluster-file-'));
 afterAll(() => rmSync(folder, { recursive: true }));
 
-function read(text: string, name = 'cluster.toml') {
+function read(text: string | Buffer, name = 'cluster.toml') {
   const file = path.join(folder, name);
   writeFileSync(file, text);
   return readClusterFile(file);
 }
 
-function problem(text: string, name?: string): string {
+function problem(text: string | Buffer, name?: string): string {
   try {
     read(text, name);
   } catch (error) {
@@ -125,6 +125,43 @@ describe('a cluster file', () => {
     ['{"nodes": {\n"1": {\n"source": 5}}}', 'cluster.json:3: nodes.1.source: 5 is no address'],
   ])('so is %j', (text, message) => {
     expect(problem(text, 'cluster.json')).toContain(message);
+  });
+
+  const json = '{\n"nodes": {\n"1": {"source": "127.0.0.1:1"}}}\n';
+  describe.each([
+    ['a byte order mark', (text: string) => `\ufeff${text}`],
+    ['CRLF', (text: string) => text.replaceAll('\n', '\r\n')],
+    ['CR', (text: string) => text.replaceAll('\n', '\r')],
+    ['UTF-16LE', (text: string) => Buffer.from(`\ufeff${text}`, 'utf16le')],
+    ['UTF-16BE', (text: string) => Buffer.from(text, 'utf16le').swap16()],
+  ])('saved with %s', (_how, save) => {
+    it('says the same', () => {
+      expect(read(save(toml), 'CLUSTER.TOML')).toEqual(wanted);
+      for (const name of ['CLUSTER.JSON', 'cluster.json.txt']) expect(read(save(json), name)).toEqual(read(node));
+    });
+
+    it('has the same line numbers', () => {
+      expect(problem(save(`${node}destination = "a"\n\n# end\n`))).toContain('cluster.toml:3: nodes.1.destination');
+      expect(problem(save(json.replace(':1"', '"')), 'cluster.json')).toContain('cluster.json:3: nodes.1.source');
+    });
+  });
+
+  it('may have Latin-1 in a comment, and not in a value', () => {
+    expect(read(Buffer.from(`# Göteborg\n${node}`, 'latin1'))).toEqual(read(node));
+    expect(problem(Buffer.from(`${node}destination = "ö:1"`, 'latin1'))).toContain(':3: the line is not UTF-8');
+  });
+
+  it.each([
+    ['cluster.toml', 'protocol = “abd”', ':1:12: invalid value; U+201C is a curly quote'],
+    ['cluster.toml', 'protocol\u00a0= "abd"', 'U+00A0 is a no-break'],
+    ['cluster.toml', '// note', 'a comment begins with "#"'],
+    ['cluster.toml', Buffer.from('fffe000061000000', 'hex'), 'cluster.toml is UTF-32; save it as UTF-8'],
+    ['cluster.json', '{“nodes”: {}}', 'U+201C is a curly quote'],
+    ['cluster.json', '{"nodes": [1,\n]}', 'remove the trailing comma before "]"'],
+    ['cluster.json', '// note\n{}', 'JSON has no comments'],
+    ['cluster.json', "{'nodes': {}}", 'need double quotes'],
+  ])('%s with %j is refused with the cause', (name, text, cause) => {
+    expect(problem(text, name)).toContain(cause);
   });
 
   it('that is not there, or far too large, is refused as well', () => {

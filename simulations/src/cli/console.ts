@@ -2,6 +2,7 @@
  * The terminal of the command line: results on standard output, progress on standard error.
  */
 import { availableParallelism } from 'node:os';
+import { bundledSource } from './bundled.ts';
 import { several } from './figures.ts';
 import { ProgressLine } from './progress.ts';
 
@@ -26,8 +27,8 @@ export function warnOfJobs(jobs: number, output: Output): void {
 }
 
 /**
- * Aborted by Ctrl-C or a polite end of the process, which the second time ends it at once; and when nobody reads the
- * output any more, as after `| head`.
+ * Aborted by Ctrl-C or a polite end of the process, which the second time ends it at once; and when the output cannot
+ * be written any more, as after `| head`.
  */
 export function interruption(): AbortSignal {
   const controller = new AbortController();
@@ -39,7 +40,8 @@ export function interruption(): AbortSignal {
   }
   for (const stream of [process.stdout, process.stderr]) {
     stream.on('error', (error: NodeJS.ErrnoException) => {
-      if (error.code !== 'EPIPE') throw error;
+      // The `kvorum` program reports lost output itself.
+      if (error.code !== 'EPIPE' && bundledSource === undefined) throw error;
       controller.abort();
     });
   }

@@ -33,17 +33,27 @@ const markdown = tables.flatMap(({ title, note, rows, alignments }) => [
   ...markdownTable(rows, alignments),
   '',
 ]);
-if (flags.json !== undefined) writeFileSync(flags.json, `${JSON.stringify({ command, ...results }, null, 2)}\n`);
-if (flags.markdown !== undefined) writeFileSync(flags.markdown, markdown.join('\n'));
-if (flags.report !== undefined) writeFileSync(flags.report, pageOf(results, tables, command));
+if (flags.json !== undefined) save(flags.json, `${JSON.stringify({ command, ...results }, null, 2)}\n`);
+if (flags.markdown !== undefined) save(flags.markdown, markdown.join('\n'));
+if (flags.report !== undefined) save(flags.report, pageOf(results, tables, command));
 if (flags.sideBySide !== undefined) {
   const [fault = ''] = flags.faults;
   const { protocols, seed, clients, delay } = flags;
   const struck = { fault, nodes: Math.max(...flags.nodes), seed, clients, delay, replay: command };
   const runs = protocols.map((protocol) => recordFault({ protocol, ...struck }));
-  writeFileSync(flags.sideBySide, writeComparison(besideEachOther(runs, fault)));
+  save(flags.sideBySide, writeComparison(besideEachOther(runs, fault)));
 }
 
 const violated = violations(results);
 if (violated.length > 0) output.warn(violated.join('; '));
-process.exitCode = violated.length > 0 ? 1 : 0;
+if (violated.length > 0) process.exitCode = 1;
+
+/** A file that cannot be written fails the run, and the other files are still written. */
+function save(file: string, text: string): void {
+  try {
+    writeFileSync(file, text);
+  } catch (error) {
+    output.warn(`error: cannot write ${file}: ${(error as Error).message}`);
+    process.exitCode = 1;
+  }
+}

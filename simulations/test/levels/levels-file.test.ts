@@ -51,7 +51,7 @@ it('names a protocol, unless another one is chosen', () => {
 });
 
 it.each([
-  [':1: no JSON: PropertyNameExpected', '{"num_servers": 1,}'],
+  [':1: no JSON: remove the trailing comma before "}"', '{"num_servers": 1,}'],
   [': servers: there is no such field; there is num_servers, consistency_level', { ...right, servers: 3 }],
   [':2: num_servers: it is 0; it takes a whole number from 1 to 9', { ...right, num_servers: 0 }],
   [': protocol: there is no protocol "zab"; there is sequence-paxos, raft', { ...right, protocol: 'zab' }],

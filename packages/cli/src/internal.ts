@@ -1,0 +1,10 @@
+/// <reference types="node" preserve="true" />
+/**
+ * Input and output handling that the other commands of `kvorum` share with the client. It loads neither the client nor the prompt.
+ */
+export { expandHome } from './home-path.ts';
+export { explainLookalike } from './lookalikes.ts';
+export { explainAlteredArguments } from './process-arguments.ts';
+export { guardStandardOutput } from './standard-streams.ts';
+export type { TextLine } from './text-lines.ts';
+export { TextLines, UnsupportedEncoding } from './text-lines.ts';

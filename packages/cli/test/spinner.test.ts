@@ -1,0 +1,13 @@
+import { expect, test } from 'vitest';
+import { Output } from '../src/output.ts';
+import { withSpinner } from '../src/spinner.ts';
+import { Streams } from './terminal.ts';
+
+test('progress of work that ends before the spinner starts leaves nothing on the terminal', async () => {
+  const streams = new Streams();
+  const output = new Output(streams.output, Object.assign(streams.error, { isTTY: true }), {});
+  await withSpinner(output, 'verify ...', (tell) => Promise.resolve(tell('verify: 3 keys')));
+  output.notice('done');
+  await streams.seeError('done');
+  expect(streams.err).toBe('done\n');
+});

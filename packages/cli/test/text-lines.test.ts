@@ -1,0 +1,48 @@
+import fc from 'fast-check';
+import { expect, test } from 'vitest';
+import type { TextLine } from '../src/text-lines.ts';
+import { TextLines } from '../src/text-lines.ts';
+
+function read(bytes: Buffer, chunkBytes = bytes.length, lineLengthMax = 1000): TextLine[] {
+  const decoder = new TextLines(lineLengthMax);
+  const lines: TextLine[] = [];
+  for (let at = 0; at < bytes.length; at += chunkBytes)
+    lines.push(...decoder.push(bytes.subarray(at, at + chunkBytes)));
+  return [...lines, ...decoder.end()];
+}
+
+const encoders = [
+  (text: string) => Buffer.from(text),
+  (text: string) => Buffer.from(text, 'utf16le'),
+  (text: string) => Buffer.from(text, 'utf16le').swap16(),
+];
+
+test('every encoding, line ending and chunk size gives the same lines', () => {
+  // U+0A0D and U+0D0A have the bytes of line endings in UTF-16.
+  const body = fc.string({ unit: fc.constantFrom('a', 'ö', '🙂', '\u0a0d', '\u0d0a', '\r', '\n', '\r\n') });
+  const [encoder, mark] = [fc.constantFrom(...encoders), fc.constantFrom('', '\ufeff')];
+  fc.assert(
+    fc.property(body, encoder, mark, fc.integer({ min: 1, max: 9 }), (rest, encode, bom, chunkBytes) => {
+      const text = `# ${rest}.`;
+      const endings = text.match(/\r\n|\r|\n/g) ?? [];
+      expect(read(encode(bom + text), chunkBytes)).toEqual(
+        text.split(/\r\n|\r|\n/).map((line, index) => ({ text: line, afterBareCr: endings[index - 1] === '\r' })),
+      );
+    }),
+    { seed: 1, numRuns: 500 },
+  );
+});
+
+test.each([
+  ['Latin-1', Buffer.from('a\nö', 'latin1'), 'not UTF-8'],
+  ['a lone surrogate', Buffer.from('a\n\ud800b', 'utf16le'), 'not UTF-16LE'],
+  ['truncated UTF-16', Buffer.from('a\nbc', 'utf16le').subarray(0, -1), 'not UTF-16LE'],
+  ['a long line', Buffer.from('a\n123456789'), 'too-long'],
+])('%s spoils its own line only', (_what, bytes, fault) => {
+  expect(read(bytes, 3, 8).map((line) => line.fault)).toEqual([undefined, fault]);
+});
+
+test('input shorter than a byte order mark', () => {
+  expect(read(Buffer.alloc(0))).toEqual([]);
+  expect(read(Buffer.from('a\nb')).map((line) => line.text)).toEqual(['a', 'b']);
+});
