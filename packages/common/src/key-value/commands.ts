@@ -44,8 +44,15 @@ export interface PageEntry {
 
 /** The records of a group with their keys in order, as a query meets them. */
 export interface OrderedRecords extends Pick<Records, 'get'> {
-  /** Those of the range, the last one first if it is `reverse`. */
-  inOrder(range: KeyRange, reverse: boolean): Iterable<{ readonly key: Uint8Array } & Versioned>;
+  /**
+   * Those of the range, the last one first if it is `reverse`. An implementation that has skipped too many deleted keys may end early,
+   * after calling `onPause` with the {@link Page.next} from which to continue.
+   */
+  inOrder(
+    range: KeyRange,
+    reverse: boolean,
+    onPause?: (next: Uint8Array) => void,
+  ): Iterable<{ readonly key: Uint8Array } & Versioned>;
 }
 
 type NoFields = Readonly<Record<never, never>>;
@@ -122,7 +129,7 @@ export interface Page {
   readonly entries: readonly PageEntry[];
   /** How many keys it is about: also where only that was asked for. */
   readonly count: number;
-  /** Where the next page begins, or ends if it goes backwards; undefined: there is none. */
+  /** Where the next page begins, or ends if it goes backwards; undefined: there is none. Even an empty page may have a next one. */
   readonly next: Uint8Array | undefined;
 }
 
@@ -470,7 +477,8 @@ function pageOf(records: OrderedRecords, { key: start, end, reverse, detail, key
   let bytes = 0;
   let bytesRead = 0;
   let last = start;
-  for (const { key, version, value } of records.inOrder({ start, end }, reverse)) {
+  let pausedAt: Uint8Array | undefined;
+  for (const { key, version, value } of records.inOrder({ start, end }, reverse, (next) => (pausedAt = next))) {
     // The last key of this page is where one before it ends; the first one that is left is where one behind it begins.
     const isFull = count >= limit || bytes >= PAGE_BYTES_MAX || bytesRead >= PAGE_BYTES_READ_MAX;
     if (isFull) return { entries, count, next: reverse ? last : key };
@@ -481,7 +489,7 @@ function pageOf(records: OrderedRecords, { key: start, end, reverse, detail, key
     entries.push({ key, version, value: detail === 'values' ? value : undefined });
     bytes += key.length + (detail === 'values' ? value.length : 0);
   }
-  return { entries, count, next: undefined };
+  return { entries, count, next: pausedAt };
 }
 
 /** Bounds for decoding only: what is over the limits of keys and values is refused by name, not as a broken frame. */

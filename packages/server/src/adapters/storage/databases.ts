@@ -20,6 +20,7 @@ import { compareKey, decodeLogHead, encodeLogHead, readSealed, RecordSpan, seal,
 import { CommitQueue } from './commit-queue.ts';
 import type { DiskRoom } from './disk-room.ts';
 import { LsmTree } from './lsm-tree/lsm-tree.ts';
+import { RECLAIM_INTERVAL_MS, Reclaimer } from './lsm-tree/reclaimer.ts';
 import { allKeys } from './lsm-tree/sorted-table.ts';
 import { openFiles, viewFiles } from './storage-files.ts';
 
@@ -51,12 +52,11 @@ export interface OwnRecords {
 
 /** Rejects with CorruptRecord or UnknownFormat. */
 export async function openRecords(directory: string, options: DatabaseOptions): Promise<OwnRecords> {
-  const tree = await openTree(path.join(directory, 'records'), options, () => false);
-  const commits = new CommitQueue(tree, options.room, options.onFailure);
+  const { tree, commits, close } = await openDatabase(path.join(directory, 'records'), options, () => false);
   return {
     records: new TreeNodeRecords(tree, commits),
     registers: new TreeRegisterStorage(tree, commits),
-    close: () => commits.close(),
+    close,
   };
 }
 
@@ -70,17 +70,25 @@ export interface OwnState extends AppliedStateStorage {
 /** Rejects with CorruptRecord or UnknownFormat. */
 export async function openState(directory: string, options: DatabaseOptions): Promise<OwnState> {
   const generations: Generations = new Map();
-  const tree = await openTree(path.join(directory, 'state'), options, (record) =>
+  const database = await openDatabase(path.join(directory, 'state'), options, (record) =>
     isOfFormerGeneration(record, generations),
   );
-  return new TreeStateStorage(tree, new CommitQueue(tree, options.room, options.onFailure), generations);
+  return new TreeStateStorage(database, generations);
 }
 
-function openTree(
+/** A tree with its writer and its background work. */
+interface Database {
+  readonly tree: LsmTree;
+  readonly commits: CommitQueue;
+  readonly reclaimer: Reclaimer;
+  readonly close: () => Promise<void>;
+}
+
+async function openDatabase(
   directory: string,
-  { limits, onFailure, readOnly = false }: DatabaseOptions,
+  { limits, room, onFailure, readOnly = false }: DatabaseOptions,
   isObsolete: (record: RecordSpan) => boolean,
-): Promise<LsmTree> {
+): Promise<Database> {
   const options = {
     newId: () => randomInt(1, 2 ** 32),
     memoryBytesMax: limits.memoryTableBytes,
@@ -88,7 +96,18 @@ function openTree(
     isObsolete,
     onFailure,
   };
-  return readOnly ? LsmTree.view(viewFiles(directory), options) : LsmTree.open(openFiles(directory), options);
+  const tree = await (readOnly
+    ? LsmTree.view(viewFiles(directory), options)
+    : LsmTree.open(openFiles(directory), options));
+  const commits = new CommitQueue(tree, room, onFailure);
+  const reclaimer = new Reclaimer(tree);
+  const tick = (): void => void reclaimer.tick().catch(onFailure);
+  const timer = readOnly ? undefined : setInterval(tick, RECLAIM_INTERVAL_MS).unref();
+  const close = (): Promise<void> => {
+    clearInterval(timer);
+    return commits.close();
+  };
+  return { tree, commits, reclaimer, close };
 }
 
 // ---- node records and registers ----
@@ -209,6 +228,8 @@ interface Generation {
   readonly current: number;
   /** The one that was begun last, which may never have been finished. */
   readonly latest: number;
+  /** The latest one may still be finished. Not stored: a restart ends every install. */
+  readonly isInstalling?: boolean;
 }
 
 type Generations = Map<GroupId, Generation>;
@@ -218,9 +239,13 @@ const first: Generation = { current: 0, latest: 0 };
 class TreeStateStorage implements OwnState {
   readonly #tree: LsmTree;
   readonly #commits: CommitQueue;
+  readonly #reclaimer: Reclaimer;
   readonly #generations: Generations;
+  readonly close: () => Promise<void>;
 
-  constructor(tree: LsmTree, commits: CommitQueue, generations: Generations) {
+  constructor({ tree, commits, reclaimer, close }: Database, generations: Generations) {
+    this.close = close;
+    this.#reclaimer = reclaimer;
     this.#tree = tree;
     this.#commits = commits;
     this.#generations = generations;
@@ -251,8 +276,8 @@ class TreeStateStorage implements OwnState {
     const end = range.end && dataKey(group, this.#generation(group).current, range.end);
     const snapshot = this.#tree.snapshot({ start, end: end ?? keysWith(prefix).end }, reverse);
     return {
-      next: (maxBytes) =>
-        snapshot.next(maxBytes).map(({ key, value }) => ({ key: key.subarray(prefix.length), value })),
+      next: (maxBytes, budget) =>
+        snapshot.next(maxBytes, budget).map(({ key, value }) => ({ key: key.subarray(prefix.length), value })),
       close: () => snapshot.close(),
     };
   }
@@ -269,26 +294,33 @@ class TreeStateStorage implements OwnState {
     const generation = latest + 1;
     const prefix = dataKey(group, generation, empty);
     const mark = (next: Generation): StateRecord => ({ key: generationKey(group), value: encodeGeneration(next) });
+    const begun = { current, latest: generation, isInstalling: true };
+    let phase: 'open' | 'finishing' | 'aborted' = 'open';
+    // Compaction drops the records of an aborted install, so from then on it writes nothing and never takes effect.
     return {
       add: (records, done) => {
-        const begun = { current, latest: generation };
+        if (phase === 'aborted') return this.#commits.add([], done);
         this.#generations.set(group, begun);
         const own = records.map(({ key, value }) => ({ key: new Writer().raw(prefix).raw(key).finish(), value }));
         this.#commits.add([mark(begun), ...own], done);
       },
       finish: (done) => {
+        if (phase === 'aborted') return this.#commits.add([], done);
+        phase = 'finishing';
         const finished = { current: generation, latest: generation };
         this.#commits.add([mark(finished)], () => {
           this.#generations.set(group, finished);
+          this.#reclaimer.onObsolete();
           done();
         });
       },
-      abort: () => undefined,
+      abort: () => {
+        if (phase !== 'open') return;
+        phase = 'aborted';
+        if (this.#generation(group) === begun) this.#generations.set(group, { ...begun, isInstalling: false });
+        this.#reclaimer.onObsolete();
+      },
     };
-  }
-
-  close(): Promise<void> {
-    return this.#commits.close();
   }
 
   #generation(group: GroupId): Generation {
@@ -301,9 +333,9 @@ const empty = new Uint8Array();
 function isOfFormerGeneration({ bytes, start }: RecordSpan, generations: Generations): boolean {
   if (bytes[start] !== DATA) return false;
   const reader = new Reader(bytes, start + 1);
-  const { current, latest } = generations.get(reader.uint()) ?? first;
+  const { current, latest, isInstalling = false } = generations.get(reader.uint()) ?? first;
   const generation = reader.uint();
-  return generation !== current && generation !== latest;
+  return generation !== current && !(isInstalling && generation === latest);
 }
 
 function generationKey(group: GroupId): Uint8Array {

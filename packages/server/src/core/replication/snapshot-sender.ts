@@ -8,7 +8,8 @@ import type { Counter, GroupId, Metrics, NodeId, Settings } from '@kvorum/common
 import { crc32, fnv1a } from '@kvorum/common';
 import type { PeerMessage, PeerMessageOf } from '../peer-protocol.ts';
 import { SNAPSHOT_WINDOW } from '../peer-protocol.ts';
-import { isInstalledRecord } from '../state/group-state.ts';
+import { installedRecord, isInstalledRecord } from '../state/group-state.ts';
+import { SkipBudget } from '../storage/skip-budget.ts';
 import type { AppliedStateStorage, StateRecord, StateSnapshot } from '../storage/storage-ports.ts';
 import type { AppliedState } from './replication-protocol.ts';
 
@@ -108,9 +109,13 @@ export class SnapshotSender {
   /** Throws CorruptRecord: what is damaged is not handed on. */
   #readPart(sending: Sending): void {
     const { group, transfer, index, proof, applied, view, parts } = sending;
-    const read = view.next(this.#settings.limits.snapshotChunkBytes);
-    for (const record of read) applied.checkSnapshotRecord(record);
-    const records = read.filter((record) => !isInstalledRecord(record));
+    const read = view.next(this.#settings.limits.snapshotChunkBytes, new SkipBudget());
+    const live = read.filter(({ value }) => value !== undefined);
+    for (const record of live) applied.checkSnapshotRecord(record);
+    // An empty part ends the transfer, and silence times it out. So a stretch of tombstones is answered with the installed record:
+    // the receiver writes that itself in the end, and no key is lower, so a transfer that resumes behind it misses nothing.
+    const isAllDeleted = live.length === 0 && read.length > 0;
+    const records = isAllDeleted ? [installedRecord(proof)] : live.filter((record) => !isInstalledRecord(record));
     // It would be taken for the last one.
     if (records.length === 0 && read.length > 0) return;
     const checksum = checksumAfter(parts.at(-1)?.checksum ?? 0, records);

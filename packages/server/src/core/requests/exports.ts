@@ -13,6 +13,7 @@ import type { Waiter } from '../replication/group-replica.ts';
 import type { AppliedState } from '../replication/replication-protocol.ts';
 import { storedApplied } from '../state/group-state.ts';
 import { MACHINE_RECORD } from '../state/state-machine.ts';
+import { SkipBudget } from '../storage/skip-budget.ts';
 import type { AppliedStateStorage, StateRecord, StateSnapshot } from '../storage/storage-ports.ts';
 import type { Responder } from './gateway.ts';
 
@@ -107,7 +108,7 @@ export class Exports {
     this.#push(one);
   }
 
-  /** A page a turn, so that others have theirs. */
+  /** A page a turn, so that others have theirs. A turn that finds only tombstones sends an empty page, which keeps the client waiting. */
   #push(one: Export): void {
     const { responder, view, served } = one;
     if (!this.#open.has(one)) return;
@@ -117,14 +118,15 @@ export class Exports {
     }
     if (responder.credit === 0) return;
     one.idleRounds = 0;
-    if (one.records.length === 0) one.records = view.next(this.#settings.limits.exportPageBytes);
-    const entries = one.records.slice(0, PAGE_KEYS_MAX).map(one.entryOf);
-    one.records = one.records.slice(PAGE_KEYS_MAX);
-    if (entries.length === 0) {
+    if (one.records.length === 0) one.records = view.next(this.#settings.limits.exportPageBytes, new SkipBudget());
+    if (one.records.length === 0) {
       this.#end(one);
       responder.reply({ type: 'revision', served });
       return;
     }
+    const live = one.records.filter(({ value }) => value !== undefined);
+    const entries = live.slice(0, PAGE_KEYS_MAX).map(one.entryOf);
+    one.records = live.slice(PAGE_KEYS_MAX);
     responder.push({ type: 'page', entries, count: entries.length, next: undefined, served });
     this.#clock.defer(() => this.#push(one));
   }

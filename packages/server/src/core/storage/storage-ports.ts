@@ -57,8 +57,13 @@ export interface StateMutation {
 
 /** A consistent view of records of one group, unaffected by later commits. */
 export interface StateSnapshot {
-  /** The next records in their order, about `maxBytes` of them, one at least; empty at the end. */
-  next(maxBytes: number): readonly StateRecord[];
+  /**
+   * The next records in their order, about `maxBytes` of them, one at least; empty at the end.
+   *
+   * A budget bounds the work of a storage that keeps tombstones and old values. It then returns its tombstones too, as records without a
+   * value, charges the budget for each old value that it skips, and ends the part when the budget is spent. Other storages ignore it.
+   */
+  next(maxBytes: number, budget?: { readonly isSpent: boolean; charge(bytes: number): void }): readonly StateRecord[];
   close(): void;
 }
 
@@ -72,7 +77,7 @@ export interface StateInstall {
 /** Records of each group in byte order of their keys. */
 export interface AppliedStateStorage {
   get(group: GroupId, key: Uint8Array): Uint8Array | undefined;
-  /** Of all records, or of those in a range, backwards too: it costs what it gives, whatever else the group has. */
+  /** Of all records, or of those in a range, backwards too: records outside the range cost nothing. */
   snapshot(group: GroupId, range?: KeyRange, reverse?: boolean): StateSnapshot;
   install(group: GroupId): StateInstall;
   /** `done` is called once everything is on disk. Reads see the batch then, not before. */

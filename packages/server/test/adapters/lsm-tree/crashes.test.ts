@@ -49,6 +49,8 @@ async function live(seed: number, lie?: Lie): Promise<void> {
         const records = someRecords(noise, `${life}.${number}`);
         const next = withRecords(model, records);
         possible = [model, next];
+        // A full compaction runs beside the commits.
+        if (noise.below(20) === 0) void tree.compact().catch(options.onFailure);
         // In order, each key once, as a state is written.
         const isInOrder = noise.below(2) === 0;
         const commit = isInOrder ? tree.commitInOrder(blockOf(records).inOrder(allKeys, false)) : tree.commit(records);

@@ -6,12 +6,17 @@
 import type { KeyRange } from '@kvorum/common';
 import { Writer } from '@kvorum/common';
 import type { StateRecord } from '../../../core/index.ts';
-import { compareKey, RecordSpan, spansOf } from '../../../core/index.ts';
+import { compareKey, countBefore, RecordSpan, spansOf } from '../../../core/index.ts';
 import type { Found, SortedTable } from './sorted-table.ts';
 import { REMOVED } from './sorted-table.ts';
 
 const HEAD_BYTES = 2;
 const REMOVED_BIT = 0x8000;
+
+/** The space that a record takes in a block, with its head and its offset. */
+export function storedBytes({ start, end }: RecordSpan): number {
+  return HEAD_BYTES + end - start + 4;
+}
 
 /** Writes a block behind what the writer has already. */
 export class BlockWriter {
@@ -57,6 +62,15 @@ export class Block implements SortedTable {
     this.bytes = bytes;
     this.length = u32At(bytes, bytes.length - 4);
     this.#startsAt = bytes.length - 4 * (this.length + 1);
+  }
+
+  get recordBytes(): number {
+    return this.bytes.length - 4;
+  }
+
+  recordAt(fraction: number): RecordSpan {
+    const offset = fraction * this.#startsAt;
+    return this.show(countBefore(this.length, (place) => this.#startOf(place) <= offset) - 1, new RecordSpan());
   }
 
   /** How many records have a lower key. */

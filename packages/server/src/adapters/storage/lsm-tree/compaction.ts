@@ -10,6 +10,8 @@ import { compareRecords } from './sorted-table.ts';
 const WIDTH_MIN = 14;
 /** So many records or blocks are looked at before other work has its turn, though nothing is to be written. */
 const STEPS_PER_TURN = 1000;
+/** The same for the bytes that are read: a step may skip large values in every table. */
+const BYTES_PER_TURN = 1024 * 1024;
 
 /**
  * Says how many tables are to become one, the newest first; 0: none. They are the newest ones, if there are several of about the same size; each
@@ -31,6 +33,7 @@ export function tablesToMerge(sizes: readonly number[]): number {
 /** A table that is read from its beginning to its end. */
 class Source {
   readonly #table: DiskTable;
+  readonly #onRead: (bytes: number) => void;
   readonly #span = new RecordSpan();
   /** Each block is read over the one before. */
   #memory = new Uint8Array();
@@ -41,8 +44,9 @@ class Source {
   /** The next one. */
   record: RecordSpan | undefined;
 
-  constructor(table: DiskTable) {
+  constructor(table: DiskTable, onRead: (bytes: number) => void) {
     this.#table = table;
+    this.#onRead = onRead;
     this.nextBlock();
   }
 
@@ -52,6 +56,7 @@ class Source {
 
   nextBlock(): void {
     this.block = this.#table.blockAt(this.#next, (length) => {
+      this.#onRead(length);
       if (length > this.#memory.length) this.#memory = new Uint8Array(length);
       return this.#memory.subarray(0, length);
     });
@@ -73,21 +78,26 @@ export async function mergeTables(
   writer: TableWriter,
   isNeeded: (record: RecordSpan) => boolean,
 ): Promise<void> {
-  const sources = tables.map((table) => new Source(table));
-  for (let step = 1; ; step += 1) {
+  const turn = { steps: 0, bytes: 0 };
+  const sources = tables.map((table) => new Source(table, (bytes) => (turn.bytes += bytes)));
+  for (;;) {
     const first = firstOf(sources);
     if (first?.record === undefined) return;
     const { record, block } = first;
     const isWhole = first.isAtBlock && block !== undefined && isApart(first, sources) && writer.canTake(block);
-    if (isWhole && isNeeded(record)) {
+    if (isWhole && isNeeded(record) && isNeeded(lastOf(block))) {
       writer.addBlock(block);
       first.nextBlock();
     } else {
       if (isNeeded(record)) writer.add(record);
       first.nextRecord();
     }
-    if (writer.hasPart) await writer.writePart();
-    else if (step % STEPS_PER_TURN === 0) await setImmediate();
+    turn.steps += 1;
+    if (writer.hasPart || turn.steps >= STEPS_PER_TURN || turn.bytes >= BYTES_PER_TURN) {
+      await (writer.hasPart ? writer.writePart() : setImmediate());
+      turn.steps = 0;
+      turn.bytes = 0;
+    }
   }
 }
 
@@ -103,11 +113,14 @@ function firstOf(sources: readonly Source[]): Source | undefined {
   return first;
 }
 
+function lastOf({ block }: IndexedBlock): RecordSpan {
+  return block.show(block.length - 1, new RecordSpan());
+}
+
 /** Whether no other table has anything among the records of its block, and all of them have values. */
 function isApart(source: Source, sources: readonly Source[]): boolean {
   if (source.block === undefined || source.block.hasRemoved) return false;
-  const { block } = source.block;
-  const last = block.show(block.length - 1, new RecordSpan());
+  const last = lastOf(source.block);
   return sources.every(
     ({ record }) => record === undefined || record === source.record || compareRecords(last, record) < 0,
   );

@@ -6,7 +6,7 @@
 import { crc32 } from 'node:zlib';
 import type { KeyRange } from '@kvorum/common';
 import { copyBytes, fnv1a, Writer } from '@kvorum/common';
-import { CorruptRecord, RecordSpan } from '../../../core/index.ts';
+import { CorruptRecord, countBefore, RecordSpan } from '../../../core/index.ts';
 import { asNoRoom } from '../disk-room.ts';
 import type { FreshFile, StorageFiles, StorageView } from '../storage-files.ts';
 import { numberedName, writeAll } from '../storage-files.ts';
@@ -68,8 +68,15 @@ export class DiskTable implements SortedTable {
     this.#cache = cache;
   }
 
-  get bytes(): number {
+  get recordBytes(): number {
     return this.summary.indexAt;
+  }
+
+  recordAt(fraction: number): RecordSpan {
+    const position = fraction * this.recordBytes;
+    const place = countBefore(this.#readIndex().length, (each) => this.#positionOf(each) <= position) - 1;
+    const block = this.#read(place);
+    return block.recordAt((position - this.#positionOf(place)) / block.bytes.length);
   }
 
   /** For as long as somebody reads it, though it may not be needed any more. */
@@ -131,8 +138,16 @@ export class DiskTable implements SortedTable {
     const index = this.#readIndex();
     const at = index.valueStart(place);
     const { bytes } = index;
-    const position = ((bytes[at] as number) * 256 + (bytes[at + 1] as number)) * 2 ** 32 + u32At(bytes, at + 2);
-    return this.#readChecked(position, memoryFor(u32At(bytes, at + LENGTH_AT)), u32At(bytes, at + CHECKSUM_AT));
+    const into = memoryFor(u32At(bytes, at + LENGTH_AT));
+    return this.#readChecked(this.#positionOf(place), into, u32At(bytes, at + CHECKSUM_AT));
+  }
+
+  /** Where the block begins in the file. */
+  #positionOf(place: number): number {
+    const index = this.#readIndex();
+    const at = index.valueStart(place);
+    const { bytes } = index;
+    return ((bytes[at] as number) * 256 + (bytes[at + 1] as number)) * 2 ** 32 + u32At(bytes, at + 2);
   }
 
   #readChecked(position: number, into: Uint8Array, checksum: number): Block {

@@ -16,7 +16,10 @@ import { BlockCache } from './block-cache.ts';
 import { mergeTables, tablesToMerge } from './compaction.ts';
 import type { TableSummary } from './disk-table.ts';
 import { DiskTable, tableName, TableWriter } from './disk-table.ts';
+import type { Garbage } from './garbage.ts';
+import { bytesOf, estimateGarbage } from './garbage.ts';
 import { Journal, journalsIn, readJournal } from './journal.ts';
+import { Serial } from './serial.ts';
 import type { SortedTable } from './sorted-table.ts';
 import { allKeys, merged, REMOVED } from './sorted-table.ts';
 
@@ -57,8 +60,12 @@ export class LsmTree {
   #journal: Journal | undefined;
   /** Of the next file. */
   #nextNumber: number;
-  /** Settles when the journal can be written to. */
-  #journalTurn: Promise<void> = Promise.resolve();
+  /** Everything that replaces `#recent`: commits, and the flush before a full compaction. */
+  readonly #commits = new Serial();
+  readonly #journalWrites = new Serial();
+  /** Set once a write of the journal has failed. */
+  #journalFailure: Error | undefined;
+  #committedBytes = 0;
   /** Settles when tables are merged. */
   #merging: Promise<void> | undefined;
   #isClosed = false;
@@ -98,6 +105,16 @@ export class LsmTree {
     return new LsmTree(files, options, 1);
   }
 
+  /** The space that all records take, garbage included. */
+  get bytes(): number {
+    return bytesOf(this.#all);
+  }
+
+  /** About how much was committed since the tree was opened. */
+  get committedBytes(): number {
+    return this.#committedBytes;
+  }
+
   /** Throws CorruptRecord. */
   get(key: Uint8Array): Uint8Array | undefined {
     for (const table of this.#all) {
@@ -110,21 +127,25 @@ export class LsmTree {
   /** Whatever is written meanwhile, it has what there is now. */
   snapshot(range: KeyRange, reverse: boolean): StateSnapshot {
     const tables = this.#tables;
+    let budget: Parameters<StateSnapshot['next']>[1];
     const records = merged(
       this.#all.map((table) => table.inOrder(range, reverse)),
       reverse,
+      ({ start, end }) => budget?.charge(end - start),
     );
     for (const table of tables) table.retain();
     return {
-      next: (maxBytes) => {
+      next: (maxBytes, ofPart) => {
+        budget = ofPart;
         const part: StateRecord[] = [];
         for (let bytes = 0; bytes < maxBytes;) {
           const next = records.next();
           if (next.done === true) break;
           const { key, value } = next.value;
-          if (value === undefined) continue;
+          if (value === undefined && budget === undefined) continue;
           part.push({ key, value });
-          bytes += key.length + value.length;
+          bytes += key.length + (value?.length ?? 0);
+          if (budget?.isSpent === true) break;
         }
         return part;
       },
@@ -137,11 +158,15 @@ export class LsmTree {
   /** One at a time. All of it is on disk when it returns. Rejects with NoRoom when nothing was done and it can be asked for again. */
   async commit(records: readonly StateRecord[]): Promise<void> {
     // For whoever wants to know that those before it are done.
-    if (records.length > 0) await this.#commit(blockOf(records));
+    if (records.length > 0) await this.#commits.run(() => this.#commit(blockOf(records)));
   }
 
   /** The same for records in the order of their keys, each once, which are gone through while they are written. */
-  async commitInOrder(records: Iterable<RecordSpan>): Promise<void> {
+  commitInOrder(records: Iterable<RecordSpan>): Promise<void> {
+    return this.#commits.run(() => this.#commitInOrder(records));
+  }
+
+  async #commitInOrder(records: Iterable<RecordSpan>): Promise<void> {
     const journalBytesMax = this.#options.memoryBytesMax * JOURNAL_PART_MAX;
     const all = records[Symbol.iterator]();
     const first = blockInOrder(beginningOf(all, journalBytesMax));
@@ -160,16 +185,39 @@ export class LsmTree {
       return;
     }
     const recent = joined(all);
-    await this.#inTurn(async () => {
+    this.#committedBytes += block.recordBytes;
+    await this.#writeJournal(async () => {
       if ((await this.#journal?.append(block)) === true) this.#hold(recent, this.#tables);
       else await this.#beginJournal(recent, this.#tables);
     });
   }
 
+  /** Rejects with CorruptRecord. */
+  async estimateGarbage(): Promise<Garbage> {
+    const tables = this.#tables;
+    for (const table of tables) table.retain();
+    try {
+      return await estimateGarbage(this.#all, this.#options.isObsolete);
+    } finally {
+      for (const table of tables) table.release();
+    }
+  }
+
+  /** Rewrites everything committed so far as one table without garbage. Reads and commits go on meanwhile. May reject with NoRoom. */
+  async compact(): Promise<void> {
+    // A few tombstones in memory can shadow most of the tables.
+    await this.#commits.run(async () => {
+      if (!this.#isClosed && bytesOf(this.#recent) > 0) await this.#moveToDisk(this.#recent.map(recordsOf));
+    });
+    while (this.#merging !== undefined) await this.#merging;
+    if (!this.#isClosed && this.#tables.length > 0) await this.#startMerge(this.#tables);
+  }
+
   async close(): Promise<void> {
     this.#isClosed = true;
+    await this.#commits.drained();
     await this.#merging;
-    await this.#journalTurn;
+    await this.#journalWrites.drained();
     await this.#journal?.close();
     for (const table of this.#tables) table.release();
   }
@@ -184,6 +232,7 @@ export class LsmTree {
       }
     });
     await this.#take(table, () => this.#beginJournal([], [table, ...this.#tables]));
+    this.#committedBytes += table.recordBytes;
     this.#mergeTables();
   }
 
@@ -203,19 +252,24 @@ export class LsmTree {
 
   #mergeTables(): void {
     if (this.#merging !== undefined || this.#isClosed) return;
-    const count = tablesToMerge(this.#tables.map(({ bytes }) => bytes));
+    const count = tablesToMerge(this.#tables.map(({ recordBytes }) => recordBytes));
     if (count === 0) return;
-    this.#merging = this.#merge(this.#tables.slice(0, count)).then(
-      () => {
-        this.#merging = undefined;
-        this.#mergeTables();
-      },
-      (error: unknown) => {
-        this.#merging = undefined;
-        // Where there is no room for it, the next table makes another attempt.
-        if (!(error instanceof Closed || error instanceof NoRoom)) this.#options.onFailure(error as Error);
-      },
+    this.#startMerge(this.#tables.slice(0, count)).catch((error: unknown) => {
+      // Where there is no room for it, the next table makes another attempt.
+      if (!(error instanceof NoRoom)) this.#options.onFailure(error as Error);
+    });
+  }
+
+  /** Only while no other merge runs. Closing the tree aborts it without an error. */
+  async #startMerge(tables: readonly DiskTable[]): Promise<void> {
+    const merge = this.#merge(tables).finally(() => (this.#merging = undefined));
+    this.#merging = merge.then(
+      () => this.#mergeTables(),
+      () => undefined,
     );
+    await merge.catch((error: unknown) => {
+      if (!(error instanceof Closed)) throw error;
+    });
   }
 
   async #merge(tables: readonly DiskTable[]): Promise<void> {
@@ -265,7 +319,7 @@ export class LsmTree {
   /** Of a new table for which there is no room in the journal nothing stays. */
   async #take(table: DiskTable, begin: () => Promise<unknown>): Promise<void> {
     try {
-      await this.#inTurn(begin);
+      await this.#writeJournal(begin);
     } catch (error) {
       if (error instanceof NoRoom) {
         table.release();
@@ -275,11 +329,17 @@ export class LsmTree {
     }
   }
 
-  async #inTurn(write: () => Promise<unknown>): Promise<void> {
-    const before = this.#journalTurn;
-    const own = before.then(write).then(() => undefined);
-    this.#journalTurn = own.catch(() => undefined);
-    await own;
+  /** After a failure nobody knows which journal the next start will read, so every later write fails too. */
+  #writeJournal(write: () => Promise<unknown>): Promise<void> {
+    return this.#journalWrites.run(async () => {
+      if (this.#journalFailure !== undefined) throw this.#journalFailure;
+      try {
+        await write();
+      } catch (error) {
+        if (!(error instanceof NoRoom)) this.#journalFailure = error as Error;
+        throw error;
+      }
+    });
   }
 }
 

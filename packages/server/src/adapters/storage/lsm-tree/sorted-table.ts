@@ -12,6 +12,10 @@ export const REMOVED = Symbol('removed');
 export type Found = Uint8Array | typeof REMOVED | undefined;
 
 export interface SortedTable {
+  /** The space that its records take; 0 if it has none. */
+  readonly recordBytes: number;
+  /** The record at this fraction of that space, from 0 up to but excluding 1. */
+  recordAt(fraction: number): RecordSpan;
   find(key: Uint8Array): Found;
   /** Those whose keys are in the range, removed ones too; `reverse`: the last one first. */
   inOrder(range: KeyRange, reverse: boolean): Iterable<RecordSpan>;
@@ -22,8 +26,15 @@ export function compareRecords(one: RecordSpan, other: RecordSpan): number {
   return compareKey(one.bytes, other.bytes, other.start, other.valueStart, one.start, one.valueStart);
 }
 
-/** All records in one order; of those with the same key that of the first source that has it. Each source moves a span of its own. */
-export function* merged(sources: readonly Iterable<RecordSpan>[], reverse: boolean): Generator<RecordSpan, void, void> {
+/**
+ * All records in one order; of those with the same key that of the first source that has it, after `onShadowed` was called with the others.
+ * Each source moves a span of its own.
+ */
+export function* merged(
+  sources: readonly Iterable<RecordSpan>[],
+  reverse: boolean,
+  onShadowed?: (record: RecordSpan) => void,
+): Generator<RecordSpan, void, void> {
   const [only, ...others] = sources;
   if (only !== undefined && others.length === 0) {
     yield* only;
@@ -44,6 +55,7 @@ export function* merged(sources: readonly Iterable<RecordSpan>[], reverse: boole
         from = place;
       } else if (order === 0) {
         // An earlier source has a later record of it.
+        onShadowed?.(head.value);
         heads[place] = (iterators[place] as Iterator<RecordSpan>).next();
       }
     }

@@ -20,10 +20,12 @@ import type {
 } from '@kvorum/common';
 import { answerQuery, applyCommand, bytesToMapKey, mapKeyToBytes } from '@kvorum/common';
 import type { Flush } from '../../storage/record-span.ts';
+import { SkipBudget } from '../../storage/skip-budget.ts';
 import type { AppliedStateStorage, StateRecord } from '../../storage/storage-ports.ts';
 import { CorruptRecord } from '../../storage/storage-ports.ts';
 import type { StateMachine } from '../state-machine.ts';
 import { MACHINE_RECORD } from '../state-machine.ts';
+import { EmptyRanges, keyAfter } from './empty-ranges.ts';
 import { decodeKeyRecord } from './key-record.ts';
 import type { Change } from './overlay.ts';
 import { Overlay } from './overlay.ts';
@@ -33,6 +35,8 @@ import type { RecordCache } from './record-cache.ts';
 const READ_BYTES = 16 * 1024;
 /** What a change counts besides its key and value. */
 const CHANGE_BYTES = 32;
+/** A scan that begins with so many tombstones remembers their range as empty. */
+const EMPTY_RANGE_TOMBSTONES_MIN = 16;
 
 export class KeyValueMachine implements StateMachine, Records {
   readonly #group: GroupId;
@@ -41,6 +45,7 @@ export class KeyValueMachine implements StateMachine, Records {
   /** What the flush under way writes; reads still need it. */
   #flushing: Overlay | undefined;
   #overlayBytes = 0;
+  #emptyRanges = new EmptyRanges();
   readonly #cache: RecordCache;
   /** Its name there; undefined until a query reads the storage. */
   #owner: number | undefined;
@@ -50,7 +55,7 @@ export class KeyValueMachine implements StateMachine, Records {
       const change = this.#changeOf(key);
       return change === undefined ? this.#cached(key) : change.found;
     },
-    inOrder: (range, reverse) => this.#inOrder(range, reverse),
+    inOrder: (range, reverse, onPause) => this.#scan(range, reverse, onPause),
   };
 
   constructor(group: GroupId, storage: Pick<AppliedStateStorage, 'get' | 'snapshot'>, cache: RecordCache) {
@@ -64,6 +69,7 @@ export class KeyValueMachine implements StateMachine, Records {
     // It reads nothing, and ends with its value: that stays where it is.
     const { bytes, keyStart, keyEnd, valueBytes, end } = command;
     this.#overlay.append(bytes, keyStart, keyEnd, version, bytes, end - valueBytes, end);
+    this.#emptyRanges.onWrite(bytes, keyStart, keyEnd);
     this.#overlayBytes += keyEnd - keyStart + valueBytes + CHANGE_BYTES;
     return { type: 'written', version };
   }
@@ -99,23 +105,58 @@ export class KeyValueMachine implements StateMachine, Records {
     return record && decodeKeyRecord(record);
   }
 
-  *#inOrder(range: KeyRange, reverse: boolean): Iterable<{ readonly key: Uint8Array } & Versioned> {
+  /** The live keys of the range, until the budget for tombstones and shadowed values is spent. */
+  *#scan(
+    asked: KeyRange,
+    reverse: boolean,
+    onPause?: (next: Uint8Array) => void,
+  ): Iterable<{ readonly key: Uint8Array } & Versioned> {
+    const range = this.#emptyRanges.narrow(asked, reverse);
+    if (range === undefined) return;
+    const budget = new SkipBudget();
+    let hasFound = false;
+    let tombstones = 0;
+    for (const [name, found] of this.#inOrder(range, reverse, budget)) {
+      const key = mapKeyToBytes(name);
+      if (found === undefined) {
+        budget.charge(key.length);
+        tombstones += 1;
+      } else {
+        if (!hasFound && tombstones >= EMPTY_RANGE_TOMBSTONES_MIN)
+          this.#emptyRanges.add(upTo(range, reverse ? keyAfter(key) : key, reverse), reverse);
+        hasFound = true;
+        yield { key, version: found.version, value: found.value };
+      }
+      if (budget.isSpent && onPause !== undefined) {
+        const next = reverse ? key : keyAfter(key);
+        if (!hasFound) this.#emptyRanges.add(upTo(range, next, reverse), reverse);
+        onPause(next);
+        return;
+      }
+    }
+    if (!hasFound && tombstones >= EMPTY_RANGE_TOMBSTONES_MIN) this.#emptyRanges.add(range, reverse);
+  }
+
+  /** The latest record of each key in the range, tombstones included. Charges the budget for the older ones. */
+  #inOrder(range: KeyRange, reverse: boolean, budget: SkipBudget): Iterable<Change> {
     const { start, end } = range;
     // What was applied last takes the place of what is being flushed, and that of what is stored.
     const flushing = this.#flushing?.inOrder(start, end, reverse) ?? [];
-    const changes = merged(this.#overlay.inOrder(start, end, reverse), flushing, reverse);
-    for (const [name, found] of merged(changes, this.#storedIn(range, reverse), reverse)) {
-      if (found !== undefined) yield { key: mapKeyToBytes(name), version: found.version, value: found.value };
-    }
+    const changes = merged(this.#overlay.inOrder(start, end, reverse), flushing, reverse, budget);
+    return merged(changes, this.#storedIn(range, reverse, budget), reverse, budget);
   }
 
-  *#storedIn({ start, end }: KeyRange, reverse: boolean): Iterable<Change> {
+  *#storedIn({ start, end }: KeyRange, reverse: boolean, budget: SkipBudget): Iterable<Change> {
     const range = { start: recordKey(start), end: end === undefined ? behindAllKeys : recordKey(end) };
     const snapshot = this.#storage.snapshot(this.#group, range, reverse);
     try {
-      for (let part = snapshot.next(READ_BYTES); part.length > 0; part = snapshot.next(READ_BYTES)) {
-        for (const { key, value } of part)
-          if (value !== undefined) yield [bytesToMapKey(key.subarray(1)), decodeKeyRecord(value)];
+      for (;;) {
+        const ofPart = new SkipBudget(READ_BYTES);
+        const part = snapshot.next(READ_BYTES, ofPart);
+        if (part.length === 0) return;
+        for (const { key, value } of part) yield [bytesToMapKey(key.subarray(1)), value && decodeKeyRecord(value)];
+        // Only now: a page that ended before the part was used would leave the next page to read it again.
+        budget.absorb(ofPart);
       }
     } finally {
       snapshot.close();
@@ -124,6 +165,7 @@ export class KeyValueMachine implements StateMachine, Records {
 
   set(key: Uint8Array, version: Version, value: Uint8Array): void {
     this.#overlay.set(key, { version, value });
+    this.#emptyRanges.onWrite(key, 0, key.length);
     this.#overlayBytes += key.length + value.length + CHANGE_BYTES;
   }
 
@@ -152,23 +194,35 @@ export class KeyValueMachine implements StateMachine, Records {
 
   restore(): void {
     this.#owner = undefined;
+    this.#emptyRanges = new EmptyRanges();
     this.#overlay = new Overlay();
     this.#flushing = undefined;
     this.#overlayBytes = 0;
   }
 }
 
-/** Both in one order; where both have a name, the later one counts. */
-function* merged(later: Iterable<Change>, earlier: Iterable<Change>, reverse: boolean): Iterable<Change> {
+/** The part of the range that a scan in this direction has passed when it reaches the bound. */
+function upTo({ start, end }: KeyRange, bound: Uint8Array, reverse: boolean): KeyRange {
+  return reverse ? { start: bound, end } : { start, end: bound };
+}
+
+/** Both in one order; where both have a name, the later one counts and the budget is charged for the other. */
+function* merged(
+  later: Iterable<Change>,
+  earlier: Iterable<Change>,
+  reverse: boolean,
+  budget: SkipBudget,
+): Iterable<Change> {
   const others = later[Symbol.iterator]();
   let other = others.next();
   for (const change of earlier) {
-    const [name] = change;
+    const [name, found] = change;
     while (other.done !== true && (reverse ? other.value[0] > name : other.value[0] < name)) {
       yield other.value;
       other = others.next();
     }
     if (other.done !== true && other.value[0] === name) {
+      budget.charge(name.length + (found?.value.length ?? 0));
       yield other.value;
       other = others.next();
     } else yield change;

@@ -50,7 +50,7 @@ export class Overlay {
   #slots = new Int32Array(SLOTS_MIN);
   #seed = 0;
   /** The first changes, in the order of their keys. */
-  #inOrder: readonly number[] = [];
+  readonly #inOrder: number[] = [];
 
   /** What the key has now; undefined: it was not changed. */
   get(key: Uint8Array): { readonly found: Versioned | undefined } | undefined {
@@ -218,24 +218,24 @@ export class Overlay {
 
   #order(): readonly number[] {
     this.#index();
-    const before = this.#inOrder;
-    if (before.length === this.#count) return before;
+    const order = this.#inOrder;
+    if (order.length === this.#count) return order;
     const { memory } = this.#keys;
     const startOf = (change: number): number => this.#of(change, KEY_START);
     const endOf = (change: number): number => this.#of(change, KEY_END);
     const compare = (a: number, b: number): number =>
       compareKey(memory, memory, startOf(b), endOf(b), startOf(a), endOf(a));
-    const order: number[] = [];
-    let next = 0;
-    for (const change of this.#nearlyInOrder(before.length).sort(compare)) {
-      const from = next;
-      const to =
-        from + countBefore(before.length - from, (place) => compare(before[from + place] as number, change) < 0);
-      for (; next < to; next += 1) order.push(before[next] as number);
-      order.push(change);
+    let unmoved = order.length;
+    const added = this.#nearlyInOrder(unmoved).sort(compare);
+    for (const change of added) order.push(change);
+    // Merges in place from the back, so that keys added in ascending order move no others.
+    for (let left = added.length; left > 0; left -= 1) {
+      const change = added[left - 1] as number;
+      const place = countBefore(unmoved, (each) => compare(order[each] as number, change) < 0);
+      for (; unmoved > place; unmoved -= 1) order[unmoved - 1 + left] = order[unmoved - 1] as number;
+      order[place + left - 1] = change;
     }
-    this.#inOrder = order.concat(before.slice(next));
-    return this.#inOrder;
+    return order;
   }
 
   /**

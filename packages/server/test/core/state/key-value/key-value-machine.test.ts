@@ -144,6 +144,20 @@ describe('commands', () => {
     expect([machine.get('k'), machine.get('max')]).toEqual(['text@3', `${2n ** 63n - 1n}@5`]);
   });
 
+  it.each(['a put', 'an installed state'])('show in a range that a scan found drained: %s', (source) => {
+    const machine = new Machine();
+    machine.run(put('k20', 'stored'));
+    machine.flush();
+    for (let key = 10; key < 50; key += 1) {
+      machine.run(put(`k${key}`, 'gone'));
+      machine.run(remove(`k${key}`));
+    }
+    expect(machine.page().count).toBe(0);
+    if (source === 'a put') machine.run(put('k20', 'again'));
+    else machine.state.reload();
+    expect(machine.page().entries.map(({ key }) => text(key))).toEqual(['k20']);
+  });
+
   it('show in pages at once, in order, stored or not, forwards and backwards', () => {
     const machine = new Machine();
     const noise = new Noise(11);

@@ -1,0 +1,50 @@
+/**
+ * Estimates how much of a tree a full compaction would drop, by checking a sample of its records. The estimate needs no stored
+ * statistics, so it is as good after a restart, and for tables that any version wrote.
+ */
+import { setImmediate } from 'node:timers/promises';
+import type { RecordSpan } from '../../../core/index.ts';
+import { storedBytes } from './block.ts';
+import type { SortedTable } from './sorted-table.ts';
+
+export interface Garbage {
+  /** Of tombstones, shadowed values and obsolete records. */
+  readonly bytes: number;
+  readonly tombstones: number;
+}
+
+/** Shared among the tables by size. The standard error of the garbage share is then at most 4.5 percentage points. */
+const SAMPLES = 128;
+/** A small table may hold all the tombstones. */
+const SAMPLES_PER_TABLE_MIN = 8;
+/** Its multiples modulo 1 spread evenly, and do not fall in step with a regular pattern of deletes. */
+const GOLDEN_RATIO = (1 + Math.sqrt(5)) / 2;
+
+/** `tables`: the newest first. Checks one record per turn. Rejects with CorruptRecord. */
+export async function estimateGarbage(
+  tables: readonly SortedTable[],
+  isObsolete: (record: RecordSpan) => boolean,
+): Promise<Garbage> {
+  const totalBytes = bytesOf(tables);
+  let bytes = 0;
+  let tombstones = 0;
+  for (const [place, table] of tables.entries()) {
+    if (table.recordBytes === 0) continue;
+    const newer = tables.slice(0, place);
+    const samples = Math.max(SAMPLES_PER_TABLE_MIN, Math.ceil((SAMPLES * table.recordBytes) / totalBytes));
+    const bytesPerSample = table.recordBytes / samples;
+    for (let sample = 1; sample <= samples; sample += 1) {
+      const record = table.recordAt((sample * GOLDEN_RATIO) % 1);
+      const { key, isRemoved } = record;
+      if (isRemoved) tombstones += bytesPerSample / storedBytes(record);
+      if (isRemoved || isObsolete(record) || newer.some((each) => each.find(key) !== undefined))
+        bytes += bytesPerSample;
+      await setImmediate();
+    }
+  }
+  return { bytes, tombstones };
+}
+
+export function bytesOf(tables: readonly SortedTable[]): number {
+  return tables.reduce((sum, { recordBytes }) => sum + recordBytes, 0);
+}
