@@ -6,18 +6,18 @@
  * what its receiver has not confirmed, as long as that is little, and the fastest one counts. What was not confirmed for
  * {@link REPEAT_MS_MAX} is lost, and what came after it goes on.
  *
- * Cost: a repetition or a confirmation where nothing else was said for a tenth of a second.
+ * Cost: a repetition or a confirmation where nothing else was said for a tenth of a second. All repetitions on a link share one
+ * {@link RepeatBudget}.
  */
 import type { MaelstromNode } from './maelstrom-node.ts';
 import type { Body } from './message.ts';
 import { integerOf, listOf } from './message.ts';
+import { RepeatBudget } from './repeat-budget.ts';
 import { Routes } from './routes.ts';
 import { RpcError } from './rpc-error.ts';
 
 const REPEAT_INTERVAL_MS = 100;
 const REPEAT_MS_MAX = 1000;
-/** In one message, characters. */
-const REPEATED_LENGTH_MAX = 16 * 1024;
 const UNCONFIRMED_MAX = 1000;
 /** Of a node that goes on: far more than it says while it is cut off. */
 const LOST_MAX = 1e6;
@@ -34,6 +34,7 @@ interface Link {
   sent: number;
   /** In order, without a gap. */
   unconfirmed: readonly Word[];
+  readonly repeatBudget: RepeatBudget;
   /** Every word up to there was taken, or is lost. */
   received: number;
   /** Words that came before one that is still missing. */
@@ -60,6 +61,7 @@ export class Links {
       this.#links.set(peer, {
         sent: 0,
         unconfirmed: [],
+        repeatBudget: new RepeatBudget(node.clock),
         received: 0,
         early: new Map(),
         owesWord: false,
@@ -69,7 +71,7 @@ export class Links {
       const sinceMs = node.clock.monotonicMs() - REPEAT_MS_MAX;
       for (const [peer, link] of this.#links) {
         link.unconfirmed = link.unconfirmed.filter(({ sentMs }) => sentMs > sinceMs);
-        if (!link.isBusy && (link.owesWord || link.unconfirmed.length > 0)) this.#say(peer, link, link.unconfirmed);
+        if (!link.isBusy) this.#flush(peer, link);
         link.isBusy = false;
       }
     });
@@ -88,7 +90,7 @@ export class Links {
     const before = link.unconfirmed.slice(1 - UNCONFIRMED_MAX);
     link.unconfirmed = [...before, word];
     // The others wait for the oldest.
-    this.#say(peer, link, [word, ...before]);
+    this.#say(peer, link, [word, ...link.repeatBudget.take(before)]);
   }
 
   /** Says something that may be lost, and waits for nothing that was said before. */
@@ -101,18 +103,18 @@ export class Links {
     return this.#routes.reaches(peer);
   }
 
-  /** The first word, and those after it that fit. */
+  /** Sends the repetitions and the confirmation that no new message has carried. */
+  #flush(peer: string, link: Link): void {
+    const repeats = link.repeatBudget.takeOrOverdraw(link.unconfirmed);
+    if (link.owesWord || repeats.length > 0) this.#say(peer, link, repeats);
+  }
+
   #say(peer: string, link: Link, words: readonly Word[]): void {
     link.owesWord = false;
     link.isBusy = true;
-    let length = 0;
-    const said = words.filter((word, place) => {
-      length += word.length;
-      return place === 0 || length <= REPEATED_LENGTH_MAX;
-    });
     const { received, sent, unconfirmed } = link;
     const lost = sent - unconfirmed.length;
-    this.#routes.send(peer, { type: 'words', received, lost, words: said.map(({ number, body }) => [number, body]) });
+    this.#routes.send(peer, { type: 'words', received, lost, words: words.map(({ number, body }) => [number, body]) });
   }
 
   #onWords(body: Body, from: string): void {

@@ -124,6 +124,51 @@ it('large messages are not repeated with each other', async () => {
   expect(length).toBeLessThan(2 * 50 * text.length);
 });
 
+/** Counts the characters that n0 sends to n1 from now on. */
+function meter(cluster: Cluster): () => number {
+  let length = 0;
+  cluster.network.watcher = {
+    onCut: () => undefined,
+    onPassage: ({ message }) => {
+      if (message.src === 'n0' && message.dest === 'n1') length += JSON.stringify(message).length;
+    },
+  };
+  return () => length;
+}
+
+it('the messages of a burst do not each repeat the ones before them', async () => {
+  const cluster = new Cluster();
+  await cluster.pass(2000);
+  const sent = meter(cluster);
+  const texts = Array.from({ length: 500 }, (_, number) => `${number}`.padEnd(100));
+  for (const text of texts) cluster.say('n0', 'n1', text);
+  await cluster.pass(3000);
+  expect(cluster.heard).toEqual(texts.map((text) => `n0 to n1: ${text}`));
+  expect(sent()).toBeLessThan(texts.length * 1000);
+});
+
+it('a large message is repeated after a short cut', async () => {
+  const cluster = new Cluster();
+  await cluster.pass(2000);
+  cluster.network.cut(allOf('n0'));
+  cluster.say('n0', 'n1', 'x'.repeat(20_000));
+  await cluster.pass(500);
+  cluster.network.cut([]);
+  await cluster.pass(2000);
+  expect(cluster.heard).toHaveLength(1);
+});
+
+it('a large message that is not confirmed is not repeated in every interval', async () => {
+  const cluster = new Cluster();
+  await cluster.pass(2000);
+  const sent = meter(cluster);
+  const text = 'x'.repeat(500_000);
+  cluster.network.cut(allOf('n0'));
+  cluster.say('n0', 'n1', text);
+  await cluster.pass(2000);
+  expect(Math.round(sent() / text.length)).toBe(2);
+});
+
 it.each([
   ['cut off from all', allOf('n0')],
   ['in a circle of one-way links', ring],
