@@ -10,7 +10,10 @@
 import type { MaelstromNode } from '../node/maelstrom-node.ts';
 import { fieldOf, textOf, textsOf } from '../node/message.ts';
 import { RpcError } from '../node/rpc-error.ts';
-import { Logs, notAllCommitted, offsetsOf, RECORDS_PER_POLL_MAX } from './kafka.ts';
+import { Logs, notAllCommitted, offsetsOf, pollReply } from './kafka.ts';
+
+/** Compare-and-swap attempts for one update. Each failed attempt means that another update of the key succeeded. */
+const SWAP_ATTEMPTS_MAX = 100;
 
 export function kafkaSingle(node: MaelstromNode): void {
   const logs = new Logs();
@@ -34,9 +37,10 @@ export function kafkaLinKv(node: MaelstromNode): void {
   };
   /** Changes a value by what it is; returns the new one. */
   const update = async <T>(key: string, change: (before: T | undefined) => T): Promise<T> => {
-    for (;;) {
+    for (let attempt = 0; attempt < SWAP_ATTEMPTS_MAX; attempt += 1) {
       const from = (await read(key)) as T | undefined;
       const to = change(from);
+      if (to === from) return to;
       try {
         await node.rpc('lin-kv', { type: 'cas', key, from: from ?? null, to, create_if_not_exists: true });
         return to;
@@ -45,6 +49,7 @@ export function kafkaLinKv(node: MaelstromNode): void {
         if (!(error instanceof RpcError) || !error.is('precondition-failed')) throw error;
       }
     }
+    throw new RpcError('temporarily-unavailable', `too many concurrent updates of "${key}"; retry later`);
   };
   node.handle('send', async (body) => {
     const record = fieldOf(body, 'msg');
@@ -52,11 +57,11 @@ export function kafkaLinKv(node: MaelstromNode): void {
     return { type: 'send_ok', offset: log.length - 1 };
   });
   node.handle('poll', async (body) => {
-    const msgs = Object.entries(offsetsOf(body)).map(async ([key, from]) => {
-      const log = ((await read(`log ${key}`)) ?? []) as unknown[];
-      return [key, log.slice(from, from + RECORDS_PER_POLL_MAX).map((record, place) => [from + place, record])];
-    });
-    return { type: 'poll_ok', msgs: Object.fromEntries(await Promise.all(msgs)) as unknown };
+    const offsets = offsetsOf(body);
+    const logs = Object.keys(offsets).map(
+      async (key) => [key, ((await read(`log ${key}`)) ?? []) as unknown[]] as const,
+    );
+    return pollReply(offsets, new Map(await Promise.all(logs)));
   });
   node.handle('commit_offsets', async (body) => {
     const offsets = Object.entries(offsetsOf(body));

@@ -4,7 +4,7 @@
  * that moves when its node is cut off, and no record that was acknowledged is lost or changes its offset.
  *
  * Polls are answered from what this node has applied: at once, cut off too, and never with a gap. See replicated-machine.ts for the
- * cost of the rest, and for what failures do.
+ * cost of the rest, and for what failures do. A send is one command; a commit is one command per group, however many keys it names.
  */
 import { encodeUtf8, groupOfKey } from '@kvorum/common';
 import type { MaelstromNode } from '../node/maelstrom-node.ts';
@@ -21,7 +21,7 @@ type Command =
 type Offsets = Readonly<Record<string, number>>;
 
 /** Of a key, in one answer. */
-export const RECORDS_PER_POLL_MAX = 1000;
+const RECORDS_PER_POLL_MAX = 1000;
 
 /** The logs, and how far each was processed. */
 export class Logs {
@@ -42,13 +42,7 @@ export class Logs {
 
   /** Answers `poll` and `list_committed_offsets`. */
   serve(node: MaelstromNode): void {
-    node.handle('poll', (body) => {
-      const msgs = Object.entries(offsetsOf(body)).map(([key, from]) => {
-        const records = this.#records.get(key)?.slice(from, from + RECORDS_PER_POLL_MAX) ?? [];
-        return [key, records.map((record, place) => [from + place, record])];
-      });
-      return { type: 'poll_ok', msgs: Object.fromEntries(msgs) as unknown };
-    });
+    node.handle('poll', (body) => pollReply(offsetsOf(body), this.#records));
     node.handle('list_committed_offsets', (body) => {
       const committed = textsOf(body, 'keys').flatMap((key) => {
         const offset = this.#committed.get(key);
@@ -79,21 +73,43 @@ export function kafka(node: MaelstromNode): void {
           new ReplicatedMachine(node, heartbeats, `group ${id}`, apply, isCommand, members),
         ]),
     );
-    const execute = (key: string, command: Command): Promise<number> => {
-      const machine = machines.get(groupOfKey(layout, encodeUtf8(key))) as ReplicatedMachine<Command, number>;
-      return machine.execute(command);
-    };
+    const groupOf = (key: string): number => groupOfKey(layout, encodeUtf8(key));
+    const execute = (group: number, command: Command): Promise<number> =>
+      (machines.get(group) as ReplicatedMachine<Command, number>).execute(command);
     node.handle('send', async (body) => {
       const key = textOf(body, 'key');
-      return { type: 'send_ok', offset: await execute(key, { type: 'append', key, record: fieldOf(body, 'msg') }) };
+      return {
+        type: 'send_ok',
+        offset: await execute(groupOf(key), { type: 'append', key, record: fieldOf(body, 'msg') }),
+      };
     });
     node.handle('commit_offsets', async (body) => {
-      const offsets = Object.entries(offsetsOf(body));
-      const commits = offsets.map(([key, offset]) => execute(key, { type: 'commit', offsets: { [key]: offset } }));
+      const byGroup = splitOffsets(offsetsOf(body), groupOf);
+      const commits = byGroup.map(([group, offsets]) => execute(group, { type: 'commit', offsets }));
       await Promise.all(commits).catch(notAllCommitted);
       return { type: 'commit_offsets_ok' };
     });
   });
+}
+
+/** Omits keys without new messages: Maelstrom's checker crashes on a key that is only ever answered with an empty list. */
+export function pollReply(offsets: Offsets, logs: ReadonlyMap<string, readonly unknown[]>): Body {
+  const msgs = Object.entries(offsets).flatMap(([key, from]) => {
+    const records = logs.get(key)?.slice(from, from + RECORDS_PER_POLL_MAX) ?? [];
+    return records.length === 0 ? [] : [[key, records.map((record, place) => [from + place, record])]];
+  });
+  return { type: 'poll_ok', msgs: Object.fromEntries(msgs) as unknown };
+}
+
+function splitOffsets(offsets: Offsets, groupOf: (key: string) => number): (readonly [group: number, Offsets])[] {
+  const byGroup = new Map<number, [string, number][]>();
+  for (const [key, offset] of Object.entries(offsets)) {
+    const group = groupOf(key);
+    const entries = byGroup.get(group) ?? [];
+    byGroup.set(group, entries);
+    entries.push([key, offset]);
+  }
+  return [...byGroup].map(([group, entries]) => [group, Object.fromEntries(entries)]);
 }
 
 function isCommand(value: unknown): value is Command {

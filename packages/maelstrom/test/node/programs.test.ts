@@ -124,3 +124,12 @@ it('lin-kv says little to each of many nodes as long as all hear each other', as
   expect(reports.length).toBeGreaterThanOrEqual(99);
   expect(Math.max(...reports.map(({ length }) => length))).toBeLessThan(3000);
 });
+
+it.each(['kafka', 'kafka-single'])('%s omits keys without new messages from a poll', async (program) => {
+  const replies = await repliesOf(program, 'n0', [
+    { type: 'send', key: 'new', msg: 7, msg_id: 2 },
+    { type: 'send', key: 'read', msg: 8, msg_id: 3 },
+    { type: 'poll', offsets: { new: 0, read: 1, unwritten: 0 }, msg_id: 4 },
+  ]);
+  expect(replies.get(4)?.['msgs']).toEqual({ new: [[0, 7]] });
+});
