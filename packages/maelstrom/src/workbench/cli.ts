@@ -74,7 +74,7 @@ async function runProcesses(workload: Workload, flags: TestFlags): Promise<numbe
     process.once(signal, () => process.exit(128 + constants.signals[signal]));
   const recorder = recorderFor(flags);
   const result = await runWorkload(workload, flags.run, systemClock, startNode, recorder);
-  const summary = summarise(workload, result, flags.availability);
+  const summary = summarise(workload, result, flags.availability, flags.linkBytesMax);
   process.stdout.write(textOf(summary));
   writeFiles(workload, flags, { seed: flags.run.seed, operations: result.operations, summary, recorder });
   return exitOf(summary);
@@ -96,7 +96,7 @@ async function runSeeds(workload: Workload, flags: TestFlags, seeds: number): Pr
       if (error instanceof RunAborted) throw new RunAborted(`seed ${seed}: ${error.message}`);
       throw error;
     });
-    const summary = summarise(workload, result, flags.availability);
+    const summary = summarise(workload, result, flags.availability, flags.linkBytesMax);
     operations += result.operations.length;
     partitions += result.partitions ?? 0;
     least = Math.min(least, summary.okShare);

@@ -11,6 +11,7 @@ import type { Span } from './report-window.ts';
 import type { RunOptions } from './run.ts';
 import type { Topology } from './topology.ts';
 import { topologies } from './topology.ts';
+import { MEGABYTE } from './traffic.ts';
 import { workloads } from './workloads/index.ts';
 
 export interface TestFlags {
@@ -24,6 +25,8 @@ export interface TestFlags {
   readonly args: readonly string[];
   /** Share of operations that must be ok; undefined: any. */
   readonly availability: number | undefined;
+  /** Bytes that a node may send to one node or service in one second. */
+  readonly linkBytesMax: number;
   readonly logStderr: boolean;
   readonly json: string | undefined;
   /** Where to draw the run, and which part of it; undefined: the one that tells most. */
@@ -49,6 +52,7 @@ interface Values {
   readonly nemesisInterval: number;
   readonly topology: Topology;
   readonly availability?: number;
+  readonly maxLinkTraffic?: number;
   readonly consistencyModels: readonly string[];
   readonly keyCount?: number;
   readonly maxTxnLength: number;
@@ -63,6 +67,9 @@ interface Values {
 
 /** Timers take no more than 2^31 ms, and some wait for twice the mean. */
 const SECONDS_MAX = 1_000_000;
+
+/** Megabytes per second on one link, at up to 1,000 operations per second: ten times the peak of this package's node. */
+const KAFKA_LINK_TRAFFIC_MAX = 4;
 
 /** Flags of the harness that have no meaning here, and what does instead. */
 const elsewhere = {
@@ -102,6 +109,11 @@ export function parseFlags(argv: readonly string[]): TestFlags {
     .option('--nemesis-interval <s>', 'the mean time between the two, seconds', amount(0.01, SECONDS_MAX), 10)
     .addOption(new Option('--topology <name>', 'that broadcast suggests').choices(topologies).default('grid'))
     .option('--availability <share>', 'the least share of operations that must be ok: total, or 0 to 1', availability)
+    .option(
+      '--max-link-traffic <MB>',
+      `megabytes that a node may send to one node or service in a second; default: no limit, but for kafka ${KAFKA_LINK_TRAFFIC_MAX}, and proportionally more above --rate 1000`,
+      amount(0.001, 1_000_000),
+    )
     .option('--consistency-models <names>', 'for transactions, separated by commas', models, ['strict-serializable'])
     .option('--key-count <n>', 'keys at a time', wholeNumber(1, 1000))
     .option('--max-txn-length <n>', 'operations of a transaction', wholeNumber(1, 100), 4)
@@ -160,6 +172,7 @@ function flagsOf(command: Command, argv: readonly string[]): TestFlags {
     program: values.program,
     args: command.args,
     availability: values.availability,
+    linkBytesMax: linkTrafficMaxOf(values) * MEGABYTE,
     logStderr: values.logStderr === true,
     json: values.json,
     report: values.report,
@@ -181,6 +194,10 @@ function flagsOf(command: Command, argv: readonly string[]): TestFlags {
       consistencyModels: values.consistencyModels,
     },
   };
+}
+
+function linkTrafficMaxOf({ maxLinkTraffic, workload, rate }: Values): number {
+  return maxLinkTraffic ?? (workload === 'kafka' ? KAFKA_LINK_TRAFFIC_MAX * Math.max(1, rate / 1000) : Infinity);
 }
 
 /** Names as the harness gives them: from n0 on if it is told how many there are, else from n1. */

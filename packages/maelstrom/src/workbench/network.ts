@@ -7,6 +7,7 @@
 import type { Clock } from '@kvorum/common';
 import type { Message } from '../node/message.ts';
 import type { Chance } from './random.ts';
+import { TrafficMeter } from './traffic.ts';
 
 export const latencyDistributions = ['constant', 'uniform', 'exponential'] as const;
 
@@ -56,6 +57,8 @@ export class Network {
   #cuts = new Set<string>();
   /** Messages sent in which a client takes part, and all others. */
   readonly counts = { clients: 0, servers: 0 };
+  /** Of the messages in which no client takes part. */
+  readonly meter = new TrafficMeter();
   watcher: NetworkWatcher | undefined;
 
   constructor(clock: Clock, chance: Chance, latency: Latency) {
@@ -89,6 +92,7 @@ export class Network {
     const ofClient = isClient(message.src) || isClient(message.dest);
     this.counts[ofClient ? 'clients' : 'servers'] += 1;
     const sentMs = this.#clock.monotonicMs();
+    if (!ofClient) this.meter.count(message, sentMs);
     const queued = { message, sentMs, dueMs: sentMs + (ofClient ? 0 : this.#latencyMs()) };
     let place = endpoint.queue.length;
     while (place > 0 && (endpoint.queue[place - 1] as Queued).dueMs > queued.dueMs) place -= 1;

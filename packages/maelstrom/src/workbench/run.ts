@@ -17,6 +17,7 @@ import { Chance } from './random.ts';
 import { registerServices } from './services.ts';
 import type { Topology } from './topology.ts';
 import { neighboursOf } from './topology.ts';
+import type { Traffic } from './traffic.ts';
 import type { Load, Request, Workload } from './workload.ts';
 
 /** What is asked at the end, by each worker: so often, and for so long. */
@@ -60,6 +61,8 @@ export interface RunResult {
   readonly verdict: Verdict;
   /** Messages in which no client takes part, and all others. */
   readonly messages: { readonly servers: number; readonly clients: number };
+  /** The size of the messages in which no client takes part. */
+  readonly traffic: Traffic;
   /** How often the network was cut; undefined: it was to stay whole. */
   readonly partitions: number | undefined;
 }
@@ -154,6 +157,7 @@ class Run {
       operations: this.#operations,
       verdict: this.#load.check(this.#operations),
       messages: { servers, clients },
+      traffic: this.#network.meter.traffic,
       partitions: this.#options.partitions.length === 0 ? undefined : this.#partitions,
     };
   }

@@ -3,6 +3,7 @@
  */
 import type { Operation, Outcome, Verdict } from './history.ts';
 import type { RunResult } from './run.ts';
+import { checkTraffic } from './traffic.ts';
 import type { Workload } from './workload.ts';
 
 const PROBLEMS_SHOWN_MAX = 5;
@@ -16,18 +17,21 @@ export interface Summary {
   /** Messages for each operation: all of them, and those in which no client takes part. */
   readonly messagesPerOperation: number;
   readonly serverMessagesPerOperation: number;
+  /** Bytes of the messages in which no client takes part: for each operation, and the most on one link in one second. */
+  readonly serverBytesPerOperation: number;
+  readonly peakLinkBytesPerSecond: number;
   /** Of operations, from when a client asked to when it had its answer or gave up. */
   readonly latencyMs: { readonly median: number; readonly p99: number };
   readonly partitions: RunResult['partitions'];
   readonly figures: Verdict['figures'];
 }
 
-export function summarise(workload: Workload, result: RunResult, availability = 0): Summary {
-  const { operations, verdict, messages, partitions } = result;
+export function summarise(workload: Workload, result: RunResult, availability = 0, linkBytesMax = Infinity): Summary {
+  const { operations, verdict, messages, traffic, partitions } = result;
   const byName: Record<string, Record<Outcome, number>> = {};
   for (const { f, outcome } of operations) (byName[f] ??= { ok: 0, fail: 0, info: 0 })[outcome] += 1;
   const okShare = operations.filter(({ outcome }) => outcome === 'ok').length / Math.max(1, operations.length);
-  const problems = [...verdict.problems];
+  const problems = [...checkTraffic(traffic, linkBytesMax), ...verdict.problems];
   for (const [f, { ok }] of Object.entries(byName))
     if (ok === 0 && workload.mayFail?.includes(f) !== true) {
       const error = operations.find((operation) => operation.f === f)?.error ?? '';
@@ -43,6 +47,8 @@ export function summarise(workload: Workload, result: RunResult, availability = 
     okShare,
     messagesPerOperation: (messages.servers + messages.clients) / Math.max(1, operations.length),
     serverMessagesPerOperation: messages.servers / Math.max(1, operations.length),
+    serverBytesPerOperation: traffic.bytes / Math.max(1, operations.length),
+    peakLinkBytesPerSecond: traffic.peak?.bytes ?? 0,
     latencyMs: latenciesOf(operations),
     partitions,
     figures: verdict.figures,
@@ -57,7 +63,7 @@ function latenciesOf(operations: readonly Operation[]): Summary['latencyMs'] {
 
 export function textOf(summary: Summary): string {
   const { valid, problems, operations, okShare, partitions, figures, latencyMs } = summary;
-  const { messagesPerOperation, serverMessagesPerOperation } = summary;
+  const { messagesPerOperation, serverMessagesPerOperation, serverBytesPerOperation, peakLinkBytesPerSecond } = summary;
   const all = Object.values(operations).reduce((sum, { ok, fail, info }) => sum + ok + fail + info, 0);
   const rows = Object.entries(operations).map(
     ([f, { ok, fail, info }]) => `  ${f.padEnd(12)}${ok} ok, ${fail} refused, ${info} unknown`,
@@ -66,6 +72,7 @@ export function textOf(summary: Summary): string {
   return [
     `${all} operations, ${percent(okShare)} ok, ${serverMessagesPerOperation.toFixed(2)} messages between nodes for each, ${messagesPerOperation.toFixed(2)} in all`,
     `  answered    after ${latencyMs.median.toFixed(1)} ms, 99 % within ${latencyMs.p99.toFixed(1)} ms`,
+    `  traffic     ${serverBytesPerOperation.toFixed(0)} bytes between nodes per operation, at most ${peakLinkBytesPerSecond} per second on one link`,
     ...rows,
     ...(partitions === undefined
       ? []

@@ -169,8 +169,9 @@ export const counters: BrokenNodes = {
 function logs(change: {
   readonly append?: (log: unknown[], record: unknown) => number;
   readonly read?: (pairs: [number, unknown][]) => [number, unknown][];
+  readonly keepsEmptyKeys?: boolean;
 }): SetUp {
-  const { append = (log, record) => log.push(record) - 1, read = (pairs) => pairs } = change;
+  const { append = (log, record) => log.push(record) - 1, read = (pairs) => pairs, keepsEmptyKeys = false } = change;
   return atFirstNode(['send', 'poll', 'commit_offsets', 'list_committed_offsets'], () => {
     const all = new Map<string, unknown[]>();
     return (body) => {
@@ -181,11 +182,11 @@ function logs(change: {
         all.set(body['key'] as string, log);
         return { type: 'send_ok', offset: append(log, body['msg']) };
       }
-      const msgs = Object.entries(body['offsets'] as Record<string, number>).map(([key, from]) => {
+      const msgs = Object.entries(body['offsets'] as Record<string, number>).flatMap(([key, from]) => {
         const pairs = (all.get(key) ?? [])
           .slice(from)
           .map((record, place): [number, unknown] => [from + place, record]);
-        return [key, read(pairs)];
+        return pairs.length > 0 || keepsEmptyKeys ? [[key, read(pairs)]] : [];
       });
       return { type: 'poll_ok', msgs: Object.fromEntries(msgs) as unknown };
     };
@@ -205,6 +206,28 @@ export const kafka: BrokenNodes = {
   }),
   'leaves out records of a long poll': logs({ read: (pairs) => pairs.filter((_, place) => place !== 1) }),
   'has the newest first': logs({ read: (pairs) => pairs.reverse() }),
+  'answers [] for a key that was never written': logs({ keepsEmptyKeys: true }),
+};
+
+/** The node that the broken kafka nodes are made from, without a mistake. */
+export const soundKafka = logs({});
+
+/**
+ * Answers correctly, but copies each key of a commit to its peers in a message of its own, which repeats up to 16 KB of the
+ * unconfirmed messages before it.
+ */
+export const floodingKafka: SetUp = (node) => {
+  soundKafka(node);
+  node.handlePeers('committed', () => undefined);
+  node.handle('commit_offsets', (body) => {
+    let unconfirmed = '';
+    for (const [key, offset] of Object.entries(body['offsets'] as Record<string, number>)) {
+      const command = JSON.stringify({ type: 'offer', command: { origin: node.id, type: 'commit', key, offset } });
+      for (const peer of node.peers) node.send(peer, { type: 'committed', command, unconfirmed });
+      if (unconfirmed.length < 16 * 1024) unconfirmed += command;
+    }
+    return { type: 'commit_offsets_ok' };
+  });
 };
 
 const pause = (node: MaelstromNode, ms: number): Promise<void> =>

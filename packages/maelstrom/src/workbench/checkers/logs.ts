@@ -2,6 +2,9 @@
  * Whether logs are logs: one record at an offset, one offset for a record, polls in order and without a gap, and everything that was
  * acknowledged is read. The names are those of Jepsen's kafka workload; of its anomalies those are left out that need several operations in
  * one transaction, which nobody sends here: precommitted reads, and cycles (G1c).
+ *
+ * `empty-poll` is no anomaly of Jepsen's: its search for lost writes looks up the highest message read from each key that a poll
+ * returned, and throws if there is none.
  */
 import type { Operation, Verdict } from '../history.ts';
 import { describe, verdictOf } from '../history.ts';
@@ -29,6 +32,8 @@ class LogsChecker {
   readonly #logs = new Map<string, Log>();
   readonly #failed = new Set<string>();
   readonly #sent = new Set<string>();
+  /** Keys that were reported as `empty-poll`. */
+  readonly #emptyKeys = new Set<string>();
   /** By process and key: the offsets that it read and got last. */
   readonly #lastPolled = new Map<string, number>();
   readonly #lastSent = new Map<string, number>();
@@ -87,6 +92,11 @@ class LogsChecker {
   }
 
   #judgePoll(operation: Operation, key: string, pairs: Records[string]): void {
+    if (this.#log(key).polled.size === 0 && !this.#emptyKeys.has(key)) {
+      this.#emptyKeys.add(key);
+      const remedy = "Maelstrom's checker crashes on that, so omit keys without messages";
+      this.#complain(operation, `empty-poll: key ${key} was answered with [] and never with a message; ${remedy}`);
+    }
     const place = `${operation.process} ${key}`;
     for (const [offset, record] of pairs) {
       if (!this.#sent.has(nameOf(key, record)))

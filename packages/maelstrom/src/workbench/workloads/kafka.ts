@@ -1,17 +1,21 @@
 /**
  * Kafka: clients append records to logs, poll from where they are, and commit how far they got. Now and then one takes other keys, or
- * dies and forgets where it was.
+ * dies and forgets where it was. As in Maelstrom, keys are retired after a number of writes, and some assignments add every key
+ * with unread records, so one poll and its commit can name hundreds of keys.
  */
 import { RpcError } from '../../node/rpc-error.ts';
 import { isObject } from '../../node/message.ts';
 import type { Body } from '../../node/message.ts';
 import { checkLogs } from '../checkers/logs.ts';
 import type { Records } from '../checkers/logs.ts';
+import { KeyPool } from '../key-pool.ts';
 import type { Load, LoadOptions, Request, Workload } from '../workload.ts';
 import { fieldsOf, integerField, MalformedReply } from '../workload.ts';
 
 const ASSIGN_CHANCE = 1 / 64;
 const CRASH_CHANCE = 1 / 256;
+/** The share of assignments that add the keys with unread records. */
+const CATCH_UP_CHANCE = 1 / 3;
 
 /** Keys that a worker reads, and the offset that it wants next. */
 type Positions = Map<string, number>;
@@ -24,39 +28,39 @@ export const kafka: Workload = {
 
 class KafkaLoad implements Load {
   readonly #options: LoadOptions;
-  readonly #keys: readonly string[];
+  readonly #keys: KeyPool;
   readonly #positions = new Map<number, Positions>();
   /** By key: the offset after the last that was acknowledged. */
   readonly #ends = new Map<string, number>();
+  /** By key: the offset after the highest that any client has polled. */
+  readonly #polledEnds = new Map<string, number>();
   /** Workers that read everything once more, now that the run is over. */
   readonly #finishing = new Set<number>();
   #lastRecord = 0;
 
   constructor(options: LoadOptions) {
     this.#options = options;
-    this.#keys = Array.from({ length: options.keyCount }, (_, key) => String(key));
+    this.#keys = new KeyPool(options);
   }
 
   next(worker: number): Request {
     const { chance } = this.#options;
     if (chance.fraction() < CRASH_CHANCE) return crash;
     const positions = this.#positions.get(worker);
-    if (positions === undefined || chance.fraction() < ASSIGN_CHANCE) {
-      return this.#assign(worker, chance.shuffle(this.#keys).slice(0, 1 + chance.below(this.#keys.length)));
-    }
-    return chance.fraction() < 0.5 ? this.#send() : poll(positions);
+    if (positions === undefined || chance.fraction() < ASSIGN_CHANCE) return this.#assign(worker, this.#chooseKeys());
+    return chance.fraction() < 0.5 ? this.#send() : this.#poll(positions);
   }
 
-  /** Everything from the start. */
+  /** Every key from the start, and one key that was never written. */
   final(worker: number): Request | undefined {
     if (!this.#finishing.has(worker)) {
       this.#finishing.add(worker);
       this.#positions.delete(worker);
-      return this.#assign(worker, this.#keys);
+      const keys = Array.from({ length: this.#keys.nextKey + 1 }, (_, key) => String(key));
+      return this.#assign(worker, keys);
     }
     const positions = this.#positions.get(worker) ?? new Map<string, number>();
-    const isBehind = [...this.#ends].some(([key, end]) => (positions.get(key) ?? 0) < end);
-    return isBehind ? poll(positions) : undefined;
+    return this.#keysAheadOf(positions).length > 0 ? this.#poll(positions) : undefined;
   }
 
   onNewProcess(worker: number): void {
@@ -65,8 +69,21 @@ class KafkaLoad implements Load {
 
   check = checkLogs;
 
+  #chooseKeys(): readonly string[] {
+    const { chance, keyCount } = this.#options;
+    const active = chance.shuffle(this.#keys.active).slice(0, 1 + chance.below(keyCount));
+    const unread = chance.fraction() < CATCH_UP_CHANCE ? this.#keysAheadOf(this.#polledEnds) : [];
+    return [...new Set([...active.map(String), ...unread])];
+  }
+
+  /** The keys that have acknowledged records at or after these positions. */
+  #keysAheadOf(positions: Positions): readonly string[] {
+    return [...this.#ends].filter(([key, end]) => (positions.get(key) ?? 0) < end).map(([key]) => key);
+  }
+
   #send(): Request {
-    const key = this.#options.chance.pick(this.#keys);
+    const { chance, keyCount } = this.#options;
+    const key = String(this.#keys.write(chance.below(keyCount)).key);
     this.#lastRecord += 1;
     const record = this.#lastRecord;
     return {
@@ -76,6 +93,27 @@ class KafkaLoad implements Load {
         const offset = integerField(await ask({ type: 'send', key, msg: record }), 'send_ok', 'offset');
         this.#ends.set(key, Math.max(offset + 1, this.#ends.get(key) ?? 0));
         return offset;
+      },
+    };
+  }
+
+  #poll(positions: Positions): Request {
+    return {
+      f: 'poll',
+      value: undefined,
+      run: async (ask) => {
+        const reply = await ask({ type: 'poll', offsets: Object.fromEntries(positions) });
+        const records = mapOf(reply, 'poll_ok', 'msgs') as Records;
+        const read = Object.entries(records).map(([key, pairs]) => [key, lastOffset(key, pairs)] as const);
+        const offsets = read.filter(([, offset]) => offset >= 0);
+        for (const [key, offset] of offsets) positions.set(key, offset + 1);
+        if (offsets.length > 0) {
+          const committed = await ask({ type: 'commit_offsets', offsets: Object.fromEntries(offsets) });
+          fieldsOf(committed, 'commit_offsets_ok', []);
+        }
+        for (const [key, offset] of offsets)
+          this.#polledEnds.set(key, Math.max(offset + 1, this.#polledEnds.get(key) ?? 0));
+        return records;
       },
     };
   }
@@ -102,25 +140,6 @@ const crash: Request = {
   value: undefined,
   run: () => Promise.reject(new RpcError('crash', 'the client dies')),
 };
-
-function poll(positions: Positions): Request {
-  return {
-    f: 'poll',
-    value: undefined,
-    run: async (ask) => {
-      const reply = await ask({ type: 'poll', offsets: Object.fromEntries(positions) });
-      const records = mapOf(reply, 'poll_ok', 'msgs') as Records;
-      const read = Object.entries(records).map(([key, pairs]) => [key, lastOffset(key, pairs)] as const);
-      const offsets = read.filter(([, offset]) => offset >= 0);
-      for (const [key, offset] of offsets) positions.set(key, offset + 1);
-      if (offsets.length > 0) {
-        const committed = await ask({ type: 'commit_offsets', offsets: Object.fromEntries(offsets) });
-        fieldsOf(committed, 'commit_offsets_ok', []);
-      }
-      return records;
-    },
-  };
-}
 
 /** -1 for none. */
 function lastOffset(key: string, pairs: unknown): number {

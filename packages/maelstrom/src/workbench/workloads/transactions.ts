@@ -4,6 +4,7 @@
  */
 import type { TxnOperation } from '../checkers/transactions.ts';
 import { checkTransactions } from '../checkers/transactions.ts';
+import { KeyPool } from '../key-pool.ts';
 import type { Load, LoadOptions, Workload } from '../workload.ts';
 import { listField, MalformedReply } from '../workload.ts';
 
@@ -15,19 +16,14 @@ export const txnListAppend = transactions('txn-list-append', 'append');
 export const txnRwRegister = transactions('txn-rw-register-strict', 'w');
 
 function startTransactions(write: 'append' | 'w', options: LoadOptions): Load {
-  const { chance, keyCount, txnLengthMax, writesPerKeyMax, consistencyModels } = options;
-  const keys = Array.from({ length: keyCount }, (_, key) => key);
-  const written = new Map<number, number>();
-  let lastKey = keyCount - 1;
+  const { chance, keyCount, txnLengthMax, consistencyModels } = options;
+  const keys = new KeyPool(options);
   const operation = (): TxnOperation => {
     // The next key is half as popular as the one before it.
     const place = Math.min(keyCount - 1, Math.floor(-Math.log2(1 - chance.fraction())));
-    const key = keys[place] as number;
-    if (chance.fraction() < 0.5) return ['r', key, null];
-    const value = (written.get(key) ?? 0) + 1;
-    written.set(key, value);
-    if (value >= writesPerKeyMax) keys[place] = lastKey += 1;
-    return [write, key, value];
+    if (chance.fraction() < 0.5) return ['r', keys.active[place], null];
+    const { key, writes } = keys.write(place);
+    return [write, key, writes];
   };
   return {
     next: () => {
