@@ -214,6 +214,8 @@ describe('scripts as editors save them', () => {
     ['put\u00a0a 1', 1, 'U+00A0 is a no-break'],
     ['put a\u00a01', 1, 'U+00A0 is a no-break'],
     ['scan a –limit 1', 1, 'U+2013 is a typographic dash'],
+    ['\x1b[32mget a', 1, 'remove the colour codes'],
+    ['ｇｅｔ a', 1, 'U+FF47 is a full-width character'],
     ['set a 1', 1, 'did you mean "put"?'],
     ['keys user:*', 0, 'keys takes a prefix, not a pattern; try "keys user:"'],
     ['count *', 0, 'try "count"'],

@@ -154,6 +154,8 @@ describe('a cluster file', () => {
   it.each([
     ['cluster.toml', 'protocol = “abd”', ':1:12: invalid value; U+201C is a curly quote'],
     ['cluster.toml', 'protocol\u00a0= "abd"', 'U+00A0 is a no-break'],
+    ['cluster.toml', '```toml', 'remove the Markdown code fence'],
+    ['cluster.json', '```json\n{}', 'remove the Markdown code fence'],
     ['cluster.toml', '// note', 'a comment begins with "#"'],
     ['cluster.toml', Buffer.from('fffe000061000000', 'hex'), 'cluster.toml is UTF-32; save it as UTF-8'],
     ['cluster.json', '{“nodes”: {}}', 'U+201C is a curly quote'],
