@@ -74,6 +74,7 @@ export class FakeServer {
       noServer: true,
       handleProtocols: () => options.subprotocol ?? CLIENT_SUBPROTOCOL,
     });
+    upgrades.on('headers', (headers) => headers.push(`x-kvorum-cluster: ${this.clusterId}`, 'x-kvorum-node: 1'));
     http.on('upgrade', (request, socket, head) => {
       if (options.httpStatus !== undefined) {
         socket.on('error', () => undefined);

@@ -39,6 +39,12 @@ export interface Logger {
   error(message: string, fields?: LogFields): void;
 }
 
+/** Which node of which cluster a process is. A server that is not a member has node 0. */
+export interface NodeIdentity {
+  readonly clusterId: string;
+  readonly node: NodeId;
+}
+
 export interface Peer {
   readonly id: NodeId;
   readonly address: Address;
@@ -50,6 +56,8 @@ export interface PeerHandlers {
   onLinked(peer: NodeId): void;
   /** The link is lost, and nothing listens where the peer did: its process has ended. Adapters that cannot tell never call it. */
   onEnded(peer: NodeId): void;
+  /** The peer refuses this process because it knows another one with the same node id. */
+  onDuplicate?(peer: NodeId, evidence: string): void;
 }
 
 /**
@@ -68,6 +76,8 @@ export interface PeerTransport {
   send(to: NodeId, frame: Uint8Array): void;
   /** The protocol version negotiated with the peer; 0 while there is no link. Omit it if all nodes always run the same binary. */
   protocolVersionOf?(peer: NodeId): number;
+  /** The address that the connected process of the peer advertises; undefined while there is no link. */
+  linkedAddressOf?(peer: NodeId): Address | undefined;
 }
 
 /** One end of a client connection. */
@@ -76,6 +86,8 @@ export interface Connection {
   readonly remote: string;
   /** The client protocol version negotiated when the connection opened. Default: the newest. */
   readonly protocolVersion?: number | undefined;
+  /** The node that accepted the connection, if it said so when the connection opened. */
+  readonly identity?: NodeIdentity | undefined;
   send(frame: Uint8Array): void;
   /** Bytes handed to `send` that have not left yet. */
   backlogBytes(): number;
@@ -92,4 +104,6 @@ export interface ConnectionHandlers {
 /** Opens client connections: the client library's way out, and a node's way to check in. */
 export interface Dialer {
   dial(address: Address, handlers: ConnectionHandlers): Connection;
+  /** Asks the server at `relay` to pass the connection on to a member. An older server answers as itself instead. */
+  dialVia?(relay: Address, target: NodeIdentity, handlers: ConnectionHandlers): Connection;
 }

@@ -17,7 +17,10 @@ export const defaultTimings = {
   /** A link that broke is made again after so long: soon, then after longer and longer pauses. */
   redialMsMin: 50,
   redialMsMax: 1000,
+  /** Counted from when the host name is resolved. */
   handshakeTimeoutMs: 1000,
+  /** A node that does not answer for so long loses its place to another process that has its data directory, or a copy of it. */
+  claimAnswerMsMax: 2000,
   /** A commit that takes longer makes a node unfit to lead. */
   stalledCommitRoundsMax: 10,
   /** A group is given to the node that should lead it at most once in this time. */

@@ -43,7 +43,6 @@ export function explainDialError(error: Error, localPort: number | undefined): D
   if (code.startsWith('HPE_') || foreignHandshake.test(error.message)) {
     return { reason: 'not a Kvorum server', refused: true };
   }
-  if (error.message === 'Opening handshake has timed out') return { reason: 'it does not answer', refused: false };
   return { reason: error.message, refused: false };
 }
 

@@ -4,19 +4,30 @@
  * Invariants: handlers are never called before `dial` has returned, `onClose` is called once, nothing after it. A
  * connection is always given up for good in the end: whoever does not answer a close is cut off.
  */
+import dns from 'node:dns';
 import type { ClientRequest, IncomingMessage } from 'node:http';
-import type { Address, Connection, ConnectionHandlers, Dialer } from '@kvorum/common';
-import { CLIENT_PATH, clientProtocols, formatAddress, FRAME_BYTES_MAX } from '@kvorum/common';
+import { isIP } from 'node:net';
+import type { Address, Connection, ConnectionHandlers, Dialer, NodeIdentity } from '@kvorum/common';
+import {
+  CLIENT_PATH,
+  clientProtocols,
+  formatAddress,
+  FRAME_BYTES_MAX,
+  HostResolver,
+  identityHeaders,
+  readIdentityHeaders,
+} from '@kvorum/common';
 import type { ClientOptions, RawData } from 'ws';
 import { WebSocket } from 'ws';
 import { defaultClientTimings } from '../core/timings.ts';
 import type { DialTrouble } from './dial-trouble.ts';
 import { explainClose, explainDialError, explainStatus } from './dial-trouble.ts';
+import { SystemClock } from './system-clock.ts';
 
 export interface WsDialerOptions {
   /** Connections leave from this port of this machine. */
   readonly localPort?: number | undefined;
-  /** For so long the other side may take to answer a handshake, and a close. */
+  /** For so long the other side may take to answer a handshake once its host name is resolved, and a close. */
   readonly handshakeTimeoutMs: number;
   readonly closeTimeoutMs: number;
   /** A connection did not come about; `trouble` tells why. */
@@ -28,6 +39,9 @@ const BODY_BYTES_MAX = 512;
 /** A close frame has room for so many bytes of reason. */
 const CLOSE_REASON_BYTES_MAX = 123;
 const TEXT_FRAME_REASON = 'it sent a text frame, which the protocol does not have';
+
+/** One for all clients of the process, like the threads that run the lookups. */
+const resolver = new HostResolver(new SystemClock(), (host, options, done) => dns.lookup(host, options, done));
 
 export class WsDialer implements Dialer {
   readonly #options: WsDialerOptions;
@@ -46,31 +60,45 @@ export class WsDialer implements Dialer {
 
   dial(address: Address, handlers: ConnectionHandlers): Connection {
     const name = formatAddress(address);
-    let socket: WebSocket;
+    return this.#open(address, {}, handlers, (trouble) => {
+      if (trouble === undefined) return void this.#troubles.delete(name);
+      this.#troubles.set(name, trouble);
+      this.#options.onTrouble?.();
+    });
+  }
+
+  dialVia(relay: Address, target: NodeIdentity, handlers: ConnectionHandlers): Connection {
+    // A failure is usually the target's, and says nothing about the relay.
+    return this.#open(relay, identityHeaders(target), handlers, noop);
+  }
+
+  #open(
+    address: Address,
+    headers: Record<string, string>,
+    handlers: ConnectionHandlers,
+    onOutcome: (trouble: DialTrouble | undefined) => void,
+  ): Connection {
+    let connection: WsConnection;
     try {
-      socket = new WebSocket(`ws://${name}${CLIENT_PATH}`, clientProtocols.subprotocols, this.#socketOptions());
+      connection = new WsConnection(address, headers, this.#options, {
+        onOpen: () => {
+          onOutcome(undefined);
+          handlers.onOpen();
+        },
+        onFrame: (frame) => handlers.onFrame(frame),
+        onClose: (reason) => {
+          this.#sockets.delete(connection.socket);
+          if (connection.dialTrouble !== undefined) onOutcome(connection.dialTrouble);
+          handlers.onClose(reason);
+        },
+      });
     } catch (error) {
       const reason = `it cannot be an address: ${(error as Error).message}`;
-      this.#troubles.set(name, { reason, refused: true });
+      onOutcome({ reason, refused: true });
       setImmediate(() => handlers.onClose(reason));
-      return { remote: name, send: () => undefined, backlogBytes: () => 0, close: () => undefined };
+      return { remote: formatAddress(address), send: noop, backlogBytes: () => 0, close: noop };
     }
-    this.#sockets.add(socket);
-    const connection = new WsConnection(name, socket, this.#options.localPort, {
-      onOpen: () => {
-        this.#troubles.delete(name);
-        handlers.onOpen();
-      },
-      onFrame: (frame) => handlers.onFrame(frame),
-      onClose: (reason) => {
-        this.#sockets.delete(socket);
-        if (connection.dialTrouble !== undefined) {
-          this.#troubles.set(name, connection.dialTrouble);
-          this.#options.onTrouble?.();
-        }
-        handlers.onClose(reason);
-      },
-    });
+    this.#sockets.add(connection.socket);
     return connection;
   }
 
@@ -89,39 +117,57 @@ export class WsDialer implements Dialer {
       ),
     );
   }
+}
 
-  #socketOptions(): ClientOptions {
-    const { localPort, handshakeTimeoutMs, closeTimeoutMs } = this.#options;
-    const options: ClientOptions & { closeTimeout: number } = {
-      perMessageDeflate: false,
-      maxPayload: FRAME_BYTES_MAX,
-      skipUTF8Validation: true,
-      handshakeTimeout: handshakeTimeoutMs,
-      followRedirects: false,
-      closeTimeout: closeTimeoutMs,
-      // Masks protect proxies from what browsers send. A mask of zero lets ws skip the masking: a third of the cost.
-      generateMask: (mask) => mask.fill(0),
-    };
-    // ws hands its options on to net.connect; its types do not know.
-    return localPort === undefined ? options : Object.assign(options, { localPort });
-  }
+function socketOptions({ localPort, closeTimeoutMs }: WsDialerOptions): ClientOptions {
+  const options: ClientOptions & { closeTimeout: number } = {
+    perMessageDeflate: false,
+    maxPayload: FRAME_BYTES_MAX,
+    skipUTF8Validation: true,
+    followRedirects: false,
+    closeTimeout: closeTimeoutMs,
+    // Masks protect proxies from what browsers send. A mask of zero lets ws skip the masking: a third of the cost.
+    generateMask: (mask) => mask.fill(0),
+  };
+  // ws hands its options on to net.connect; its types do not know.
+  return localPort === undefined ? options : Object.assign(options, { localPort });
 }
 
 class WsConnection implements Connection {
   readonly remote: string;
+  readonly socket: WebSocket;
+  identity: NodeIdentity | undefined;
   /** Why it never opened. */
   dialTrouble: DialTrouble | undefined;
-  readonly #socket: WebSocket;
   readonly #handlers: ConnectionHandlers;
+  /** Undefined until the host name is resolved. */
+  #handshakeTimer: NodeJS.Timeout | undefined;
   #opened = false;
   #closeReason: string | undefined;
 
-  constructor(remote: string, socket: WebSocket, localPort: number | undefined, handlers: ConnectionHandlers) {
-    this.remote = remote;
-    this.#socket = socket;
+  /** Throws if the address cannot be part of a URL. */
+  constructor(
+    address: Address,
+    headers: Record<string, string>,
+    options: WsDialerOptions,
+    handlers: ConnectionHandlers,
+  ) {
+    const { localPort, handshakeTimeoutMs } = options;
+    const lookup: HostResolver['lookup'] = (host, wanted, done) =>
+      resolver.lookup(host, wanted, (...result) => {
+        this.#limitHandshake(handshakeTimeoutMs);
+        done(...result);
+      });
+    this.remote = formatAddress(address);
     this.#handlers = handlers;
+    const all = { ...socketOptions(options), headers, lookup };
+    const socket = new WebSocket(`ws://${this.remote}${CLIENT_PATH}`, clientProtocols.subprotocols, all);
+    this.socket = socket;
+    if (isIP(address.host) !== 0) this.#limitHandshake(handshakeTimeoutMs);
+    socket.on('upgrade', (response) => (this.identity = readIdentityHeaders(response.headers)));
     socket.on('open', () => {
       this.#opened = true;
+      clearTimeout(this.#handshakeTimer);
       if (this.#closeReason === undefined) handlers.onOpen();
     });
     socket.on('message', (data, isBinary) => this.#onMessage(data, isBinary));
@@ -137,20 +183,29 @@ class WsConnection implements Connection {
   }
 
   get protocolVersion(): number | undefined {
-    return clientProtocols.versionOf(this.#socket.protocol);
+    return clientProtocols.versionOf(this.socket.protocol);
   }
 
   send(frame: Uint8Array): void {
-    this.#socket.send(frame, noop);
+    this.socket.send(frame, noop);
   }
 
   backlogBytes(): number {
-    return this.#socket.bufferedAmount;
+    return this.socket.bufferedAmount;
   }
 
   close(reason: string): void {
-    this.#giveUp({ reason, refused: false });
-    this.#socket.close(1000, clip(reason));
+    const isResolving = this.#handshakeTimer === undefined;
+    this.#giveUp({ reason: isResolving ? 'the lookup of its host name takes too long' : reason, refused: false });
+    this.socket.close(1000, clip(reason));
+  }
+
+  #limitHandshake(timeoutMs: number): void {
+    const expire = (): void => {
+      this.#giveUp({ reason: 'it does not answer', refused: false });
+      this.socket.terminate();
+    };
+    this.#handshakeTimer = setTimeout(expire, timeoutMs).unref();
   }
 
   #onMessage(data: RawData, isBinary: boolean): void {
@@ -160,7 +215,7 @@ class WsConnection implements Connection {
       return;
     }
     this.#giveUp({ reason: TEXT_FRAME_REASON, refused: false });
-    this.#socket.close(1003, 'text frames are not part of the protocol');
+    this.socket.close(1003, 'text frames are not part of the protocol');
   }
 
   /** The first reason is the one that tells. */
@@ -170,6 +225,7 @@ class WsConnection implements Connection {
   }
 
   #onClose(code: number, reason: string): void {
+    clearTimeout(this.#handshakeTimer);
     if (!this.#opened) this.dialTrouble ??= { reason: explainClose(code, reason), refused: false };
     this.#handlers.onClose(this.#closeReason ?? explainClose(code, reason));
   }

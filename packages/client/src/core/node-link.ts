@@ -199,6 +199,11 @@ export class NodeLink {
     };
   }
 
+  /** Whether no request waits for an answer. */
+  get isIdle(): boolean {
+    return this.#outstanding.size === 0;
+  }
+
   /** The node does not answer though its connection stands. */
   suspect(): void {
     this.#fail('it does not answer');

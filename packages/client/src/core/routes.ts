@@ -8,6 +8,7 @@ import { formatAddress, hasLeader, KvorumError } from '@kvorum/common';
 import type { GroupChannel } from './group-channel.ts';
 import { Latencies } from './latencies.ts';
 import { mark } from './marks.ts';
+import { NodeDialer } from './node-dialer.ts';
 import type { LinkHost } from './node-link.ts';
 import { NodeLink } from './node-link.ts';
 import type { ClientTimings } from './timings.ts';
@@ -52,18 +53,27 @@ export function backoffMs({ random, timings }: ClientPorts, attempts: number, hi
 /** Where a request to a group goes first, and next. */
 export type Aim = Pick<GroupChannel, 'group' | 'leader' | 'rotation'>;
 
+type OnReply = (reply: ReplyBody | KvorumError) => void;
+
+const doNothing = (): void => undefined;
+
 export class Routes {
   readonly #ports: ClientPorts;
   readonly #seeds: readonly Address[];
   readonly #host: RoutesHost;
   /** Of reads that any member may answer. */
   readonly latencies: Latencies;
+  readonly #dialer: NodeDialer;
   readonly #links = new Map<string, NodeLink>();
+  /** Links that take no new requests, and are closed once they are idle. */
+  readonly #draining = new Set<NodeLink>();
+  /** Addresses that were last reported as connected. */
+  readonly #connected = new Set<string>();
   /** The links of the layout's nodes by id. */
   readonly #nodeLinks = new Map<NodeId, NodeLink>();
   #layout: Layout | undefined;
-  /** That a node is of another cluster, since the last answer of one that is not. */
-  #foreign: string | undefined;
+  /** The addresses where another cluster has answered since the own one last did. */
+  #foreign: { readonly what: string; readonly sinceMs: number; readonly at: Set<string> } | undefined;
   #refreshing = false;
   /** When a node last told the layout. */
   #layoutMs = 0;
@@ -76,6 +86,10 @@ export class Routes {
     this.latencies = new Latencies(ports.timings);
     this.#seeds = seeds;
     this.#host = host;
+    this.#dialer = new NodeDialer(ports, seeds, {
+      layout: () => this.#layout,
+      onDirectPath: (address) => this.#replaceLink(address),
+    });
   }
 
   get layout(): Layout | undefined {
@@ -84,22 +98,45 @@ export class Routes {
 
   close(): void {
     this.#closed = true;
-    for (const link of this.#links.values()) link.close();
+    for (const link of [...this.#links.values(), ...this.#draining]) link.close();
   }
 
   /** Asks one node directly; `done` gets its reply, or why there is none in time. */
-  ask(address: Address, body: RequestBody, timeoutMs: number, done: (reply: ReplyBody | KvorumError) => void): void {
+  ask(address: Address, body: RequestBody, timeoutMs: number, done: OnReply): void {
     if (this.#closed) {
       done(new KvorumError('closed', 'the client is closed'));
       return;
     }
-    const pending = this.#link(address).request(body, (answer) => {
+    const deadlineMs = this.#ports.clock.monotonicMs() + timeoutMs;
+    this.#askOver(this.#link(address), body, timeoutMs, (reply) => {
+      // These two questions change nothing, and their answers name the node and cluster that gave them.
+      const isHarmless = body.type === 'layout' || body.type === 'status';
+      if (!(reply instanceof KvorumError && isHarmless && this.#dialer.leadsToWrongNode(address)) || this.#closed)
+        done(reply);
+      else this.#askAnyNodeAt(address, body, deadlineMs - this.#ports.clock.monotonicMs(), done);
+    });
+  }
+
+  /** Over a connection of its own, whose node is not verified. */
+  #askAnyNodeAt(address: Address, body: RequestBody, timeoutMs: number, done: OnReply): void {
+    const link = new NodeLink(address, this.#ports, {
+      atEndOfTurn: (flush) => this.#host.atEndOfTurn(flush),
+      onConnected: doNothing,
+      onDisconnected: doNothing,
+      onUnreachable: doNothing,
+    });
+    this.#askOver(link, body, Math.max(timeoutMs, 0), done);
+    this.#drain(link);
+  }
+
+  #askOver(link: NodeLink, body: RequestBody, timeoutMs: number, done: OnReply): void {
+    const pending = link.request(body, (answer) => {
       cancelTimer();
       done(answer.type === 'reply' ? answer.body : new KvorumError('unavailable', answer.reason));
     });
     const cancelTimer = this.#ports.clock.setTimer(timeoutMs, () => {
       pending.cancel();
-      done(new KvorumError('unavailable', `${formatAddress(address)}: it does not answer`));
+      done(new KvorumError('unavailable', `${formatAddress(link.address)}: it does not answer`));
     });
   }
 
@@ -206,22 +243,48 @@ export class Routes {
 
   #link(address: Address): NodeLink {
     const name = formatAddress(address);
-    let link = this.#links.get(name);
-    if (link === undefined) {
-      link = new NodeLink(address, this.#ports, {
+    const known = this.#links.get(name);
+    if (known !== undefined) return known;
+    const onDown = (reason: string): void => {
+      if (this.#links.get(name) !== link) return;
+      if (this.#connected.delete(name)) this.#host.onEvent({ type: 'disconnected', address, reason });
+      // The node may come back somewhere else, or have done so already.
+      this.refresh();
+    };
+    const link: NodeLink = new NodeLink(
+      address,
+      { ...this.#ports, dialer: this.#dialer },
+      {
         atEndOfTurn: (flush) => this.#host.atEndOfTurn(flush),
-        onConnected: (to) => this.#host.onEvent({ type: 'connected', address: to }),
-        onDisconnected: (to, reason) => {
-          this.#host.onEvent({ type: 'disconnected', address: to, reason });
-          // The node may come back somewhere else.
-          this.refresh();
+        onConnected: () => {
+          if (this.#connected.has(name)) return;
+          this.#connected.add(name);
+          this.#host.onEvent({ type: 'connected', address });
         },
-        // Or have done so already.
-        onUnreachable: () => this.refresh(),
-      });
-      this.#links.set(name, link);
-    }
+        onDisconnected: (_, reason) => onDown(reason),
+        onUnreachable: () => onDown('it does not answer'),
+      },
+    );
+    this.#links.set(name, link);
     return link;
+  }
+
+  /** The next request to the address opens a new connection; requests in flight finish on the old one. */
+  #replaceLink(address: Address): void {
+    const link = this.#links.get(formatAddress(address));
+    if (link === undefined) return;
+    this.#links.delete(formatAddress(address));
+    this.#nodeLinks.clear();
+    this.#drain(link);
+  }
+
+  #drain(link: NodeLink): void {
+    this.#draining.add(link);
+    this.#ports.clock.setTimer(this.#ports.timings.sweepMs, () => {
+      if (!link.isIdle) return this.#drain(link);
+      this.#draining.delete(link);
+      link.close();
+    });
   }
 
   /** The node refused to lead; `hint` is who may, 0 for nobody. */
@@ -248,12 +311,20 @@ export class Routes {
       if (this.#onLayout(address, reply)) this.#refreshing = false;
       else if (attempt >= addresses.length && !this.#host.isAwaited()) {
         this.#refreshing = false;
-        if (this.#foreign !== undefined) this.#host.onForeign(this.#foreign);
+        this.#reportIfReplaced(addresses);
       } else {
         const pauseMs = backoffMs(this.#ports, attempt);
         this.#ports.clock.setTimer(pauseMs, () => this.#askForLayout(attempt + 1));
       }
     });
+  }
+
+  /** One reused address is no reason to give up while the other nodes restart. */
+  #reportIfReplaced(addresses: readonly Address[]): void {
+    if (this.#foreign === undefined) return;
+    const { what, sinceMs, at } = this.#foreign;
+    const isLasting = this.#ports.clock.monotonicMs() - sinceMs >= this.#ports.timings.foreignAfterMs;
+    if (isLasting || addresses.every((address) => at.has(formatAddress(address)))) this.#host.onForeign(what);
   }
 
   /** Whether the node knew the layout. */
@@ -262,7 +333,9 @@ export class Routes {
       const { clusterId } = reply.layout;
       const known = this.#layout?.clusterId;
       if (clusterId !== (known ?? clusterId)) {
-        this.#foreign = `cluster ${clusterId} is at ${formatAddress(from)} now, and this client is of cluster ${known}`;
+        const what = `cluster ${clusterId} is at ${formatAddress(from)} now, and this client is of cluster ${known}`;
+        this.#foreign ??= { what, sinceMs: this.#ports.clock.monotonicMs(), at: new Set() };
+        this.#foreign.at.add(formatAddress(from));
         return false;
       }
       this.#foreign = undefined;
@@ -270,6 +343,8 @@ export class Routes {
       if (this.#layout === undefined || reply.layout.epoch > this.#layout.epoch) {
         this.#layout = reply.layout;
         this.#nodeLinks.clear();
+        for (const { address, connected } of this.#links.values())
+          if (connected && this.#dialer.isOutdated(address)) this.#replaceLink(address);
         this.#host.onEvent({ type: 'layout', layout: reply.layout });
       }
       this.#host.onLayout(this.#layout);

@@ -27,6 +27,10 @@ export const defaultClientTimings = {
   backoffMsMin: 10,
   backoffMsMax: 60,
   connectTimeoutMs: 1000,
+  /** If a node's own address has not answered by then, the client also asks one of its servers to relay the connection. */
+  relayAfterMs: 250,
+  /** If only another cluster has answered for so long, it has replaced the client's own. */
+  foreignAfterMs: 2000,
   /** A group has a new leader by then. */
   leaderlessMsMax: 500,
   /** So long after a failure a node that is out of reach is tried again. One that closed a standing connection is there: at once. */

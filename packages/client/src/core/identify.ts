@@ -1,0 +1,61 @@
+/**
+ * Establishes which node is at the other end of a connection before the connection is used. A current server says so in the handshake.
+ * A server of release b16603c does not, and a proxy may drop the headers; then the node is asked for its status.
+ */
+import type { Connection, ConnectionHandlers, NodeIdentity } from '@kvorum/common';
+import { DecodeError, decodeReplies, encodeRequests, nodeName } from '@kvorum/common';
+
+export interface IdentifyHandlers extends Omit<ConnectionHandlers, 'onOpen'> {
+  /** `identity` is undefined only for a dialer that negotiates nothing, such as one in memory. */
+  onOpen(identity: NodeIdentity | undefined): void;
+}
+
+/** Below the id of every request that follows. */
+const STATUS_REQUEST_ID = 0;
+
+export function dialAndIdentify(
+  dial: (handlers: ConnectionHandlers) => Connection,
+  handlers: IdentifyHandlers,
+): Connection {
+  let isAsking = false;
+  const connection = dial({
+    onOpen: () => {
+      isAsking = connection.identity === undefined && connection.protocolVersion !== undefined;
+      if (isAsking) connection.send(encodeRequests([{ id: STATUS_REQUEST_ID, body: { type: 'status' } }]));
+      else handlers.onOpen(connection.identity);
+    },
+    onFrame: (frame) => {
+      if (!isAsking) return handlers.onFrame(frame);
+      const identity = identityIn(frame);
+      if (identity === undefined) return connection.close('it does not say which node it is');
+      isAsking = false;
+      handlers.onOpen(identity);
+    },
+    onClose: (reason, code) => handlers.onClose(reason, code),
+  });
+  return connection;
+}
+
+function identityIn(frame: Uint8Array): NodeIdentity | undefined {
+  try {
+    const body = decodeReplies(frame)[0]?.body;
+    const status = body?.type === 'status' ? (JSON.parse(body.json) as Record<string, unknown> | null) : null;
+    const { clusterId, node } = status ?? {};
+    return typeof clusterId === 'string' && typeof node === 'number' ? { clusterId, node } : undefined;
+  } catch (error) {
+    if (error instanceof DecodeError || error instanceof SyntaxError) return undefined;
+    throw error;
+  }
+}
+
+/** Says who answers instead of the expected node; undefined if it is that node, or if there is nothing to compare. */
+export function mismatchOf(found: NodeIdentity | undefined, expected: NodeIdentity | undefined): string | undefined {
+  if (found === undefined || expected === undefined) return undefined;
+  if (found.clusterId === expected.clusterId && found.node === expected.node) return undefined;
+  return `${describe(found, expected)} answers there, not ${nodeName(expected.node)} of cluster ${expected.clusterId}`;
+}
+
+function describe({ clusterId, node }: NodeIdentity, expected: NodeIdentity): string {
+  if (node === 0) return 'a server that is not a member';
+  return clusterId === expected.clusterId ? nodeName(node) : `cluster ${clusterId}`;
+}
