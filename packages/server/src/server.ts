@@ -13,6 +13,7 @@ import { checkDataFormat, raiseDataFormat } from './adapters/storage/format-file
 import type { Storages } from './adapters/storage/storages.ts';
 import { openStorages } from './adapters/storage/storages.ts';
 import { systemClock } from './adapters/process/system-clock.ts';
+import { descriptorLimit } from './adapters/process/descriptor-limit.ts';
 import type { ProcessMetrics } from './adapters/process/process-metrics.ts';
 import { watchProcess } from './adapters/process/process-metrics.ts';
 import { sha256Digest } from './adapters/process/sha256-digest.ts';
@@ -21,6 +22,7 @@ import { metricsText } from './adapters/http/metrics-text.ts';
 import { hostNames } from './adapters/http/origin-check.ts';
 import type { PageSources } from './adapters/http/pages.ts';
 import { healthChecks, livenessChecks, readinessChecks } from './adapters/http/probes.ts';
+import { SocketBudget } from './adapters/http/socket-budget.ts';
 import type { WebServer } from './adapters/http/web-server.ts';
 import { checkIsFree, listen } from './adapters/http/web-server.ts';
 import type { ThrottledLogger } from './adapters/logs/throttled-logger.ts';
@@ -79,6 +81,8 @@ function fail({ message, fields }: Failure): void {
 
 // Whoever reads the log may go away, which is no reason to stop.
 for (const stream of [process.stdout, process.stderr]) stream.on('error', () => undefined);
+// A closed terminal or a log rotation must not take a node down.
+process.on('SIGHUP', () => logger.info('SIGHUP: ignored; SIGTERM stops the server', { event: 'signal.ignored' }));
 process.on('uncaughtException', (error) => fail(describeFailure(error, flags)));
 
 startServer(flags, logger).catch((error: unknown) => fail(describeFailure(error, flags)));
@@ -181,6 +185,9 @@ async function startWeb(flags: ServerFlags, processMetrics: ProcessMetrics): Pro
     { host: flags.host, port: flags.port },
     {
       settings,
+      budget: socketBudget(flags),
+      identity: () => running.node && { clusterId: running.node.clusterId, node: running.node.id },
+      addressOf: (id) => running.node?.addressOf(id),
       hostNames: hostNames(names),
       pages: pageSources(processMetrics, () => {
         processMetrics.collect();
@@ -204,6 +211,18 @@ async function startWeb(flags: ServerFlags, processMetrics: ProcessMetrics): Pro
     },
   );
   return web;
+}
+
+function socketBudget({ connectionsMax }: ServerFlags): SocketBudget {
+  const descriptors = descriptorLimit();
+  const budget = new SocketBudget(descriptors);
+  if (budget.clientsMax < connectionsMax) {
+    logger.warn(
+      `the limit of ${descriptors} open files leaves room for ${budget.clientsMax} client connections, not ${connectionsMax}; ` +
+        'raise it (ulimit -n) or lower --connections-max',
+    );
+  }
+  return budget;
 }
 
 function pageSources({ loop }: ProcessMetrics, collect: () => void): PageSources {

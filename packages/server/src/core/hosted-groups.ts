@@ -19,7 +19,7 @@ import type {
   Random,
   Settings,
 } from '@kvorum/common';
-import { clusterVersionOf, DecodeError, formatAddress, METADATA_GROUP, nodeName } from '@kvorum/common';
+import { clusterVersionOf, DecodeError, formatAddress, isSameAddress, METADATA_GROUP, nodeName } from '@kvorum/common';
 import { majorityOf } from '@kvorum/consensus';
 import { GroupNews } from './group-news.ts';
 import { mark } from './marks.ts';
@@ -74,6 +74,8 @@ export interface HostOptions {
   readonly learning: readonly GroupId[];
   /** It has all of the group again, on disk. */
   readonly onLearnt: (group: GroupId) => void;
+  /** A peer knows another process with this node's id. */
+  readonly onDuplicate: (evidence: string) => void;
   /** Nobody answers: the cluster may have another node in the place of this one. */
   readonly onAlone: () => void;
   /** What this node has of the group is not what its leader has, though both were decided. */
@@ -344,6 +346,7 @@ export class HostedGroups {
       onFrame: (from, frame) => this.#onFrame(from, frame),
       onLinked: (peer) => this.#heartbeats.onLinked(peer),
       onEnded: (peer) => this.#heartbeats.onEnded(peer),
+      onDuplicate: (peer, evidence) => this.#options.onDuplicate(`${nodeName(peer)} reports that ${evidence}`),
     });
   }
 
@@ -632,7 +635,7 @@ export class HostedGroups {
     // Puts the layout of the formation into the replicated state, once.
     if (this.#storedLayout() === undefined) this.#propose(this.#layout, undefined);
     // Nobody else may be there to tell the layout where this node listens.
-    else this.noteAddress(this.#options.instance, this.#options.address);
+    this.noteAddress(this.#options.instance, this.#options.address);
   }
 
   #onApplied(group: GroupId): void {
@@ -652,9 +655,12 @@ export class HostedGroups {
   noteAddress(instance: string, address: Address): void {
     const node = this.#layout.nodes.find((entry) => entry.instance === instance);
     const moved = node && moveNode(this.#layout, node.id, address);
-    if (moved === undefined) return;
+    if (node === undefined || moved === undefined) return;
+    // The request may come from a copy of the node. The transport decides which process is the node.
+    const holder = node.id === this.self ? this.#options.address : this.#ports.transport.linkedAddressOf?.(node.id);
+    if (holder !== undefined && !isSameAddress(holder, address)) return;
     mark('layout-moved');
-    this.#ports.logger.info(`${nodeName(node?.id ?? 0)} listens at ${formatAddress(address)} now`);
+    this.#ports.logger.info(`${nodeName(node.id)} listens at ${formatAddress(address)} now`);
     // At once for this node's own connections; for the others through the metadata group.
     this.#connect(moved);
     this.proposeLayout(moved);

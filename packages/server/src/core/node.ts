@@ -30,6 +30,7 @@ import {
 import type { Term } from '@kvorum/consensus';
 import type { HostPorts } from './hosted-groups.ts';
 import { HostedGroups } from './hosted-groups.ts';
+import { AddressClaim, describeDuplicate } from './membership/address-claim.ts';
 import { CheckInLoop } from './membership/check-in.ts';
 import { Contacts } from './membership/contacts.ts';
 import type { CheckIn, FormationOptions } from './membership/formation.ts';
@@ -130,6 +131,7 @@ export class Node {
   #state: NodeState;
   #lost: LostData;
   readonly #contacts: Contacts;
+  readonly #claim: AddressClaim;
   #warnedOfCircle = false;
   #toldWhyNotYet = '';
   #checkIn: CheckInLoop | undefined;
@@ -149,6 +151,7 @@ export class Node {
     this.#options = options;
     this.#settings = settings;
     this.#contacts = new Contacts(options);
+    this.#claim = new AddressClaim(ports, settings.timings, options.address, (evidence) => this.#onDuplicate(evidence));
     this.#protocols = options.protocols ?? knownProtocols;
     const { protocol } = options;
     if (protocol !== undefined && !this.#protocols.has(protocol)) {
@@ -221,6 +224,11 @@ export class Node {
     return this.#groups?.layout;
   }
 
+  /** Where the layout has a member. */
+  addressOf(node: NodeId): Address | undefined {
+    return this.#knownLayout?.nodes.find(({ id }) => id === node)?.address;
+  }
+
   /** This node's replica of the group, as others may see it; undefined when it is no member. */
   group(group: GroupId): GroupView | undefined {
     return this.#groups?.replicas.get(group);
@@ -269,11 +277,8 @@ export class Node {
     const layout = this.#storedLayout;
     const state = this.#state;
     if (layout !== undefined) {
-      this.#useVersionOf(layout);
-      this.#persist(this.#ownRecords(), () => {
-        this.#startMember(layout);
-        this.#announce(layout);
-      });
+      const resume = (): void => this.#resume(layout);
+      if (!this.#claim.check(layout, this.id, resume)) resume();
     } else if (state.type === 'joining') {
       if (this.#contacts.warning !== undefined) this.#ports.logger.warn(this.#contacts.warning);
       this.#persist(this.#ownRecords(), () => this.#startCheckIn());
@@ -284,9 +289,18 @@ export class Node {
     }
   }
 
+  #resume(layout: Layout): void {
+    this.#useVersionOf(layout);
+    this.#persist(this.#ownRecords(), () => {
+      this.#startMember(layout);
+      this.#announce(layout);
+    });
+  }
+
   /** Stops taking part; what is on disk stays as it is. Afterwards no port is called. */
   stop(): void {
     this.#loop.stop();
+    this.#claim.stop();
     this.#checkIn?.stop();
     this.#groups?.stop();
     this.#state = { type: 'stopping' };
@@ -426,6 +440,9 @@ export class Node {
     if (this.#state.type === 'new') {
       const { formation } = this.#state;
       const isOfIt = formation.counts(checkIn, this.#state.clusterId);
+      const reason = formation.whyDuplicate(checkIn, this.#ports.clock.monotonicMs(), this.#settings.timings);
+      if (reason !== undefined)
+        return reply({ type: 'checked-in', clusterId: '', node: 0, state: { type: 'not-yet', reason } });
       if (isOfIt && !formation.agrees(checkIn) && formation.remove(instance)) {
         // This node was started with another protocol meanwhile, or that one.
         this.#persist([{ name: ROSTER_RECORD, value: encodeRoster(formation.roster) }], answer);
@@ -664,6 +681,18 @@ export class Node {
     if (moved || this.#contacts.others.length > 0) this.#startCheckIn();
   }
 
+  /** The layout has another address for this running node, and no process is there. */
+  #reclaimAddress(): void {
+    this.#groups?.noteAddress(this.#identity.instance, this.#options.address);
+    if (this.#checkIn?.target === undefined) this.#startCheckIn();
+  }
+
+  #onDuplicate(evidence: string): void {
+    if (this.#state.type === 'stopping') return;
+    this.stop();
+    this.#options.onRejected(describeDuplicate(this.id, evidence));
+  }
+
   // ---- membership ----
 
   /** The first layout this node is in: on disk before it takes part, and before anyone else is told. */
@@ -703,8 +732,10 @@ export class Node {
       createMachine: createMachine ?? ((group, storage) => new KeyValueMachine(group, storage, cache)),
       onLayout: (newer, done) => {
         this.#useVersionOf(newer);
+        this.#claim.check(newer, self, () => this.#reclaimAddress());
         this.#persist([layoutRecord(newer)], done);
       },
+      onDuplicate: (evidence) => this.#onDuplicate(evidence),
       peerCommits: this.#peerCommits,
       learning: this.#lost.learning,
       onLearnt: (group) => {

@@ -3,6 +3,7 @@ import { settingsWith } from '@kvorum/common';
 import type { WebSocket } from 'ws';
 import { hostNames } from '../../src/adapters/http/origin-check.ts';
 import type { PageSources } from '../../src/adapters/http/pages.ts';
+import { SocketBudget } from '../../src/adapters/http/socket-budget.ts';
 import type { WebHandlers } from '../../src/adapters/http/web-server.ts';
 import { peerProtocolsAt } from '../../src/adapters/websocket/peer-handshake.ts';
 
@@ -26,6 +27,9 @@ export function fakeNode(pages: Partial<PageSources> = {}, names: readonly strin
     settings: settingsWith({ limits: { clientConnectionsMax: 100 } }),
     hostNames: hostNames(names),
     pages: { ...quietPages, ...pages },
+    budget: new SocketBudget(Infinity),
+    identity: () => undefined,
+    addressOf: () => undefined,
     onClient: (socket) => clients.push(socket),
     peerProtocols: () => peerProtocolsAt(),
     checkPeer: () => 'this node is just starting',

@@ -299,6 +299,7 @@ describe('a node that joins', () => {
     rig.answerCheckIn({ type: 'member', layout });
     rig.commitAll();
     rig.restart({ address: at(5555) });
+    rig.dialer.last.handlers.onClose('connection refused');
     rig.commitAll();
     expect(rig.node.status()).toMatchObject({ state: 'member', node: 2, incarnation: 2 });
     expect(rig.dialer.last.address).toEqual(layout.nodes[0]?.address);
@@ -321,6 +322,7 @@ describe('a node that joins', () => {
     rig.answerCheckIn({ type: 'member', layout });
     rig.commitAll();
     rig.restart({ join: at(8), address: at(5555) });
+    rig.dialer.last.handlers.onClose('connection refused');
     rig.commitAll();
     rig.clock.advance(2000 + 200);
     expect(rig.dialer.last.address).toEqual(layout.nodes[0]?.address);
@@ -338,6 +340,7 @@ describe('a node that joins', () => {
     rig.answerCheckIn({ type: 'member', layout });
     rig.commitAll();
     rig.restart({ join: at(8), address: at(5555) });
+    rig.dialer.last.handlers.onClose('connection refused');
     rig.commitAll();
     expect(rig.dialer.last.address).toEqual(at(8));
     rig.answerCheckIn({ type: 'elsewhere', address: at(9) }, 0, '');
@@ -471,9 +474,25 @@ describe('a node that was a member', () => {
     expect([rig.node.state, rig.node.status()['state']]).toEqual(['spare', 'spare']);
   });
 
+  it.each([
+    ['the same node', {}, 'stopping'],
+    ['this very process', { address: 'h:5555' }, 'member'],
+    ['another node', { node: 3 }, 'member'],
+    ['another cluster', { clusterId: 'other' }, 'member'],
+  ])('writes nothing at a new address until it knows that %s answers at the old one', (_, other, state) => {
+    const rig = member();
+    const original = rig.node.status();
+    rig.restart({ address: at(5555) });
+    expect(rig.nodeRecords.commits.waiting).toEqual([]);
+    const json = JSON.stringify({ ...original, ...other });
+    rig.dialer.last.handlers.onFrame(encodeReplies([{ id: 1, body: { type: 'status', json } }]));
+    rig.commitAll();
+    expect(rig.node.state).toBe(state);
+  });
+
   it('is one again as soon as its new incarnation is on disk, not before', () => {
     const rig = member();
-    rig.restart();
+    rig.restart({ address: rig.node.addressOf(rig.node.id)! });
     expect([rig.node.state, rig.transport.handlers]).toEqual(['joining', undefined]);
     rig.commitAll();
     expect([rig.node.state, readIdentity(rig.nodeRecords)?.incarnation]).toEqual(['member', 2]);

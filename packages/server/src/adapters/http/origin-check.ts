@@ -21,7 +21,7 @@ export interface Asked {
 }
 
 export interface Refusal {
-  readonly status: 400 | 403 | 404 | 421 | 426 | 503;
+  readonly status: 400 | 403 | 404 | 421 | 426 | 502 | 503;
   readonly reason: string;
 }
 

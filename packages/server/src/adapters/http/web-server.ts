@@ -6,8 +6,15 @@ import type { IncomingMessage, Server } from 'node:http';
 import { createServer, STATUS_CODES } from 'node:http';
 import type { AddressInfo, Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
-import type { Address, ProtocolRange, Settings } from '@kvorum/common';
-import { CLIENT_PATH, clientProtocols, FRAME_BYTES_MAX } from '@kvorum/common';
+import type { Address, NodeId, NodeIdentity, ProtocolRange, Settings } from '@kvorum/common';
+import {
+  CLIENT_PATH,
+  clientProtocols,
+  FRAME_BYTES_MAX,
+  identityHeaders,
+  nodeName,
+  readIdentityHeaders,
+} from '@kvorum/common';
 import type { WebSocket } from 'ws';
 import { WebSocketServer } from 'ws';
 import { PEER_PATH } from '../websocket/peer-handshake.ts';
@@ -15,12 +22,19 @@ import type { Asked, Refusal } from './origin-check.ts';
 import { refusalByOrigin } from './origin-check.ts';
 import type { PageSources } from './pages.ts';
 import { answerHttp, sendError } from './pages.ts';
+import { relay } from './relay.ts';
+import type { SocketBudget } from './socket-budget.ts';
 
 export interface WebHandlers {
   readonly settings: Settings;
   /** The names, besides addresses and localhost, by which this server may be called. */
   readonly hostNames: ReadonlySet<string>;
   readonly pages: PageSources;
+  readonly budget: SocketBudget;
+  /** Undefined while the node is starting. */
+  identity(): NodeIdentity | undefined;
+  /** Where the layout has a member. */
+  addressOf(node: NodeId): Address | undefined;
   /** A client connected. */
   /** `stream` is what the websocket runs on. */
   onClient(socket: WebSocket, stream: Socket): void;
@@ -49,6 +63,7 @@ export async function checkIsFree(at: Address): Promise<void> {
 
 /** Rejects when the port cannot be listened on. */
 export async function listen(at: Address, handlers: WebHandlers): Promise<WebServer> {
+  const { budget } = handlers;
   const { headersTimeoutMs, keepAliveMs } = handlers.settings.timings;
   const options = {
     headersTimeout: headersTimeoutMs,
@@ -67,6 +82,7 @@ export async function listen(at: Address, handlers: WebHandlers): Promise<WebSer
   let clientConnections = 0;
   const sockets = new WebSocketServer({
     noServer: true,
+    clientTracking: false,
     perMessageDeflate: false,
     maxPayload: FRAME_BYTES_MAX,
     skipUTF8Validation: true,
@@ -74,15 +90,23 @@ export async function listen(at: Address, handlers: WebHandlers): Promise<WebSer
     handleProtocols: (offered, request) => spokenAt(pathOf(request), handlers).choose([...offered]) ?? false,
   });
   sockets.on('headers', (headers, request) => {
+    const identity = handlers.identity();
     if (pathOf(request) === PEER_PATH) headers.push(...handlers.peerHeaders());
+    else if (identity !== undefined)
+      headers.push(...Object.entries(identityHeaders(identity)).map((pair) => pair.join(': ')));
   });
+  server.on('connection', (socket) => budget.onAccepted(socket));
   server.on('upgrade', (request, socket, head) => {
     // Until it is a websocket, an error is nobody else's.
     socket.on('error', () => socket.destroy());
-    const refusal = refusalOf(request, handlers, sockets.clients.size);
-    if (refusal !== undefined) {
-      refuse(socket, refusal);
-      return;
+    const target = relayTargetOf(request, handlers);
+    const refusal = refusalOf(request, handlers);
+    if (refusal !== undefined) return refuse(socket, refusal);
+    if (target !== undefined && 'status' in target) return refuse(socket, target);
+    budget.onUpgraded(socket, target === undefined ? 1 : 2);
+    if (target !== undefined) {
+      const onUnreachable = (reason: string): void => refuse(socket, { status: 502, reason });
+      return relay(request, socket, { target, timeoutMs: headersTimeoutMs, keepAliveMs, onUnreachable });
     }
     sockets.handleUpgrade(request, socket, head, (websocket) => {
       if (pathOf(request) === PEER_PATH) {
@@ -102,7 +126,7 @@ export async function listen(at: Address, handlers: WebHandlers): Promise<WebSer
       return clientConnections;
     },
     close: () => {
-      for (const socket of sockets.clients) socket.terminate();
+      budget.closeUpgraded();
       server.close();
       server.closeAllConnections();
     },
@@ -119,7 +143,17 @@ function startListening(server: Server, at: Address): Promise<void> {
   });
 }
 
-function refusalOf(request: IncomingMessage, handlers: WebHandlers, open: number): Refusal | undefined {
+/** The address of the other member that a client asks for; undefined if it asks for none, or for this node. */
+function relayTargetOf(request: IncomingMessage, handlers: WebHandlers): Address | Refusal | undefined {
+  const wanted = pathOf(request) === CLIENT_PATH ? readIdentityHeaders(request.headers) : undefined;
+  if (wanted === undefined) return undefined;
+  const own = handlers.identity();
+  if (wanted.clusterId !== own?.clusterId) return { status: 404, reason: 'this server is not a node of that cluster' };
+  if (wanted.node === own.node) return undefined;
+  return handlers.addressOf(wanted.node) ?? { status: 404, reason: `the cluster has no node ${nodeName(wanted.node)}` };
+}
+
+function refusalOf(request: IncomingMessage, handlers: WebHandlers): Refusal | undefined {
   const path = pathOf(request);
   const unwelcome = refusalByOrigin(askedBy(request, true), handlers.hostNames);
   if (unwelcome !== undefined) return unwelcome;
@@ -128,9 +162,9 @@ function refusalOf(request: IncomingMessage, handlers: WebHandlers, open: number
   const spoken = spokenAt(path, handlers);
   if (spoken.choose(offered) === undefined) return { status: 426, reason: describeMismatch(spoken, offered) };
   if (path === CLIENT_PATH) {
-    const { clientConnectionsMax } = handlers.settings.limits;
-    if (open < clientConnectionsMax) return undefined;
-    return { status: 503, reason: `this server has its limit of ${clientConnectionsMax} connections` };
+    const limit = Math.min(handlers.settings.limits.clientConnectionsMax, handlers.budget.clientsMax);
+    if (handlers.budget.held < limit) return undefined;
+    return { status: 503, reason: `this server has its limit of ${limit} connections` };
   }
   const reason = handlers.checkPeer(request);
   return reason === undefined ? undefined : { status: 403, reason };

@@ -26,6 +26,10 @@ export class DelayedTransport implements PeerTransport {
     this.#transport.setPeers(self, clusterId, peers, handlers);
   }
 
+  linkedAddressOf(peer: NodeId): Address | undefined {
+    return this.#transport.linkedAddressOf(peer);
+  }
+
   protocolVersionOf(peer: NodeId): number {
     return this.#transport.protocolVersionOf(peer);
   }

@@ -2,8 +2,8 @@
  * How nodes prove to each other that they belong together, in the headers of the websocket handshake, before a frame is read.
  */
 import type { IncomingHttpHeaders } from 'node:http';
-import type { Address, NodeId } from '@kvorum/common';
-import { formatAddress, parseAddress, ProtocolRange } from '@kvorum/common';
+import type { Address, NodeIdentity } from '@kvorum/common';
+import { formatAddress, identityHeaders, parseAddress, ProtocolRange, readIdentityHeaders } from '@kvorum/common';
 import type { ClusterVersion } from '../../core/versions/cluster-version.ts';
 import { NEWEST_VERSION, OLDEST_VERSION } from '../../core/versions/cluster-version.ts';
 
@@ -17,28 +17,23 @@ export function peerProtocolsAt(version: ClusterVersion = OLDEST_VERSION): Proto
   return new ProtocolRange('peer', version.peerProtocol, PEER_PROTOCOL_VERSION);
 }
 
-const CLUSTER = 'x-kvorum-cluster';
-const NODE = 'x-kvorum-node';
 const ADDRESS = 'x-kvorum-address';
+const RUN = 'x-kvorum-run';
 
-export interface PeerIdentity {
-  readonly clusterId: string;
-  readonly node: NodeId;
+export interface PeerIdentity extends NodeIdentity {
   readonly address: Address;
+  /** Random for each process. A node of release b16603c has none. */
+  readonly run?: string | undefined;
 }
 
-export function peerHeaders(identity: PeerIdentity): Record<string, string> {
-  return {
-    [CLUSTER]: identity.clusterId,
-    [NODE]: String(identity.node),
-    [ADDRESS]: formatAddress(identity.address),
-  };
+export function peerHeaders({ address, run, ...identity }: PeerIdentity): Record<string, string> {
+  return { ...identityHeaders(identity), [ADDRESS]: formatAddress(address), ...(run !== undefined && { [RUN]: run }) };
 }
 
 /** Undefined when a header is missing or no identity. */
 export function readPeerHeaders(headers: IncomingHttpHeaders): PeerIdentity | undefined {
-  const { [CLUSTER]: clusterId, [NODE]: node, [ADDRESS]: addressText } = headers;
+  const { [ADDRESS]: addressText, [RUN]: run } = headers;
+  const identity = readIdentityHeaders(headers);
   const address = typeof addressText === 'string' ? parseAddress(addressText) : undefined;
-  if (typeof clusterId !== 'string' || typeof node !== 'string' || !/^\d{1,9}$/.test(node)) return undefined;
-  return address && { clusterId, node: Number(node), address };
+  return identity && address && { ...identity, address, run: typeof run === 'string' ? run : undefined };
 }

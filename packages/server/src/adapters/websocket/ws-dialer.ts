@@ -2,8 +2,9 @@
  * The Dialer port on websockets, for a node that checks in.
  */
 import type { Dialer } from '@kvorum/common';
-import { CLIENT_PATH, clientProtocols, formatAddress, FRAME_BYTES_MAX } from '@kvorum/common';
+import { CLIENT_PATH, clientProtocols, formatAddress } from '@kvorum/common';
 import { WebSocket } from 'ws';
+import { openWebSocket } from './open-websocket.ts';
 import type { Refusal } from './read-refusal.ts';
 import { readRefusal } from './read-refusal.ts';
 
@@ -12,11 +13,7 @@ export const wsDialer: Dialer = {
     const remote = formatAddress(address);
     let socket: WebSocket;
     try {
-      socket = new WebSocket(`ws://${remote}${CLIENT_PATH}`, clientProtocols.subprotocols, {
-        perMessageDeflate: false,
-        maxPayload: FRAME_BYTES_MAX,
-        skipUTF8Validation: true,
-      });
+      socket = openWebSocket(address, { path: CLIENT_PATH, subprotocols: clientProtocols.subprotocols });
     } catch (error) {
       setImmediate(() => handlers.onClose(`it cannot be an address: ${(error as Error).message}`));
       return { remote, send: () => undefined, backlogBytes: () => 0, close: () => undefined };

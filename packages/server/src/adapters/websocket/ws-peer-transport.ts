@@ -2,6 +2,7 @@
  * The PeerTransport port on websockets: one connection per pair of nodes, whoever dialled it. Both sides dial while they
  * have none; where both succeed, the one that the lower node id dialled stays.
  */
+import { randomUUID } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
 import type { Duplex } from 'node:stream';
 import type {
@@ -20,8 +21,10 @@ import type {
   Settings,
   Timings,
 } from '@kvorum/common';
-import { formatAddress, FRAME_BYTES_MAX, nodeName } from '@kvorum/common';
+import { formatAddress, nodeName } from '@kvorum/common';
 import { WebSocket } from 'ws';
+import { openWebSocket } from './open-websocket.ts';
+import { DUPLICATE_NODE, PeerClaims, refuseDuplicate } from './peer-claims.ts';
 import type { PeerIdentity } from './peer-handshake.ts';
 import { PEER_PATH, peerHeaders, peerProtocolsAt, readPeerHeaders } from './peer-handshake.ts';
 import { readRefusal } from './read-refusal.ts';
@@ -31,6 +34,7 @@ const LOOKS_PER_SILENCE = 3;
 
 interface Link {
   readonly id: NodeId;
+  readonly claims: PeerClaims;
   address: Address;
   socket: WebSocket | undefined;
   /** What the socket runs on. */
@@ -67,6 +71,7 @@ export class WsPeerTransport implements PeerTransport {
   readonly #silenceMsMax: number;
   readonly #metrics: Metrics;
   readonly #links = new Map<NodeId, Link>();
+  readonly #run = randomUUID();
   #self: PeerIdentity | undefined;
   #listening: Address;
   #handlers: PeerHandlers | undefined;
@@ -108,8 +113,12 @@ export class WsPeerTransport implements PeerTransport {
     return this.#protocols.versionOf(this.#links.get(peer)?.socket?.protocol ?? '') ?? 0;
   }
 
+  linkedAddressOf(peer: NodeId): Address | undefined {
+    return this.#links.get(peer)?.claims.address;
+  }
+
   setPeers(self: NodeId, clusterId: string, peers: readonly Peer[], handlers: PeerHandlers): void {
-    this.#self = { clusterId, node: self, address: this.#listening };
+    this.#self = { clusterId, node: self, address: this.#listening, run: this.#run };
     this.#handlers = handlers;
     this.#silenceTimer ??= setInterval(() => this.#dropSilent(), this.#silenceMsMax / LOOKS_PER_SILENCE);
     for (const [id, link] of this.#links) if (!peers.some((peer) => peer.id === id)) this.#forget(link);
@@ -121,6 +130,7 @@ export class WsPeerTransport implements PeerTransport {
       }
       const fresh: Link = {
         id,
+        claims: new PeerClaims(id, this.#timings.claimAnswerMsMax),
         address,
         socket: undefined,
         stream: undefined,
@@ -204,8 +214,34 @@ export class WsPeerTransport implements PeerTransport {
       socket.terminate();
       return;
     }
-    link.address = peer.address;
-    this.#adopt(link, socket, request.socket, link.id);
+    this.#admit(link, peer, socket, () => {
+      link.address = peer.address;
+      this.#adopt(link, peer, socket, request.socket, link.id);
+    });
+  }
+
+  /** Calls `adopt` unless another process speaks for the peer. */
+  #admit(link: Link, peer: PeerIdentity, socket: WebSocket, adopt: () => void): void {
+    socket.on('error', () => socket.terminate());
+    link.claims.judge(peer, socket, (refusal) => {
+      const isWanted = this.#links.get(link.id) === link && !this.#isOutdated(socket);
+      if (refusal === undefined && isWanted && socket.readyState === WebSocket.OPEN) return adopt();
+      this.#redialLater(link);
+      if (refusal === undefined) return socket.terminate();
+      const name = nodeName(link.id);
+      this.#logger.warn(
+        `refused a second process that claims to be ${name}, at ${formatAddress(peer.address)}: ${refusal}`,
+        {
+          event: 'peer.duplicate',
+          peer: name,
+        },
+      );
+      // A node of release b16603c does not stop, and would dial again at once.
+      setTimeout(
+        () => refuseDuplicate(socket, refusal),
+        peer.run === undefined ? this.#timings.redialMsMax : 0,
+      ).unref();
+    });
   }
 
   #dial(link: Link): void {
@@ -224,8 +260,8 @@ export class WsPeerTransport implements PeerTransport {
       const answer = readPeerHeaders(answered.headers);
       const refusal = answer?.node === link.id ? this.#refusal(answer) : `it is not ${nodeName(link.id)}`;
       // The cluster version may have risen during the handshake.
-      if (refusal === undefined && !this.#isOutdated(socket)) {
-        this.#adopt(link, socket, answered.socket, self.node);
+      if (answer !== undefined && refusal === undefined && !this.#isOutdated(socket)) {
+        this.#admit(link, answer, socket, () => this.#adopt(link, answer, socket, answered.socket, self.node));
         return;
       }
       this.#report(link, refusal ?? 'it runs an older release');
@@ -255,14 +291,11 @@ export class WsPeerTransport implements PeerTransport {
   /** Undefined where the address cannot be one; the layout may have another one later. */
   #open(link: Link, self: PeerIdentity): WebSocket | undefined {
     try {
-      return new WebSocket(`ws://${formatAddress(link.address)}${PEER_PATH}`, this.#protocols.subprotocols, {
+      return openWebSocket(link.address, {
+        path: PEER_PATH,
+        subprotocols: this.#protocols.subprotocols,
         headers: peerHeaders(self),
-        perMessageDeflate: false,
-        maxPayload: FRAME_BYTES_MAX,
-        handshakeTimeout: this.#timings.handshakeTimeoutMs,
-        skipUTF8Validation: true,
-        // Masking protects proxies from browsers. Between nodes a zero mask saves a pass over every byte.
-        generateMask: (mask) => void mask.fill(0),
+        timeoutMs: this.#timings.handshakeTimeoutMs,
       });
     } catch (error) {
       this.#report(link, `it cannot be an address: ${(error as Error).message}`);
@@ -272,13 +305,14 @@ export class WsPeerTransport implements PeerTransport {
   }
 
   /** Makes the socket the link's, unless the present one has precedence. */
-  #adopt(link: Link, socket: WebSocket, stream: Duplex, dialler: NodeId): void {
+  #adopt(link: Link, peer: PeerIdentity, socket: WebSocket, stream: Duplex, dialler: NodeId): void {
     const present = link.socket;
     // Of two that cross each other, the lower id's stays; from the same dialler, the newer one.
-    if (present?.readyState === WebSocket.OPEN && link.dialler < dialler) {
+    if (present?.readyState === WebSocket.OPEN && link.dialler < dialler && link.claims.isHeldBy(peer)) {
       socket.terminate();
       return;
     }
+    link.claims.hold(peer, socket);
     link.socket = socket;
     link.stream = stream;
     link.dialler = dialler;
@@ -288,8 +322,8 @@ export class WsPeerTransport implements PeerTransport {
     link.lastTrouble = '';
     present?.terminate();
     socket.on('message', (data, isBinary) => this.#onMessage(link, socket, data as Buffer, isBinary));
-    socket.on('error', () => socket.terminate());
-    socket.on('close', () => {
+    socket.on('close', (code, reason) => {
+      if (code === DUPLICATE_NODE && !this.#closed) this.#handlers?.onDuplicate?.(link.id, reason.toString());
       if (link.socket !== socket) return;
       link.socket = undefined;
       if (this.#closed || this.#links.get(link.id) !== link) return;

@@ -12,8 +12,8 @@
  * the moment a cluster is formed none of its nodes is in another one, nor can any enter one: whatever had been formed of these
  * nodes before is gone.
  */
-import type { Address, Layout, NodeId, NodeLayout, PlacementOptions, RequestBody } from '@kvorum/common';
-import { computeLayout, EPOCH_MAX, isSameAddress, METADATA_PROTOCOL } from '@kvorum/common';
+import type { Address, Layout, NodeId, NodeLayout, PlacementOptions, RequestBody, Timings } from '@kvorum/common';
+import { computeLayout, EPOCH_MAX, formatAddress, isSameAddress, METADATA_PROTOCOL } from '@kvorum/common';
 import { NEWEST_VERSION } from '../versions/cluster-version.ts';
 import type { RosterEntry } from './identity.ts';
 
@@ -65,6 +65,16 @@ export class Formation {
     const { seeds } = this.#options;
     if (seeds === undefined) return clusterId === undefined || clusterId === own;
     return clusterId === own && seeds.some((seed) => isSameAddress(seed, address));
+  }
+
+  /** Why the node must wait: another process with the same data directory, or a copy of it, is checking in elsewhere. */
+  whyDuplicate({ instance, address }: CheckIn, nowMs: number, { checkInRetryMs }: Timings): string | undefined {
+    const known = this.find(instance);
+    if (known === undefined || isSameAddress(known.address, address)) return undefined;
+    // The bootstrap node never checks in.
+    const isAlive = known.id === 1 || nowMs - (this.#heardMs.get(instance) ?? -Infinity) <= 2 * checkInRetryMs;
+    if (!isAlive) return undefined;
+    return `the node at ${formatAddress(known.address)} has the same data directory, or a copy of it; give each node an empty --data-dir`;
   }
 
   /** Whether a node that is one of this cluster was told to run what the others do, or nothing. */

@@ -9,6 +9,7 @@ import path from 'node:path';
 import { afterAll, onTestFinished } from 'vitest';
 import type { PlantedBug } from './planted.ts';
 import { planted } from './planted.ts';
+import type { Launch } from './server-process.ts';
 import { ServerProcess } from './server-process.ts';
 import { straceCommand } from './system-calls.ts';
 
@@ -31,6 +32,10 @@ export class Bench {
 
   start(...args: readonly string[]): ServerProcess {
     return this.#register(new ServerProcess(args, this.directory('.')));
+  }
+
+  startWith(launch: Launch, ...args: readonly string[]): ServerProcess {
+    return this.#register(new ServerProcess(args, this.directory('.'), launch));
   }
 
   /** Starts the server of another checkout. */

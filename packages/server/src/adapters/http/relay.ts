@@ -1,0 +1,48 @@
+/**
+ * Relays a client's WebSocket to another member, for a client that can reach only this node. The handshake is passed on and the bytes are
+ * piped both ways, so the client verifies the identity of the target itself, and backpressure works end to end.
+ *
+ * The target comes from the layout, never from the request, and a relayed request is not relayed again.
+ */
+import type { IncomingMessage } from 'node:http';
+import { connect } from 'node:net';
+import type { Duplex } from 'node:stream';
+import type { Address } from '@kvorum/common';
+import { CLIENT_PATH, formatAddress } from '@kvorum/common';
+import { lookup } from '../websocket/open-websocket.ts';
+
+const PASSED_ON = ['connection', 'upgrade', 'sec-websocket-key', 'sec-websocket-version', 'sec-websocket-protocol'];
+
+interface RelayOptions {
+  readonly target: Address;
+  /** How long the target may take to answer. */
+  readonly timeoutMs: number;
+  readonly keepAliveMs: number;
+  /** The target did not answer. The caller refuses the request. */
+  readonly onUnreachable: (reason: string) => void;
+}
+
+export function relay(request: IncomingMessage, client: Duplex, options: RelayOptions): void {
+  const { target, timeoutMs, keepAliveMs, onUnreachable } = options;
+  const upstream = connect({ ...target, lookup, noDelay: true, keepAlive: true, keepAliveInitialDelay: keepAliveMs });
+  const timer = setTimeout(() => upstream.destroy(new Error('it does not answer')), timeoutMs).unref();
+  let hasAnswered = false;
+  let failure = 'it closed the connection';
+  upstream.once('data', () => {
+    hasAnswered = true;
+    clearTimeout(timer);
+  });
+  upstream.on('error', (error: NodeJS.ErrnoException) => (failure = error.code ?? error.message));
+  upstream.once('close', () => {
+    clearTimeout(timer);
+    client.unpipe(upstream);
+    if (client.destroyed) return;
+    if (hasAnswered) client.end(() => client.destroy());
+    else onUnreachable(`cannot relay to ${formatAddress(target)}: ${failure}`);
+  });
+  client.once('close', () => upstream.destroy());
+
+  const headers = PASSED_ON.map((name) => `${name}: ${String(request.headers[name] ?? '')}`);
+  upstream.write([`GET ${CLIENT_PATH} HTTP/1.1`, `host: ${formatAddress(target)}`, ...headers, '', ''].join('\r\n'));
+  client.pipe(upstream).pipe(client, { end: false });
+}

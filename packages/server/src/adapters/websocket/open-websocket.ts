@@ -1,0 +1,51 @@
+/**
+ * Opens the server's outgoing WebSockets. The handshake timeout starts once the host name is resolved, so slow DNS cannot use it up.
+ */
+import dns from 'node:dns';
+import { isIP } from 'node:net';
+import type { Address } from '@kvorum/common';
+import { formatAddress, FRAME_BYTES_MAX, HostResolver } from '@kvorum/common';
+import { WebSocket } from 'ws';
+import { systemClock } from '../process/system-clock.ts';
+
+/** One for the process, like the threads that run the lookups. */
+const resolver = new HostResolver(systemClock, (host, options, done) => dns.lookup(host, options, done));
+
+export const lookup: HostResolver['lookup'] = resolver.lookup.bind(resolver);
+
+interface Handshake {
+  readonly path: string;
+  readonly subprotocols: string[];
+  readonly headers?: Record<string, string>;
+  /** Default: none; the caller closes the socket. */
+  readonly timeoutMs?: number;
+}
+
+/** Throws if the address cannot be part of a URL. */
+export function openWebSocket(address: Address, { path, subprotocols, headers = {}, timeoutMs }: Handshake): WebSocket {
+  let timer: NodeJS.Timeout | undefined;
+  const startTimer = (): void => {
+    if (timeoutMs === undefined) return;
+    // A response that arrived while this process was busy is read first.
+    const expire = (): unknown => setImmediate(() => socket.readyState === WebSocket.CONNECTING && socket.terminate());
+    timer = setTimeout(expire, timeoutMs).unref();
+  };
+  const timedLookup: typeof lookup = (host, options, done) =>
+    lookup(host, options, (...result) => {
+      startTimer();
+      done(...result);
+    });
+  const options = {
+    headers,
+    lookup: timedLookup,
+    perMessageDeflate: false,
+    maxPayload: FRAME_BYTES_MAX,
+    skipUTF8Validation: true,
+    // Masking protects proxies from browsers. Between nodes a zero mask saves a pass over every byte.
+    generateMask: (mask: Buffer) => void mask.fill(0),
+  };
+  const socket = new WebSocket(`ws://${formatAddress(address)}${path}`, subprotocols, options);
+  if (isIP(address.host) !== 0) startTimer();
+  socket.once('open', () => clearTimeout(timer));
+  return socket;
+}

@@ -1,0 +1,31 @@
+/**
+ * Preloaded into a server: resolves names that end in `.test` to the loopback address without asking a DNS server. Like libuv, it runs two
+ * lookups at a time. The query of the import URL has `delayMs`, and `dead`, a directory: a name that has a file there never resolves.
+ */
+import dns from 'node:dns';
+import { existsSync } from 'node:fs';
+import path from 'node:path';
+
+const settings = new URL(import.meta.url).searchParams;
+const systemLookup = dns.lookup;
+const queue = [];
+let freeSlots = 2;
+
+dns.lookup = (host, ...rest) => {
+  if (!host.endsWith('.test')) return systemLookup(host, ...rest);
+  queue.push({ host, rest });
+  runQueued();
+};
+
+function runQueued() {
+  for (; freeSlots > 0 && queue.length > 0; freeSlots -= 1) {
+    const { host, rest } = queue.shift();
+    if (settings.has('dead') && existsSync(path.join(settings.get('dead'), host))) continue;
+    const finish = () => {
+      freeSlots += 1;
+      systemLookup('127.0.0.1', ...rest);
+      runQueued();
+    };
+    setTimeout(finish, Number(settings.get('delayMs')));
+  }
+}
