@@ -21,6 +21,9 @@ export const faultKinds = [
   'pause',
   'wiped-disk',
   'new-address',
+  'second-cluster',
+  'swapped-addresses',
+  'clone',
   'isolate',
   'cut',
   'one-way-cut',
@@ -217,6 +220,41 @@ export class Nemesis {
       this.#world.move(process);
       this.#world.start(process);
     });
+  }
+
+  /** Comes back on another port, and a cluster of one node takes over its address. */
+  yieldAddress(process: ProcessId): void {
+    const world = this.#world;
+    let outsider: ProcessId | undefined;
+    const measure = (): string | undefined =>
+      outsider !== undefined && world.node(outsider)?.healthy === true ? 'a second cluster serves there' : undefined;
+    this.#do('second-cluster', [process], 'moves, and a second cluster takes its address', measure, () => {
+      const address = world.address(process);
+      world.move(process);
+      outsider = world.startSecondCluster(address);
+      world.start(process);
+    });
+  }
+
+  swapAddresses(a: ProcessId, b: ProcessId): void {
+    const world = this.#world;
+    const [ofA, ofB] = [world.address(a), world.address(b)];
+    this.#do('swapped-addresses', [a, b], "come back at each other's address", this.#crashesOf([a, b], 2), () => {
+      world.move(a, ofB);
+      world.move(b, ofA);
+      world.start(a);
+      world.start(b);
+    });
+  }
+
+  /** Starts a copy of its data directory at another address. Returns the new process, unless the fault is left out. */
+  clone(process: ProcessId): ProcessId | undefined {
+    let clone: ProcessId | undefined;
+    const measure = (): string | undefined => (clone === undefined ? undefined : `${processName(clone)} has started`);
+    this.#do('clone', [process], 'a copy of its data starts elsewhere', measure, () => {
+      clone = this.#world.startClone(process);
+    });
+    return clone;
   }
 
   /** Its wall clock jumps. */

@@ -13,7 +13,7 @@ import type { FaultKind } from '@kvorum/report';
 import type { Deed, Nemesis, FaultKind as NemesisKind } from '../faults/nemesis.ts';
 import { calmNetwork } from '../world/network.ts';
 import type { NetworkFaults, ProcessId } from '../world/network.ts';
-import { processName, processNames } from '../world/process-name.ts';
+import { isOutsider, processName, processNames } from '../world/process-name.ts';
 import type { World } from '../world/world.ts';
 import type { FaultHandle, Recorder } from './recorder.ts';
 
@@ -42,6 +42,7 @@ class RunRecording {
     this.#recorder = recorder;
     this.#world = world;
     world.network.watch((from, to, frame, sentUs, fate) => {
+      if (isOutsider(from) || isOutsider(to)) return;
       const arrivedUs = fate === 'lost' ? sentUs + TYPICAL_DELAY_US : world.schedule.nowUs;
       recorder.message({ sentUs, arrivedUs: Math.max(arrivedUs, sentUs + 1), from, to, frame, fate });
     });
@@ -163,6 +164,9 @@ const shownAs: Readonly<Record<NemesisKind, FaultKind | undefined>> = {
   pause: 'pause',
   'wiped-disk': 'disk',
   'new-address': 'other',
+  'second-cluster': 'other',
+  'swapped-addresses': 'other',
+  clone: 'other',
   isolate: undefined,
   cut: undefined,
   'one-way-cut': undefined,

@@ -165,7 +165,16 @@ export function randomLoad(random: RandomStream): Partial<WorkloadOptions> {
 export type Strike = (typeof strikes)[number];
 
 /** Clocks that drift do so from the beginning; the others have scenarios of their own. */
-const elsewhere = ['clock-drift', 'silent-link', 'crash-at-a-moment', 'older-copy', 'repaired-disk'] as const;
+const elsewhere = [
+  'clock-drift',
+  'silent-link',
+  'crash-at-a-moment',
+  'older-copy',
+  'repaired-disk',
+  'second-cluster',
+  'swapped-addresses',
+  'clone',
+] as const;
 type Elsewhere = (typeof elsewhere)[number];
 export const strikes = faultKinds.filter((kind) => !elsewhere.includes(kind as Elsewhere)) as Exclude<
   FaultKind,

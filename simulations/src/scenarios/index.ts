@@ -16,6 +16,7 @@ import {
   snapshotCatchUp,
   stalledDisk,
 } from './crashes.ts';
+import { identity } from './identity.ts';
 import { leadersComeHome, shutdown, standstills } from './leaders.ts';
 import { readLevels } from './levels.ts';
 import { limits } from './limits.ts';
@@ -67,6 +68,7 @@ export const scenarios: readonly Scenario[] = [
   slowFollower,
   fullBacklog,
   ...routing,
+  ...identity,
   ...aimed,
   ...power,
   ...chaos,

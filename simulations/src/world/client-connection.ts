@@ -4,14 +4,17 @@
  * Over a cut link nothing gets through, and the ends notice only later. A repeated request is a copy that arrives again
  * much later on the same connection, as a middlebox may do it.
  */
-import type { Connection, ConnectionHandlers } from '@kvorum/common';
+import type { Connection, ConnectionHandlers, NodeIdentity } from '@kvorum/common';
 import type { Network, ProcessId } from './network.ts';
 import { processName } from './process-name.ts';
 
 /** What a listening node does with connections. */
 export interface Acceptor {
   /** `answer` opens it at the other end: a node that stands still leaves whoever dials it waiting. */
-  accept(connection: Connection, answer: () => void): { onFrame(frame: Uint8Array): void; onClose(): void };
+  accept(
+    connection: Connection,
+    answer: (identity?: NodeIdentity) => void,
+  ): { onFrame(frame: Uint8Array): void; onClose(): void };
 }
 
 export class ClientConnection {
@@ -31,7 +34,7 @@ export class ClientConnection {
   #unreadBytes = 0;
   /** Of them, what has arrived. */
   readonly #inbox: { readonly frame: Uint8Array; readonly sentUs: number }[] = [];
-  readonly dialerEnd: Connection;
+  readonly dialerEnd: Connection & { identity?: NodeIdentity | undefined };
 
   constructor(network: Network, from: ProcessId, to: ProcessId, dialer: ConnectionHandlers) {
     this.#network = network;
@@ -70,7 +73,8 @@ export class ClientConnection {
         backlogBytes: () => (this.#network.slowReaders.has(this.#from) ? this.#unreadBytes : 0),
         close: (reason) => this.break(`closed: ${reason}`),
       };
-      this.#server = acceptor.accept(connection, () => {
+      this.#server = acceptor.accept(connection, (identity) => {
+        this.dialerEnd.identity = identity;
         this.#network.at(this.#network.arrivalUs(this.#to, this.#from, 0), () => {
           if (!this.#broken) this.#dialer.onOpen();
         });

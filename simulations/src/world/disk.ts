@@ -295,6 +295,14 @@ export class Disk {
     };
   }
 
+  /** Fills an empty disk with what another one holds now. */
+  copyFrom(other: Disk): void {
+    this.#commitCount = other.#commitCount;
+    this.#records = new Map(other.#records);
+    this.#states = new Map([...other.#states].map(([group, state]) => [group, new Map(state)]));
+    this.#logs = new Map([...other.#logs].map(([group, log]) => [group, copyOf(log)]));
+  }
+
   /** Flips one bit of what it holds; false when it holds nothing. */
   flipBit(random: RandomStream): boolean {
     const places: [Map<unknown, Uint8Array>, unknown][] = [...this.#records.keys()].map((name) => [

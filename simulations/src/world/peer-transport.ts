@@ -1,6 +1,6 @@
 /**
  * A node's end of the simulated links to its peers, since its start: the port of the production transport, with its bounds on
- * silence and backlog.
+ * silence and backlog, and its rules for two processes that claim one node id.
  */
 import type {
   Address,
@@ -20,6 +20,8 @@ import type { Fence } from './process.ts';
 
 interface PeerLink {
   process: ProcessId;
+  /** The process that speaks for the peer. */
+  holder: SimulatedPeerTransport | undefined;
   /** By the clock of the node. */
   heardMs: number;
   sentMs: number;
@@ -37,6 +39,8 @@ interface Identity {
 /** The world around it. */
 export interface TransportSurroundings {
   readonly process: ProcessId;
+  readonly address: Address;
+  isPaused(): boolean;
   readonly network: Network;
   readonly settings: Settings;
   readonly metrics: MetricsRegistry;
@@ -56,6 +60,7 @@ export class SimulatedPeerTransport implements PeerTransport {
   readonly #world: TransportSurroundings;
   readonly #clock: Clock;
   readonly #links = new Map<NodeId, PeerLink>();
+  readonly #superseded = new Set<SimulatedPeerTransport>();
   #identity: Identity | undefined;
 
   constructor(world: TransportSurroundings) {
@@ -123,10 +128,44 @@ export class SimulatedPeerTransport implements PeerTransport {
       if (other !== undefined && other.id === undefined) this.#world.onStranger(target);
       // Both have proved who they are before.
       if (other === undefined || other.id !== to || other.clusterId !== identity.clusterId) return undefined;
-      if (!other.#links.has(identity.id)) return undefined;
+      if (!other.#admits(identity.id, this)) return undefined;
       return (bytes, taken) => other.#receive(identity.id, process, bytes, taken);
     });
     this.#world.onPoint('frame: sent', frame);
+  }
+
+  linkedAddressOf(peer: NodeId): Address | undefined {
+    const holder = this.#links.get(peer)?.holder;
+    return holder !== undefined && this.#isAnswering(holder) ? holder.#world.address : undefined;
+  }
+
+  /** A second process is refused while the first answers, and a superseded one permanently. */
+  #admits(id: NodeId, claimant: SimulatedPeerTransport): boolean {
+    const link = this.#links.get(id);
+    if (link === undefined) return false;
+    const { holder = claimant } = link;
+    // A frame may outlive its sender.
+    if (!claimant.#isRunning) return holder.#world.process === claimant.#world.process;
+    if (this.#superseded.has(claimant) || (holder !== claimant && this.#isAnswering(holder))) {
+      const { network, process } = this.#world;
+      network.at(network.arrivalUs(process, claimant.#world.process, 0), () =>
+        claimant.#world.fence.enter(() => claimant.#identity?.handlers.onDuplicate?.(this.id ?? 0, 'it has a rival')),
+      );
+      return false;
+    }
+    if (holder !== claimant) this.#superseded.add(holder);
+    link.holder = claimant;
+    return true;
+  }
+
+  get #isRunning(): boolean {
+    return this.#world.transportOf(this.#world.process) === this;
+  }
+
+  #isAnswering(other: SimulatedPeerTransport): boolean {
+    const { network, process } = this.#world;
+    const isCut = network.isCut(process, other.#world.process) || network.isCut(other.#world.process, process);
+    return other.#isRunning && !other.#world.isPaused() && !isCut;
   }
 
   /** Nothing listens there any more. */
@@ -158,6 +197,7 @@ export class SimulatedPeerTransport implements PeerTransport {
     const peer = nodeName(id);
     const link = {
       process,
+      holder: undefined,
       heardMs: this.#clock.monotonicMs(),
       sentMs: 0,
       dropped: metrics.counter('peer_frames_dropped_total', { peer }),

@@ -8,11 +8,19 @@ import { nodeName } from '@kvorum/common';
 /** Clients are numbered from here on. */
 export const FIRST_CLIENT = 1000;
 
+/** Servers that are not part of the cluster under test are numbered from here on: nodes of other clusters, and clones. */
+export const FIRST_OUTSIDER = 500;
+
+export function isOutsider(process: number): boolean {
+  return process >= FIRST_OUTSIDER && process < FIRST_CLIENT;
+}
+
 export function isClient(process: number): boolean {
   return process >= FIRST_CLIENT;
 }
 
 export function processName(process: number): string {
+  if (isOutsider(process)) return `outsider-${process - FIRST_OUTSIDER}`;
   return isClient(process) ? `client-${process - FIRST_CLIENT}` : nodeName(process + 1);
 }
 

@@ -4,7 +4,7 @@
  * Invariant: every callback that a process gave to the world is fenced by that process's incarnation, so nothing outlives a
  * crash.
  */
-import type { Address, Clock, Dialer, Logger, NodeId, PeerTransport, Settings } from '@kvorum/common';
+import type { Address, Clock, Dialer, Logger, NodeId, NodeIdentity, PeerTransport, Settings } from '@kvorum/common';
 import { defaultSettings, formatAddress, mapKeyToBytes, MetricsRegistry, murmur3, nodeName } from '@kvorum/common';
 import type { ClientLink, NodeOptions, ProtocolTable } from '@kvorum/server/core';
 import { CorruptRecord, Node, protocols } from '@kvorum/server/core';
@@ -16,7 +16,7 @@ import { Network } from './network.ts';
 import { SimulatedPeerTransport } from './peer-transport.ts';
 import type { Fence } from './process.ts';
 import { SHORTEST_TURN_US, SimulatedProcess } from './process.ts';
-import { isClient, processName } from './process-name.ts';
+import { FIRST_OUTSIDER, isClient, isOutsider, processName } from './process-name.ts';
 import type { Branch, RandomStream } from './random-stream.ts';
 import { RandomSource } from './random-stream.ts';
 import { Schedule } from './schedule.ts';
@@ -117,6 +117,7 @@ export class World {
   readonly network: Network;
   readonly clients: SimulatedClients;
   readonly #machines: Machine[] = [];
+  readonly #outsiders: Machine[] = [];
   readonly #nodeRandom: RandomStream;
   readonly #ends: RandomStream;
   readonly #turnUs: () => number;
@@ -165,6 +166,11 @@ export class World {
 
   get processes(): readonly ProcessId[] {
     return this.#machines.map((machine) => machine.process);
+  }
+
+  /** Servers that are not part of the cluster under test. Watchers are not told of them. */
+  get outsiders(): readonly ProcessId[] {
+    return this.#outsiders.map((machine) => machine.process);
   }
 
   /** Processes whose disk still is the one that the cluster was formed with, or is to be, and is not damaged. */
@@ -244,7 +250,7 @@ export class World {
     fence.enter(() => {
       const node = this.#createNode(machine, fence);
       machine.node = node;
-      for (const watcher of this.#watchers) watcher.onUp?.(process);
+      for (const watcher of this.#watchersOf(process)) watcher.onUp?.(process);
       let clients = 0;
       this.network.listen(process, {
         accept: (connection, answer) => {
@@ -263,7 +269,7 @@ export class World {
           let link: ClientLink;
           fence.enter(() => {
             link = node.openClient({ ...connection, send });
-            answer();
+            answer({ clusterId: node.clusterId, node: node.id });
           });
           return {
             onFrame: (frame) => fence.enter(() => node.onClientFrame(link, frame)),
@@ -289,6 +295,31 @@ export class World {
 
   startAll(): void {
     for (const process of this.processes) this.start(process);
+  }
+
+  /** Starts a cluster of one node. */
+  startSecondCluster(address: Address): ProcessId {
+    return this.#startOutsider((machine) => {
+      machine.address = address;
+    });
+  }
+
+  /** Starts a copy of the node's disk at a new address. */
+  startClone(original: ProcessId): ProcessId {
+    return this.#startOutsider((machine) => {
+      machine.disk.copyFrom(this.disk(original));
+      machine.join = this.#whereTheClusterIs(this.#machine(original));
+    });
+  }
+
+  #startOutsider(prepare: (machine: Machine) => void): ProcessId {
+    const process = FIRST_OUTSIDER + this.#outsiders.length;
+    const machine = new Machine(this.schedule, process, this.#newDisk(process, 0), undefined);
+    machine.onThrow = (error) => this.#onThrow(machine, error);
+    prepare(machine);
+    this.#outsiders.push(machine);
+    this.start(process);
+    return process;
   }
 
   /** Power off: whatever was not committed is gone. Half of the time the machine is back at once, and refuses connections. */
@@ -359,12 +390,12 @@ export class World {
     return former;
   }
 
-  /** The node is down and will listen on another port; what asked the old one gets no answer. */
-  move(process: ProcessId): void {
+  /** The node is down and will listen elsewhere, by default on another port; what asked the old one gets no answer. */
+  move(process: ProcessId, address?: Address): void {
     const machine = this.#machine(process);
     if (machine.node !== undefined) this.#stop(machine);
     machine.moves += 1;
-    machine.address = addressOf(process, machine.moves);
+    machine.address = address ?? addressOf(process, machine.moves);
     this.note(`${processName(process)} moves to ${formatAddress(machine.address)}`);
   }
 
@@ -446,6 +477,7 @@ export class World {
         ...this.#seeds(),
         partitions: this.options.partitions,
         replication: this.options.replication,
+        ...(isOutsider(process) && { clusterSize: 1, replication: 1 }),
         settings: this.#settings,
         protocols: this.options.protocols ?? protocols,
         ...(this.options.protocol === undefined ? {} : { protocol: this.options.protocol }),
@@ -499,7 +531,7 @@ export class World {
     this.network.listen(machine.process, undefined);
     this.network.breakConnections(machine.process);
     for (const other of this.processes) this.network.renewLink(machine.process, other);
-    if (wasUp) for (const watcher of this.#watchers) watcher.onDown?.(machine.process);
+    if (wasUp) for (const watcher of this.#watchersOf(machine.process)) watcher.onDown?.(machine.process);
   }
 
   /** Who has a link to the process looks whether it is still there, and is refused. */
@@ -516,7 +548,11 @@ export class World {
 
   #onTurn(process: ProcessId): void {
     this.onPoint?.(process, 'turn: ended');
-    for (const watcher of this.#watchers) watcher.onTurn?.(process);
+    for (const watcher of this.#watchersOf(process)) watcher.onTurn?.(process);
+  }
+
+  #watchersOf(process: ProcessId): readonly WorldWatcher[] {
+    return isOutsider(process) ? [] : this.#watchers;
   }
 
   #logger(name: string): Logger {
@@ -536,6 +572,8 @@ export class World {
       transportOf: (other) => this.#machine(other).transport,
       onStranger: (other) => this.#machine(other).node?.onStranger(self.address),
       onPoint: (what, frame) => this.onPoint?.(process, what, frame),
+      address: self.address,
+      isPaused: () => self.standsStill,
       onIdentified: (id) => this.#noteOtherName(self, id),
     });
     return self.transport;
@@ -561,7 +599,13 @@ export class World {
           connection.send(frame);
           onPoint('request: sent');
         };
-        return { ...connection, send };
+        return {
+          ...connection,
+          send,
+          get identity(): NodeIdentity | undefined {
+            return connection.identity;
+          },
+        };
       },
     };
   }
@@ -569,7 +613,8 @@ export class World {
   /** -1 where nobody listens. */
   #processAt(address: Address): ProcessId {
     const { host, port } = address;
-    return this.#machines.findIndex((machine) => machine.address.port === port && machine.address.host === host);
+    const isThere = (machine: Machine): boolean => machine.address.port === port && machine.address.host === host;
+    return (this.#machines.find(isThere) ?? this.#outsiders.find(isThere))?.process ?? -1;
   }
 
   #newDisk(process: ProcessId, generation: number): Disk {
@@ -578,7 +623,7 @@ export class World {
   }
 
   #machine(process: ProcessId): Machine {
-    const machine = this.#machines[process];
+    const machine = isOutsider(process) ? this.#outsiders[process - FIRST_OUTSIDER] : this.#machines[process];
     if (machine === undefined) throw new RangeError(`no process ${process}`);
     return machine;
   }
