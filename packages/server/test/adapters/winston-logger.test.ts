@@ -1,9 +1,8 @@
 /** What a line looks like, to people and to programs. In a process of its own, since it is its standard error that counts. */
 import { spawnSync } from 'node:child_process';
-import { fileURLToPath } from 'node:url';
 import { expect, it } from 'vitest';
 
-const module = fileURLToPath(new URL('../../dist/adapters/logs/winston-logger.js', import.meta.url));
+const module = new URL('../../dist/adapters/logs/winston-logger.js', import.meta.url).href;
 
 function written(options: Record<string, unknown>, calls: string): string {
   const script = `import { createLogger } from ${JSON.stringify(module)};
@@ -49,4 +48,21 @@ it('json is for programs: one object per line, with all fields', () => {
   expect(second).toMatchObject({ level: 'warn', event: 'peer.suspected', peer: 'n3' });
   expect(third).toMatchObject({ message: 'a fault', stack: 'Error: a fault\n    at somewhere' });
   expect(lines.length).toBe(3);
+});
+
+it('format tokens in a message stay text, and its fields are kept', () => {
+  const messages = [...'scdjifoO%'].map((token) => `/data/100%${token} and %${token}`);
+  const fields = { event: 'peer.bad-frame', peer: '%s', stack: 'at somewhere' };
+  const calls = `for (const message of ${JSON.stringify(messages)}) logger.warn(message, ${JSON.stringify(fields)});`;
+  const lines = written({ format: 'json' }, calls).trim().split('\n');
+  expect(lines.map((line) => JSON.parse(line) as unknown)).toMatchObject(
+    messages.map((message) => ({ level: 'warn', message, ...fields })),
+  );
+  const text = written({ format: 'text', level: 'debug' }, calls);
+  for (const message of messages) expect(text).toContain(` warn ${message}\nat somewhere\n`);
+});
+
+it('a field does not change the message or the level', () => {
+  const line = written({ format: 'json' }, "logger.warn('as given', { message: 'other', level: 'debug' });");
+  expect(JSON.parse(line)).toMatchObject({ level: 'warn', message: 'as given' });
 });

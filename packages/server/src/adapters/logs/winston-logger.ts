@@ -27,7 +27,8 @@ export function createLogger({ level, format, color }: LoggerOptions): ProcessLo
   let hasEnded = false;
   // winston formats even what it then drops, and throws at what comes after its end.
   const write = (name: LogLevel) => (message: string, fields?: LogFields) => {
-    if (!hasEnded && logger.isLevelEnabled(name)) logger.log(name, message, fields);
+    // One object: with separate arguments, winston takes the fields for printf values if the message contains a token such as %d.
+    if (!hasEnded && logger.isLevelEnabled(name)) logger.log({ ...fields, level: name, message });
   };
   return {
     error: write('error'),
