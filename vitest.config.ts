@@ -1,4 +1,5 @@
 import { readdirSync } from 'node:fs';
+import path from 'node:path';
 import { defineConfig } from 'vitest/config';
 import SampleReporter from './simulations/test/sample-reporter.ts';
 import { sampleName, sampleOf } from './simulations/test/sample.ts';
@@ -35,6 +36,7 @@ const SAMPLED_TESTS = [
 
 // Wherever the tests are started from.
 const onServers = readdirSync(new URL('packages', import.meta.url), { recursive: true, encoding: 'utf8' })
+  .map((file) => file.replaceAll(path.sep, '/'))
   .filter((file) => /^[^/]+\/test\/process\/[^/]+\.test\.ts$/.test(file))
   .map((file) => `packages/${file}`);
 /** A minute of many nodes that are cut off. */

@@ -5,7 +5,7 @@ import path from 'node:path';
 export function writeLicenses(directory, chunks) {
   const folders = chunks
     .flatMap(({ moduleIds = [] }) => moduleIds)
-    .flatMap((id) => /^.*\/node_modules\/(?:@[^/]+\/)?[^/]+/.exec(id) ?? []);
+    .flatMap((id) => /^.*\/node_modules\/(?:@[^/]+\/)?[^/]+/.exec(id.replaceAll(path.sep, '/')) ?? []);
   const licenses = [...new Set(folders)].map(licenseOf).sort();
   writeFileSync(path.join(directory, 'LICENSES'), licenses.join(`\n${'-'.repeat(80)}\n\n`));
 }

@@ -9,7 +9,8 @@ import { fromRoot, relocate, writeBundle } from './write-bundle.js';
 
 const SERVER = '@kvorum/server/dist/main.js';
 /** The server has its own bundle, with the request path in one file: V8 does not inline calls through another file's exports. */
-const REQUEST_PATH = /packages\/(?:common\/dist|consensus\/dist|server\/dist\/(?:core|adapters\/storage))\//;
+const REQUEST_PATH =
+  /packages[\\/](?:(?:common|consensus)[\\/]dist|server[\\/]dist[\\/](?:core|adapters[\\/]storage))[\\/]/;
 
 export async function bundleProgram(dir) {
   const outputOf = (name) => ({

@@ -1,0 +1,66 @@
+/** npm runs scripts with cmd.exe on Windows, so they may use only the syntax that it shares with a POSIX shell. */
+import { spawnSync } from 'node:child_process';
+import { readdirSync, readFileSync } from 'node:fs';
+import { fileURLToPath } from 'node:url';
+import { expect, it } from 'vitest';
+
+const root = new URL('../../../', import.meta.url);
+
+/** For maintainers, who need a POSIX shell: see docs/reference/platforms.md. */
+const POSIX_ONLY = ['. check:static', 'packages/kvorum version'];
+const PROGRAMS = ['node', 'npm', 'tsc', 'vitest', 'eslint', 'prettier', 'lerna', 'mkdir'];
+
+function isPortable(script: string): boolean {
+  return script.split(/ && | \|\| /).every((command) => {
+    const [program = '', ...words] = command.replaceAll(/"[\w ./-]*"/g, 'quoted').split(' ');
+    return PROGRAMS.includes(program) && words.every((word) => /^[\w.,:=/@-]+$/.test(word));
+  });
+}
+
+it('every script runs in both shells, except those listed', () => {
+  const packages = readdirSync(new URL('packages', root)).filter((name) => !name.startsWith('.'));
+  const folders = ['.', 'simulations', ...packages.map((name) => `packages/${name}`)];
+  const unportable = folders.flatMap((folder) => {
+    const manifest = readFileSync(new URL(`${folder}/package.json`, root), 'utf8');
+    const { scripts = {} } = JSON.parse(manifest) as { scripts?: Record<string, string> };
+    return Object.entries(scripts).flatMap(([name, script]) => (isPortable(script) ? [] : [`${folder} ${name}`]));
+  });
+  expect(unportable).toEqual(POSIX_ONLY);
+});
+
+it.each([
+  'SAMPLE=quick vitest run',
+  'node a.js $HOME',
+  'node a.js "$HOME"',
+  "vitest -t 'a b'",
+  'rm -rf dist',
+  'node a.js dist/*',
+  'node a.js; node b.js',
+  'node a.js & node b.js',
+  'node a.js > /dev/null',
+  './a.js',
+])('%s is found to be POSIX only', (script) => {
+  expect(isPortable(script)).toBe(false);
+});
+
+function run(script: string, args: readonly string[], env: NodeJS.ProcessEnv) {
+  const options = { cwd: fileURLToPath(root), env: { ...process.env, ...env }, encoding: 'utf8' } as const;
+  return spawnSync(process.execPath, [`scripts/${script}`, ...args], options);
+}
+
+it('prepare builds unless npx runs it', () => {
+  const statusUnder = (command: string): number | null => run('started-by-npx.js', [], { npm_command: command }).status;
+  expect(['exec', 'ci', 'install'].map(statusUnder)).toEqual([0, 1, 1]);
+});
+
+it.each([
+  ['', 'default'],
+  ['given', 'given'],
+])('with SAMPLE="%s", Vitest gets the sample "%s"', (given, used) => {
+  // The configuration refuses both, and names the one it got.
+  const { status, stderr } = run('vitest.js', ['--default', 'SAMPLE', 'default', 'list', '--filesOnly'], {
+    SAMPLE: given,
+  });
+  expect(stderr).toContain(`not "${used}"`);
+  expect(status).toBe(1);
+});
