@@ -20,8 +20,10 @@ export async function main(): Promise<void> {
   const directory = path.resolve(command.args[0] as string);
   try {
     const { cluster, node, setAside } = await repair(directory, command.opts<{ force?: boolean }>().force === true);
+    const whereabouts =
+      setAside.length === 0 ? 'missing, so nothing was set aside' : `in ${setAside.join(' and ')} now`;
     process.stdout.write(
-      `The log and the state of n${node} of cluster ${cluster} are in ${setAside} now.\n` +
+      `The log and the state of n${node} of cluster ${cluster} are ${whereabouts}.\n` +
         'Start the server as before: it gets both from the other members, and says when it votes again.\n' +
         'REPAIR NO OTHER SERVER BEFORE IT DOES: what most members have forgotten is lost. Then the damaged files can be deleted.\n',
     );

@@ -2,9 +2,12 @@
  * Why the server cannot start or go on, in a sentence that says what to do. Only a fault of our own brings a stack, and that
  * in a field of its own.
  */
+import { statfsSync } from 'node:fs';
 import type { LogFields } from '@kvorum/common';
 import { formatAddress, InvalidSettings } from '@kvorum/common';
 import { DirectoryInUse, DirectoryUnusable } from './adapters/storage/data-directory.ts';
+import { mountAdvice } from './adapters/storage/data-parts.ts';
+import { isOutOfDescriptors } from './adapters/storage/descriptors.ts';
 import { NoRoom } from './adapters/storage/disk-room.ts';
 import { UnknownDirectoryFormat } from './adapters/storage/format-file.ts';
 import { CorruptRecord, OtherProtocol, UnknownFormat, UnknownProtocol } from './core/index.ts';
@@ -29,7 +32,7 @@ export function describeFailure(error: unknown, where: Where): Failure {
   if (error instanceof CorruptRecord) {
     return {
       message:
-        `the data in ${where.dataDir} cannot be used: ${error.message}. The other nodes go on without this one while most of them are up. ` +
+        `the data in ${where.dataDir} cannot be used: ${error.message}. ${mountAdvice(where.dataDir)}The other nodes go on without this one while most of them are up. ` +
         `"kvorum server repair ${where.dataDir}" sets the damaged files aside, and has the node get everything from the others when it starts again; repair one node after the other. ` +
         'Where records/ is damaged, start it with an empty --data-dir and --replace NODE instead',
     };
@@ -40,6 +43,29 @@ export function describeFailure(error: unknown, where: Where): Failure {
   const sentence = describeSystemError(error, where);
   if (sentence !== undefined) return { message: sentence };
   return { message: `cannot go on: ${systemSays(error)}`, fields: { stack: error.stack } };
+}
+
+/** Why a running server stops after a storage write failed in `directory`, the resolved path of its data directory. */
+export function describeStorageFailure(error: Error, directory: string, where: Where): Failure {
+  if (error instanceof CorruptRecord || (error as NodeJS.ErrnoException).code === 'EFBIG')
+    return describeFailure(error, where);
+  if (isOutOfDescriptors(error)) {
+    const { message } = describeFailure(error, where);
+    return { message: `${message}. The data in ${directory} is intact (${error.message})` };
+  }
+  return {
+    message: `a write to ${directory} failed: ${error.message}${roomIn(directory)}; nothing was acknowledged that is not on disk. Make room or replace the disk, then start again`,
+  };
+}
+
+/** Some file systems report a lack of space with another error than ENOSPC. */
+function roomIn(directory: string): string {
+  try {
+    const { bavail, bsize } = statfsSync(directory);
+    return `, with ${Math.floor((bavail * bsize) / 2 ** 20)} MiB left there`;
+  } catch {
+    return '';
+  }
 }
 
 /** A fault of ours: what an operator can do is to tell us. */
@@ -99,8 +125,9 @@ function describeSystemError(error: NodeJS.ErrnoException, { host, port, dataDir
     case 'EFBIG':
       return `files in ${dataDir} may not become large enough; raise the limit (ulimit -f) and start again`;
     case 'EMFILE':
+      return 'too many files are open: this process is out of file descriptors; raise the limit (ulimit -n) and start again';
     case 'ENFILE':
-      return 'too many files are open; raise the limit (ulimit -n) and start again';
+      return 'too many files are open: the system is out of file descriptors; stop other programs or raise its limit (sysctl fs.file-max), and start again';
     case 'ENOMEM':
       return `the system has no memory left for ${systemSays(error)}; free some and start again`;
     case 'EIO':

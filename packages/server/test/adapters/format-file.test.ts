@@ -1,4 +1,4 @@
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
@@ -47,13 +47,38 @@ describe('the format of a data directory', () => {
     expect(readFileSync(file(), 'utf8')).toBe(`${DATA_FORMAT + 1}\n`);
   });
 
-  it.each(['records', 'log', 'state'])('that is missing beside %s is not made up', (name) => {
+  it.each(['records', 'log', 'state'])('that is missing beside files in %s is not made up', (name) => {
     mkdirSync(path.join(directory, name));
+    writeFileSync(path.join(directory, name, 'any'), '');
     expect(() => checkDataFormat(directory)).toThrow(DirectoryUnusable);
     expect(() => checkDataFormat(directory)).toThrow(
       `${file()} is missing, and there are data. This version of Kvorum does not recognise the contents`,
     );
     expect(readdirSync(directory)).toEqual([name]);
+  });
+
+  it.each(['', 'lost+found', '.snapshot', 'System Volume Information'])(
+    'is noted beside empty volumes that have "%s"',
+    (name) => {
+      for (const part of ['records', 'log', 'state']) mkdirSync(path.join(directory, part, name), { recursive: true });
+      checkDataFormat(directory);
+      expect(readFileSync(file(), 'utf8')).toBe('4\n');
+    },
+  );
+
+  function link(part: string, target: string): void {
+    symlinkSync(path.join(directory, target), path.join(directory, part), 'junction');
+  }
+
+  it.each<[string, () => void, RegExp]>([
+    ['a link to nothing', () => link('log', 'absent'), /log is a link to .*absent.*, which does not exist; .* Mount/],
+    ['a file', () => writeFileSync(path.join(directory, 'log'), ''), /log is not a directory/],
+    ['the same directory as state', () => link('log', 'state'), /log and .*state are the same directory/],
+  ])('is not noted where log is %s', (_what, arrange, message) => {
+    mkdirSync(path.join(directory, 'state'));
+    arrange();
+    expect(() => checkDataFormat(directory)).toThrow(message);
+    expect(readdirSync(directory).sort()).toEqual(['log', 'state']);
   });
 
   function plant(...files: string[]): void {

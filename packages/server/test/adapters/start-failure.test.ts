@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import { NoRoom } from '../../src/adapters/storage/disk-room.ts';
 import { CorruptRecord } from '../../src/core/index.ts';
-import { describeFailure } from '../../src/start-failure.ts';
+import { describeFailure, describeStorageFailure } from '../../src/start-failure.ts';
 
 const where = { host: '127.0.0.1', port: 80, dataDir: '/data' };
 
@@ -27,8 +27,12 @@ describe('of the system', () => {
     ['ENOSPC', 'write', /^there is no room left in \/data; make room, or choose another --data-dir$/],
     ['EDQUOT', 'write', /^there is no room left in \/data/],
     ['EFBIG', 'write', /raise the limit \(ulimit -f\) and start again$/],
-    ['EMFILE', 'open', /^too many files are open; raise the limit \(ulimit -n\) and start again$/],
-    ['ENFILE', 'open', /^too many files are open/],
+    [
+      'EMFILE',
+      'open',
+      /^too many files are open: this process is out of file descriptors; raise the limit \(ulimit -n\) and start again$/,
+    ],
+    ['ENFILE', 'open', /^too many files are open: the system is out of file descriptors; .*fs\.file-max/],
     ['ENOMEM', 'mmap', /^the system has no memory left .*; free some and start again$/],
     ['EIO', 'read', /^a disk does not work: .*; replace it, or choose another --data-dir$/],
   ])('%s in %s', (code, syscall, sentence) => {
@@ -87,4 +91,25 @@ it('a disk without room for the first file of the log is told as one', () => {
   });
   const { message } = describeFailure(new NoRoom(cause.message, { cause }), where);
   expect(message).toBe(`there is no room left in ${where.dataDir}; make room, or choose another --data-dir`);
+});
+
+describe('of a storage write', () => {
+  const messageOf = (error: Error): string => describeStorageFailure(error, '/data', where).message;
+
+  it.each(['EMFILE', 'ENFILE'])('%s is a lack of file descriptors, and no fault of the disk', (code) => {
+    const message = messageOf(systemError(code, 'open'));
+    expect(message).toMatch(/out of file descriptors; .*\. The data in \/data is intact \(E[MN]FILE: /);
+    expect(message).not.toMatch(/disk|room|repair/);
+  });
+
+  it('EIO is a fault of the disk', () => {
+    expect(messageOf(systemError('EIO', 'write'))).toMatch(/^a write to \/data failed: EIO.*replace the disk/);
+  });
+
+  it.each([new CorruptRecord('a table is damaged'), systemError('EFBIG', 'write')])(
+    '%s is told as at a start',
+    (error) => {
+      expect(messageOf(error)).toBe(describeFailure(error, where).message);
+    },
+  );
 });

@@ -2,10 +2,11 @@
  * The format of a data directory, in a file of its own that people can read. Looked at before anything else is opened, so that
  * what another version wrote is never taken for something else.
  */
-import { closeSync, existsSync, fsyncSync, openSync, readdirSync, readFileSync, renameSync, writeSync } from 'node:fs';
+import { closeSync, existsSync, fsyncSync, openSync, readFileSync, renameSync, writeSync } from 'node:fs';
 import path from 'node:path';
 import { UnknownFormat } from '../../core/index.ts';
 import { NEWEST_VERSION, OLDEST_VERSION } from '../../core/versions/cluster-version.ts';
+import { checkParts, DATA_PARTS, mountAdvice, namesIn } from './data-parts.ts';
 import { DirectoryUnusable } from './directory-unusable.ts';
 import { holdsLmdbFiles, migrationAdvice } from './lmdb-directory.ts';
 import { syncDirectory } from './sync-directory.ts';
@@ -18,9 +19,6 @@ const FIRST_RELEASED_FORMAT = OLDEST_VERSION.dataFormat;
 
 const NAME = 'FORMAT';
 const LENGTH_MAX = 20;
-
-/** What a start makes after the format, and what versions had before there was one. */
-const DATA = ['records', 'log', 'state'];
 
 /** The format of a whole directory is unreleased or newer. The message includes the next step. */
 export class UnknownDirectoryFormat extends UnknownFormat {
@@ -52,9 +50,10 @@ export function refuseOtherFormats(directory: string): void {
  */
 export function readDataFormat(directory: string): number | undefined {
   refuseOtherFormats(directory);
+  checkParts(directory);
   const found = declaredFormat(directory);
-  if (found !== undefined || ![NAME, ...DATA].some((name) => existsSync(path.join(directory, name)))) return found;
   const file = path.join(directory, NAME);
+  if (found !== undefined || (!existsSync(file) && dataFilesIn(directory).length === 0)) return found;
   const fault = existsSync(file) ? 'is damaged: it is no number' : 'is missing, and there are data';
   // Without its records the node would start as a new one, on top of whatever the other files are.
   const remedy = hasNodeRecords(directory)
@@ -69,13 +68,13 @@ function declaredFormat(directory: string): number | undefined {
   return text.length <= LENGTH_MAX && /^\d+$/.test(text) ? Number(text) : undefined;
 }
 
-function hasNodeRecords(directory: string): boolean {
-  return namesIn(path.join(directory, 'records')).some((name) => name.startsWith('journal-'));
+/** Relative paths. Parts that are empty, such as new mount points, have none. */
+function dataFilesIn(directory: string): string[] {
+  return DATA_PARTS.flatMap((part) => namesIn(path.join(directory, part)).map((name) => `${part}/${name}`));
 }
 
-/** Omits `lost+found`, which an empty file system has. */
-function namesIn(directory: string): string[] {
-  return existsSync(directory) ? readdirSync(directory).filter((name) => name !== 'lost+found') : [];
+function hasNodeRecords(directory: string): boolean {
+  return namesIn(path.join(directory, 'records')).some((name) => name.startsWith('journal-'));
 }
 
 function readIfThere(file: string): string | undefined {
@@ -100,7 +99,7 @@ export function checkDataFormat(directory: string): void {
 
 /** A path one level above or below a node's data looks like a new directory. */
 function refuseWrongLevel(directory: string): void {
-  const parent = DATA.includes(path.basename(directory)) ? [path.dirname(directory)] : [];
+  const parent = DATA_PARTS.includes(path.basename(directory)) ? [path.dirname(directory)] : [];
   const nearby = [...parent, ...namesIn(directory).map((name) => path.join(directory, name))];
   const meant = nearby.find(
     (each) => holdsLmdbFiles(each) || (existsSync(path.join(each, NAME)) && hasNodeRecords(each)),
@@ -113,7 +112,7 @@ function refuseWrongLevel(directory: string): void {
 
 /** Without its records a node starts as a new one. Only the leftovers of an interrupted first start may lie beneath it. */
 function refuseOrphanedFiles(directory: string): void {
-  const files = DATA.flatMap((part) => namesIn(path.join(directory, part)).map((name) => `${part}/${name}`));
+  const files = dataFilesIn(directory);
   // Recovery of the log refuses one that has commits, and a state has no keys without them.
   const hasLog = files.some((file) => file.startsWith('log/segment-'));
   const expected = hasLog ? /^(?:log\/segment-\d+|state\/(?:journal|table)-\d+|\w+\/fresh)$/ : /^log\/fresh$/;
@@ -121,7 +120,7 @@ function refuseOrphanedFiles(directory: string): void {
   if (orphan === undefined) return;
   throw new DirectoryUnusable(
     `the data directory ${directory} holds ${orphan} but no node records, so a new node would start on top of other data; ` +
-      'nothing was changed. Put the complete directory back, or choose an empty --data-dir',
+      `nothing was changed. ${mountAdvice(directory)}Put the complete directory back, or choose an empty --data-dir`,
   );
 }
 

@@ -3,28 +3,27 @@
  * forgotten what it promised. Can be done again after it was interrupted anywhere.
  */
 import { randomInt } from 'node:crypto';
-import { existsSync, lchownSync, mkdirSync, readdirSync, renameSync, statSync } from 'node:fs';
+import { lchownSync, lstatSync, statSync } from 'node:fs';
 import path from 'node:path';
 import { defaultLimits } from '@kvorum/common';
 import type { NodeRecord } from '../../core/index.ts';
 import { CorruptRecord, Irreparable, protocols, readIdentity, recordsToRepair } from '../../core/index.ts';
 import { claimDirectory } from './data-directory.ts';
+import { DATA_PARTS, isLink, namesIn } from './data-parts.ts';
 import type { OwnRecords } from './databases.ts';
 import { openRecords } from './databases.ts';
 import { inspect, optionsForPeople } from './inspection.ts';
+import { setPartsAside, STORAGE_FILE } from './set-aside.ts';
 import { openFiles } from './storage-files.ts';
 import { logRecord, readLogRecord } from './storages.ts';
-import { syncDirectory } from './sync-directory.ts';
 import { WriteAheadLog } from './write-ahead-log/write-ahead-log.ts';
 
 export interface Repair {
   readonly cluster: string;
   readonly node: number;
   /** Where the damaged files are now. */
-  readonly setAside: string;
+  readonly setAside: readonly string[];
 }
-
-const PARTS = ['log', 'state'];
 
 /** Rejects with NoDataDirectory, UnknownFormat, DirectoryInUse or {@link Irreparable}. `force`: also when nothing is found to be damaged. */
 export async function repair(directory: string, force: boolean): Promise<Repair> {
@@ -58,8 +57,16 @@ export async function repair(directory: string, force: boolean): Promise<Repair>
 function giveToOwner(directory: string): void {
   if (process.getuid?.() !== 0) return;
   const { uid, gid } = statSync(directory);
-  for (const name of readdirSync(directory, { recursive: true, encoding: 'utf8' }))
-    lchownSync(path.join(directory, name), uid, gid);
+  const give = (file: string): void => {
+    lchownSync(file, uid, gid);
+    if (lstatSync(file).isDirectory()) for (const name of namesIn(file)) give(path.join(file, name));
+  };
+  for (const name of namesIn(directory)) give(path.join(directory, name));
+  // A link may lead to a directory that also holds files of others.
+  for (const part of DATA_PARTS.map((name) => path.join(directory, name)).filter(isLink)) {
+    const own = namesIn(part).filter((name) => STORAGE_FILE.test(name) || /^damaged-\d+$/.test(name));
+    for (const name of own) give(path.join(part, name));
+  }
 }
 
 async function openOwnRecords(directory: string, readOnly: boolean): Promise<OwnRecords> {
@@ -72,17 +79,3 @@ async function openOwnRecords(directory: string, readOnly: boolean): Promise<Own
 }
 
 const NEW_NODE = 'Start it with an empty --data-dir and --replace NODE, such as n3: it takes the place of that one';
-
-function setPartsAside(directory: string): string {
-  let number = 1;
-  while (existsSync(path.join(directory, `damaged-${number}`))) number += 1;
-  const setAside = path.join(directory, `damaged-${number}`);
-  mkdirSync(setAside, { mode: 0o700 });
-  for (const part of PARTS) {
-    const from = path.join(directory, part);
-    if (existsSync(from)) renameSync(from, path.join(setAside, part));
-  }
-  syncDirectory(setAside);
-  syncDirectory(directory);
-  return setAside;
-}

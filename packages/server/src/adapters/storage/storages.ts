@@ -6,6 +6,7 @@ import path from 'node:path';
 import type { Reader } from '@kvorum/common';
 import type { AppliedStateStorage, NodeRecord, NodeRecords, ReplicatedLogStorage } from '../../core/index.ts';
 import { CorruptRecord, readSealed, seal } from '../../core/index.ts';
+import { isEmptyDirectory } from './data-parts.ts';
 import type { DatabaseOptions, OwnState } from './databases.ts';
 import { DiskRoom } from './disk-room.ts';
 import { openRecords, openState } from './databases.ts';
@@ -88,12 +89,16 @@ async function checkTrees(directory: string, options: DatabaseOptions): Promise<
 const STATE_RECORD = 'state';
 const STATE_RECORD_FORMAT = 1;
 
-/** Throws CorruptRecord for the state of another node. One that is empty has no number yet. */
+/** Throws CorruptRecord for the state of another node, and for a volume that is not mounted. One that is empty has no number yet. */
 export function checkState(directory: string, records: NodeRecords, { id }: OwnState): number | undefined {
   const record = records.read(STATE_RECORD);
   const known = record && readSealed(record, 'the record of the state', STATE_RECORD_FORMAT, (reader) => reader.u32());
-  if (known !== undefined && id !== undefined && id !== known)
-    throw new CorruptRecord(`the state in ${path.join(directory, 'state')} is of another node or time`);
+  if (known === undefined) return undefined;
+  const part = path.join(directory, 'state');
+  if (id !== undefined && id !== known) throw new CorruptRecord(`the state in ${part} is of another node or time`);
+  // After a repair the state is empty too, but then the log has no commits.
+  if (isEmptyDirectory(part) && (readLogRecord(records)?.sequence ?? 1) > 1)
+    throw new CorruptRecord(`the files of the state in ${part} are missing`);
   return known;
 }
 

@@ -1,0 +1,61 @@
+/**
+ * Moves the log and the state of a data directory out of the way, without copying and without deleting anything. A part that is a
+ * mount point or a symbolic link stays where it is, so that the node keeps using that disk: its files move into a folder inside it.
+ */
+import { existsSync, mkdirSync, readdirSync, renameSync, rmdirSync } from 'node:fs';
+import path from 'node:path';
+import { isLink, namesIn } from './data-parts.ts';
+import { syncDirectory } from './sync-directory.ts';
+
+/** The log comes first: without it the node refuses to start, however much of the state is left after an interruption. */
+const PARTS = ['log', 'state'];
+
+/** The files of a log or an LSM tree. A volume may hold others. */
+export const STORAGE_FILE = /^(?:(?:segment|journal|table)-\d+|fresh)$/;
+
+/** Returns the folders that now hold the files. */
+export function setPartsAside(directory: string): string[] {
+  const parts = PARTS.map((name) => path.join(directory, name)).filter((part) => existsSync(part));
+  const name = unusedName([directory, ...parts]);
+  const common = path.join(directory, name);
+  mkdirSync(common, { mode: 0o700 });
+  const inside: string[] = [];
+  for (const part of parts) if (!moveDirectory(part, common)) inside.push(moveFiles(part, name));
+  const isUsed = readdirSync(common).length > 0;
+  if (isUsed) syncDirectory(common);
+  else rmdirSync(common);
+  syncDirectory(directory);
+  return isUsed ? [common, ...inside] : inside;
+}
+
+function unusedName(parents: readonly string[]): string {
+  for (let number = 1; ; number += 1) {
+    const name = `damaged-${number}`;
+    if (!parents.some((parent) => existsSync(path.join(parent, name)))) return name;
+  }
+}
+
+/** Returns false for a symbolic link or a mount point. */
+function moveDirectory(part: string, into: string): boolean {
+  if (isLink(part)) return false;
+  try {
+    renameSync(part, path.join(into, path.basename(part)));
+    return true;
+  } catch (error) {
+    // Only the attempt reveals a bind mount, which may have the device number of its parent.
+    const { code } = error as NodeJS.ErrnoException;
+    if (code === 'EBUSY' || code === 'EXDEV') return false;
+    throw error;
+  }
+}
+
+/** Returns the new folder. Oldest first, so that an interruption never leaves an older log or journal that looks complete. */
+function moveFiles(part: string, name: string): string {
+  const folder = path.join(part, name);
+  mkdirSync(folder, { mode: 0o700 });
+  const files = namesIn(part).filter((file) => STORAGE_FILE.test(file));
+  for (const file of files.sort()) renameSync(path.join(part, file), path.join(folder, file));
+  syncDirectory(folder);
+  syncDirectory(part);
+  return folder;
+}
