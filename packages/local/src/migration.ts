@@ -9,12 +9,12 @@
  * The outcome is recorded inside n1..n3, so removing those folders repeats the migration.
  */
 import { createReadStream, existsSync } from 'node:fs';
-import { mkdir, mkdtemp, open, readdir, rename, rm, rmdir, writeFile } from 'node:fs/promises';
+import { mkdir, mkdtemp, readdir, rename, rm, rmdir, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import type { Client } from '@kvorum/client';
 import { ClusterNeverFormed, migrate, MigrationError } from '@kvorum/migrate';
 import type { DataDirectory } from '@kvorum/server';
-import { claimDirectory, DirectoryInUse } from '@kvorum/server';
+import { claimDirectory, DirectoryInUse, syncDirectory } from '@kvorum/server';
 import { COMMITTED_FOLDER, NODE_FOLDERS, oldFoldersIn } from './folders.ts';
 
 const STAGING_FOLDER = 'migrating';
@@ -88,9 +88,9 @@ async function stageAndCommit(directory: string, host: MigrationHost): Promise<v
   host.notify(`Migrating ${keys} keys of an earlier release from node-1..3 in ${directory}; those folders are kept`);
   await host.withCluster(staged, (client) => client.restore(() => createReadStream(backup)));
   await writeMarker(staged, 'MIGRATED');
-  await syncDirectory(staged);
+  syncDirectory(staged);
   await rename(staged, path.join(directory, COMMITTED_FOLDER));
-  await syncDirectory(directory);
+  syncDirectory(directory);
 }
 
 /** Can be repeated after an interruption at any point. Folders that are in the way are set aside, never deleted. */
@@ -106,7 +106,7 @@ async function publishCommitted(directory: string, host: MigrationHost): Promise
   }
   for (const name of names) await rename(path.join(committed, name), path.join(directory, name));
   await rmdir(committed);
-  await syncDirectory(directory);
+  syncDirectory(directory);
 }
 
 function discardStaging(directory: string): Promise<void> {
@@ -120,11 +120,6 @@ function hasMarker(directory: string, marker: Marker): boolean {
 async function writeMarker(directory: string, marker: Marker): Promise<void> {
   for (const name of NODE_FOLDERS) {
     await writeFile(path.join(directory, name, marker), MARKERS[marker], { mode: 0o600, flush: true });
-    await syncDirectory(path.join(directory, name));
+    syncDirectory(path.join(directory, name));
   }
-}
-
-async function syncDirectory(directory: string): Promise<void> {
-  const handle = await open(directory);
-  await handle.sync().finally(() => handle.close());
 }

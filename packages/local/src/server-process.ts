@@ -82,7 +82,11 @@ export class ServerProcess {
       ...(join === undefined ? [] : ['-s', join]),
     ];
     // Detached from the terminal, so that Ctrl-C at the prompt is the prompt's; the channel ends it with this process.
-    const child = spawn(process.execPath, args, { stdio: ['ignore', log, log, 'ipc'], detached: true });
+    const child = spawn(process.execPath, args, {
+      stdio: ['ignore', log, log, 'ipc'],
+      detached: true,
+      windowsHide: true,
+    });
     closeSync(log);
     this.#child = child;
     child.once('exit', () => this.onExit());
@@ -92,7 +96,9 @@ export class ServerProcess {
     const child = this.#child;
     if (child === undefined || this.ended) return;
     const ended = new Promise((resolve) => child.once('exit', resolve));
-    child.kill('SIGTERM');
+    // On Windows every signal kills at once. A server also shuts down cleanly when its channel closes.
+    if (process.platform === 'win32' && child.connected) child.disconnect();
+    else child.kill('SIGTERM');
     const patience = new AbortController();
     const late = delay(STOP_TIMEOUT_MS, undefined, { signal: patience.signal }).then(
       () => child.kill('SIGKILL'),

@@ -3,3 +3,4 @@
 export * from './adapters/storage/data-directory.ts';
 export type { StorageOptions } from './adapters/storage/log-storage.ts';
 export * from './adapters/storage/storages.ts';
+export { syncDirectory } from './adapters/storage/sync-directory.ts';

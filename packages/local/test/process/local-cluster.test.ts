@@ -1,10 +1,11 @@
-import { spawn } from 'node:child_process';
-import { mkdirSync, mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs';
+import { spawn, spawnSync } from 'node:child_process';
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterEach, expect, test } from 'vitest';
 import { until } from '../../../client/test/until.ts';
+import { asPlatform, isLinux, isPosix } from '../../../server/test/process/support/platform.ts';
 import { LocalCluster } from '../../src/local-cluster.ts';
 import type { ServerProcess } from '../../src/server-process.ts';
 
@@ -52,7 +53,7 @@ async function kill(server: ServerProcess): Promise<void> {
 
 const mode = (file: string): string => (statSync(file).mode & 0o777).toString(8);
 
-test('folder n1 holds node n1 and so on, and only the owner can read them', async () => {
+test.runIf(isPosix)('folder n1 holds node n1 and so on, and only the owner can read them', async () => {
   const directory = path.join(newDirectory(), 'kvorum', 'local');
   const cluster = await start(directory);
   await cluster.ready();
@@ -67,7 +68,7 @@ test('folder n1 holds node n1 and so on, and only the owner can read them', asyn
   for (const server of cluster.servers) expect(mode(server.logFile)).toBe('600');
 });
 
-test('a server that dies is named and started again, and given up when it dies too often', async () => {
+test.runIf(isPosix)('a server that dies is named and started again, and given up when it dies too often', async () => {
   const cluster = await start(newDirectory());
   await cluster.ready();
   const news = follow(cluster);
@@ -99,7 +100,7 @@ test('a server whose folder was taken away is not started again, and that is sai
   expect(news[1]).toMatch(/^n3 at \S+ cannot be started again: ENOENT/);
 });
 
-test('who holds the data is named: another kvorum local', async () => {
+test.runIf(isLinux)('who holds the data is named: another kvorum local', async () => {
   const directory = newDirectory();
   const other = spawn(process.execPath, [kvorum, 'local', '-p', '0'], {
     cwd: directory,
@@ -125,7 +126,7 @@ test('who holds the data is named: another kvorum local', async () => {
   );
 });
 
-test('who holds the data is named: any other server', async () => {
+test.runIf(isLinux)('who holds the data is named: any other server', async () => {
   const directory = newDirectory();
   const dataDir = path.join(directory, 'n1');
   const server = fileURLToPath(new URL('../../../server/bin/server.js', import.meta.url));
@@ -154,7 +155,7 @@ test('who holds the data is named: any other server', async () => {
   expect(message).not.toContain('kvorum local');
 });
 
-test('directories that were open to everybody are closed', async () => {
+test.runIf(isPosix)('directories that were open to everybody are closed', async () => {
   const directory = newDirectory();
   mkdirSync(path.join(directory, 'n1'), { mode: 0o755 });
   await start(directory);
@@ -168,4 +169,26 @@ test('a server that cannot start is named, with what it said', async () => {
   mkdirSync(path.join(directory, 'n3', 'LOCK'));
   const cluster = await start(directory);
   await expect(cluster.ready()).rejects.toThrow(/^n3 at 127\.0\.0\.1:\d+ ended with status 1; its last words: .+/);
+});
+
+test.runIf(isPosix)('as on Windows, where a signal kills, the servers shut down cleanly without one', () => {
+  const directory = newDirectory();
+  // Signals end a process at once there.
+  const kills = `import { ChildProcess } from 'node:child_process';
+    const { kill } = ChildProcess.prototype;
+    ChildProcess.prototype.kill = function () { return kill.call(this, 'SIGKILL'); };`;
+  const options = [...asPlatform('win32'), '--import', `data:text/javascript,${encodeURIComponent(kills)}`];
+  const { status, stdout, stderr } = spawnSync(process.execPath, [...options, kvorum, 'local', '-p', '0'], {
+    cwd: directory,
+    input: 'put a 1; get a\n',
+    encoding: 'utf8',
+    timeout: 60_000,
+  });
+  expect(status, stderr).toBe(0);
+  expect(stdout).toMatch(/\n1\n$/);
+  for (const name of ['n1', 'n2', 'n3']) {
+    const folder = path.join(directory, '.kvorum', 'local', name);
+    expect(readFileSync(path.join(folder, 'server.log'), 'utf8')).toContain('shuts down');
+    expect(readdirSync(folder)).not.toContain('LOCK');
+  }
 });

@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { claimDirectory, DirectoryInUse, DirectoryUnusable } from '../../src/adapters/storage/data-directory.ts';
+import { isLinux, isPosix } from '../process/support/platform.ts';
 
 let base: string;
 beforeEach(() => (base = mkdtempSync(path.join(tmpdir(), 'kvorum-directory-'))));
@@ -35,24 +36,26 @@ function asNobody<Result>(act: () => Result): Result {
 }
 
 describe('a data directory is refused when', () => {
-  it.each([
-    '/proc',
-    '/proc/a',
-    '/proc/a/b/c',
-    '/proc/self/a',
-    '/sys',
-    '/sys/a',
-    '/sys/fs/cgroup/a',
-    '/dev',
-    '/dev/a/b',
-    '/dev/shm',
-  ])("it is %s, which is the system's", (directory) => {
+  it
+    .runIf(isLinux)
+    .each([
+      '/proc',
+      '/proc/a',
+      '/proc/a/b/c',
+      '/proc/self/a',
+      '/sys',
+      '/sys/a',
+      '/sys/fs/cgroup/a',
+      '/dev',
+      '/dev/a/b',
+      '/dev/shm',
+    ])("it is %s, which is the system's", (directory) => {
     expect(refusal(directory)).toBe(
       `the data directory ${directory} cannot be used: it belongs to the system, which keeps no data there; choose another --data-dir`,
     );
   });
 
-  it('a link leads to the system', () => {
+  it.runIf(isLinux)('a link leads to the system', () => {
     symlinkSync('/proc', path.join(base, 'link'));
     expect(refusal(path.join(base, 'link', 'a'))).toContain('it belongs to the system');
   });
@@ -66,7 +69,7 @@ describe('a data directory is refused when', () => {
     expect(refusal(path.join(file, 'below'))).toMatch(/file\/below cannot be used: .*; choose another --data-dir$/);
   });
 
-  it('a FIFO is in its place, or above it', () => {
+  it.runIf(isPosix)('a FIFO is in its place, or above it', () => {
     const fifo = path.join(base, 'fifo');
     execFileSync('mkfifo', [fifo]);
     expect(refusal(fifo)).toContain(`${fifo} is no directory`);
@@ -99,7 +102,7 @@ describe('a data directory is refused when', () => {
     }
   });
 
-  it('there is no permission to make it, or to write there', () => {
+  it.runIf(isPosix)('there is no permission to make it, or to write there', () => {
     chmodSync(base, 0o555);
     const directory = path.join(base, 'a');
     const message = `the data directory ${directory} cannot be used: no permission to write there; give it to this user, or choose another --data-dir`;
@@ -111,7 +114,7 @@ describe('a data directory is refused when', () => {
 });
 
 describe('a data directory is taken', () => {
-  it('with every directory above it that is missing, for nobody else to read', () => {
+  it.runIf(isPosix)('with every directory above it that is missing, for nobody else to read', () => {
     const directory = path.join(base, 'a', 'b', 'c');
     const claimed = claimDirectory(directory);
     expect(statSync(path.join(base, 'a')).mode & 0o777).toBe(0o700);
@@ -135,7 +138,7 @@ describe('a data directory is taken', () => {
     claimDirectory(base).release();
   });
 
-  it('by one process at a time, also where the other one cannot be seen', () => {
+  it.runIf(isLinux)('by one process at a time, also where the other one cannot be seen', () => {
     const claimed = claimDirectory(base);
     const unseen = { pid: 2 ** 22 + 1, startedAt: '1' };
     writeFileSync(path.join(base, 'LOCK'), JSON.stringify(unseen));
@@ -149,3 +152,29 @@ describe('a data directory is taken', () => {
     expect(readdirSync(base)).toEqual([]);
   });
 });
+
+it.runIf(isLinux)(
+  'without enough file descriptors a directory is neither taken without its lock nor called in use',
+  () => {
+    const module = new URL('../../dist/adapters/storage/data-directory.js', import.meta.url);
+    // Takes all descriptors, and gives more back after each attempt.
+    const program = `
+    import { closeSync, openSync } from 'node:fs';
+    const { claimDirectory } = await import('${module.href}');
+    const [taken, outcomes] = [[], new Set()];
+    try { for (;;) taken.push(openSync(process.execPath)); } catch {}
+    for (let count = 1; count <= 12; count += 1) {
+      try { claimDirectory('.').release(); outcomes.add('taken'); } catch (error) { outcomes.add(error.code ?? error.name); }
+      for (const descriptor of taken.splice(0, count)) closeSync(descriptor);
+    }
+    console.log([...outcomes].join());`;
+    const limited = ['-c', 'ulimit -n 256; exec "$@"', 'bash', process.execPath, '--input-type=module', '-e', program];
+    const outcomes = (): string => execFileSync('bash', limited, { cwd: base, encoding: 'utf8' }).trim();
+    expect(outcomes()).toBe('EMFILE,taken');
+    const claimed = claimDirectory(base);
+    // Only the system's lock is left, as for an owner in another container.
+    rmSync(path.join(base, 'LOCK'));
+    expect(outcomes()).toBe('EMFILE,DirectoryInUse');
+    claimed.release();
+  },
+);

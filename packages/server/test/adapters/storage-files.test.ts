@@ -8,6 +8,7 @@ import { openFiles } from '../../src/adapters/storage/storage-files.ts';
 import type { KnownLog } from '../../src/adapters/storage/write-ahead-log/recovery.ts';
 import { WriteAheadLog } from '../../src/adapters/storage/write-ahead-log/write-ahead-log.ts';
 import { entries } from '../core/values.ts';
+import { isPosix } from '../process/support/platform.ts';
 import { showStored } from './write-ahead-log/log-model.ts';
 
 const SEGMENT_BYTES = 20_000;
@@ -38,7 +39,7 @@ it('a log is the same when it is opened again, after many segments and larger on
   expect(names.filter((name) => statSync(path.join(directory, name)).size === SEGMENT_BYTES).length).toBeGreaterThan(2);
 });
 
-it('a file that cannot be made as a whole takes no room', () => {
+it.runIf(isPosix)('a file that cannot be made as a whole takes no room', () => {
   const directory = mkdtempSync(path.join(tmpdir(), 'kvorum-log-'));
   onTestFinished(() => rmSync(directory, { recursive: true }));
   // As on a full disk, what is written behind the middle of the file fails. In a process of its own: the limit comes with a signal.

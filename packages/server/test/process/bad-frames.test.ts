@@ -10,6 +10,7 @@ import { sharedBench } from './support/bench.ts';
 import { Cluster, expectServing } from './support/cluster.ts';
 import { until } from './support/deadline.ts';
 import { leaderOf, openSession, putTo } from './support/group-requests.ts';
+import { canMeasureRss } from './support/print.ts';
 import { openTcp, RawClient } from './support/raw.ts';
 import type { TestClient } from './support/test-client.ts';
 
@@ -28,6 +29,7 @@ beforeAll(async () => {
 
 afterEach(async () => {
   await expectServing(cluster, normal);
+  if (!canMeasureRss()) return;
   for (const server of cluster.servers) expect(server.rssBytes).toBeLessThan(RSS_BYTES_MAX);
 });
 

@@ -7,6 +7,7 @@ import { defaultLimits, encodeCommands } from '@kvorum/common';
 import { sharedBench } from './support/bench.ts';
 import { Cluster, expectServing } from './support/cluster.ts';
 import { keyOfGroupOne, leaderOf, openSession, read } from './support/group-requests.ts';
+import { canMeasureRss } from './support/print.ts';
 import { RawClient } from './support/raw.ts';
 import type { TestClient } from './support/test-client.ts';
 
@@ -24,6 +25,7 @@ beforeAll(async () => {
 
 afterEach(async () => {
   await expectServing(cluster, normal);
+  if (!canMeasureRss()) return;
   for (const server of cluster.servers) expect(server.rssBytes).toBeLessThan(RSS_BYTES_MAX);
 });
 

@@ -8,6 +8,7 @@ import { formatAddress } from '@kvorum/common';
 import { freePort, sharedBench, testBench } from './support/bench.ts';
 import { Cluster, expectServing } from './support/cluster.ts';
 import { until } from './support/deadline.ts';
+import { isLinux } from './support/platform.ts';
 import type { ServerProcess } from './support/server-process.ts';
 import { copyOf, directoryOf, SMALL, stoppedCluster, valueOf } from './support/stopped-cluster.ts';
 
@@ -54,14 +55,15 @@ describe('the lock', () => {
     expect(winner?.alive).toBe(true);
   });
 
-  it.each([
+  it.for([
     ['of a process that was killed', undefined],
     ['of a process id that another program has now', JSON.stringify({ pid: process.pid, startedAt: '1' })],
     ['that is empty', ''],
     ['that is no JSON', 'pid 1'],
     ['that is JSON without an owner', 'null'],
     ['that is JSON of something else', '{"pid":"many"}'],
-  ])('%s is taken over', async (_what, content) => {
+  ])('%s is taken over', async ([, content], { skip }) => {
+    skip(!isLinux && content?.includes('startedAt') === true, 'only /proc tells when a process started');
     const bench = testBench();
     const cluster = copyOf(template, bench);
     const lock = path.join(directoryOf(cluster), 'LOCK');
@@ -126,15 +128,17 @@ describe('of another cluster', () => {
 });
 
 describe('that cannot be one', () => {
-  it.each([
-    '/proc/kvorum',
-    '/proc/kvorum/below',
-    '/proc',
-    '/sys/kvorum',
-    '/dev/kvorum',
-    '/dev/null',
-    '/dev/null/below',
-  ])('%s: refused at once, with a sentence', async (directory) => {
+  it
+    .runIf(isLinux)
+    .each([
+      '/proc/kvorum',
+      '/proc/kvorum/below',
+      '/proc',
+      '/sys/kvorum',
+      '/dev/kvorum',
+      '/dev/null',
+      '/dev/null/below',
+    ])('%s: refused at once, with a sentence', async (directory) => {
     const server = testBench().start('-p', '0', '--data-dir', directory);
     const { code } = await server.exit(REFUSED_MS_MAX);
     expect(code).toBe(1);

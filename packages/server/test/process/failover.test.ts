@@ -6,6 +6,7 @@ import { sharedBench } from './support/bench.ts';
 import { Cluster } from './support/cluster.ts';
 import { until } from './support/deadline.ts';
 import { SteadyLoad } from './support/load.ts';
+import { isPosix } from './support/platform.ts';
 import { print } from './support/print.ts';
 
 const OUTSTANDING = 50;
@@ -98,33 +99,36 @@ describe('under load', () => {
     expect(moving.ms).toBeLessThanOrEqual(GAP_MS_MAX);
   });
 
-  it('SIGSTOP of one leader after the other: writes go on elsewhere, and it follows when it goes on', async () => {
-    const load = await SteadyLoad.start(cluster.client(), OUTSTANDING, 'stop');
-    await load.progress(PHASE_WRITES);
-    for (let turn = 0; turn < 3; turn += 1) {
-      const { place, led } = await busiestLeader();
-      load.takeGap();
-
-      const server = cluster.server(place);
-      server.signal('SIGSTOP');
-      try {
-        // Every worker that waits for the stopped one has gone elsewhere by then.
-        await load.progress(PHASE_WRITES);
-      } finally {
-        server.signal('SIGCONT');
-      }
-      const stopped = load.takeGap();
-      await cluster.healthy();
+  it.runIf(isPosix)(
+    'SIGSTOP of one leader after the other: writes go on elsewhere, and it follows when it goes on',
+    async () => {
+      const load = await SteadyLoad.start(cluster.client(), OUTSTANDING, 'stop');
       await load.progress(PHASE_WRITES);
-      const back = load.takeGap();
-      print(`SIGSTOP of the leader of ${led} groups: ${stopped.text}; after SIGCONT ${back.text}`);
-      expect(stopped.ms).toBeLessThanOrEqual(GAP_MS_MAX);
-      expect(back.ms).toBeLessThanOrEqual(GAP_MS_MAX);
-    }
-    await load.stop();
-    await cluster.caughtUp();
-    expect(load.failed).toEqual([]);
-  });
+      for (let turn = 0; turn < 3; turn += 1) {
+        const { place, led } = await busiestLeader();
+        load.takeGap();
+
+        const server = cluster.server(place);
+        server.signal('SIGSTOP');
+        try {
+          // Every worker that waits for the stopped one has gone elsewhere by then.
+          await load.progress(PHASE_WRITES);
+        } finally {
+          server.signal('SIGCONT');
+        }
+        const stopped = load.takeGap();
+        await cluster.healthy();
+        await load.progress(PHASE_WRITES);
+        const back = load.takeGap();
+        print(`SIGSTOP of the leader of ${led} groups: ${stopped.text}; after SIGCONT ${back.text}`);
+        expect(stopped.ms).toBeLessThanOrEqual(GAP_MS_MAX);
+        expect(back.ms).toBeLessThanOrEqual(GAP_MS_MAX);
+      }
+      await load.stop();
+      await cluster.caughtUp();
+      expect(load.failed).toEqual([]);
+    },
+  );
 
   it('SIGTERM of a server that leads: no write fails, and others lead before it is gone', async () => {
     const load = await SteadyLoad.start(cluster.client(), OUTSTANDING, 'term');

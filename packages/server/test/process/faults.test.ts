@@ -14,6 +14,7 @@ import { Cluster } from './support/cluster.ts';
 import { pause } from './support/deadline.ts';
 import { failWrites, fill, smallDisk } from './support/disks.ts';
 import { behindLinks, Links } from './support/links.ts';
+import { isPosix } from './support/platform.ts';
 import { print } from './support/print.ts';
 import { RecordedLoad } from './support/recorded-load.ts';
 import { whyNoTrace } from './support/system-calls.ts';
@@ -104,7 +105,7 @@ function fullDisk(disk: string): Fault {
 const seeds = Array.from({ length: COMBINATIONS }, (_, place) => place + 1);
 const { chosen, meta } = sampleOf('combinations of faults on real servers', seeds, { quick: 8 });
 
-it.concurrent.each(chosen)('combination %i', { meta }, endureFaults);
+it.runIf(isPosix).concurrent.each(chosen)('combination %i', { meta }, endureFaults);
 
 const soakMinutes = Number(process.env['SOAK_MINUTES'] ?? 0);
 it.runIf(soakMinutes > 0)('soak', { timeout: (soakMinutes + 5) * 60_000 }, async () => {

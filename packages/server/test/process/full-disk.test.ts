@@ -10,40 +10,44 @@ import { Cluster } from './support/cluster.ts';
 import { until } from './support/deadline.ts';
 import { smallDisk } from './support/disks.ts';
 import { missing } from './support/load.ts';
+import { isPosix } from './support/platform.ts';
 import { print } from './support/print.ts';
 
 /** The largest that a file of the server may become. */
 const FILE_KIB_MAX = 8 * 1024;
 const VALUE = 'v'.repeat(256 * 1024);
 
-it('stops with status 1 and a reason, and has every acknowledged write after a restart with room', async () => {
-  const bench = testBench();
-  const cluster = await Cluster.plan(bench, 1, ['--partitions', '2']);
-  const server = bench.startLimited(FILE_KIB_MAX, ...(cluster.commands[0] ?? []));
-  cluster.servers[0] = server;
-  await cluster.healthy();
-  const client = cluster.client();
-  const acked = new Map<string, string>();
-  // Only tables that are merged make so large a file, which takes some hundred values.
-  for (let n = 0; server.alive && n < 1000; n += 1) {
-    const written = await client.put(`full-${n}`, VALUE, 2000).catch(() => undefined);
-    if (written !== undefined) acked.set(`full-${n}`, VALUE);
-  }
-  const exit = await server.exit();
-  expect(exit, server.output).toEqual({ code: 1, signal: null });
-  expect(server.output).toMatch(
-    /files in \S+ may not become large enough; raise the limit \(ulimit -f\) and start again/,
-  );
+it.runIf(isPosix)(
+  'stops with status 1 and a reason, and has every acknowledged write after a restart with room',
+  async () => {
+    const bench = testBench();
+    const cluster = await Cluster.plan(bench, 1, ['--partitions', '2']);
+    const server = bench.startLimited(FILE_KIB_MAX, ...(cluster.commands[0] ?? []));
+    cluster.servers[0] = server;
+    await cluster.healthy();
+    const client = cluster.client();
+    const acked = new Map<string, string>();
+    // Only tables that are merged make so large a file, which takes some hundred values.
+    for (let n = 0; server.alive && n < 1000; n += 1) {
+      const written = await client.put(`full-${n}`, VALUE, 2000).catch(() => undefined);
+      if (written !== undefined) acked.set(`full-${n}`, VALUE);
+    }
+    const exit = await server.exit();
+    expect(exit, server.output).toEqual({ code: 1, signal: null });
+    expect(server.output).toMatch(
+      /files in \S+ may not become large enough; raise the limit \(ulimit -f\) and start again/,
+    );
 
-  cluster.start(0);
-  await cluster.healthy();
-  expect(acked.size).toBeGreaterThan(0);
-  expect(await missing(cluster.client(), acked)).toEqual([]);
-  print(`${acked.size} writes of 256 KiB were acknowledged until the disk was full; all there`);
-  expect(server.output).not.toMatch(/^ +at /m);
-});
+    cluster.start(0);
+    await cluster.healthy();
+    expect(acked.size).toBeGreaterThan(0);
+    expect(await missing(cluster.client(), acked)).toEqual([]);
+    print(`${acked.size} writes of 256 KiB were acknowledged until the disk was full; all there`);
+    expect(server.output).not.toMatch(/^ +at /m);
+  },
+);
 
-it('of one of three: the others go on, and it catches up when there is room again', async () => {
+it.runIf(isPosix)('of one of three: the others go on, and it catches up when there is room again', async () => {
   const bench = testBench();
   const cluster = await Cluster.plan(bench, 3, ['--partitions', '2']);
   cluster.start(0);

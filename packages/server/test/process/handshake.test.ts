@@ -7,6 +7,7 @@ import { CLIENT_PROTOCOL_VERSION as client, formatAddress } from '@kvorum/common
 import { PEER_PROTOCOL_VERSION as peer } from '../../src/adapters/websocket/peer-handshake.ts';
 import { sharedBench } from './support/bench.ts';
 import { Cluster, expectServing } from './support/cluster.ts';
+import { isPosix } from './support/platform.ts';
 import { peerHandshake, RawClient, refusedUpgrade } from './support/raw.ts';
 import type { TestClient } from './support/test-client.ts';
 
@@ -85,7 +86,7 @@ describe('of peers', () => {
     expect(refused.body).toMatch(reason);
   });
 
-  it('frames of an impostor that do not decode are counted, and change nothing', async () => {
+  it.runIf(isPosix)('frames of an impostor that do not decode are counted, and change nothing', async () => {
     // To a node of a higher id: of two connections the one that the lower id dialled stays, so the impostor's is taken.
     const victim = cluster.server(1);
     const { badFrames } = await victim.status();

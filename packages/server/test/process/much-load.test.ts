@@ -3,6 +3,7 @@ import { expect, it } from 'vitest';
 import { testBench } from './support/bench.ts';
 import { Cluster } from './support/cluster.ts';
 import { SteadyLoad } from './support/load.ts';
+import { isPosix } from './support/platform.ts';
 import { print } from './support/print.ts';
 
 /** That of the client library. */
@@ -35,20 +36,23 @@ it('values of 1 MiB and small ones of one client do not starve each other', asyn
   expect(meanwhile).toBeGreaterThan(4 * 120);
 });
 
-it('a follower that reads nothing holds nobody up, though more is written than may wait for it', async () => {
-  const cluster = await Cluster.form(testBench(), 3, [], ['--partitions', '1']);
-  const client = cluster.client();
-  await client.put('first', 'v');
-  const statuses = await cluster.statuses();
-  const follower = cluster.server(statuses.findIndex(({ groups }) => groups[1]?.leading === false));
-  const putMs = async (): Promise<string> => {
-    const startMs = performance.now();
-    for (let n = 0; n < 600; n += 1) await client.put(`key-${n % 10}`, 'v'.repeat(64 * 1024));
-    return ((performance.now() - startMs) / 600).toFixed(1);
-  };
-  const usual = await putMs();
-  follower.signal('SIGSTOP');
-  print(`a put of 64 KiB takes ${usual} ms, and ${await putMs()} ms while a follower reads nothing`);
-  follower.signal('SIGCONT');
-  expect((await cluster.caughtUp()).get(1)).toHaveLength(3);
-});
+it.runIf(isPosix)(
+  'a follower that reads nothing holds nobody up, though more is written than may wait for it',
+  async () => {
+    const cluster = await Cluster.form(testBench(), 3, [], ['--partitions', '1']);
+    const client = cluster.client();
+    await client.put('first', 'v');
+    const statuses = await cluster.statuses();
+    const follower = cluster.server(statuses.findIndex(({ groups }) => groups[1]?.leading === false));
+    const putMs = async (): Promise<string> => {
+      const startMs = performance.now();
+      for (let n = 0; n < 600; n += 1) await client.put(`key-${n % 10}`, 'v'.repeat(64 * 1024));
+      return ((performance.now() - startMs) / 600).toFixed(1);
+    };
+    const usual = await putMs();
+    follower.signal('SIGSTOP');
+    print(`a put of 64 KiB takes ${usual} ms, and ${await putMs()} ms while a follower reads nothing`);
+    follower.signal('SIGCONT');
+    expect((await cluster.caughtUp()).get(1)).toHaveLength(3);
+  },
+);

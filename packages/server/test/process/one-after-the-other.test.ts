@@ -8,6 +8,7 @@ import { expect, it } from 'vitest';
 import { testBench } from './support/bench.ts';
 import { Cluster } from './support/cluster.ts';
 import { pause } from './support/deadline.ts';
+import { isPosix } from './support/platform.ts';
 import { print } from './support/print.ts';
 import { RecordedLoad } from './support/recorded-load.ts';
 
@@ -27,7 +28,7 @@ const cases = [
   { name: 'kills that wait for nobody', signal: 'SIGKILL', longestMsMax: undefined },
 ] as const;
 
-it.each(cases)('$name', { timeout: (SECONDS + 120) * 1000 }, async ({ name, signal, longestMsMax }) => {
+it.runIf(isPosix).each(cases)('$name', { timeout: (SECONDS + 120) * 1000 }, async ({ name, signal, longestMsMax }) => {
   const bench = testBench();
   const cluster = await Cluster.form(bench, 3);
   const noise = new Noise(1);

@@ -13,6 +13,7 @@ import { protocols } from '../../src/core/index.ts';
 import { testBench } from './support/bench.ts';
 import { Cluster } from './support/cluster.ts';
 import { until } from './support/deadline.ts';
+import { isPosix } from './support/platform.ts';
 import { RecordedLoad } from './support/recorded-load.ts';
 import { onlyTo, TestClient } from './support/test-client.ts';
 
@@ -60,7 +61,7 @@ async function suffer(cluster: Cluster, load: RecordedLoad, protocol: string): P
 }
 
 const { chosen, meta } = sampleOf('protocols on real servers', linearizable, { quick: linearizable.length, change: 4 });
-it.each(chosen)('%s is linearizable', { timeout: 60_000, meta }, async (protocol) => {
+it.runIf(isPosix).each(chosen)('%s is linearizable', { timeout: 60_000, meta }, async (protocol) => {
   const cluster = await formed(protocol, 2);
   const load = new RecordedLoad(Array.from({ length: CLIENTS }, () => cluster.client()));
   const { verdict, findings } = checkHistory(await suffer(cluster, load, protocol));
@@ -83,7 +84,7 @@ async function finals(members: readonly TestClient[], calls: readonly Call[]): P
 
 const chosenWeaker = sampleOf('weaker protocols on real servers', weaker, { quick: 2, change: 2 });
 const { meta: metaWeaker } = chosenWeaker;
-it.each(chosenWeaker.chosen)(
+it.runIf(isPosix).each(chosenWeaker.chosen)(
   '%s converges, and is sequential where it says so',
   { timeout: 60_000, meta: metaWeaker },
   async (protocol) => {

@@ -6,6 +6,7 @@ import { defaultTimings } from '@kvorum/common';
 import { sharedBench, testBench } from './support/bench.ts';
 import { Cluster, expectServing } from './support/cluster.ts';
 import { until } from './support/deadline.ts';
+import { isLinux } from './support/platform.ts';
 import { print, printRss } from './support/print.ts';
 import { openAll, openTcp, RawClient } from './support/raw.ts';
 import type { Closed } from './support/raw.ts';
@@ -30,10 +31,13 @@ beforeAll(async () => {
 
 afterEach(() => expectServing(cluster, normal));
 
-it('connections that say nothing are closed: 10,000 of TCP, and websocket clients that ask for nothing', async () => {
-  // At the same time: each waits for a limit of the server.
-  await Promise.all([silentWebsockets(), silentTcp()]);
-});
+it.runIf(isLinux)(
+  'connections that say nothing are closed: 10,000 of TCP, and websocket clients that ask for nothing',
+  async () => {
+    // At the same time: each waits for a limit of the server.
+    await Promise.all([silentWebsockets(), silentTcp()]);
+  },
+);
 
 async function silentTcp(): Promise<void> {
   const filesMax = Number(/^Max open files\s+(\d+)/m.exec(readFileSync('/proc/self/limits', 'utf8'))?.[1] ?? 1024);

@@ -9,6 +9,7 @@ import { encodeRequests, encodeUtf8, defaultLimits, FRAME_BYTES_MAX, groupOfKey 
 import { sharedBench, testBench } from './support/bench.ts';
 import { Cluster, expectServing } from './support/cluster.ts';
 import { until, within } from './support/deadline.ts';
+import { isLinux } from './support/platform.ts';
 import { print } from './support/print.ts';
 import { RawClient } from './support/raw.ts';
 
@@ -27,7 +28,7 @@ beforeAll(async () => {
   cluster = await Cluster.form(bench, 1);
 }, 30_000);
 
-it('is closed with a reason once its replies pile up', async () => {
+it.runIf(isLinux)('is closed with a reason once its replies pile up', async () => {
   const own = testBench();
   const normal = cluster.client();
   const layout = await normal.layout();
@@ -59,7 +60,7 @@ it('is closed with a reason once its replies pile up', async () => {
   await expectServing(cluster, normal);
 });
 
-it('and many of them, too, cost a bounded amount', async () => {
+it.runIf(isLinux)('and many of them, too, cost a bounded amount', async () => {
   const own = testBench();
   const normal = cluster.client();
   await normal.put('medium', 'v'.repeat(64 * 1024));

@@ -63,9 +63,15 @@ function fault(
 const isReply = (call: SystemCall, request: SystemCall): boolean => call.target === request.target;
 
 /** A server that is new makes its first segment, in a thousand writes that need no trace. */
-async function restartTraced(cluster: Cluster, place: number, file: string, bug?: PlantedBug): Promise<ServerProcess> {
+async function restartTraced(
+  cluster: Cluster,
+  place: number,
+  file: string,
+  bug?: PlantedBug,
+  platform?: NodeJS.Platform,
+): Promise<ServerProcess> {
   await cluster.server(place).end('SIGTERM');
-  const server = cluster.bench.startTraced(file, bug, ...(cluster.commands[place] ?? []));
+  const server = cluster.bench.startTraced(file, { bug, platform }, ...(cluster.commands[place] ?? []));
   cluster.servers[place] = server;
   await cluster.healthy();
   return server;
@@ -75,10 +81,14 @@ async function restartTraced(cluster: Cluster, place: number, file: string, bug?
 const pastReplies = (cluster: Cluster): Promise<void> => cluster.healthy();
 
 /** Puts to a cluster of one under trace. Returns what is wrong with each of them. */
-async function faultsOfPuts(bench: Bench, bug?: PlantedBug): Promise<(string | undefined)[]> {
+async function faultsOfPuts(
+  bench: Bench,
+  bug?: PlantedBug,
+  platform?: NodeJS.Platform,
+): Promise<(string | undefined)[]> {
   const cluster = await Cluster.form(bench, 1, ['--partitions', '1']);
   const file = bench.directory('trace');
-  const server = await restartTraced(cluster, 0, file, bug);
+  const server = await restartTraced(cluster, 0, file, bug, platform);
   const client = cluster.client();
   const values = Array.from({ length: PUTS }, (_, number) => `the value of put ${number}`);
   for (const value of values) await client.put('key', value);
@@ -285,6 +295,22 @@ const noFaults = Array.from({ length: PUTS }, () => undefined);
 it('a put is answered after its record was synced', async (context) => {
   needTrace(context);
   expect(await faultsOfPuts(testBench())).toEqual(noFaults);
+});
+
+it('as on macOS, a put is answered after an explicit sync of its record', async (context) => {
+  needTrace(context);
+  expect(await faultsOfPuts(testBench(), undefined, 'darwin')).toEqual(noFaults);
+});
+
+it('as on macOS, a server that does not wait for the sync is found out', async (context) => {
+  needTrace(context);
+  const find = 'await handle.datasync();\n            return written;';
+  const faults = await faultsOfPuts(
+    testBench(),
+    { ...notSynced, find, replace: find.replace('await', 'void') },
+    'darwin',
+  );
+  expect(faults.join('\n')).toMatch(notSynced.found);
 });
 
 const planted = sampleOf('bugs in what is synced', bugs, PARTS);

@@ -18,6 +18,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import path from 'node:path';
+import { isOutOfDescriptors } from './descriptors.ts';
 import { DirectoryUnusable } from './directory-unusable.ts';
 import { refuseOtherFormats } from './format-file.ts';
 
@@ -47,7 +48,7 @@ export function claimDirectory(directory: string): DataDirectory {
     // Before the lock: a directory of another version stays untouched.
     refuseOtherFormats(directory);
     checkRoom(directory);
-    const descriptor = lockInSystem(directory);
+    const unlockInSystem = lockInSystem(directory);
     try {
       const release = lockDirectory(directory);
       let isReleased = false;
@@ -57,11 +58,11 @@ export function claimDirectory(directory: string): DataDirectory {
           if (isReleased) return;
           isReleased = true;
           release();
-          closeSync(descriptor);
+          unlockInSystem();
         },
       };
     } catch (error) {
-      closeSync(descriptor);
+      unlockInSystem();
       throw error;
     }
   } catch (error) {
@@ -80,7 +81,8 @@ const SYSTEM_DIRECTORIES = /^\/(?:proc|sys|dev(?!\/shm\/))(?:\/|$)/;
 function makeDirectory(directory: string): void {
   const missing: string[] = [];
   let existing = directory;
-  while (!isThere(existing)) {
+  // On Windows even the root may be missing, as that of a drive that is not connected.
+  while (!isThere(existing) && existing !== path.dirname(existing)) {
     missing.unshift(path.basename(existing));
     existing = path.dirname(existing);
   }
@@ -156,15 +158,19 @@ function unusable(directory: string, reason: string, remedy?: string): string {
 const LOCKED = 1;
 
 /**
- * Locks the directory until the descriptor is closed, which happens with the end of the process at the latest. Without the program for it, as on
- * other systems than Linux, there is no such lock.
+ * Locks the directory until the returned function is called, or the process ends. Only on Linux, and only with the program `flock`;
+ * elsewhere the lock file is the only lock.
  */
-function lockInSystem(directory: string): number {
+function lockInSystem(directory: string): () => void {
+  if (process.platform !== 'linux') return () => undefined;
   const descriptor = openSync(directory, 'r');
   // The lock is one of what was opened here, and so outlives the program that takes it.
-  const { status } = spawnSync('flock', ['-x', '-n', '3'], { stdio: ['ignore', 'ignore', 'ignore', descriptor] });
-  if (status !== LOCKED) return descriptor;
+  const { status, error } = spawnSync('flock', ['-x', '-n', '3'], {
+    stdio: ['ignore', 'ignore', 'ignore', descriptor],
+  });
+  if (status !== LOCKED && !isOutOfDescriptors(error)) return () => closeSync(descriptor);
   closeSync(descriptor);
+  if (error !== undefined) throw error;
   const owner = readLock(path.join(directory, 'LOCK'));
   if (owner === undefined) throw new DirectoryInUse(beingClaimed(directory));
   throw inUse(directory, isRunning(owner) ? `process ${owner.pid}` : 'a process in another container');
@@ -181,7 +187,7 @@ function lockDirectory(directory: string): () => void {
       if (link(own, lock)) return () => releaseLock(lock, content);
       const owner = readLock(lock);
       if (owner === undefined) continue;
-      if (isRunning(owner)) throw inUse(directory, `process ${owner.pid}`);
+      if (isRunning(owner)) throw inUse(directory, `process ${owner.pid}`, ifPidWasReused(lock, owner));
       removeStale(lock, owner);
     }
   } finally {
@@ -239,10 +245,15 @@ function removeIfThere(file: string): void {
   }
 }
 
-function inUse(directory: string, owner: string): DirectoryInUse {
+function inUse(directory: string, owner: string, hint = ''): DirectoryInUse {
   return new DirectoryInUse(
-    `the data directory ${directory} is in use by ${owner}; stop that one first, or choose another --data-dir`,
+    `the data directory ${directory} is in use by ${owner}; stop that one first, or choose another --data-dir${hint}`,
   );
+}
+
+/** Without a start time, a process that got the pid of a crashed server looks like that server. */
+function ifPidWasReused(lock: string, { pid, startedAt }: Owner): string {
+  return startedAt === '' ? `. If process ${pid} is not a Kvorum server, delete ${lock}` : '';
 }
 
 /** Undefined when there is none. One that cannot be read has no owner that runs. */
@@ -250,7 +261,8 @@ function readLock(lock: string): Owner | undefined {
   let content: string;
   try {
     content = readFileSync(lock, 'utf8');
-  } catch {
+  } catch (error) {
+    if (isOutOfDescriptors(error)) throw error;
     return undefined;
   }
   try {
@@ -283,11 +295,13 @@ const ZOMBIE = 'Z';
 
 /** When the process started, in clock ticks since boot (Linux, proc(5) fields 3 and 22); of a dead one, that it is dead. */
 function startOf(pid: number): string {
+  if (process.platform !== 'linux') return '';
   try {
     const stat = readFileSync(`/proc/${pid}/stat`, 'utf8');
     const [state, ...fields] = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
     return state === ZOMBIE ? 'dead' : (fields[18] ?? '');
-  } catch {
+  } catch (error) {
+    if (isOutOfDescriptors(error)) throw error;
     return '';
   }
 }

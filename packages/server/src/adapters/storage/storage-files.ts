@@ -7,7 +7,7 @@ import { open, readdir, rename, stat, unlink } from 'node:fs/promises';
 import path from 'node:path';
 import { CorruptRecord } from '../../core/index.ts';
 import { asNoRoom } from './disk-room.ts';
-import { syncDirectory } from './sync-directory.ts';
+import { canSyncDirectories, syncDirectory, syncPath } from './sync-directory.ts';
 
 /** The files of one directory. Every call rejects with the system's error. */
 export interface StorageFiles {
@@ -104,24 +104,39 @@ function filesOf(directory: string): StorageFiles {
         await handle.close();
       }
     },
-    open: async (name) => {
-      const handle = await open(pathOf(name), constants.O_WRONLY | constants.O_DSYNC);
-      return fileOf(handle);
-    },
+    open: (name) => openDurable(pathOf(name)),
     make: async (name) => {
       const handle = await open(pathOf(name), 'w', 0o600).catch(orNoRoom);
       return { ...fileOf(handle), sync: () => handle.datasync().catch(orNoRoom) };
     },
     view: (name) => viewOf(pathOf(name)),
-    rename: (from, to) => rename(pathOf(from), pathOf(to)),
+    rename: async (from, to) => {
+      await rename(pathOf(from), pathOf(to));
+      // In place of the directory. Windows flushes only a file that is open for writing.
+      if (!canSyncDirectories()) await syncPath(pathOf(to), 'r+');
+    },
     remove: (name) => unlink(pathOf(name)),
     syncNames: async () => {
-      const handle = await open(directory, 'r');
-      try {
-        await handle.sync();
-      } finally {
-        await handle.close();
-      }
+      if (canSyncDirectories()) await syncPath(directory, 'r');
+    },
+  };
+}
+
+/**
+ * Opens a file whose writes resolve only once they are durable. On Linux O_DSYNC does that in one system call. On macOS it leaves
+ * the bytes in the drive's cache, and on Windows Node.js does not have it. There every write is followed by `datasync`, which is
+ * F_FULLFSYNC on macOS and FlushFileBuffers on Windows.
+ */
+async function openDurable(file: string): Promise<StorageFile> {
+  if (process.platform === 'linux') return fileOf(await open(file, constants.O_WRONLY | constants.O_DSYNC));
+  const handle = await open(file, constants.O_WRONLY);
+  const unsynced = fileOf(handle);
+  return {
+    ...unsynced,
+    write: async (bytes, position) => {
+      const written = await unsynced.write(bytes, position);
+      await handle.datasync();
+      return written;
     },
   };
 }

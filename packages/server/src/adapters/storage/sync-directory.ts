@@ -1,8 +1,30 @@
 import { closeSync, fsyncSync, openSync } from 'node:fs';
+import { open } from 'node:fs/promises';
 
-/** So that a file that was made or renamed in it is there after a power failure if what is written after it is. */
+/**
+ * On Windows, fsync of a directory fails with EPERM. NTFS journals changes to names in order, and they become durable with the
+ * next flush of a file that was created or renamed.
+ */
+export function canSyncDirectories(): boolean {
+  return process.platform !== 'win32';
+}
+
+/**
+ * So that a file that was made or renamed in it is there after a power failure if what is written after it is.
+ * @internal
+ */
 export function syncDirectory(directory: string): void {
+  if (!canSyncDirectories()) return;
   const descriptor = openSync(directory, 'r');
-  fsyncSync(descriptor);
-  closeSync(descriptor);
+  try {
+    fsyncSync(descriptor);
+  } finally {
+    closeSync(descriptor);
+  }
+}
+
+/** Opens a file or directory only to fsync it, without blocking the event loop. */
+export async function syncPath(target: string, flags: 'r' | 'r+'): Promise<void> {
+  const handle = await open(target, flags);
+  await handle.sync().finally(() => handle.close());
 }

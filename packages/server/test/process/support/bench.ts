@@ -12,6 +12,7 @@ import { planted } from './planted.ts';
 import type { Launch } from './server-process.ts';
 import { ServerProcess } from './server-process.ts';
 import { straceCommand } from './system-calls.ts';
+import { asPlatform } from './platform.ts';
 
 const running = new Set<ServerProcess>();
 // Should the test process itself be ended in the middle.
@@ -48,9 +49,13 @@ export class Bench {
     return this.#register(new ServerProcess(args, this.directory('.'), { fileKibMax }));
   }
 
-  /** Its system calls are written to the file, which is whole when the server has ended; with this bug in it, if any. */
-  startTraced(file: string, bug: PlantedBug | undefined, ...args: readonly string[]): ServerProcess {
-    const nodeOptions = bug === undefined ? [] : planted(bug);
+  /** Its system calls are written to the file, which is whole when the server has ended; with this bug in it and as on this platform, if any. */
+  startTraced(
+    file: string,
+    { bug, platform }: { bug: PlantedBug | undefined; platform: NodeJS.Platform | undefined },
+    ...args: readonly string[]
+  ): ServerProcess {
+    const nodeOptions = [...(bug ? planted(bug) : []), ...(platform ? asPlatform(platform) : [])];
     const launch = { wrapper: straceCommand(file), nodeOptions };
     return this.#register(new ServerProcess(args, this.directory('.'), launch));
   }
