@@ -1,7 +1,6 @@
 /**
  * The server's composition root: wiring, signals, the end.
  */
-import { statfsSync } from 'node:fs';
 import { hostname } from 'node:os';
 import path from 'node:path';
 import { setFlagsFromString } from 'node:v8';
@@ -33,14 +32,14 @@ import { peerProtocolsAt, readPeerHeaders } from './adapters/websocket/peer-hand
 import { attachClient } from './adapters/websocket/ws-client-gateway.ts';
 import { wsDialer } from './adapters/websocket/ws-dialer.ts';
 import { WsPeerTransport } from './adapters/websocket/ws-peer-transport.ts';
-import { CorruptRecord, Node } from './core/index.ts';
+import { Node } from './core/index.ts';
 import type { ServerFlags } from './flags.ts';
 import { exposureWarning, packageVersion } from './flags.ts';
 import { flags } from './command-line.ts';
 import { NodeMetrics } from './node-metrics.ts';
 import { viewOf } from './node-view.ts';
 import type { Failure } from './start-failure.ts';
-import { describeFailure } from './start-failure.ts';
+import { describeFailure, describeStorageFailure } from './start-failure.ts';
 
 const { heartbeatRoundMs, electionTimeoutMs } = flags;
 const settings = settingsWith({
@@ -95,10 +94,7 @@ async function startServer(flags: ServerFlags, logger: ThrottledLogger): Promise
   checkDataFormat(directory.path);
   const onStorageFailure = (error: Error): void => {
     running.storageFailure = error.message;
-    const isOfFile = error instanceof CorruptRecord || (error as NodeJS.ErrnoException).code === 'EFBIG';
-    if (isOfFile) return fail(describeFailure(error, flags));
-    const message = `a write to ${directory.path} failed: ${error.message}${roomIn(directory.path)}; nothing was acknowledged that is not on disk. Make room or replace the disk, then start again`;
-    fail({ message });
+    fail(describeStorageFailure(error, directory.path, flags));
   };
   const onFull = (isFull: boolean): void => {
     if (isFull) logger.warn(fullDisk(directory.path));
@@ -165,16 +161,6 @@ function fullDisk(directory: string): string {
     `there is no room left in ${directory}: this node writes nothing until there is some, and others lead in its place; make room, ` +
     'it goes on by itself'
   );
-}
-
-/** Some file systems have no word of their own for it. */
-function roomIn(directory: string): string {
-  try {
-    const { bavail, bsize } = statfsSync(directory);
-    return `, with ${Math.floor((bavail * bsize) / 2 ** 20)} MiB left there`;
-  } catch {
-    return '';
-  }
 }
 
 async function startWeb(flags: ServerFlags, processMetrics: ProcessMetrics): Promise<WebServer> {
