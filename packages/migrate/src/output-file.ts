@@ -1,10 +1,9 @@
 /**
  * The output file appears under its name only when it is complete, and never replaces another file.
  */
-import { randomUUID } from 'node:crypto';
 import { existsSync, lstatSync, realpathSync } from 'node:fs';
-import { link, open, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
+import { writeNewFile } from '@kvorum/client/new-file';
 import { isSystemError, MigrationError } from './errors.ts';
 
 /** Refuses an unusable path before the inputs are read. */
@@ -25,17 +24,10 @@ export function checkOutput(file: string, inputs: readonly string[]): void {
 }
 
 export async function writeOutput(file: string, chunks: Iterable<Uint8Array>, signal?: AbortSignal): Promise<void> {
-  const part = `${file}.part-${randomUUID()}`;
   try {
-    await writeFile(part, chunks, { flag: 'wx', mode: 0o600, flush: true, signal });
-    // Unlike rename, link fails if the name has been taken in the meantime.
-    await link(part, file);
-    const directory = await open(path.dirname(file));
-    await directory.sync().finally(() => directory.close());
+    await writeNewFile(file, chunks, signal);
   } catch (error) {
     throw writeFailure(file, error);
-  } finally {
-    if (existsSync(part)) await rm(part);
   }
 }
 

@@ -1,0 +1,65 @@
+/**
+ * Writes a file that appears under its name only when it is complete and durable, and that never replaces another file.
+ */
+import { randomBytes } from 'node:crypto';
+import fs from 'node:fs/promises';
+import path from 'node:path';
+
+/** Leaves room for the suffix within the 255 bytes of a file name. */
+const STEM_CHARACTERS_MAX = 50;
+
+/** Errors of platforms (Windows), file systems and permissions that do not allow fsync on a directory. */
+const CANNOT_SYNC_DIRECTORY = new Set(['EPERM', 'EACCES', 'EISDIR', 'EINVAL', 'ENOTSUP', 'ENOSYS', 'EBADF']);
+
+/**
+ * Only the owner can read the file. Rejects with the system's error, EEXIST if the name is taken, or with the error of `chunks`. A
+ * killed process leaves a `.part-*` file behind, which no later run uses.
+ *
+ * @internal
+ */
+export async function writeNewFile(
+  file: string,
+  chunks: Iterable<Uint8Array> | AsyncIterable<Uint8Array>,
+  signal?: AbortSignal,
+): Promise<void> {
+  const directory = path.dirname(file);
+  const stem = [...path.basename(file)].slice(0, STEM_CHARACTERS_MAX).join('');
+  // Not path.join, which would resolve ".." without regard to symbolic links.
+  const part = `${directory}${path.sep}${stem}.part-${randomBytes(8).toString('hex')}`;
+  const handle = await fs.open(part, 'wx', 0o600);
+  try {
+    try {
+      await fs.writeFile(handle, chunks, { signal });
+      await handle.sync();
+    } finally {
+      await handle.close();
+    }
+    await publish(part, file);
+  } finally {
+    await fs.rm(part, { force: true });
+  }
+  await syncDirectory(directory);
+}
+
+async function publish(part: string, file: string): Promise<void> {
+  try {
+    // Unlike rename, link fails if the name has been taken in the meantime.
+    await fs.link(part, file);
+  } catch {
+    // File systems without hard links (FAT, SMB, FUSE) disagree on the error code. A name that is taken fails again here.
+    await fs.writeFile(file, '', { flag: 'wx', mode: 0o600 });
+    await fs.rename(part, file).catch(async (error: unknown) => {
+      await fs.rm(file, { force: true });
+      throw error;
+    });
+  }
+}
+
+async function syncDirectory(directory: string): Promise<void> {
+  try {
+    const handle = await fs.open(directory, 'r');
+    await handle.sync().finally(() => handle.close());
+  } catch (error) {
+    if (!CANNOT_SYNC_DIRECTORY.has((error as NodeJS.ErrnoException).code ?? '')) throw error;
+  }
+}
