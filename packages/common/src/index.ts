@@ -13,6 +13,7 @@ export * from './ids.ts';
 export * from './key-value/command-block.ts';
 export * from './key-value/commands.ts';
 export * from './key-value/get-block.ts';
+export * from './key-value/restore-marker.ts';
 export * from './layout/key-hash.ts';
 export * from './layout/layout.ts';
 export * from './limits.ts';

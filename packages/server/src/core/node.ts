@@ -70,8 +70,8 @@ import type { LogView, OtherProtocol, ProtocolTable } from './replication/replic
 import { otherProtocol, protocolOf, unknownProtocol, UnknownProtocol } from './replication/replication-protocol.ts';
 import type { ClientLink, Responder } from './requests/gateway.ts';
 import { Gateway } from './requests/gateway.ts';
-import { KeyValueMachine } from './state/key-value/key-value-machine.ts';
 import { RecordCache } from './state/key-value/record-cache.ts';
+import { RestorableMachine, restoreMarkerOf } from './state/key-value/restorable-machine.ts';
 import type { StateMachineFactory } from './state/state-machine.ts';
 import type { NodeRecord, NodeRecords } from './storage/storage-ports.ts';
 import type { ClusterVersion } from './versions/cluster-version.ts';
@@ -420,6 +420,7 @@ export class Node {
         protocol: replica.protocol.name,
         members: replica.members,
         ...replica.describe(),
+        restore: restoreMarkerOf(replica.applied),
       })),
     };
   }
@@ -729,7 +730,7 @@ export class Node {
       settings: this.#settings,
       protocols: this.#protocols,
       measures: this.#measures,
-      createMachine: createMachine ?? ((group, storage) => new KeyValueMachine(group, storage, cache)),
+      createMachine: createMachine ?? ((group, storage) => new RestorableMachine(group, storage, cache)),
       onLayout: (newer, done) => {
         this.#useVersionOf(newer);
         this.#claim.check(newer, self, () => this.#reclaimAddress());

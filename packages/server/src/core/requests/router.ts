@@ -22,6 +22,7 @@ import type {
   Version,
 } from '@kvorum/common';
 import {
+  changesRestoreMarker,
   clusterVersionOf,
   COMMAND_BYTES_PER_REQUEST_MAX,
   CommandCursor,
@@ -40,7 +41,7 @@ import type { PeerMessage } from '../peer-protocol.ts';
 import { noAnswer, notLeader, refusal, wrongGroup } from '../replies.ts';
 import type { GroupReplica, Waiter } from '../replication/group-replica.ts';
 import type { ProtocolTable } from '../replication/replication-protocol.ts';
-import { gate } from '../versions/feature-gate.ts';
+import { gate, gateRestoreMarker } from '../versions/feature-gate.ts';
 
 export interface RouterHost {
   readonly self: NodeId;
@@ -249,6 +250,9 @@ export class Router {
   }
 
   #checkOperation(operation: Command | Query, group: GroupId, layout: Layout): GroupReply | undefined {
+    // A restore begins with a scan, and only the groups that can scan keep a marker.
+    if (changesRestoreMarker(operation))
+      return this.#unsupported(group, layout, 'scan') ?? gateRestoreMarker(clusterVersionOf(layout));
     const problem = operationProblem(operation, this.#host.settings.limits);
     if (problem !== undefined) return refusal(problem.code, problem.message);
     const key = routingKey(operation);

@@ -17,11 +17,19 @@ const introducedIn: Readonly<Record<OperationType, number>> = {
 
 /** Returns the refusal of an operation that the cluster does not support yet. */
 export function gate(operation: OperationType, clusterVersion: number): GroupReply | undefined {
-  const needed = introducedIn[operation];
+  return gateFeature(operation, introducedIn[operation], clusterVersion);
+}
+
+/** A binary of cluster version 1 would store a restore marker as a key. */
+export function gateRestoreMarker(clusterVersion: number): GroupReply | undefined {
+  return gateFeature('a resumable restore', 2, clusterVersion);
+}
+
+function gateFeature(feature: string, needed: number, clusterVersion: number): GroupReply | undefined {
   if (needed <= clusterVersion) return undefined;
   return refusal(
     'unsupported-version',
-    `${operation} needs cluster version ${needed}, and the cluster has ${clusterVersion}; ` +
+    `${feature} needs cluster version ${needed}, and the cluster has ${clusterVersion}; ` +
       'upgrade every member, then run "kvorum cluster finalize"',
   );
 }

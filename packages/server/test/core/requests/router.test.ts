@@ -13,6 +13,7 @@ import {
   defaultSettings,
   encodeCommands,
   encodeGets,
+  encodeRestoreMarker,
   METADATA_GROUP,
   METADATA_PROTOCOL,
   operationTypes,
@@ -45,6 +46,9 @@ const put = (value: Uint8Array, part: Partial<ExecuteRequest> = {}): ExecuteRequ
   ...commands({ type: 'put', key, value }),
   ...part,
 });
+const marker = encodeRestoreMarker({ digest: 'd', clusterId: 'c', madeMs: 1, keys: 2, restored: 0, resumable: true });
+const marking = (next: Uint8Array): ExecuteRequest =>
+  commands({ type: 'cas-version', key: b(''), expectedVersion: 0, next });
 
 const allButAdd = new Set([...operationTypes].filter((type) => type !== 'add'));
 
@@ -146,6 +150,8 @@ describe('checks', () => {
       /70 gets have 70140 bytes/,
     ],
     ['an empty key', read(1, b('')), 'bad-request', /key is empty/],
+    ['a restore marker that does not decode', marking(b('junk')), 'bad-request', /key is empty/],
+    ['a restore marker at cluster version 1', marking(marker), 'unsupported-version', /needs cluster version 2/],
     ['group 0', read(0), 'bad-request', /group 0/],
     ['a session of group 0', { type: 'open-session', group: 0 } as const, 'bad-request', /group 0/],
     ['session 0', put(b('v'), { session: 0 }), 'bad-request', /session 0 is reserved/],
@@ -158,6 +164,13 @@ describe('checks', () => {
     expect(reply?.type === 'refused' && reply.message).toMatch(message);
     expect(rig.sent).toEqual([]);
     expect(rig.replies).toHaveLength(1);
+  });
+
+  it('let a restore marker pass from cluster version 2 on', () => {
+    const rig = new Rig().follow(2);
+    rig.layout = { ...whole, clusterVersion: 2 };
+    rig.submit(marking(marker), true);
+    expect(rig.forwarded().request).toEqual(marking(marker));
   });
 
   it('name the layout’s epoch with a wrong group', () => {

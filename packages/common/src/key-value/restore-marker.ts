@@ -1,0 +1,61 @@
+/**
+ * The marker of an unfinished restore. From cluster version 2 on, each group can hold one under the empty key, which is no user's key.
+ * A restore uses `cas-version` only:
+ *
+ * 1. On the empty key, the command sets the marker, or clears it if `next` is empty. A mismatch returns the present marker.
+ * 2. On another key, with the marker's version as `expectedVersion`, the command writes unless the key exists or has been deleted since
+ *    the marker was set. No key has that version, so it is also a fencing token: once the marker is gone, such commands mismatch.
+ */
+import type { Reader } from '../codec.ts';
+import { decodeAll, DecodeError, Writer } from '../codec.ts';
+import type { Command, Query } from './commands.ts';
+
+/** @internal */
+export interface RestoreMarker {
+  /** The SHA-256 of the backup, in hex. */
+  readonly digest: string;
+  /** The cluster that the backup was taken from. */
+  readonly clusterId: string;
+  readonly madeMs: number;
+  /** The number of keys in the whole backup. */
+  readonly keys: number;
+  /** The number of keys that the restore has written to this group. */
+  readonly restored: number;
+  /** False once the group has seen more deletes than it can remember. */
+  readonly resumable: boolean;
+}
+
+/** @internal */
+export const RESTORE_MARKER_KEY = new Uint8Array();
+
+const NAME_BYTES_MAX = 64;
+
+/** @internal */
+export function encodeRestoreMarker(marker: RestoreMarker): Uint8Array {
+  const { digest, clusterId, madeMs, keys, restored, resumable } = marker;
+  return new Writer().text(digest).text(clusterId).uint(madeMs).uint(keys).uint(restored).bool(resumable).finish();
+}
+
+/** Throws a {@link DecodeError}. @internal */
+export function decodeRestoreMarker(bytes: Uint8Array): RestoreMarker {
+  return decodeAll(bytes, (reader: Reader) => ({
+    digest: reader.text(NAME_BYTES_MAX),
+    clusterId: reader.text(NAME_BYTES_MAX),
+    madeMs: reader.uint(),
+    keys: reader.uint(),
+    restored: reader.uint(),
+    resumable: reader.bool(),
+  }));
+}
+
+/** Whether the operation is a well-formed command of rule 1. @internal */
+export function changesRestoreMarker(operation: Command | Query): boolean {
+  if (operation.type !== 'cas-version' || operation.key.length > 0) return false;
+  try {
+    if (operation.next.length > 0) decodeRestoreMarker(operation.next);
+    return true;
+  } catch (error) {
+    if (error instanceof DecodeError) return false;
+    throw error;
+  }
+}
