@@ -24,7 +24,7 @@ export { DEFAULT_SERVER, DEFAULT_TIMEOUT_MS, keyBytes, valueBytes } from './api/
 export { EventStream } from './api/event-stream.ts';
 export type { ConnectionEvent, Fallback, ReadLevel } from './core/index.ts';
 export { fallbacks, levelNames, parseLevel } from './core/index.ts';
-export type { GroupStatus, NodeStatus } from './api/node-status.ts';
+export type { GroupStatus, NodeStatus, RestoreStatus } from './api/node-status.ts';
 export { parseNodeStatus } from './api/node-status.ts';
 export { SystemClock } from './adapters/system-clock.ts';
 export { SystemRandom } from './adapters/system-random.ts';

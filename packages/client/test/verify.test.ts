@@ -1,7 +1,8 @@
 /** Which states of members no order of commands leads to. */
-import type { GroupLayout, Version } from '@kvorum/common';
+import type { ErrorCode, GroupLayout, Version } from '@kvorum/common';
 import { decodeUtf8, encodeUtf8 } from '@kvorum/common';
-import { expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { SystemClock } from '../src/adapters/system-clock.ts';
 import { verifyGroups } from '../src/api/verify.ts';
 import type { ClientCore } from '../src/core/index.ts';
 import { defaultClientTimings } from '../src/core/index.ts';
@@ -14,7 +15,13 @@ interface State {
   readonly entries: Entries;
 }
 
-const settings = { timings: defaultClientTimings, timeoutMs: 1000, signal: undefined, onProgress: () => undefined };
+const settings = {
+  clock: new SystemClock(),
+  timings: defaultClientTimings,
+  timeoutMs: 1000,
+  signal: undefined,
+  onProgress: () => undefined,
+};
 
 /** A page for each key. */
 function coreOf(states: readonly State[]): ClientCore {
@@ -64,4 +71,61 @@ it.each<[what: string, other: State, found: string[]]>([
   expect(await differing(other, { revision: 9, entries: all })).toEqual(
     found.map((line) => line.replace(/(\d+) (\d+)$/, '$2 $1')),
   );
+});
+
+describe('a member that fails', () => {
+  const groups = [1, 2].map((id): GroupLayout => ({ id, members: [1, 2], protocol: 'raft' }));
+  const impatient = { ...settings, timings: { ...defaultClientTimings, backupPauseMsMax: 0 } };
+
+  /** Member 2 lacks a key, and in group 2 its first exports end with this code instead of their revision. */
+  function failing(times: number, code: ErrorCode): ClientCore {
+    const healthy = coreOf([
+      { revision: 9, entries: all },
+      { revision: 9, entries: { b: [5, 'y'], c: [9, 'z'] } },
+    ]);
+    const refusal = { type: 'refused', code, message: 'not now', leader: 0, epoch: 0 } as const;
+    let left = times;
+    const core: Pick<ClientCore, 'export'> = {
+      export(group, credit, onPage, done, member) {
+        const fails = group === 2 && member === 2 && left-- > 0;
+        return healthy.export(
+          group,
+          credit,
+          onPage,
+          fails ? () => done({ type: 'reply', body: refusal }) : done,
+          member,
+        );
+      },
+    };
+    return core as ClientCore;
+  }
+
+  it('is asked again, and nothing counts twice', async () => {
+    const verification = await verifyGroups(failing(3, 'busy'), groups, impatient);
+    expect(verification).toMatchObject({ keys: 6, differing: 2, differences: [{ group: 1 }, { group: 2 }] });
+  });
+
+  it.each([
+    [Infinity, 'unavailable'],
+    [1, 'unsupported'],
+  ] as const)('%d times with %s is named', async (times, code) => {
+    await expect(verifyGroups(failing(times, code), groups, impatient)).rejects.toThrow('n2 cannot be compared');
+  });
+});
+
+it('waits for pages with a timeout beyond 2^31 ms, and skips empty ones', async () => {
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  const served = { node: 1, ballot: 1, revision: 9 };
+  const core: Pick<ClientCore, 'export'> = {
+    export(_group, _credit, onPage, done) {
+      setTimeout(() => onPage({ type: 'page', entries: [], count: 0, next: undefined, served }, 10), 60_000);
+      setTimeout(() => done({ type: 'reply', body: { type: 'revision', served } }), 120_000);
+      return { grant: () => undefined, cancel: () => undefined };
+    },
+  };
+  const once = { ...settings, timeoutMs: 2 ** 31, timings: { ...defaultClientTimings, backupAttemptsMax: 1 } };
+  const verification = verifyGroups(core as ClientCore, [{ id: 1, members: [1], protocol: 'raft' }], once);
+  await vi.advanceTimersByTimeAsync(120_000);
+  expect(await verification).toMatchObject({ keys: 0, differing: 0 });
 });

@@ -21,19 +21,22 @@ export class SystemClock implements Clock {
   }
 
   setTimer(delayMs: number, callback: () => void): CancelTimer {
-    const timer = setTimeout(
-      () => {
-        this.#timers.delete(timer);
-        callback();
-      },
-      Math.min(delayMs, DELAY_MS_MAX),
-    );
+    if (delayMs > DELAY_MS_MAX) return this.#setLongTimer(delayMs, callback);
+    const timer = setTimeout(() => {
+      this.#timers.delete(timer);
+      callback();
+    }, delayMs);
     if (this.#released) timer.unref();
     this.#timers.add(timer);
     return () => {
       clearTimeout(timer);
       this.#timers.delete(timer);
     };
+  }
+
+  #setLongTimer(delayMs: number, callback: () => void): CancelTimer {
+    let cancel = this.setTimer(DELAY_MS_MAX, () => (cancel = this.setTimer(delayMs - DELAY_MS_MAX, callback)));
+    return () => cancel();
   }
 
   defer(callback: () => void): void {

@@ -119,8 +119,9 @@ export function checkSignal(options: unknown): AbortSignal | undefined {
   throw new KvorumError('bad-request', 'signal must be an AbortSignal');
 }
 
+/** Accepts Infinity, and returns a finite number so that deadlines can be subtracted. */
 export function checkTimeout(timeoutMs: unknown): number {
-  if (typeof timeoutMs === 'number' && timeoutMs > 0 && Number.isFinite(timeoutMs)) return timeoutMs;
+  if (typeof timeoutMs === 'number' && timeoutMs > 0) return Math.min(timeoutMs, Number.MAX_SAFE_INTEGER);
   throw new KvorumError('bad-request', `timeoutMs must be a number above 0, and is ${describe(timeoutMs)}`);
 }
 

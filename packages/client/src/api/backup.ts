@@ -1,13 +1,14 @@
 /**
- * Backups: all groups one after the other, each as it was at one revision, and how they are written into another cluster.
+ * Backups: all groups one after the other, each as it was at one revision.
  */
 import type { GroupId, Version } from '@kvorum/common';
 import { KvorumError } from '@kvorum/common';
 import type { ClientCore } from '../core/index.ts';
-import type { BackupEntry, Block } from './backup-file.ts';
+import type { Block } from './backup-file.ts';
 import { encodeBlock, readBlocks } from './backup-file.ts';
 import type { ExportSettings } from './export-group.ts';
 import { exportGroup } from './export-group.ts';
+import { pauseBeforeRetry } from './retry.ts';
 
 export interface BackupOptions {
   readonly signal?: AbortSignal | undefined;
@@ -29,7 +30,6 @@ export async function* backupOf(
   groups: readonly GroupId[],
   settings: Settings,
 ): AsyncGenerator<Uint8Array, void, undefined> {
-  const { backupAttemptsMax, backupPauseMsMin, backupPauseMsMax } = settings.timings;
   yield encodeBlock({ type: 'begin', clusterId, madeMs: Date.now() });
   let keys = 0;
   for (const group of groups) {
@@ -45,10 +45,7 @@ export async function* backupOf(
         keys += ofGroup;
         break;
       } catch (error) {
-        const isOver = attempt >= backupAttemptsMax || !(error instanceof KvorumError && error.retryable);
-        if (isOver || settings.signal?.aborted === true) throw error;
-        const pauseMs = Math.min(backupPauseMsMax, backupPauseMsMin * 2 ** attempt);
-        await new Promise<void>((resolve) => setTimeout(resolve, pauseMs));
+        await pauseBeforeRetry(error, attempt, settings);
       }
     }
   }
@@ -108,52 +105,4 @@ export async function checkBackup(chunks: AsyncIterable<Uint8Array>): Promise<Ba
     refuse(`it has ${keys} keys of ${sections.size} groups, and should have ${end.keys} of ${end.groups}`);
   const { clusterId, madeMs } = begin;
   return { clusterId, madeMs, keys, revision, sections };
-}
-
-/** Writes all keys, with versions above those they had. Rejects with what was wrong with the first that could not be written. */
-export async function restoreInto(
-  core: ClientCore,
-  chunks: AsyncIterable<Uint8Array>,
-  { sections, revision, keys: wanted }: BackupFacts,
-  { timeoutMs, signal, onProgress }: Settings,
-): Promise<void> {
-  core.goBeyond(revision);
-  const write = ({ key, value }: BackupEntry): Promise<void> =>
-    new Promise((resolve, reject) => {
-      core.submit({ type: 'put', key, value }, timeoutMs, (outcome) => {
-        if (outcome instanceof KvorumError) reject(outcome);
-        else resolve();
-      });
-    });
-  let keys = 0;
-  const writeAll = async (entries: readonly BackupEntry[]): Promise<void> => {
-    await Promise.all(entries.map(write));
-    keys += entries.length;
-    onProgress(keys);
-  };
-  /** The cluster is no longer empty, nor has it everything. */
-  const brokenOff = (code: KvorumError['code'], why: string, cause: unknown): KvorumError => {
-    const advice = `${keys} of ${wanted} keys were written: begin again with an empty cluster`;
-    return new KvorumError(code, `${why}; ${advice}`, { cause, outcome: 'unknown' });
-  };
-  let section = 0;
-  // While one page is being written the next one is on its way.
-  let before: Promise<void> = Promise.resolve();
-  try {
-    for await (const block of readBlocks(chunks)) {
-      if (block.type === 'group') section += 1;
-      if (block.type !== 'entries' || !sections.has(section)) continue;
-      if (signal?.aborted === true) throw brokenOff('cancelled', 'the restoration was cancelled', signal.reason);
-      const writing = writeAll(block.entries);
-      // Whoever waits for it is told.
-      writing.catch(() => undefined);
-      await before;
-      before = writing;
-    }
-    await before;
-  } catch (error) {
-    if (!(error instanceof KvorumError) || error.code === 'cancelled') throw error;
-    throw brokenOff(error.code, error.message, error);
-  }
-  if (keys !== wanted) throw brokenOff('bad-request', 'the backup had less when it was read again', undefined);
 }

@@ -12,6 +12,7 @@ import type { FinalizeResult } from './finalize.ts';
 import { NetworkClient } from './network-client.ts';
 import type { NodeStatus } from './node-status.ts';
 import { parseToken } from './session-token.ts';
+import { warnOfUnknownOptions } from './unknown-options.ts';
 
 export interface ConnectOptions {
   /** Nodes to start from, "HOST:PORT"; any node of the cluster will do. Default: 127.0.0.1:45678. */
@@ -134,7 +135,7 @@ export interface DeleteResult {
 
 /**
  * A client of one cluster. Every operation is linearizable, unless a read asks for less; a write is executed at most once, however often the client
- * sends it. Rejections are KvorumErrors.
+ * sends it. Rejections are KvorumErrors. An unknown option is ignored, with one process warning (code KVORUM_UNKNOWN_OPTION).
  */
 export interface Client extends AsyncDisposable {
   get(key: Bytes, options?: GetOptions): Promise<GetResult | undefined>;
@@ -166,11 +167,13 @@ export interface Client extends AsyncDisposable {
   backup(options?: BackupOptions): AsyncIterableIterator<Uint8Array>;
   /**
    * Writes what a backup has into an empty cluster, of whatever size: every key gets a higher version than it had. `read` opens the
-   * backup, and is called twice: nothing is written unless all of it is whole. Resolves with the number of keys.
+   * backup, and is called twice: nothing is written unless all of it is whole. Resolves with the number of keys in the
+   * backup. Called again with the same backup, it completes an interrupted restore; keys written or deleted since stay as they are.
    */
   restore(read: () => AsyncIterable<Uint8Array>, options?: BackupOptions): Promise<number>;
   /**
-   * Compares what all members of each group have, key by key, while others go on writing. Rejects when one of them does not answer.
+   * Compares what all members of each group have, key by key, while others go on writing. Transient errors are retried;
+   * rejects when a member stays unreachable.
    */
   verify(options?: BackupOptions): Promise<Verification>;
   /**
@@ -210,7 +213,8 @@ export interface Client extends AsyncDisposable {
 
 /** Connects to a cluster. Rejects with KvorumError 'unavailable' when no server answers in time. */
 export async function connect(options: ConnectOptions = {}): Promise<Client> {
-  const client = createClient(options);
+  warnOfUnknownOptions.connect(options);
+  const client = newClient(options);
   try {
     await client.ready({ signal: options.signal });
     return client;
@@ -222,6 +226,11 @@ export async function connect(options: ConnectOptions = {}): Promise<Client> {
 
 /** As {@link connect}, without waiting: the first operation connects. */
 export function createClient(options: ConnectOptions = {}): Client {
+  warnOfUnknownOptions.createClient(options);
+  return newClient(options);
+}
+
+function newClient(options: ConnectOptions): Client {
   const timeoutMs = checkTimeout(options.timeoutMs ?? DEFAULT_TIMEOUT_MS);
   return new NetworkClient({
     servers: serverAddresses(options.servers),

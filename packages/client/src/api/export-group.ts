@@ -1,12 +1,13 @@
 /**
  * All that a group has, as it is at one revision, read as fast as somebody takes it.
  */
-import type { GroupId, NodeId, Version } from '@kvorum/common';
+import type { Clock, GroupId, NodeId, Version } from '@kvorum/common';
 import { KvorumError } from '@kvorum/common';
 import type { ClientCore, ClientTimings } from '../core/index.ts';
 import type { BackupEntry, Block } from './backup-file.ts';
 
 export interface ExportSettings {
+  readonly clock: Pick<Clock, 'setTimer'>;
   readonly timings: ClientTimings;
   /** How long the member may take for its next answer. */
   readonly timeoutMs: number;
@@ -24,7 +25,7 @@ type Part =
 export async function* exportGroup(
   core: ClientCore,
   group: GroupId,
-  { timeoutMs, signal, timings }: ExportSettings,
+  { timeoutMs, signal, timings, clock }: ExportSettings,
   member?: NodeId,
 ): AsyncGenerator<Part, void, undefined> {
   const came: { readonly part: Part | KvorumError; readonly bytes: number }[] = [];
@@ -58,9 +59,9 @@ export async function* exportGroup(
     for (;;) {
       if (came.length === 0) {
         const silent = new KvorumError('unavailable', `group ${group}: nothing came for ${timeoutMs} ms`);
-        const timer = setTimeout(() => add(silent), timeoutMs);
+        const cancelTimer = clock.setTimer(timeoutMs, () => add(silent));
         await new Promise<void>((resolve) => (wake = resolve));
-        clearTimeout(timer);
+        cancelTimer();
       }
       for (const { part, bytes } of came.splice(0)) {
         if (part instanceof KvorumError) throw part;

@@ -28,7 +28,9 @@ import {
   valueBytes,
 } from './arguments.ts';
 import type { BackupOptions } from './backup.ts';
-import { backupOf, checkBackup, restoreInto } from './backup.ts';
+import { backupOf } from './backup.ts';
+import { withCommands } from './command-scope.ts';
+import { restoreInto, verifyBackup } from './restore.ts';
 import type { Verification } from './verify.ts';
 import { verifyGroups } from './verify.ts';
 import type {
@@ -77,6 +79,7 @@ import {
 import type { AskForPage, Scanned } from './scan.ts';
 import { countGroups, scanGroups } from './scan.ts';
 import { formatToken } from './session-token.ts';
+import { warnOfUnknownOptions } from './unknown-options.ts';
 import { SystemClock } from '../adapters/system-clock.ts';
 import { SystemRandom } from '../adapters/system-random.ts';
 import { WsDialer } from '../adapters/ws-dialer.ts';
@@ -136,11 +139,12 @@ export class NetworkClient implements Client {
 
   readonly cluster = {
     finalize: async (options: CallOptions = {}): Promise<FinalizeResult> => {
+      warnOfUnknownOptions.finalize(options);
       const settings = {
         timeoutMs: checkTimeout(options.timeoutMs ?? this.#options.timeoutMs),
         signal: checkSignal(options),
       };
-      return finalizeUpgrade(this.#core, await this.ready(options), settings);
+      return finalizeUpgrade(this.#core, await this.#ready(options), settings);
     },
   };
 
@@ -149,16 +153,19 @@ export class NetworkClient implements Client {
   }
 
   get(key: Bytes, options: GetOptions = NO_OPTIONS): Promise<GetResult | undefined> {
+    warnOfUnknownOptions.get(options);
     return this.#call(() => ({ type: 'get', key: keyBytes(key) }), options, getResult);
   }
 
   async getMany(keys: readonly Bytes[], options: GetOptions = {}): Promise<(GetResult | undefined)[]> {
+    warnOfUnknownOptions.getMany(options);
     const isList: boolean = Array.isArray(keys);
     if (!isList) throw new KvorumError('bad-request', 'getMany takes an array of keys');
-    return Promise.all(keys.map((key) => this.get(key, options)));
+    return Promise.all(keys.map((key) => this.#call(() => ({ type: 'get', key: keyBytes(key) }), options, getResult)));
   }
 
   async *scan(options: ScanOptions = {}): AsyncGenerator<ScanResult, void, undefined> {
+    warnOfUnknownOptions.scan(options);
     for await (const { key, version, value, served } of this.#scan(options, 'values')) {
       if (value === undefined) throw unexpected({ type: 'page without values' });
       yield withKeyText(withText({ key: new Uint8Array(key), value: new Uint8Array(value), version, served }));
@@ -166,11 +173,17 @@ export class NetworkClient implements Client {
   }
 
   async *keys(options: ScanOptions = {}): AsyncGenerator<KeyResult, void, undefined> {
+    warnOfUnknownOptions.keys(options);
     for await (const { key, version, served } of this.#scan(options, 'keys'))
       yield withKeyText({ key: new Uint8Array(key), version, served });
   }
 
   async count(options: RangeOptions = {}): Promise<number> {
+    warnOfUnknownOptions.count(options);
+    return this.#count(options);
+  }
+
+  async #count(options: RangeOptions): Promise<number> {
     const wanted = { range: keyRange(options), reverse: false, limit: Infinity };
     return countGroups(await this.#groups(options), this.#pagesAt(options), wanted);
   }
@@ -187,7 +200,7 @@ export class NetworkClient implements Client {
 
   /** Those that hold keys. */
   async #groups(options: CallOptions): Promise<GroupId[]> {
-    const { groups } = this.layout ?? (await this.ready(options));
+    const { groups } = this.layout ?? (await this.#ready(options));
     return groups.map(({ id }) => id).filter((id) => id !== METADATA_GROUP);
   }
 
@@ -201,44 +214,58 @@ export class NetworkClient implements Client {
   }
 
   async *backup(options: BackupOptions = {}): AsyncGenerator<Uint8Array, void, undefined> {
-    const { clusterId } = this.layout ?? (await this.ready(options));
+    warnOfUnknownOptions.backup(options);
+    const { clusterId } = this.layout ?? (await this.#ready(options));
     yield* backupOf(this.#core, clusterId, await this.#groups(options), this.#backupSettings(options));
   }
 
   async restore(read: () => AsyncIterable<Uint8Array>, options: BackupOptions = {}): Promise<number> {
-    const facts = await checkBackup(read());
-    const present = await this.count(options);
-    if (present > 0) {
-      const message = `the cluster has ${present} keys already: a backup is restored into an empty one. Nothing was changed; if an earlier restoration broke off, begin with a new cluster`;
-      throw new KvorumError('bad-request', message);
-    }
-    await restoreInto(this.#core, read(), facts, this.#backupSettings(options));
-    return facts.keys;
+    warnOfUnknownOptions.restore(options);
+    const { timeoutMs, signal, onProgress } = this.#backupSettings(options);
+    const backup = await verifyBackup(read, signal);
+    const layout = this.layout ?? (await this.#ready(options));
+    const countKeys = (): Promise<number> => this.#count({ timeoutMs, signal });
+    this.#core.goBeyond(backup.revision);
+    await withCommands(this.#core, { timeoutMs, signal }, (execute) =>
+      restoreInto({ layout, execute, countKeys }, backup, onProgress),
+    );
+    return backup.keys;
   }
 
   async verify(options: BackupOptions = {}): Promise<Verification> {
-    const { groups } = this.layout ?? (await this.ready(options));
+    warnOfUnknownOptions.verify(options);
+    const { groups } = this.layout ?? (await this.#ready(options));
     const ofKeys = groups.filter(({ id }) => id !== METADATA_GROUP);
     return verifyGroups(this.#core, ofKeys, this.#backupSettings(options));
   }
 
   #backupSettings({ timeoutMs = this.#options.timeoutMs, signal, onProgress = doNothing }: BackupOptions) {
-    return { timeoutMs: checkTimeout(timeoutMs), signal, onProgress, timings: defaultClientTimings };
+    return {
+      timeoutMs: checkTimeout(timeoutMs),
+      signal,
+      onProgress,
+      timings: defaultClientTimings,
+      clock: this.#clock,
+    };
   }
 
   put(key: Bytes, value: Bytes, options: CallOptions = NO_OPTIONS): Promise<PutResult> {
+    warnOfUnknownOptions.put(options);
     return this.#call(() => ({ type: 'put', key: keyBytes(key), value: valueBytes(value) }), options, putResult);
   }
 
   cas(key: Bytes, expectation: Expectation, next: Bytes, options: CallOptions = NO_OPTIONS): Promise<CasResult> {
+    warnOfUnknownOptions.cas(options);
     return this.#call(() => casCommand(key, expectation, next), options, casResult);
   }
 
   add(key: Bytes, delta: number | bigint, options: CallOptions = NO_OPTIONS): Promise<AddResult> {
+    warnOfUnknownOptions.add(options);
     return this.#call(() => ({ type: 'add', key: keyBytes(key), delta: counterDelta(delta) }), options, addResult);
   }
 
   delete(key: Bytes, options: CallOptions = NO_OPTIONS): Promise<DeleteResult> {
+    warnOfUnknownOptions.delete(options);
     return this.#call(() => ({ type: 'delete', key: keyBytes(key) }), options, deleteResult);
   }
 
@@ -249,6 +276,11 @@ export class NetworkClient implements Client {
   }
 
   ready(options: CallOptions = {}): Promise<Layout> {
+    warnOfUnknownOptions.ready(options);
+    return this.#ready(options);
+  }
+
+  #ready(options: CallOptions): Promise<Layout> {
     const timeoutMs = checkTimeout(options.timeoutMs ?? this.#options.timeoutMs);
     return settleOnce(options.signal, (settle) => {
       const stop = this.#core.whenReady(timeoutMs, (outcome) =>
@@ -268,6 +300,7 @@ export class NetworkClient implements Client {
   }
 
   inspect(address: Address, options: CallOptions = {}): Promise<NodeStatus> {
+    warnOfUnknownOptions.inspect(options);
     const timeoutMs = checkTimeout(options.timeoutMs ?? this.#options.timeoutMs);
     const name = formatAddress(address);
     return settleOnce(options.signal, (settle) => {

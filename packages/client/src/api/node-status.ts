@@ -4,6 +4,21 @@
  */
 import type { GroupId, NodeId } from '@kvorum/common';
 
+/** A restore that is running or was interrupted. */
+export interface RestoreStatus {
+  /** The SHA-256 of the backup, in hex. */
+  readonly digest: string;
+  /** The cluster that the backup was taken from, and when. */
+  readonly clusterId: string;
+  readonly madeMs: number;
+  /** The number of keys in the whole backup. */
+  readonly keys: number;
+  /** The number of keys written so far. */
+  readonly restored: number;
+  /** False if too many keys have been deleted since it began. */
+  readonly resumable: boolean;
+}
+
 export interface GroupStatus {
   readonly group: GroupId;
   readonly members: readonly NodeId[];
@@ -16,6 +31,8 @@ export interface GroupStatus {
   readonly appliedIndex: number;
   /** It may have forgotten something that others count on, and does not vote before it has caught up; missing otherwise. */
   readonly learner?: boolean;
+  /** Present while a restore is unfinished; `restored` counts this group's keys. */
+  readonly restore?: RestoreStatus;
 }
 
 export interface NodeStatus {
@@ -73,8 +90,20 @@ export function parseNodeStatus(json: string): NodeStatus | undefined {
       decidedIndex: number(group['decidedIndex']),
       appliedIndex: number(group['appliedIndex']),
       ...(group['learner'] === true && { learner: true }),
+      ...(isRecord(group['restore']) && { restore: restoreStatus(group['restore']) }),
     })),
     raw: parsed,
+  };
+}
+
+function restoreStatus(restore: Record<string, unknown>): RestoreStatus {
+  return {
+    digest: text(restore['digest']),
+    clusterId: text(restore['clusterId']),
+    madeMs: number(restore['madeMs']),
+    keys: number(restore['keys']),
+    restored: number(restore['restored']),
+    resumable: restore['resumable'] === true,
   };
 }
 

@@ -2,12 +2,14 @@
  * Whether all members of each group have the same: their states are read side by side, in the order of keys, while others go on writing.
  * Each member's is as it was at one revision, and versions tell what had to be there by then.
  */
+import { setMaxListeners } from 'node:events';
 import type { GroupId, GroupLayout, NodeId, Version } from '@kvorum/common';
 import { KvorumError, nodeName } from '@kvorum/common';
 import type { ClientCore } from '../core/index.ts';
 import type { BackupEntry } from './backup-file.ts';
 import type { ExportSettings } from './export-group.ts';
 import { exportGroup } from './export-group.ts';
+import { pauseBeforeRetry } from './retry.ts';
 
 /** A key that not all members have as they should. */
 export interface Difference {
@@ -68,36 +70,66 @@ class MemberState {
   }
 }
 
+interface VerifySettings extends ExportSettings {
+  readonly onProgress: (keys: number) => void;
+}
+
 export async function verifyGroups(
   core: ClientCore,
   groups: readonly GroupLayout[],
-  settings: ExportSettings & { readonly onProgress: (keys: number) => void },
+  settings: VerifySettings,
 ): Promise<Verification> {
-  const differences: Difference[] = [];
-  let differing = 0;
-  let keys = 0;
-  for (const { id: group, members } of groups) {
-    const states = members.map((node) => new MemberState(node, exportGroup(core, group, settings, node)));
-    try {
-      for (;;) {
-        await Promise.all(states.map((state) => fill(state)));
-        const key = firstKey(states);
-        if (key === undefined) break;
-        const found = states.map(({ first, revision }) => ({ entry: isOf(first, key) ? first : undefined, revision }));
-        keys += 1;
-        if (keys % 1000 === 0) settings.onProgress(keys);
-        if (found.some((one, place) => found.slice(place + 1).some((other) => differ(one, other)))) {
-          differing += 1;
-          const versions = new Map(states.map(({ node }, place) => [node, found[place]?.entry?.version ?? 0]));
-          if (differing <= DIFFERENCES_MAX) differences.push({ group, key, versions });
-        }
-        for (const state of states) if (isOf(state.first, key)) state.skip();
+  let total: Verification = { keys: 0, differences: [], differing: 0 };
+  for (const group of groups) {
+    for (let attempt = 1; ; attempt += 1) {
+      try {
+        total = await verifyGroup(core, group, total, settings);
+        break;
+      } catch (error) {
+        await pauseBeforeRetry(error, attempt, settings);
       }
-    } finally {
-      for (const state of states) await state.close();
     }
   }
-  return { keys, differences, differing };
+  return total;
+}
+
+/** Returns `before` plus the findings of this group. */
+async function verifyGroup(
+  core: ClientCore,
+  { id: group, members }: GroupLayout,
+  before: Verification,
+  settings: VerifySettings,
+): Promise<Verification> {
+  const differences = [...before.differences];
+  let { keys, differing } = before;
+  // When one member fails, the exports of the others end without waiting for their next page.
+  const ended = new AbortController();
+  setMaxListeners(members.length, ended.signal);
+  const end = (): void => ended.abort(settings.signal?.reason);
+  settings.signal?.addEventListener('abort', end);
+  if (settings.signal?.aborted === true) end();
+  const exporting = { ...settings, signal: ended.signal };
+  const states = members.map((node) => new MemberState(node, exportGroup(core, group, exporting, node)));
+  try {
+    for (;;) {
+      await Promise.all(states.map((state) => fill(state)));
+      const key = firstKey(states);
+      if (key === undefined) return { keys, differences, differing };
+      const found = states.map(({ first, revision }) => ({ entry: isOf(first, key) ? first : undefined, revision }));
+      keys += 1;
+      if (keys % 1000 === 0) settings.onProgress(keys);
+      if (found.some((one, place) => found.slice(place + 1).some((other) => differ(one, other)))) {
+        differing += 1;
+        const versions = new Map(states.map(({ node }, place) => [node, found[place]?.entry?.version ?? 0]));
+        if (differing <= DIFFERENCES_MAX) differences.push({ group, key, versions });
+      }
+      for (const state of states) if (isOf(state.first, key)) state.skip();
+    }
+  } finally {
+    settings.signal?.removeEventListener('abort', end);
+    end();
+    for (const state of states) await state.close();
+  }
 }
 
 async function fill(state: MemberState): Promise<void> {

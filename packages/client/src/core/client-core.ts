@@ -134,13 +134,13 @@ export class ClientCore {
     return { clusterId: this.#after?.clusterId ?? layout.clusterId, revisions };
   }
 
-  /** Starts an operation; `done` is called once. `group`: whose page it is. */
+  /** Starts an operation; `done` is called once. `group`: whose page or restore marker it is. */
   submit(operation: Operation, timeoutMs: number, done: Done, wanted?: Freshness, group: GroupId = 0): Call {
     const weight = isQuery(operation) ? getBytes(operation.key) : commandBytes(operation);
     const call: Call = { operation, weight, done, task: undefined, sequence: 0 };
     const { layout } = this;
     if (this.isBusy) this.#refuse(call);
-    else if (operation.type === 'scan' || layout === undefined || this.#closed)
+    else if (operation.type === 'scan' || group !== 0 || layout === undefined || this.#closed)
       this.#start([call], timeoutMs, undefined, wanted, group);
     else this.#batch(call, layout, this.#ports.clock.monotonicMs() + timeoutMs, wanted);
     return call;
@@ -185,6 +185,11 @@ export class ClientCore {
     done: (answer: Answer) => void,
     member?: NodeId,
   ): ReplyStream {
+    if (this.#closed) {
+      const message = 'the client is closed';
+      done({ type: 'reply', body: { type: 'refused', code: 'closed', message, leader: 0, epoch: 0 } });
+      return { grant: doNothing, cancel: doNothing };
+    }
     const channel = this.#channel(group);
     const target = member === undefined ? this.#exporterOf(channel) : this.#routes.reader(member);
     if (target instanceof KvorumError) {
@@ -280,7 +285,8 @@ export class ClientCore {
       this.#tasks.fail(task, 'foreign-session', message);
       return;
     }
-    task.group = groupOf(task, layout);
+    // The empty key belongs to no group: the caller has named one.
+    if (operationOf(task).key.length > 0) task.group = groupOf(task, layout);
     const channel = this.#channel(task.group);
     if (!this.#tasks.isLetIn(task, channel)) return;
     if (isQuery(operationOf(task))) this.#read(task, channel);

@@ -1,0 +1,162 @@
+/**
+ * Writes a backup into an empty cluster, or completes an unfinished restore of the same backup.
+ *
+ * Every write is conditional, so a rerun simply sends all keys again. Below cluster version 2 there are no markers: a write expects its
+ * key to be absent, and a restore cannot be resumed, because a deleted key looks like one that was never written.
+ */
+import { createHash } from 'node:crypto';
+import type { GroupId, Layout, RestoreMarker } from '@kvorum/common';
+import { groupOfKey, KvorumError, METADATA_GROUP } from '@kvorum/common';
+import type { BackupEntry } from './backup-file.ts';
+import { readBlocks } from './backup-file.ts';
+import type { BackupFacts } from './backup.ts';
+import { checkBackup } from './backup.ts';
+import type { Execute, MarkedGroups } from './restore-markers.ts';
+import { FIRST_GROUP, RestoreMarkers } from './restore-markers.ts';
+
+export interface RestoreTarget {
+  readonly layout: Layout;
+  readonly execute: Execute;
+  countKeys(): Promise<number>;
+}
+
+export interface VerifiedBackup extends BackupFacts {
+  readonly digest: string;
+  read(): AsyncIterable<Uint8Array>;
+}
+
+const START_OVER = 'restore into a new cluster, or delete all keys first';
+
+/** Reads the backup to its end. Rejects unless it is intact. */
+export async function verifyBackup(
+  open: () => AsyncIterable<Uint8Array>,
+  signal: AbortSignal | undefined,
+): Promise<VerifiedBackup> {
+  let digest: string | undefined;
+  async function* read(): AsyncGenerator<Uint8Array, void, undefined> {
+    const hash = createHash('sha256');
+    for await (const chunk of open()) {
+      if (signal?.aborted === true)
+        throw new KvorumError('cancelled', 'the restore was cancelled', { cause: signal.reason });
+      hash.update(chunk);
+      yield chunk;
+    }
+    const found = hash.digest('hex');
+    digest ??= found;
+    if (found !== digest) throw new KvorumError('bad-request', 'the backup had other content when it was read again');
+  }
+  const facts = await checkBackup(read());
+  return { ...facts, digest: digest as string, read };
+}
+
+export async function restoreInto(
+  target: RestoreTarget,
+  backup: VerifiedBackup,
+  onProgress: (keys: number) => void,
+): Promise<void> {
+  const groups = target.layout.groups.map(({ id }) => id).filter((id) => id !== METADATA_GROUP);
+  const markers = new RestoreMarkers(groups, target.execute);
+  const found = await admit(target, markers, backup).catch((error: unknown) => {
+    if (!(error instanceof KvorumError) || error.outcome === 'not-applied') throw error;
+    throw new KvorumError(error.code, error.message, { cause: error.cause, outcome: 'not-applied' });
+  });
+  let done = 0;
+  let remedy =
+    found === undefined
+      ? `resuming needs cluster version 2 (kvorum cluster finalize), so ${START_OVER}`
+      : 'run the restore again with the same backup to complete it';
+  const write = (marked?: MarkedGroups): Promise<void> =>
+    writeKeys(target, backup, marked, (keys) => onProgress((done += keys)));
+  try {
+    if (found === undefined) return await write();
+    if (found.size > 0 && !found.has(FIRST_GROUP)) return await markers.finish(found);
+    const { digest, clusterId, madeMs, keys } = backup;
+    const marked = await markers.set({ digest, clusterId, madeMs, keys, restored: 0, resumable: true });
+    await write(marked);
+    const obstacle = whyIncomplete(marked, await markers.read());
+    if (obstacle === undefined) return await markers.finish(marked);
+    remedy = '"status" shows whether a restore is unfinished';
+    throw new KvorumError('bad-request', obstacle);
+  } catch (error) {
+    if (!(error instanceof KvorumError)) throw error;
+    const message = `${error.message}; ${done} of ${backup.keys} keys were processed: ${remedy}`;
+    const cause = error.code === 'cancelled' ? error.cause : error;
+    throw new KvorumError(error.code, message, { cause, outcome: 'unknown' });
+  }
+}
+
+/** Rejects unless the cluster is empty or can resume this backup. Returns the markers to go on from; undefined if it supports none. */
+async function admit(
+  target: RestoreTarget,
+  markers: RestoreMarkers,
+  { digest }: VerifiedBackup,
+): Promise<MarkedGroups | undefined> {
+  const present = await target.countKeys();
+  const marked = await markers.read();
+  if (present === 0) {
+    if (marked === undefined || marked.size === 0) return marked;
+    await markers.abandon(marked);
+    // The abandoned restore may have been running still.
+    const late = await target.countKeys();
+    if (late > 0) throw notEmpty(late, 'another restore was writing to it');
+    return new Map();
+  }
+  if (marked === undefined)
+    throw notEmpty(present, `below cluster version 2 an interrupted restore cannot be resumed, so ${START_OVER}`);
+  const unfinished = [...marked.values()].map(({ marker }) => marker);
+  if (unfinished.length === 0) throw notEmpty(present, 'it has no unfinished restore to complete');
+  const other = unfinished.find((marker) => marker.digest !== digest);
+  if (other !== undefined)
+    throw notEmpty(present, `its unfinished restore is of ${describe(other)}: rerun that one, or ${START_OVER}`);
+  if (marked.has(FIRST_GROUP) && unfinished.some(({ resumable }) => !resumable))
+    throw notEmpty(present, `too many keys have been deleted since its restore began, so ${START_OVER}`);
+  return marked;
+}
+
+function notEmpty(keys: number, detail: string): KvorumError {
+  const message = `the cluster has ${keys} keys already: a backup is restored into an empty one. Nothing was changed; ${detail}`;
+  return new KvorumError('bad-request', message);
+}
+
+function describe({ clusterId, keys, digest }: RestoreMarker): string {
+  return `another backup (${keys} keys of cluster ${clusterId}, SHA-256 ${digest})`;
+}
+
+/** A write that was fenced off looks like one that was skipped, so the markers must have stood until the end. */
+function whyIncomplete(before: MarkedGroups, after: MarkedGroups | undefined): string | undefined {
+  for (const [group, { version }] of before) {
+    const now = after?.get(group);
+    if (now?.version !== version) return 'another run has completed or replaced this restore';
+    if (!now.marker.resumable) return 'too many keys were deleted during the restore';
+  }
+  return undefined;
+}
+
+/** Keeps two pages in flight. `onPage` gets the number of keys of each page that is done. */
+async function writeKeys(
+  { layout, execute }: RestoreTarget,
+  backup: VerifiedBackup,
+  marked: MarkedGroups | undefined,
+  onPage: (keys: number) => void,
+): Promise<void> {
+  const tokenOf = (group: GroupId): number => marked?.get(group)?.version ?? 0;
+  const writePage = async (entries: readonly BackupEntry[]): Promise<void> => {
+    const writes = entries.map(({ key, value }) =>
+      execute({ type: 'cas-version', key, expectedVersion: tokenOf(groupOfKey(layout, key)), next: value }),
+    );
+    await Promise.all(writes);
+    onPage(entries.length);
+  };
+  let section = 0;
+  let previous: Promise<void> = Promise.resolve();
+  for await (const block of readBlocks(backup.read())) {
+    if (block.type === 'group') section += 1;
+    if (block.type !== 'entries' || !backup.sections.has(section)) continue;
+    const current = writePage(block.entries);
+    // It is awaited later, unless an earlier error ends the restore.
+    current.catch(() => undefined);
+    await previous;
+    previous = current;
+  }
+  await previous;
+}

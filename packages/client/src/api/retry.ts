@@ -1,0 +1,20 @@
+/**
+ * The retry policy for reading a whole group, shared by backup and verify. It outlasts an election and the restart of a node.
+ */
+import { setTimeout as delay } from 'node:timers/promises';
+import { KvorumError } from '@kvorum/common';
+import type { ExportSettings } from './export-group.ts';
+
+/** Resolves when the next attempt is due. Rejects with `error` if it is permanent or `attempt`, counted from 1, was the last. */
+export async function pauseBeforeRetry(
+  error: unknown,
+  attempt: number,
+  { timings, signal }: ExportSettings,
+): Promise<void> {
+  const isTransient = error instanceof KvorumError && error.retryable && error.code !== 'cancelled';
+  if (!isTransient || attempt >= timings.backupAttemptsMax) throw error;
+  const pauseMs = Math.min(timings.backupPauseMsMax, timings.backupPauseMsMin * 2 ** attempt);
+  await delay(pauseMs, undefined, { signal }).catch(() => {
+    throw new KvorumError('cancelled', 'it was cancelled', { cause: signal?.reason });
+  });
+}

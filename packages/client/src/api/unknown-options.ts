@@ -1,0 +1,65 @@
+/**
+ * Warns about options that a call ignores. Types catch them in TypeScript only, and `count({ start, end })` would count every key.
+ */
+import type { BackupOptions } from './backup.ts';
+import type { CallOptions, ConnectOptions, GetOptions, RangeOptions, ScanOptions } from './client.ts';
+
+/** An option that is added to an interface does not compile without its entry. */
+type Names<Options> = Readonly<Record<keyof Options, true>>;
+
+const call: Names<CallOptions> = { signal: true, timeoutMs: true, onServed: true };
+const get: Names<GetOptions> = { level: true, fallback: true, ...call };
+const range: Names<RangeOptions> = { prefix: true, from: true, to: true, ...get };
+const scan: Names<ScanOptions> = { ...range, reverse: true, limit: true, cursor: true };
+const backup: Names<BackupOptions> = { signal: true, timeoutMs: true, onProgress: true };
+const connect: Names<ConnectOptions> = {
+  servers: true,
+  timeoutMs: true,
+  localPort: true,
+  giveUpRefusedMs: true,
+  signal: true,
+  after: true,
+};
+
+/** Bounds the warnings of one method, for a program that passes data as options. */
+const WARNINGS_MAX = 20;
+
+export type OptionCheck = (options: unknown) => void;
+
+/** Warns once per process for each unknown name. */
+function checkOf(method: string, names: object): OptionCheck {
+  const known = Object.keys(names);
+  const silent = new Set(known);
+  return (options) => {
+    if (typeof options !== 'object') return;
+    for (const name in options) {
+      if (silent.has(name) || silent.size >= known.length + WARNINGS_MAX) continue;
+      if ((options as Record<string, unknown>)[name] === undefined) continue;
+      silent.add(name);
+      process.emitWarning(`${method}() ignores the unknown option "${name}"; its options are ${known.join(', ')}`, {
+        type: 'KvorumWarning',
+        code: 'KVORUM_UNKNOWN_OPTION',
+      });
+    }
+  };
+}
+
+export const warnOfUnknownOptions = {
+  connect: checkOf('connect', connect),
+  createClient: checkOf('createClient', connect),
+  get: checkOf('get', get),
+  getMany: checkOf('getMany', get),
+  scan: checkOf('scan', scan),
+  keys: checkOf('keys', scan),
+  count: checkOf('count', range),
+  put: checkOf('put', call),
+  cas: checkOf('cas', call),
+  add: checkOf('add', call),
+  delete: checkOf('delete', call),
+  backup: checkOf('backup', backup),
+  restore: checkOf('restore', backup),
+  verify: checkOf('verify', backup),
+  ready: checkOf('ready', call),
+  inspect: checkOf('inspect', call),
+  finalize: checkOf('cluster.finalize', call),
+};

@@ -1,0 +1,203 @@
+/** The client's restore against the servers' state machines, interrupted at every command. */
+import { Readable } from 'node:stream';
+import type { Command, CommandResult, GroupId } from '@kvorum/common';
+import { ANY_PAGE, CommandCursor, encodeCommands, groupOfKey, KvorumError } from '@kvorum/common';
+import { MemoryStateStorage } from '@kvorum/testing';
+import fc from 'fast-check';
+import { expect, it } from 'vitest';
+import { encodeBlock } from '../../client/src/api/backup-file.ts';
+import type { Execute } from '../../client/src/api/restore-markers.ts';
+import { restoreInto, verifyBackup } from '../../client/src/api/restore.ts';
+import { RecordCache } from '../../server/src/core/state/key-value/record-cache.ts';
+import {
+  DELETED_BYTES_MAX,
+  RestorableMachine,
+  restoreMarkerOf,
+} from '../../server/src/core/state/key-value/restorable-machine.ts';
+import { b, layoutOf, put, remove, text } from '../../server/test/core/values.ts';
+
+const layout = layoutOf(3);
+const GROUPS = [1, 2, 3];
+const KEYS = Array.from({ length: 12 }, (_, n) => `key-${n}`);
+/** Those of a restore: one for each key, and four for each group. */
+const COMMANDS = KEYS.length + 4 * GROUPS.length;
+
+function backupOf(value: string): Buffer {
+  const page = (keys: readonly string[]): Uint8Array =>
+    encodeBlock({ type: 'entries', entries: keys.map((key) => ({ key: b(key), version: 1, value: b(value) })) });
+  return Buffer.concat([
+    encodeBlock({ type: 'begin', clusterId: 'source', madeMs: 5 }),
+    encodeBlock({ type: 'group', group: 1 }),
+    ...[KEYS.slice(0, 4), [], KEYS.slice(4, 8), KEYS.slice(8)].map(page),
+    encodeBlock({ type: 'group-end', revision: 1, keys: KEYS.length }),
+    encodeBlock({ type: 'end', groups: 1, keys: KEYS.length }),
+  ]);
+}
+
+const allWith = (value: string): Map<string, string> => new Map(KEYS.map((key) => [key, value]));
+
+interface Run {
+  readonly value?: string;
+  /** Commands from this one on fail. */
+  readonly killedAt?: number;
+  /** Called before each command, with its number. */
+  readonly before?: (command: number) => unknown;
+}
+
+class Groups {
+  hasMarkers = true;
+  readonly #storage = new MemoryStateStorage();
+  readonly #machines = new Map<GroupId, RestorableMachine>();
+  #revision = 0;
+
+  constructor() {
+    this.#storage.commits.immediate = true;
+    this.restart();
+  }
+
+  /** Flushes, and reopens every machine from the storage. */
+  restart(): void {
+    for (const group of GROUPS) {
+      const records = this.#machines.get(group)?.startFlush().records ?? [];
+      this.#storage.commit([{ group, records }], () => undefined);
+      this.#machines.set(group, new RestorableMachine(group, this.#storage, new RecordCache(4096)));
+    }
+  }
+
+  apply(command: Command, group = groupOfKey(layout, command.key)): CommandResult {
+    const cursor = new CommandCursor(encodeCommands([{ sequence: 0, command }]));
+    cursor.next();
+    return (this.#machines.get(group) as RestorableMachine).apply(cursor, (this.#revision += 1));
+  }
+
+  get contents(): Map<string, string> {
+    const pages = [...this.#machines.values()].map((machine) =>
+      machine.query({ ...ANY_PAGE, detail: 'values', keysMax: 1000 }),
+    );
+    const entries = pages.flatMap((page) => (page.type === 'page' ? page.entries : []));
+    return new Map(entries.map(({ key, value = b('') }) => [text(key), text(value)]));
+  }
+
+  get isUnfinished(): boolean {
+    return this.marked > 0;
+  }
+
+  get marked(): number {
+    return [...this.#machines.values()].filter((machine) => restoreMarkerOf(machine) !== undefined).length;
+  }
+
+  async restore({ value = 'saved', killedAt = Infinity, before }: Run = {}): Promise<void> {
+    let commands = 0;
+    const execute: Execute = async (command, group) => {
+      const number = commands++;
+      await before?.(number);
+      if (number >= killedAt) throw new KvorumError('timeout', 'killed');
+      if (group !== undefined && !this.hasMarkers) throw new KvorumError('bad-request', 'the key is empty');
+      return this.apply(command, group);
+    };
+    const backup = await verifyBackup(() => Readable.from([backupOf(value)]), undefined);
+    const countKeys = (): Promise<number> => Promise.resolve(this.contents.size);
+    await restoreInto({ layout, execute, countKeys }, backup, () => undefined);
+  }
+}
+
+/** With the first page written. */
+async function interrupted(): Promise<Groups> {
+  const groups = new Groups();
+  await expect(groups.restore({ killedAt: 2 * GROUPS.length + 4 })).rejects.toMatchObject({
+    outcome: 'unknown',
+    message: expect.stringContaining('4 of 12 keys were processed: run the restore again') as string,
+  });
+  return groups;
+}
+
+it('completes after any interruptions, and keeps what was written or deleted in between', async () => {
+  const change = fc.record({ key: fc.constantFrom(...KEYS, 'other'), deletes: fc.boolean() });
+  const round = fc.record({ killedAt: fc.nat(COMMANDS - 1), changes: fc.array(change), restarts: fc.boolean() });
+  const property = fc.asyncProperty(fc.array(round, { maxLength: 4 }), async (rounds) => {
+    const groups = new Groups();
+    let expected = allWith('saved');
+    for (const { killedAt, changes, restarts } of [...rounds, { killedAt: Infinity, changes: [], restarts: true }]) {
+      // An empty cluster is restored from the beginning.
+      if (groups.contents.size === 0) expected = allWith('saved');
+      const isComplete = await groups.restore({ killedAt }).then(
+        () => true,
+        () => false,
+      );
+      if (isComplete) break;
+      // Until every group is marked, the restore has not begun to write.
+      if (!groups.isUnfinished || (groups.contents.size === 0 && groups.marked < GROUPS.length)) continue;
+      for (const { key, deletes } of changes) {
+        const result = groups.apply(deletes ? remove(key) : put(key, 'new'));
+        if (result.type === 'written') expected.set(key, 'new');
+        if (result.type === 'deleted' && result.existed) expected.delete(key);
+      }
+      if (restarts) groups.restart();
+    }
+    groups.restart();
+    expect(groups.contents).toEqual(expected);
+    expect(groups.isUnfinished).toBe(false);
+  });
+  await fc.assert(property, { seed: 38, numRuns: 200 });
+});
+
+it.each([true, false])('keeps a write that races with it (markers: %s)', async (hasMarkers) => {
+  const groups = Object.assign(new Groups(), { hasMarkers });
+  await groups.restore({ before: (command) => command === GROUPS.length && groups.apply(put('key-9', 'new')) });
+  expect(groups.contents).toEqual(allWith('saved').set('key-9', 'new'));
+});
+
+it('refuses to run again once it is complete', async () => {
+  const groups = new Groups();
+  await groups.restore();
+  groups.apply(remove('key-0'));
+  await expect(groups.restore()).rejects.toMatchObject({
+    outcome: 'not-applied',
+    message: expect.stringContaining('has 11 keys already') as string,
+  });
+  expect(groups.isUnfinished).toBe(false);
+});
+
+it('refuses another backup until the cluster is empty again', async () => {
+  const groups = await interrupted();
+  await expect(groups.restore({ value: 'other' })).rejects.toThrow('its unfinished restore is of another backup');
+  for (const key of KEYS) groups.apply(remove(key));
+  await groups.restore({ value: 'other' });
+  expect(groups.contents).toEqual(allWith('other'));
+});
+
+it('writes nothing more once another restore has replaced it', async () => {
+  const groups = new Groups();
+  let replacing: Promise<void> | undefined;
+  const replace = async (): Promise<void> => {
+    await groups.restore({ value: 'other' });
+    groups.apply(remove('key-0'));
+  };
+  const before = (command: number): unknown => command >= 2 * GROUPS.length && (replacing ??= replace());
+  await expect(groups.restore({ before })).rejects.toThrow('another run has completed or replaced this restore');
+  expect([...groups.contents.values()]).toEqual(KEYS.slice(1).map(() => 'other'));
+});
+
+it('cannot be resumed after more deletes than a group remembers', async () => {
+  const groups = await interrupted();
+  for (let n = 0; n <= DELETED_BYTES_MAX / 1000; n += 1) {
+    const key = `{tag}${n}`.padEnd(1000);
+    groups.apply(put(key, ''));
+    groups.apply(remove(key));
+  }
+  groups.restart();
+  await expect(groups.restore()).rejects.toThrow('too many keys have been deleted');
+  expect(groups.contents.size).toBe(4);
+});
+
+it('is not resumed without markers, and says why', async () => {
+  const groups = Object.assign(new Groups(), { hasMarkers: false });
+  await expect(groups.restore({ killedAt: GROUPS.length + 4 })).rejects.toThrow('needs cluster version 2');
+  await expect(groups.restore()).rejects.toThrow('cannot be resumed');
+});
+
+it('notices a backup that changes between the two passes', async () => {
+  const contents = [backupOf('one'), backupOf('two')];
+  const backup = await verifyBackup(() => Readable.from(contents.splice(0, 1)), undefined);
+  await expect(Readable.from(backup.read()).toArray()).rejects.toThrow('other content when it was read again');
+});
