@@ -1,79 +1,118 @@
 /**
- * Backups as files: one is there under its name when it is complete, and not before.
+ * The commands `backup` and `restore`, on regular files, pipes and the standard streams.
  */
-import { createReadStream } from 'node:fs';
-import { access, link, open, rm, stat } from 'node:fs/promises';
+import { lstat, open, stat } from 'node:fs/promises';
+import type { Readable } from 'node:stream';
+import { addAbortSignal } from 'node:stream';
+import { pipeline } from 'node:stream/promises';
 import type { Client } from '@kvorum/client';
+import { writeNewFile } from '@kvorum/client/new-file';
 import { KvorumError } from '@kvorum/common';
+import type { ClaimableOutput } from './claimable-output.ts';
 import { fileFault } from './file-fault.ts';
 import type { Result } from './result.ts';
+import { isSpecialFile, readSpecialFile, writeSpecialFile } from './special-file.ts';
+import { chunksOf, withSpool } from './spool.ts';
+import { isTerminal } from './style.ts';
 import { UsageError } from './words.ts';
 
-interface Options {
+export interface BackupContext {
   readonly timeoutMs: number;
   readonly signal: AbortSignal;
+  /** Standard input; undefined where it carries the commands. */
+  readonly input: Readable | undefined;
+  readonly output: Pick<ClaimableOutput, 'writeExclusively'>;
+  /** Told how far a long command is. */
   readonly onProgress: (text: string) => void;
 }
 
-export async function saveBackup(client: Client, file: string, options: Options): Promise<Result> {
-  await refuseExisting(file);
-  const part = `${file}.part-${process.pid}`;
+/** These paths cannot be opened if the stream is a socket, and look like an existing file if it is redirected to one. */
+const STANDARD_INPUT = new Set(['-', '/dev/stdin', '/dev/fd/0', '/proc/self/fd/0']);
+const STANDARD_OUTPUT = new Set(['-', '/dev/stdout', '/dev/fd/1', '/proc/self/fd/1']);
+
+export async function saveBackup(client: Client, file: string, context: BackupContext): Promise<Result> {
+  const { timeoutMs, signal } = context;
   let keys = 0;
   let bytes = 0;
   const onProgress = (saved: number): void => {
     keys = saved;
-    options.onProgress(`backup: ${keys} keys`);
+    context.onProgress(`backup: ${keys} keys`);
   };
-  const output = await open(part, 'wx', 0o600).catch((error: unknown) => fail('write', part, error));
-  try {
-    for await (const chunk of client.backup({ ...options, onProgress })) {
-      await output.writeFile(chunk).catch((error: unknown) => fail('write', part, error));
+  async function* chunks(): AsyncGenerator<Uint8Array, void, undefined> {
+    for await (const chunk of client.backup({ timeoutMs, signal, onProgress })) {
       bytes += chunk.length;
+      yield chunk;
     }
-    await output.sync().catch((error: unknown) => fail('write', part, error));
-    // Another one may have come to be there meanwhile, which a renamed file would replace.
-    await link(part, file).catch((error: unknown) => fail('write', file, error));
-  } finally {
-    await output.close();
-    await rm(part, { force: true });
+  }
+  try {
+    await writeTo(file, chunks(), context);
+  } catch (error) {
+    throw explain(error, `cannot write ${file}`);
   }
   return { type: 'saved', file, keys, bytes };
 }
 
-async function refuseExisting(file: string): Promise<void> {
-  const isThere = await access(file).then(
-    () => true,
-    () => false,
-  );
-  if (isThere) throw new UsageError(`${file} is there already; a backup takes no other file's place`);
+async function writeTo(
+  file: string,
+  chunks: AsyncIterable<Uint8Array>,
+  { output, signal }: BackupContext,
+): Promise<void> {
+  if (STANDARD_OUTPUT.has(file)) return output.writeExclusively(chunks);
+  const stats = await stat(file).catch(() => undefined);
+  if (stats !== undefined && isSpecialFile(stats))
+    return pipeline(chunks, await writeSpecialFile(file, stats, signal), { signal });
+  const isTaken = (await lstat(file).catch(() => undefined)) !== undefined;
+  if (isTaken) throw new UsageError(`${file} is there already; a backup takes no other file's place`);
+  await writeNewFile(file, chunks);
 }
 
-export async function restoreBackup(client: Client, file: string, options: Options): Promise<Result> {
-  const isFile = await stat(file).then(
-    (found) => found.isFile(),
-    (error: unknown) => fail('read', file, error),
-  );
-  if (!isFile) throw new UsageError(`${file} is no file: a backup is read twice, first to see whether it is whole`);
-  const onProgress = (restored: number): void => options.onProgress(`restore: ${restored} keys`);
-  const keys = await client
-    .restore(() => chunksOf(file), { ...options, onProgress })
-    .catch((error: unknown) => {
-      if (!(error instanceof KvorumError)) throw error;
-      const { code, message, outcome } = error;
-      throw new KvorumError(code, `${file} was not restored: ${message}`, { cause: error, outcome });
-    });
-  return { type: 'restored', file, keys };
-}
-
-async function* chunksOf(file: string): AsyncGenerator<Uint8Array, void, undefined> {
+export async function restoreBackup(client: Client, file: string, context: BackupContext): Promise<Result> {
+  const { timeoutMs, signal } = context;
+  const name = file === '-' ? 'standard input' : file;
+  const onProgress = (restored: number): void => context.onProgress(`restore: ${restored} keys`);
   try {
-    for await (const chunk of createReadStream(file)) yield chunk as Uint8Array;
+    const keys = await readFrom(file, context, (read) => client.restore(read, { timeoutMs, signal, onProgress }));
+    return { type: 'restored', file, keys };
   } catch (error) {
-    fail('read', file, error);
+    if (!(error instanceof KvorumError)) throw explain(error, `cannot read ${name}`);
+    const { code, message, outcome } = error;
+    throw new KvorumError(code, `${name} was not restored: ${message}`, { cause: error, outcome });
   }
 }
 
-function fail(what: 'read' | 'write', file: string, error: unknown): never {
-  if ((error as NodeJS.ErrnoException).syscall === undefined) throw error;
-  throw new UsageError(`cannot ${what} ${file}: ${fileFault(error as NodeJS.ErrnoException)}`);
+async function readFrom<T>(
+  file: string,
+  { input, signal }: BackupContext,
+  use: (read: () => AsyncIterable<Uint8Array>) => Promise<T>,
+): Promise<T> {
+  if (STANDARD_INPUT.has(file)) return withSpool(untilAborted(pipedInput(input), signal), use);
+  const stats = await stat(file);
+  if (isSpecialFile(stats)) {
+    const stream = readSpecialFile(file, stats);
+    return withSpool(untilAborted(stream, signal), use).finally(() => stream.destroy());
+  }
+  const handle = await open(file);
+  return use(() => chunksOf(handle)).finally(() => handle.close());
+}
+
+/** Listens to the signal only once the stream is being read, since until then nothing would handle its error. */
+async function* untilAborted(stream: Readable, signal: AbortSignal): AsyncGenerator<Uint8Array, void, undefined> {
+  yield* addAbortSignal(signal, stream) as AsyncIterable<Uint8Array>;
+}
+
+function pipedInput(input: Readable | undefined): Readable {
+  if (input === undefined)
+    throw new UsageError('standard input carries the commands here, so it cannot carry a backup; name a file');
+  if (isTerminal(input))
+    throw new UsageError('a backup is binary and is not read from a terminal; pipe one in, or name a file');
+  return input;
+}
+
+/** Turns the errors of files and streams into those that a session shows. Returns others unchanged. */
+function explain(error: unknown, what: string): unknown {
+  if (!(error instanceof Error)) return error;
+  if (error.name === 'AbortError') return new KvorumError('cancelled', 'it was cancelled');
+  if (!('syscall' in error)) return error;
+  const fault = error as NodeJS.ErrnoException;
+  return new UsageError(`${what}: ${fault.code === 'EEXIST' ? 'it is there already' : fileFault(fault)}`);
 }

@@ -5,6 +5,7 @@ import type { KvorumError, Layout } from '@kvorum/common';
 import { formatAddress, groupOfKey, keyHash, nodeName } from '@kvorum/common';
 import type { CallOptions, Client, Expectation, RangeOptions, ReadLevel, ServedBy } from '@kvorum/client';
 import { keyBytes } from '@kvorum/client';
+import type { BackupContext } from './backup-file.ts';
 import { restoreBackup, saveBackup } from './backup-file.ts';
 import { viewCluster } from './cluster-view.ts';
 import type { ParsedCommand, Range } from './parse-command.ts';
@@ -18,15 +19,11 @@ export type ClusterCommand = Exclude<
   { readonly name: 'level' | 'timing' | 'history' | 'help' | 'exit' }
 >;
 
-export interface ExecuteOptions {
-  readonly timeoutMs: number;
+export interface ExecuteOptions extends BackupContext {
   /** Of reads that ask for none. */
   readonly level: ReadLevel | undefined;
-  readonly signal: AbortSignal;
   readonly values: ValueSource;
   readonly onServed: (served: ServedBy) => void;
-  /** Told how far a long command is. */
-  readonly onProgress: (text: string) => void;
 }
 
 export async function execute(
@@ -82,7 +79,8 @@ export async function execute(
       return restoreBackup(client, command.file, options);
     case 'verify': {
       const onProgress = (keys: number): void => options.onProgress(`verify: ${keys} keys`);
-      return { type: 'verified', ...(await client.verify({ ...call, onProgress })) };
+      const { timeoutMs, signal } = options;
+      return { type: 'verified', ...(await client.verify({ timeoutMs, signal, onProgress })) };
     }
     case 'where':
       return where(client, command.key.bytes, options, call);

@@ -16,6 +16,6 @@ export function collectServers(text: string, before: string[] = []): string[] {
 
 export function parseTimeout(text: string): number {
   const timeoutMs = /^\d+$/.test(text) ? Number(text) : 0;
-  if (timeoutMs >= 1 && Number.isSafeInteger(timeoutMs)) return timeoutMs;
+  if (timeoutMs >= 1) return Math.min(timeoutMs, Number.MAX_SAFE_INTEGER);
   throw new InvalidArgumentError('A timeout is a whole number of milliseconds from 1.');
 }

@@ -9,6 +9,7 @@ import { hexHash } from './json-printer.ts';
 import type { Output } from './output.ts';
 import type { Printer, ShownError } from './printer.ts';
 import type { ListedKey, Listing, Result, Timing } from './result.ts';
+import { restoreRows, viewRestore } from './restore-view.ts';
 import { showBytes } from './show-bytes.ts';
 import type { Paint } from './style.ts';
 import { alignColumns } from './table.ts';
@@ -58,9 +59,11 @@ export class HumanPrinter implements Printer {
         if (result.existed) output.printLine(paint('green', 'OK'));
         else output.notice('not found');
         return;
-      case 'saved':
-        output.printLine(`${paint('green', 'OK')} ${result.keys} keys, ${result.bytes} bytes in ${result.file}`);
+      case 'saved': {
+        const place = result.file === '-' ? 'on standard output' : `in ${result.file}`;
+        output.printLine(`${paint('green', 'OK')} ${result.keys} keys, ${result.bytes} bytes ${place}`);
         return;
+      }
       case 'restored':
         output.printLine(`${paint('green', 'OK')} ${result.keys} keys`);
         return;
@@ -130,6 +133,7 @@ function linesOf(result: ShownByLines, paint: Paint): string[] {
 function statusLines({ clusterId, epoch, versions, nodes, groups }: ClusterView, paint: Paint): string[] {
   const up = nodes.filter((node) => node.status !== undefined).length;
   const led = countLed(groups);
+  const restore = viewRestore(groups);
   const judge = (good: boolean, text: string): string => paint(good ? 'green' : 'red', text);
   const facts = alignColumns([
     ['cluster', clusterId],
@@ -144,6 +148,7 @@ function statusLines({ clusterId, epoch, versions, nodes, groups }: ClusterView,
       ),
     ],
     ...versionRows(versions),
+    ...(restore === undefined ? [] : restoreRows(restore)),
   ]);
   return [...facts, ...groupTroubles(groups).map((trouble) => paint('red', trouble))];
 }

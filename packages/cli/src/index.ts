@@ -5,10 +5,12 @@
 import type { Readable, Writable } from 'node:stream';
 import type { Client, ReadLevel } from '@kvorum/client';
 import { DEFAULT_TIMEOUT_MS } from '@kvorum/client';
+import { ClaimableOutput } from './claimable-output.ts';
 import { HistoryFile, historyPath } from './history-file.ts';
-import { Output } from './output.ts';
+import type { Output } from './output.ts';
 import { runLines, runText } from './script.ts';
 import { withNews } from './news.ts';
+import type { SessionContext } from './session.ts';
 import { Session } from './session.ts';
 import type { Environment } from './style.ts';
 import { isTerminal } from './style.ts';
@@ -63,7 +65,7 @@ export function runSession(options: SessionOptions): Promise<number> {
   const { input = process.stdin, output = process.stdout, env = process.env } = options;
   const interactive = options.interactive ?? (isTerminal(input) && isTerminal(output));
   const history = interactive ? new HistoryFile(historyPath(env)) : undefined;
-  return withSession(options, new ValueSource(), history, async (parts) => {
+  return withSession(options, { values: new ValueSource() }, history, async (parts) => {
     const { client, news, welcome = WELCOME, parallel = 1 } = options;
     if (history !== undefined) {
       // A single command starts sooner without it.
@@ -82,7 +84,7 @@ export function runSession(options: SessionOptions): Promise<number> {
 export function runCommands(options: SessionOptions, commands: Commands): Promise<number> {
   const values = new ValueSource(commands.type === 'command' ? (options.input ?? process.stdin) : undefined);
   const { client, parallel = 1 } = options;
-  return withSession(options, values, undefined, async (parts) => {
+  return withSession(options, { values, input: options.input ?? process.stdin }, undefined, async (parts) => {
     if (commands.type === 'text') return runText(commands.text, { ...parts, client, parallel });
     const signal = AbortSignal.any([parts.signal, parts.output.broken]);
     return (await parts.session.run([commands.words.map(shellWord)], { signal })).status;
@@ -97,14 +99,14 @@ interface Parts {
 
 async function withSession(
   options: SessionOptions,
-  values: ValueSource,
+  sources: Pick<SessionContext, 'values' | 'input'>,
   history: HistoryFile | undefined,
   run: (parts: Parts) => Promise<number>,
 ): Promise<number> {
   const { client, json = false, level, timeoutMs = DEFAULT_TIMEOUT_MS, env = process.env } = options;
   const { signal = new AbortController().signal } = options;
-  const output = new Output(options.output ?? process.stdout, options.error ?? process.stderr, env);
-  const context = { client, output, json, level, timeoutMs, values };
+  const output = new ClaimableOutput(options.output ?? process.stdout, options.error ?? process.stderr, env);
+  const context = { client, output, json, level, timeoutMs, ...sources };
   const session = new Session(history === undefined ? context : { ...context, history: () => history.lines });
   return output.finish(await run({ session, output, signal }));
 }

@@ -8,6 +8,7 @@ import { countLed, groupTroubles } from './cluster-view.ts';
 import type { Output } from './output.ts';
 import type { Printer, ShownError } from './printer.ts';
 import type { ListedKey, Listing, Result, Timing } from './result.ts';
+import { viewRestore } from './restore-view.ts';
 import { textOf } from './show-bytes.ts';
 
 export class JsonPrinter implements Printer {
@@ -99,6 +100,7 @@ export function resultToJson(result: Result): Record<string, unknown> {
         groups: { withLeader, total: groups.length },
         troubles: groupTroubles(groups),
         ...versions,
+        restore: viewRestore(groups),
       };
     }
     case 'forming': {

@@ -4,9 +4,9 @@
 import { CommanderError } from 'commander';
 import type { Client } from '@kvorum/client';
 import { createClient } from '@kvorum/client';
+import { ClaimableOutput } from './claimable-output.ts';
 import { exitStatus } from './exit-status.ts';
 import { runCommands, runSession } from './index.ts';
-import { Output } from './output.ts';
 import { explainAlteredArguments } from './process-arguments.ts';
 import type { Invocation } from './program.ts';
 import { parseInvocation } from './program.ts';
@@ -87,7 +87,7 @@ async function waitForCluster(options: {
   readonly signal: AbortSignal;
 }): Promise<number | undefined> {
   const { client, signal } = options;
-  const output = new Output(process.stdout, process.stderr, process.env);
+  const output = new ClaimableOutput(process.stdout, process.stderr, process.env);
   try {
     await withSpinner(output, 'connecting ...', () => client.ready({ signal }));
     return undefined;

@@ -3,7 +3,9 @@
  *
  * State: whether timing is on, what reads promise, which keys were seen. Invariant: `run` never throws for what a user can cause.
  */
+import type { Readable } from 'node:stream';
 import type { Client, ReadLevel, ServedBy } from '@kvorum/client';
+import type { ClaimableOutput } from './claimable-output.ts';
 import type { ClusterCommand } from './execute.ts';
 import { execute } from './execute.ts';
 import { exitStatus, statusOfError } from './exit-status.ts';
@@ -12,7 +14,6 @@ import { helpAbout, helpOverview } from './help.ts';
 import { curlyQuoteWarning, patternHint } from './hints.ts';
 import { HumanPrinter } from './human-printer.ts';
 import { JsonPrinter } from './json-printer.ts';
-import type { Output } from './output.ts';
 import type { ParsedCommand } from './parse-command.ts';
 import { parseCommand } from './parse-command.ts';
 import type { Printer } from './printer.ts';
@@ -28,7 +29,9 @@ import { bytesToMapKey, KvorumError } from '@kvorum/common';
 
 export interface SessionContext {
   readonly client: Client;
-  readonly output: Output;
+  /** Standard input, unless it carries the commands. */
+  readonly input?: Readable | undefined;
+  readonly output: ClaimableOutput;
   readonly json: boolean;
   readonly timeoutMs: number;
   readonly level?: ReadLevel | undefined;
@@ -148,7 +151,7 @@ export class Session {
   }
 
   async #runOnCluster(command: ClusterCommand, { signal, turn }: RunOptions): Promise<number> {
-    const { client, output, values } = this.#context;
+    const { client, input, output, values } = this.#context;
     const startedMs = performance.now();
     const asked = 'level' in command ? (command.level ?? this.#level) : undefined;
     let served: ServedBy | undefined;
@@ -159,6 +162,8 @@ export class Session {
         timeoutMs: timeoutMs * (1 + (turn?.ahead ?? 0)),
         level: this.#level,
         signal,
+        input,
+        output,
         values,
         onServed: (by) => {
           served = by;

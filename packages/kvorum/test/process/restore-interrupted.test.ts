@@ -1,0 +1,64 @@
+/** An interrupted restore outlasts a crash of the cluster, and is completed through a pipe. */
+import { execFile } from 'node:child_process';
+import { Readable } from 'node:stream';
+import { buffer } from 'node:stream/consumers';
+import { fileURLToPath } from 'node:url';
+import { promisify } from 'node:util';
+import { connect } from '@kvorum/client';
+import { formatAddress } from '@kvorum/common';
+import { expect, it } from 'vitest';
+import { testBench } from '../../../server/test/process/support/bench.ts';
+import { Cluster } from '../../../server/test/process/support/cluster.ts';
+
+const kvorum = fileURLToPath(new URL('../../bin/kvorum.js', import.meta.url));
+const KEYS = 5000;
+
+function run(cluster: Cluster, words: readonly string[], input?: Uint8Array): Promise<Buffer> {
+  const args = [kvorum, 'client', '-s', formatAddress(cluster.address(0)), '--timeout', `${2 ** 32}`, ...words];
+  const running = promisify(execFile)(process.execPath, args, { encoding: 'buffer' });
+  running.child.stdin?.end(input);
+  return running.then(({ stdout }) => stdout);
+}
+
+it('shows in status, is invisible to scans, and completes without undoing later writes', async () => {
+  const bench = testBench();
+  const from = await Cluster.form(bench, 1, [], ['--partitions', '2']);
+  const to = await Cluster.form(bench, 3, [], ['--partitions', '3']);
+  await using source = await connect({ servers: from.addresses.map(formatAddress), timeoutMs: 30_000 });
+  await using target = await connect({ servers: to.addresses.map(formatAddress), timeoutMs: 30_000 });
+  await Promise.all(Array.from({ length: KEYS }, (_, n) => source.put(`key-${n}`, 'saved')));
+  const backup = await run(from, ['backup', '-']);
+
+  const stop = new AbortController();
+  const restoring = target.restore(() => Readable.from([backup]), {
+    signal: stop.signal,
+    onProgress: () => stop.abort(),
+  });
+  await expect(restoring).rejects.toMatchObject({ code: 'cancelled', outcome: 'unknown' });
+  const [changed, deleted] = (await Readable.from(target.keys({ limit: 2 })).toArray()) as { key: Uint8Array }[];
+  if (changed === undefined || deleted === undefined) throw new Error('the first page is missing');
+  await target.put(changed.key, 'new');
+  await target.delete(deleted.key);
+  await target.put('created', 'new');
+  await Promise.all(to.servers.map((server) => server.end('SIGKILL')));
+  to.startAll();
+  await to.healthy();
+
+  const present = await target.count();
+  expect(present).toBeLessThan(KEYS);
+  expect(await target.verify()).toMatchObject({ keys: present, differing: 0 });
+  expect((await run(to, ['status'])).toString()).toContain(`unfinished, ${present} of ${KEYS} keys written`);
+  expect(JSON.parse((await run(to, ['status', '--json'])).toString())).toMatchObject({
+    restore: { keys: KEYS, restored: present, resumable: true, clusterId: source.layout?.clusterId },
+  });
+  const another = await buffer(source.backup());
+  await expect(run(to, ['restore', '-'], another)).rejects.toThrow('its unfinished restore is of another backup');
+  await expect(run(to, ['restore', '-'], backup.subarray(0, -1))).rejects.toThrow('a damaged one');
+  expect(await target.count()).toBe(present);
+
+  expect((await run(to, ['restore', '-'], backup)).toString()).toBe(`OK ${KEYS} keys\n`);
+  expect(await target.count()).toBe(KEYS);
+  expect(await target.getMany([changed.key, deleted.key])).toMatchObject([{ text: 'new' }, undefined]);
+  expect((await run(to, ['status'])).toString()).not.toContain('restore');
+  await expect(run(to, ['restore', '-'], backup)).rejects.toThrow(`has ${KEYS} keys already`);
+});
