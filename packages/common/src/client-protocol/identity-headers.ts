@@ -15,6 +15,6 @@ export function identityHeaders({ clusterId, node }: NodeIdentity): Record<strin
 /** Undefined if a header is missing or malformed. @internal */
 export function readIdentityHeaders(headers: Readonly<Record<string, unknown>>): NodeIdentity | undefined {
   const { [CLUSTER]: clusterId, [NODE]: node } = headers;
-  if (typeof clusterId !== 'string' || !/^[\x20-\x7e]{0,64}$/.test(clusterId)) return undefined;
+  if (typeof clusterId !== 'string' || !/^[\x20-\x7e]*$/.test(clusterId)) return undefined;
   return typeof node === 'string' && /^\d{1,9}$/.test(node) ? { clusterId, node: Number(node) } : undefined;
 }

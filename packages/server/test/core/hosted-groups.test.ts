@@ -88,6 +88,7 @@ class Rig {
       peerCommits: this.peerCommits,
       learning: [],
       onLearnt: () => undefined,
+      onDuplicate: () => undefined,
       onAlone: () => undefined,
       onForgotten: (witness, count) => this.forgotten.push({ witness, count }),
       onOtherLog: () => undefined,

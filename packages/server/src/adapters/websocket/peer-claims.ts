@@ -58,6 +58,7 @@ export class PeerClaims {
 
   hold(peer: PeerIdentity, socket: WebSocket): void {
     this.#holder = { peer, socket };
+    if (peer.run === undefined) return;
     // A handshake alone may be the delayed last one of a process that has ended.
     socket.once('message', () => {
       if (this.#activeRun !== undefined && this.#activeRun !== peer.run)
