@@ -1,6 +1,6 @@
 /** What the lab makes of its flags. */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { devNull, tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterAll, expect, it } from 'vitest';
 import type { LabFlags } from '../../src/lab/flags.ts';
@@ -35,8 +35,8 @@ it.each([
   [['--delay', '0,1;2,0', '--nodes', '3'], 'is for 2 nodes'],
   [['--delay', '1s'], 'add --faults none'],
   [['--delay', '0,1;2,0', '--faults', 'leader killed'], 'takes 3 nodes, and the delays are for 2'],
-  [['--config', '/dev/null', '--delay', '5'], 'leave out --delay'],
-  [['--config', '/dev/null'], 'it names no node'],
+  [['--config', devNull, '--delay', '5'], 'leave out --delay'],
+  [['--config', devNull], 'it names no node'],
   [['--side-by-side', path.join(folder, 'page.html')], 'shows two --protocols'],
 ])('refuses %j', (argv, message) => {
   expect(() => read(...argv)).toThrow(message);
