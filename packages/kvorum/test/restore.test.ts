@@ -14,6 +14,8 @@ import {
   RestorableMachine,
   restoreMarkerOf,
 } from '../../server/src/core/state/key-value/restorable-machine.ts';
+import { MACHINE_RECORD } from '../../server/src/core/state/state-machine.ts';
+import { spansOf } from '../../server/src/core/storage/record-span.ts';
 import { b, layoutOf, put, remove, text } from '../../server/test/core/values.ts';
 
 const layout = layoutOf(3);
@@ -110,6 +112,34 @@ async function interrupted(): Promise<Groups> {
   });
   return groups;
 }
+
+it('does not bring back deleted keys when another run completes the restore first', async () => {
+  const groups = await interrupted();
+  groups.apply(remove('key-0'));
+  const before = (command: number) => command === GROUPS.length && groups.restore();
+  await expect(groups.restore({ before })).rejects.toThrow('another run has completed');
+  expect([...groups.contents.keys()].sort()).toEqual(KEYS.slice(1).sort());
+});
+
+it('reads the stored record of format 1', () => {
+  const storage = new MemoryStateStorage();
+  storage.commits.immediate = true;
+  const record = {
+    key: Uint8Array.of(MACHINE_RECORD + 1),
+    value: Buffer.from('b273238001070801640163050c04010764656c65746564', 'hex'),
+  };
+  storage.commit([{ group: 1, records: spansOf([record]) }], () => undefined);
+  const machine = new RestorableMachine(1, storage, new RecordCache(4096));
+  const marker = { digest: 'd', clusterId: 'c', madeMs: 5, keys: 12, restored: 4, resumable: true };
+  expect(restoreMarkerOf(machine)).toEqual(marker);
+  const results = ['deleted', 'missing'].map((key) => {
+    const command = { type: 'cas-version', key: b(key), expectedVersion: 7, next: b('v') } as const;
+    const cursor = new CommandCursor(encodeCommands([{ sequence: 0, command }]));
+    cursor.next();
+    return machine.apply(cursor, 8).type;
+  });
+  expect(results).toEqual(['mismatch', 'written']);
+});
 
 it('completes after any interruptions, and keeps what was written or deleted in between', async () => {
   const change = fc.record({ key: fc.constantFrom(...KEYS, 'other'), deletes: fc.boolean() });

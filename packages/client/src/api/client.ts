@@ -169,6 +169,7 @@ export interface Client extends AsyncDisposable {
    * Writes what a backup has into an empty cluster, of whatever size: every key gets a higher version than it had. `read` opens the
    * backup, and is called twice: nothing is written unless all of it is whole. Resolves with the number of keys in the
    * backup. Called again with the same backup, it completes an interrupted restore; keys written or deleted since stay as they are.
+   * A cluster without any key is always restored from the beginning.
    */
   restore(read: () => AsyncIterable<Uint8Array>, options?: BackupOptions): Promise<number>;
   /**

@@ -41,9 +41,12 @@ export class RestoreMarkers {
     }
   }
 
-  /** Marks every group that has no marker of this backup yet. Rejects if one has the marker of another backup. */
-  async set(marker: RestoreMarker): Promise<MarkedGroups> {
+  /** Marks every group that is not `known` to be marked. Rejects if one has the marker of another backup. */
+  async set(marker: RestoreMarker, known: MarkedGroups): Promise<MarkedGroups> {
     const mark = async (group: GroupId): Promise<Marked> => {
+      // A new marker in its place would have forgotten the deletes.
+      const present = known.get(group);
+      if (present !== undefined) return present;
       const result = await this.#swap(group, 0, encodeRestoreMarker(marker));
       const marked = result.type === 'written' ? { version: result.version, marker } : markedIn(result);
       if (marked?.marker.digest === marker.digest) return marked;

@@ -71,9 +71,13 @@ export async function restoreInto(
     if (found === undefined) return await write();
     if (found.size > 0 && !found.has(FIRST_GROUP)) return await markers.finish(found);
     const { digest, clusterId, madeMs, keys } = backup;
-    const marked = await markers.set({ digest, clusterId, madeMs, keys, restored: 0, resumable: true });
-    await write(marked);
-    const obstacle = whyIncomplete(marked, await markers.read());
+    const marked = await markers.set({ digest, clusterId, madeMs, keys, restored: 0, resumable: true }, found);
+    // The run that this one resumes may have been running still.
+    let obstacle = found.size > 0 ? whyIncomplete(marked, await markers.read()) : undefined;
+    if (obstacle === undefined) {
+      await write(marked);
+      obstacle = whyIncomplete(marked, await markers.read());
+    }
     if (obstacle === undefined) return await markers.finish(marked);
     remedy = '"status" shows whether a restore is unfinished';
     throw new KvorumError('bad-request', obstacle);
