@@ -4,8 +4,8 @@
  * A system lookup cannot be cancelled, and libuv runs only two at a time for the whole process. Therefore:
  * 1. One lookup per name is in flight, and two in total. The rest wait here.
  * 2. Names whose last lookup failed slowly share one of the two slots.
- * 3. The last good addresses of a name stand in for a lookup that fails or takes long. They may be stale, which is safe because every
- *    connection checks the identity of the node that answers.
+ * 3. The last good addresses of a name stand in for a lookup that fails or takes long. They may be stale, which is safe for a caller
+ *    that checks the identity of the node that answers. A new client has none to check against, so it uses no addresses older than itself.
  */
 import type { Clock } from './ports.ts';
 
@@ -29,6 +29,7 @@ interface Name {
   readonly waiters: Set<(error: Error | null) => void>;
   /** Empty before the first success. */
   addresses: IpAddress[];
+  resolvedMs: number;
   failsSlowly: boolean;
 }
 
@@ -51,25 +52,41 @@ export class HostResolver {
     this.#systemLookup = systemLookup;
   }
 
-  /** Has the signature of the `lookup` option of `net.connect`. */
-  lookup(host: string, options: LookupOptions, done: LookupCallback): void {
+  /** As the `lookup` option of `net.connect`. Addresses resolved before `sinceMs` are not used. Returns how to cancel the wait. */
+  lookup(host: string, options: LookupOptions, done: LookupCallback, sinceMs = 0): () => void {
     const name = this.#nameOf(host, options);
-    const answer = (error: Error | null): void => {
+    const cancel = (): void => {
       name.waiters.delete(answer);
-      cancelWait?.();
-      const [first] = name.addresses;
+      cancelTimer?.();
+    };
+    const answer = (error: Error | null): void => {
+      cancel();
+      const [first] = name.resolvedMs >= sinceMs ? name.addresses : [];
       if (first === undefined) done(error ?? new Error(`${host} has no address`), []);
       else if (options.all === true) done(null, name.addresses);
       else done(null, first.address, first.family);
     };
-    const cancelWait = name.addresses.length > 0 ? this.#clock.setTimer(FRESH_WAIT_MS, () => answer(null)) : undefined;
+    const cancelTimer =
+      name.resolvedMs >= sinceMs ? this.#clock.setTimer(FRESH_WAIT_MS, () => answer(null)) : undefined;
     name.waiters.add(answer);
     if (!this.#inFlight.has(name)) this.#queued.add(name);
     this.#startQueued();
+    return () => {
+      // A lookup that nobody needs would keep the process alive.
+      if (name.waiters.has(answer) && name.waiters.size === 1) this.#queued.delete(name);
+      cancel();
+    };
   }
 
   #nameOf(host: string, { hints = 0 }: LookupOptions): Name {
-    const name = this.#names.get(host) ?? { host, hints, waiters: new Set(), addresses: [], failsSlowly: false };
+    const name = this.#names.get(host) ?? {
+      host,
+      hints,
+      waiters: new Set(),
+      addresses: [],
+      resolvedMs: -1,
+      failsSlowly: false,
+    };
     // The map is in order of last use.
     this.#names.delete(host);
     this.#names.set(host, name);
@@ -91,7 +108,10 @@ export class HostResolver {
     const startMs = this.#clock.monotonicMs();
     this.#systemLookup(name.host, { all: true, hints: name.hints }, (error, found, family = 4) => {
       this.#inFlight.delete(name);
-      if (!error) name.addresses = typeof found === 'string' ? [{ address: found, family }] : found;
+      if (!error) {
+        name.addresses = typeof found === 'string' ? [{ address: found, family }] : found;
+        name.resolvedMs = this.#clock.monotonicMs();
+      }
       name.failsSlowly = Boolean(error) && this.#clock.monotonicMs() - startMs >= SLOW_MS;
       for (const answer of [...name.waiters]) answer(error);
       this.#startQueued();

@@ -21,6 +21,8 @@ export const defaultTimings = {
   handshakeTimeoutMs: 1000,
   /** A node that does not answer for so long loses its place to another process that has its data directory, or a copy of it. */
   claimAnswerMsMax: 2000,
+  /** For so long a node at a new address keeps asking at its former one while that refuses connections. */
+  claimRefusedMsMax: 2000,
   /** A commit that takes longer makes a node unfit to lead. */
   stalledCommitRoundsMax: 10,
   /** A group is given to the node that should lead it at most once in this time. */

@@ -19,8 +19,8 @@ function rig() {
     clock,
     answers,
     inFlight: () => [...inFlight.keys()],
-    ask: (host: string) =>
-      resolver.lookup(host, {}, (error, ip) => answers.push(`${host} ${error?.message ?? (ip as string)}`)),
+    ask: (host: string, sinceMs?: number) =>
+      resolver.lookup(host, {}, (error, ip) => answers.push(`${host} ${error?.message ?? (ip as string)}`), sinceMs),
     finish: (host: string, ip?: string) => inFlight.get(host)?.(ip),
   };
 }
@@ -37,6 +37,27 @@ it('prefers a fresh address, and uses the last good one when a lookup fails or i
   ask('a');
   clock.advance(100);
   expect(answers).toEqual(['a not found', 'a 10.0.0.1', 'a 10.0.0.2', 'a 10.0.0.2', 'a 10.0.0.2', 'a 10.0.0.3']);
+});
+
+it('gives a new caller no address that is older than itself', () => {
+  const { ask, finish, clock, answers } = rig();
+  ask('a');
+  finish('a', '10.0.0.1');
+  for (const ip of [undefined, '10.0.0.2']) {
+    clock.advance(1);
+    ask('a', clock.monotonicMs());
+    clock.advance(100);
+    finish('a', ip);
+  }
+  expect(answers).toEqual(['a 10.0.0.1', 'a not found', 'a 10.0.0.2']);
+});
+
+it('drops a queued lookup that nobody waits for', () => {
+  const { ask, finish, inFlight } = rig();
+  const [, , cancel] = ['a', 'b', 'c'].map((host) => ask(host));
+  cancel?.();
+  finish('a');
+  expect(inFlight()).toEqual(['b']);
 });
 
 it('keeps a slot free of names that fail slowly', () => {

@@ -196,7 +196,11 @@ export class Run {
     const shape = scenario.shape?.(new RandomStream(options.seed, 'shape')) ?? scenario;
     const nodes = options.nodes ?? shape.nodes;
     const limits = scenario.limits?.(new RandomStream(options.seed, 'limits'));
-    const settings = settingsWith({ limits: { flushBytes: FLUSH_BYTES, ...limits } });
+    // Scenarios move nodes in quick succession.
+    const settings = settingsWith({
+      limits: { flushBytes: FLUSH_BYTES, ...limits },
+      timings: { claimRefusedMsMax: 0 },
+    });
     this.world = new World({
       seed: options.seed,
       turnUsMax: options.turnUsMax ?? scenario.turnUsMax,

@@ -6,6 +6,7 @@
  */
 import dns from 'node:dns';
 import type { ClientRequest, IncomingMessage } from 'node:http';
+import type { LookupFunction } from 'node:net';
 import { isIP } from 'node:net';
 import type { Address, Connection, ConnectionHandlers, Dialer, NodeIdentity } from '@kvorum/common';
 import {
@@ -40,11 +41,13 @@ const BODY_BYTES_MAX = 512;
 const CLOSE_REASON_BYTES_MAX = 123;
 const TEXT_FRAME_REASON = 'it sent a text frame, which the protocol does not have';
 
+const clock = new SystemClock();
 /** One for all clients of the process, like the threads that run the lookups. */
-const resolver = new HostResolver(new SystemClock(), (host, options, done) => dns.lookup(host, options, done));
+const resolver = new HostResolver(clock, (host, options, done) => dns.lookup(host, options, done));
 
 export class WsDialer implements Dialer {
   readonly #options: WsDialerOptions;
+  readonly #createdMs = clock.monotonicMs();
   readonly #sockets = new Set<WebSocket>();
   /** Of addresses that could not be reached the last time. One entry per address of the cluster. */
   readonly #troubles = new Map<string, DialTrouble>();
@@ -80,18 +83,23 @@ export class WsDialer implements Dialer {
   ): Connection {
     let connection: WsConnection;
     try {
-      connection = new WsConnection(address, headers, this.#options, {
-        onOpen: () => {
-          onOutcome(undefined);
-          handlers.onOpen();
+      connection = new WsConnection(
+        address,
+        headers,
+        { ...this.#options, resolvedSinceMs: this.#createdMs },
+        {
+          onOpen: () => {
+            onOutcome(undefined);
+            handlers.onOpen();
+          },
+          onFrame: (frame) => handlers.onFrame(frame),
+          onClose: (reason) => {
+            this.#sockets.delete(connection.socket);
+            if (connection.dialTrouble !== undefined) onOutcome(connection.dialTrouble);
+            handlers.onClose(reason);
+          },
         },
-        onFrame: (frame) => handlers.onFrame(frame),
-        onClose: (reason) => {
-          this.#sockets.delete(connection.socket);
-          if (connection.dialTrouble !== undefined) onOutcome(connection.dialTrouble);
-          handlers.onClose(reason);
-        },
-      });
+      );
     } catch (error) {
       const reason = `it cannot be an address: ${(error as Error).message}`;
       onOutcome({ reason, refused: true });
@@ -142,6 +150,7 @@ class WsConnection implements Connection {
   readonly #handlers: ConnectionHandlers;
   /** Undefined until the host name is resolved. */
   #handshakeTimer: NodeJS.Timeout | undefined;
+  #cancelLookup: (() => void) | undefined;
   #opened = false;
   #closeReason: string | undefined;
 
@@ -149,15 +158,17 @@ class WsConnection implements Connection {
   constructor(
     address: Address,
     headers: Record<string, string>,
-    options: WsDialerOptions,
+    options: WsDialerOptions & { readonly resolvedSinceMs: number },
     handlers: ConnectionHandlers,
   ) {
-    const { localPort, handshakeTimeoutMs } = options;
-    const lookup: HostResolver['lookup'] = (host, wanted, done) =>
-      resolver.lookup(host, wanted, (...result) => {
+    const { localPort, handshakeTimeoutMs, resolvedSinceMs } = options;
+    const lookup: LookupFunction = (host, wanted, done) => {
+      const onResolved: typeof done = (...result) => {
         this.#limitHandshake(handshakeTimeoutMs);
         done(...result);
-      });
+      };
+      this.#cancelLookup = resolver.lookup(host, wanted, onResolved, resolvedSinceMs);
+    };
     this.remote = formatAddress(address);
     this.#handlers = handlers;
     const all = { ...socketOptions(options), headers, lookup };
@@ -226,6 +237,7 @@ class WsConnection implements Connection {
 
   #onClose(code: number, reason: string): void {
     clearTimeout(this.#handshakeTimer);
+    this.#cancelLookup?.();
     if (!this.#opened) this.dialTrouble ??= { reason: explainClose(code, reason), refused: false };
     this.#handlers.onClose(this.#closeReason ?? explainClose(code, reason));
   }

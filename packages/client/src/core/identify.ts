@@ -3,15 +3,12 @@
  * A server of release b16603c does not, and a proxy may drop the headers; then the node is asked for its status.
  */
 import type { Connection, ConnectionHandlers, NodeIdentity } from '@kvorum/common';
-import { DecodeError, decodeReplies, encodeRequests, nodeName } from '@kvorum/common';
+import { decodeIdentityReply, encodeIdentityRequest, nodeName } from '@kvorum/common';
 
 export interface IdentifyHandlers extends Omit<ConnectionHandlers, 'onOpen'> {
   /** `identity` is undefined only for a dialer that negotiates nothing, such as one in memory. */
   onOpen(identity: NodeIdentity | undefined): void;
 }
-
-/** Below the id of every request that follows. */
-const STATUS_REQUEST_ID = 0;
 
 export function dialAndIdentify(
   dial: (handlers: ConnectionHandlers) => Connection,
@@ -21,12 +18,12 @@ export function dialAndIdentify(
   const connection = dial({
     onOpen: () => {
       isAsking = connection.identity === undefined && connection.protocolVersion !== undefined;
-      if (isAsking) connection.send(encodeRequests([{ id: STATUS_REQUEST_ID, body: { type: 'status' } }]));
+      if (isAsking) connection.send(encodeIdentityRequest());
       else handlers.onOpen(connection.identity);
     },
     onFrame: (frame) => {
       if (!isAsking) return handlers.onFrame(frame);
-      const identity = identityIn(frame);
+      const identity = decodeIdentityReply(frame);
       if (identity === undefined) return connection.close('it does not say which node it is');
       isAsking = false;
       handlers.onOpen(identity);
@@ -34,18 +31,6 @@ export function dialAndIdentify(
     onClose: (reason, code) => handlers.onClose(reason, code),
   });
   return connection;
-}
-
-function identityIn(frame: Uint8Array): NodeIdentity | undefined {
-  try {
-    const body = decodeReplies(frame)[0]?.body;
-    const status = body?.type === 'status' ? (JSON.parse(body.json) as Record<string, unknown> | null) : null;
-    const { clusterId, node } = status ?? {};
-    return typeof clusterId === 'string' && typeof node === 'number' ? { clusterId, node } : undefined;
-  } catch (error) {
-    if (error instanceof DecodeError || error instanceof SyntaxError) return undefined;
-    throw error;
-  }
 }
 
 /** Says who answers instead of the expected node; undefined if it is that node, or if there is nothing to compare. */

@@ -228,7 +228,11 @@ export class Routes {
   }
 
   #nodeUnreachable(node: NodeId): boolean {
-    return this.#nodeLink(node).trouble !== undefined;
+    if (this.#nodeLinks.has(node) || this.#layout?.nodes.some(({ id }) => id === node) === true)
+      return this.#nodeLink(node).trouble !== undefined;
+    // A server has named a node that is newer than the cached layout.
+    this.refresh();
+    return true;
   }
 
   #nodeLink(node: NodeId): NodeLink {

@@ -736,7 +736,10 @@ export class Node {
         this.#claim.check(newer, self, () => this.#reclaimAddress());
         this.#persist([layoutRecord(newer)], done);
       },
-      onDuplicate: (evidence) => this.#onDuplicate(evidence),
+      onDuplicate: (evidence) => {
+        // That peer has not heard of the move yet. The former process stops when it learns the layout.
+        if (!this.#claim.hasMoved) this.#onDuplicate(evidence);
+      },
       peerCommits: this.#peerCommits,
       learning: this.#lost.learning,
       onLearnt: (group) => {

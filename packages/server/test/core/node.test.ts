@@ -1,6 +1,7 @@
 /** A node between its ports: formation as one node sees it. The other ends are played by the test. */
 import type { Address, CheckInState, Layout, ReplyBody, RequestBody } from '@kvorum/common';
 import {
+  defaultTimings,
   decodeReplies,
   decodeRequests,
   defaultSettings,
@@ -299,7 +300,7 @@ describe('a node that joins', () => {
     rig.answerCheckIn({ type: 'member', layout });
     rig.commitAll();
     rig.restart({ address: at(5555) });
-    rig.dialer.last.handlers.onClose('connection refused');
+    rig.clock.advance(defaultTimings.claimAnswerMsMax);
     rig.commitAll();
     expect(rig.node.status()).toMatchObject({ state: 'member', node: 2, incarnation: 2 });
     expect(rig.dialer.last.address).toEqual(layout.nodes[0]?.address);
@@ -322,7 +323,7 @@ describe('a node that joins', () => {
     rig.answerCheckIn({ type: 'member', layout });
     rig.commitAll();
     rig.restart({ join: at(8), address: at(5555) });
-    rig.dialer.last.handlers.onClose('connection refused');
+    rig.clock.advance(defaultTimings.claimAnswerMsMax);
     rig.commitAll();
     rig.clock.advance(2000 + 200);
     expect(rig.dialer.last.address).toEqual(layout.nodes[0]?.address);
@@ -340,7 +341,7 @@ describe('a node that joins', () => {
     rig.answerCheckIn({ type: 'member', layout });
     rig.commitAll();
     rig.restart({ join: at(8), address: at(5555) });
-    rig.dialer.last.handlers.onClose('connection refused');
+    rig.clock.advance(defaultTimings.claimAnswerMsMax);
     rig.commitAll();
     expect(rig.dialer.last.address).toEqual(at(8));
     rig.answerCheckIn({ type: 'elsewhere', address: at(9) }, 0, '');

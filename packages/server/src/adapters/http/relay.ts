@@ -40,6 +40,8 @@ export function relay(request: IncomingMessage, client: Duplex, options: RelayOp
     if (hasAnswered) client.end(() => client.destroy());
     else onUnreachable(`cannot relay to ${formatAddress(target)}: ${failure}`);
   });
+  // A target that is paused never closes its half.
+  client.once('end', () => setTimeout(() => upstream.destroy(), timeoutMs).unref());
   client.once('close', () => upstream.destroy());
 
   const headers = PASSED_ON.map((name) => `${name}: ${String(request.headers[name] ?? '')}`);

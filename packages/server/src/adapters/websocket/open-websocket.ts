@@ -2,6 +2,7 @@
  * Opens the server's outgoing WebSockets. The handshake timeout starts once the host name is resolved, so slow DNS cannot use it up.
  */
 import dns from 'node:dns';
+import type { LookupFunction } from 'node:net';
 import { isIP } from 'node:net';
 import type { Address } from '@kvorum/common';
 import { formatAddress, FRAME_BYTES_MAX, HostResolver } from '@kvorum/common';
@@ -11,7 +12,7 @@ import { systemClock } from '../process/system-clock.ts';
 /** One for the process, like the threads that run the lookups. */
 const resolver = new HostResolver(systemClock, (host, options, done) => dns.lookup(host, options, done));
 
-export const lookup: HostResolver['lookup'] = resolver.lookup.bind(resolver);
+export const lookup: LookupFunction = (host, options, done) => void resolver.lookup(host, options, done);
 
 interface Handshake {
   readonly path: string;

@@ -11,8 +11,12 @@ export interface Refusal {
   readonly code: ErrorCode | undefined;
 }
 
-/** The server speaks no version that was offered (RFC 9110, section 15.5.22). */
-const UPGRADE_REQUIRED = 426;
+/** 426: the server speaks no version that was offered (RFC 9110, section 15.5.22). */
+function codeOf(status: number | undefined, reason: string): ErrorCode | undefined {
+  if (status === 426) return 'unsupported-version';
+  // A proxy without a backend answers 503 too.
+  return status === 503 && reason.startsWith('this server has its limit') ? 'busy' : undefined;
+}
 
 /** Ends the request. What is no reason of one of ours is told by its status. */
 export function readRefusal(request: ClientRequest, response: IncomingMessage, done: (refusal: Refusal) => void): void {
@@ -28,6 +32,6 @@ export function readRefusal(request: ClientRequest, response: IncomingMessage, d
     const said = body.trim();
     const readable = /^[\x20-\x7e]{1,500}$/.test(said) && !said.startsWith('<');
     const reason = readable ? said : `not a Kvorum server (http status ${response.statusCode ?? 0})`;
-    done({ reason, code: readable && response.statusCode === UPGRADE_REQUIRED ? 'unsupported-version' : undefined });
+    done({ reason, code: readable ? codeOf(response.statusCode, reason) : undefined });
   });
 }

@@ -329,7 +329,8 @@ export class WsPeerTransport implements PeerTransport {
       if (this.#closed || this.#links.get(link.id) !== link) return;
       this.#logger.info(...connectionLost(link));
       link.isInDoubt = true;
-      this.#dial(link);
+      if (code === DUPLICATE_NODE) this.#redialLater(link);
+      else this.#dial(link);
     });
     this.#handlers?.onLinked(link.id);
   }

@@ -4,13 +4,16 @@
  *
  * A copy of a node that cannot be reached looks like a move. The peers then fence the earlier process if it returns.
  */
-import type { Address, CancelTimer, Clock, Connection, Dialer, Layout, NodeId, Timings } from '@kvorum/common';
-import { DecodeError, decodeReplies, encodeRequests, formatAddress, isSameAddress, nodeName } from '@kvorum/common';
+import type { Address, Clock, Dialer, ErrorCode, Layout, Logger, NodeId, Timings } from '@kvorum/common';
+import { decodeIdentityReply, encodeIdentityRequest, formatAddress, isSameAddress, nodeName } from '@kvorum/common';
 
 interface ClaimPorts {
   readonly clock: Clock;
   readonly dialer: Dialer;
+  readonly logger: Logger;
 }
+
+type Answer = ReturnType<typeof decodeIdentityReply>;
 
 export class AddressClaim {
   readonly #ports: ClaimPorts;
@@ -19,6 +22,7 @@ export class AddressClaim {
   readonly #onDuplicate: (evidence: string) => void;
   /** The address that is being asked, or where no other process was found. */
   #checked: Address | undefined;
+  #hasMoved = false;
   #cancel: (() => void) | undefined;
 
   constructor(ports: ClaimPorts, timings: Timings, own: Address, onDuplicate: (evidence: string) => void) {
@@ -28,17 +32,26 @@ export class AddressClaim {
     this.#onDuplicate = onDuplicate;
   }
 
-  /** Returns whether the layout raises a new doubt. Then `onMoved` is called unless this process is a duplicate. */
-  check(layout: Layout, self: NodeId, onMoved: () => void): boolean {
+  /** Whether the cluster has decided a move to this process, and no later one. */
+  get hasMoved(): boolean {
+    return this.#hasMoved && this.#checked === undefined;
+  }
+
+  /** Returns whether the layout raises a new doubt. Then `onVacant` is called unless this process is a duplicate. */
+  check(layout: Layout, self: NodeId, onVacant: () => void): boolean {
     const address = layout.nodes.find(({ id }) => id === self)?.address ?? this.#own;
     if (this.#checked !== undefined && isSameAddress(address, this.#checked)) return false;
     this.stop();
+    this.#hasMoved ||= this.#checked !== undefined;
     this.#checked = isSameAddress(address, this.#own) ? undefined : address;
     if (this.#checked === undefined) return false;
-    this.#askStatus(address, (status) => {
-      const isSameNode = status?.['clusterId'] === layout.clusterId && status['node'] === self;
+    this.#ports.logger.info(
+      `the layout has ${nodeName(self)} at ${formatAddress(address)}; checking that it no longer runs there`,
+    );
+    this.#askUntil(this.#ports.clock.monotonicMs() + this.#timings.claimRefusedMsMax, address, (found) => {
+      const isSameNode = found?.clusterId === layout.clusterId && found.node === self;
       // The other address may be an alias of this process.
-      if (!isSameNode || status['address'] === formatAddress(this.#own)) onMoved();
+      if (!isSameNode || found.address === formatAddress(this.#own)) onVacant();
       else this.#onDuplicate(`${nodeName(self)} at ${formatAddress(address)} still answers`);
     });
     return true;
@@ -48,37 +61,37 @@ export class AddressClaim {
     this.#cancel?.();
   }
 
-  #askStatus(address: Address, done: (status: Record<string, unknown> | undefined) => void): void {
+  /** The original may be starting too, or be at its connection limit. */
+  #askUntil(deadlineMs: number, address: Address, done: (found: Answer) => void): void {
+    const { clock, logger } = this.#ports;
+    this.#ask(address, (found, code) => {
+      if (code === 'busy') {
+        const message = `the server at ${formatAddress(address)}, this node's former address, is at its connection limit; still asking which node it is`;
+        logger.warn(message, { event: 'claim.waiting' });
+      } else if (found !== undefined || clock.monotonicMs() >= deadlineMs) return done(found);
+      this.#cancel = clock.setTimer(this.#timings.checkInRetryMs, () => this.#askUntil(deadlineMs, address, done));
+    });
+  }
+
+  #ask(address: Address, done: (found: Answer, code?: ErrorCode) => void): void {
     let isOver = false;
     const cancel = (): void => {
       isOver = true;
       cancelTimer();
       connection.close('the question is answered');
     };
-    const settle = (frame?: Uint8Array): void => {
+    const settle = (found: Answer, code?: ErrorCode): void => {
       if (isOver) return;
       cancel();
-      done(frame && statusIn(frame));
+      done(found, code);
     };
-    const connection: Connection = this.#ports.dialer.dial(address, {
-      onOpen: () => connection.send(encodeRequests([{ id: 1, body: { type: 'status' } }])),
-      onFrame: settle,
-      onClose: () => settle(),
+    const connection = this.#ports.dialer.dial(address, {
+      onOpen: (): void => connection.send(encodeIdentityRequest()),
+      onFrame: (frame) => settle(decodeIdentityReply(frame)),
+      onClose: (_, code) => settle(undefined, code),
     });
-    const cancelTimer: CancelTimer = this.#ports.clock.setTimer(this.#timings.claimAnswerMsMax, () => settle());
+    const cancelTimer = this.#ports.clock.setTimer(this.#timings.claimAnswerMsMax, () => settle(undefined));
     this.#cancel = cancel;
-  }
-}
-
-function statusIn(frame: Uint8Array): Record<string, unknown> | undefined {
-  try {
-    const body = decodeReplies(frame)[0]?.body;
-    return body?.type === 'status'
-      ? ((JSON.parse(body.json) as Record<string, unknown> | null) ?? undefined)
-      : undefined;
-  } catch (error) {
-    if (error instanceof DecodeError || error instanceof SyntaxError) return undefined;
-    throw error;
   }
 }
 

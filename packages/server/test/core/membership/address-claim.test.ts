@@ -1,0 +1,46 @@
+import { defaultTimings, encodeReplies } from '@kvorum/common';
+import { FakeDialer, ListLogger, ManualClock } from '@kvorum/testing';
+import { expect, it } from 'vitest';
+import { AddressClaim } from '../../../src/core/membership/address-claim.ts';
+import { moveNode } from '../../../src/core/membership/formation.ts';
+import { layoutOf } from '../values.ts';
+
+const layout = layoutOf(2);
+const own = { host: 'new', port: 1 };
+
+function rig() {
+  const [clock, dialer, events] = [new ManualClock(), new FakeDialer(), [] as string[]];
+  const ports = { clock, dialer, logger: new ListLogger() };
+  const claim = new AddressClaim(ports, defaultTimings, own, () => events.push('duplicate'));
+  claim.check(layout, 1, () => events.push('vacant'));
+  const refuseFor = (ms: number, code?: 'busy'): void => {
+    for (const endMs = clock.monotonicMs() + ms; clock.monotonicMs() <= endMs; clock.advance(200))
+      dialer.last.handlers.onClose('refused', code);
+  };
+  const answer = (): void => {
+    const json = JSON.stringify({ clusterId: layout.clusterId, node: 1 });
+    dialer.last.handlers.onFrame(encodeReplies([{ id: 0, body: { type: 'status', json } }]));
+  };
+  return { claim, events, refuseFor, answer };
+}
+
+it.each([
+  ['starts a moment later', 1000, undefined],
+  ['is at its connection limit', 60_000, 'busy'],
+] as const)('finds an original that %s', (_, ms, code) => {
+  const { events, refuseFor, answer } = rig();
+  refuseFor(ms, code);
+  answer();
+  expect(events).toEqual(['duplicate']);
+});
+
+it('has moved once the layout says so, until the layout names another address', () => {
+  const { claim, events, refuseFor, answer } = rig();
+  refuseFor(defaultTimings.claimRefusedMsMax);
+  expect([events, claim.hasMoved]).toEqual([['vacant'], false]);
+  claim.check(moveNode(layout, 1, own)!, 1, () => events.push('vacant'));
+  expect(claim.hasMoved).toBe(true);
+  claim.check(layout, 1, () => events.push('vacant'));
+  answer();
+  expect([events, claim.hasMoved]).toEqual([['vacant', 'duplicate'], false]);
+});
