@@ -48,7 +48,7 @@ function repeatAdvice(command: ParsedCommand | undefined): string {
 function hintFor(error: KvorumError, message: string, servers: readonly Address[]): string | undefined {
   if (error.code !== 'unavailable' || error.outcome === 'unknown') return undefined;
   if (/has its limit of \d+ connections/.test(message))
-    return 'Start the server with a higher --connections-max, or use fewer clients.';
+    return 'Start the server with a higher --connections-max and enough open files (ulimit -n), or use fewer clients.';
   if (message.startsWith('the deadline passed'))
     return 'A group answers while most of its members are up: "status" shows which are.';
   const [first] = servers;

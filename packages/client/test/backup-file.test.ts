@@ -1,4 +1,5 @@
 /** Backups as bytes: what is not whole is refused, wherever it is damaged. */
+import { gzipSync } from 'node:zlib';
 import { encodeUtf8, KvorumError } from '@kvorum/common';
 import { expect, it } from 'vitest';
 import type { Block } from '../src/api/backup-file.ts';
@@ -50,6 +51,10 @@ it('a backup that ends too early is refused, wherever', async () => {
   const whole = bytesOf(blocks);
   for (let length = 0; length < whole.length; length += 1)
     await expect(checkBackup(chunks(whole.subarray(0, length)))).rejects.toThrow('this is no backup, or a damaged one');
+});
+
+it('a compressed backup is named as such', async () => {
+  await expect(checkBackup(chunks(gzipSync(bytesOf(blocks))))).rejects.toThrow('a gzip file; decompress it first');
 });
 
 it('a backup with a bit that flipped is refused, whichever', async () => {

@@ -235,7 +235,7 @@ function createCommand(): Command {
     )
     .option(
       '--connections-max <n>',
-      'clients that may be connected at a time; lowered if "ulimit -Hn" leaves too few open files for storage and peers',
+      'clients that may be connected at a time; lowered if "ulimit -n" leaves too few open files for storage and peers',
       count(1_000_000),
       defaultLimits.clientConnectionsMax,
     )

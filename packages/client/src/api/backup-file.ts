@@ -22,6 +22,11 @@ export async function* readBlocks(chunks: AsyncIterable<Uint8Array>): AsyncGener
       if (rest.length < HEAD_BYTES) break;
       const head = new Reader(rest);
       const [length, checksum] = [head.u32(), head.u32()];
+      if (offset === 0 && rest[0] === 0x1f && rest[1] === 0x8b)
+        throw new KvorumError(
+          'bad-request',
+          'this is no backup but a gzip file; decompress it first, as with "gunzip < FILE"',
+        );
       if (length > FRAME_BYTES_MAX) throw damaged('a block is longer than any can be');
       if (rest.length < HEAD_BYTES + length) break;
       const body = rest.subarray(HEAD_BYTES, HEAD_BYTES + length);

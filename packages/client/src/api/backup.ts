@@ -100,7 +100,7 @@ export async function checkBackup(chunks: AsyncIterable<Uint8Array>): Promise<Ba
         break;
     }
   }
-  if (begin === undefined || end === undefined) return refuse('it breaks off');
+  if (begin === undefined || end === undefined) return refuse(begin === undefined ? 'it is empty' : 'it breaks off');
   if (end.keys !== keys || end.groups !== sections.size)
     refuse(`it has ${keys} keys of ${sections.size} groups, and should have ${end.keys} of ${end.groups}`);
   const { clusterId, madeMs } = begin;

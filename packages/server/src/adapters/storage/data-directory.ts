@@ -187,7 +187,7 @@ function lockDirectory(directory: string): () => void {
       if (link(own, lock)) return () => releaseLock(lock, content);
       const owner = readLock(lock);
       if (owner === undefined) continue;
-      if (isRunning(owner)) throw inUse(directory, `process ${owner.pid}`, ifPidWasReused(lock, owner));
+      if (isRunning(owner)) throw inUse(directory, `process ${owner.pid}`, ifPidWasReused(lock, owner) + IF_COPIED);
       removeStale(lock, owner);
     }
   } finally {
@@ -244,6 +244,9 @@ function removeIfThere(file: string): void {
     if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error;
   }
 }
+
+/** A copy of a running node's directory includes its lock file. */
+const IF_COPIED = '. If this is a copy of its directory, restore a backup into a new cluster instead';
 
 function inUse(directory: string, owner: string, hint = ''): DirectoryInUse {
   return new DirectoryInUse(
