@@ -104,6 +104,9 @@ export interface ConnectionHandlers {
 /** Opens client connections: the client library's way out, and a node's way to check in. */
 export interface Dialer {
   dial(address: Address, handlers: ConnectionHandlers): Connection;
-  /** Asks the server at `relay` to pass the connection on to a member. An older server answers as itself instead. */
+  /**
+   * Asks the server at `relay` to pass the connection on to a member. An older server answers as itself instead.
+   * The connection closes with the code `unavailable` if the relay cannot reach the member.
+   */
   dialVia?(relay: Address, target: NodeIdentity, handlers: ConnectionHandlers): Connection;
 }

@@ -199,7 +199,7 @@ export class Run {
     // Scenarios move nodes in quick succession.
     const settings = settingsWith({
       limits: { flushBytes: FLUSH_BYTES, ...limits },
-      timings: { claimRefusedMsMax: 0 },
+      timings: { claimRefusedMsMax: 1 },
     });
     this.world = new World({
       seed: options.seed,

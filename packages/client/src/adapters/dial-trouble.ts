@@ -9,6 +9,8 @@ export interface DialTrouble {
   readonly refused: boolean;
   /** It is a server, and speaks another version of the protocol: trying again does not change that. */
   readonly otherVersion?: true;
+  /** It was asked to relay, and cannot reach the target. */
+  readonly targetIsDown?: true;
 }
 
 /** What ws says when the other end does not speak websocket as it should. */
@@ -54,6 +56,7 @@ export function explainStatus(status: number, body: string): DialTrouble {
   }
   if (status === 426) return explainOtherVersion(said);
   if (status === 421) return { reason: `it does not answer to that name${said && `: ${said}`}`, refused: true };
+  if (status === 502 && said.startsWith('cannot relay')) return { reason: said, refused: true, targetIsDown: true };
   if (status === 503) return { reason: `it takes no more connections${said && `: ${said}`}`, refused: false };
   return { reason: `not a Kvorum server (http status ${status})`, refused: true };
 }

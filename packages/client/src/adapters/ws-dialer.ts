@@ -96,7 +96,7 @@ export class WsDialer implements Dialer {
           onClose: (reason) => {
             this.#sockets.delete(connection.socket);
             if (connection.dialTrouble !== undefined) onOutcome(connection.dialTrouble);
-            handlers.onClose(reason);
+            handlers.onClose(reason, connection.dialTrouble?.targetIsDown && 'unavailable');
           },
         },
       );

@@ -63,12 +63,14 @@ export class NodeDialer implements Dialer {
     const { clock, timings } = this.#ports;
     const [relay] = this.#relays;
     // A busy client or network is slow on every path, and more connections would make that worse.
-    const patienceMs = Math.max(timings.relayAfterMs, 2 * (relay?.connectMs ?? 0));
+    const usualMs = Math.min(2 * (relay?.connectMs ?? 0), timings.connectTimeoutMs / 2);
+    const patienceMs = Math.max(timings.relayAfterMs, usualMs);
     const headStartMs = this.#silent.has(formatAddress(address)) ? 0 : patienceMs;
     const paths = {
       direct: this.#directPath(address),
       relayed: relay && this.#relayedPath(address),
       headStartMs,
+      relayPatienceMs: patienceMs,
       onChosen: (identity: NodeIdentity | undefined) => this.#identities.set(formatAddress(address), identity),
       onDirectPath: () => this.#host.onDirectPath(address),
     };

@@ -1,6 +1,6 @@
 /**
  * A connection over the first of two paths that reaches the right node. The direct path has a head start; the relayed one is tried when
- * that has passed or the direct path has failed. The connection fails with the reason of the direct path once both have failed.
+ * that has passed or the direct path has failed. The connection fails with the reason of the direct path once all attempts have failed.
  */
 import type { CancelTimer, Clock, Connection, ConnectionHandlers, ErrorCode, NodeIdentity } from '@kvorum/common';
 
@@ -11,33 +11,40 @@ interface PathHandlers {
   readonly onClose: ConnectionHandlers['onClose'];
 }
 
+type PathName = 'direct' | 'relayed';
+
 export interface Paths {
   direct(handlers: PathHandlers): Connection;
   /** Returns undefined if no relay is available now. */
   readonly relayed: ((handlers: PathHandlers) => Connection | undefined) | undefined;
   readonly headStartMs: number;
+  /** After so long without an answer, another relayed connection is dialled beside the last one. */
+  readonly relayPatienceMs: number;
   onChosen(identity: NodeIdentity | undefined): void;
   /** The relayed path was chosen, and the direct one has turned out to work too. */
   onDirectPath(): void;
 }
 
-type PathName = 'direct' | 'relayed';
+/** A load balancer may pass a connection to a backend that is dead or hangs, and the next one to another. */
+const RELAY_ATTEMPTS_MAX = 4;
 
 export class PathRace implements Connection {
   readonly remote: string;
+  readonly #clock: Clock;
   readonly #paths: Paths;
   readonly #handlers: ConnectionHandlers;
-  readonly #cancelHeadStart: CancelTimer | undefined;
-  readonly #dialling = new Map<PathName, Connection>();
+  readonly #dialling = new Map<Connection, PathName>();
   #chosen: Connection | undefined;
-  #hasTriedRelay = false;
+  #relayAttemptsLeft = RELAY_ATTEMPTS_MAX;
+  #cancelNextRelay: CancelTimer | undefined;
   #directFailure: { readonly reason: string; readonly code: ErrorCode | undefined } | undefined;
 
   constructor(clock: Clock, paths: Paths, handlers: ConnectionHandlers) {
+    this.#clock = clock;
     this.#paths = paths;
     this.#handlers = handlers;
     this.remote = this.#dial('direct')?.remote ?? '';
-    this.#cancelHeadStart = paths.relayed && clock.setTimer(paths.headStartMs, () => this.#tryRelay());
+    if (paths.relayed !== undefined) this.#relayAfter(paths.headStartMs);
   }
 
   get protocolVersion(): number | undefined {
@@ -53,69 +60,70 @@ export class PathRace implements Connection {
   }
 
   close(reason: string): void {
-    this.#cancelHeadStart?.();
-    this.#abandon('direct', reason);
-    this.#abandon('relayed', reason);
+    this.#cancelNextRelay?.();
+    for (const connection of this.#dialling.keys()) this.#abandon(connection, reason);
     this.#chosen?.close(reason);
   }
 
   #dial(path: PathName): Connection | undefined {
-    const isDialling = (): boolean => this.#dialling.get(path) === connection;
     const connection: Connection | undefined = this.#paths[path]?.({
       onOpen: (identity, mismatch) => {
-        if (!isDialling()) return;
-        if (mismatch === undefined) return this.#onReached(path, identity);
-        this.#abandon(path, mismatch);
+        if (connection === undefined || !this.#dialling.has(connection)) return;
+        if (mismatch === undefined) return this.#onReached(connection, path, identity);
+        this.#abandon(connection, mismatch);
         this.#onFailed(path, mismatch, undefined);
       },
       onFrame: (frame) => {
         if (this.#chosen === connection) this.#handlers.onFrame(frame);
       },
       onClose: (reason, code) => {
-        if (this.#chosen === connection) return this.#handlers.onClose(reason, code);
-        if (!isDialling()) return;
-        this.#dialling.delete(path);
-        this.#onFailed(path, reason, code);
+        if (this.#chosen === connection) this.#handlers.onClose(reason, code);
+        else if (connection !== undefined && this.#dialling.delete(connection)) this.#onFailed(path, reason, code);
       },
     });
-    if (connection !== undefined) this.#dialling.set(path, connection);
+    if (connection !== undefined) this.#dialling.set(connection, path);
     return connection;
   }
 
-  #tryRelay(): void {
-    this.#hasTriedRelay ||= this.#dial('relayed') !== undefined;
+  #relayAfter(delayMs: number): void {
+    this.#cancelNextRelay = this.#clock.setTimer(delayMs, () => this.#tryRelay());
   }
 
-  #onReached(path: PathName, identity: NodeIdentity | undefined): void {
+  #tryRelay(): void {
+    this.#cancelNextRelay?.();
+    if (this.#relayAttemptsLeft === 0 || this.#dial('relayed') === undefined) return;
+    this.#relayAttemptsLeft -= 1;
+    this.#relayAfter(this.#paths.relayPatienceMs);
+  }
+
+  #onReached(connection: Connection, path: PathName, identity: NodeIdentity | undefined): void {
     if (this.#chosen !== undefined) {
-      this.#abandon(path, 'the address works');
+      this.#abandon(connection, 'the address works');
       this.#paths.onDirectPath();
       return;
     }
-    this.#cancelHeadStart?.();
-    this.#chosen = this.#dialling.get(path);
-    this.#dialling.delete(path);
-    if (path === 'direct') this.#abandon('relayed', 'the address works');
+    this.#cancelNextRelay?.();
+    this.#chosen = connection;
+    this.#dialling.delete(connection);
+    for (const [other, itsPath] of this.#dialling) if (itsPath === 'relayed') this.#abandon(other, 'it is not needed');
     // The node may have started between the two dials.
-    else if (!this.#dialling.has('direct')) this.#dial('direct');
+    if (path === 'relayed' && this.#dialling.size === 0) this.#dial('direct');
     this.#paths.onChosen(identity);
     this.#handlers.onOpen();
   }
 
   #onFailed(path: PathName, reason: string, code: ErrorCode | undefined): void {
     if (this.#chosen !== undefined) return;
-    if (path === 'direct') {
-      this.#directFailure = { reason, code };
-      this.#cancelHeadStart?.();
-      this.#tryRelay();
-    }
+    if (path === 'direct') this.#directFailure = { reason, code };
+    // A relay that works has found the node down.
+    else if (code === 'unavailable') this.#relayAttemptsLeft = 0;
+    this.#tryRelay();
     if (this.#dialling.size === 0 && this.#directFailure !== undefined)
       this.#handlers.onClose(this.#directFailure.reason, this.#directFailure.code);
   }
 
-  #abandon(path: PathName, reason: string): void {
-    const connection = this.#dialling.get(path);
-    this.#dialling.delete(path);
-    connection?.close(reason);
+  #abandon(connection: Connection, reason: string): void {
+    this.#dialling.delete(connection);
+    connection.close(reason);
   }
 }

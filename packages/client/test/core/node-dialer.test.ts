@@ -71,9 +71,9 @@ it.each([
 ])('never opens a connection to %o, on either path', (identity, reason) => {
   const { direct, relayed, events } = rig();
   direct[0]?.answerAs(identity);
-  relayed[0]?.answerAs(identity);
+  for (const attempt of relayed) attempt.answerAs(identity);
   expect(events).toEqual([reason]);
-  expect([direct[0]?.closedWith, relayed[0]?.closedWith]).toEqual([reason, reason]);
+  expect([...direct, ...relayed].map(({ closedWith }) => closedWith)).toEqual(Array(5).fill(reason));
 });
 
 it('asks a server for its identity if the handshake has none', () => {
@@ -103,9 +103,26 @@ it('does not stay on the relay because a node started between the two dials', ()
   expect(events).toEqual(['open', 'direct path']);
 });
 
+it('tries the relay again when a load balancer picks a backend that is dead or hangs', () => {
+  const { clock, direct, relayed, events } = rig();
+  direct[0]?.handlers.onClose('its host name is not known');
+  relayed[0]?.handlers.onClose('connection reset');
+  clock.advance(timings.relayAfterMs);
+  relayed[2]?.answerAs(n2);
+  expect([events, relayed[1]?.closedWith]).toEqual([['open'], 'it is not needed']);
+});
+
+it('believes a relay that cannot reach the node', () => {
+  const { clock, direct, relayed, events } = rig();
+  direct[0]?.handlers.onClose('connection refused');
+  relayed[0]?.handlers.onClose('cannot relay', 'unavailable');
+  clock.advance(10_000);
+  expect([events, relayed.length]).toEqual([['connection refused'], 1]);
+});
+
 it('closes both paths, and gives a silent address no head start the next time', () => {
   const { clock, direct, relayed, connection, dial } = rig();
-  clock.advance(timings.connectTimeoutMs);
+  clock.advance(timings.relayAfterMs);
   connection.close('too slow');
   expect([direct[0]?.closedWith, relayed[0]?.closedWith]).toEqual(['too slow', 'too slow']);
   dial();

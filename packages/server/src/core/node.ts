@@ -224,8 +224,9 @@ export class Node {
     return this.#groups?.layout;
   }
 
-  /** Where the layout has a member. */
+  /** Where the layout has a member; undefined while the failure detector suspects it. @internal */
   addressOf(node: NodeId): Address | undefined {
+    if (this.#groups?.suspects(node) === true) return undefined;
     return this.#knownLayout?.nodes.find(({ id }) => id === node)?.address;
   }
 

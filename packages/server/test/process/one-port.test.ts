@@ -61,7 +61,7 @@ it('relays only to members of its own cluster, and says when one is down', async
     10_000,
     async () => (await cluster.server(1).status()).clients === 0,
   );
-  expect(await statusOf({ clusterId, node: 9 })).toBe(404);
+  expect(await statusOf({ clusterId, node: 9 })).toBe(502);
   expect(await statusOf({ clusterId: 'other', node: 2 })).toBe(404);
   await cluster.server(1).end('SIGKILL');
   expect(await statusOf({ clusterId, node: 2 })).toBe(502);

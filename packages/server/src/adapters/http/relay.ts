@@ -41,7 +41,7 @@ export function relay(request: IncomingMessage, client: Duplex, options: RelayOp
     else onUnreachable(`cannot relay to ${formatAddress(target)}: ${failure}`);
   });
   // A target that is paused never closes its half.
-  client.once('end', () => setTimeout(() => upstream.destroy(), timeoutMs).unref());
+  client.once('end', () => setTimeout(() => upstream.destroy(), hasAnswered ? timeoutMs : 0).unref());
   client.once('close', () => upstream.destroy());
 
   const headers = PASSED_ON.map((name) => `${name}: ${String(request.headers[name] ?? '')}`);

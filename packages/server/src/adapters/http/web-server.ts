@@ -33,7 +33,7 @@ export interface WebHandlers {
   readonly budget: SocketBudget;
   /** Undefined while the node is starting. */
   identity(): NodeIdentity | undefined;
-  /** Where the layout has a member. */
+  /** Where the layout has a member that is not suspected. */
   addressOf(node: NodeId): Address | undefined;
   /** A client connected. */
   /** `stream` is what the websocket runs on. */
@@ -150,7 +150,12 @@ function relayTargetOf(request: IncomingMessage, handlers: WebHandlers): Address
   const own = handlers.identity();
   if (wanted.clusterId !== own?.clusterId) return { status: 404, reason: 'this server is not a node of that cluster' };
   if (wanted.node === own.node) return undefined;
-  return handlers.addressOf(wanted.node) ?? { status: 404, reason: `the cluster has no node ${nodeName(wanted.node)}` };
+  return (
+    handlers.addressOf(wanted.node) ?? {
+      status: 502,
+      reason: `cannot relay to ${nodeName(wanted.node)}: it is down or not a member`,
+    }
+  );
 }
 
 function refusalOf(request: IncomingMessage, handlers: WebHandlers): Refusal | undefined {
