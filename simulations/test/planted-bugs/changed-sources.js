@@ -24,7 +24,7 @@ function changesOf({ name, edits }) {
   try {
     return edits.map((edit) => ({ ...locate(edit), replace: edit.replace, bug: name }));
   } catch (error) {
-    throw new Error(`planted bug ${name}: ${error.message}`, { cause: error });
+    throw new Error(`mutant ${name}: ${error.message}`, { cause: error });
   }
 }
 

@@ -50,7 +50,7 @@ function placeOf({ start, end, bug }, source) {
     if (ts.isPropertyDeclaration(node)) value = all(initializer, expression);
     if (ts.isPropertyAssignment(node)) value = all(node, property);
   }
-  if (value === undefined) throw new Error(`planted bug ${bug} changes what is read once, when the module is loaded`);
+  if (value === undefined) throw new Error(`mutant ${bug} changes what is read once, when the module is loaded`);
   return value;
 }
 

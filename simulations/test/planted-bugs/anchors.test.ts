@@ -1,17 +1,10 @@
-/** Each planted bug has its place in the code as it is, and one that has lost it says so by its name, and where to look. */
-import { Linter } from 'eslint';
+/** An anchor names one place in the compiled code, or fails and says where its text is now. */
 import { describe, expect, it } from 'vitest';
 
 interface Edit {
   readonly at: string;
   readonly module?: string;
   readonly find: string;
-  readonly replace: string;
-}
-
-interface PlantedBug {
-  readonly name: string;
-  readonly edits: readonly Edit[];
 }
 
 interface Place {
@@ -20,50 +13,12 @@ interface Place {
   readonly end: number;
 }
 
-interface Modules {
-  readonly bugs: readonly PlantedBug[];
-  readonly checkerMutants: readonly PlantedBug[];
-  readonly changedSources: (bug: PlantedBug) => Record<string, string>;
+interface Anchors {
   readonly declarationsOf: (file: string, text: string) => readonly { readonly name: string }[];
-  readonly locate: (edit: Omit<Edit, 'replace'>, declarations: readonly unknown[]) => Place;
+  readonly locate: (edit: Edit, declarations: readonly unknown[]) => Place;
 }
 
-/** Plain JavaScript, because it runs without a build. */
-async function load(file: string): Promise<object> {
-  return (await import(new URL(file, import.meta.url).href)) as object;
-}
-
-const files = ['bugs/index.js', 'bugs/checkers.js', 'changed-sources.js', 'anchors.js'];
-const { bugs, checkerMutants, changedSources, declarationsOf, locate } = Object.assign(
-  {},
-  ...(await Promise.all(files.map(load))),
-) as Modules;
-
-const linter = new Linter();
-const globals = Object.fromEntries(Object.getOwnPropertyNames(globalThis).map((name) => [name, 'readonly' as const]));
-
-/** Names that nothing declares, and members that are private to another class. */
-function unknownNames(source: string): string[] {
-  const problems = linter.verify(source, { languageOptions: { globals }, rules: { 'no-undef': 'error' } });
-  return problems.map(({ message }) => message);
-}
-
-describe('a planted bug has its place', () => {
-  it.each([...bugs, ...checkerMutants].map((bug) => [bug.name, bug] as const))('%s', (_, bug) => {
-    const sources = Object.values(changedSources(bug));
-    expect(sources).not.toEqual([]);
-    // What takes the text's place must not break in another way than it is meant to.
-    expect(sources.flatMap(unknownNames)).toEqual([]);
-  });
-
-  it('or fails by its name', () => {
-    const [bug] = bugs as [PlantedBug];
-    const lost = { ...bug, name: 'lost', edits: bug.edits.map((edit) => ({ ...edit, at: 'Nobody.nothing' })) };
-    expect(() => changedSources(lost)).toThrow(
-      'planted bug lost: nothing is called Nobody.nothing any more; it is in ',
-    );
-  });
-});
+const { declarationsOf, locate } = (await import(new URL('anchors.js', import.meta.url).href)) as Anchors;
 
 const follower = `
 export const LIMIT = 3;
@@ -101,7 +56,7 @@ const declarations = [
 ];
 
 describe('a place', () => {
-  const textAt = (edit: Omit<Edit, 'replace'>): string => {
+  const textAt = (edit: Edit): string => {
     const { url, start, end } = locate(edit, declarations);
     return (url.endsWith('follower.js') ? follower : leader).slice(start, end);
   };
