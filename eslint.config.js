@@ -12,9 +12,18 @@ const deterministic = [
 const forbidImports = (...group) => ({
   'no-restricted-imports': [
     'error',
-    { patterns: [{ group, message: 'See "Who may import whom" in docs/architecture.md.' }] },
+    { patterns: [{ group, message: 'See "Who may import whom" in CONTRIBUTING.md.' }] },
   ],
 });
+
+const outsideServerCore = [
+  'node:*',
+  '@kvorum/*',
+  '!@kvorum/common',
+  '!@kvorum/consensus',
+  '**/adapters/**',
+  '../server.ts',
+];
 
 const forbiddenGlobals = [
   'Date',
@@ -100,14 +109,13 @@ export default tseslint.config(
   },
   {
     files: ['packages/server/src/core/**/*.ts'],
-    rules: forbidImports(
-      'node:*',
-      '@kvorum/*',
-      '!@kvorum/common',
-      '!@kvorum/consensus',
-      '**/adapters/**',
-      '../server.ts',
-    ),
+    rules: forbidImports(...outsideServerCore),
+  },
+  {
+    // The lab's protocols are injected. Only the entry point and the exported Node, which defaults to them, may name them.
+    files: ['packages/server/src/core/**/*.ts'],
+    ignores: ['packages/server/src/core/lab/**', 'packages/server/src/core/{index,node}.ts'],
+    rules: forbidImports(...outsideServerCore, '**/lab/**'),
   },
   {
     files: ['packages/client/src/core/**/*.ts'],

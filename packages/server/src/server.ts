@@ -32,7 +32,7 @@ import { peerProtocolsAt, readPeerHeaders } from './adapters/websocket/peer-hand
 import { attachClient } from './adapters/websocket/ws-client-gateway.ts';
 import { wsDialer } from './adapters/websocket/ws-dialer.ts';
 import { WsPeerTransport } from './adapters/websocket/ws-peer-transport.ts';
-import { Node } from './core/index.ts';
+import { Node, protocols } from './core/index.ts';
 import type { ServerFlags } from './flags.ts';
 import { exposureWarning, packageVersion } from './flags.ts';
 import { flags } from './command-line.ts';
@@ -133,6 +133,7 @@ async function startServer(flags: ServerFlags, logger: ThrottledLogger): Promise
       clusterSize: flags.clusterSize,
       replication: flags.replication,
       partitions: flags.partitions,
+      protocols,
       ...(flags.protocol === undefined ? {} : { protocol: flags.protocol }),
       ...(flags.replace === undefined ? {} : { replaces: flags.replace }),
       settings,

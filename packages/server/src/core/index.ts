@@ -1,13 +1,13 @@
 export * from './deprecated.ts';
 export type { ClientLink } from './requests/gateway.ts';
 export { HostedGroups } from './hosted-groups.ts';
+export { protocols } from './lab/protocols.ts';
 export { readIdentity, readStoredLayout, recordsOfMember } from './membership/identity.ts';
 export { Irreparable, recordsToRepair } from './membership/lost-data.ts';
 export { reconcile } from './membership/reconcile.ts';
 export { type GroupView, Node, type NodeOptions, type NodePorts } from './node.ts';
 export * from './peer-protocol.ts';
 export { checkFits } from './replication/log-protocol.ts';
-export * from './replication/protocols.ts';
 export { OtherProtocol, UnknownProtocol } from './replication/replication-protocol.ts';
 export type * from './replication/replication-protocol.ts';
 export { refusal } from './replies.ts';

@@ -65,7 +65,7 @@ import { NodeLoop } from './node-loop.ts';
 import { NodeMeasures } from './node-measures.ts';
 import { refusal } from './replies.ts';
 import type { DeprecatedGroupView } from './replication/deprecated-group-view.ts';
-import { protocols as knownProtocols } from './replication/protocols.ts';
+import { protocols as knownProtocols } from './lab/protocols.ts';
 import type { LogView, OtherProtocol, ProtocolTable } from './replication/replication-protocol.ts';
 import { otherProtocol, protocolOf, unknownProtocol, UnknownProtocol } from './replication/replication-protocol.ts';
 import type { ClientLink, Responder } from './requests/gateway.ts';

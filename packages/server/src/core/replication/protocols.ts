@@ -1,145 +1,23 @@
 /**
- * The protocols that this program can run a group with. A further one is one more entry; see CONTRIBUTING.md.
+ * Sequence Paxos as a `ReplicationProtocol`: the production protocol. The alternatives are wired in lab/protocols.ts.
  */
-import type { OperationType, ProtocolName } from '@kvorum/common';
-import { METADATA_PROTOCOL, operationTypes, plainLevel } from '@kvorum/common';
-import type {
-  AbdTypes,
-  BroadcastTypes,
-  LastWriterWinsTypes,
-  LogTypes,
-  MultiPaxosTypes,
-  PaxosRegisterTypes,
-  RaftTypes,
-  Recovery,
-  RegisterTypes,
-  SequencePaxosTypes,
-  Successor,
-} from '@kvorum/consensus';
-import {
-  abdCodec,
-  AtomicRegisters,
-  broadcastCodec,
-  LastWriterWins,
-  lastWriterWinsCodec,
-  majorityOf,
-  MultiPaxos,
-  multiPaxosCodec,
-  paxosRegisterCodec,
-  PaxosRegisters,
-  Raft,
-  raftCodec,
-  SequencePaxos,
-  sequencePaxosCodec,
-  TotalOrderBroadcast,
-} from '@kvorum/consensus';
-import { encodeBatch } from '../state/batch.ts';
+import { METADATA_PROTOCOL } from '@kvorum/common';
+import type { LogTypes, SequencePaxosTypes } from '@kvorum/consensus';
+import { SequencePaxos, sequencePaxosCodec } from '@kvorum/consensus';
 import type { LogProtocol } from './log-protocol.ts';
 import { LogReplica, logTraits } from './log-replica.ts';
-import type { RegisterProtocol } from './register-replica.ts';
-import { RegisterReplica } from './register-replica.ts';
-import type { ProtocolTable, ReplicationProtocol } from './replication-protocol.ts';
+import type { ReplicationProtocol } from './replication-protocol.ts';
 
-/** A protocol of groups that puts the state machine and sessions on top of a replicated log. */
-function logProtocol<T extends LogTypes>(protocol: LogProtocol<T>): ReplicationProtocol {
+/** Adapts a replicated log by putting the state machine and sessions on top of it. */
+export function logProtocol<T extends LogTypes>(protocol: LogProtocol<T>): ReplicationProtocol {
   const { name, hasLearners = false } = protocol;
   return { name, hasLearners, traits: logTraits, open: (seat) => new LogReplica(protocol, seat) };
 }
 
-/** A protocol of groups that keeps each key by itself. */
-function registerProtocol<T extends RegisterTypes>(protocol: RegisterProtocol<T>): ReplicationProtocol {
-  const { name, traits } = protocol;
-  return { name, traits, open: (seat) => new RegisterReplica(protocol, seat) };
-}
-
-const sequencePaxos = logProtocol<SequencePaxosTypes>({
+export const sequencePaxos = logProtocol<SequencePaxosTypes>({
   name: METADATA_PROTOCOL,
   format: 1,
   codec: sequencePaxosCodec,
   hasLearners: true,
   create: (options) => new SequencePaxos(options),
 });
-
-const emptyPayload = encodeBatch({ elapsedMs: 0, outageMs: 0, commands: [] });
-
-const raft = logProtocol<RaftTypes>({
-  name: 'raft',
-  format: 1,
-  codec: raftCodec,
-  create: (options) => new Raft({ ...options, emptyPayload }),
-});
-
-const multiPaxos = logProtocol<MultiPaxosTypes>({
-  name: 'multi-paxos',
-  format: 1,
-  codec: multiPaxosCodec,
-  create: (options) => new MultiPaxos(options),
-});
-
-/** Keys are not in order there. */
-const ofOneKey: ReadonlySet<OperationType> = new Set([...operationTypes].filter((type) => type !== 'scan'));
-const readsAndWrites: ReadonlySet<OperationType> = new Set(['get', 'put']);
-const registerTraits = { order: 'register', leader: 'none', sessions: true, levels: ['linearizable'] } as const;
-
-/** Reads that end after one round trip, or always two. */
-function abd(name: string, fastReads: boolean): ReplicationProtocol {
-  return registerProtocol<AbdTypes>({
-    name,
-    format: 1,
-    codec: abdCodec,
-    traits: { ...registerTraits, operations: readsAndWrites },
-    needed: majorityOf,
-    create: (options) => new AtomicRegisters(options, { fastReads }),
-  });
-}
-
-/** `successor`: who may change a key again without a promise. `recovery`: what follows when several did. */
-function paxosRegister(name: string, successor: Successor, recovery?: Recovery): ReplicationProtocol {
-  return registerProtocol<PaxosRegisterTypes>({
-    name,
-    format: 1,
-    codec: paxosRegisterCodec,
-    traits: { ...registerTraits, operations: ofOneKey },
-    needed: majorityOf,
-    create: (options) => new PaxosRegisters(options, successor, recovery),
-  });
-}
-
-/** Writes need all members; reads as well, or none. */
-function broadcast(name: ProtocolName): ReplicationProtocol {
-  const level = plainLevel(name);
-  return registerProtocol<BroadcastTypes>({
-    name,
-    format: 1,
-    codec: broadcastCodec,
-    traits: { ...registerTraits, operations: readsAndWrites, levels: [level] },
-    needed: (members) => members,
-    create: (options) => new TotalOrderBroadcast(options, { asksForReads: level === 'linearizable' }),
-  });
-}
-
-const lastWriterWins = registerProtocol<LastWriterWinsTypes>({
-  name: 'last-writer-wins',
-  format: 1,
-  codec: lastWriterWinsCodec,
-  traits: { ...registerTraits, operations: readsAndWrites, levels: [plainLevel('last-writer-wins')] },
-  needed: () => 1,
-  create: (options) => new LastWriterWins(options),
-});
-
-const byName: Readonly<Record<ProtocolName, ReplicationProtocol>> = {
-  'sequence-paxos': sequencePaxos,
-  raft,
-  'multi-paxos': multiPaxos,
-  abd: abd('abd', true),
-  'abd-two-phase': abd('abd-two-phase', false),
-  'paxos-register': paxosRegister('paxos-register', 'coordinator'),
-  'paxos-register-two-phase': paxosRegister('paxos-register-two-phase', 'nobody'),
-  'fast-paxos': paxosRegister('fast-paxos', 'anyone'),
-  'fast-paxos-uncoordinated': paxosRegister('fast-paxos-uncoordinated', 'anyone', 'uncoordinated'),
-  broadcast: broadcast('broadcast'),
-  'broadcast-local-reads': broadcast('broadcast-local-reads'),
-  'last-writer-wins': lastWriterWins,
-};
-
-export const protocols: ProtocolTable = new Map(Object.entries(byName));

@@ -33,8 +33,8 @@ import { invariant } from '@kvorum/consensus';
 import { noAnswer, refusal } from '../replies.ts';
 import { notAdmitted, Sessions } from '../state/sessions.ts';
 import { CorruptRecord } from '../storage/storage-ports.ts';
-import type { HardStateFormat } from './log-protocol.ts';
-import { encodeOpaque, readHardState, writeHardState } from './log-protocol.ts';
+import type { HardStateFormat } from '../replication/log-protocol.ts';
+import { encodeOpaque, readHardState, writeHardState } from '../replication/log-protocol.ts';
 import type {
   Outcome,
   Replica,
@@ -43,7 +43,7 @@ import type {
   ReplicaInput,
   ReplicaSeat,
   Traits,
-} from './replication-protocol.ts';
+} from '../replication/replication-protocol.ts';
 
 export interface RegisterProtocol<T extends RegisterTypes> extends HardStateFormat<T['hardState']> {
   readonly codec: RegisterCodec<T>;
