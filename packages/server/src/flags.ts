@@ -94,7 +94,7 @@ export function parseFlags(argv: readonly string[]): ServerFlags {
   if (replication > raw.clusterSize) {
     command.error(
       `error: --replication ${replication} needs at least as many nodes, but --cluster-size is ${raw.clusterSize}; ` +
-        'raise the one or lower the other',
+        'raise --cluster-size or lower --replication',
     );
   }
   if (replication % 2 === 0) {
@@ -104,10 +104,10 @@ export function parseFlags(argv: readonly string[]): ServerFlags {
     );
   }
   if (raw.server !== undefined && raw.port !== 0 && raw.server.port === raw.port && raw.server.host === raw.host) {
-    command.error('error: -s names this very server; name another one, or leave -s out for the bootstrap server');
+    command.error('error: -s is the address of this server; name another node, or omit -s on the bootstrap node');
   }
   if (raw.replace !== undefined && raw.server === undefined && raw.seeds === undefined) {
-    command.error('error: --replace needs -s or --seeds: a node of the cluster whose lost node this one replaces');
+    command.error('error: --replace needs -s or --seeds to find the cluster of the lost node');
   }
   const {
     server: join,
@@ -119,8 +119,8 @@ export function parseFlags(argv: readonly string[]): ServerFlags {
   const { heartbeatRound: heartbeatRoundMs, electionTimeout: electionTimeoutMs = heartbeatRoundMs, ...rest } = others;
   if (electionTimeoutMs < heartbeatRoundMs) {
     command.error(
-      `error: --election-timeout ${electionTimeoutMs} is shorter than --heartbeat-round ${heartbeatRoundMs}: a leader would be given ` +
-        'up before it could be heard; raise the one or lower the other',
+      `error: --election-timeout ${electionTimeoutMs} is shorter than --heartbeat-round ${heartbeatRoundMs}: a leader would time out ` +
+        'between heartbeats; raise --election-timeout or lower --heartbeat-round',
     );
   }
   const formationGiven = ['clusterSize', 'replication', 'partitions'].some(
@@ -145,12 +145,14 @@ function withSizeOfSeeds(command: Command): RawFlags {
   const { seeds } = raw;
   if (seeds === undefined) return raw;
   if (raw.server !== undefined) {
-    command.error('error: --seeds and -s exclude each other: with --seeds every node is started alike; leave -s out');
+    command.error(
+      'error: --seeds and -s cannot be combined: with --seeds every node starts with the same flags; omit -s',
+    );
   }
   if (command.getOptionValueSource('clusterSize') === 'cli' && raw.clusterSize !== seeds.length) {
     command.error(
-      `error: --cluster-size is ${raw.clusterSize}, but --seeds names ${seeds.length}: it names all nodes that form the cluster, and ` +
-        'no others; leave --cluster-size out',
+      `error: --cluster-size is ${raw.clusterSize}, but --seeds names ${seeds.length}: --seeds must list exactly the initial nodes ` +
+        'of the cluster; omit --cluster-size',
     );
   }
   return { ...raw, clusterSize: seeds.length };
@@ -161,91 +163,101 @@ export function exposureWarning(host: string): string | undefined {
   const loopback = host === 'localhost' || host === '::1' || (isIPv4(host) && host.startsWith('127.'));
   return loopback
     ? undefined
-    : `listens on ${host} without authentication or encryption: whoever reaches the port can read and write everything; ` +
-        'let a firewall keep others out, or listen on 127.0.0.1';
+    : `listens on ${host} without authentication or encryption: anyone who can reach the port can read and write all data; ` +
+        'restrict access with a firewall, or listen on 127.0.0.1';
 }
 
 function createCommand(): Command {
   return new Command('kvorum server')
     .description(
-      'Runs a node of a Kvorum cluster. Without -s and --seeds it is the bootstrap node, where the others check in.',
+      'Runs a node of a Kvorum cluster. Without -s or --seeds it is the bootstrap node, which the other nodes join.',
     )
-    .option('-p, --port <port>', 'port for clients, other nodes and http; 0 lets the system choose', port, 45678)
-    .option('-s, --server <host:port>', 'a node of the cluster to join; after formation any of them will do', address)
+    .option('-p, --port <port>', 'port for clients, peers and HTTP; 0 picks a free port', port, 45678)
+    .option(
+      '-s, --server <host:port>',
+      'address of a node of the cluster to join; once the cluster is formed, any node will do',
+      address,
+    )
     .option(
       '--seeds <host:port,...>',
-      'in place of -s, and the same for every node: all nodes that form the cluster, each as the others reach it',
+      'addresses of all initial nodes, as their peers reach them; use the same list on every node, instead of -s',
       addresses,
     )
     .option(
       '--replace <node>',
-      'take the place of a node whose data are lost, such as n3, and get them from the others; once there are data it says nothing more',
+      'replace a node that lost its data, such as n3, and recover the data from its peers; ignored once this node has data',
       node,
     )
     .option(
       '--host <host>',
-      'address to listen on; whoever reaches it can read and write everything, there is no authentication',
+      'address to listen on; there is no authentication, so anyone who can reach it can read and write all data',
       notEmpty,
       '127.0.0.1',
     )
     .option(
       '--advertise <host[:port]>',
-      'where others reach this node, if not where it listens, for instance behind a port that a container maps',
+      'address at which clients and peers reach this node, if it differs from the listen address, as with a mapped container port',
       advertised,
     )
     .option(
       '--allowed-host <name>',
-      'another name by which requests may call this server, for instance that of a proxy; may be repeated (default: none)',
+      'additional host name to accept in requests, such as that of a proxy; may be repeated (default: none)',
       hostName,
     )
-    .option('--data-dir <dir>', 'where the data is kept (default: .kvorum/node-PORT)', notEmpty)
+    .option('--data-dir <dir>', 'data directory (default: .kvorum/node-PORT)', notEmpty)
     .option(
       '--cluster-size <n>',
-      'nodes that form the cluster, this one included (bootstrap node only)',
+      'number of initial nodes, including this one (bootstrap node only)',
       count(NODES_MAX),
       3,
     )
     .option(
       '--replication <n>',
-      'nodes that hold each key, odd (bootstrap node only; default: 3, or all if there are fewer)',
+      'number of replicas of each key, preferably odd (bootstrap node only; default: 3, or the cluster size if smaller)',
       count(NODES_MAX),
     )
-    .option('--partitions <n>', 'groups that the keys are spread over (bootstrap node only)', count(PARTITIONS_MAX), 12)
+    .option(
+      '--partitions <n>',
+      'number of groups that the keys are partitioned into (bootstrap node only)',
+      count(PARTITIONS_MAX),
+      12,
+    )
     .addOption(
       new Option(
         '--protocol <name>',
-        `what replicates the keys, for good, as the bootstrap node says (default: ${METADATA_PROTOCOL}); the others are for comparison. Other nodes run what their cluster runs, and stop if they are told another one`,
+        `replication protocol, set permanently by the bootstrap node (default: ${METADATA_PROTOCOL}); the others are for comparison. A joining node uses the protocol of its cluster, and exits if this flag names a different one`,
       ).choices(protocolNames),
     )
     .option(
       '--heartbeat-round <ms>',
-      'how often nodes ask each other whether they are there; less often where answers take longer',
+      'interval between heartbeats; grows automatically when peers respond slowly',
       milliseconds(HEARTBEAT_ROUND_MS_MAX),
       defaultTimings.heartbeatRoundMs,
     )
     .option(
       '--election-timeout <ms>',
-      'how long a leader may be silent before another is elected (default: a heartbeat round)',
+      'how long a leader may be unresponsive before an election starts (default: one heartbeat round)',
       milliseconds(ELECTION_TIMEOUT_MS_MAX),
     )
     .option(
       '--peer-delay <host:port=ms>',
-      'for experiments: what is sent to that node waits so long; may be repeated (default: none)',
+      'for experiments: delay messages to the given node; may be repeated (default: none)',
       peerDelay,
     )
     .option(
       '--connections-max <n>',
-      'clients that may be connected at a time; lowered if "ulimit -n" leaves too few open files for storage and peers',
+      'maximum number of client connections; lowered if "ulimit -n" leaves too few file descriptors for storage and peers',
       count(1_000_000),
       defaultLimits.clientConnectionsMax,
     )
-    .option('--metrics-debug', 'for those who develop Kvorum: /metrics counts rare branches of its code, too')
-    .addOption(new Option('--log-level <level>', 'how much is logged, on stderr').choices(logLevels).default('info'))
+    .option('--metrics-debug', 'for Kvorum developers: also count rare code branches in /metrics')
     .addOption(
-      new Option(
-        '--log-format <format>',
-        'lines for people or for programs; auto is text on a terminal, json otherwise',
-      )
+      new Option('--log-level <level>', 'minimum level of the messages logged to stderr')
+        .choices(logLevels)
+        .default('info'),
+    )
+    .addOption(
+      new Option('--log-format <format>', 'log format; auto is text on a terminal and json otherwise')
         .choices(['auto', ...logFormats])
         .default('auto'),
     )
@@ -257,21 +269,21 @@ function createCommand(): Command {
 }
 
 const examples = `
-A cluster of three on this machine, each in a terminal of its own:
+A three-node cluster on this machine, one terminal per node:
   kvorum server -p 45678
   kvorum server -p 45679 -s 127.0.0.1:45678
   kvorum server -p 45680 -s 127.0.0.1:45678
 
-The same with one command for all, where each is the node of its port:
+The same cluster with --seeds, run once for each port:
   kvorum server -p PORT --seeds 127.0.0.1:45678,127.0.0.1:45679,127.0.0.1:45680
 
 Six nodes, five replicas of each key:
   kvorum server -p 45678 --cluster-size 6 --replication 5
 
-A node that was stopped is started again with the same command; it finds its data in --data-dir.
-kvorum server inspect DIR says what a data directory has, and whether it is whole.
-kvorum server repair DIR has a node with damaged data get them from the others.
-http://HOST:PORT/livez, /readyz, /healthz and /status tell how it is, /metrics counts.
+Restart a stopped node with the same command; it finds its data in --data-dir.
+kvorum server inspect DIR summarizes a data directory and checks it for corruption.
+kvorum server repair DIR makes a node with corrupt data recover from its peers.
+http://HOST:PORT/livez, /readyz, /healthz and /status report health; /metrics serves Prometheus metrics.
 `;
 
 function port(text: string): number {
@@ -282,7 +294,7 @@ function port(text: string): number {
 
 function node(text: string): NodeId {
   const [, digits = ''] = /^n?([1-9]\d{0,8})$/.exec(text) ?? [];
-  if (digits === '') throw new InvalidArgumentError('It must be a node as the others name it, for example n3.');
+  if (digits === '') throw new InvalidArgumentError('It must be a node ID, for example n3.');
   return Number(digits);
 }
 
@@ -297,7 +309,7 @@ function advertised(text: string): Advertised {
   const parsed = parseAddress(text) ?? (isHostAlone ? { host: text } : undefined);
   if (parsed === undefined)
     throw new InvalidArgumentError('It must be HOST or HOST:PORT, for example db-1 or db-1.example:7000.');
-  if (isWildcard(parsed.host)) throw new InvalidArgumentError('Nobody reaches a node there.');
+  if (isWildcard(parsed.host)) throw new InvalidArgumentError('A wildcard address cannot be advertised.');
   return parsed;
 }
 
@@ -306,11 +318,11 @@ function addresses(text: string): readonly Address[] {
   const names = text.split(',');
   if (names.length > NODES_MAX) throw new InvalidArgumentError(`No more than ${NODES_MAX} nodes.`);
   const twice = names.find((name, place) => names.indexOf(name) !== place);
-  if (twice !== undefined) throw new InvalidArgumentError(`${twice} is there twice.`);
+  if (twice !== undefined) throw new InvalidArgumentError(`${twice} is listed twice.`);
   return names.map((name) => {
     const parsed = parseAddress(name);
     if (parsed !== undefined) return parsed;
-    throw new InvalidArgumentError(`'${name}' in it must be HOST:PORT, for example db-1:45678,db-2:45678,db-3:45678.`);
+    throw new InvalidArgumentError(`'${name}' must be HOST:PORT, for example db-1:45678,db-2:45678,db-3:45678.`);
   });
 }
 

@@ -80,8 +80,8 @@ describe('listening beyond loopback', () => {
     const { level, message } = await server.logged(/without authentication or encryption/);
     expect([level, message]).toEqual([
       'warn',
-      `listens on ${host} without authentication or encryption: whoever reaches the port can read and write everything; ` +
-        'let a firewall keep others out, or listen on 127.0.0.1',
+      `listens on ${host} without authentication or encryption: anyone who can reach the port can read and write all data; ` +
+        'restrict access with a firewall, or listen on 127.0.0.1',
     ]);
     const { port } = await server.address();
     expect(
