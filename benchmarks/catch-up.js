@@ -1,5 +1,5 @@
 /**
- * What the return of a server that missed much costs the others: `npm run bench:catch-up`. Three servers on this machine are written to
+ * What the return of a server that missed much costs the others: `npm run bench -- catch-up`. Three servers on this machine are written to
  * at a steady rate; one is killed, misses `--missed-mib` of values, and is started again.
  *
  * Prints the latencies of puts before the kill, while the server is away, and while it catches up; how long that took, how many

@@ -1,4 +1,4 @@
-/** How long the client's program takes as a whole process, against three servers on this machine: `npm run bench:cli`. */
+/** How long the client's program takes as a whole process, against three servers on this machine: `npm run bench -- cli`. */
 import { execFileSync } from 'node:child_process';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';

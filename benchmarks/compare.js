@@ -1,5 +1,5 @@
 /**
- * This checkout against another one that was built: `npm run bench:compare -- OTHER_CHECKOUT`. Both clusters stand, and work in
+ * This checkout against another one that was built: `npm run bench -- compare OTHER_CHECKOUT`. Both clusters stand, and work in
  * turns of a fraction of a second, so that a machine whose speed drifts is as fast for one as for the other. Prints for each
  * load the medians of the turns, and the ratio of each pair of turns.
  */
@@ -26,7 +26,7 @@ async function compare() {
     },
   });
   const [other] = positionals;
-  if (other === undefined) throw new Error('usage: npm run bench:compare -- OTHER_CHECKOUT');
+  if (other === undefined) throw new Error('usage: npm run bench -- compare OTHER_CHECKOUT');
   const ms = Number(flags['turn-ms']);
   const sides = [];
   for (const checkout of [other, '.']) {

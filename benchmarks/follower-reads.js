@@ -1,5 +1,5 @@
 /**
- * What three servers could answer if each had a machine of its own: `npm run bench:follower-reads`. Clients read the keys of one partition, at
+ * What three servers could answer if each had a machine of its own: `npm run bench -- follower-reads`. Clients read the keys of one partition, at
  * a level that its leader answers and at one that any member does. What limits them is the server that has most to do; so the processor
  * time that each took for a read says how many reads a second all could answer, also where all share one machine.
  */

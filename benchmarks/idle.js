@@ -1,4 +1,4 @@
-/** What an idle node sends in a simulated cluster of 3 to 100, with a partition for each node: `npm run bench:idle [-- --chart FILE.svg]`. */
+/** What an idle node sends in a simulated cluster of 3 to 100, with a partition for each node: `npm run bench -- idle [-- --chart FILE.svg]`. */
 import { writeFile } from 'node:fs/promises';
 import { Command } from 'commander';
 import { defaultTimings } from '@kvorum/common';
@@ -9,7 +9,7 @@ import { lineChart } from './line-chart.js';
 const ROUNDS = 30;
 const FORMED_MS = 3000;
 
-const { chart } = new Command('npm run bench:idle --')
+const { chart } = new Command('npm run bench -- idle --')
   .description('Counts the frames of an idle node in simulated clusters of 3 to 100.')
   .option('--chart <file>', 'write a picture, as SVG', outputFile)
   .parse()

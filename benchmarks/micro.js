@@ -1,5 +1,5 @@
 /**
- * What the parts cost by themselves: `npm run bench:micro`. Prints for a put of 100 bytes, of which 100 travel together, how many of them each part
+ * What the parts cost by themselves: `npm run bench -- micro`. Prints for a put of 100 bytes, of which 100 travel together, how many of them each part
  * does in a second, and the bytes that one leaves for the garbage collector. Times differ from machine to machine; bytes hardly do, and with `--check`
  * more of them than the figures below is an error.
  *

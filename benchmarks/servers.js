@@ -1,5 +1,5 @@
 /**
- * Latency of writes against the number of servers: `npm run bench:servers`. Clients write one value after the other, each to keys
+ * Latency of writes against the number of servers: `npm run bench -- servers`. Clients write one value after the other, each to keys
  * of its own; each repetition is a row with its own numbers. Real servers are processes on this machine with their own disks'
  * syncs; `--simulated` has the same load on simulated time, where processors cost nothing: what is left is the protocol.
  *

@@ -1,6 +1,6 @@
 /**
- * How soon servers with much data serve again after SIGKILL: `npm run bench:start`. Fills a cluster on this machine, then kills and
- * starts its servers again and again: one alone, and all at once. `npm run bench:start -- OTHER_CHECKOUT` has the servers of
+ * How soon servers with much data serve again after SIGKILL: `npm run bench -- start`. Fills a cluster on this machine, then kills and
+ * starts its servers again and again: one alone, and all at once. `npm run bench -- start OTHER_CHECKOUT` has the servers of
  * another checkout, which was built, start on the same data in turn.
  *
  * Figures are the median and the worst, counted from the start of the processes: when the last of them was ready, when the last

@@ -1,5 +1,5 @@
 /**
- * Whether three servers stay as they are at full speed: `npm run bench:steady`. A row for each minute of puts to random keys: how many, how long
+ * Whether three servers stay as they are at full speed: `npm run bench -- steady`. A row for each minute of puts to random keys: how many, how long
  * they took, what a server wrote and what processor time it used for one, in its main thread and in all others, and what memory and disk it takes.
  */
 import { mkdtemp, rm } from 'node:fs/promises';

@@ -12,7 +12,7 @@ import { labWorld } from './lab-world.ts';
 
 /**
  * Processor time of real servers: 57 µs for a read that comes alone, 12.8 µs for each of a hundred that come together, with an answer of
- * a hundred bytes (`npm run bench:follower-reads`, also with `-- --outstanding 12`; 2026-12-23).
+ * a hundred bytes (`npm run bench -- follower-reads`, also with `--outstanding 12`).
  */
 const FRAME_US = 22;
 const BYTE_US = 0.07;

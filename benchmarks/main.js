@@ -1,0 +1,46 @@
+/**
+ * The entry point of all benchmarks: `npm run bench -- [SUBCOMMAND] [FLAGS]`. Each runs in a process of its own.
+ */
+import { spawnSync } from 'node:child_process';
+import { fileURLToPath } from 'node:url';
+
+/** A young generation so large that nothing is collected while allocations are counted. */
+const COUNT_ALLOCATIONS = ['--expose-gc', '--min-semi-space-size=256', '--max-semi-space-size=256'];
+
+const benchmarks = new Map([
+  ['throughput', { file: 'bench.js', summary: 'rate, latency and CPU time of a cluster, also beside etcd (default)' }],
+  ['compare', { file: 'compare.js', summary: 'this checkout against another built one, in alternating turns' }],
+  ['micro', { file: 'micro.js', summary: 'time and allocations of each stage of a put', node: COUNT_ALLOCATIONS }],
+  ['steady', { file: 'steady.js', summary: 'memory, disk and write amplification under sustained load' }],
+  ['start', { file: 'start.js', summary: 'restart time with much data' }],
+  ['catch-up', { file: 'catch-up.js', summary: 'latency while a server receives snapshots' }],
+  ['cli', { file: 'command-line.js', summary: 'run time of the command line' }],
+  ['follower-reads', { file: 'follower-reads.js', summary: 'CPU time of reads at the leader and at followers' }],
+  ['idle', { file: 'idle.js', summary: 'frames of an idle node by cluster size, simulated' }],
+  ['servers', { file: 'servers.js', summary: 'write latency by number of servers and protocol' }],
+]);
+
+const usage = `Usage: npm run bench -- [SUBCOMMAND] [FLAGS]
+
+${[...benchmarks].map(([name, { summary }]) => `  ${name.padEnd(16)}${summary}`).join('\n')}
+
+"npm run bench -- throughput --help" lists the flags of the default. docs/benchmarks.md has the results and their commands.
+`;
+
+function main(args) {
+  const [first = '-'] = args;
+  if (first === '--help' || first === '-h') {
+    process.stdout.write(usage);
+    return 0;
+  }
+  const [name, ...flags] = first.startsWith('-') ? ['throughput', ...args] : args;
+  const benchmark = benchmarks.get(name);
+  if (benchmark === undefined) {
+    process.stderr.write(`there is no benchmark "${name}"\n\n${usage}`);
+    return 1;
+  }
+  const file = fileURLToPath(new URL(benchmark.file, import.meta.url));
+  return spawnSync(process.execPath, [...(benchmark.node ?? []), file, ...flags], { stdio: 'inherit' }).status ?? 1;
+}
+
+process.exitCode = main(process.argv.slice(2));
