@@ -5,38 +5,41 @@
 /** Whether an operation that failed may have taken effect. */
 export type Outcome = 'not-applied' | 'unknown';
 
-/** What the codes mean; `docs/protocol.md` lists who answers each. */
+/** docs/reference/errors.md is generated from these comments. */
 export type ErrorCode =
-  /** This node does not lead the group; the details may name who does. */
+  /** This node does not lead the group. The client follows the hint to the leader. */
   | 'not-leader'
-  /** The key is not of this group in the node's layout. */
+  /** The key belongs to another group in this node's layout. The client refreshes its layout. */
   | 'wrong-group'
-  /** A queue is at its limit; definite, try again later. */
+  /** A queue is full. Reduce concurrency or retry later. */
   | 'busy'
-  /** A key, value or frame over its limit. */
+  /** A key, value or frame exceeds the limit that the message names. */
   | 'too-large'
+  /** The request is invalid, such as one with an empty key. */
   | 'bad-request'
-  /** The session is unknown or expired; the command was not executed again. */
+  /** The session is unknown or has expired, so this attempt was not executed. The client opens a new session. */
   | 'session-expired'
-  /** No quorum could be reached; the operation was never proposed. */
+  /** No server or no quorum could be reached. */
   | 'unavailable'
-  /** The operation was proposed, and what became of it is not known. With a session a retry is safe. */
+  /** The write was proposed, and may or may not have been applied. Read the key before repeating it. */
   | 'outcome-unknown'
-  /** The deadline passed with the operation under way. */
+  /** The deadline passed while the operation was in flight. */
   | 'timeout'
+  /** The abort signal fired. The outcome is unknown if the write had been sent. */
   | 'cancelled'
+  /** The client was closed. The outcome is unknown if the write had been sent. */
   | 'closed'
-  /** The protocol of the key's group has no such operation. */
+  /** The protocol of the key's group does not offer this operation or read level. */
   | 'unsupported'
-  /** The value that a command calculates with is no number; nothing was changed. */
+  /** `add` found a value that is not a 64-bit decimal integer. */
   | 'not-a-number'
-  /** The result would not be a number that can be stored; nothing was changed. */
+  /** The result of `add` would not fit into 64 bits. */
   | 'out-of-range'
-  /** A client, a server or the cluster version is too old for the request or the data. The message names what to upgrade. */
+  /** A client, a server or the cluster version is too old. The message names what to upgrade. */
   | 'unsupported-version'
-  /** The member that was asked has not applied in time what the read must see. */
+  /** The replica did not catch up in time with what the read must see. */
   | 'behind'
-  /** What the client has seen, or its session token, is of another cluster, or of a state that this one never had. */
+  /** The client or its session token belongs to another cluster, or to a state that this cluster never had. */
   | 'foreign-session';
 
 interface CodeFacts {

@@ -10,6 +10,7 @@ import type { ClientCommands } from './flags.ts';
 import { listClientFlags, listFlags } from './flags.ts';
 import { checkList } from './list.ts';
 import { listOutputs } from './outputs.ts';
+import { staleReferencePages } from './reference/pages.ts';
 import { checkReports } from './reports.ts';
 import { readWorkspace } from './workspace.ts';
 
@@ -34,6 +35,7 @@ async function check(scratch: string, update: boolean): Promise<string[]> {
     ...checkList(api('flags.txt'), [...flags, ...listClientFlags(commands)], update),
     ...checkList(api('outputs.txt'), await listOutputs({ script: kvorum, cwd: scratch }, commands), update),
     ...checkList(api('exports.txt'), listExports(entryPoints), update),
+    ...staleReferencePages(root).map(({ file }) => `out of date: ${file}; run "npm run docs"`),
   ];
   const stale = checkReports(entryPoints, { directory: api('reports'), scratch, update });
   return update ? problems : [...problems, ...stale.map((name) => `out of date: api/reports/${name}`)];
