@@ -30,7 +30,7 @@ it.each<[string, string, ErrorCode?]>([
     '421 Misdirected Request',
     'this server does not go by the name db; if it should, start it with --allowed-host db\n',
   ],
-  ['503 Service Unavailable', 'this server has its limit of 4096 connections\n'],
+  ['503 Service Unavailable', 'this server has its limit of 4096 connections\n', 'busy'],
 ])('a refusal with %s is told as it is', async (status, body, code) => {
   expect(await refusalBy(status, body)).toEqual([body.trim(), code]);
 });
