@@ -1,5 +1,5 @@
 /**
- * The section about a long run in docs/evidence.md: what ran and what came of it, nothing else.
+ * Formats the command and the results of a long run as a section of its Markdown report.
  */
 import { count, duration, several, speed } from './figures.ts';
 import { formatRanges } from './number-ranges.ts';

@@ -1,10 +1,10 @@
 /**
- * `npm run simulate:long`: very many seeds, with the figures kept in docs/evidence.md.
+ * `npm run simulate:long`: runs many seeds and appends the figures to an uncommitted report.
  */
 import { scenarios } from '../scenarios/index.ts';
 import { interruption, terminalOutput, warnOfJobs } from './console.ts';
 import { longRun } from './long-run.ts';
-import { longRunCommand, readLongRunFlags } from './long-run-flags.ts';
+import { LONG_RUN_REPORT, longRunCommand, readLongRunFlags } from './long-run-flags.ts';
 import { ROOT, sourceNow } from './source.ts';
 import { withWorkers } from './worker-process.ts';
 
@@ -20,6 +20,6 @@ process.exitCode = await withWorkers(flags.jobs, interrupted, (lanes) =>
     output,
     source: sourceNow(),
     stateFile: new URL('.simulate-long.json', ROOT),
-    evidenceFile: new URL('docs/evidence.md', ROOT),
+    evidenceFile: new URL(LONG_RUN_REPORT, ROOT),
   }),
 );

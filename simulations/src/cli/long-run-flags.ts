@@ -31,33 +31,36 @@ interface Parsed {
   readonly appendNow?: true;
 }
 
+/** Relative to the repository's root; ignored by git. */
+export const LONG_RUN_REPORT = 'reports/simulate-long.md';
+
 const NOTES = `
-What it did is saved every few seconds: the same command goes on where it was stopped, by Ctrl-C for example. When it is
-complete, it adds a section to docs/evidence.md. One run in twenty is made twice, and its trace hashes compared.
+Progress is saved every few seconds, so the same command resumes an interrupted run. A complete run appends a section to
+${LONG_RUN_REPORT}. One seed in twenty is run twice to compare the trace hashes.
 
 Examples:
-  npm run simulate:long -- --jobs 2                          100,000 seeds, nearly a quarter of them of each chaos scenario
+  npm run simulate:long -- --jobs 2                          100,000 seeds, mostly of the chaos scenarios
   npm run simulate:long -- --seeds 2000 --scenarios chaos-5
-  npm run simulate:long -- --first-seed 100001 --steer       other seeds, and from what they reach on others near them
-  npm run simulate:long -- --append-now                      write down what it did so far
+  npm run simulate:long -- --first-seed 100001 --steer       new seeds, guided by coverage
+  npm run simulate:long -- --append-now                      report the results so far
 `;
 
 export function longRunCommand(scenarios: readonly Scenario[]): Command {
   const usual = scenarios.filter(({ name }) => isChaos(name) || name.startsWith('aimed-'));
   return new Command('simulate:long')
-    .description('Runs very many seeds, resumably, and adds the figures to docs/evidence.md.')
-    .option('--seeds <n>', 'how many, spread over the scenarios', positiveInteger, 100_000)
-    .option('--first-seed <n>', 'the first one of each scenario', positiveInteger, 1)
-    .option('--steer', 'keep the runs that reach what few do, and go on from there')
+    .description(`Runs many seeds, resumably, and appends the figures to ${LONG_RUN_REPORT}.`)
+    .option('--seeds <n>', 'number of seeds, spread over the scenarios', positiveInteger, 100_000)
+    .option('--first-seed <n>', 'first seed of each scenario', positiveInteger, 1)
+    .option('--steer', 'branch from runs that reach rare states')
     .addOption(
-      new Option('--scenarios <names>', 'with commas between them')
+      new Option('--scenarios <names>', 'comma-separated scenario names')
         .argParser(scenariosOf(scenarios))
         .default(usual, usual.map(({ name }) => name).join(',')),
     )
     .option('--seconds <n>', 'simulated seconds of load and faults (default: what the scenario says)', positiveInteger)
     .option('--jobs <n>', 'processes that run seeds at the same time', positiveInteger, 2)
-    .option('--restart', 'forget what was done so far')
-    .option('--append-now', 'add what was done so far to docs/evidence.md, and run nothing')
+    .option('--restart', 'discard the saved progress')
+    .option('--append-now', 'append the results so far to the report, and run nothing')
     .allowExcessArguments()
     .addHelpText('after', NOTES);
 }

@@ -1,7 +1,7 @@
 /**
  * What `npm run simulate:long` does; returns the exit status.
  */
-import { appendFileSync } from 'node:fs';
+import { appendFileSync, existsSync, mkdirSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { isDeepStrictEqual } from 'node:util';
 import type { Scenario } from '../run/run.ts';
@@ -149,6 +149,8 @@ function append(state: LongRunState, { scenarios, evidenceFile, output }: LongRu
     seeds: Object.fromEntries(seeds) as Record<string, readonly [number, number]>,
     tally: state.tally,
   });
-  appendFileSync(evidenceFile, `\n${section}`);
+  mkdirSync(new URL('.', evidenceFile), { recursive: true });
+  const title = existsSync(evidenceFile) ? '' : '# Long simulation runs\n';
+  appendFileSync(evidenceFile, `${title}\n${section}`);
   output.print([`added to ${fileURLToPath(evidenceFile)}`]);
 }

@@ -1,5 +1,5 @@
 /** A long run can be stopped anywhere, and adds up to the same; what it writes down is what ran. */
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
@@ -26,12 +26,13 @@ const clean: Source = { commit: 'abc1234', changes: '' };
 let folder = '';
 beforeEach(() => {
   folder = mkdtempSync(join(tmpdir(), 'long-run-'));
-  writeFileSync(join(folder, 'evidence.md'), '# Evidence\n');
 });
 afterEach(() => rmSync(folder, { recursive: true }));
 
 const stateFile = (): URL => pathToFileURL(join(folder, 'state.json'));
-const evidence = (): string => readFileSync(join(folder, 'evidence.md'), 'utf8');
+/** In a directory that does not exist yet, as in a fresh clone. */
+const reportFile = (): URL => pathToFileURL(join(folder, 'reports', 'long.md'));
+const evidence = (): string => readFileSync(reportFile(), 'utf8');
 
 /** Every run differs by its seed. */
 function outcomeOfSeed({ options, repeat }: Task): Outcome {
@@ -70,7 +71,7 @@ async function ran(stopAfter: number, changes: Partial<LongRunFlags> = {}, sourc
       output,
       source,
       stateFile: stateFile(),
-      evidenceFile: pathToFileURL(join(folder, 'evidence.md')),
+      evidenceFile: reportFile(),
     },
   );
   return { status, output, tasks, made: tasks.length };
@@ -93,12 +94,12 @@ describe('a long run', () => {
   it('that is stopped and goes on adds up to the same as in one go', async () => {
     expect((await ran(Infinity)).made).toBe(80);
     const inOneGo = evidence();
-    writeFileSync(join(folder, 'evidence.md'), '# Evidence\n');
+    rmSync(reportFile());
 
     const parts = [await ran(13), await ran(30)];
     expect(parts.map(({ status }) => status)).toEqual([INTERRUPTED, INTERRUPTED]);
     expect(parts[0]?.output.text).toContain('saved; to go on: npm run simulate:long -- --seeds 80');
-    expect(evidence()).toBe('# Evidence\n');
+    expect(existsSync(reportFile())).toBe(false);
     const last = await ran(Infinity);
     expect(last.output.text).toContain('goes on after 43 of 80 seeds');
     expect(last.made).toBe(80 - 43);
@@ -161,7 +162,7 @@ describe('what is written down', () => {
   it('says what ran', async () => {
     await ran(Infinity);
     const text = evidence();
-    expect(text).toMatch(/^# Evidence\n\n## \d{4}-\d\d-\d\d: 80 seeds at abc1234\n/);
+    expect(text).toMatch(/^# Long simulation runs\n\n## \d{4}-\d\d-\d\d: 80 seeds at abc1234\n/);
     expect(text).toContain(
       `\`npm run simulate:long -- --seeds 80 --scenarios chaos-3,chaos-5\`, Node.js ${process.version}, 2 processes, `,
     );
