@@ -1,4 +1,4 @@
-/** The documentation is true where that can be seen: links lead somewhere, files that are named exist, rules that tests cite do. */
+/** Checks the documentation against the repository: links, named files and scripts, and the protocol rules that tests cite. */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -7,18 +7,25 @@ import { describe, expect, it } from 'vitest';
 const root = fileURLToPath(new URL('../..', import.meta.url));
 const SKIPPED = new Set(['node_modules', 'dist', '.git', '.kvorum']);
 
+/** Paths are relative to the repository's root, with forward slashes. */
 function files(directory: string, ending: string): string[] {
-  return readdirSync(directory, { withFileTypes: true }).flatMap((entry) => {
-    if (SKIPPED.has(entry.name)) return [];
-    const full = path.join(directory, entry.name);
-    if (entry.isDirectory()) return files(full, ending);
-    return entry.name.endsWith(ending) ? [full] : [];
+  return readdirSync(path.join(root, directory), { withFileTypes: true }).flatMap((entry) => {
+    const file = path.posix.join(directory, entry.name);
+    if (SKIPPED.has(entry.name) || file === 'reports') return [];
+    if (entry.isDirectory()) return files(file, ending);
+    return file.endsWith(ending) ? [file] : [];
   });
 }
 
-const pages = files(root, '.md');
+const exists = (file: string): boolean => existsSync(path.join(root, file));
+const read = (file: string): string => readFileSync(path.join(root, file), 'utf8');
 
-/** A heading as a link names it. */
+/** The first group of every match in the file. */
+function captures(file: string, pattern: RegExp): string[] {
+  return [...read(file).matchAll(pattern)].map(([, text = '']) => text);
+}
+
+/** The anchor that GitHub generates for a heading. */
 function anchorOf(heading: string): string {
   return heading
     .toLowerCase()
@@ -26,36 +33,47 @@ function anchorOf(heading: string): string {
     .replaceAll(' ', '-');
 }
 
-describe('links', () => {
-  it.each(pages.map((page) => path.relative(root, page)))('of %s lead somewhere', (page) => {
-    const text = readFileSync(path.join(root, page), 'utf8');
-    const links = [...text.matchAll(/\]\(([^)\s]+)\)/g)].map(([, link = '']) => link);
-    const broken = links.filter((link) => {
-      if (/^[a-z]+:/.test(link)) return false;
-      const [file = '', anchor] = link.split('#');
-      const target = file === '' ? path.join(root, page) : path.resolve(path.dirname(path.join(root, page)), file);
-      if (!existsSync(target)) return true;
-      if (anchor === undefined || !target.endsWith('.md')) return false;
-      const headings = [...readFileSync(target, 'utf8').matchAll(/^#+ (.*)$/gm)].map(([, heading = '']) => heading);
-      return !headings.map(anchorOf).includes(anchor);
-    });
-    expect(broken).toEqual([]);
-  });
+function resolves(page: string, link: string): boolean {
+  if (/^[a-z]+:/.test(link)) return true;
+  const [file = '', anchor] = link.split('#');
+  const target = file === '' ? page : path.join(path.dirname(page), file);
+  if (!exists(target)) return false;
+  if (anchor === undefined || !target.endsWith('.md')) return true;
+  return captures(target, /^#+ (.*)$/gm).some((heading) => anchorOf(heading) === anchor);
+}
 
-  it.each(['CONTRIBUTING.md', 'docs/protocol.md', 'docs/simulation.md'])('%s names files that exist', (page) => {
-    const text = readFileSync(path.join(root, page), 'utf8');
-    const named = [...text.matchAll(/\b((?:packages|simulations|scripts|benchmarks)\/[\w./-]+\.(?:ts|js))\b/g)];
-    expect(named.map(([, file = '']) => file).filter((file) => !existsSync(path.join(root, file)))).toEqual([]);
+describe('links', () => {
+  it.each(files('.', '.md'))('of %s resolve', (page) => {
+    expect(captures(page, /\]\(([^)\s]+)\)/g).filter((link) => !resolves(page, link))).toEqual([]);
   });
 });
 
-describe('rules', () => {
-  it('of docs/protocol.md are those that tests cite, all of them', () => {
-    const text = readFileSync(path.join(root, 'docs/protocol.md'), 'utf8');
-    const stated = new Set([...text.matchAll(/^(\d+)\. /gm)].map(([, number]) => Number(number)));
-    const cited = files(path.join(root, 'packages/consensus/test'), '.ts').flatMap((file) =>
-      [...readFileSync(file, 'utf8').matchAll(/\brule (\d+)\b/g)].map(([, number]) => Number(number)),
-    );
-    expect([...new Set(cited)].sort((a, b) => a - b)).toEqual([...stated]);
+describe.each(['README.md', 'CONTRIBUTING.md', ...files('docs', '.md')])('%s', (page) => {
+  it('names files that exist', () => {
+    const named = captures(page, /\b((?:packages|simulations|scripts|benchmarks)\/[\w./-]+\.(?:ts|js))\b/g);
+    const sources = named.filter((file) => !/\/(?:dist|bundle)\//.test(file));
+    expect(sources.filter((file) => !exists(file))).toEqual([]);
+  });
+
+  it('names npm scripts that exist', () => {
+    const { scripts } = JSON.parse(read('package.json')) as { scripts: Record<string, string> };
+    expect(captures(page, /\bnpm run (\w+(?:[:-]\w+)*)/g).filter((name) => !(name in scripts))).toEqual([]);
+  });
+});
+
+describe('protocol rules', () => {
+  const cited = (pattern: RegExp): Set<string> =>
+    new Set(files('packages/consensus/test', '.ts').flatMap((file) => captures(file, pattern)));
+
+  it('of Sequence Paxos are exactly those that tests cite', () => {
+    const stated = captures('docs/internals/sequence-paxos.md', /^(\d+)\. /gm);
+    expect([...cited(/\brule (\d+)\b/g)].sort((a, b) => Number(a) - Number(b))).toEqual(stated);
+  });
+
+  it('of Raft and Multi-Paxos include those that tests cite', () => {
+    const stated = captures('docs/lab/protocol-rules.md', /^- ([RM]\d+)\. /gm);
+    const ids = [...cited(/\brules? ([RM]\d+)\b/g)];
+    expect(ids).not.toEqual([]);
+    expect(ids.filter((id) => !stated.includes(id))).toEqual([]);
   });
 });
