@@ -1,16 +1,18 @@
-import { readdirSync } from 'node:fs';
-import path from 'node:path';
 import { defineConfig } from 'vitest/config';
 import SampleReporter from './simulations/test/sample-reporter.ts';
-import { sampleName, sampleOf } from './simulations/test/sample.ts';
+import { sampleSize } from './simulations/test/sample.ts';
 
 // Workspace packages are tested from source, found by an export condition of their own.
 const conditions = ['kvorum-source'];
 
+const onServers = (names: readonly string[]): string[] =>
+  names.map((name) => `packages/server/test/process/${name}.test.ts`);
+const ofSimulations = (names: readonly string[]): string[] => names.map((name) => `simulations/test/${name}.test.ts`);
+
 const PROCESS_TESTS = 'packages/*/test/process/**/*.test.ts';
-/** Those with bounds on real time, which would tell nothing beside others. */
+/** These assert bounds on wall time, so they run alone. */
 const TIMED_TESTS = [
-  ...[
+  ...onServers([
     'failover',
     'formation-time',
     'many-connections',
@@ -18,35 +20,33 @@ const TIMED_TESTS = [
     'partial-partitions',
     'six-nodes',
     'slow-consumer',
-  ].map((name) => `packages/server/test/process/${name}.test.ts`),
-  'simulations/test/report/page-speed.test.ts',
+  ]),
+  ...ofSimulations(['report/page-speed']),
 ];
-const BROWSER_TESTS = ['page', 'page-speed', 'comparison'].map((name) => `simulations/test/report/${name}.test.ts`);
-/** It replaces a module, which must not be seen by others: they share one process and what it has loaded. */
+/** This one mocks a module, so it cannot share a process with other files. */
 const REPLACES_MODULES = 'packages/server/test/acceptance/peer-transport.test.ts';
-/** Many runs of one kind, of which `npm test` makes a sample: see simulations/test/sample.ts. */
-const SAMPLED_TESTS = [
-  'simulations/test/planted-bugs/planted-bugs.test.ts',
-  'simulations/test/crash-points.test.ts',
-  'simulations/test/scenarios.test.ts',
-  'simulations/test/chaos.test.ts',
-  'simulations/test/exhaustive/exhaustive.test.ts',
-  'simulations/test/gallery.test.ts',
-];
+/** Many simulated runs each. They are a project of their own so that `npm test -w simulations` stays short. */
+const SAMPLED_TESTS = ofSimulations(['chaos', 'crash-points', 'exhaustive/exhaustive', 'gallery', 'scenarios']);
 
-// Wherever the tests are started from.
-const onServers = readdirSync(new URL('packages', import.meta.url), { recursive: true, encoding: 'utf8' })
-  .map((file) => file.replaceAll(path.sep, '/'))
-  .filter((file) => /^[^/]+\/test\/process\/[^/]+\.test\.ts$/.test(file))
-  .map((file) => `packages/${file}`);
-/** A minute of many nodes that are cut off. */
-const LONG_TESTS = ['packages/maelstrom/test/workbench/availability.test.ts'];
-/** CI has all its combinations of faults for every change. */
-const always = sampleName().startsWith('change') ? ['packages/server/test/process/faults.test.ts'] : [];
-const sampled = [...onServers, ...BROWSER_TESTS, ...LONG_TESTS].filter((file) => !always.includes(file)).sort();
-// Some files make a sample of their own by the same number: with a common divisor they would always make the same ones.
-const { chosen, meta } = sampleOf('files of tests that take long', sampled, { quick: 15, change: 7 });
-const leftOut = sampled.filter((file) => !chosen.includes(file));
+/** `npm test` leaves these to CI: they are slow, or need a browser, strace or an idle machine. */
+const SLOW_TESTS = [
+  ...TIMED_TESTS,
+  ...onServers([
+    'copies',
+    'damaged-data',
+    'data-directory',
+    'faults',
+    'full-disk',
+    'one-after-the-other',
+    'protocols',
+    'seeds',
+    'sync',
+  ]),
+  ...ofSimulations(['behaviours', 'report/comparison', 'report/page']),
+  'packages/consensus/test/registers/all-orders.test.ts',
+  'packages/maelstrom/test/workbench/availability.test.ts',
+];
+const leftOut = sampleSize() === 'quick' ? SLOW_TESTS : [];
 
 export default defineConfig({
   ssr: { resolve: { conditions } },
@@ -58,7 +58,7 @@ export default defineConfig({
     testTimeout: 120_000,
     // Each of those has servers of its own.
     maxConcurrency: 2,
-    reporters: ['default', new SampleReporter([meta.sample])],
+    reporters: ['default', new SampleReporter(leftOut.length)],
     projects: [
       {
         extends: true,

@@ -7,7 +7,6 @@ import { protocols } from '@kvorum/server/core';
 import { expect, it } from 'vitest';
 import { runScenario } from '../src/run/run.ts';
 import { scenarios } from '../src/scenarios/index.ts';
-import { sampleOf } from './sample.ts';
 
 const behaviours = [
   { scenario: 'formation', behaviour: 'nodes find together, and somebody serves' },
@@ -23,9 +22,8 @@ const behaviours = [
 ];
 
 const runs = behaviours.flatMap((behaviour) => [...protocols.keys()].map((protocol) => ({ ...behaviour, protocol })));
-const { chosen, meta } = sampleOf('behaviours of protocols', runs, { quick: 24, change: 4 });
 
-it.each(chosen)('$protocol: $behaviour', { meta }, ({ scenario: name, protocol }) => {
+it.each(runs)('$protocol: $behaviour', ({ scenario: name, protocol }) => {
   const scenario = scenarios.find((one) => one.name === name);
   if (scenario === undefined) throw new Error(`no scenario ${name}`);
   const { complaints } = runScenario(scenario, { seed: 1, seconds: Math.min(scenario.seconds, 10), protocol });

@@ -14,6 +14,13 @@ function scenario(name: string): Scenario {
   return found;
 }
 
+/** How many seeds give a matching complaint, counted up to `enough`. Which seeds do changes with the order of events. */
+function seedsThatComplain(complaintsOf: (seed: number) => readonly string[], pattern: RegExp, enough: number): number {
+  let count = 0;
+  for (const seed of SEEDS) if (count < enough && pattern.test(complaintsOf(seed).join('\n'))) count += 1;
+  return count;
+}
+
 describe.each(['chaos-3', 'chaos-5', 'chaos-5-wide', 'chaos-limits'])('%s', { meta }, (name) => {
   it.each(chosen)('seed %i', (seed) => {
     const result = runScenario(scenario(name), { seed, seconds: 20 });
@@ -142,20 +149,16 @@ describe('the checks', () => {
     // Between the report and the sync there is more going on in short turns.
     const options = { seconds: 5, turnUsMax: 5 };
     expect(runScenario(unsynced(false), { seed: 1, ...options }).complaints).toEqual([]);
-    for (const seed of [1, 4, 5]) {
-      const { complaints } = runScenario(unsynced(true), { seed, ...options });
-      // Nodes that notice it themselves stay out, and nobody is left to serve.
-      expect(complaints.join('\n')).toMatch(/violation|lost|had decided|no progress after healing/);
-    }
+    const complaintsOf = (seed: number) => runScenario(unsynced(true), { seed, ...options }).complaints;
+    // Nodes that notice it themselves stay out, and nobody is left to serve.
+    expect(seedsThatComplain(complaintsOf, /violation|lost|had decided|no progress after healing/, 3)).toBe(3);
   });
 
-  it.each([
-    ['chaos-3', 3],
-    ['aimed-3', 1],
-  ])('of %s complain when most operations were over before the first fault', (name, seed) => {
+  it.each(['chaos-3', 'aimed-3'])('of %s complain when most operations were over before the first fault', (name) => {
     const found = scenario(name);
-    const { complaints } = runScenario(found, { seed, seconds: found.seconds, operations: 20 });
-    expect(complaints.join('\n')).toMatch(/only \d+ operations were answered under faults, \d+ needed/);
+    const complaintsOf = (seed: number) =>
+      runScenario(found, { seed, seconds: found.seconds, operations: 20 }).complaints;
+    expect(seedsThatComplain(complaintsOf, /only \d+ operations were answered under faults, \d+ needed/, 1)).toBe(1);
   });
 
   it('do not ask of a short run what only a long one has', () => {

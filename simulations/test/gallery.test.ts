@@ -1,14 +1,11 @@
 /** Every run of the gallery has the events that are told of it: a scene throws if one of them is missing. */
 import { describe, expect, it } from 'vitest';
 import { scenes } from '../src/gallery/scenes.ts';
-import { sampleOf } from './sample.ts';
 
 const PAGE_BYTES_MAX = 1_500_000;
 
-const { chosen, meta } = sampleOf('runs of the gallery', scenes, { quick: 4, change: 2 });
-
-describe('the gallery', { meta }, () => {
-  it.each(chosen)('$name happens as it is told, on a page that is not large', (scene) => {
+describe('the gallery', () => {
+  it.each(scenes)('$name happens as it is told, on a page that is not large', (scene) => {
     const { sentences, page } = scene.perform();
     expect(sentences).toHaveLength(3);
     expect(sentences.filter(({ fromUs, toUs }) => !(fromUs < toUs))).toEqual([]);

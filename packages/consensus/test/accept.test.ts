@@ -1,5 +1,6 @@
 /** The accept phase: Haridi, Kroll and Carbone (2020), section 4; rules 6, 7, 8, 9 and 15 of our protocol notes. */
 import { describe, expect, it } from 'vitest';
+import { expectMark } from '../../common/test/expect-mark.ts';
 import { ZERO_BALLOT } from '../src/sequence-paxos/ballot.ts';
 import type { Message } from '../src/sequence-paxos/messages.ts';
 import { Cluster as ClusterOfTests } from './cluster.ts';
@@ -404,6 +405,7 @@ describe('rule 15: the leader sends before its own write is done', () => {
   });
 
   it('a write of an earlier round does not count for the present one', () => {
+    expectMark('persist-of-earlier-round');
     const alone = new Lone(1, [1]);
     alone.round();
     alone.propose('a');

@@ -1,6 +1,7 @@
 /** Ballot leader election: Ng, Haridi and Carbone (EuroSys 2023), section 5. */
 import type { NodeId } from '@kvorum/common';
 import { describe, expect, it } from 'vitest';
+import { expectMark } from '../../common/test/expect-mark.ts';
 import type { Ballot } from '../src/sequence-paxos/ballot.ts';
 import { compareBallots, maxBallot, sameBallot, ZERO_BALLOT } from '../src/sequence-paxos/ballot.ts';
 import { formatTerm } from '../src/replicated-log.ts';
@@ -64,6 +65,7 @@ describe('only a quorum-connected node may lead', () => {
   });
 
   it('a leader whose majority follows a higher one that it never meets yields to that one, and stands again once that is gone', () => {
+    expectMark('yielded-to-unseen-leader');
     const election = first(3);
     election.onHeartbeatRound(answers([2, {}], [3, {}]));
     const higher = ballot(5, 3);

@@ -1,5 +1,6 @@
 /** Bugs that were found, each as the shortest story that shows it. */
 import { describe, expect, it } from 'vitest';
+import { expectMark } from '../../common/test/expect-mark.ts';
 import { ZERO_BALLOT } from '../src/sequence-paxos/ballot.ts';
 import type { Message } from '../src/sequence-paxos/messages.ts';
 import { Cluster, stopSign } from './cluster.ts';
@@ -93,6 +94,7 @@ describe('a snapshot that arrives late', () => {
   }
 
   it('at a follower, from a later leader: its present leader survives the promise that is ahead of its log', () => {
+    expectMark('promised-by-snapshot');
     const cluster = new Cluster(five);
     cluster.cut(2, 3);
     cluster.elect(3);
@@ -161,6 +163,7 @@ describe('a snapshot that arrives late', () => {
 
 describe('election', () => {
   it("a member that promised above the leader's ballot, which nobody else knows, comes back", () => {
+    expectMark('left-behind-member');
     const cluster = new Cluster(members);
     cluster.elect(1);
     cluster.rounds(2);

@@ -1,5 +1,6 @@
 /** Rule 12: compaction and snapshots. */
 import { describe, expect, it } from 'vitest';
+import { expectMark } from '../../common/test/expect-mark.ts';
 import { ZERO_BALLOT } from '../src/sequence-paxos/ballot.ts';
 import { Cluster as ClusterOfTests } from './cluster.ts';
 import { ballot, entries, Lone as LoneOfTests } from './lone.ts';
@@ -130,6 +131,7 @@ describe('rule 12: compaction', () => {
   });
 
   it('a follower whose next accept was compacted while its window was full is prepared again at once', () => {
+    expectMark('replicate-below-log');
     const cluster = new Cluster(members);
     cluster.elect(1);
     cluster.propose(1, 'a');
@@ -172,6 +174,7 @@ describe('rule 12: compaction', () => {
   });
 
   it('a candidate whose missing part was compacted by the member gets a snapshot, then adopts', () => {
+    expectMark('snapshot-needed-by-leader');
     const cluster = behind();
     cluster.crash(1);
     cluster.campaign(3);

@@ -1,40 +1,23 @@
 /**
- * The exhaustive search of the consensus core: it goes through everything within small bounds and finds nothing, and finds
- * planted bugs by paths that show them. The replicas that it copies do what the originals do.
+ * The exhaustive search of the consensus core covers small bounds completely and finds no violation, and its copies of replicas behave
+ * like the originals. `npm run mutants` shows that it finds violations.
  */
 import { execFile } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { describe, expect, it } from 'vitest';
-import { sampleOf } from '../sample.ts';
 
 interface Result {
   readonly complete: boolean;
   readonly expanded: number;
   readonly violation?: string;
-  readonly path?: readonly string[];
 }
 
-interface SearchedBug {
-  readonly name: string;
-  /** How many actions its shortest path has. */
-  readonly actions?: number;
-}
-
-interface Modules {
-  readonly searchedBugs: readonly SearchedBug[];
+interface OpenedCore {
   readonly opened: (file: string, text: string) => string;
 }
 
-/** Plain JavaScript, because it runs without a build. */
-async function load(file: string): Promise<object> {
-  return (await import(new URL(file, import.meta.url).href)) as object;
-}
-
-const { searchedBugs, opened } = Object.assign(
-  {},
-  ...(await Promise.all(['bugs.js', 'opened-core.js'].map(load))),
-) as Modules;
+const { opened } = (await import(new URL('opened-core.js', import.meta.url).href)) as OpenedCore;
 
 interface Outcome {
   readonly stdout: string;
@@ -55,9 +38,6 @@ async function searched(...flags: string[]): Promise<Result[]> {
     .map((line) => JSON.parse(line) as Result);
 }
 
-/** Longer paths take longer to find. */
-const ACTIONS_MAX = 15;
-
 describe('the exhaustive search', { timeout: 120_000 }, () => {
   it.each([['sequence-paxos', '--elections', '1', '--crashes', '1'], ['raft', '--entries', '0'], ['multi-paxos']])(
     'finds nothing within small bounds of %s, and leaves nothing out',
@@ -68,17 +48,6 @@ describe('the exhaustive search', { timeout: 120_000 }, () => {
       expect(result?.expanded).toBeGreaterThan(5_000);
     },
   );
-
-  const caught = searchedBugs.filter(({ actions = Infinity }) => actions <= ACTIONS_MAX);
-  const { chosen, meta } = sampleOf('bugs of the exhaustive search', caught, { quick: 12, change: 6 });
-
-  it('finds planted bugs, each by a shortest path', { meta }, async () => {
-    expect(caught.length).toBeGreaterThanOrEqual(8);
-    const names = chosen.map(({ name }) => name);
-    const results = await searched('--bugs', ...names);
-    const actions = results.map(({ violation, path }, place) => [names[place], violation !== undefined, path?.length]);
-    expect(actions).toEqual(chosen.map((bug) => [bug.name, true, bug.actions]));
-  });
 
   it('copies replicas that do what the originals do', async () => {
     const { stdout } = await run('copies-check.js');

@@ -11,8 +11,8 @@ export function whyStale(mutant) {
   try {
     // An undeclared name would make the mutant throw instead of breaking its rule.
     const [problem] = Object.values(changedSources(mutant)).flatMap((source) => linter.verify(source, config));
-    return problem && `mutant ${mutant.name}: ${problem.message}`;
+    return problem?.message;
   } catch (error) {
-    return error.message;
+    return (error.cause ?? error).message;
   }
 }

@@ -75,17 +75,3 @@ class SearchProcess {
     this.#child.stdin.write(`${JSON.stringify(value)}\n`);
   }
 }
-
-/** Runs the tasks, so many at a time; gives the promises of their results at once. */
-export function inTurns(tasks, jobs) {
-  const lanes = Array.from({ length: jobs }, () => Promise.resolve());
-  return tasks.map((task, place) => {
-    const lane = place % jobs;
-    const result = lanes[lane].then(task);
-    lanes[lane] = result.then(
-      () => undefined,
-      () => undefined,
-    );
-    return result;
-  });
-}

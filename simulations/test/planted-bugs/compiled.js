@@ -1,8 +1,7 @@
 /**
  * The compiled code: what planted bugs change, and what runs.
  */
-import { createHash } from 'node:crypto';
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { existsSync, readdirSync } from 'node:fs';
 
 export const root = new URL('../../../', import.meta.url);
 
@@ -23,14 +22,6 @@ const CORES = [
 export function coreModules() {
   // Deprecated aliases repeat the names of the declarations that they forward to.
   return CORES.flatMap(modulesIn).filter((file) => !file.endsWith('/deprecated.js'));
-}
-
-/** Of everything that a search runs: what one found is good for as long as this is the same. */
-export function codeFingerprint() {
-  const hash = createHash('sha256');
-  for (const file of [...coreModules(), ...modulesIn('simulations/dist/')])
-    hash.update(readFileSync(new URL(file, root)));
-  return hash.digest('hex').slice(0, 16);
 }
 
 /** Without the output of sources that were moved or deleted, which the compiler leaves where it was. */

@@ -21,22 +21,16 @@ async function search({ bug, first, seeds, seconds, checkers, wallSeconds }) {
     const isExpected = checkers?.includes(checker) ?? true;
     return fits(checker, bug.breaks) && isExpected && complaint.includes(bug.bound ?? '');
   };
+  const run = await plants.runner(bug);
   const startedMs = performance.now();
   const tookSeconds = () => (performance.now() - startedMs) / 1000;
   const isTimeLeft = () => wallSeconds === undefined || tookSeconds() < wallSeconds;
-  const run = await plants.runner(bug);
   let found;
-  let operations = 0;
   let next = first;
-  const misfits = [];
   for (; next < first + seeds && found === undefined && isTimeLeft(); next += 1) {
     const result = run(true, next, seconds);
-    operations += result.figures?.calls ?? 0;
-    if (result.complaints.length === 0) continue;
     if (result.complaints.some(counts)) found = result;
-    else misfits.push(`seed ${next}: ${result.complaints[0]}`);
   }
-  const searchedSeconds = Math.round(tookSeconds() * 10) / 10;
   const control = found && run(false, found.seed, seconds);
   return {
     seed: found?.seed,
@@ -46,10 +40,6 @@ async function search({ bug, first, seeds, seconds, checkers, wallSeconds }) {
       .map((complaint) => complaint.slice(0, 1000)),
     /** The first seed that was not run. */
     next,
-    /** Of runs that were checked to their end. */
-    operations,
-    seconds: searchedSeconds,
     control: control?.complaints,
-    misfits,
   };
 }

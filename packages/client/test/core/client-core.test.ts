@@ -20,6 +20,7 @@ import {
   operationsIn,
 } from '@kvorum/common';
 import { describe, expect, it } from 'vitest';
+import { expectMark } from '../../../common/test/expect-mark.ts';
 import type { Freshness, Seen } from '../../src/core/index.ts';
 import { ClientCore, defaultClientTimings } from '../../src/core/index.ts';
 
@@ -455,6 +456,7 @@ describe('a read at a weaker level', () => {
   });
 
   it('says that the leader answered instead of its member, and fails instead where that was asked for', () => {
+    expectMark('read-fell-back');
     const clock = new ManualClock();
     const answer = (node: number, { type }: GroupRequest): ReplyBody =>
       type === 'read' ? served(node) : { type: 'refused', code: 'behind', message: '', leader: 0, epoch: 0 };

@@ -1,6 +1,5 @@
 /** Two clients at two of three members, and every order in which messages can arrive on links that keep theirs. */
 import { expect, it } from 'vitest';
-import { sampleOf } from '../../../../simulations/test/sample.ts';
 import type {
   AbdTypes,
   BroadcastTypes,
@@ -84,9 +83,8 @@ const searches: readonly Search[] = [
     bounds: { stepsMax: 15 },
   },
 ];
-const { chosen, meta } = sampleOf('orders of messages of registers', searches, { quick: searches.length, change: 3 });
 
-it.each(chosen)('$name', { timeout: 60_000, meta }, ({ create, questions, bounds }) => {
+it.each(searches)('$name', { timeout: 60_000 }, ({ create, questions, bounds }) => {
   expect(goThroughAllOrders(() => create(questions), bounds)).toBeGreaterThan(300);
 });
 
@@ -95,11 +93,10 @@ const colliding = [
   ['fast-paxos', paxos('anyone')],
   ['fast-paxos-uncoordinated', paxos('anyone', 'uncoordinated')],
 ] as const;
-const sample = sampleOf('searches of changes that collide', colliding, { quick: colliding.length, change: 3 });
 
-it.each(sample.chosen)(
+it.each(colliding)(
   '%s answers two clients that make one key at once, whatever the order',
-  { timeout: 60_000, meta: sample.meta },
+  { timeout: 60_000 },
   (_, create) => {
     let world = create([a, b]);
     let both = 0;

@@ -8,7 +8,6 @@
 import { checkHistory } from '@kvorum/linearizability';
 import { Noise } from '@kvorum/testing';
 import { expect, it } from 'vitest';
-import { sampleOf } from '../../../../simulations/test/sample.ts';
 import { Bench } from './support/bench.ts';
 import { Cluster } from './support/cluster.ts';
 import { pause } from './support/deadline.ts';
@@ -103,9 +102,8 @@ function fullDisk(disk: string): Fault {
 }
 
 const seeds = Array.from({ length: COMBINATIONS }, (_, place) => place + 1);
-const { chosen, meta } = sampleOf('combinations of faults on real servers', seeds, { quick: 8 });
 
-it.runIf(isPosix).concurrent.each(chosen)('combination %i', { meta }, endureFaults);
+it.runIf(isPosix).concurrent.each(seeds)('combination %i', endureFaults);
 
 const soakMinutes = Number(process.env['SOAK_MINUTES'] ?? 0);
 it.runIf(soakMinutes > 0)('soak', { timeout: (soakMinutes + 5) * 60_000 }, async () => {

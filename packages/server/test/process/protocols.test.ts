@@ -7,7 +7,6 @@ import { checkHistory } from '@kvorum/linearizability';
 import { expect, it } from 'vitest';
 import type { Final } from '../../../../simulations/src/checkers/index.ts';
 import { convergenceComplaints, sequentialComplaints } from '../../../../simulations/src/checkers/index.ts';
-import { sampleOf } from '../../../../simulations/test/sample.ts';
 import type { ReplicationProtocol } from '../../src/core/index.ts';
 import { protocols } from '../../src/core/index.ts';
 import { testBench } from './support/bench.ts';
@@ -60,8 +59,7 @@ async function suffer(cluster: Cluster, load: RecordedLoad, protocol: string): P
   return load.calls;
 }
 
-const { chosen, meta } = sampleOf('protocols on real servers', linearizable, { quick: linearizable.length, change: 4 });
-it.runIf(isPosix).each(chosen)('%s is linearizable', { timeout: 60_000, meta }, async (protocol) => {
+it.runIf(isPosix).each(linearizable)('%s is linearizable', { timeout: 60_000 }, async (protocol) => {
   const cluster = await formed(protocol, 2);
   const load = new RecordedLoad(Array.from({ length: CLIENTS }, () => cluster.client()));
   const { verdict, findings } = checkHistory(await suffer(cluster, load, protocol));
@@ -82,11 +80,9 @@ async function finals(members: readonly TestClient[], calls: readonly Call[]): P
   );
 }
 
-const chosenWeaker = sampleOf('weaker protocols on real servers', weaker, { quick: 2, change: 2 });
-const { meta: metaWeaker } = chosenWeaker;
-it.runIf(isPosix).each(chosenWeaker.chosen)(
+it.runIf(isPosix).each(weaker)(
   '%s converges, and is sequential where it says so',
-  { timeout: 60_000, meta: metaWeaker },
+  { timeout: 60_000 },
   async (protocol) => {
     // Groups that are sequential need not be so together.
     const cluster = await formed(protocol, 1);

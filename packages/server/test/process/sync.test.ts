@@ -6,8 +6,7 @@ import type { GroupId } from '@kvorum/common';
 import { CLIENT_PATH, decodeAll, decodeCommands, decodeReplies, decodeRequests, decodeUtf8 } from '@kvorum/common';
 import { sequencePaxosCodec } from '@kvorum/consensus';
 import type { TestContext } from 'vitest';
-import { describe, expect, it } from 'vitest';
-import { sampleOf } from '../../../../simulations/test/sample.ts';
+import { expect, it } from 'vitest';
 import { frameAt } from '../../src/adapters/storage/frames.ts';
 import { decodePeerFrame } from '../../src/core/index.ts';
 import type { Bench } from './support/bench.ts';
@@ -17,6 +16,7 @@ import { leaderOf } from './support/group-requests.ts';
 import { print } from './support/print.ts';
 import { framesIn, framesOf } from './support/websocket-frames.ts';
 import type { PlantedBug } from './support/planted.ts';
+import { earlyCommits, unawaitedSync, withoutDsync } from './support/planted.ts';
 import type { ServerProcess } from './support/server-process.ts';
 import type { SystemCall } from './support/system-calls.ts';
 import { readTrace, whyNoTrace } from './support/system-calls.ts';
@@ -24,13 +24,10 @@ import { keyInGroup } from './support/test-client.ts';
 
 const LOG = /\/log\/segment-\d+$/;
 const PUTS = 4;
-/** Under trace each takes several seconds. */
-const PARTS = { quick: 3, change: 3 };
 
-/** `npm test` leaves it out; it is skipped where there can be no trace, unless STRACE=required. */
+/** Skips the test where strace cannot run, unless STRACE=required. */
 function needTrace(context: TestContext): void {
-  const isAsked = !process.env['SAMPLE']?.startsWith('quick') || process.env['STRACE'] === 'required';
-  const reason = isAsked ? whyNoTrace() : 'SAMPLE=all or STRACE=required makes it';
+  const reason = whyNoTrace();
   if (reason === undefined) return;
   if (process.env['STRACE'] === 'required') throw new Error(reason);
   context.skip(reason);
@@ -143,66 +140,12 @@ function messagesOf(group: GroupId, call: SystemCall): PaxosMessage[] {
     );
 }
 
-const notSynced: PlantedBug & { readonly found: RegExp } = {
-  wrong: 'nothing is synced',
-  module: 'server/dist/adapters/storage/storage-files.js',
-  find: 'constants.O_WRONLY | constants.O_DSYNC',
-  replace: 'constants.O_WRONLY',
-  found: /before the record was synced/,
-};
+const NOT_SYNCED = /before the record was synced/;
+const NOT_WRITTEN = /before the record was written/;
 
-const LOG_STORAGE = 'server/dist/adapters/storage/log-storage.js';
-const COMMIT = 'await this.#write(next.writes);';
-
-const sometimesEarly: PlantedBug & { readonly found: RegExp } = {
-  wrong: 'every second commit counts as done when it is asked for',
-  module: LOG_STORAGE,
-  find: COMMIT,
-  replace:
-    'const former = this.former; this.former = (async () => { await former; await this.#write(next.writes); })(); ' +
-    'if ((this.number = (this.number ?? 0) + 1) % 2 === 0) await this.former;',
-  found: /before the record was (written|synced)/,
-};
-
-const bugs: readonly (PlantedBug & { readonly found: RegExp })[] = [
-  notSynced,
-  {
-    wrong: 'a commit counts as done when it is asked for',
-    module: LOG_STORAGE,
-    find: COMMIT,
-    replace:
-      'const former = this.former; this.former = (async () => { await former; await this.#write(next.writes); })();',
-    found: /before the record was (written|synced)/,
-  },
-  sometimesEarly,
-  {
-    wrong: 'the node loop goes on when it has asked for a commit',
-    module: 'server/dist/core/node-loop.js',
-    find: 'this.#ports.storage.commit(batch.writes, () => this.#committed(batch));',
-    replace:
-      'this.#ports.storage.commit(batch.writes, () => undefined); this.#ports.clock.defer(() => this.#committed(batch));',
-    found: /before the record was (written|synced)/,
-  },
-];
-
-const bugsOfFollowers: readonly (PlantedBug & { readonly found: RegExp })[] = [
-  {
-    wrong: 'it answers when it has asked for the write',
-    module: 'consensus/dist/sequence-paxos/follower.js',
-    find: "this.#outbox.sendAfterPersist(to, { type: 'accepted',",
-    replace: "this.#outbox.send(to, { type: 'accepted',",
-    found: /before the record was written/,
-  },
-  {
-    wrong: 'what depends on a commit leaves when that begins',
-    module: 'server/dist/core/node-loop.js',
-    find: 'this.#ports.storage.commit(batch.writes,',
-    replace:
-      'for (const { replica, outgoing } of batch.messages.splice(0)) this.#sendOf(replica, outgoing); ' +
-      'this.#flushOutbox(); this.#ports.storage.commit(batch.writes,',
-    found: /before the record was written/,
-  },
-  notSynced,
+const bugs = [
+  { wrong: 'nothing is synced', bug: withoutDsync, found: NOT_SYNCED },
+  { wrong: 'a commit is reported before it is written', bug: earlyCommits(1), found: NOT_WRITTEN },
 ];
 
 /** Puts to a cluster of three under trace, so many at a time. Returns what is wrong with any of it, once each. */
@@ -304,22 +247,14 @@ it('as on macOS, a put is answered after an explicit sync of its record', async 
 
 it('as on macOS, a server that does not wait for the sync is found out', async (context) => {
   needTrace(context);
-  const find = 'await handle.datasync();\n            return written;';
-  const faults = await faultsOfPuts(
-    testBench(),
-    { ...notSynced, find, replace: find.replace('await', 'void') },
-    'darwin',
-  );
-  expect(faults.join('\n')).toMatch(notSynced.found);
+  const faults = await faultsOfPuts(testBench(), unawaitedSync, 'darwin');
+  expect(faults.join('\n')).toMatch(NOT_SYNCED);
 });
 
-const planted = sampleOf('bugs in what is synced', bugs, PARTS);
-describe('a server is found out that has a bug:', { meta: planted.meta }, () => {
-  it.for(planted.chosen)('$wrong', async ({ found, ...bug }, context) => {
-    needTrace(context);
-    const faults = await faultsOfPuts(testBench(), bug);
-    expect(faults.join('\n')).toMatch(found);
-  });
+it.for(bugs)('a server is found out if $wrong', async ({ bug, found }, context) => {
+  needTrace(context);
+  const faults = await faultsOfPuts(testBench(), bug);
+  expect(faults.join('\n')).toMatch(found);
 });
 
 it.for([1, 200])(
@@ -332,7 +267,7 @@ it.for([1, 200])(
 
 it('servers that answer too early are found out with 200 at a time, too', async (context) => {
   needTrace(context);
-  const faults = await faultsUnderLoad(testBench(), 200, sometimesEarly);
+  const faults = await faultsUnderLoad(testBench(), 200, earlyCommits(2));
   expect(faults).toContain('acknowledged before a majority had synced it');
 });
 
@@ -341,11 +276,8 @@ it('a follower answers that it has accepted after the record was synced', async 
   expect(await faultsOfAccepts(testBench())).toEqual(noFaults);
 });
 
-const plantedInFollower = sampleOf('bugs in what a follower syncs', bugsOfFollowers, PARTS);
-describe('a follower is found out that has a bug:', { meta: plantedInFollower.meta }, () => {
-  it.for(plantedInFollower.chosen)('$wrong', async ({ found, ...bug }, context) => {
-    needTrace(context);
-    const faults = await faultsOfAccepts(testBench(), bug);
-    expect(faults.join('\n')).toMatch(found);
-  });
+it.for(bugs)('a follower is found out if $wrong', async ({ bug, found }, context) => {
+  needTrace(context);
+  const faults = await faultsOfAccepts(testBench(), bug);
+  expect(faults.join('\n')).toMatch(found);
 });

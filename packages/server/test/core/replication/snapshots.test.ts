@@ -2,6 +2,7 @@ import type { NodeId } from '@kvorum/common';
 import { crc32, defaultLimits, defaultSettings, MetricsRegistry } from '@kvorum/common';
 import { ManualClock, MemoryStateStorage } from '@kvorum/testing';
 import { describe, expect, it } from 'vitest';
+import { expectMark } from '../../../../common/test/expect-mark.ts';
 import { installedRecord, isInstalledRecord } from '../../../src/core/state/group-state.ts';
 import type { PeerMessage } from '../../../src/core/index.ts';
 import type { AppliedState } from '../../../src/core/index.ts';
@@ -342,6 +343,7 @@ describe('a transfer that is interrupted', () => {
   });
 
   it('is given up when no part comes any more', () => {
+    expectMark('snapshot-given-up');
     const pair = interrupted([2]);
     pair.receiver.rounds(2 * 51);
     expect(pair.receiver.receiving.isFetching).toBe(false);
@@ -390,6 +392,7 @@ describe('a transfer that comes to nothing', () => {
   });
 
   it('is not installed when the log has caught up meanwhile', () => {
+    expectMark('snapshot-cancelled');
     const pair = new Pair();
     pair.receiver.stillOfUse = false;
     pair.receiver.receiving.fetch(GROUP, 2, 10);

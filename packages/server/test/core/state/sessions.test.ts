@@ -1,6 +1,7 @@
 import type { CommandResult } from '@kvorum/common';
 import { defaultLimits, defaultSettings, defaultTimings, MetricsRegistry } from '@kvorum/common';
 import { describe, expect, it } from 'vitest';
+import { expectMark } from '../../../../common/test/expect-mark.ts';
 import { Sessions } from '../../../src/core/state/sessions.ts';
 
 const written = (version: number): CommandResult => ({ type: 'written', version });
@@ -95,6 +96,7 @@ describe('a session', () => {
   });
 
   it('forgets replies below the floor, for good', () => {
+    expectMark('session-stale');
     const replica = new Replica();
     const session = replica.open();
     for (const sequence of [1, 2, 3]) replica.call(session, sequence);

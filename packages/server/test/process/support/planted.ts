@@ -1,33 +1,51 @@
 /**
- * Plants a bug in a server that is about to start: text of one of its compiled modules is replaced while that is loaded. No file
- * changes.
+ * Defects for a server that is about to start. Each is a module that Node.js preloads and that wraps a public method or a function of
+ * Node.js, so it does not depend on source text or private names.
  */
-import { fileURLToPath, pathToFileURL } from 'node:url';
 
-export interface PlantedBug {
-  readonly wrong: string;
-  /** The compiled module, from `packages` on. */
-  readonly module: string;
-  /** Stands there exactly once. */
-  readonly find: string;
-  readonly replace: string;
+/** The source text of the module. */
+export type PlantedBug = string;
+
+const compiled = (module: string): string => JSON.stringify(new URL(`../../../../${module}`, import.meta.url).href);
+
+/** Long enough for an acknowledgement to overtake the delayed call, even on a fast disk. */
+const DELAY_MS = 50;
+
+/** Opens files without O_DSYNC. */
+export const withoutDsync: PlantedBug = `
+  import fs from 'node:fs';
+  import { syncBuiltinESMExports } from 'node:module';
+  const { open } = fs.promises;
+  fs.promises.open = (file, flags, mode) => open(file, typeof flags === 'number' ? flags & ~fs.constants.O_DSYNC : flags, mode);
+  syncBuiltinESMExports();`;
+
+/** Returns from `datasync` before the sync has run. */
+export const unawaitedSync: PlantedBug = `
+  import { open } from 'node:fs/promises';
+  const handle = await open(process.execPath);
+  const prototype = Object.getPrototypeOf(handle);
+  await handle.close();
+  const { datasync } = prototype;
+  prototype.datasync = async function () {
+    setTimeout(() => datasync.call(this).catch(() => undefined), ${DELAY_MS});
+  };`;
+
+/** Reports one in `period` commits of the log storage as done before writing it. */
+export function earlyCommits(period: number): PlantedBug {
+  return `
+    import { LogStorage } from ${compiled('server/dist/adapters/storage/log-storage.js')};
+    const { commit } = LogStorage.prototype;
+    let commits = 0;
+    LogStorage.prototype.commit = function (writes, done) {
+      const isEarly = ++commits % ${period} === 0;
+      setTimeout(() => commit.call(this, writes, isEarly ? () => undefined : done), ${DELAY_MS});
+      if (isEarly) setImmediate(done);
+    };`;
 }
 
-const PACKAGES = fileURLToPath(new URL('../../../../', import.meta.url));
-
-/** What Node.js is started with, so that the bug is in what it loads. */
-export function planted({ module, find, replace }: PlantedBug): readonly string[] {
-  const url = pathToFileURL(`${PACKAGES}${module}`).href;
-  const load = `
-    export async function load(url, context, next) {
-      const loaded = await next(url, context);
-      if (url !== ${JSON.stringify(url)}) return loaded;
-      const parts = String(loaded.source).split(${JSON.stringify(find)});
-      if (parts.length !== 2) throw new Error('the text stands there ' + (parts.length - 1) + ' times');
-      return { ...loaded, source: parts.join(${JSON.stringify(replace)}) };
-    }`;
-  const register = `import { register } from 'node:module'; register(${JSON.stringify(asModule(load))});`;
-  return ['--import', asModule(register)];
+/** The Node.js options that load the defect. */
+export function planted(bug: PlantedBug): readonly string[] {
+  return ['--import', asModule(bug)];
 }
 
 /** What Node.js is started with, so that it is killed before so many changes to files and their names are made. Zeros are no change. */
