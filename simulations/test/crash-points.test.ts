@@ -1,5 +1,6 @@
 /** The power goes at every point of a small run at which a crash would leave something else behind. */
 import { describe, expect, it } from 'vitest';
+import { expectMark } from '../../packages/common/test/expect-mark.ts';
 import { crashAt, crashPointsOf, distinctPoints } from '../src/run/crash-points.ts';
 import { processName } from '../src/world/process-name.ts';
 import { sampleOf } from './sample.ts';
@@ -34,6 +35,12 @@ describe('a crash at any point', () => {
     for (const other of ['turn: ended', 'reply: before', 'reply: sent', 'request: before', 'request: sent'])
       expect(kinds).toContain(other);
     expect(points.map((point) => point.number)).toEqual(points.map((_, place) => place));
+  });
+
+  it('is survived after a snapshot is installed and before the log records that', () => {
+    expectMark('installed-record-at-start');
+    for (const { number } of points.filter(({ kind }) => kind === 'snapshot end: written'))
+      expect(crashAt(SEED, number, true).complaints).toEqual([]);
   });
 
   it.each(runs)(
