@@ -4,6 +4,8 @@ export * from './client-protocol/client-protocol.ts';
 export * from './client-protocol/dialect.ts';
 export * from './client-protocol/identity-headers.ts';
 export * from './client-protocol/negotiation.ts';
+export * from './client-protocol/reply-codec.ts';
+export * from './client-protocol/request-codec.ts';
 export * from './client-protocol/status-frame.ts';
 export * from './codec.ts';
 export * from './deprecated.ts';

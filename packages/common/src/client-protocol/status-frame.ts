@@ -3,7 +3,8 @@
  */
 import { DecodeError } from '../codec.ts';
 import type { NodeIdentity } from '../ports.ts';
-import { decodeReplies, encodeRequests } from './client-protocol.ts';
+import { decodeReplies } from './reply-codec.ts';
+import { encodeRequests } from './request-codec.ts';
 
 /** Its id is below that of every request that follows. @internal */
 export function encodeIdentityRequest(): Uint8Array {

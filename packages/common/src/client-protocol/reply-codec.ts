@@ -1,0 +1,192 @@
+/**
+ * Encodes and decodes frames of replies. Stateless.
+ *
+ * Invariants: the decoder throws only DecodeError, whatever the input. A kind's index in its table is its tag on the wire, so new
+ * kinds are appended.
+ */
+import { DecodeError, Reader, Writer } from '../codec.ts';
+import { errorCodes } from '../errors.ts';
+import type { CommandResult } from '../key-value/commands.ts';
+import {
+  readCommandResult,
+  readFound,
+  readKind,
+  readPage,
+  writeCommandResult,
+  writeFound,
+  writePage,
+} from '../key-value/commands.ts';
+import { readLayout, writeLayout } from '../layout/layout.ts';
+import { COMMANDS_PER_REQUEST_MAX, FRAME_BYTES_MAX } from '../limits.ts';
+import type { CommandOutcome, GroupReply, Reply, ReplyBody, Served } from './client-protocol.ts';
+import { RETRY_AFTER_MS_MAX } from './client-protocol.ts';
+import { readJoinReply, writeJoinReply } from './join-protocol.ts';
+
+const replyKinds = [
+  'session',
+  'results',
+  'value',
+  'refused',
+  'layout',
+  'status',
+  'checked-in',
+  'revision',
+  'page',
+  'values',
+] as const;
+
+export function encodeReplies(replies: readonly Reply[]): Uint8Array {
+  const writer = new Writer();
+  for (const reply of replies) writeReply(writer, reply);
+  return writer.finish();
+}
+
+export function writeReply(writer: Writer, reply: Reply): void {
+  writer.uint(reply.id).bool(reply.more === true);
+  const { body } = reply;
+  switch (body.type) {
+    case 'layout':
+      writer.u8(replyKinds.indexOf(body.type)).bool(body.layout !== undefined);
+      if (body.layout !== undefined) writeLayout(writer, body.layout);
+      return;
+    case 'status':
+      writer.u8(replyKinds.indexOf(body.type)).text(body.json);
+      return;
+    case 'checked-in':
+      writeJoinReply(writer.u8(replyKinds.indexOf(body.type)), body);
+      return;
+    default:
+      writeGroupReply(writer, body);
+  }
+}
+
+/** Throws a {@link DecodeError} if the frame is not a valid list of replies. */
+export function decodeReplies(frame: Uint8Array): Reply[] {
+  const reader = new Reader(frame);
+  const replies: Reply[] = [];
+  while (reader.remaining > 0) {
+    const before = reader.remaining;
+    const id = reader.uint();
+    const more = reader.bool();
+    const body = readReplyBody(reader);
+    replies.push(more ? { id, body, more, bytes: before - reader.remaining } : { id, body });
+  }
+  return replies;
+}
+
+export function writeGroupReply(writer: Writer, reply: GroupReply): void {
+  writer.u8(replyKinds.indexOf(reply.type));
+  switch (reply.type) {
+    case 'session':
+      writer.uint(reply.session);
+      writeServed(writer, reply.served);
+      return;
+    case 'results':
+      writeOutcomes(writer, reply.results);
+      writeServed(writer, reply.served);
+      return;
+    case 'value':
+      writeFound(writer, reply.found);
+      writeServed(writer, reply.served);
+      return;
+    case 'values':
+      writeServed(writer.list(reply.found, writeFound), reply.served);
+      return;
+    case 'page':
+      writePage(writer, reply);
+      writeServed(writer, reply.served);
+      return;
+    case 'revision':
+      writeServed(writer, reply.served);
+      return;
+    case 'refused':
+      writer.u8(errorCodes.indexOf(reply.code)).text(reply.message).uint(reply.leader).uint(reply.epoch);
+      writer.uint(reply.retryAfterMs ?? 0, RETRY_AFTER_MS_MAX);
+      return;
+  }
+}
+
+export function readGroupReply(reader: Reader): GroupReply {
+  const body = readReplyBody(reader);
+  if (body.type === 'layout' || body.type === 'status' || body.type === 'checked-in') {
+    throw new DecodeError(`${body.type} is not a group's reply`);
+  }
+  return body;
+}
+
+function readReplyBody(reader: Reader): ReplyBody {
+  const type = readKind(reader, replyKinds);
+  switch (type) {
+    case 'session':
+      return { type, session: reader.uint(), served: readServed(reader) };
+    case 'results':
+      return { type, results: readOutcomes(reader), served: readServed(reader) };
+    case 'value':
+      return { type, found: readFound(reader), served: readServed(reader) };
+    case 'values':
+      return { type, found: reader.list(COMMANDS_PER_REQUEST_MAX, readFound), served: readServed(reader) };
+    case 'page':
+      return { type, ...readPage(reader), served: readServed(reader) };
+    case 'revision':
+      return { type, served: readServed(reader) };
+    case 'refused': {
+      const refused = {
+        type,
+        code: readKind(reader, errorCodes),
+        message: reader.text(1024),
+        leader: reader.uint(),
+        epoch: reader.uint(),
+      };
+      const retryAfterMs = reader.uint(RETRY_AFTER_MS_MAX);
+      return retryAfterMs === 0 ? refused : { ...refused, retryAfterMs };
+    }
+    case 'layout':
+      return { type, layout: reader.bool() ? readLayout(reader) : undefined };
+    case 'status':
+      return { type, json: reader.text(FRAME_BYTES_MAX) };
+    case 'checked-in':
+      return readJoinReply(reader);
+  }
+}
+
+/** Outcome tags. Most outcomes are writes whose version follows the previous one; WRITTEN_NEXT encodes these in one byte. */
+const RESULT = 0;
+const REFUSED = 1;
+const WRITTEN_NEXT = 2;
+
+function writeOutcomes(writer: Writer, outcomes: readonly CommandOutcome[]): void {
+  writer.uint(outcomes.length);
+  let version = 0;
+  for (const outcome of outcomes) {
+    if (outcome.type === 'refused') writer.u8(REFUSED).u8(errorCodes.indexOf(outcome.code)).text(outcome.message);
+    else if (outcome.type === 'written' && outcome.version === version + 1) writer.u8(WRITTEN_NEXT);
+    else writeCommandResult(writer.u8(RESULT), outcome);
+    if (outcome.type === 'written') version = outcome.version;
+  }
+}
+
+function readOutcomes(reader: Reader): CommandOutcome[] {
+  let version = 0;
+  return reader.list(COMMANDS_PER_REQUEST_MAX, (): CommandOutcome => {
+    const kind = reader.uint(version < Number.MAX_SAFE_INTEGER ? WRITTEN_NEXT : REFUSED);
+    if (kind === REFUSED) return { type: 'refused', code: readKind(reader, errorCodes), message: reader.text(1024) };
+    const result: CommandResult =
+      kind === RESULT ? readCommandResult(reader) : { type: 'written', version: version + 1 };
+    if (result.type === 'written') version = result.version;
+    return result;
+  });
+}
+
+function writeServed(writer: Writer, { node, ballot, revision, ageMs }: Served): void {
+  writer
+    .uint(node)
+    .uint(ballot)
+    .uint(revision)
+    .uint(ageMs === undefined ? 0 : ageMs + 1);
+}
+
+function readServed(reader: Reader): Served {
+  const served = { node: reader.uint(), ballot: reader.uint(), revision: reader.uint() };
+  const age = reader.uint();
+  return age === 0 ? served : { ...served, ageMs: age - 1 };
+}

@@ -1,0 +1,156 @@
+/**
+ * Encodes and decodes frames of requests. Stateless.
+ *
+ * Invariants: the decoder bounds the requests and operations in a frame, and throws only DecodeError, whatever the input. A kind's
+ * index in its table is its tag on the wire, so new kinds are appended.
+ */
+import type { Arena } from '../arena.ts';
+import { DecodeError, Reader, Writer } from '../codec.ts';
+import { readCommandBlock, writeCommandBlock } from '../key-value/command-block.ts';
+import { readKind } from '../key-value/commands.ts';
+import { readQueries, writeQueries } from '../key-value/get-block.ts';
+import { OPERATIONS_PER_FRAME_MAX, PARTITIONS_MAX, REQUESTS_PER_FRAME_MAX } from '../limits.ts';
+import type { GroupRequest, Request, RequestBody } from './client-protocol.ts';
+import { AGE_MS_MAX, CREDIT_BYTES_MAX, operationsIn } from './client-protocol.ts';
+import { readJoinRequest, writeJoinRequest } from './join-protocol.ts';
+
+const requestKinds = ['layout', 'status', 'group', 'check-in', 'credit', 'cancel', 'export', 'finalize'] as const;
+const groupRequestKinds = ['open-session', 'execute', 'read', 'local-read', 'revision'] as const;
+
+export function encodeRequests(requests: readonly Request[], arena?: Arena): Uint8Array {
+  const writer = new Writer();
+  for (const request of requests) {
+    writer.uint(request.id).uint(request.credit ?? 0);
+    writeRequestBody(writer, request.body);
+  }
+  return writer.finish(arena);
+}
+
+/** Throws a {@link DecodeError} if the frame is not a valid list of requests. */
+export function decodeRequests(frame: Uint8Array): Request[] {
+  const reader = new Reader(frame);
+  const requests: Request[] = [];
+  let operations = 0;
+  while (reader.remaining > 0) {
+    if (requests.length === REQUESTS_PER_FRAME_MAX) {
+      throw new DecodeError(`more than ${REQUESTS_PER_FRAME_MAX} requests in a frame`);
+    }
+    const id = reader.uint();
+    const credit = reader.uint(CREDIT_BYTES_MAX);
+    const body = readRequestBody(reader);
+    if (body.type === 'group') operations += operationsIn(body.request);
+    if (operations > OPERATIONS_PER_FRAME_MAX)
+      throw new DecodeError(`more than ${OPERATIONS_PER_FRAME_MAX} operations in a frame`);
+    requests.push(credit === 0 ? { id, body } : { id, body, credit });
+  }
+  return requests;
+}
+
+function writeRequestBody(writer: Writer, body: RequestBody): void {
+  writer.u8(requestKinds.indexOf(body.type));
+  switch (body.type) {
+    case 'layout':
+    case 'status':
+    case 'finalize':
+      return;
+    case 'group':
+      writer.bool(body.forward);
+      writeGroupRequest(writer, body.request);
+      return;
+    case 'export':
+      writer.uint(body.group);
+      return;
+    case 'check-in':
+      writeJoinRequest(writer, body);
+      return;
+    case 'credit':
+      writer.uint(body.of).uint(body.bytes);
+      return;
+    case 'cancel':
+      writer.uint(body.of);
+      return;
+  }
+}
+
+function readRequestBody(reader: Reader): RequestBody {
+  const type = readKind(reader, requestKinds);
+  switch (type) {
+    case 'layout':
+    case 'status':
+    case 'finalize':
+      return { type };
+    case 'group':
+      return { type, forward: reader.bool(), request: readGroupRequest(reader) };
+    case 'export':
+      return { type, group: reader.uint(PARTITIONS_MAX) };
+    case 'check-in':
+      return readJoinRequest(reader);
+    case 'credit':
+      return { type, of: reader.uint(), bytes: reader.uint(CREDIT_BYTES_MAX) };
+    case 'cancel':
+      return { type, of: reader.uint() };
+  }
+}
+
+export function writeGroupRequest(writer: Writer, request: GroupRequest): void {
+  writer.u8(groupRequestKinds.indexOf(request.type)).uint(request.group);
+  switch (request.type) {
+    case 'open-session':
+      return;
+    case 'revision':
+      writer.uint(request.atLeast);
+      return;
+    case 'execute':
+      writer.uint(request.session).uint(request.floor).uint(request.after);
+      writeCommandBlock(writer, request.commands);
+      return;
+    case 'read':
+      writeQueries(writer, request.query);
+      return;
+    case 'local-read':
+      writeOptionalUint(writer, request.floor);
+      writeOptionalUint(writer, request.ageMsMax);
+      writeOptionalUint(writer, request.after?.revision);
+      if (request.after !== undefined) writer.bool(request.after.inOneOrder);
+      writeQueries(writer, request.query);
+      return;
+  }
+}
+
+export function readGroupRequest(reader: Reader): GroupRequest {
+  const type = readKind(reader, groupRequestKinds);
+  const group = reader.uint(PARTITIONS_MAX);
+  switch (type) {
+    case 'open-session':
+      return { type, group };
+    case 'revision':
+      return { type, group, atLeast: reader.uint() };
+    case 'execute':
+      return {
+        type,
+        group,
+        session: reader.uint(),
+        floor: reader.uint(),
+        after: reader.uint(),
+        commands: readCommandBlock(reader),
+      };
+    case 'read':
+      return { type, group, query: readQueries(reader) };
+    case 'local-read': {
+      const floor = readOptionalUint(reader);
+      const ageMsMax = readOptionalUint(reader, AGE_MS_MAX);
+      const revision = readOptionalUint(reader);
+      const after = revision === undefined ? undefined : { revision, inOneOrder: reader.bool() };
+      return { type, group, floor, ageMsMax, after, query: readQueries(reader) };
+    }
+  }
+}
+
+function writeOptionalUint(writer: Writer, value: number | undefined): void {
+  writer.uint(value === undefined ? 0 : value + 1);
+}
+
+function readOptionalUint(reader: Reader, max = Number.MAX_SAFE_INTEGER - 1): number | undefined {
+  const value = reader.uint(max + 1);
+  return value === 0 ? undefined : value - 1;
+}
