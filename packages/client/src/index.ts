@@ -1,5 +1,6 @@
 export type {
   AddResult,
+  Bytes,
   CallOptions,
   CasResult,
   Client,
@@ -15,11 +16,10 @@ export type {
   ScanResult,
   ServedBy,
 } from './api/client.ts';
-export { connect, createClient } from './api/client.ts';
+export { connect, createClient } from './api/connect.ts';
 export type { BackupOptions } from './api/backup.ts';
 export type { Difference, Verification } from './api/verify.ts';
 export type { FinalizeResult } from './api/finalize.ts';
-export type { Bytes } from './api/arguments.ts';
 export { DEFAULT_SERVER, DEFAULT_TIMEOUT_MS, keyBytes, valueBytes } from './api/arguments.ts';
 export { EventStream } from './api/event-stream.ts';
 export type { ConnectionEvent, Fallback, ReadLevel } from './core/index.ts';

@@ -2,7 +2,7 @@
  * What callers hand in, checked at the edge: the engine behind it only sees bytes within the limits.
  */
 import type { Address, KeyRange } from '@kvorum/common';
-import type { CallOptions, GetOptions, RangeOptions, ScanOptions } from './client.ts';
+import type { Bytes, CallOptions, GetOptions, RangeOptions, ScanOptions } from './client.ts';
 import type { Freshness } from '../core/index.ts';
 import { fallbacks, levelNames, parseLevel } from '../core/index.ts';
 import {
@@ -14,9 +14,6 @@ import {
   parseAddress,
   rangeEndBytesMax,
 } from '@kvorum/common';
-
-/** Text stands for its UTF-8 encoding. */
-export type Bytes = string | Uint8Array;
 
 export const DEFAULT_SERVER = '127.0.0.1:45678';
 export const DEFAULT_TIMEOUT_MS = 5000;

@@ -3,16 +3,14 @@
  * What a program sees of Kvorum: the client's interface and how to get one.
  */
 import type { Address, GroupId, Layout, NodeId, Served, Version } from '@kvorum/common';
-import type { Bytes } from './arguments.ts';
 import type { BackupOptions } from './backup.ts';
 import type { Verification } from './verify.ts';
-import { checkLocalPort, checkTimeout, DEFAULT_TIMEOUT_MS, serverAddresses } from './arguments.ts';
 import type { ConnectionEvent, Fallback, ReadLevel } from '../core/index.ts';
 import type { FinalizeResult } from './finalize.ts';
-import { NetworkClient } from './network-client.ts';
 import type { NodeStatus } from './node-status.ts';
-import { parseToken } from './session-token.ts';
-import { warnOfUnknownOptions } from './unknown-options.ts';
+
+/** A key or value. A string stands for its UTF-8 encoding. */
+export type Bytes = string | Uint8Array;
 
 export interface ConnectOptions {
   /** Nodes to start from, "HOST:PORT"; any node of the cluster will do. Default: 127.0.0.1:45678. */
@@ -210,34 +208,4 @@ export interface Client extends AsyncDisposable {
   ready(options?: CallOptions): Promise<Layout>;
   /** What one node says about itself, for people and tools. */
   inspect(address: Address, options?: CallOptions): Promise<NodeStatus>;
-}
-
-/** Connects to a cluster. Rejects with KvorumError 'unavailable' when no server answers in time. */
-export async function connect(options: ConnectOptions = {}): Promise<Client> {
-  warnOfUnknownOptions.connect(options);
-  const client = newClient(options);
-  try {
-    await client.ready({ signal: options.signal });
-    return client;
-  } catch (error) {
-    await client.close();
-    throw error;
-  }
-}
-
-/** As {@link connect}, without waiting: the first operation connects. */
-export function createClient(options: ConnectOptions = {}): Client {
-  warnOfUnknownOptions.createClient(options);
-  return newClient(options);
-}
-
-function newClient(options: ConnectOptions): Client {
-  const timeoutMs = checkTimeout(options.timeoutMs ?? DEFAULT_TIMEOUT_MS);
-  return new NetworkClient({
-    servers: serverAddresses(options.servers),
-    timeoutMs,
-    localPort: checkLocalPort(options.localPort),
-    after: options.after === undefined ? undefined : parseToken(options.after),
-    giveUpRefusedMs: checkTimeout(options.giveUpRefusedMs ?? timeoutMs),
-  });
 }

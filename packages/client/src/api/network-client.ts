@@ -14,7 +14,6 @@ import type {
   ScanDetail,
 } from '@kvorum/common';
 import { formatAddress, KvorumError, METADATA_GROUP, METADATA_PROTOCOL } from '@kvorum/common';
-import type { Bytes } from './arguments.ts';
 import {
   checkLevel,
   checkLimit,
@@ -35,6 +34,7 @@ import type { Verification } from './verify.ts';
 import { verifyGroups } from './verify.ts';
 import type {
   AddResult,
+  Bytes,
   CallOptions,
   CasResult,
   Client,

@@ -9,10 +9,10 @@
  * longer than the answer before it took; a block that was awaited in vain holds up no other one.
  */
 import type { CancelTimer, Clock } from '@kvorum/common';
-import type { Block, Destination } from './blocks.ts';
+import type { Destination } from './blocks.ts';
 import { Blocks } from './blocks.ts';
 import type { Freshness } from './levels.ts';
-import type { Call } from './task.ts';
+import type { Block, Call } from './task.ts';
 import type { ClientTimings } from './timings.ts';
 
 export class Batcher {

@@ -2,19 +2,8 @@
 import type { GroupId } from '@kvorum/common';
 import { COMMAND_BYTES_PER_REQUEST_MAX, COMMANDS_PER_REQUEST_MAX } from '@kvorum/common';
 import type { Freshness } from './levels.ts';
-import type { Call } from './task.ts';
+import type { Block, Call } from './task.ts';
 import { bytesInWindow } from './window.ts';
-
-/** Commands, or gets of one level, for one group, that share a request, a deadline and their attempts. */
-export interface Block {
-  readonly calls: Call[];
-  readonly freshness: Freshness | undefined;
-  /** The earliest and the latest of their deadlines, which are close: the latest is that of all. */
-  earliestMs: number;
-  deadlineMs: number;
-  weight: number;
-  leftMs: number;
-}
 
 export interface Destination {
   readonly group: GroupId;

@@ -8,22 +8,9 @@ import type { GroupRequest, NodeId } from '@kvorum/common';
 import { isReadReply } from '@kvorum/common';
 import type { GroupChannel } from './group-channel.ts';
 import { mark } from './marks.ts';
-import type { Answer, PendingRequest } from './node-link.ts';
+import type { PendingRequest } from './node-link.ts';
 import type { ClientPorts, Routes, Target } from './routes.ts';
-import type { Task } from './task.ts';
-
-/** What another member is asked when the first one takes longer than usual. */
-export interface Hedge {
-  readonly channel: GroupChannel;
-  readonly request: GroupRequest;
-  /** Takes an answer that has what was asked for. */
-  readonly onAnswer: OnAnswer;
-  /** Infinity once it was. */
-  atMs: number;
-  pending: PendingRequest | undefined;
-}
-
-type OnAnswer = (node: NodeId, answer: Answer) => void;
+import type { Hedge, Task } from './task.ts';
 
 export class Hedges {
   readonly #ports: ClientPorts;
@@ -37,7 +24,7 @@ export class Hedges {
   }
 
   /** A read was asked of that member. */
-  begin(channel: GroupChannel, request: GroupRequest, node: NodeId, onAnswer: OnAnswer): Hedge {
+  begin(channel: GroupChannel, request: GroupRequest, node: NodeId, onAnswer: Hedge['onAnswer']): Hedge {
     const { secondReadsMax, secondReadsPerRead } = this.#ports.timings;
     this.#left = Math.min(secondReadsMax, this.#left + secondReadsPerRead);
     const atMs = this.#ports.clock.monotonicMs() + this.#routes.latencies.longestMs(node);

@@ -4,12 +4,12 @@
  * State: the tasks that wait for the same pause. Invariant: a task that may have reached a node which did not refuse it is known as `maybeApplied`.
  */
 import type { NodeId, Problem } from '@kvorum/common';
-import { formatAddress } from '@kvorum/common';
+import { formatAddress, KvorumError } from '@kvorum/common';
 import type { GroupChannel } from './group-channel.ts';
 import type { Hedges } from './hedges.ts';
 import { mark } from './marks.ts';
 import type { Answer } from './node-link.ts';
-import type { ClientPorts, Routes } from './routes.ts';
+import type { ClientPorts, Routes, Target } from './routes.ts';
 import { backoffMs } from './routes.ts';
 import type { Task } from './task.ts';
 import type { Tasks } from './tasks.ts';
@@ -18,8 +18,11 @@ export type Refused = Problem & { readonly leader?: NodeId; readonly retryAfterM
 
 export interface RetriesHost {
   attempt(task: Task): void;
-  /** Whether the session that the client goes on from is one of this cluster. Else the task is seen to. */
-  tokenCounts(task: Task): boolean;
+  /**
+   * Returns true once the session token is verified, so that its revision may advance other groups. Otherwise the task has failed, or
+   * is attempted again after the verification.
+   */
+  requireVerifiedToken(task: Task): boolean;
 }
 
 export class Retries {
@@ -36,6 +39,18 @@ export class Retries {
     this.#tasks = tasks;
     this.#hedges = hedges;
     this.#host = host;
+  }
+
+  /** Counts an attempt and starts its timeout. If no node is reachable, schedules a retry and returns undefined. */
+  beginAttempt(task: Task, channel: GroupChannel, target: Target | KvorumError): Target | undefined {
+    task.attempts += 1;
+    if (target instanceof KvorumError) {
+      this.retry(task, channel, target.message);
+      return undefined;
+    }
+    task.attemptEndsMs = this.#ports.clock.monotonicMs() + target.link.patienceMs;
+    task.link = target.link;
+    return target;
   }
 
   onLost(task: Task, channel: GroupChannel, node: NodeId, answer: Extract<Answer, { type: 'lost' }>): void {
@@ -79,7 +94,7 @@ export class Retries {
       case 'behind':
         if (task.freshness?.fallback === 'refuse') {
           // Nobody will ever be as far as a token that is not of this cluster.
-          if (this.#host.tokenCounts(task)) this.#tasks.fail(task, 'behind', refused.message);
+          if (this.#host.requireVerifiedToken(task)) this.#tasks.fail(task, 'behind', refused.message);
           return;
         }
         mark('read-fell-back');
@@ -132,7 +147,7 @@ export class Retries {
         return;
       }
     }
-    task.lastTrouble = trouble;
+    task.lastError = trouble;
     task.atOnce = 0;
     const waiting = how === 'together' ? this.#pausing.get(channel) : undefined;
     if (waiting !== undefined) {

@@ -6,19 +6,18 @@ import type {
   CommandResult,
   GroupId,
   GroupReply,
+  GroupRequest,
   KvorumError,
   Layout,
+  NodeId,
   Query,
   ScanQuery,
   Served,
   Version,
 } from '@kvorum/common';
 import { groupOfKey, isQuery, routingKey } from '@kvorum/common';
-import type { Block } from './blocks.ts';
-import type { GroupChannel } from './group-channel.ts';
-import type { Hedge } from './hedges.ts';
 import type { Fallback, Freshness } from './levels.ts';
-import type { NodeLink, PendingRequest } from './node-link.ts';
+import type { Answer, NodeLink, PendingRequest } from './node-link.ts';
 import type { Window } from './window.ts';
 
 export type Operation = Query | Command;
@@ -49,6 +48,35 @@ export interface Call {
   sequence: number;
 }
 
+/** A batch: commands, or gets of one level, for one group. They share a request, a deadline and their attempts. */
+export interface Block {
+  readonly calls: Call[];
+  readonly freshness: Freshness | undefined;
+  /** The earliest and the latest deadline of the calls. They are close, and the latest applies to all. */
+  earliestMs: number;
+  deadlineMs: number;
+  weight: number;
+  leftMs: number;
+}
+
+/** The part of a group's channel that a task uses. */
+export interface TaskChannel {
+  readonly group: GroupId;
+  reader: NodeId;
+  settle(session: number, sequence: number): void;
+}
+
+/** The request that goes to a second member when the first one is slower than usual. */
+export interface Hedge {
+  readonly channel: TaskChannel;
+  readonly request: GroupRequest;
+  /** Receives successful replies only. */
+  readonly onAnswer: (node: NodeId, answer: Answer) => void;
+  /** When to send it; Infinity afterwards. */
+  atMs: number;
+  pending: PendingRequest | undefined;
+}
+
 export interface Task {
   /** Counts those of this client. */
   readonly id: number;
@@ -64,9 +92,9 @@ export interface Task {
   /** What a read asks of any member; undefined: the leader serves it. */
   freshness: Freshness | undefined;
   /** The revision that a read in the session was to see when it was asked of a member; 0 for others. */
-  floor: Version;
+  minRevision: Version;
   /** Where its commands have their sequences, once they do; the session must then still be that one. */
-  place: { readonly channel: GroupChannel; readonly session: number } | undefined;
+  place: { readonly channel: TaskChannel; readonly session: number } | undefined;
   /** A copy of it left for a node that did not refuse it. */
   maybeApplied: boolean;
   attempts: number;
@@ -92,7 +120,7 @@ export interface Task {
   stopWaiting: () => void;
   /** The link that the attempt under way uses. */
   link: NodeLink | undefined;
-  lastTrouble: string;
+  lastError: string;
 }
 
 export function isOpen({ done }: Call): boolean {

@@ -3,19 +3,20 @@
  *
  * State: those that are under way. Invariants: a call ends once; a task ends with its last call, and then holds no request, sequence or part of a window.
  */
-import type { GroupId } from '@kvorum/common';
-import { KvorumError, NumberMap } from '@kvorum/common';
-import type { Block } from './blocks.ts';
+import type { GroupId, NodeId, ReplyBody } from '@kvorum/common';
+import { KvorumError, nodeName, NumberMap } from '@kvorum/common';
 import type { GroupChannel } from './group-channel.ts';
 import type { Freshness } from './levels.ts';
 import type { ClientPorts } from './routes.ts';
-import type { Call, OperationResult, Task } from './task.ts';
-import { isUnderWay, mayBeApplied, openOf } from './task.ts';
+import type { Block, Call, OperationResult, Task } from './task.ts';
+import { isUnderWay, mayBeApplied, openOf, operationOf } from './task.ts';
 import type { Window } from './window.ts';
 import { bytesInWindow } from './window.ts';
 
 /** Of its time, how long an operation may wait to be sent: so that it can still be answered. */
 const WAITING_SHARE = 0.8;
+
+export const QUEUE_FULL = 'this client asks for more than the cluster can do: too much waits already';
 
 const doNothing = (): void => undefined;
 
@@ -30,7 +31,7 @@ export class Tasks {
   /** By their ids. */
   readonly #tasks = new NumberMap<Task>();
   #lastTask = 0;
-  #lastTrouble = 'no node has answered yet';
+  #lastError = 'no node has answered yet';
 
   constructor(ports: ClientPorts, host: TasksHost) {
     this.#ports = ports;
@@ -41,8 +42,8 @@ export class Tasks {
     return this.#tasks.size;
   }
 
-  get lastTrouble(): string {
-    return this.#lastTrouble;
+  get lastError(): string {
+    return this.#lastError;
   }
 
   values(isWanted?: (task: Task) => boolean): Task[] {
@@ -66,7 +67,7 @@ export class Tasks {
       group,
       deadlineMs: now + timeoutMs,
       freshness,
-      floor: 0,
+      minRevision: 0,
       place: undefined,
       maybeApplied: false,
       attempts: 0,
@@ -83,7 +84,7 @@ export class Tasks {
       waitsUntilMs: Infinity,
       stopWaiting: doNothing,
       link: undefined,
-      lastTrouble: this.#lastTrouble,
+      lastError: this.#lastError,
     };
     this.#register(task);
     return task;
@@ -168,10 +169,14 @@ export class Tasks {
     this.finish(task, failure(code, message, mayBeApplied(task)));
   }
 
+  failOnUnexpectedReply(task: Task, node: NodeId, { type }: ReplyBody): void {
+    this.fail(task, 'bad-request', `${nodeName(node)} gave a ${type} reply to a ${operationOf(task).type}`);
+  }
+
   /** For operations that have not got as far as being sent. */
   noteTrouble(trouble: string): void {
-    this.#lastTrouble = trouble;
-    for (const task of this.#tasks.values(({ attempts }) => attempts === 0)) task.lastTrouble = trouble;
+    this.#lastError = trouble;
+    for (const task of this.#tasks.values(({ attempts }) => attempts === 0)) task.lastError = trouble;
   }
 }
 

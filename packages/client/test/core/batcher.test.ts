@@ -1,6 +1,6 @@
 import { ManualClock } from '@kvorum/testing';
 import { describe, expect, it } from 'vitest';
-import type { Block } from '../../src/core/blocks.ts';
+import type { Block } from '../../src/core/task.ts';
 import { Batcher } from '../../src/core/batcher.ts';
 import { defaultClientTimings } from '../../src/core/timings.ts';
 

@@ -73,7 +73,7 @@ export const boundBugs = [
     'majority-loss',
     'a read without a majority ended with',
     'client',
-    { at: 'ClientCore.#timeOut', find: "mayBeApplied(task) ? 'timeout' : 'unavailable'", replace: "'timeout'" },
+    { at: 'Deadlines.#timeOut', find: "mayBeApplied(task) ? 'timeout' : 'unavailable'", replace: "'timeout'" },
   ),
   late(
     'full-disk-ends-its-node',
@@ -198,7 +198,7 @@ export const boundBugs = [
     'paused-leader',
     'within 600 ms',
     'client',
-    { at: 'ClientCore.#sweep', find: 'this.#successors.seek();', replace: '' },
+    { at: 'Deadlines.#sweep', find: 'this.#successors.seek();', replace: '' },
   ),
   late(
     'distant-leader-left',

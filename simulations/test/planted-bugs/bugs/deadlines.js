@@ -10,9 +10,9 @@ export const deadlineBugs = [
     edits: [
       {
         at: 'Retries.retry',
-        find: 'task.lastTrouble = trouble;',
+        find: 'task.lastError = trouble;',
         replace:
-          "if (task.maybeApplied) return this.#tasks.fail(task, 'outcome-unknown', trouble);\ntask.lastTrouble = trouble;",
+          "if (task.maybeApplied) return this.#tasks.fail(task, 'outcome-unknown', trouble);\ntask.lastError = trouble;",
       },
     ],
   },
@@ -81,7 +81,7 @@ export const deadlineBugs = [
     scenario: 'chaos-3',
     edits: [
       {
-        at: 'ClientCore.#sweep',
+        at: 'Deadlines.#sweep',
         find: 'if (now >= task.deadlineMs) this.#timeOut(task);',
         replace: 'if (now >= task.deadlineMs && (task.attempts < 2 || now >= task.attemptEndsMs)) this.#timeOut(task);',
       },
@@ -95,7 +95,7 @@ export const deadlineBugs = [
     scenario: 'chaos-3',
     edits: [
       {
-        at: 'ClientCore.#sweepLater',
+        at: 'Deadlines.scheduleSweep',
         find: 'clock.setTimer(timings.sweepMs, ',
         replace: 'clock.setTimer(40 * timings.sweepMs, ',
       },
@@ -109,7 +109,7 @@ export const deadlineBugs = [
     scenario: 'chaos-3',
     edits: [
       {
-        at: 'ClientCore.#sweep',
+        at: 'Deadlines.#sweep',
         find: 'for (const task of this.#tasks.values(isDue)) {',
         replace: 'for (const task of this.#tasks.values().slice(0, 1)) {',
       },
@@ -124,9 +124,9 @@ export const deadlineBugs = [
     edits: [
       {
         at: 'Retries.retry',
-        find: 'task.lastTrouble = trouble;',
+        find: 'task.lastError = trouble;',
         replace:
-          'task.lastTrouble = trouble; if (task.attempts >= 5) { this.#tasks.fail(task, task.maybeApplied ? "timeout" : "unavailable", trouble); return; }',
+          'task.lastError = trouble; if (task.attempts >= 5) { this.#tasks.fail(task, task.maybeApplied ? "timeout" : "unavailable", trouble); return; }',
       },
     ],
   },
@@ -166,7 +166,7 @@ export const deadlineBugs = [
     scenario: 'chaos-3',
     edits: [
       {
-        at: 'ClientCore.#timeOut',
+        at: 'Deadlines.#timeOut',
         find: "mayBeApplied(task) ? 'timeout' : 'unavailable'",
         replace: "'unavailable'",
       },

@@ -8,7 +8,7 @@ export const levelBugs = [
     wrong: 'A read in a session does not say what the session has seen.',
     edits: [
       {
-        at: 'ClientCore.#read',
+        at: 'ReadPath.attempt',
         find: "level === 'eventual' ? undefined : channel.seen",
         replace: "level === 'eventual' ? undefined : 0",
       },
@@ -70,21 +70,21 @@ export const levelBugs = [
     wrong: 'A session remembers what it has seen of each key, and not of their group.',
     edits: [
       {
-        at: 'ClientCore.#read',
+        at: 'ReadPath.attempt',
         find: "level === 'eventual' ? undefined : channel.seen",
         replace: "level === 'eventual' ? undefined : (channel.byKey?.get(String(query.key)) ?? 0)",
       },
       {
-        at: 'ClientCore.#onAnswer',
-        find: 'this.#noteSeen(channel, body);',
+        at: 'ReadPath.#onAnswer',
+        find: 'this.#channels.observe(channel, body);',
         replace:
-          'this.#noteSeen(channel, body); (channel.byKey ??= new Map()).set(String(operationOf(task).key), channel.seen);',
+          'this.#channels.observe(channel, body); (channel.byKey ??= new Map()).set(String(calls[0].operation.key), channel.seen);',
       },
       {
-        at: 'ClientCore.#onResult',
-        find: 'this.#noteSeen(channel, reply);',
+        at: 'WritePath.#onResult',
+        find: 'this.#channels.observe(channel, reply);',
         replace:
-          'this.#noteSeen(channel, reply); (channel.byKey ??= new Map()).set(String(call.operation.key), channel.seen);',
+          'this.#channels.observe(channel, reply); (channel.byKey ??= new Map()).set(String(call.operation.key), channel.seen);',
       },
     ],
   },
@@ -218,9 +218,9 @@ export const levelBugs = [
     wrong: 'A causal read says what the client has seen of the group that it asks, and not of the others.',
     edits: [
       {
-        at: 'ClientCore.#read',
-        find: 'revision: this.#seen, inOneOrder',
-        replace: 'revision: inOneOrder ? this.#seen : 0, inOneOrder',
+        at: 'ReadPath.attempt',
+        find: 'revision: this.#channels.highestRevision, inOneOrder',
+        replace: 'revision: inOneOrder ? this.#channels.highestRevision : 0, inOneOrder',
       },
     ],
   },
@@ -242,7 +242,7 @@ export const levelBugs = [
     scenario: 'one-leader-unheard',
     name: 'revision-not-told-with-a-write',
     wrong: 'A command does not say what its client has seen of other groups.',
-    edits: [{ at: 'ClientCore.#execute', find: 'after: this.#seen', replace: 'after: 0' }],
+    edits: [{ at: 'WritePath.attempt', find: 'after: this.#channels.highestRevision', replace: 'after: 0' }],
   },
   {
     name: 'page-without-what-is-flushed',
@@ -306,7 +306,7 @@ export const levelBugs = [
     area: 'levels',
     wrong: 'A read that takes whatever there is waits for the leader until its time is over.',
     scenario: 'weaker-answers',
-    edits: [{ at: 'ClientCore.#sweep', find: 'now >= task.weakerAtMs', replace: 'false' }],
+    edits: [{ at: 'Deadlines.#sweep', find: 'now >= task.weakerAtMs', replace: 'false' }],
   },
   {
     name: 'bounded-joins-old-question',

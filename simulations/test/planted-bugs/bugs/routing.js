@@ -187,8 +187,8 @@ export const routingBugs = [
     scenario: 'exactly-once-counter',
     edits: [
       {
-        at: 'ClientCore.#placeOf',
-        find: 'if (task.maybeApplied) return this.#failWithSession(task); task.place = {',
+        at: 'WritePath.#bindSession',
+        find: 'if (task.maybeApplied) return this.#failOnExpiredSession(task); task.place = {',
         replace: 'task.place = {',
       },
       {
@@ -207,12 +207,12 @@ export const routingBugs = [
     scenario: 'exactly-once-counter',
     edits: [
       {
-        at: 'ClientCore.#placeOf',
-        find: 'if (task.maybeApplied) return this.#failWithSession(task); task.place = {',
+        at: 'WritePath.#bindSession',
+        find: 'if (task.maybeApplied) return this.#failOnExpiredSession(task); task.place = {',
         replace: 'task.place = {',
       },
       {
-        at: 'ClientCore.#placeOf',
+        at: 'WritePath.#bindSession',
         find: 'if (task.place !== undefined && task.maybeApplied)',
         replace: 'if (false)',
       },
@@ -262,7 +262,7 @@ export const routingBugs = [
     area: 'client',
     wrong: 'All commands of a block fail for what is wrong with one.',
     scenario: 'many-callers',
-    edits: [{ at: 'ClientCore.#onBlockAnswer', find: 'calls.length > 1', replace: 'false' }],
+    edits: [{ at: 'WritePath.#onAnswer', find: 'calls.length > 1', replace: 'false' }],
   },
   {
     name: 'values-of-its-neighbours',
@@ -272,7 +272,7 @@ export const routingBugs = [
     scenario: 'many-readers',
     edits: [
       {
-        at: 'ClientCore.#onAnswer',
+        at: 'ReadPath.#onAnswer',
         find: 'const { found, served } = body;',
         replace: 'const { found, served } = body; calls = openOf(calls);',
       },
@@ -284,7 +284,7 @@ export const routingBugs = [
     area: 'client',
     wrong: 'Keys that the reply to a block had no room for are said to be absent.',
     scenario: 'many-readers',
-    edits: [{ at: 'ClientCore.#onAnswer', find: 'Math.min(calls.length, found.length)', replace: 'calls.length' }],
+    edits: [{ at: 'ReadPath.#onAnswer', find: 'Math.min(calls.length, found.length)', replace: 'calls.length' }],
   },
   {
     name: 'block-refused-for-one-get',
@@ -292,7 +292,7 @@ export const routingBugs = [
     area: 'client',
     wrong: 'All gets of a block fail for what is wrong with one.',
     scenario: 'many-readers',
-    edits: [{ at: 'ClientCore.#onAnswer', find: 'ABOUT_ONE.has(body.code)', replace: 'false' }],
+    edits: [{ at: 'ReadPath.#onAnswer', find: 'PER_OPERATION_CODES.has(body.code)', replace: 'false' }],
   },
   {
     name: 'results-of-its-neighbours',
@@ -302,9 +302,9 @@ export const routingBugs = [
     scenario: 'chaos-3',
     edits: [
       {
-        at: 'ClientCore.#onResults',
-        find: 'results[place]',
-        replace: 'results[calls.length - 1 - place]',
+        at: 'WritePath.#onResults',
+        find: 'results[index]',
+        replace: 'results[calls.length - 1 - index]',
       },
     ],
   },

@@ -1,0 +1,120 @@
+/**
+ * Sends batches of commands to the group's leader and handles their results. The group deduplicates retries by session and sequence.
+ *
+ * State: the sessions being opened; a batch's progress is in its task. Invariant: a command that may have been executed is resent only
+ * with the same session and sequence. If that session has expired, the command fails with an unknown outcome.
+ */
+import type { CommandResult, GroupReply, NodeId, Served } from '@kvorum/common';
+import { failureText, nodeName } from '@kvorum/common';
+import { BlockRequest } from './block-request.ts';
+import type { Channels } from './channels.ts';
+import type { GroupChannel } from './group-channel.ts';
+import { mark } from './marks.ts';
+import type { Answer } from './node-link.ts';
+import type { PathContext } from './path-context.ts';
+import { PER_OPERATION_CODES } from './path-context.ts';
+import type { Refused, Retries, RetriesHost } from './retries.ts';
+import type { Routes } from './routes.ts';
+import { SessionOpener } from './session-opener.ts';
+import type { Call, Task } from './task.ts';
+import { isOpen, isUnderWay } from './task.ts';
+import type { Tasks } from './tasks.ts';
+import { failure } from './tasks.ts';
+
+type Results = Extract<GroupReply, { type: 'results' }>;
+
+export class WritePath {
+  readonly #routes: Routes;
+  readonly #channels: Channels;
+  readonly #tasks: Tasks;
+  readonly #retries: Retries;
+  readonly #host: RetriesHost;
+  readonly #sessions: SessionOpener;
+
+  constructor({ ports, routes, channels, tasks, retries, host }: PathContext) {
+    this.#routes = routes;
+    this.#channels = channels;
+    this.#tasks = tasks;
+    this.#retries = retries;
+    this.#host = host;
+    this.#sessions = new SessionOpener(ports, routes, (error) => tasks.noteTrouble(error));
+  }
+
+  attempt(task: Task, channel: GroupChannel): void {
+    const session = this.#host.requireVerifiedToken(task) ? this.#bindSession(task, channel) : undefined;
+    if (session === undefined) return;
+    const target = this.#retries.beginAttempt(task, channel, this.#routes.target(channel));
+    if (target === undefined) return;
+    const { group, floor } = channel;
+    const request = new BlockRequest({ group, session, floor, after: this.#channels.highestRevision }, task.calls);
+    task.attempt = target.link.request({ type: 'group', forward: target.forward, request }, (answer) =>
+      this.#onAnswer(task, request, channel, target.node, answer),
+    );
+  }
+
+  /** Numbers the task's commands in the open session and returns its id. Undefined if the task now waits for a session, or has failed. */
+  #bindSession(task: Task, channel: GroupChannel): number | undefined {
+    if (channel.session.type !== 'open') {
+      if (task.place !== undefined && task.maybeApplied) return this.#failOnExpiredSession(task);
+      task.place = undefined;
+      const retry = (): void => this.#host.attempt(task);
+      channel.waiting.add(retry);
+      task.stopWaiting = () => channel.waiting.delete(retry);
+      this.#sessions.open(channel);
+      return undefined;
+    }
+    const { id: session } = channel.session;
+    if (task.place?.session !== session || task.place.channel !== channel) {
+      if (task.maybeApplied) return this.#failOnExpiredSession(task);
+      task.place = { channel, session };
+      for (const call of task.calls) if (isOpen(call)) call.sequence = channel.nextSequence();
+    }
+    return session;
+  }
+
+  /** The group has dropped the session's deduplication state, so a retry could execute the commands twice. */
+  #failOnExpiredSession(task: Task): undefined {
+    for (const call of task.calls) if (isOpen(call)) mark('session-lost-with-unknown-outcome');
+    this.#tasks.fail(task, 'outcome-unknown', 'the session expired while the outcome of the command was unknown');
+  }
+
+  #onAnswer(task: Task, { calls }: BlockRequest, channel: GroupChannel, node: NodeId, answer: Answer): void {
+    // Deliver results before clearing the attempt: a callback may cancel a later command, which must still count as sent.
+    const hasResults = answer.type === 'reply' && answer.body.type === 'results';
+    const refusals = hasResults ? this.#onResults(task, calls, channel, answer.body) : [];
+    const [refused] = refusals;
+    if (!isUnderWay(task)) return;
+    task.attempt = undefined;
+    task.attemptEndsMs = Infinity;
+    if (answer.type === 'lost') this.#retries.onLost(task, channel, node, answer);
+    else if (refusals.some(({ code }) => code !== refused?.code)) this.#tasks.split(task);
+    else if (refused !== undefined) this.#retries.onRefused(task, channel, node, refused);
+    else if (answer.body.type !== 'refused') this.#tasks.failOnUnexpectedReply(task, node, answer.body);
+    else if (calls.length > 1 && PER_OPERATION_CODES.has(answer.body.code)) this.#tasks.split(task);
+    else this.#retries.onRefused(task, channel, node, answer.body);
+  }
+
+  /** Completes the calls that have a result, and returns the refusals of the others. */
+  #onResults(task: Task, calls: readonly Call[], channel: GroupChannel, { served, results }: Results): Refused[] {
+    channel.leader = served.node;
+    const refusals: Refused[] = [];
+    for (let index = 0; index < calls.length; index += 1) {
+      const call = calls[index] as Call;
+      const outcome = results[index];
+      if (outcome === undefined)
+        this.#tasks.end(call, failure('bad-request', `${nodeName(served.node)} gave too few results`, true));
+      else if (outcome.type !== 'refused') this.#onResult(task, call, channel, outcome, served);
+      else if (isOpen(call)) refusals.push(outcome);
+    }
+    return refusals;
+  }
+
+  #onResult(task: Task, call: Call, channel: GroupChannel, result: CommandResult, served: Served): void {
+    const reply = { type: 'result', result, served } as const;
+    // A failed command was executed too, and its error reveals the state at that revision.
+    this.#channels.observe(channel, reply);
+    if (result.type === 'failed')
+      this.#tasks.end(call, failure(result.code, failureText(result.code), task.maybeApplied));
+    else this.#tasks.end(call, reply);
+  }
+}
