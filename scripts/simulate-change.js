@@ -4,7 +4,7 @@ import { fileURLToPath } from 'node:url';
 
 /**
  * Coverage marks that simulations reach too seldom to require: any change to the order of events could lose them. A scripted test
- * reaches each of them instead, and says so with `expectMark`.
+ * reaches each of them instead, and asserts the mark by its name.
  */
 const SCRIPTED_MARKS = [
   'installed-record-at-start',

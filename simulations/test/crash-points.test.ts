@@ -1,6 +1,5 @@
 /** The power goes at every point of a small run at which a crash would leave something else behind. */
 import { describe, expect, it } from 'vitest';
-import { expectMark } from '../../packages/common/test/expect-mark.ts';
 import { crashAt, crashPointsOf, distinctPoints } from '../src/run/crash-points.ts';
 import { processName } from '../src/world/process-name.ts';
 import { sampleOf } from './sample.ts';
@@ -38,9 +37,13 @@ describe('a crash at any point', () => {
   });
 
   it('is survived after a snapshot is installed and before the log records that', () => {
-    expectMark('installed-record-at-start');
-    for (const { number } of points.filter(({ kind }) => kind === 'snapshot end: written'))
-      expect(crashAt(SEED, number, true).complaints).toEqual([]);
+    const installs = points.filter(({ kind }) => kind === 'snapshot end: written');
+    expect(installs).not.toEqual([]);
+    for (const { number } of installs) {
+      const { complaints, marks } = crashAt(SEED, number, true);
+      expect(complaints).toEqual([]);
+      expect(marks['installed-record-at-start']).toBeGreaterThan(0);
+    }
   });
 
   it.each(runs)(
