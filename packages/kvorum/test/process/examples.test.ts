@@ -1,0 +1,111 @@
+/**
+ * Runs the examples of the README and the guide against one real cluster, whose addresses replace those in the examples.
+ *
+ * - A `ts` or `js` block is a program. It must print exactly what its `// =>` comments say.
+ * - A `console` block is a session at the prompt. Its output must match, apart from version numbers.
+ * - In an `sh` block, each line that runs `kvorum client` or `kvorum levels` must succeed and print a result. Other lines install
+ *   software or bind fixed ports, and are not run.
+ */
+import { execFile } from 'node:child_process';
+import { mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { promisify } from 'node:util';
+import ts from 'typescript';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { Bench } from '../../../server/test/process/support/bench.ts';
+import { Cluster } from '../../../server/test/process/support/cluster.ts';
+import { isPosix } from '../../../server/test/process/support/platform.ts';
+
+const EXAMPLE_PORTS = [45678, 45679, 45680];
+const PROMPT = /^kvorum \S+> /;
+const RUN_MS_MAX = 30_000;
+
+const root = fileURLToPath(new URL('../../../..', import.meta.url));
+const kvorum = path.join(root, 'packages/kvorum/bin/kvorum.js');
+const pages = ['README.md', ...readdirSync(path.join(root, 'docs/guide')).map((name) => `docs/guide/${name}`)];
+
+const blocks = pages.flatMap((page) => {
+  const text = readFileSync(path.join(root, page), 'utf8');
+  return [...text.matchAll(/^```(\w*)\n(.*?)\n```$/gms)].map(({ 1: language, 2: code = '', index }) => ({
+    place: `${page}:${text.slice(0, index).split('\n').length}`,
+    language,
+    code,
+  }));
+});
+const programs = blocks.filter(({ language }) => language === 'ts' || language === 'js');
+const sessions = blocks.filter(({ language }) => language === 'console');
+const commands = blocks
+  .filter(({ language }) => language === 'sh')
+  .flatMap(({ place, code }) => code.split('\n').map((line) => ({ place, line })))
+  .filter(({ line }) => /^[^#]*\bkvorum (client|levels)\b/.test(line));
+
+const bench = new Bench();
+let project: string;
+let cluster: Cluster;
+
+beforeAll(async () => {
+  project = bench.directory('project');
+  mkdirSync(path.join(project, 'node_modules'), { recursive: true });
+  symlinkSync(path.join(root, 'packages/kvorum'), path.join(project, 'node_modules/kvorum'), 'junction');
+  symlinkSync(path.join(root, 'simulations'), path.join(project, 'simulations'), 'junction');
+  for (const file of ['script.txt', 'notes.txt', 'logo.png']) writeFileSync(path.join(project, file), 'put a 1\n');
+  cluster = await Cluster.form(bench, EXAMPLE_PORTS.length);
+}, 60_000);
+afterAll(() => bench.close());
+
+const address = (place: number) => `127.0.0.1:${cluster.address(place).port}`;
+const withoutVersions = (text: string) => text.replaceAll(/version \d+/g, 'version N');
+const asOutput = (lines: readonly string[]) => lines.map((line) => `${line}\n`).join('');
+
+function withRealAddresses(code: string): string {
+  return code.replaceAll(/[\w.-]+:(\d{4,5})\b/g, (example, port: string) => {
+    expect(example).toBeOneOf(EXAMPLE_PORTS.map((known) => `127.0.0.1:${known}`));
+    return address(EXAMPLE_PORTS.indexOf(Number(port)));
+  });
+}
+
+/** Resolves with standard output, and rejects unless the exit status is 0. */
+async function run(file: string, args: readonly string[], input = ''): Promise<string> {
+  const env = { ...process.env, HOME: project, NO_COLOR: '1', FORCE_COLOR: undefined, key: 'key', value: 'value' };
+  const running = promisify(execFile)(file, args, { cwd: project, env, timeout: RUN_MS_MAX });
+  if (input !== '') running.child.stdin?.write(input);
+  running.child.stdin?.end();
+  return (await running).stdout;
+}
+
+it('finds examples of each kind in the README', () => {
+  for (const examples of [programs, sessions, commands])
+    expect(examples.map(({ place }) => place)).toContainEqual(expect.stringMatching(/^README/));
+});
+
+describe('programs', () => {
+  it.each(programs)('$place prints what its comments say', async ({ code }) => {
+    // A client without `servers` would dial the default address, which is not this test's cluster.
+    expect(code).not.toMatch(/\b(connect|createClient)\((?!\{ servers: \['127)/);
+    const compilerOptions = { target: ts.ScriptTarget.ES2022, module: ts.ModuleKind.ES2022 };
+    const { outputText } = ts.transpileModule(withRealAddresses(code), { compilerOptions });
+    const expected = [...code.matchAll(/\/\/ => (.*)/g)].map(([, line = '']) => line);
+    expect(await run(process.execPath, ['--input-type=module'], outputText)).toBe(asOutput(expected));
+  });
+});
+
+describe('prompt sessions', () => {
+  it.each(sessions)('$place shows the real output', async ({ code }) => {
+    const lines = code.split('\n');
+    const typed = lines.filter((line) => PROMPT.test(line)).map((line) => line.replace(PROMPT, ''));
+    const shown = lines.filter((line) => !PROMPT.test(line));
+    const output = await run(process.execPath, [kvorum, 'client', '-s', address(0)], asOutput(typed));
+    expect(withoutVersions(output)).toBe(withoutVersions(asOutput(shown)));
+  });
+});
+
+describe.runIf(isPosix)('shell commands', () => {
+  it.each(commands)('$place: $line', async ({ line }) => {
+    const script = withRealAddresses(line)
+      .replace(/kvorum client(?! -s )/, `kvorum client -s ${address(0)}`)
+      .replace(/(npx )?kvorum /, () => '"$0" "$1" ');
+    // The line that opens the prompt reads its commands from standard input instead.
+    expect(await run('sh', ['-c', `exec < script.txt; ${script}`, process.execPath, kvorum])).not.toBe('');
+  });
+});
