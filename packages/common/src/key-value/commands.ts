@@ -26,6 +26,16 @@ export interface Versioned {
 export interface Records {
   get(key: Uint8Array): Versioned | undefined;
   set(key: Uint8Array, version: Version, value: Uint8Array): void;
+  /** Like `set`, for a key and a value that are slices of larger arrays. Optional: it only saves creating views of them. */
+  setSlice?(
+    key: Uint8Array,
+    keyStart: number,
+    keyEnd: number,
+    version: Version,
+    value: Uint8Array,
+    valueStart: number,
+    valueEnd: number,
+  ): void;
   remove(key: Uint8Array): void;
 }
 
@@ -351,6 +361,22 @@ export function applyCommand(records: Records, command: Command, version: Versio
   return definitionOf(command.type).apply(records, command, version);
 }
 
+/**
+ * Like {@link applyCommand}, for a command that is still encoded. A put is applied in place, without decoding it.
+ *
+ * @internal
+ */
+export function applyEncodedCommand(
+  records: Records,
+  command: CommandSpan & { readonly bytes: Uint8Array; decode(): Command },
+  version: Version,
+): CommandResult {
+  if (command.type !== 'put') return applyCommand(records, command.decode(), version);
+  // The encoding of a put ends with its value.
+  const { bytes, keyStart, keyEnd, valueBytes, end } = command;
+  return put(records, bytes, keyStart, keyEnd, version, bytes, end - valueBytes, end);
+}
+
 export function writeQuery(writer: Writer, query: Query): void {
   writer.u8(queries[query.type].tag).bytes(query.key);
   definitionOfQuery(query.type).write(writer, query);
@@ -546,9 +572,28 @@ function hasValue(found: Versioned | undefined, expected: Uint8Array | undefined
   return equalBytes(found.value, expected);
 }
 
-function written(records: Records, key: Uint8Array, version: Version, value: Uint8Array): CommandResult {
-  records.set(key, version, value);
+/** The definition of put, which decoded puts, encoded puts and successful compare-and-swaps share. */
+function put(
+  records: Records,
+  key: Uint8Array,
+  keyStart: number,
+  keyEnd: number,
+  version: Version,
+  value: Uint8Array,
+  valueStart: number,
+  valueEnd: number,
+): CommandResult {
+  if (records.setSlice !== undefined) records.setSlice(key, keyStart, keyEnd, version, value, valueStart, valueEnd);
+  else records.set(slice(key, keyStart, keyEnd), version, slice(value, valueStart, valueEnd));
   return { type: 'written', version };
+}
+
+function written(records: Records, key: Uint8Array, version: Version, value: Uint8Array): CommandResult {
+  return put(records, key, 0, key.length, version, value, 0, value.length);
+}
+
+function slice(bytes: Uint8Array, start: number, end: number): Uint8Array {
+  return end - start === bytes.length ? bytes : bytes.subarray(start, end);
 }
 
 function mismatch(found: Versioned | undefined): CommandResult {

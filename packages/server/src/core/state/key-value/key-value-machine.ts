@@ -18,7 +18,7 @@ import type {
   Version,
   Versioned,
 } from '@kvorum/common';
-import { answerQuery, applyCommand, bytesToMapKey, mapKeyToBytes } from '@kvorum/common';
+import { answerQuery, applyEncodedCommand, bytesToMapKey, mapKeyToBytes } from '@kvorum/common';
 import type { Flush } from '../../storage/record-span.ts';
 import { SkipBudget } from '../../storage/skip-budget.ts';
 import type { AppliedStateStorage, StateRecord } from '../../storage/storage-ports.ts';
@@ -65,13 +65,7 @@ export class KeyValueMachine implements StateMachine, Records {
   }
 
   apply(command: CommandCursor, version: Version): CommandResult {
-    if (command.type !== 'put') return applyCommand(this, command.decode(), version);
-    // It reads nothing, and ends with its value: that stays where it is.
-    const { bytes, keyStart, keyEnd, valueBytes, end } = command;
-    this.#overlay.append(bytes, keyStart, keyEnd, version, bytes, end - valueBytes, end);
-    this.#emptyRanges.onWrite(bytes, keyStart, keyEnd);
-    this.#overlayBytes += keyEnd - keyStart + valueBytes + CHANGE_BYTES;
-    return { type: 'written', version };
+    return applyEncodedCommand(this, command, version);
   }
 
   query(query: Query): Answer {
@@ -164,9 +158,22 @@ export class KeyValueMachine implements StateMachine, Records {
   }
 
   set(key: Uint8Array, version: Version, value: Uint8Array): void {
-    this.#overlay.set(key, { version, value });
-    this.#emptyRanges.onWrite(key, 0, key.length);
-    this.#overlayBytes += key.length + value.length + CHANGE_BYTES;
+    this.setSlice(key, 0, key.length, version, value, 0, value.length);
+  }
+
+  /** Every write ends here. The overlay refers to the value instead of copying it. */
+  setSlice(
+    key: Uint8Array,
+    keyStart: number,
+    keyEnd: number,
+    version: Version,
+    value: Uint8Array,
+    valueStart: number,
+    valueEnd: number,
+  ): void {
+    this.#overlay.append(key, keyStart, keyEnd, version, value, valueStart, valueEnd);
+    this.#emptyRanges.onWrite(key, keyStart, keyEnd);
+    this.#overlayBytes += keyEnd - keyStart + valueEnd - valueStart + CHANGE_BYTES;
   }
 
   remove(key: Uint8Array): void {
