@@ -7,6 +7,13 @@ import type { AppliedReply } from './state/group-state.ts';
 
 type Refused = Extract<GroupReply, { type: 'refused' }>;
 
+/** How the parts of a replica answer requests. */
+export interface ReplySink {
+  /** The node, ballot and revision to report in a reply that is made now. */
+  served(): Served;
+  reply(ticket: number, reply: GroupReply): void;
+}
+
 export function refusal(code: Refused['code'], message: string): Refused {
   return { type: 'refused', code, message, leader: 0, epoch: 0 };
 }

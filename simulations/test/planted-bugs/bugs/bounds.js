@@ -99,8 +99,8 @@ export const boundBugs = [
       replace: 'if (false)',
     },
     {
-      at: 'LogReplica.#admitRead',
-      find: 'if (this.#pendingReads < this.#limits.pendingReadsPerGroupMax)',
+      at: 'ReadQueue.#admit',
+      find: 'if (this.#pendingOperations < this.#limits.pendingReadsPerGroupMax)',
       replace: '',
     },
   ),

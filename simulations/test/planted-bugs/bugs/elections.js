@@ -236,8 +236,8 @@ export const electionBugs = [
     scenario: 'power-5',
     edits: [
       {
-        at: 'LogReplica.#serveReads',
-        find: 'if (reads.index > this.#state.applied.index) return false;',
+        at: 'ReadQueue.#serveBatch',
+        find: 'if (batch.readIndex > this.#state.applied.index) return false;',
         replace: '',
       },
     ],

@@ -95,10 +95,10 @@ export const levelBugs = [
       'A member that has not asked the leader since it was started answers bounded reads from what it finds on its disk.',
     edits: [
       {
-        at: 'Router.#readHere',
+        at: 'FollowerReads.#serveFresh',
         find: 'const known = this.#revisions.get(group);',
         replace:
-          'const known = this.#revisions.get(group) ?? (ageMsMax > 0 ? { revision: applied, asked: this.#now } : undefined);',
+          'const known = this.#revisions.get(group) ?? (ageMsMax > 0 ? { revision: applied, sent: this.#now } : undefined);',
       },
     ],
   },
@@ -109,10 +109,10 @@ export const levelBugs = [
     wrong: 'A write gets beyond what the clock on its node shows, not beyond what its client has seen.',
     edits: [
       {
-        at: 'Router.#plausible',
-        find: 'const latest =',
+        at: 'capClaimedRevision',
+        find: 'const cap =',
         replace:
-          "if (request.type === 'execute') return { ...request, after: Math.round(this.#host.clock.wallMs() * 1000) }; const latest =",
+          "if (request.type === 'execute') return { ...request, after: Math.round(clock.wallMs() * 1000) }; const cap =",
       },
     ],
   },
@@ -133,7 +133,7 @@ export const levelBugs = [
     ...levels,
     name: 'told-to-be-new',
     wrong: 'A member says that its answer lacks nothing, though it asked the leader some time ago.',
-    edits: [{ at: 'Router.#tellingAge', find: 'Math.ceil(this.#msSince(known.asked) * CLOCK_DRIFT)', replace: '0' }],
+    edits: [{ at: 'FollowerReads.#withAge', find: 'Math.ceil(this.#ageMs(known.sent))', replace: '0' }],
   },
   {
     ...levels,
@@ -154,8 +154,8 @@ export const levelBugs = [
     wrong: 'A member answers a read though it has not applied what the read must see.',
     edits: [
       {
-        at: 'LogReplica.#answerLocalReads',
-        find: 'floor > served.revision ||',
+        at: 'ReadQueue.#serveLocalReads',
+        find: 'read.minRevision > served.revision ||',
         replace: '',
       },
     ],
@@ -167,9 +167,9 @@ export const levelBugs = [
     wrong: 'The age of what a member knows counts from when the leader answered, not from when it was asked.',
     edits: [
       {
-        at: 'Router.#askRevision',
-        find: 'this.#revisions.set(group, { revision, asked });',
-        replace: 'this.#revisions.set(group, { revision, asked: this.#now });',
+        at: 'FollowerReads.#queryRevision',
+        find: 'this.#revisions.set(group, { revision, sent });',
+        replace: 'this.#revisions.set(group, { revision, sent: this.#now });',
       },
     ],
   },
@@ -179,8 +179,8 @@ export const levelBugs = [
     wrong: 'A member that once asked the leader never asks again.',
     edits: [
       {
-        at: 'Router.#readHere',
-        find: 'this.#msSince(known.asked) * CLOCK_DRIFT < ageMsMax',
+        at: 'FollowerReads.#serveFresh',
+        find: 'this.#ageMs(known.sent) < ageMsMax',
         replace: 'ageMsMax > 0',
       },
     ],
@@ -191,7 +191,7 @@ export const levelBugs = [
     wrong: 'A leader says which revision is the latest without asking whether it still leads.',
     edits: [
       {
-        at: 'LogReplica.#takeRequest',
+        at: 'LogReplica.#onRequest',
         find: "case 'revision':",
         replace:
           "case 'revision': if (request.type === 'revision') { this.#reply(ticket, { type: 'revision', served: this.#served() }); return; }",
@@ -231,7 +231,7 @@ export const levelBugs = [
     wrong: 'A group that has not come as far as a sequential read must see answers it from where it is.',
     edits: [
       {
-        at: 'Router.#readHere',
+        at: 'FollowerReads.#serveFresh',
         find: 'after.inOneOrder ? after.revision : 0',
         replace: '0',
       },
@@ -316,9 +316,9 @@ export const levelBugs = [
     scenario: 'slow-news',
     edits: [
       {
-        at: 'Router.#askWithOthers',
-        find: 'known?.isAbandoned() === false && this.#msSince(known.asked) * CLOCK_DRIFT < ageMsMax',
-        replace: 'known !== undefined',
+        at: 'FollowerReads.#shareQuery',
+        find: 'inFlight?.isAbandoned() === false && this.#ageMs(inFlight.sent) < ageMsMax',
+        replace: 'inFlight !== undefined',
       },
     ],
   },

@@ -55,9 +55,9 @@ export const limitBugs = [
     scenario: 'chaos-limits',
     edits: [
       {
-        at: 'LogReplica.#hasReadEnough',
-        find: 'this.#readBytes <= this.#limits.readBytesPerTurnMax',
-        replace: 'this.#readBytes + 200 <= this.#limits.readBytesPerTurnMax',
+        at: 'ReadQueue.#mustYield',
+        find: 'this.#bytesThisTurn > this.#limits.readBytesPerTurnMax',
+        replace: 'this.#bytesThisTurn + 200 > this.#limits.readBytesPerTurnMax',
       },
     ],
   },

@@ -39,8 +39,8 @@ export const routingBugs = [
     scenario: 'forwarding-5',
     edits: [
       {
-        at: 'Router.onForward',
-        find: 'if (this.#taken.has(name) || this.#takenBefore.has(name)) {',
+        at: 'Forwarder.accept',
+        find: 'if (this.#received.has(name) || this.#receivedBefore.has(name)) {',
         replace: 'if (false) {',
       },
     ],
@@ -55,7 +55,7 @@ export const routingBugs = [
     turnUsMax: 5,
     edits: [
       {
-        at: 'Router.onForward',
+        at: 'Forwarder.accept',
         find: 'if (message.incarnation !== this.#host.incarnation) {',
         replace: 'if (false) {',
       },
@@ -70,9 +70,9 @@ export const routingBugs = [
     scenario: 'forwarding-5',
     edits: [
       {
-        at: 'Router.constructor',
-        find: 'this.#lastForward = host.incarnation * FORWARDS_PER_INCARNATION;',
-        replace: 'this.#lastForward = 0;',
+        at: 'Forwarder.constructor',
+        find: 'this.#lastId = host.incarnation * FORWARDS_PER_INCARNATION;',
+        replace: 'this.#lastId = 0;',
       },
     ],
   },
@@ -84,9 +84,9 @@ export const routingBugs = [
     scenario: 'power-3',
     edits: [
       {
-        at: 'Router.onHeartbeatRound',
-        find: 'noAnswer(forwarded.isRead, message)',
-        replace: "refusal('unavailable', message)",
+        at: 'Forwarder.onHeartbeatRound',
+        find: 'noAnswer(request.isRead, message)',
+        replace: 'noAnswer(true, message)',
       },
     ],
   },
@@ -98,10 +98,9 @@ export const routingBugs = [
     scenario: 'forwarding-5',
     edits: [
       {
-        at: 'Router.#route',
-        find: 'const target = hops < this.#forwardHopsMax ? this.#forwardTarget(request.group, hint) : 0;',
-        replace:
-          'const target = !isRead(request) || hops < this.#forwardHopsMax ? this.#forwardTarget(request.group, hint) : 0;',
+        at: 'Forwarder.nextHop',
+        find: 'if (hops >=',
+        replace: 'if (isRead(request) && hops >=',
       },
     ],
   },
@@ -128,7 +127,7 @@ export const routingBugs = [
     bound: 'has not answered',
     edits: [
       {
-        at: 'Router.#route',
+        at: 'Forwarder.forward',
         find: 'this.#host.settings.timings.forwardRoundsMax',
         replace: '60',
       },

@@ -121,8 +121,8 @@ export const sessionBugs = [
     edits: [
       {
         at: 'LogReplica.step',
-        find: 'this.#apply(nowMs, share);',
-        replace: 'this.#state.nowMs = Math.floor(nowMs); this.#apply(nowMs, share);',
+        find: 'if (this.#applier.apply(nowMs, share))',
+        replace: 'this.#state.nowMs = Math.floor(nowMs); if (this.#applier.apply(nowMs, share))',
       },
       {
         at: 'GroupState.#timeAfter',
@@ -146,7 +146,11 @@ export const sessionBugs = [
     wrong: "A former leader's waiting clients are answered with what the next leader decided at their positions.",
     scenario: 'power-3',
     edits: [
-      { at: 'LogReplica.#onEvent', find: 'if (this.#successor === 0) this.#giveUpPending(MOVED);', replace: '' },
+      {
+        at: 'LogReplica.#onEvent',
+        find: 'if (this.#successor === 0) this.#abortPending(LEADER_CHANGED);',
+        replace: '',
+      },
       { at: 'Proposals.decided', find: ' || first.payload !== payload', replace: '' },
     ],
   },
@@ -158,9 +162,9 @@ export const sessionBugs = [
     scenario: 'chaos-3',
     edits: [
       {
-        at: 'LogReplica.#giveUpPending',
-        find: "const unknown = refusal('outcome-unknown',",
-        replace: "const unknown = refusal('unavailable',",
+        at: 'LogReplica.#abortPending',
+        find: "refusal('outcome-unknown',",
+        replace: "refusal('unavailable',",
       },
     ],
   },

@@ -160,8 +160,8 @@ export const storageBugs = [
     edits: [
       {
         at: 'LogReplica.#compact',
-        find: 'const durableIndex = Math.min(this.#state.durableIndex, keep);',
-        replace: 'const durableIndex = Math.min(this.#state.applied.index, keep);',
+        find: 'this.#state.durableIndex',
+        replace: 'this.#state.applied.index',
       },
     ],
   },
@@ -254,8 +254,8 @@ export const storageBugs = [
     edits: [
       {
         at: 'KeyValueMachine.apply',
-        find: "if (command.type !== 'put')",
-        replace: "version = (this.get(command.decode().key)?.version ?? 0) + 1; if (command.type !== 'put')",
+        find: 'return applyEncodedCommand(',
+        replace: 'version = (this.get(command.decode().key)?.version ?? 0) + 1; return applyEncodedCommand(',
       },
     ],
   },
@@ -370,7 +370,7 @@ export const storageBugs = [
     edits: [
       {
         at: 'LogReplica.constructor',
-        find: 'this.#noteInstalledState();',
+        find: 'this.#reportInstalledSnapshot();',
         replace: '',
       },
     ],

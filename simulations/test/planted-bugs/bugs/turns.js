@@ -9,9 +9,10 @@ export const turnBugs = [
     scenario: 'chaos-3',
     edits: [
       {
-        at: 'LogReplica.#noteProposals',
-        find: 'this.#replyAll(this.#proposals.refused(outcome.ticket), this.#refuse(outcome.refusal));',
-        replace: 'this.#replyAll(this.#proposals.refused(outcome.ticket).slice(0, 1), this.#refuse(outcome.refusal));',
+        at: 'LogReplica.#onProposalOutcomes',
+        find: 'this.#replyAll(this.#proposals.refused(outcome.ticket), this.#refusalFor(outcome.refusal));',
+        replace:
+          'this.#replyAll(this.#proposals.refused(outcome.ticket).slice(0, 1), this.#refusalFor(outcome.refusal));',
       },
     ],
   },
@@ -38,8 +39,8 @@ export const turnBugs = [
     edits: [
       {
         at: 'LogReplica.step',
-        find: 'for (const input of inputs) this.#take(input);',
-        replace: 'for (const input of [...inputs].reverse()) this.#take(input);',
+        find: 'for (const input of inputs) this.#onInput(input);',
+        replace: 'for (const input of [...inputs].reverse()) this.#onInput(input);',
       },
     ],
   },

@@ -1,51 +1,41 @@
 /**
- * A replica of a group whose protocol is a replicated log: stage 5 of the data path. Proposes, applies and answers, between
- * the seam of all protocols and the `ReplicatedLog` below it.
+ * A replica of a group whose protocol is a replicated log. Each step decodes the turn's inputs, proposes the queued writes, steps the
+ * `ReplicatedLog`, applies the decided entries and serves reads. `Proposals`, `Applier` and `ReadQueue` hold the requests meanwhile.
  *
- * State: requests of this turn, proposals by log position, reads that wait for their position. Invariants: a proposal is
- * answered once, with its result if this replica led without interruption until it was decided, or handed the lead over and saw it
- * decided all the same, else with `outcome-unknown`; entries are applied in order, once, and never before they are decided.
+ * State: the inputs and effects of the current step, and an election or leadership transfer in progress. Invariant: each proposal is
+ * answered once. It gets its result if this replica led without interruption until the proposal was decided, or transferred leadership
+ * and still saw it decided. Otherwise it gets `outcome-unknown`.
  */
 import type {
   Answer,
-  GetBlock,
   GroupReply,
   GroupRequest,
-  Histogram,
   Limits,
   LogFields,
   NodeId,
   PageEntry,
   Query,
-  ReadReply,
   Served,
   Version,
-  Versioned,
   Writer,
 } from '@kvorum/common';
-import {
-  Arena,
-  decodeAll,
-  DecodeError,
-  GetCursor,
-  NumberMap,
-  operationsIn,
-  operationTypes,
-  PAGE_BYTES_MAX,
-} from '@kvorum/common';
+import { Arena, decodeAll, DecodeError, operationsIn, operationTypes } from '@kvorum/common';
 import type { Effects, Input, LogCodec, LogEvent, LogTypes, ReplicatedLog, Term } from '@kvorum/consensus';
-import { entryBytes, invariant } from '@kvorum/consensus';
 import { mark } from '../marks.ts';
-import { groupReply, notLeader, refusal } from '../replies.ts';
+import type { ReplySink } from '../replies.ts';
+import { notLeader, refusal } from '../replies.ts';
 import type { LoggedCommand } from '../state/batch.ts';
 import { checkBatch } from '../state/batch.ts';
 import { GroupState, storedApplied } from '../state/group-state.ts';
 import type { LogWrite, StateRecord } from '../storage/storage-ports.ts';
+import { Applier } from './applier.ts';
 import { LogClock } from './log-clock.ts';
 import type { LogProtocol } from './log-protocol.ts';
 import { encodeOpaque, recoverLog, writeHardState } from './log-protocol.ts';
+import { compactionIndex } from './log-retention.ts';
 import type { Proposal } from './proposals.ts';
 import { Proposals } from './proposals.ts';
+import { ReadQueue } from './read-queue.ts';
 import type {
   AppliedState,
   LogView,
@@ -66,28 +56,8 @@ export const logTraits: Traits = {
   levels: ['linearizable', 'bounded', 'sequential', 'causal', 'session', 'eventual'],
 };
 
-/** Why nobody can tell what became of a command. */
-const MOVED = 'leadership moved';
-
-interface Read {
-  readonly ticket: number;
-  /** Several for a block of gets. */
-  readonly operations: number;
-}
-
-/** Reads that see what was decided up to a position. */
-interface ReadsToServe {
-  readonly index: number;
-  readonly all: readonly Read[];
-  /** So many have their answer. */
-  served: number;
-}
-
-/** A read that waits until this replica has applied what it must see. */
-interface WaitingRead extends Read {
-  readonly floor: Version;
-  roundsLeft: number;
-}
+/** The usual reason for an unknown outcome. */
+const LEADER_CHANGED = 'leadership moved';
 
 export class LogReplica<T extends LogTypes> implements Replica, AppliedState, LogView {
   readonly #seat: ReplicaSeat;
@@ -97,40 +67,24 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
   readonly #log: ReplicatedLog<T>;
   readonly #state: GroupState;
   readonly #clock: LogClock;
-  readonly #applying: Histogram;
-  /** Of the log's entries. */
+  readonly #proposals: Proposals;
+  readonly #applier: Applier<T>;
+  readonly #reads: ReadQueue;
+  /** Holds the payloads of the log's entries. */
   readonly #arena = new Arena({ inOrder: true });
-  #isBehind = false;
-
-  /** What each member said last, and what that reads as. */
+  /** Each member's last heartbeat, so that an unchanged one is not decoded again. */
   readonly #heartbeats = new Map<NodeId, { readonly body: Uint8Array; readonly heartbeat: T['heartbeat'] }>();
 
   #isLearner: boolean;
+  /** While this replica is a candidate: the heartbeat rounds for which requests still wait for its election. Otherwise 0. */
+  #electionRoundsLeft = 0;
+  /** The target of a leadership transfer that began in this heartbeat round, or 0. */
+  #successor: NodeId = 0;
 
-  /** Of the step under way. */
+  // Collected during a step.
   #inputs: Input<T>[] = [];
   #outcomes: Outcome[] = [];
   #events: ReplicaEvent[] = [];
-  #again = false;
-
-  /** It set out to lead, and requests wait for that until so many heartbeat rounds have ended; 0: it did not, or leads. */
-  #roundsToLead = 0;
-  /** Whom it asked to take its place in this round; 0 for nobody. */
-  #successor: NodeId = 0;
-
-  readonly #proposals: Proposals;
-  /** Operations of the reads that were taken and not answered. */
-  #pendingReads = 0;
-  /** Those of this step, or that wait until this replica leads. */
-  #readsToAsk: Read[] = [];
-  /** Those that the log looks for a position for: all of a step together, under a ticket of their own. */
-  readonly #readsAsked = new NumberMap<readonly Read[]>();
-  #lastReads = 0;
-  /** Those whose position is known, in order of it. */
-  #readsToServe: ReadsToServe[] = [];
-  #localReads: WaitingRead[] = [];
-  /** What reads of this step have answered, so that a turn has an end. */
-  #readBytes = 0;
 
   constructor(protocol: LogProtocol<T>, seat: ReplicaSeat) {
     const { group, self, members, settings, metrics, stateStorage, isLearner, incarnation } = seat;
@@ -148,13 +102,15 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
     const learnerRun = isLearner ? incarnation : undefined;
     this.#log = protocol.create({ self, members, limits, recovered, learnerRun });
     this.#clock = new LogClock(settings.timings, seat.clock.monotonicMs());
-    this.#applying = metrics.histogram('stage_duration_seconds', { stage: 'apply' });
-    // The node may have stopped after it installed a state and before the log noted that.
+    const sink: ReplySink = { served: () => this.#served(), reply: (ticket, reply) => this.#reply(ticket, reply) };
+    this.#applier = new Applier(seat, this.#log, this.#state, this.#proposals, sink);
+    this.#reads = new ReadQueue(seat, this.#state, sink);
+    // The node may have crashed after installing a snapshot and before the log recorded it.
     if (this.#state.installedProof !== undefined) mark('installed-record-at-start');
-    this.#noteInstalledState();
+    this.#reportInstalledSnapshot();
   }
 
-  // ---- what the node sees ----
+  // ---- Replica ----
 
   get serves(): boolean {
     return this.#log.leading && this.#successor === 0;
@@ -162,13 +118,13 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
 
   get leader(): NodeId {
     if (this.#successor !== 0) return this.#successor;
-    if (this.#isStanding) return this.#seat.self;
+    if (this.#isCandidate) return this.#seat.self;
     const { leading, seesLeader, term } = this.#log;
     return seesLeader && (leading || term.node !== this.#seat.self) ? term.node : 0;
   }
 
-  get #isStanding(): boolean {
-    return this.#roundsToLead > 0;
+  get #isCandidate(): boolean {
+    return this.#electionRoundsLeft > 0;
   }
 
   get healthy(): boolean {
@@ -179,7 +135,7 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
     return this.#log.term;
   }
 
-  /** Nobody counts on a learner. */
+  /** A learner sends no heartbeat, so no quorum counts it. */
   heartbeat(): Uint8Array | undefined {
     if (this.#isLearner) return undefined;
     return encodeOpaque((writer) => this.#codec.writeHeartbeat(writer, this.#log.heartbeat()));
@@ -208,7 +164,7 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
     return this;
   }
 
-  // ---- the log, for checks from outside ----
+  // ---- LogView, for checkers ----
 
   get decidedIndex(): number {
     return this.#log.decidedIndex;
@@ -226,10 +182,10 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
     return this.#log.entries(from, to);
   }
 
-  // ---- the applied state, for flushes and transfers ----
+  // ---- AppliedState, for flushes and snapshots ----
 
   get isBehind(): boolean {
-    return this.#isBehind;
+    return this.#applier.isBehind;
   }
 
   get hasUnflushed(): boolean {
@@ -287,34 +243,31 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
     }
   }
 
-  // ---- a step ----
+  // ---- One step ----
 
   step(inputs: readonly ReplicaInput[], nowMs: number, share = 1): ReplicaEffects {
     this.#clock.onTurn(nowMs);
-    for (const input of inputs) this.#take(input);
-    const proposals = this.#isStanding ? [] : this.#propose(nowMs);
+    for (const input of inputs) this.#onInput(input);
+    const proposals = this.#isCandidate ? [] : this.#propose(nowMs);
     const effects = this.#log.step(this.#inputs);
     this.#inputs = [];
-    // What it appends without having proposed anything came from another member.
+    // Entries that were appended without a proposal came from another member.
     if (effects.persist?.append !== undefined && proposals.length === 0) this.#clock.onReceived(nowMs);
     this.#clock.onTurnEnd(this.#log.hasQuorum);
-    this.#noteProposals(effects);
+    this.#onProposalOutcomes(effects);
     for (const event of effects.events) this.#onEvent(event);
-    invariant(this.#state.applied.index <= this.#log.decidedIndex, 'a state is not ahead of its log');
-    this.#apply(nowMs, share);
-    this.#readBytes = 0;
-    this.#answerReads(effects);
-    this.#answerLocalReads();
+    if (this.#applier.apply(nowMs, share)) this.#events.push({ type: 'applied' });
+    this.#onReadOutcomes(effects);
+    this.#reads.serve();
     if (this.#state.installedProof !== undefined && this.#log.applicableIndex >= this.#state.applied.index) {
       this.#state.noteInstalled();
     }
-    if (!this.#isStanding && (this.#proposals.hasQueued || this.#readsToAsk.length > 0)) this.#again = true;
     return this.#takeEffects(effects);
   }
 
-  /** Gives the log what clients asked of the leader. */
+  /** Hands the queued reads and writes to the log. */
   #propose(nowMs: number): readonly Proposal[] {
-    this.#askReads();
+    if (this.#reads.hasQueued) this.#inputs.push({ type: 'read', ticket: this.#reads.closeBatch() });
     const proposals = this.#proposals.propose(this.#clock, nowMs, this.#state.applied.revision);
     for (const { ticket, payload } of proposals) {
       this.#inputs.push({ type: 'propose', ticket, entry: { kind: 'command', payload } });
@@ -322,26 +275,18 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
     return proposals;
   }
 
-  #askReads(): void {
-    if (this.#readsToAsk.length === 0) return;
-    this.#lastReads += 1;
-    this.#readsAsked.set(this.#lastReads, this.#readsToAsk);
-    this.#readsToAsk = [];
-    this.#inputs.push({ type: 'read', ticket: this.#lastReads });
-  }
-
   #onEvent(event: LogEvent): void {
     this.#events.push(event);
     switch (event.type) {
       case 'standing':
-        this.#roundsToLead = this.#seat.settings.timings.roundsToLead;
-        this.#giveUpPending(MOVED);
+        this.#electionRoundsLeft = this.#seat.settings.timings.roundsToLead;
+        this.#abortPending(LEADER_CHANGED);
         return;
       case 'leading':
-        this.#roundsToLead = 0;
+        this.#electionRoundsLeft = 0;
         return;
       case 'leader-changed':
-        if (event.term.node !== this.#seat.self) this.#roundsToLead = 0;
+        if (event.term.node !== this.#seat.self) this.#electionRoundsLeft = 0;
         return;
       case 'leader-transferred':
         this.#successor = event.to;
@@ -350,31 +295,31 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
         this.#isLearner = false;
         return;
       case 'stepped-down':
-        // The successor has all that was proposed here: it will be decided.
-        if (this.#successor === 0) this.#giveUpPending(MOVED);
+        // After a transfer the successor holds every pending proposal, and will decide it.
+        if (this.#successor === 0) this.#abortPending(LEADER_CHANGED);
         return;
       case 'quorum-lost':
-        this.#giveUpPending('the leader lost touch with the majority');
+        this.#abortPending('the leader lost touch with the majority');
         return;
       default:
         return;
     }
   }
 
-  /** What was asked of others in the last round has come to something by now, or not. */
-  #endRound(): void {
-    if (this.#roundsToLead > 0) this.#roundsToLead -= 1;
+  /** Times out an election or a leadership transfer that has not completed. */
+  #onRoundEnd(): void {
+    if (this.#electionRoundsLeft > 0) this.#electionRoundsLeft -= 1;
     this.#successor = 0;
-    if (!this.#log.leading) this.#giveUpPending(MOVED);
+    if (!this.#log.leading) this.#abortPending(LEADER_CHANGED);
   }
 
-  #take(input: ReplicaInput): void {
+  #onInput(input: ReplicaInput): void {
     switch (input.type) {
       case 'request':
-        this.#takeRequest(input.ticket, input.request);
+        this.#onRequest(input.ticket, input.request);
         return;
       case 'message':
-        this.#takeMessage(input.from, input.body);
+        this.#onMessage(input.from, input.body);
         return;
       case 'persisted':
         this.#inputs.push({ type: 'persisted', receipt: input.receipt });
@@ -382,18 +327,18 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
       case 'heartbeat-round': {
         const replies = new Map<NodeId, T['heartbeat']>();
         for (const [from, body] of input.answers) {
-          this.#decode(from, () => replies.set(from, this.#readHeartbeat(from, body)));
+          this.#tryDecode(from, () => replies.set(from, this.#readHeartbeat(from, body)));
         }
         this.#inputs.push({ type: 'heartbeat-round', replies, stalled: input.stalled });
-        this.#endRound();
-        this.#giveUpLocalReads();
+        this.#onRoundEnd();
+        this.#reads.onHeartbeatRound();
         return;
       }
       case 'transfer-leader':
         this.#inputs.push(input);
         return;
       case 'heartbeat-news':
-        this.#decode(input.from, () => {
+        this.#tryDecode(input.from, () => {
           const heartbeat = this.#readHeartbeat(input.from, input.body);
           this.#inputs.push({ type: 'heartbeat-news', from: input.from, heartbeat });
         });
@@ -403,38 +348,31 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
         return;
       case 'snapshot-installed':
         this.#state.reload();
-        this.#noteInstalledState();
+        this.#reportInstalledSnapshot();
         return;
     }
   }
 
-  #takeRequest(ticket: number, request: GroupRequest): void {
+  #onRequest(ticket: number, request: GroupRequest): void {
     const operations = operationsIn(request);
     switch (request.type) {
       case 'revision':
-        if (request.atLeast <= this.#state.applied.revision) this.#takeRead({ ticket, operations });
-        else this.#takeWrite(ticket, { type: 'advance', after: request.atLeast });
+        if (request.atLeast <= this.#state.applied.revision) this.#reads.addLinearizable(ticket, operations);
+        else this.#queueWrite(ticket, { type: 'advance', after: request.atLeast });
         return;
       case 'read':
-        this.#takeRead({ ticket, operations });
+        this.#reads.addLinearizable(ticket, operations);
         return;
-      case 'local-read': {
-        const { localReadRoundsMax } = this.#seat.settings.timings;
-        const read = { ticket, operations, floor: request.floor ?? 0, roundsLeft: localReadRoundsMax };
-        if (this.#admitRead(read)) this.#localReads.push(read);
+      case 'local-read':
+        this.#reads.addLocal(ticket, operations, request.floor ?? 0);
         return;
-      }
       default:
-        this.#takeWrite(ticket, request);
+        this.#queueWrite(ticket, request);
     }
   }
 
-  #takeRead(read: Read): void {
-    if (this.#admitRead(read)) this.#readsToAsk.push(read);
-  }
-
-  #takeMessage(from: NodeId, body: Uint8Array): void {
-    this.#decode(from, () => {
+  #onMessage(from: NodeId, body: Uint8Array): void {
+    this.#tryDecode(from, () => {
       const message = decodeAll(body, this.#codec.readMessage, 0, this.#arena);
       for (const { kind, payload } of this.#codec.entriesIn(message)) if (kind === 'command') checkBatch(payload);
       this.#inputs.push({ type: 'message', from, message });
@@ -450,73 +388,57 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
     return last.heartbeat;
   }
 
-  /** What does not decode is dropped, and told. */
-  #decode(from: NodeId, act: () => void): void {
+  /** Runs `decode`. A malformed message is dropped and reported as an event. */
+  #tryDecode(from: NodeId, decode: () => void): void {
     try {
-      act();
+      decode();
     } catch (error) {
       if (!(error instanceof DecodeError)) throw error;
       this.#events.push({ type: 'bad-message', from, reason: error.message });
     }
   }
 
-  #admitRead({ ticket, operations }: Read): boolean {
-    if (this.#pendingReads < this.#limits.pendingReadsPerGroupMax) {
-      this.#pendingReads += operations;
-      return true;
-    }
-    mark('busy');
-    this.#reply(ticket, refusal('busy', `group ${this.#seat.group} has its limit of unanswered reads; try again`));
-    return false;
-  }
-
-  #takeWrite(ticket: number, command: LoggedCommand): void {
+  #queueWrite(ticket: number, command: LoggedCommand): void {
     const { group } = this.#seat;
-    const hasRoom = this.#state.machine.unflushedBytes <= this.#limits.unflushedBytesMax;
-    if (hasRoom && this.#proposals.take(ticket, command)) return;
+    const isFlushKeepingUp = this.#state.machine.unflushedBytes <= this.#limits.unflushedBytesMax;
+    if (isFlushKeepingUp && this.#proposals.take(ticket, command)) return;
     mark('busy');
-    const what = hasRoom ? 'undecided commands' : 'changes that are not on disk';
+    const what = isFlushKeepingUp ? 'undecided commands' : 'changes that are not on disk';
     this.#reply(ticket, refusal('busy', `group ${group} has its limit of ${what}; try again`));
   }
 
-  /** Tells the log of a state that came from another replica, after the installation or after a restart. */
-  #noteInstalledState(): void {
+  /** Tells the log of an installed snapshot, right after the installation or after a restart. */
+  #reportInstalledSnapshot(): void {
     const bytes = this.#state.installedProof;
     if (bytes === undefined) return;
     const proof = decodeAll(bytes, (reader) => this.#codec.readProof(reader));
     this.#inputs.push({ type: 'snapshot-installed', index: this.#state.applied.index, proof });
   }
 
-  /** The applied state is on disk: the log keeps a tail for slow followers and forgets the rest. */
+  /** Compacts the log after a flush of the applied state. */
   #compact(retainFrom: number): void {
-    const { retainedEntriesMax, retainedBytesMax, retainedForSnapshotBytesMax } = this.#limits;
-    // Also what a replica needs that is fetching a snapshot: it would find the log gone again when it has it.
-    const keep = this.#log.logBytes > retainedForSnapshotBytesMax ? Infinity : retainFrom;
-    const durableIndex = Math.min(this.#state.durableIndex, keep);
-    let index = this.#log.compactedIndex;
-    let bytes = this.#log.logBytes;
-    // It may ask for what was forgotten here already.
-    if (durableIndex <= index) return;
-    // Twice the tail before anything is forgotten, so that it happens seldom.
-    if (durableIndex - index <= 2 * retainedEntriesMax && bytes <= 2 * retainedBytesMax) return;
-    for (const entry of this.#log.entries(index, Math.min(durableIndex, this.#log.logLength))) {
-      if (durableIndex - index <= retainedEntriesMax && bytes <= retainedBytesMax) break;
-      bytes -= entryBytes(entry);
-      index += 1;
-    }
+    const index = compactionIndex(this.#log, this.#state.durableIndex, retainFrom, this.#limits);
+    if (index === undefined) return;
     if (this.#log.compactedIndex <= retainFrom && retainFrom < index) this.#events.push({ type: 'retention-exceeded' });
     this.#inputs.push({ type: 'compact', index });
   }
 
-  #noteProposals(effects: Effects<T>): void {
+  #onProposalOutcomes(effects: Effects<T>): void {
     for (const outcome of effects.proposals) {
       if ('index' in outcome) this.#proposals.ordered(outcome.ticket, outcome.index);
-      else this.#replyAll(this.#proposals.refused(outcome.ticket), this.#refuse(outcome.refusal));
+      else this.#replyAll(this.#proposals.refused(outcome.ticket), this.#refusalFor(outcome.refusal));
     }
   }
 
-  /** Clients need not wait: another node may lead soon, and with a session a retry is safe. */
-  #giveUpPending(why: string): void {
+  #onReadOutcomes(effects: Effects<T>): void {
+    for (const outcome of effects.reads) {
+      if ('index' in outcome) this.#reads.confirm(outcome.ticket, outcome.index);
+      else this.#reads.refuse(outcome.ticket, this.#refusalFor(outcome.refusal));
+    }
+  }
+
+  /** Fails the undecided proposals at once: another node may lead soon, and sessions make a retry safe. */
+  #abortPending(why: string): void {
     const tickets = this.#proposals.giveUp();
     if (tickets.length === 0) return;
     mark('pending-given-up');
@@ -524,131 +446,11 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
     this.#replyAll(tickets, unknown);
   }
 
-  #apply(nowMs: number, share: number): void {
-    const from = this.#state.applied.index;
-    const to = this.#log.applicableIndex;
-    this.#isBehind = false;
-    if (from >= to) return;
-    const startedMs = this.#seat.clock.monotonicMs();
-    let bytes = 0;
-    for (const entry of this.#log.entries(from, to)) {
-      if (bytes > this.#limits.applyBytesPerTurnMax * share) {
-        // Whoever waits for a heartbeat or a vote should not wait for all of it.
-        mark('applied-in-parts');
-        this.#isBehind = true;
-        this.#again = true;
-        break;
-      }
-      bytes += entryBytes(entry);
-      const { index } = this.#state.applied;
-      // The state ends where the configuration does: a snapshot never covers the stop-sign.
-      if (entry.kind === 'stop-sign') break;
-      const replies = this.#state.apply(index, entry.payload);
-      const tickets = this.#proposals.decided(index, entry.payload, nowMs);
-      if (tickets.length === 0) continue;
-      const served = this.#served();
-      for (let place = 0; place < tickets.length; place += 1) {
-        const ticket = tickets[place] as number;
-        const reply = replies[place];
-        if (reply === undefined) throw new Error(`entry ${index} of group ${this.#seat.group} lacks a reply`);
-        this.#reply(ticket, groupReply(reply, served));
-      }
-    }
-    this.#applying.observe((this.#seat.clock.monotonicMs() - startedMs) / 1000);
-    this.#events.push({ type: 'applied' });
-  }
-
-  #answerReads(effects: Effects<T>): void {
-    for (const outcome of effects.reads) {
-      const all = this.#readsAsked.get(outcome.ticket) ?? [];
-      this.#readsAsked.delete(outcome.ticket);
-      if ('index' in outcome) this.#readsToServe.push({ index: outcome.index, all, served: 0 });
-      else for (const read of all) this.#endRead(read, this.#refuse(outcome.refusal));
-    }
-    while (this.#readsToServe[0] !== undefined && this.#serveReads(this.#readsToServe[0])) this.#readsToServe.shift();
-  }
-
-  /** Returns whether all of them have their answer. */
-  #serveReads(reads: ReadsToServe): boolean {
-    if (reads.index > this.#state.applied.index) return false;
-    const served = this.#served();
-    for (; reads.served < reads.all.length; reads.served += 1) {
-      if (this.#hasReadEnough()) return false;
-      this.#answerRead(reads.all[reads.served] as Read, served);
-    }
-    return true;
-  }
-
-  /** Whoever may serve them: they need no leader, only a state that is far enough. */
-  #answerLocalReads(): void {
-    // Its storage may hold another state already.
-    if (this.#localReads.length === 0 || this.#state.isBeingReplaced) return;
-    const served = this.#served();
-    this.#localReads = this.#localReads.filter((read) => {
-      if (read.floor > served.revision || this.#hasReadEnough()) return true;
-      this.#answerRead(read, served);
-      return false;
-    });
-  }
-
-  #hasReadEnough(): boolean {
-    if (this.#readBytes <= this.#limits.readBytesPerTurnMax) return false;
-    this.#again = true;
-    return true;
-  }
-
-  #answerRead(read: Read, served: Served): void {
-    const request = this.#seat.awaited(read.ticket);
-    if (request === undefined) this.#endRead(read);
-    else this.#endRead(read, 'query' in request ? this.#replyTo(request.query, served) : { type: 'revision', served });
-  }
-
-  #replyTo(query: Query | GetBlock, served: Served): ReadReply {
-    if (query.type !== 'gets') {
-      const answer = this.#read(query);
-      return answer.type === 'value' ? { type: 'value', found: answer.found, served } : { ...answer, served };
-    }
-    const found: (Versioned | undefined)[] = [];
-    const enough = this.#readBytes + this.#limits.readBytesPerReplyMax;
-    for (const get = new GetCursor(query); this.#readBytes < enough && get.next();) {
-      const answer = this.#read(get.decode());
-      invariant(answer.type === 'value', 'a get is answered with a value');
-      found.push(answer.found);
-    }
-    return { type: 'values', found, served };
-  }
-
-  #read(query: Query): Answer {
-    const answer = this.#state.query(query);
-    this.#readBytes += answer.type === 'value' ? (answer.found?.value.length ?? 0) : PAGE_BYTES_MAX;
-    return answer;
-  }
-
-  /** Without a reply where nobody waits for one any more. */
-  #endRead({ ticket, operations }: Read, reply?: GroupReply): void {
-    this.#pendingReads -= operations;
-    if (reply !== undefined) this.#reply(ticket, reply);
-  }
-
-  /** What this replica lacks may be long in coming: others may have it. */
-  #giveUpLocalReads(): void {
-    for (const read of this.#localReads) read.roundsLeft -= 1;
-    const late = this.#localReads.filter(({ roundsLeft }) => roundsLeft <= 0);
-    if (late.length === 0) return;
-    mark('local-read-behind');
-    this.#localReads = this.#localReads.filter(({ roundsLeft }) => roundsLeft > 0);
-    const { revision } = this.#state.applied;
-    for (const read of late) {
-      const message = `this member of group ${this.#seat.group} has applied revision ${revision}, the read needs ${read.floor}`;
-      this.#endRead(read, refusal('behind', message));
-    }
-  }
-
   #served(): Served {
     return { node: this.#seat.self, ballot: this.#log.term.number, revision: this.#state.applied.revision };
   }
 
-  #refuse(reason: 'not-leader' | 'no-quorum' | 'stopped'): GroupReply {
+  #refusalFor(reason: 'not-leader' | 'no-quorum' | 'stopped'): GroupReply {
     const { group, self } = this.#seat;
     switch (reason) {
       case 'not-leader':
@@ -671,10 +473,10 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
   #takeEffects(effects: Effects<T>): ReplicaEffects {
     const outcomes = this.#outcomes;
     const events = this.#events;
-    const again = this.#again;
+    const canPropose = !this.#isCandidate && (this.#proposals.hasQueued || this.#reads.hasQueued);
+    const again = canPropose || this.#applier.isBehind || this.#reads.isBehind;
     this.#outcomes = [];
     this.#events = [];
-    this.#again = false;
     const persist = effects.persist && { write: this.#logWrite(effects.persist), receipt: effects.persist.receipt };
     return { persist, send: effects.send, sendAfterPersist: effects.sendAfterPersist, outcomes, events, again };
   }

@@ -1,4 +1,8 @@
-import type { StateRecord } from './storage-ports.ts';
+export interface StateRecord {
+  readonly key: Uint8Array;
+  /** Undefined: removed. */
+  readonly value: Uint8Array | undefined;
+}
 
 const nothing = new Uint8Array();
 

@@ -7,7 +7,9 @@
  */
 import type { GroupId, KeyRange } from '@kvorum/common';
 import type { Entry } from '@kvorum/consensus';
-import type { RecordSpan } from './record-span.ts';
+import type { RecordSpan, StateRecord } from './record-span.ts';
+
+export type { StateRecord };
 
 /** What one turn of a replica writes, as a whole or not at all. Opaque to all but its protocol. */
 export interface LogWrite {
@@ -41,12 +43,6 @@ export interface ReplicatedLogStorage {
   readRecords(group: GroupId): readonly StateRecord[];
   /** Makes the writes in this order, each as a whole or not at all; `done` is called once everything is on disk. */
   commit(writes: readonly LogWrite[], done: () => void): void;
-}
-
-export interface StateRecord {
-  readonly key: Uint8Array;
-  /** Undefined: removed. */
-  readonly value: Uint8Array | undefined;
 }
 
 export interface StateMutation {

@@ -1,0 +1,205 @@
+/**
+ * The pending reads of a log replica. Linearizable reads are batched: the log confirms one read index for each batch, and the batch is
+ * served once that index is applied. A local read needs no leader and waits only for its minimum revision.
+ *
+ * State: the open batch, batches that await their read index, confirmed batches, and local reads. Invariants: a read is never served
+ * from a state older than its read index or minimum revision; an admitted read counts against `pendingReadsPerGroupMax` until it
+ * finishes, which it does once; a turn stops serving once it has read more than `readBytesPerTurnMax`.
+ */
+import type {
+  Answer,
+  GetBlock,
+  GroupReply,
+  Limits,
+  Query,
+  ReadReply,
+  Served,
+  Version,
+  Versioned,
+} from '@kvorum/common';
+import { GetCursor, NumberMap, PAGE_BYTES_MAX } from '@kvorum/common';
+import { invariant } from '@kvorum/consensus';
+import { mark } from '../marks.ts';
+import type { ReplySink } from '../replies.ts';
+import { refusal } from '../replies.ts';
+import type { GroupState } from '../state/group-state.ts';
+import type { ReplicaSeat } from './replication-protocol.ts';
+
+interface Read {
+  readonly ticket: number;
+  /** More than one for a batch of gets. */
+  readonly operations: number;
+}
+
+interface ConfirmedBatch {
+  readonly readIndex: number;
+  readonly reads: readonly Read[];
+  /** The position of the first read that is not served yet. */
+  next: number;
+}
+
+interface LocalRead extends Read {
+  readonly minRevision: Version;
+  /** Heartbeat rounds until the read times out. */
+  roundsLeft: number;
+}
+
+export class ReadQueue {
+  readonly #seat: ReplicaSeat;
+  readonly #limits: Limits;
+  readonly #state: GroupState;
+  readonly #sink: ReplySink;
+
+  #pendingOperations = 0;
+  #openBatch: Read[] = [];
+  #lastBatchId = 0;
+  readonly #unconfirmed = new NumberMap<readonly Read[]>();
+  /** In order of read index. */
+  readonly #confirmed: ConfirmedBatch[] = [];
+  #localReads: LocalRead[] = [];
+
+  #bytesThisTurn = 0;
+  #isBehind = false;
+
+  constructor(seat: ReplicaSeat, state: GroupState, sink: ReplySink) {
+    this.#seat = seat;
+    this.#limits = seat.settings.limits;
+    this.#state = state;
+    this.#sink = sink;
+  }
+
+  /** Whether the open batch has reads. */
+  get hasQueued(): boolean {
+    return this.#openBatch.length > 0;
+  }
+
+  /** Whether the last call of `serve` spent its budget while reads were ready. */
+  get isBehind(): boolean {
+    return this.#isBehind;
+  }
+
+  addLinearizable(ticket: number, operations: number): void {
+    if (this.#admit(ticket, operations)) this.#openBatch.push({ ticket, operations });
+  }
+
+  addLocal(ticket: number, operations: number, minRevision: Version): void {
+    const roundsLeft = this.#seat.settings.timings.localReadRoundsMax;
+    if (this.#admit(ticket, operations)) this.#localReads.push({ ticket, operations, minRevision, roundsLeft });
+  }
+
+  /** Closes the open batch and returns its id, for which the caller requests a read index. */
+  closeBatch(): number {
+    this.#lastBatchId += 1;
+    this.#unconfirmed.set(this.#lastBatchId, this.#openBatch);
+    this.#openBatch = [];
+    return this.#lastBatchId;
+  }
+
+  confirm(batchId: number, readIndex: number): void {
+    this.#confirmed.push({ readIndex, reads: this.#takeUnconfirmed(batchId), next: 0 });
+  }
+
+  refuse(batchId: number, reply: GroupReply): void {
+    for (const read of this.#takeUnconfirmed(batchId)) this.#finish(read, reply);
+  }
+
+  /** Serves the reads that the applied state can answer, within the byte budget of one turn. */
+  serve(): void {
+    this.#bytesThisTurn = 0;
+    this.#isBehind = false;
+    while (this.#confirmed[0] !== undefined && this.#serveBatch(this.#confirmed[0])) this.#confirmed.shift();
+    this.#serveLocalReads();
+  }
+
+  /** Times out local reads, so that their clients can try a replica that lags less. */
+  onHeartbeatRound(): void {
+    for (const read of this.#localReads) read.roundsLeft -= 1;
+    const expired = this.#localReads.filter(({ roundsLeft }) => roundsLeft <= 0);
+    if (expired.length === 0) return;
+    mark('local-read-behind');
+    this.#localReads = this.#localReads.filter(({ roundsLeft }) => roundsLeft > 0);
+    const { revision } = this.#state.applied;
+    for (const read of expired) {
+      const message = `this member of group ${this.#seat.group} has applied revision ${revision}, the read needs ${read.minRevision}`;
+      this.#finish(read, refusal('behind', message));
+    }
+  }
+
+  /** Counts the read as pending, or refuses it and returns false if the queue is full. */
+  #admit(ticket: number, operations: number): boolean {
+    if (this.#pendingOperations < this.#limits.pendingReadsPerGroupMax) {
+      this.#pendingOperations += operations;
+      return true;
+    }
+    mark('busy');
+    this.#sink.reply(ticket, refusal('busy', `group ${this.#seat.group} has its limit of unanswered reads; try again`));
+    return false;
+  }
+
+  #takeUnconfirmed(batchId: number): readonly Read[] {
+    const reads = this.#unconfirmed.get(batchId) ?? [];
+    this.#unconfirmed.delete(batchId);
+    return reads;
+  }
+
+  /** Returns true once the whole batch is served. */
+  #serveBatch(batch: ConfirmedBatch): boolean {
+    if (batch.readIndex > this.#state.applied.index) return false;
+    const served = this.#sink.served();
+    for (; batch.next < batch.reads.length; batch.next += 1) {
+      if (this.#mustYield()) return false;
+      this.#serveRead(batch.reads[batch.next] as Read, served);
+    }
+    return true;
+  }
+
+  #serveLocalReads(): void {
+    // While a snapshot is being installed, the storage may already hold the new state.
+    if (this.#localReads.length === 0 || this.#state.isBeingReplaced) return;
+    const served = this.#sink.served();
+    this.#localReads = this.#localReads.filter((read) => {
+      if (read.minRevision > served.revision || this.#mustYield()) return true;
+      this.#serveRead(read, served);
+      return false;
+    });
+  }
+
+  /** Called before serving a read that is ready: if the turn's budget is spent, records that the read is left over. */
+  #mustYield(): boolean {
+    this.#isBehind = this.#bytesThisTurn > this.#limits.readBytesPerTurnMax;
+    return this.#isBehind;
+  }
+
+  #serveRead(read: Read, served: Served): void {
+    const request = this.#seat.awaited(read.ticket);
+    if (request === undefined) this.#finish(read);
+    else this.#finish(read, 'query' in request ? this.#replyTo(request.query, served) : { type: 'revision', served });
+  }
+
+  #replyTo(query: Query | GetBlock, served: Served): ReadReply {
+    if (query.type !== 'gets') {
+      const answer = this.#query(query);
+      return answer.type === 'value' ? { type: 'value', found: answer.found, served } : { ...answer, served };
+    }
+    const found: (Versioned | undefined)[] = [];
+    const bytesMax = this.#bytesThisTurn + this.#limits.readBytesPerReplyMax;
+    for (const get = new GetCursor(query); this.#bytesThisTurn < bytesMax && get.next();) {
+      const answer = this.#query(get.decode());
+      invariant(answer.type === 'value', 'a get is answered with a value');
+      found.push(answer.found);
+    }
+    return { type: 'values', found, served };
+  }
+
+  #query(query: Query): Answer {
+    const answer = this.#state.query(query);
+    this.#bytesThisTurn += answer.type === 'value' ? (answer.found?.value.length ?? 0) : PAGE_BYTES_MAX;
+    return answer;
+  }
+
+  /** An abandoned read finishes without a reply. */
+  #finish({ ticket, operations }: Read, reply?: GroupReply): void {
+    this.#pendingOperations -= operations;
+    if (reply !== undefined) this.#sink.reply(ticket, reply);
+  }
+}

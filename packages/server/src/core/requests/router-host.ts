@@ -1,0 +1,31 @@
+/**
+ * The interface through which the router and its parts see their node.
+ */
+import type { Clock, GroupId, GroupRequest, Layout, NodeId, Settings } from '@kvorum/common';
+import type { PeerMessage } from '../peer-protocol.ts';
+import type { GroupReplica } from '../replication/group-replica.ts';
+import type { ProtocolTable } from '../replication/replication-protocol.ts';
+
+export interface RouterHost {
+  readonly self: NodeId;
+  /** How often this node has started. */
+  readonly incarnation: number;
+  /** The last known incarnation of a peer, or 0. */
+  incarnationOf(node: NodeId): number;
+  readonly clock: Pick<Clock, 'monotonicMs' | 'wallMs'>;
+  readonly settings: Settings;
+  readonly protocols: ProtocolTable;
+  layout(): Layout | undefined;
+  replica(group: GroupId): GroupReplica | undefined;
+  /** Whether the failure detector does not suspect the peer. */
+  isAlive(node: NodeId): boolean;
+  send(to: NodeId, message: PeerMessage): void;
+  /** Whether the request proposes a new layout, which is all that the metadata group accepts from peers. */
+  isLayoutChange(request: GroupRequest): boolean;
+  /** For metrics, and so that the failure detector monitors the target. */
+  onForward?(reason: ElsewhereReason, to: NodeId): void;
+  onRedirect?(reason: ElsewhereReason): void;
+}
+
+/** Why this node does not answer a request itself. */
+export type ElsewhereReason = 'not-leader' | 'not-member';

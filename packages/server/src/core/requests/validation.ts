@@ -1,0 +1,146 @@
+/**
+ * Validates a request before it is routed: its sizes, the group of its keys, and whether the group's protocol and the cluster version
+ * support it.
+ *
+ * Stateless. Invariants: a batch is accepted or refused as a whole; a valid batch is checked in its encoded form, without decoding it.
+ */
+import type {
+  Clock,
+  Command,
+  ExecuteRequest,
+  GetBlock,
+  GroupId,
+  GroupReply,
+  GroupRequest,
+  Layout,
+  LocalRead,
+  OperationType,
+  Query,
+} from '@kvorum/common';
+import {
+  changesRestoreMarker,
+  clusterVersionOf,
+  COMMAND_BYTES_PER_REQUEST_MAX,
+  CommandCursor,
+  GetCursor,
+  groupOfKey,
+  METADATA_GROUP,
+  operationProblem,
+  routingKey,
+  sizeProblem,
+} from '@kvorum/common';
+import { refusal, wrongGroup } from '../replies.ts';
+import { gate, gateRestoreMarker } from '../versions/feature-gate.ts';
+import type { RouterHost } from './router-host.ts';
+
+export class RequestValidator {
+  readonly #host: RouterHost;
+
+  constructor(host: RouterHost) {
+    this.#host = host;
+  }
+
+  /** Returns the refusal for an invalid request, or undefined for a valid one. */
+  check(request: GroupRequest): GroupReply | undefined {
+    const layout = this.#host.layout();
+    if (layout === undefined) return refusal('unavailable', 'the cluster is still being formed');
+    if (request.group === METADATA_GROUP) return refusal('bad-request', 'group 0 holds the layout, not keys');
+    if (request.group >= layout.groups.length) return wrongGroup(layout, `there is no group ${request.group}`);
+    if (request.type === 'revision') return undefined;
+    if (request.type === 'open-session') return this.#checkSupported(request.group, layout, request.type);
+    if (request.type === 'execute') return this.#checkCommands(request, layout);
+    const { query, group } = request;
+    const problem =
+      query.type === 'gets' ? this.#checkGets(query, group, layout) : this.#checkOperation(query, group, layout);
+    return request.type === 'local-read' ? (problem ?? this.#checkLevel(request, layout)) : problem;
+  }
+
+  /** One invalid command refuses the batch. The client can resend the others without it. */
+  #checkCommands({ session, group, commands }: ExecuteRequest, layout: Layout): GroupReply | undefined {
+    if (session === 0) return refusal('bad-request', 'session 0 is reserved');
+    const offered = this.#host.protocols.get(layout.groups[group]?.protocol ?? '')?.traits.operations;
+    for (const command = new CommandCursor(commands); command.next();) {
+      const gated = gate(command.type, clusterVersionOf(layout));
+      if (gated !== undefined) return gated;
+      const isInGroup = groupOfKey(layout, command.bytes, command.keyStart, command.keyEnd) === group;
+      if (isInGroup && command.fits(this.#host.settings.limits) && offered?.has(command.type) === true) continue;
+      const problem = this.#checkOperation(command.decode(), group, layout);
+      if (problem !== undefined) return problem;
+    }
+    return commands.length === 1
+      ? undefined
+      : this.#checkBatch('command', commands.length, commands.weight, group, layout);
+  }
+
+  #checkGets(gets: GetBlock, group: GroupId, layout: Layout): GroupReply | undefined {
+    for (const get = new GetCursor(gets); get.next();) {
+      const { keyStart, keyEnd } = get;
+      const fits = sizeProblem(keyEnd - keyStart, 0, this.#host.settings.limits) === undefined;
+      if (!fits || groupOfKey(layout, gets.bytes, keyStart, keyEnd) !== group)
+        return this.#checkOperation(get.decode(), group, layout);
+    }
+    return this.#checkBatch('get', gets.length, gets.bytes.length, group, layout);
+  }
+
+  #checkBatch(what: string, count: number, bytes: number, group: GroupId, layout: Layout): GroupReply | undefined {
+    if (bytes > COMMAND_BYTES_PER_REQUEST_MAX) {
+      const message = `the ${count} ${what}s have ${bytes} bytes, the limit of several is ${COMMAND_BYTES_PER_REQUEST_MAX}`;
+      return refusal('too-large', message);
+    }
+    // Register protocols serve each operation separately, and one may take much longer than another.
+    const protocol = layout.groups[group]?.protocol ?? '';
+    if (this.#host.protocols.get(protocol)?.traits.order === 'log') return undefined;
+    return refusal('unsupported', `group ${group} runs ${protocol}, which takes one ${what} in a request`);
+  }
+
+  #checkOperation(operation: Command | Query, group: GroupId, layout: Layout): GroupReply | undefined {
+    // A restore begins with a scan, and only the groups that can scan keep a marker.
+    if (changesRestoreMarker(operation))
+      return this.#checkSupported(group, layout, 'scan') ?? gateRestoreMarker(clusterVersionOf(layout));
+    const problem = operationProblem(operation, this.#host.settings.limits);
+    if (problem !== undefined) return refusal(problem.code, problem.message);
+    const key = routingKey(operation);
+    if (key !== undefined && groupOfKey(layout, key) !== group) {
+      return wrongGroup(layout, `the key is not in group ${group}`);
+    }
+    return this.#checkSupported(group, layout, operation.type) ?? gate(operation.type, clusterVersionOf(layout));
+  }
+
+  /** Refuses an operation that the group's protocol does not implement. */
+  #checkSupported(group: GroupId, layout: Layout, what: OperationType | 'open-session'): GroupReply | undefined {
+    const name = layout.groups[group]?.protocol ?? '';
+    const protocol = this.#host.protocols.get(name);
+    const traits = protocol?.traits;
+    if (what === 'open-session' ? traits?.sessions === true : traits?.operations.has(what) === true) return undefined;
+    const lacks = what === 'open-session' ? 'sessions' : what;
+    const why = protocol === undefined ? 'which this node does not know' : `which has no ${lacks}`;
+    return refusal('unsupported', `group ${group} runs ${name}, ${why}`);
+  }
+
+  /** A linearizable protocol satisfies every consistency level, and every protocol satisfies `eventual`. */
+  #checkLevel({ group, floor, ageMsMax, after }: LocalRead, layout: Layout): GroupReply | undefined {
+    const name = layout.groups[group]?.protocol ?? '';
+    const levels = this.#host.protocols.get(name)?.traits.levels ?? [];
+    const isEventual = floor === undefined && ageMsMax === undefined && after === undefined;
+    if (isEventual || levels.includes('linearizable')) return undefined;
+    const instead = `ask for eventual, or for none: such a read is ${levels.join(', ')} within the group`;
+    return refusal(
+      'unsupported',
+      `group ${group} runs ${name}, which does not offer this consistency level; ${instead}`,
+    );
+  }
+}
+
+/**
+ * Caps the revision that a client claims to have seen at one revision per microsecond since 1970. No group advances that fast, so even
+ * after a false claim has raised every group to the cap, the revisions that honest clients see later still pass unchanged.
+ */
+export function capClaimedRevision(request: GroupRequest, clock: Pick<Clock, 'wallMs'>): GroupRequest {
+  if (request.type === 'read' || request.type === 'open-session') return request;
+  const cap = Math.max(2 ** 50, clock.wallMs() * 1000);
+  if (request.type === 'execute' && request.after > cap) return { ...request, after: cap };
+  if (request.type === 'revision' && request.atLeast > cap) return { ...request, atLeast: cap };
+  if (request.type === 'local-read' && request.after !== undefined && request.after.revision > cap)
+    return { ...request, after: { ...request.after, revision: cap } };
+  return request;
+}
