@@ -1,16 +1,17 @@
 /**
- * Client protocol 10, spoken by release b16603c. It lacks the `finalize` request and the cluster version in a layout.
+ * The dialect of client protocol 10, spoken by release b16603c. It lacks the `finalize` request and the cluster version in a layout.
  */
 import type { Layout } from '../layout/layout.ts';
-import type { Dialect } from './dialect.ts';
+import type { ReplyBody, RequestBody } from './client-protocol.ts';
 
-export const protocol10: Dialect = {
-  supports: (request) => request.type !== 'finalize',
+export const protocol10 = {
+  supports: (request: RequestBody): boolean => request.type !== 'finalize',
 
-  upgradeRequest: (request) => (request.type === 'check-in' ? { ...request, clusterVersionMax: 1 } : request),
+  upgradeRequest: (request: RequestBody): RequestBody =>
+    request.type === 'check-in' ? { ...request, clusterVersionMax: 1 } : request,
 
   // A join reply needs no downgrade: a cluster above version 1 rejects a node that speaks this protocol.
-  downgradeReply: (reply) =>
+  downgradeReply: (reply: ReplyBody): ReplyBody =>
     reply.type === 'layout' ? { type: 'layout', layout: reply.layout && withoutVersion(reply.layout) } : reply,
 };
 
