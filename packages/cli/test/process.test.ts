@@ -57,7 +57,7 @@ test.each([
   [['-p', '0', 'get', 'a'], 'A port is a number'],
   [['--timeout', 'soon', 'get', 'a'], 'A timeout is a whole number'],
   [['-e', 'get a', 'get', 'b'], 'either -e or a command'],
-  [['--after', 'nonsense', 'get', 'a'], '`after` takes the token of another session'],
+  [['--after', 'nonsense', 'get', 'a'], '`after` is not a valid session token'],
   [['frob'], 'unknown command "frob"'],
   [['put', 'a'], 'put needs VALUE'],
 ])('usage: %j', async (words, message) => {

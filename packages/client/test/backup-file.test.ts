@@ -50,11 +50,13 @@ it('a group that broke off and began again counts from there', async () => {
 it('a backup that ends too early is refused, wherever', async () => {
   const whole = bytesOf(blocks);
   for (let length = 0; length < whole.length; length += 1)
-    await expect(checkBackup(chunks(whole.subarray(0, length)))).rejects.toThrow('this is no backup, or a damaged one');
+    await expect(checkBackup(chunks(whole.subarray(0, length)))).rejects.toThrow('invalid or corrupt backup');
 });
 
 it('a compressed backup is named as such', async () => {
-  await expect(checkBackup(chunks(gzipSync(bytesOf(blocks))))).rejects.toThrow('a gzip file; decompress it first');
+  await expect(checkBackup(chunks(gzipSync(bytesOf(blocks))))).rejects.toThrow(
+    'a gzip file, not a backup; decompress it first',
+  );
 });
 
 it('a backup with a bit that flipped is refused, whichever', async () => {
@@ -67,14 +69,10 @@ it('a backup with a bit that flipped is refused, whichever', async () => {
 });
 
 it.each([
-  ['blocks that are missing', blocks.filter((_, place) => place !== 4), /a group has 0 keys, and should have 3/],
-  [
-    'a group that is missing',
-    [...blocks.slice(0, 6), ...blocks.slice(8)],
-    /3 keys of 1 groups, and should have 3 of 2/,
-  ],
-  ['two of them', [...blocks, ...blocks], /something follows its end/],
-  ['no beginning', blocks.slice(1), /it has no beginning/],
+  ['blocks that are missing', blocks.filter((_, place) => place !== 4), /a group has 0 keys, expected 3/],
+  ['a group that is missing', [...blocks.slice(0, 6), ...blocks.slice(8)], /3 keys in 1 groups, expected 3 in 2/],
+  ['two of them', [...blocks, ...blocks], /data after the end marker/],
+  ['no beginning', blocks.slice(1), /missing header/],
 ])('%s', async (_what, list, why) => {
   await expect(checkBackup(chunks(bytesOf(list)))).rejects.toThrow(why);
 });

@@ -188,14 +188,18 @@ describe('what does not work', () => {
     [(client: Client) => client.get(''), 'bad-request', 'the key is empty'],
     [(client: Client) => client.get('k'.repeat(1025)), 'too-large', '1025 bytes; the limit is 1024'],
     [(client: Client) => client.get('ö'.repeat(513)), 'too-large', '1026 bytes'],
-    [(client: Client) => client.get(5 as unknown as string), 'bad-request', 'is the number 5'],
-    [(client: Client) => client.get(undefined as unknown as string), 'bad-request', 'is undefined'],
+    [(client: Client) => client.get(5 as unknown as string), 'bad-request', 'got the number 5'],
+    [(client: Client) => client.get(undefined as unknown as string), 'bad-request', 'got undefined'],
     [(client: Client) => client.put('a', null as unknown as string), 'bad-request', 'the value must be'],
-    [(client: Client) => client.put('a', [1] as unknown as string), 'bad-request', 'of the class Array'],
+    [(client: Client) => client.put('a', [1] as unknown as string), 'bad-request', 'an instance of Array'],
     [(client: Client) => client.put('a', new Uint8Array(limits.valueBytesMax + 1)), 'too-large', '1048577 bytes'],
     [(client: Client) => client.cas('a', {} as { expected: string }, 'b'), 'bad-request', 'either { expected }'],
     [(client: Client) => client.cas('a', undefined as unknown as { expected: string }, 'b'), 'bad-request', 'either'],
-    [(client: Client) => client.cas('a', { expectedVersion: -1 }, 'b'), 'bad-request', 'a version is a whole number'],
+    [
+      (client: Client) => client.cas('a', { expectedVersion: -1 }, 'b'),
+      'bad-request',
+      'a version must be a non-negative integer',
+    ],
     [(client: Client) => client.get('a', { timeoutMs: 0 }), 'bad-request', 'timeoutMs must be a number above 0'],
     [(client: Client) => client.get('a', { timeoutMs: NaN }), 'bad-request', 'timeoutMs must be'],
   ] as const)('%s', async (call, code, message) => {
@@ -208,8 +212,8 @@ describe('what does not work', () => {
 
   test.each([
     [{ servers: 'nowhere' }, '"nowhere" is not an address'],
-    [{ servers: [] }, 'no server is named'],
-    [{ servers: 7 as unknown as string }, 'a server is named "HOST:PORT"'],
+    [{ servers: [] }, 'servers is empty'],
+    [{ servers: 7 as unknown as string }, 'a server must be a "HOST:PORT" string'],
     [{ timeoutMs: -1 }, 'timeoutMs must be'],
     [{ localPort: 70000 }, 'localPort must be a port'],
   ])('options %j', async (options, message) => {
@@ -247,8 +251,10 @@ describe('what does not work', () => {
       const error = await failure(connect({ servers: `${one.name},${two.name}`, timeoutMs: 20_000 }));
       expect(performance.now() - startedMs).toBeLessThan(5000);
       expect(error).toMatchObject({ code: 'unsupported-version', retryable: false, outcome: 'not-applied' });
-      const each = `it speaks client protocol 9, this client speaks 10 to ${CLIENT_PROTOCOL_VERSION}`;
-      expect(error.message).toBe(`${one.name}: ${each}; ${two.name}: ${each}; use a client of the servers' version`);
+      const each = `the server speaks client protocol 9, this client speaks 10 to ${CLIENT_PROTOCOL_VERSION}`;
+      expect(error.message).toBe(
+        `${one.name}: ${each}; ${two.name}: ${each}; use a client from the same release as the servers`,
+      );
     });
 
     test('a server of the first release is said to need migration', async () => {
@@ -270,7 +276,7 @@ describe('what does not work', () => {
       const asked = await failure(client.inspect(server.address));
       expect(asked).toMatchObject({ code: 'unsupported-version' });
       expect(asked.message).toBe(
-        `${server.name}: it speaks client protocol 9, this client speaks 10 to ${CLIENT_PROTOCOL_VERSION}`,
+        `${server.name}: the server speaks client protocol 9, this client speaks 10 to ${CLIENT_PROTOCOL_VERSION}`,
       );
       expect(performance.now() - startedMs).toBeLessThan(5000);
     });
@@ -401,7 +407,7 @@ describe('status events', () => {
     await until(() => seen.length >= 4);
     await client.close();
     await reading;
-    expect(seen.slice(0, 4)).toEqual(['connected', 'layout 1', 'disconnected: the connection broke', 'connected']);
+    expect(seen.slice(0, 4)).toEqual(['connected', 'layout 1', 'disconnected: connection lost', 'connected']);
   });
 
   test('a reader that leaves', async () => {
@@ -452,7 +458,9 @@ test('a client of a cluster that another one has taken the place of does not wri
   const { length } = server.requests;
   const refused = await failure(client.put('a', '2'));
   expect(refused).toMatchObject({ code: 'foreign-session', outcome: 'not-applied' });
-  expect(refused.message).toMatch(/cluster decaf is at .* now, and this client is of cluster c0ffee: connect again/);
+  expect(refused.message).toMatch(
+    / now serves cluster decaf, but this client belongs to cluster c0ffee; create a new client/,
+  );
   expect(server.requests.slice(length).map(({ body }) => body.type)).not.toContain('group');
   server.clusterId = 'c0ffee';
   await vi.waitFor(async () => expect((await client.get('a'))?.text).toBe('1'), 10_000);
@@ -478,7 +486,7 @@ describe('a session', () => {
     const foreign = formatToken({ clusterId: 'other', revisions: new Map([[1, 7]]) });
     const other = await connect({ servers: server.name, after: foreign });
     cleanups.push(() => other.close());
-    const message = 'the session token is of cluster other, and this is c0ffee';
+    const message = 'the session token belongs to cluster other, but this is cluster c0ffee';
     expect(await failure(other.get('a'))).toMatchObject({ code: 'foreign-session', message });
     expect(other.session.token()).toBe(foreign);
     const beyond = formatToken({ clusterId: 'c0ffee', revisions: new Map([[1, Number.MAX_SAFE_INTEGER]]) });
@@ -504,7 +512,7 @@ describe('a session', () => {
     const ahead = await from(1);
     const refused = await failure(ahead.get('a', { level: 'session' }));
     expect(refused).toMatchObject({ code: 'foreign-session' });
-    expect(refused.message).toMatch(/has seen revision 700 of group 1, which has 3 only/);
+    expect(refused.message).toMatch(/has seen revision 700 of group 1, but the group is at revision 3/);
     // It must not take the groups along, either.
     const { length } = server.requests;
     expect(await failure(ahead.put('a', '1'))).toMatchObject({ code: 'foreign-session' });

@@ -109,7 +109,7 @@ describe('a member that fails', () => {
     [Infinity, 'unavailable'],
     [1, 'unsupported'],
   ] as const)('%d times with %s is named', async (times, code) => {
-    await expect(verifyGroups(failing(times, code), groups, impatient)).rejects.toThrow('n2 cannot be compared');
+    await expect(verifyGroups(failing(times, code), groups, impatient)).rejects.toThrow('cannot verify n2');
   });
 });
 

@@ -75,7 +75,7 @@ test('a text frame ends the connection', async () => {
   await until(() => events.includes('open'));
   for (const socket of server.sockets) socket.send('hello');
   await until(() => events.length === 2);
-  expect(events[1]).toBe('close: it sent a text frame, which the protocol does not have');
+  expect(events[1]).toBe('close: protocol error: the server sent a text frame');
   expect(frames).toEqual([]);
 });
 
@@ -85,7 +85,7 @@ test('a broken connection', async () => {
   await until(() => events.includes('open'));
   for (const socket of server.sockets) socket.terminate();
   await until(() => events.length === 2);
-  expect(events[1]).toBe('close: the connection broke');
+  expect(events[1]).toBe('close: connection lost');
 });
 
 async function troubleWith(address: Address, dialer = new WsDialer(defaultClientTimings)): Promise<string> {
@@ -106,18 +106,16 @@ test('nobody listens', async () => {
 
 test('another protocol version', async () => {
   const chosen = await start({ subprotocol: 'kvorum.client.99' });
-  expect(await troubleWith(chosen.address)).toMatch(`another protocol version than ${CLIENT_SUBPROTOCOL}`);
+  expect(await troubleWith(chosen.address)).toMatch(`the server does not support ${CLIENT_SUBPROTOCOL}`);
   const refused = await start({ httpStatus: '426 Upgrade Required' });
-  expect(await troubleWith(refused.address)).toBe(
-    `it speaks another protocol version than ${CLIENT_SUBPROTOCOL}: because!`,
-  );
+  expect(await troubleWith(refused.address)).toBe(`the server does not support ${CLIENT_SUBPROTOCOL}: because!`);
   const newer = await start({
     httpStatus: '426 Upgrade Required',
     refusal: 'this server speaks client protocol 9, you offered 1',
   });
   const dialer = new WsDialer(defaultClientTimings);
   expect(await troubleWith(newer.address, dialer)).toBe(
-    `it speaks client protocol 9, this client speaks 10 to ${CLIENT_PROTOCOL_VERSION}`,
+    `the server speaks client protocol 9, this client speaks 10 to ${CLIENT_PROTOCOL_VERSION}`,
   );
   expect(dialer.trouble(newer.address)).toMatchObject({ refused: true, otherVersion: true });
 });
@@ -128,7 +126,7 @@ test('a name that the server does not go by', async () => {
     refusal: 'this server does not go by the name db; if it should, start it with --allowed-host db',
   });
   expect(await troubleWith(server.address)).toBe(
-    'it does not answer to that name: this server does not go by the name db; if it should, start it with --allowed-host db',
+    'the server rejected the host name: this server does not go by the name db; if it should, start it with --allowed-host db',
   );
 });
 
@@ -136,29 +134,29 @@ test('something else than a Kvorum server', async () => {
   const plain = await start({ subprotocol: false });
   expect(await troubleWith(plain.address)).toBe('not a Kvorum server');
   const web = await start({ httpStatus: '404 Not Found' });
-  expect(await troubleWith(web.address)).toBe('not a Kvorum server (http status 404)');
+  expect(await troubleWith(web.address)).toBe('not a Kvorum server (HTTP status 404)');
   const other = await tcpServer((socket) => socket.end('SSH-2.0-OpenSSH\r\n'));
   expect(await troubleWith(other)).toBe('not a Kvorum server');
 });
 
 test('refusals of a server', async () => {
   const full = await start({ httpStatus: '503 Service Unavailable' });
-  expect(await troubleWith(full.address)).toBe('it takes no more connections: because!');
+  expect(await troubleWith(full.address)).toBe('the server is not accepting connections: because!');
   for (const httpStatus of ['401 Unauthorized', '403 Forbidden']) {
     const closed = await start({ httpStatus });
-    expect(await troubleWith(closed.address)).toBe('it turns this client away: because!');
+    expect(await troubleWith(closed.address)).toBe('access denied: because!');
   }
 });
 
 test('somebody who accepts and says nothing', async () => {
   const silent = await tcpServer(() => undefined);
   expect(await troubleWith(silent, new WsDialer({ ...defaultClientTimings, handshakeTimeoutMs: 50 }))).toBe(
-    'it does not answer',
+    'timed out',
   );
 });
 
 test('an address that is none', async () => {
-  expect(await troubleWith({ host: 'a b', port: 1 })).toMatch('it cannot be an address');
+  expect(await troubleWith({ host: 'a b', port: 1 })).toMatch('invalid address');
 });
 
 test('the local port is used, and named when it is taken', async () => {

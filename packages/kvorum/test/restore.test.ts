@@ -229,5 +229,5 @@ it('is not resumed without markers, and says why', async () => {
 it('notices a backup that changes between the two passes', async () => {
   const contents = [backupOf('one'), backupOf('two')];
   const backup = await verifyBackup(() => Readable.from(contents.splice(0, 1)), undefined);
-  await expect(Readable.from(backup.read()).toArray()).rejects.toThrow('other content when it was read again');
+  await expect(Readable.from(backup.read()).toArray()).rejects.toThrow('changed between verification and restore');
 });

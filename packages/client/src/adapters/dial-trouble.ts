@@ -23,14 +23,14 @@ export function explainDialError(error: Error, localPort: number | undefined): D
       return { reason: 'connection refused', refused: true };
     case 'ENOTFOUND':
     case 'EAI_AGAIN':
-      return { reason: 'its host name is not known', refused: true };
+      return { reason: 'host name not found', refused: true };
     case 'EHOSTUNREACH':
     case 'ENETUNREACH':
-      return { reason: 'its host cannot be reached', refused: true };
+      return { reason: 'host unreachable', refused: true };
     case 'ETIMEDOUT':
-      return { reason: 'it does not answer', refused: false };
+      return { reason: 'timed out', refused: false };
     case 'ECONNRESET':
-      return { reason: 'it broke the connection; is it a Kvorum server?', refused: false };
+      return { reason: 'connection reset; is this a Kvorum server?', refused: false };
     case 'EADDRINUSE':
     case 'EADDRNOTAVAIL':
       if (localPort === undefined) break;
@@ -52,26 +52,27 @@ export function explainDialError(error: Error, localPort: number | undefined): D
 export function explainStatus(status: number, body: string): DialTrouble {
   const said = /^[\x20-\x7e]{1,200}$/.test(body) && !body.startsWith('<') ? body : '';
   if (status === 401 || status === 403) {
-    return { reason: `it turns this client away${said && `: ${said}`}`, refused: true };
+    return { reason: `access denied${said && `: ${said}`}`, refused: true };
   }
   if (status === 426) return explainOtherVersion(said);
-  if (status === 421) return { reason: `it does not answer to that name${said && `: ${said}`}`, refused: true };
+  if (status === 421) return { reason: `the server rejected the host name${said && `: ${said}`}`, refused: true };
   if (status === 502 && said.startsWith('cannot relay')) return { reason: said, refused: true, targetIsDown: true };
-  if (status === 503) return { reason: `it takes no more connections${said && `: ${said}`}`, refused: false };
-  return { reason: `not a Kvorum server (http status ${status})`, refused: true };
+  if (status === 503)
+    return { reason: `the server is not accepting connections${said && `: ${said}`}`, refused: false };
+  return { reason: `not a Kvorum server (HTTP status ${status})`, refused: true };
 }
 
 /** A server that refuses a version says which one it speaks. */
 function explainOtherVersion(said: string): DialTrouble {
   const spoken = /\bspeaks client protocol (\d{1,9}(?: to \d{1,9})?)\b/.exec(said)?.[1];
   if (/\bspeaks kvorum\.client\.1\b/.test(said)) {
-    const reason = 'it runs release ffc11a1, whose data "kvorum migrate" moves into a new cluster';
+    const reason = 'the server runs release ffc11a1; move its data into a new cluster with "kvorum migrate"';
     return { reason, refused: true, otherVersion: true };
   }
   const reason =
     spoken === undefined
-      ? `it speaks another protocol version than ${CLIENT_SUBPROTOCOL}${said && `: ${said}`}`
-      : `it speaks client protocol ${spoken}, this client speaks ${clientProtocols.toString()}`;
+      ? `the server does not support ${CLIENT_SUBPROTOCOL}${said && `: ${said}`}`
+      : `the server speaks client protocol ${spoken}, this client speaks ${clientProtocols.toString()}`;
   return { reason, refused: true, otherVersion: true };
 }
 
@@ -79,6 +80,6 @@ function explainOtherVersion(said: string): DialTrouble {
 export function explainClose(code: number, reason: string): string {
   if (reason !== '') return reason;
   if (code === 1001) return 'the server is shutting down';
-  if (code === 1006) return 'the connection broke';
+  if (code === 1006) return 'connection lost';
   return `the server closed the connection (${code})`;
 }

@@ -8,6 +8,7 @@ import type { CancelTimer, Clock } from '@kvorum/common';
 /** What setTimeout can hold; a longer delay would fire at once. */
 const DELAY_MS_MAX = 2 ** 31 - 1;
 
+/** The `Clock` port, implemented with Node.js timers. */
 export class SystemClock implements Clock {
   readonly #timers = new Set<NodeJS.Timeout>();
   #released = false;
@@ -43,7 +44,7 @@ export class SystemClock implements Clock {
     setImmediate(callback);
   }
 
-  /** Timers still fire, but no longer keep the process alive: the owner is closed. */
+  /** Stops current and future timers from keeping the process alive. They still fire while it runs. */
   release(): void {
     this.#released = true;
     for (const timer of this.#timers) timer.unref();

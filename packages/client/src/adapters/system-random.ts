@@ -6,6 +6,7 @@ import type { Random } from '@kvorum/common';
 
 const BLOCK_SIZE = 64;
 
+/** The `Random` port, implemented with the operating system's secure generator. */
 export class SystemRandom implements Random {
   readonly #block = new Uint32Array(BLOCK_SIZE);
   #used = BLOCK_SIZE;

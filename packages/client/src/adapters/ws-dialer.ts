@@ -25,13 +25,15 @@ import type { DialTrouble } from './dial-trouble.ts';
 import { explainClose, explainDialError, explainStatus } from './dial-trouble.ts';
 import { SystemClock } from './system-clock.ts';
 
+/** Options of {@link WsDialer}. */
 export interface WsDialerOptions {
-  /** Connections leave from this port of this machine. */
+  /** The local TCP port of outgoing connections. Default: chosen by the operating system. */
   readonly localPort?: number | undefined;
-  /** For so long the other side may take to answer a handshake once its host name is resolved, and a close. */
+  /** The timeout of the WebSocket handshake, counted from the end of the DNS lookup. Default: 5000. */
   readonly handshakeTimeoutMs: number;
+  /** How long to wait for the closing handshake before destroying the socket. Default: 500. */
   readonly closeTimeoutMs: number;
-  /** A connection did not come about; `trouble` tells why. */
+  /** Called when a direct connection attempt fails; {@link WsDialer.trouble} has the reason. */
   readonly onTrouble?: () => void;
 }
 
@@ -39,12 +41,13 @@ export interface WsDialerOptions {
 const BODY_BYTES_MAX = 512;
 /** A close frame has room for so many bytes of reason. */
 const CLOSE_REASON_BYTES_MAX = 123;
-const TEXT_FRAME_REASON = 'it sent a text frame, which the protocol does not have';
+const TEXT_FRAME_REASON = 'protocol error: the server sent a text frame';
 
 const clock = new SystemClock();
 /** One for all clients of the process, like the threads that run the lookups. */
 const resolver = new HostResolver(clock, (host, options, done) => dns.lookup(host, options, done));
 
+/** The `Dialer` port, implemented with WebSockets. */
 export class WsDialer implements Dialer {
   readonly #options: WsDialerOptions;
   readonly #createdMs = clock.monotonicMs();
@@ -56,11 +59,14 @@ export class WsDialer implements Dialer {
     this.#options = { ...defaultClientTimings, ...options };
   }
 
-  /** Why the last attempt to reach the address failed; undefined when it did not. */
+  /**
+   * Returns why the last direct connection attempt to `address` failed; `undefined` if it succeeded or none was made.
+   */
   trouble(address: Address): DialTrouble | undefined {
     return this.#troubles.get(formatAddress(address));
   }
 
+  /** Opens a connection. Never throws: failures are reported to `handlers.onClose`. */
   dial(address: Address, handlers: ConnectionHandlers): Connection {
     const name = formatAddress(address);
     return this.#open(address, {}, handlers, (trouble) => {
@@ -70,6 +76,7 @@ export class WsDialer implements Dialer {
     });
   }
 
+  /** Opens a connection to the node `target`, relayed by the server at `relay`. */
   dialVia(relay: Address, target: NodeIdentity, handlers: ConnectionHandlers): Connection {
     // A failure is usually the target's, and says nothing about the relay.
     return this.#open(relay, identityHeaders(target), handlers, noop);
@@ -101,7 +108,7 @@ export class WsDialer implements Dialer {
         },
       );
     } catch (error) {
-      const reason = `it cannot be an address: ${(error as Error).message}`;
+      const reason = `invalid address: ${(error as Error).message}`;
       onOutcome({ reason, refused: true });
       setImmediate(() => handlers.onClose(reason));
       return { remote: formatAddress(address), send: noop, backlogBytes: () => 0, close: noop };
@@ -110,7 +117,7 @@ export class WsDialer implements Dialer {
     return connection;
   }
 
-  /** Resolves when no socket is left; they close as their owners ask, and are cut off when that takes too long. */
+  /** Resolves once all sockets have closed. A socket that is still open after `closeTimeoutMs` is destroyed. */
   async closed(): Promise<void> {
     await Promise.all(
       [...this.#sockets].map(
@@ -207,13 +214,13 @@ class WsConnection implements Connection {
 
   close(reason: string): void {
     const isResolving = this.#handshakeTimer === undefined;
-    this.#giveUp({ reason: isResolving ? 'the lookup of its host name takes too long' : reason, refused: false });
+    this.#giveUp({ reason: isResolving ? 'the DNS lookup took too long' : reason, refused: false });
     this.socket.close(1000, clip(reason));
   }
 
   #limitHandshake(timeoutMs: number): void {
     const expire = (): void => {
-      this.#giveUp({ reason: 'it does not answer', refused: false });
+      this.#giveUp({ reason: 'timed out', refused: false });
       this.socket.terminate();
     };
     this.#handshakeTimer = setTimeout(expire, timeoutMs).unref();

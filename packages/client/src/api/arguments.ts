@@ -15,9 +15,17 @@ import {
   rangeEndBytesMax,
 } from '@kvorum/common';
 
+/** The default of the `servers` option. */
 export const DEFAULT_SERVER = '127.0.0.1:45678';
+/** The default of the `timeoutMs` option. */
 export const DEFAULT_TIMEOUT_MS = 5000;
 
+/**
+ * Validates a key and returns a copy of its bytes.
+ *
+ * @throws `bad-request` if it is empty, not a string or Uint8Array, or has a lone surrogate; `too-large` above
+ *   `limits.keyBytesMax`.
+ */
 export function keyBytes(key: Bytes): Uint8Array {
   const bytes = toBytes(key, 'the key');
   if (bytes.length === 0) throw new KvorumError('bad-request', 'the key is empty; a key has at least one byte');
@@ -27,6 +35,13 @@ export function keyBytes(key: Bytes): Uint8Array {
   return bytes;
 }
 
+/**
+ * Validates a value and returns a copy of its bytes.
+ *
+ * @param what - The name of the argument in error messages.
+ * @throws `bad-request` if it is not a string or Uint8Array, or has a lone surrogate; `too-large` above
+ *   `limits.valueBytesMax`.
+ */
 export function valueBytes(value: Bytes, what = 'the value'): Uint8Array {
   const bytes = toBytes(value, what);
   if (bytes.length > limits.valueBytesMax) {
@@ -69,7 +84,7 @@ function isBelow(a: Uint8Array, b: Uint8Array): boolean {
 
 export function checkLimit(limit: unknown = Infinity): number {
   if (limit === Infinity || (typeof limit === 'number' && Number.isSafeInteger(limit) && limit >= 0)) return limit;
-  throw new KvorumError('bad-request', `limit is a whole number from 0, and this is ${describe(limit)}`);
+  throw new KvorumError('bad-request', `limit must be a non-negative integer; got ${describe(limit)}`);
 }
 
 /** Of keys and values while their operations are under way. */
@@ -84,11 +99,14 @@ function toBytes(value: unknown, what: string): Uint8Array {
     if (ascii !== undefined) return ascii;
     // Different texts with halves of pairs would become the same bytes.
     if ((value as { isWellFormed?(): boolean }).isWellFormed?.() === false)
-      throw new KvorumError('bad-request', `${what} has half of a surrogate pair, which UTF-8 cannot say; give bytes`);
+      throw new KvorumError(
+        'bad-request',
+        `${what} contains a lone surrogate, which UTF-8 cannot encode; pass a Uint8Array`,
+      );
     return plain(Buffer.from(value, 'utf8'));
   }
   if (value instanceof Uint8Array) return arena.copy(value);
-  throw new KvorumError('bad-request', `${what} must be a string or a Uint8Array, and is ${describe(value)}`);
+  throw new KvorumError('bad-request', `${what} must be a string or a Uint8Array; got ${describe(value)}`);
 }
 
 /** Undefined for text with other letters. */
@@ -110,7 +128,7 @@ function plain({ buffer, byteOffset, length }: Buffer): Uint8Array {
 /** Of a call with these options; null is none, as for `fetch`. */
 export function checkSignal(options: unknown): AbortSignal | undefined {
   if (typeof options !== 'object' || options === null)
-    throw new KvorumError('bad-request', `options are an object, and these are ${describe(options)}`);
+    throw new KvorumError('bad-request', `options must be an object; got ${describe(options)}`);
   const signal: unknown = (options as CallOptions).signal ?? undefined;
   if (signal === undefined || signal instanceof AbortSignal) return signal;
   throw new KvorumError('bad-request', 'signal must be an AbortSignal');
@@ -119,37 +137,37 @@ export function checkSignal(options: unknown): AbortSignal | undefined {
 /** Accepts Infinity, and returns a finite number so that deadlines can be subtracted. */
 export function checkTimeout(timeoutMs: unknown): number {
   if (typeof timeoutMs === 'number' && timeoutMs > 0) return Math.min(timeoutMs, Number.MAX_SAFE_INTEGER);
-  throw new KvorumError('bad-request', `timeoutMs must be a number above 0, and is ${describe(timeoutMs)}`);
+  throw new KvorumError('bad-request', `timeoutMs must be a number above 0; got ${describe(timeoutMs)}`);
 }
 
 /** Undefined for a linearizable read. */
 export function checkLevel({ level = 'linearizable', fallback }: GetOptions): Freshness | undefined {
   if (fallback !== undefined && !fallbacks.includes(fallback))
-    throw new KvorumError('bad-request', `a fallback is ${fallbacks.join(', ')}, and this is ${describe(fallback)}`);
+    throw new KvorumError('bad-request', `fallback must be one of ${fallbacks.join(', ')}; got ${describe(fallback)}`);
   const parsed = typeof level === 'string' ? parseLevel(level) : undefined;
   if (parsed === 'linearizable') {
     if (fallback === undefined) return undefined;
     throw new KvorumError(
       'bad-request',
-      'the leader answers a linearizable read, which has no fallback; linearizable:any has one',
+      'the level linearizable has no fallback, because the leader serves it; use linearizable:any',
     );
   }
   if (parsed !== undefined) return fallback === undefined ? parsed : { ...parsed, fallback };
   throw new KvorumError(
     'bad-request',
-    `a level is ${levelNames.join(', ')} (such as bounded:500, at most a day), and this is ${describe(level)}`,
+    `level must be one of ${levelNames.join(', ')} (MS in milliseconds, at most one day); got ${describe(level)}`,
   );
 }
 
 export function checkVersion(version: unknown): number {
   if (typeof version === 'number' && Number.isSafeInteger(version) && version >= 0) return version;
-  throw new KvorumError('bad-request', `a version is a whole number from 0, and this is ${describe(version)}`);
+  throw new KvorumError('bad-request', `a version must be a non-negative integer; got ${describe(version)}`);
 }
 
 export function checkLocalPort(port: unknown): number | undefined {
   if (port === undefined) return undefined;
   if (typeof port === 'number' && Number.isInteger(port) && port >= 1 && port <= 65535) return port;
-  throw new KvorumError('bad-request', `localPort must be a port from 1 to 65535, and is ${describe(port)}`);
+  throw new KvorumError('bad-request', `localPort must be a port from 1 to 65535; got ${describe(port)}`);
 }
 
 /** A list of "HOST:PORT", or one text with commas between them. */
@@ -157,9 +175,9 @@ export function serverAddresses(servers: unknown = DEFAULT_SERVER): Address[] {
   const names: unknown[] = Array.isArray(servers) ? servers : [servers];
   const texts = names.flatMap((name) => {
     if (typeof name === 'string') return name.split(',').map((part) => part.trim());
-    throw new KvorumError('bad-request', `a server is named "HOST:PORT", and this is ${describe(name)}`);
+    throw new KvorumError('bad-request', `a server must be a "HOST:PORT" string; got ${describe(name)}`);
   });
-  if (texts.length === 0) throw new KvorumError('bad-request', 'no server is named; give at least one "HOST:PORT"');
+  if (texts.length === 0) throw new KvorumError('bad-request', 'servers is empty; give at least one "HOST:PORT"');
   return texts.map((text) => {
     const address = parseAddress(text);
     if (address !== undefined) return address;
@@ -170,8 +188,8 @@ export function serverAddresses(servers: unknown = DEFAULT_SERVER): Address[] {
 function describe(value: unknown): string {
   if (value === null || value === undefined) return String(value);
   if (typeof value === 'number') return `the number ${value}`;
-  if (typeof value === 'string') return `the text "${value.slice(0, 40)}"`;
-  if (typeof value === 'object') return `of the class ${value.constructor?.name ?? 'Object'}`;
+  if (typeof value === 'string') return `the string "${value.slice(0, 40)}"`;
+  if (typeof value === 'object') return `an instance of ${value.constructor?.name ?? 'Object'}`;
   return `a ${typeof value}`;
 }
 
@@ -179,10 +197,10 @@ function describe(value: unknown): string {
 export function counterDelta(delta: number | bigint): bigint {
   const isWhole = typeof delta === 'bigint' || Number.isSafeInteger(delta);
   if (!isWhole)
-    throw new KvorumError('bad-request', `${describe(delta)} cannot be added: it takes a whole number that is exact`);
+    throw new KvorumError('bad-request', `delta must be a safe integer or a bigint; got ${describe(delta)}`);
   const exact = BigInt(delta);
   if (BigInt.asIntN(64, exact) !== exact) {
-    throw new KvorumError('bad-request', `${delta} does not fit into a signed 64-bit number`);
+    throw new KvorumError('bad-request', `delta ${delta} is outside the signed 64-bit range`);
   }
   return exact;
 }

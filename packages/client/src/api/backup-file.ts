@@ -12,10 +12,7 @@ export async function* readBlocks(chunks: AsyncIterable<Uint8Array>): AsyncGener
   let rest: Uint8Array = new Uint8Array();
   let offset = 0;
   const damaged = (why: string): KvorumError =>
-    new KvorumError(
-      'bad-request',
-      `this is no backup, or a damaged one: at byte ${offset} ${why}; restore another one`,
-    );
+    new KvorumError('bad-request', `invalid or corrupt backup: ${why} at byte ${offset}; use another backup`);
   for await (const chunk of chunks) {
     rest = joined(rest, chunk);
     for (;;) {
@@ -25,12 +22,12 @@ export async function* readBlocks(chunks: AsyncIterable<Uint8Array>): AsyncGener
       if (offset === 0 && rest[0] === 0x1f && rest[1] === 0x8b)
         throw new KvorumError(
           'bad-request',
-          'this is no backup but a gzip file; decompress it first, as with "gunzip < FILE"',
+          'the input is a gzip file, not a backup; decompress it first, for example with "gunzip < FILE"',
         );
-      if (length > FRAME_BYTES_MAX) throw damaged('a block is longer than any can be');
+      if (length > FRAME_BYTES_MAX) throw damaged('oversized block');
       if (rest.length < HEAD_BYTES + length) break;
       const body = rest.subarray(HEAD_BYTES, HEAD_BYTES + length);
-      if (crc32(body) !== checksum) throw damaged('a block has another checksum than it should');
+      if (crc32(body) !== checksum) throw damaged('checksum mismatch');
       try {
         yield decodeAll(body, readBlock);
       } catch (error) {
@@ -41,7 +38,7 @@ export async function* readBlocks(chunks: AsyncIterable<Uint8Array>): AsyncGener
       offset += HEAD_BYTES + length;
     }
   }
-  if (rest.length > 0) throw damaged('a block begins and does not end');
+  if (rest.length > 0) throw damaged('truncated block');
 }
 
 function joined(a: Uint8Array, b: Uint8Array): Uint8Array {

@@ -10,11 +10,13 @@ import type { ExportSettings } from './export-group.ts';
 import { exportGroup } from './export-group.ts';
 import { pauseBeforeRetry } from './retry.ts';
 
+/** Options of `backup`, `restore` and `verify`. */
 export interface BackupOptions {
+  /** Cancels the call, which rejects with the code `cancelled`. */
   readonly signal?: AbortSignal | undefined;
-  /** How long a server may take for its next answer before another one is asked. */
+  /** The timeout of each reply, not of the whole call, in milliseconds. Default: the client's `timeoutMs`. */
   readonly timeoutMs?: number | undefined;
-  /** Told how many keys there are so far. */
+  /** Called with the number of keys processed so far. */
   readonly onProgress?: ((keys: number) => void) | undefined;
 }
 
@@ -66,7 +68,7 @@ export interface BackupFacts {
 /** Reads a backup to its end. Throws a KvorumError unless it is whole. */
 export async function checkBackup(chunks: AsyncIterable<Uint8Array>): Promise<BackupFacts> {
   const refuse = (why: string): never => {
-    throw new KvorumError('bad-request', `this is no backup, or a damaged one: ${why}; restore another one`);
+    throw new KvorumError('bad-request', `invalid or corrupt backup: ${why}; use another backup`);
   };
   const sections = new Set<number>();
   let begin: Extract<Block, { type: 'begin' }> | undefined;
@@ -76,11 +78,11 @@ export async function checkBackup(chunks: AsyncIterable<Uint8Array>): Promise<Ba
   let ofSection = 0;
   let revision = 0;
   for await (const block of readBlocks(chunks)) {
-    if (end !== undefined) refuse('something follows its end');
-    if (begin === undefined && block.type !== 'begin') refuse('it has no beginning');
+    if (end !== undefined) refuse('data after the end marker');
+    if (begin === undefined && block.type !== 'begin') refuse('missing header');
     switch (block.type) {
       case 'begin':
-        begin = begin === undefined ? block : refuse('it begins twice');
+        begin = begin === undefined ? block : refuse('duplicate header');
         break;
       case 'group':
         section += 1;
@@ -90,7 +92,7 @@ export async function checkBackup(chunks: AsyncIterable<Uint8Array>): Promise<Ba
         ofSection += block.entries.length;
         break;
       case 'group-end':
-        if (ofSection !== block.keys) refuse(`a group has ${ofSection} keys, and should have ${block.keys}`);
+        if (ofSection !== block.keys) refuse(`a group has ${ofSection} keys, expected ${block.keys}`);
         sections.add(section);
         keys += ofSection;
         revision = Math.max(revision, block.revision);
@@ -100,9 +102,10 @@ export async function checkBackup(chunks: AsyncIterable<Uint8Array>): Promise<Ba
         break;
     }
   }
-  if (begin === undefined || end === undefined) return refuse(begin === undefined ? 'it is empty' : 'it breaks off');
+  if (begin === undefined || end === undefined)
+    return refuse(begin === undefined ? 'the file is empty' : 'the file is truncated');
   if (end.keys !== keys || end.groups !== sections.size)
-    refuse(`it has ${keys} keys of ${sections.size} groups, and should have ${end.keys} of ${end.groups}`);
+    refuse(`found ${keys} keys in ${sections.size} groups, expected ${end.keys} in ${end.groups}`);
   const { clusterId, madeMs } = begin;
   return { clusterId, madeMs, keys, revision, sections };
 }

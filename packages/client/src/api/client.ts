@@ -1,6 +1,6 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 /**
- * What a program sees of Kvorum: the client's interface and how to get one.
+ * The public interface of the client, with its options and results.
  */
 import type { Address, GroupId, Layout, NodeId, Served, Version } from '@kvorum/common';
 import type { BackupOptions } from './backup.ts';
@@ -12,102 +12,135 @@ import type { NodeStatus } from './node-status.ts';
 /** A key or value. A string stands for its UTF-8 encoding. */
 export type Bytes = string | Uint8Array;
 
+/** Options of `connect` and `createClient`. */
 export interface ConnectOptions {
-  /** Nodes to start from, "HOST:PORT"; any node of the cluster will do. Default: 127.0.0.1:45678. */
+  /**
+   * Seed addresses as "HOST:PORT", in an array or separated by commas. One reachable node is enough; the client
+   * discovers the others. Default: "127.0.0.1:45678".
+   */
   readonly servers?: string | readonly string[];
-  /** How long `connect` and each operation may take unless the call says otherwise. Default: 5000. */
+  /** The timeout of `connect`, and the default timeout of each operation, in milliseconds. Default: 5000. */
   readonly timeoutMs?: number;
-  /** The port of this machine that connections leave from. Default: any. */
+  /** The local TCP port of outgoing connections. Default: chosen by the operating system. */
   readonly localPort?: number | undefined;
-  /** When every server definitely refuses connections, stop waiting after this long. Default: `timeoutMs`. */
+  /**
+   * Makes `connect` and `ready` fail after this many milliseconds if every seed has refused the connection. Default:
+   * `timeoutMs`.
+   */
   readonly giveUpRefusedMs?: number;
+  /** Cancels `connect`. It has no effect on later operations. */
   readonly signal?: AbortSignal;
-  /** A token of another client's session: reads at the level 'session' see what that one had written and read. */
+  /**
+   * A token from `session.token()` of another client. Reads at the levels `session`, `causal` and `sequential` then
+   * observe everything that client had written or read.
+   */
   readonly after?: string | undefined;
 }
 
+/** Options of a single operation. */
 export interface CallOptions {
   /**
-   * Cancels the operation: it rejects with the code 'cancelled', and the signal's reason as `cause` (an AbortError unless
-   * you gave another). A write that was already sent then has the outcome 'unknown'.
+   * Cancels the operation. It rejects with the code `cancelled` and the signal's reason as `cause`. A write that was
+   * already sent has the outcome `unknown`.
    */
   readonly signal?: AbortSignal | undefined;
+  /** The timeout in milliseconds, including retries; `Infinity` for none. Default: the client's `timeoutMs`. */
   readonly timeoutMs?: number | undefined;
-  /** Told who answered, also where the result is only "absent". */
+  /** Called with the serving node and revision of each reply, including a read of an absent key. */
   readonly onServed?: ((served: ServedBy) => void) | undefined;
 }
 
+/** Options of a read. */
 export interface GetOptions extends CallOptions {
   /**
-   * What the read promises. The weaker ones are answered by any member of the key's group, sooner, and mostly also where no
-   * leader can be reached. Default: 'linearizable'.
+   * The consistency level. The leader serves `linearizable`; any member of the key's group serves the other levels.
+   * Weaker levels have lower latency and usually remain available without a leader. Default: `linearizable`.
    */
   readonly level?: ReadLevel | undefined;
   /**
-   * What follows when a member has not applied in time what the read must see: the leader is asked (`leader`, the default), or the
-   * read fails with the code `behind` (`refuse`). With `weaker` the leader is asked, too, and where that does not help the read
-   * gets what a member has, after half a second, or half of its `timeoutMs` at the latest: `served.level` is `eventual` then.
+   * The action to take when the member lags too far behind to serve `level` in time. Not allowed with `linearizable`.
+   *
+   * - `leader` (default): read from the leader.
+   * - `refuse`: reject with the code `behind`.
+   * - `weaker`: try the leader; if that fails, return a member's current state, after about 500 ms and at the latest
+   *   after half of `timeoutMs`. `served.level` is then `eventual`.
    */
   readonly fallback?: Fallback | undefined;
 }
 
-/** Which keys, in byte order; all of them unless it says less. */
+/** A range of keys in byte order. The conditions combine; without any, the range covers all keys. */
 export interface RangeOptions extends GetOptions {
-  /** Those that begin with it. */
+  /** Selects the keys that start with this prefix. */
   readonly prefix?: Bytes | undefined;
-  /** From this key on, if there is such a key. */
+  /** The lower bound, inclusive. */
   readonly from?: Bytes | undefined;
-  /** Up to this key, which is not one of them. */
+  /** The upper bound, exclusive. */
   readonly to?: Bytes | undefined;
 }
 
+/** Options of `scan` and `keys`. */
 export interface ScanOptions extends RangeOptions {
-  /** The last one first. */
+  /** Returns keys in descending order. Default: false. */
   readonly reverse?: boolean | undefined;
-  /** How many at most. Default: all. */
+  /** The maximum number of keys to return. Default: no limit. */
   readonly limit?: number | undefined;
-  /** The last key of an earlier page: only what follows it, in the direction of the scan. */
+  /** The last key of a previous scan. The scan resumes after it, in the direction of the scan. */
   readonly cursor?: Bytes | undefined;
 }
 
-/** Who served an operation, where in the order of its group, and what that promises. */
+/** The node that served an operation, the operation's position in the group's order, and its consistency level. */
 export interface ServedBy extends Served {
   /** @deprecated Use `revision`, which has the same value. */
   readonly index: number;
+  /** The replication group that served the operation. */
   readonly group: GroupId;
-  /** What was asked for; 'linearizable' also where the leader answered because a member was not far enough. */
+  /**
+   * The consistency level that the result has. After a fallback it differs from the requested one: `linearizable` if
+   * the leader answered, `eventual` if a lagging member did.
+   */
   readonly level: Exclude<ReadLevel, 'linearizable:any'>;
 }
 
+/** The value of an existing key. */
 export interface GetResult {
   readonly value: Uint8Array;
-  /** The value as UTF-8, decoded when asked for; what is not UTF-8 becomes U+FFFD, so use `value` for binary data. */
+  /** The value decoded as UTF-8 on access. Invalid sequences become U+FFFD; use `value` for binary data. */
   readonly text: string;
+  /** The version of the key's last write. */
   readonly version: Version;
   readonly served: ServedBy;
 }
 
+/** A key returned by `keys`. */
 export interface KeyResult {
   readonly key: Uint8Array;
-  /** The key as UTF-8, as `text` of {@link GetResult} is the value. */
+  /** The key decoded as UTF-8 on access. Invalid sequences become U+FFFD. */
   readonly keyText: string;
+  /** The version of the key's last write. */
   readonly version: Version;
   readonly served: ServedBy;
 }
 
+/** A key and its value, returned by `scan`. */
 export interface ScanResult extends GetResult, KeyResult {}
 
+/** The result of `put`. */
 export interface PutResult {
+  /** The key's new version. */
   readonly version: Version;
   readonly served: ServedBy;
 }
 
-/** What a key must have for a `cas` to write. `expected` undefined or null, and `expectedVersion` 0: it is absent. */
+/**
+ * The condition of a `cas`: the current value, or the current version. To require an absent key, pass `undefined` or
+ * `null` as `expected`, or 0 as `expectedVersion`.
+ */
 export type Expectation = { readonly expected: Bytes | undefined | null } | { readonly expectedVersion: Version };
 
+/** The result of `cas`. If `applied` is true, `version` is the key's new version. */
 export type CasResult =
   | { readonly applied: true; readonly version: Version; readonly served: ServedBy }
-  /** Nothing was written; this is what the key has. Version 0 and no value: absent. */
+  /** Nothing was written. Carries the key's current state; an absent key has version 0 and no value. */
   | {
       readonly applied: false;
       readonly version: Version;
@@ -117,95 +150,181 @@ export type CasResult =
       readonly served: ServedBy;
     };
 
+/** The result of `add`. */
 export interface AddResult {
-  /** The counter after the addition; a text in JSON, which has no such numbers. */
+  /** The counter after the addition. `JSON.stringify` writes it as a string. */
   readonly value: bigint;
+  /** The key's new version. */
   readonly version: Version;
   readonly served: ServedBy;
 }
 
+/** The result of `delete`. */
 export interface DeleteResult {
-  /** False when there was nothing to delete. */
+  /** False if the key was already absent. */
   readonly existed: boolean;
   readonly version: Version;
   readonly served: ServedBy;
 }
 
 /**
- * A client of one cluster. Every operation is linearizable, unless a read asks for less; a write is executed at most once, however often the client
- * sends it. Rejections are KvorumErrors. An unknown option is ignored, with one process warning (code KVORUM_UNKNOWN_OPTION).
+ * A client of one cluster. Operations are linearizable unless a read asks for a weaker level. The client routes each
+ * operation to the right node and retries it until its timeout; a write executes at most once, however often it is
+ * retried.
+ *
+ * Operations reject with a `KvorumError`. Its `outcome` is `not-applied` if the operation had no effect, and `unknown`
+ * if a write may have taken effect or still may. These codes apply to all reads and writes:
+ *
+ * - `bad-request`, `too-large`: an argument is invalid or exceeds its limit.
+ * - `unavailable`: the timeout expired, and the operation had no effect.
+ * - `timeout`, `outcome-unknown`: a write was sent, and its outcome is unknown.
+ * - `busy`: the client's queue is full; reduce concurrency or retry later.
+ * - `cancelled`, `closed`: the signal was aborted, or the client was closed.
+ * - `foreign-session`: the session belongs to another cluster, or has seen revisions that this cluster lacks.
+ * - `unsupported`, `unsupported-version`: the group's protocol or the servers' release does not support the operation.
+ *
+ * An unknown option is ignored, with one process warning (code `KVORUM_UNKNOWN_OPTION`).
  */
 export interface Client extends AsyncDisposable {
+  /**
+   * Reads a key.
+   *
+   * @param key - A non-empty key of at most `limits.keyBytesMax` bytes.
+   * @returns The value and its version, or `undefined` if the key is absent.
+   * @throws `behind` if `fallback` is `refuse` and the member cannot serve the level.
+   */
   get(key: Bytes, options?: GetOptions): Promise<GetResult | undefined>;
-  /** What each of the keys has, in the order of the keys; each read is a `get` of its own, and they go out together. */
+  /**
+   * Reads several keys in batched requests. Not atomic: each key is a separate `get`. Rejects if any of them fails.
+   *
+   * @returns One result per key, in input order; `undefined` for an absent key.
+   */
   getMany(keys: readonly Bytes[], options?: GetOptions): Promise<(GetResult | undefined)[]>;
   /**
-   * Keys with their values, in byte order, read as you go: `for await (const { key, text } of client.scan({ prefix: 'user:' }))`. A
-   * group's keys come in pages; each page is one read at the level asked for, at the revision that `served` names, and what is
-   * written meanwhile may be in later pages. `timeoutMs` is that of each page.
+   * Iterates over a range of keys and their values in byte order, fetching pages on demand. A scan is not a snapshot:
+   * each page is a separate read of one group, at the requested level and at the revision in `served`, so later pages
+   * may include concurrent writes. `timeoutMs` applies to each page.
+   *
+   * @example
+   * ```ts
+   * for await (const { keyText, text } of client.scan({ prefix: 'user:' })) console.log(keyText, text);
+   * ```
    */
   scan(options?: ScanOptions): AsyncIterableIterator<ScanResult>;
-  /** As {@link scan}, without the values. */
+  /** Like {@link scan}, but transfers no values. */
   keys(options?: ScanOptions): AsyncIterableIterator<KeyResult>;
-  /** How many keys there are in a range; each group counts by pages, as {@link scan} reads. */
+  /** Counts the keys in a range. Like {@link scan}, it reads page by page and is not a snapshot. */
   count(options?: RangeOptions): Promise<number>;
+  /**
+   * Sets the value of a key.
+   *
+   * @param key - A non-empty key of at most `limits.keyBytesMax` bytes.
+   * @param value - At most `limits.valueBytesMax` bytes.
+   * @returns The key's new version.
+   */
   put(key: Bytes, value: Bytes, options?: CallOptions): Promise<PutResult>;
-  /** Writes `next` if the key has what is expected. */
+  /**
+   * Compare-and-swap: atomically writes `next` if the key matches `expectation`. A mismatch is not an error.
+   *
+   * @param expectation - Either `{ expected }` or `{ expectedVersion }`.
+   * @param next - The new value.
+   * @returns `applied: true` with the new version, or `applied: false` with the key's current value and version.
+   */
   cas(key: Bytes, expectation: Expectation, next: Bytes, options?: CallOptions): Promise<CasResult>;
+  /**
+   * Deletes a key. Deleting an absent key is not an error.
+   *
+   * @returns Whether the key existed.
+   */
   delete(key: Bytes, options?: CallOptions): Promise<DeleteResult>;
   /**
-   * Adds to a counter: a value that is a signed 64-bit decimal number as text. An absent key counts as 0. Rejects with
-   * 'not-a-number' when the value is no number and with 'out-of-range' when the sum would not fit; nothing is changed then.
+   * Atomically adds to a counter: a value that holds a signed 64-bit integer as decimal text. An absent key counts as
+   * 0.
+   *
+   * @param delta - A safe integer, or a bigint in the signed 64-bit range; may be negative.
+   * @returns The counter after the addition.
+   * @throws `not-a-number` if the value is not such an integer, `out-of-range` if the sum overflows. The value is then
+   *   unchanged.
    */
   add(key: Bytes, delta: number | bigint, options?: CallOptions): Promise<AddResult>;
   /**
-   * All keys with their values as the chunks of a file, for {@link restore}. Each group is as it was at one moment; what was acknowledged
-   * before the call is in it. The others go on reading and writing.
+   * Streams a backup of all keys while the cluster keeps serving. Each group is a point-in-time snapshot, taken one
+   * after another, that includes every write acknowledged before the call.
+   *
+   * @returns The chunks of a backup file, for {@link restore}.
+   * @throws `unavailable` if a group stays unreachable after retries.
    */
   backup(options?: BackupOptions): AsyncIterableIterator<Uint8Array>;
   /**
-   * Writes what a backup has into an empty cluster, of whatever size: every key gets a higher version than it had. `read` opens the
-   * backup, and is called twice: nothing is written unless all of it is whole. Resolves with the number of keys in the
-   * backup. Called again with the same backup, it completes an interrupted restore; keys written or deleted since stay as they are.
-   * A cluster without any key is always restored from the beginning.
+   * Restores a backup into an empty cluster of any size. Every key gets a higher version than it had in the backup.
+   * Calling it again with the same backup resumes an interrupted restore (from cluster version 2) and preserves keys
+   * written or deleted in between. A cluster without keys is always restored from the start.
+   *
+   * @param read - Opens the backup. It is called twice, because the whole backup is verified before anything is
+   *   written.
+   * @returns The number of keys in the backup.
+   * @throws `bad-request` if the backup is corrupt, or the cluster has keys and no resumable restore of this backup;
+   *   `unsupported-version` for an unknown backup format. The outcome `unknown` means that some keys may have been
+   *   written.
    */
   restore(read: () => AsyncIterable<Uint8Array>, options?: BackupOptions): Promise<number>;
   /**
-   * Compares what all members of each group have, key by key, while others go on writing. Transient errors are retried;
-   * rejects when a member stays unreachable.
+   * Checks that all replicas of each group hold identical data, while the cluster keeps serving. Retries transient
+   * errors.
+   *
+   * @returns The number of keys compared, and the differences.
+   * @throws `unavailable` if a member stays unreachable.
    */
   verify(options?: BackupOptions): Promise<Verification>;
   /**
-   * Connection events: first what is the case now, then what changes. Ends with `close`. A reader that does not keep up
-   * loses the oldest events.
+   * Iterates over connection events: first the current connections and layout, then every change, until `close`. A
+   * consumer that falls behind loses the oldest events.
    */
   status(): AsyncIterableIterator<ConnectionEvent>;
-  /** Fails the operations under way and closes every connection. */
+  /** Rejects the operations in flight with `closed` and closes all connections. Safe to call more than once. */
   close(): Promise<void>;
 
   readonly session: {
-    /** What this client has written and read so far: for `after` of another one, in whatever process. Undefined while that is nothing. */
+    /**
+     * Returns a token for everything this client has written or read. Pass it as `after` to another client, in any
+     * process, to continue the session. Returns `undefined` until the client has connected, unless it started from a
+     * token.
+     */
     token(): string | undefined;
   };
 
   readonly cluster: {
     /**
-     * Ends a rolling upgrade: raises the cluster version to the highest that the members support. No node can return to an older
-     * release afterwards. Rejects with 'unsupported-version' while a member runs an older release, and with 'unavailable' while one is
-     * down. Safe to repeat.
+     * Ends a rolling upgrade by raising the cluster version to the highest that all members support. Afterwards no node
+     * can roll back to an older release. Idempotent.
+     *
+     * @returns The cluster version, and whether this call changed it.
+     * @throws `unsupported-version` while a member runs an older release; `unavailable` while a member is down.
      */
     finalize(options?: CallOptions): Promise<FinalizeResult>;
   };
 
-  /** The servers it was given. */
+  /** The seed addresses. */
   readonly servers: readonly Address[];
+  /** The cached layout: the cluster's nodes and groups. `undefined` until the client has connected. */
   readonly layout: Layout | undefined;
-  /** The nodes it is connected to. */
+  /** The addresses of the open connections. */
   readonly connected: readonly Address[];
-  /** The node last known to lead the group; 0 for not known. */
+  /** Returns the group's last known leader, or 0 if unknown. Sends no request. */
   leaderOf(group: GroupId): NodeId;
-  /** Resolves once the layout is known. `connect` has waited for that. */
+  /**
+   * Waits until the client knows the layout. `connect` has already done so.
+   *
+   * @throws `unavailable` if no server answers in time; `unsupported-version` if no seed speaks a compatible protocol
+   *   version.
+   */
   ready(options?: CallOptions): Promise<Layout>;
-  /** What one node says about itself, for people and tools. */
+  /**
+   * Fetches the status of one node, for diagnostics.
+   *
+   * @param address - The node to ask; the request is not retried on another one.
+   * @throws `unavailable` if the node does not answer in time; `unsupported-version` if its protocol version is
+   *   incompatible.
+   */
   inspect(address: Address, options?: CallOptions): Promise<NodeStatus>;
 }

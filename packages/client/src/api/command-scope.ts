@@ -19,7 +19,8 @@ export async function withCommands<T>(
     isOver = true;
     for (const call of inFlight) core.cancel(call);
   };
-  const cancelled = (): KvorumError => new KvorumError('cancelled', 'it was cancelled', { cause: signal?.reason });
+  const cancelled = (): KvorumError =>
+    new KvorumError('cancelled', 'the operation was cancelled', { cause: signal?.reason });
   const execute: Execute = (command, group) =>
     new Promise((resolve, reject) => {
       if (isOver) return reject(cancelled());

@@ -7,7 +7,13 @@ import { NetworkClient } from './network-client.ts';
 import { parseToken } from './session-token.ts';
 import { warnOfUnknownOptions } from './unknown-options.ts';
 
-/** Connects to a cluster. Rejects with KvorumError 'unavailable' when no server answers in time. */
+/**
+ * Connects to a cluster and fetches its layout.
+ *
+ * @returns A ready client. Call `close` when done, or declare it with `await using`.
+ * @throws A `KvorumError`: `bad-request` for an invalid option, `unavailable` if no server answers within `timeoutMs`,
+ *   `unsupported-version` if no seed speaks a compatible protocol version, `cancelled` if `signal` is aborted.
+ */
 export async function connect(options: ConnectOptions = {}): Promise<Client> {
   warnOfUnknownOptions.connect(options);
   const client = newClient(options);
@@ -20,7 +26,11 @@ export async function connect(options: ConnectOptions = {}): Promise<Client> {
   }
 }
 
-/** As {@link connect}, without waiting: the first operation connects. */
+/**
+ * Like {@link connect}, but returns at once; the first operation connects.
+ *
+ * @throws A `KvorumError` with the code `bad-request` for an invalid option.
+ */
 export function createClient(options: ConnectOptions = {}): Client {
   warnOfUnknownOptions.createClient(options);
   return newClient(options);

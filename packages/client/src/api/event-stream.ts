@@ -10,10 +10,12 @@ interface Reader<Event> {
   wake: (() => void) | undefined;
 }
 
+/** Broadcasts events to async iterators. Each iterator buffers up to 256 events and drops the oldest beyond that. */
 export class EventStream<Event> {
   readonly #readers = new Set<Reader<Event>>();
   #closed = false;
 
+  /** Delivers an event to every subscriber. Never blocks or throws. */
   push(event: Event): void {
     for (const reader of this.#readers) {
       reader.buffer.push(event);
@@ -22,13 +24,13 @@ export class EventStream<Event> {
     }
   }
 
-  /** Ends every iteration, after what is buffered. */
+  /** Ends every iterator once it has yielded its buffered events. */
   close(): void {
     this.#closed = true;
     for (const reader of this.#readers) wake(reader);
   }
 
-  /** The events from now on, after `initial`. */
+  /** Returns an iterator that yields `initial`, then every later event. */
   subscribe(initial: readonly Event[]): AsyncIterableIterator<Event> {
     const reader: Reader<Event> = { buffer: [...initial], wake: undefined };
     this.#readers.add(reader);

@@ -48,17 +48,18 @@ export async function* exportGroup(
       if (answer.type === 'lost') add(new KvorumError('unavailable', answer.reason));
       else if (answer.body.type === 'revision') add({ type: 'group-end', revision: answer.body.served.revision, keys });
       else if (answer.body.type === 'refused') add(new KvorumError(answer.body.code, answer.body.message));
-      else add(new KvorumError('bad-request', `the server gave a reply of another kind: ${answer.body.type}`));
+      else add(new KvorumError('bad-request', `unexpected reply type from the server: ${answer.body.type}`));
     },
     member,
   );
-  const onAbort = (): void => add(new KvorumError('cancelled', 'it was cancelled', { cause: signal?.reason }));
+  const onAbort = (): void =>
+    add(new KvorumError('cancelled', 'the operation was cancelled', { cause: signal?.reason }));
   signal?.addEventListener('abort', onAbort, { once: true });
   if (signal?.aborted === true) onAbort();
   try {
     for (;;) {
       if (came.length === 0) {
-        const silent = new KvorumError('unavailable', `group ${group}: nothing came for ${timeoutMs} ms`);
+        const silent = new KvorumError('unavailable', `group ${group}: no data received for ${timeoutMs} ms`);
         const cancelTimer = clock.setTimer(timeoutMs, () => add(silent));
         await new Promise<void>((resolve) => (wake = resolve));
         cancelTimer();

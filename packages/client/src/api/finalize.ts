@@ -7,6 +7,7 @@ import { clusterVersionOf, KvorumError, nodeName } from '@kvorum/common';
 import type { ClientCore } from '../core/index.ts';
 import { parseNodeStatus } from './node-status.ts';
 
+/** The result of `cluster.finalize`. */
 export interface FinalizeResult {
   /** The cluster version now in force. */
   readonly clusterVersion: number;

@@ -311,9 +311,12 @@ export class NetworkClient implements Client {
           return;
         }
         const status = reply.type === 'status' ? parseNodeStatus(reply.json) : undefined;
-        settle(status ?? new KvorumError('unavailable', `${name}: it gave a status this client cannot read`));
+        settle(status ?? new KvorumError('unavailable', `${name}: the server sent a malformed status`));
       });
-      return { cancel: () => new KvorumError('cancelled', 'the question was cancelled'), release: () => undefined };
+      return {
+        cancel: () => new KvorumError('cancelled', 'the status request was cancelled'),
+        release: () => undefined,
+      };
     });
   }
 
@@ -435,7 +438,7 @@ export class NetworkClient implements Client {
       const { servers } = this;
       if (this.layout !== undefined || !servers.every((server) => this.#dialer.trouble(server)?.otherVersion)) return;
       const each = servers.map((server) => `${formatAddress(server)}: ${this.#troubleAt(server)}`).join('; ');
-      settle(new KvorumError('unsupported-version', `${each}; use a client of the servers' version`));
+      settle(new KvorumError('unsupported-version', `${each}; use a client from the same release as the servers`));
     };
     this.#onTrouble.add(check);
     return () => this.#onTrouble.delete(check);
@@ -446,12 +449,12 @@ export class NetworkClient implements Client {
     if (error.code !== 'unavailable' || this.#connected.size > 0) return error;
     const each = servers.map((server) => `${formatAddress(server)}: ${this.#troubleAt(server)}`).join('; ');
     const message =
-      servers.length === 1 ? `no answer from ${each}` : `none of ${servers.length} servers answers: ${each}`;
+      servers.length === 1 ? `no answer from ${each}` : `none of ${servers.length} servers answered: ${each}`;
     return new KvorumError('unavailable', message, { cause: error, outcome: error.outcome });
   }
 
   #troubleAt(address: Address): string {
-    return this.#dialer.trouble(address)?.reason ?? 'it does not answer';
+    return this.#dialer.trouble(address)?.reason ?? 'timed out';
   }
 }
 
@@ -485,7 +488,7 @@ function settleOnce<T>(
 ): Promise<T> {
   return new Promise((resolve, reject) => {
     if (signal?.aborted) {
-      reject(new KvorumError('cancelled', 'cancelled before it began', { cause: signal.reason }));
+      reject(new KvorumError('cancelled', 'the operation was cancelled before it started', { cause: signal.reason }));
       return;
     }
     let settled = false;

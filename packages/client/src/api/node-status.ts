@@ -8,38 +8,46 @@ import type { GroupId, NodeId } from '@kvorum/common';
 export interface RestoreStatus {
   /** The SHA-256 of the backup, in hex. */
   readonly digest: string;
-  /** The cluster that the backup was taken from, and when. */
+  /** The cluster that the backup was taken from. */
   readonly clusterId: string;
+  /** When the backup was taken, in milliseconds since the Unix epoch. */
   readonly madeMs: number;
   /** The number of keys in the whole backup. */
   readonly keys: number;
   /** The number of keys written so far. */
   readonly restored: number;
-  /** False if too many keys have been deleted since it began. */
+  /** False if too many keys have been deleted since the restore began. */
   readonly resumable: boolean;
 }
 
+/** One node's view of a group that it hosts. */
 export interface GroupStatus {
   readonly group: GroupId;
   readonly members: readonly NodeId[];
-  /** Who leads it as far as this node knows; 0 for nobody. */
+  /** The leader known to this node; 0 for none. */
   readonly leader: NodeId;
-  /** Whether this node itself leads it. */
+  /** True if this node is the leader. */
   readonly leading: boolean;
+  /** The ballot number, comparable to a Raft term. */
   readonly ballot: number;
+  /** The end of the decided (committed) part of the log. */
   readonly decidedIndex: number;
+  /** The end of the part of the log that is applied to the state. */
   readonly appliedIndex: number;
-  /** It may have forgotten something that others count on, and does not vote before it has caught up; missing otherwise. */
+  /** True if the replica may have lost durable state and does not vote until it has caught up; absent otherwise. */
   readonly learner?: boolean;
   /** Present while a restore is unfinished; `restored` counts this group's keys. */
   readonly restore?: RestoreStatus;
 }
 
+/** The status of one node, returned by `inspect`. */
 export interface NodeStatus {
   readonly node: NodeId;
   readonly clusterId: string;
+  /** The address that the node advertises, as "HOST:PORT". */
   readonly address: string;
   readonly state: string;
+  /** The epoch of the node's layout. */
   readonly epoch: number;
   /** The release that the node runs. Absent, like the next two fields, before 0.2.0. */
   readonly release?: string | undefined;
@@ -47,17 +55,26 @@ export interface NodeStatus {
   readonly clusterVersion?: number | undefined;
   /** The highest cluster version that its binary supports. */
   readonly clusterVersionMax?: number | undefined;
-  /** While the cluster is formed, by the node that forms it: how many nodes have checked in, of how many. */
+  /** During bootstrap, on the coordinating node: the number of nodes that have asked to join. */
   readonly present: number | undefined;
+  /** During bootstrap, on the coordinating node: the number of nodes required. */
   readonly wanted: number | undefined;
+  /** The peers that this node suspects to be down. */
   readonly suspected: readonly NodeId[];
-  /** Its disk is full or does not answer: it writes nothing, and others lead in its place. */
+  /**
+   * True if the disk is full or unresponsive. The node then writes nothing, and other nodes take over its leaderships.
+   */
   readonly diskStalled: boolean;
   readonly groups: readonly GroupStatus[];
+  /** The complete status as parsed from JSON, including fields that this client does not know. */
   readonly raw: Readonly<Record<string, unknown>>;
 }
 
-/** Undefined when this is not a status at all. */
+/**
+ * Parses the JSON status of a node. A field that is missing or has the wrong type gets an empty default.
+ *
+ * @returns `undefined` if `json` is not a node status.
+ */
 export function parseNodeStatus(json: string): NodeStatus | undefined {
   let parsed: unknown;
   try {

@@ -43,7 +43,7 @@ export async function verifyBackup(
     }
     const found = hash.digest('hex');
     digest ??= found;
-    if (found !== digest) throw new KvorumError('bad-request', 'the backup had other content when it was read again');
+    if (found !== digest) throw new KvorumError('bad-request', 'the backup changed between verification and restore');
   }
   const facts = await checkBackup(read());
   return { ...facts, digest: digest as string, read };
@@ -118,7 +118,7 @@ async function admit(
 }
 
 function notEmpty(keys: number, detail: string): KvorumError {
-  const message = `the cluster has ${keys} keys already: a backup is restored into an empty one. Nothing was changed; ${detail}`;
+  const message = `the cluster has ${keys} keys already, but a restore needs an empty cluster. Nothing was changed; ${detail}`;
   return new KvorumError('bad-request', message);
 }
 

@@ -45,7 +45,7 @@ function resultIn(reply: OperationResult): CommandResult {
 }
 
 export function unexpected(reply: { readonly type: string }): Error {
-  return new KvorumError('bad-request', `the server gave a reply of another kind: ${reply.type}`);
+  return new KvorumError('bad-request', `unexpected reply type from the server: ${reply.type}`);
 }
 
 export function servedBy(
@@ -58,7 +58,7 @@ export function servedBy(
   const plain = plainLevel(protocol);
   const asked = level === 'linearizable:any' ? 'linearizable' : level;
   if (asked === 'linearizable' && plain !== asked) {
-    const message = `group ${group} runs ${protocol}, whose reads are ${plain}: ask for eventual, or for no level`;
+    const message = `group ${group} runs ${protocol}, whose reads are ${plain}; use the level eventual or omit the level`;
     throw new KvorumError('unsupported', message);
   }
   // Without a leader every member answers alike.

@@ -15,6 +15,6 @@ export async function pauseBeforeRetry(
   if (!isTransient || attempt >= timings.backupAttemptsMax) throw error;
   const pauseMs = Math.min(timings.backupPauseMsMax, timings.backupPauseMsMin * 2 ** attempt);
   await delay(pauseMs, undefined, { signal }).catch(() => {
-    throw new KvorumError('cancelled', 'it was cancelled', { cause: signal?.reason });
+    throw new KvorumError('cancelled', 'the operation was cancelled', { cause: signal?.reason });
   });
 }

@@ -38,7 +38,7 @@ export function parseToken(token: unknown): Seen {
     if (error instanceof OtherFormat && error.found > FORMAT && error.found <= NEWER_FORMAT_MAX)
       throw new KvorumError(
         'unsupported-version',
-        `\`after\` has ${error.message}; use a client of the version that made it`,
+        `\`after\` has ${error.message}; use the client release that created the token`,
       );
     if (error instanceof DecodeError) throw noToken();
     throw error;
@@ -46,5 +46,5 @@ export function parseToken(token: unknown): Seen {
 }
 
 function noToken(): KvorumError {
-  return new KvorumError('bad-request', '`after` takes the token of another session; this is none');
+  return new KvorumError('bad-request', '`after` is not a valid session token');
 }

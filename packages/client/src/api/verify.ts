@@ -11,20 +11,21 @@ import type { ExportSettings } from './export-group.ts';
 import { exportGroup } from './export-group.ts';
 import { pauseBeforeRetry } from './retry.ts';
 
-/** A key that not all members have as they should. */
+/** A key on which the replicas of a group disagree. */
 export interface Difference {
   readonly group: GroupId;
   readonly key: Uint8Array;
-  /** What each has; 0 for nothing. Where all are the same, the values differ. */
+  /** The key's version on each member; 0 if absent. If all versions are equal, the values differ. */
   readonly versions: ReadonlyMap<NodeId, Version>;
 }
 
+/** The result of `verify`. */
 export interface Verification {
-  /** Keys that were compared. */
+  /** The number of keys compared. */
   readonly keys: number;
-  /** The first of them. */
+  /** The first 100 differences. */
   readonly differences: readonly Difference[];
-  /** How many there are. */
+  /** The total number of keys that differ. */
   readonly differing: number;
 }
 
@@ -137,7 +138,7 @@ async function fill(state: MemberState): Promise<void> {
     await state.fill();
   } catch (error) {
     if (!(error instanceof KvorumError) || error.code === 'cancelled') throw error;
-    const message = `${nodeName(state.node)} cannot be compared with the others: ${error.message}`;
+    const message = `cannot verify ${nodeName(state.node)}: ${error.message}`;
     throw new KvorumError(error.code, message, { cause: error });
   }
 }

@@ -49,7 +49,7 @@ export function readBlock(reader: Reader): Block {
   const type = readKind(reader, kinds);
   switch (type) {
     case 'begin': {
-      if (reader.text(MAGIC.length) !== MAGIC) throw new DecodeError('it does not say that it is a backup');
+      if (reader.text(MAGIC.length) !== MAGIC) throw new DecodeError('missing backup signature');
       const format = reader.uint();
       if (format !== FORMAT) {
         const message = `the backup has format ${format}; this version of Kvorum reads format ${FORMAT}`;

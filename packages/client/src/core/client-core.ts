@@ -225,7 +225,7 @@ export class ClientCore {
       return;
     }
     if (this.#token !== undefined && this.#token.clusterId !== layout.clusterId) {
-      const message = `the session token is of cluster ${this.#token.clusterId}, and this is ${layout.clusterId}`;
+      const message = `the session token belongs to cluster ${this.#token.clusterId}, but this is cluster ${layout.clusterId}`;
       this.#tasks.fail(task, 'foreign-session', message);
       return;
     }
@@ -269,6 +269,7 @@ export class ClientCore {
   /** Fails every task: an operation meant for one cluster must never reach another. */
   #onClusterMismatch(mismatch: string): void {
     this.#clusterMismatch = mismatch;
-    for (const task of this.#tasks.values()) this.#tasks.fail(task, 'foreign-session', `${mismatch}: connect again`);
+    for (const task of this.#tasks.values())
+      this.#tasks.fail(task, 'foreign-session', `${mismatch}; create a new client`);
   }
 }

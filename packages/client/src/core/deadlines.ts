@@ -67,7 +67,7 @@ export class Deadlines {
   }
 
   #timeOut(task: Task): void {
-    const message = `the deadline passed; last: ${task.lastError}`;
+    const message = `the deadline passed; last error: ${task.lastError}`;
     this.#tasks.fail(task, mayBeApplied(task) ? 'timeout' : 'unavailable', message);
   }
 }

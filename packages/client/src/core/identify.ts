@@ -24,7 +24,7 @@ export function dialAndIdentify(
     onFrame: (frame) => {
       if (!isAsking) return handlers.onFrame(frame);
       const identity = decodeIdentityReply(frame);
-      if (identity === undefined) return connection.close('it does not say which node it is');
+      if (identity === undefined) return connection.close('the server did not identify itself');
       isAsking = false;
       handlers.onOpen(identity);
     },
@@ -37,7 +37,7 @@ export function dialAndIdentify(
 export function mismatchOf(found: NodeIdentity | undefined, expected: NodeIdentity | undefined): string | undefined {
   if (found === undefined || expected === undefined) return undefined;
   if (found.clusterId === expected.clusterId && found.node === expected.node) return undefined;
-  return `${describe(found, expected)} answers there, not ${nodeName(expected.node)} of cluster ${expected.clusterId}`;
+  return `expected ${nodeName(expected.node)} of cluster ${expected.clusterId}, but reached ${describe(found, expected)}`;
 }
 
 function describe({ clusterId, node }: NodeIdentity, expected: NodeIdentity): string {

@@ -6,13 +6,16 @@ import type { GroupId, Version } from '@kvorum/common';
 import { AGE_MS_MAX } from '@kvorum/common';
 
 /**
- * - `linearizable`: it sees every write that was acknowledged before it began.
- * - `linearizable:any`: the same from any member, with two messages more and less work for the leader.
- * - `bounded:MS`: it sees every write that was acknowledged MS milliseconds before it began.
- * - `sequential`: all writes and all reads at this level have one order, which is also that of each client.
- * - `causal`: it sees what this client has seen, and all that came before that, whoever wrote it.
- * - `session`: it sees what this client has written and read before.
- * - `eventual`: it sees some acknowledged state of the key, however old.
+ * The consistency level of a read.
+ *
+ * - `linearizable`: observes every write acknowledged before the read began. Served by the leader.
+ * - `linearizable:any`: the same guarantee from any member; costs two more messages and takes load off the leader.
+ * - `bounded:MS`: observes every write acknowledged at least MS milliseconds before the read began. MS is at most one
+ *   day.
+ * - `sequential`: all writes and all reads at this level form one total order that respects each client's own order.
+ * - `causal`: observes everything this client has seen, and everything that causally precedes it.
+ * - `session`: observes this client's earlier writes and reads (read-your-writes and monotonic reads).
+ * - `eventual`: returns some acknowledged state of the key, with no bound on staleness.
  */
 export type ReadLevel = 'linearizable' | 'linearizable:any' | `bounded:${number}` | WeakLevel;
 
@@ -20,7 +23,7 @@ const weakLevels = ['sequential', 'causal', 'session', 'eventual'] as const;
 
 type WeakLevel = (typeof weakLevels)[number];
 
-/** As people write them, from the strongest to the weakest. */
+/** The names of the read levels, from strongest to weakest, for help texts. */
 export const levelNames = ['linearizable', 'linearizable:any', 'bounded:MS', ...weakLevels] as const;
 
 /** How far a client has seen the groups of a cluster: what reads in its session must see. */
@@ -37,15 +40,21 @@ export type Freshness = (
   | { readonly level: WeakLevel; readonly ageMsMax?: undefined }
 ) & { readonly fallback?: Fallback };
 
+/** The values of {@link Fallback}. */
 export const fallbacks = ['leader', 'refuse', 'weaker'] as const;
 
 /**
- * What follows when the member that was asked has not applied in time what the read must see: the leader is asked, the read fails, or the
- * leader is asked and, where that does not help, a member for what it has.
+ * The action to take when a member lags too far behind to serve a read: `leader` reads from the leader, `refuse` fails
+ * with the code `behind`, and `weaker` tries the leader and then accepts an eventual read.
  */
 export type Fallback = (typeof fallbacks)[number];
 
-/** `linearizable` for a read that the leader serves; undefined when the text names no level. */
+/**
+ * Parses the name of a read level, such as `bounded:500`.
+ *
+ * @returns `'linearizable'` for a read from the leader, the freshness requirement for any other level, or `undefined`
+ *   for an invalid name.
+ */
 export function parseLevel(text: string): Freshness | 'linearizable' | undefined {
   if (text === 'linearizable') return text;
   if (text === 'linearizable:any') return { level: 'linearizable', ageMsMax: 0 };

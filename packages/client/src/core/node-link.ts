@@ -156,7 +156,7 @@ export class NodeLink {
 
   /** It is silent, and another node leads the group: what waits here for its leader is lost, and nothing more is asked before it speaks. */
   giveUpGroup(group: GroupId, successor: NodeId): void {
-    const reason = `${formatAddress(this.address)}: it does not answer, and ${nodeName(successor)} leads group ${group} now`;
+    const reason = `${formatAddress(this.address)}: timed out; ${nodeName(successor)} now leads group ${group}`;
     this.#trouble = reason;
     for (const { id, done, sent } of this.#outstanding.values(({ body }) => groupLed(body) === group)) {
       this.#outstanding.delete(id);
@@ -206,7 +206,7 @@ export class NodeLink {
 
   /** The node does not answer though its connection stands. */
   suspect(): void {
-    this.#fail('it does not answer');
+    this.#fail('timed out');
   }
 
   /** Finds out whether a node out of reach is back, at the expense of no request; not soon again, unless it is urgent. */
@@ -243,9 +243,7 @@ export class NodeLink {
       onFrame: (frame) => ifCurrent(() => this.#onFrame(frame)),
       onClose: (reason) => ifCurrent(() => this.#fail(reason, this.#open ? 0 : this.#timings.probeAfterMs)),
     });
-    this.#cancelConnectTimer = this.#clock.setTimer(this.#timings.connectTimeoutMs, () =>
-      this.#fail('it does not answer'),
-    );
+    this.#cancelConnectTimer = this.#clock.setTimer(this.#timings.connectTimeoutMs, () => this.#fail('timed out'));
   }
 
   #onFrame(frame: Uint8Array): void {
@@ -256,7 +254,7 @@ export class NodeLink {
       replies = decodeReplies(frame);
     } catch (error) {
       if (!(error instanceof DecodeError)) throw error;
-      this.#fail(`it sent a frame that does not decode: ${error.message}`);
+      this.#fail(`the server sent a malformed frame: ${error.message}`);
       return;
     }
     for (const { id, body, more, bytes = 0 } of replies) {

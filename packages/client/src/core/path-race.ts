@@ -98,14 +98,15 @@ export class PathRace implements Connection {
 
   #onReached(connection: Connection, path: PathName, identity: NodeIdentity | undefined): void {
     if (this.#chosen !== undefined) {
-      this.#abandon(connection, 'the address works');
+      this.#abandon(connection, 'the direct connection succeeded');
       this.#paths.onDirectPath();
       return;
     }
     this.#cancelNextRelay?.();
     this.#chosen = connection;
     this.#dialling.delete(connection);
-    for (const [other, itsPath] of this.#dialling) if (itsPath === 'relayed') this.#abandon(other, 'it is not needed');
+    for (const [other, itsPath] of this.#dialling)
+      if (itsPath === 'relayed') this.#abandon(other, 'the relayed connection is not needed');
     // The node may have started between the two dials.
     if (path === 'relayed' && this.#dialling.size === 0) this.#dial('direct');
     this.#paths.onChosen(identity);

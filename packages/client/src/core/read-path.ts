@@ -105,7 +105,7 @@ export class ReadPath {
     }
     if (body.served.revision < task.minRevision) {
       // A lagging member refuses such a read, so the group itself lacks a revision that the session has seen.
-      const message = `this session has seen revision ${task.minRevision} of group ${channel.group}, which has ${body.served.revision} only`;
+      const message = `this session has seen revision ${task.minRevision} of group ${channel.group}, but the group is at revision ${body.served.revision}`;
       this.#tasks.fail(task, 'foreign-session', `${message}: ${OLDER_STATE}`);
       return;
     }

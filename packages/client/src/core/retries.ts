@@ -119,7 +119,7 @@ export class Retries {
     task.attemptEndsMs = Infinity;
     channel.leader = 0;
     channel.reader = 0;
-    this.retry(task, channel, `${formatAddress(link.address)}: it did not answer in time`);
+    this.retry(task, channel, `${formatAddress(link.address)}: request timed out`);
   }
 
   /** Hints that lead in circles, and clients that push each other's sessions out, are not worth it without a pause. */
@@ -143,7 +143,11 @@ export class Retries {
         return;
       }
       if (task.freshness?.fallback === 'refuse') {
-        this.#tasks.fail(task, 'behind', `nobody can tell how far group ${channel.group} must be: ${trouble}`);
+        this.#tasks.fail(
+          task,
+          'behind',
+          `cannot confirm that the read of group ${channel.group} is fresh enough: ${trouble}`,
+        );
         return;
       }
     }

@@ -20,6 +20,7 @@ export interface ClientPorts {
   readonly timings: ClientTimings;
 }
 
+/** An event of `status()`: a connection opened or closed, or the client received a new layout. */
 export type ConnectionEvent =
   | { readonly type: 'connected'; readonly address: Address }
   | { readonly type: 'disconnected'; readonly address: Address; readonly reason: string }
@@ -136,7 +137,7 @@ export class Routes {
     });
     const cancelTimer = this.#ports.clock.setTimer(timeoutMs, () => {
       pending.cancel();
-      done(new KvorumError('unavailable', `${formatAddress(link.address)}: it does not answer`));
+      done(new KvorumError('unavailable', `${formatAddress(link.address)}: timed out`));
     });
   }
 
@@ -183,7 +184,7 @@ export class Routes {
     if (node === undefined) {
       this.refresh();
       for (const id of candidates) this.#nodeLink(id).probe(true);
-      return new KvorumError('unavailable', this.#nodeLink(candidates[0] ?? 0).trouble ?? 'no node is in reach');
+      return new KvorumError('unavailable', this.#nodeLink(candidates[0] ?? 0).trouble ?? 'no node is reachable');
     }
     // A member that answers while another one is out of this client's reach may have better links.
     const forward = others.includes(node) || members.some((id) => this.#nodeUnreachable(id));
@@ -266,7 +267,7 @@ export class Routes {
           this.#host.onEvent({ type: 'connected', address });
         },
         onDisconnected: (_, reason) => onDown(reason),
-        onUnreachable: () => onDown('it does not answer'),
+        onUnreachable: () => onDown('timed out'),
       },
     );
     this.#links.set(name, link);
@@ -337,7 +338,7 @@ export class Routes {
       const { clusterId } = reply.layout;
       const known = this.#layout?.clusterId;
       if (clusterId !== (known ?? clusterId)) {
-        const what = `cluster ${clusterId} is at ${formatAddress(from)} now, and this client is of cluster ${known}`;
+        const what = `${formatAddress(from)} now serves cluster ${clusterId}, but this client belongs to cluster ${known}`;
         this.#foreign ??= { what, sinceMs: this.#ports.clock.monotonicMs(), at: new Set() };
         this.#foreign.at.add(formatAddress(from));
         return false;
@@ -355,7 +356,7 @@ export class Routes {
       return true;
     }
     this.#host.onTrouble(
-      reply instanceof KvorumError ? reply.message : `the cluster of ${formatAddress(from)} is still being formed`,
+      reply instanceof KvorumError ? reply.message : `the cluster at ${formatAddress(from)} is still being formed`,
     );
     return false;
   }

@@ -60,11 +60,17 @@ export class SessionOpener {
         return;
       }
       channel.lost(target.node, answer.type === 'lost' ? answer.successor : undefined);
-      again(body?.type === 'refused' ? body.message : answer.type === 'lost' ? answer.reason : 'no session');
+      again(
+        body?.type === 'refused'
+          ? body.message
+          : answer.type === 'lost'
+            ? answer.reason
+            : 'unexpected reply to a request to open a session',
+      );
     };
     const cancelTimer = clock.setTimer(target.link.patienceMs, () => {
       pending.cancel();
-      settle({ type: 'lost', sent: true, reason: `${formatAddress(target.link.address)}: it does not answer` });
+      settle({ type: 'lost', sent: true, reason: `${formatAddress(target.link.address)}: timed out` });
     });
     const request: GroupRequest = { type: 'open-session', group: channel.group };
     const pending = target.link.request({ type: 'group', forward: target.forward, request }, settle);

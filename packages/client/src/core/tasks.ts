@@ -16,7 +16,7 @@ import { bytesInWindow } from './window.ts';
 /** Of its time, how long an operation may wait to be sent: so that it can still be answered. */
 const WAITING_SHARE = 0.8;
 
-export const QUEUE_FULL = 'this client asks for more than the cluster can do: too much waits already';
+export const QUEUE_FULL = 'client queue is full; reduce concurrency or retry later';
 
 const doNothing = (): void => undefined;
 
@@ -170,7 +170,11 @@ export class Tasks {
   }
 
   failOnUnexpectedReply(task: Task, node: NodeId, { type }: ReplyBody): void {
-    this.fail(task, 'bad-request', `${nodeName(node)} gave a ${type} reply to a ${operationOf(task).type}`);
+    this.fail(
+      task,
+      'bad-request',
+      `${nodeName(node)} sent an unexpected ${type} reply to a ${operationOf(task).type} request`,
+    );
   }
 
   /** For operations that have not got as far as being sent. */

@@ -14,7 +14,7 @@ import { backoffMs } from './routes.ts';
 
 /** What to do where a client has seen more than there is. */
 export const OLDER_STATE =
-  'was the cluster made anew, or from an older state? Then connect again, without a session token';
+  'if the cluster was recreated or restored from an older state, reconnect without a session token';
 
 export class TokenCheck {
   readonly #ports: ClientPorts;
@@ -88,12 +88,12 @@ export class TokenCheck {
         else this.#ask(aim, seen, attempt + 1);
       } else if (body?.type === 'revision' && body.served.revision < seen) {
         this.#refuse(
-          `the session token has seen revision ${seen} of group ${group}, which has ${body.served.revision} only`,
+          `the session token has seen revision ${seen} of group ${group}, but the group is at revision ${body.served.revision}`,
         );
       } else if (body?.type === 'revision') {
         this.#pass();
       } else if (body?.type === 'refused' && ['bad-request', 'unsupported'].includes(body.code)) {
-        this.#refuse(`the session token has seen a revision of group ${group}: ${body.message}`);
+        this.#refuse(`cannot verify the session token against group ${group}: ${body.message}`);
       } else {
         if (body?.type === 'refused') this.#routes.followHint(aim, target.node, body.leader);
         again();

@@ -102,7 +102,10 @@ export class WritePath {
       const call = calls[index] as Call;
       const outcome = results[index];
       if (outcome === undefined)
-        this.#tasks.end(call, failure('bad-request', `${nodeName(served.node)} gave too few results`, true));
+        this.#tasks.end(
+          call,
+          failure('bad-request', `${nodeName(served.node)} returned fewer results than the request had commands`, true),
+        );
       else if (outcome.type !== 'refused') this.#onResult(task, call, channel, outcome, served);
       else if (isOpen(call)) refusals.push(outcome);
     }

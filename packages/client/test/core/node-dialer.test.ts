@@ -65,9 +65,9 @@ it('uses no relay when the address works', () => {
 });
 
 it.each([
-  [{ clusterId: 'theirs', node: 2 }, 'cluster theirs answers there, not n2 of cluster ours'],
-  [{ clusterId: 'ours', node: 3 }, 'n3 answers there, not n2 of cluster ours'],
-  [{ clusterId: '', node: 0 }, 'a server that is not a member answers there, not n2 of cluster ours'],
+  [{ clusterId: 'theirs', node: 2 }, 'expected n2 of cluster ours, but reached cluster theirs'],
+  [{ clusterId: 'ours', node: 3 }, 'expected n2 of cluster ours, but reached n3'],
+  [{ clusterId: '', node: 0 }, 'expected n2 of cluster ours, but reached a server that is not a member'],
 ])('never opens a connection to %o, on either path', (identity, reason) => {
   const { direct, relayed, events } = rig();
   direct[0]?.answerAs(identity);
@@ -109,7 +109,7 @@ it('tries the relay again when a load balancer picks a backend that is dead or h
   relayed[0]?.handlers.onClose('connection reset');
   clock.advance(timings.relayAfterMs);
   relayed[2]?.answerAs(n2);
-  expect([events, relayed[1]?.closedWith]).toEqual([['open'], 'it is not needed']);
+  expect([events, relayed[1]?.closedWith]).toEqual([['open'], 'the relayed connection is not needed']);
 });
 
 it('believes a relay that cannot reach the node', () => {

@@ -53,7 +53,7 @@ it('shows in status, is invisible to scans, and completes without undoing later 
   });
   const another = await buffer(source.backup());
   await expect(run(to, ['restore', '-'], another)).rejects.toThrow('its unfinished restore is of another backup');
-  await expect(run(to, ['restore', '-'], backup.subarray(0, -1))).rejects.toThrow('a damaged one');
+  await expect(run(to, ['restore', '-'], backup.subarray(0, -1))).rejects.toThrow('corrupt backup');
   expect(await target.count()).toBe(present);
 
   expect((await run(to, ['restore', '-'], backup)).toString()).toBe(`OK ${KEYS} keys\n`);
