@@ -15,7 +15,7 @@ const owners = new Map<string, string>();
 export function declareMarks<Name extends string>(owner: string, names: readonly Name[]): (name: Name) => void {
   for (const name of names) {
     const other = owners.get(name) ?? owner;
-    if (other !== owner) throw new Error(`the coverage mark ${name} of ${owner} is one of ${other}`);
+    if (other !== owner) throw new Error(`the coverage mark ${name} of ${owner} is already defined by ${other}`);
     owners.set(name, owner);
     counts.set(name, 0);
   }

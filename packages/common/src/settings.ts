@@ -53,23 +53,35 @@ export function checkSettings({ limits, timings }: Settings): void {
     if (timings[name] <= TIMEOUT_MS_MAX) continue;
     throw new InvalidSettings([name], `${name} is ${timings[name]}; it must be at most ${TIMEOUT_MS_MAX}, one day`);
   }
-  atMost(timings, 'heartbeatRoundMs', timings, 'electionTimeoutMs', 'a peer must be asked before it can be suspected');
+  atMost(
+    timings,
+    'heartbeatRoundMs',
+    timings,
+    'electionTimeoutMs',
+    'a peer must be sent a heartbeat before it can be suspected',
+  );
   atMost(timings, 'electionTimeoutMs', timings, 'sessionIdleMs', 'a session must survive an election');
   atMost(timings, 'suspicionFactorMax', timings, 'peerSilenceRoundsMax', 'the longest round ends with a heartbeat');
-  atMost(limits, 'retainedBytesMax', limits, 'retainedForSnapshotBytesMax', 'a transfer keeps at least the usual tail');
+  atMost(
+    limits,
+    'retainedBytesMax',
+    limits,
+    'retainedForSnapshotBytesMax',
+    'a snapshot transfer must retain at least as much log as normal operation',
+  );
   atMost(limits, 'keyBytesMax', limits, 'entryBytesMax', 'a command must fit into an entry');
   atMost(limits, 'valueBytesMax', limits, 'entryBytesMax', 'a command must fit into an entry');
   const messages = { compareAndSwap: 2 * limits.valueBytesMax + limits.keyBytesMax, ...limits };
   const { valueBytesMax, pendingBytesPerGroupMax } = limits;
   if (messages.compareAndSwap + COMMAND_HEAD_BYTES > pendingBytesPerGroupMax) {
-    const text = `valueBytesMax is ${valueBytesMax} and pendingBytesPerGroupMax is ${pendingBytesPerGroupMax}: a compare-and-swap of two such values must have room; raise the one or lower the other`;
+    const text = `valueBytesMax is ${valueBytesMax} and pendingBytesPerGroupMax is ${pendingBytesPerGroupMax}: a compare-and-swap of two such values must fit; lower the first or raise the second`;
     throw new InvalidSettings(['valueBytesMax', 'pendingBytesPerGroupMax'], text);
   }
   const parts = ['compareAndSwap', 'entryBytesMax', 'messageEntryBytesMax', 'snapshotChunkBytes'] as const;
   for (const name of parts) {
     if (messages[name] <= MESSAGE_BYTES_MAX) continue;
     const setting = name === 'compareAndSwap' ? 'valueBytesMax' : name;
-    const text = `${setting} is ${limits[setting]}, too much for messages of at most ${MESSAGE_BYTES_MAX} bytes`;
+    const text = `${setting} is ${limits[setting]}, too large for messages of at most ${MESSAGE_BYTES_MAX} bytes`;
     throw new InvalidSettings([setting], text);
   }
 }
@@ -87,6 +99,6 @@ function atMost<A extends string, B extends string>(
   if (lower[lowerName] <= upper[upperName]) return;
   throw new InvalidSettings(
     [lowerName, upperName],
-    `${lowerName} is ${lower[lowerName]} and ${upperName} is ${upper[upperName]}: ${why}; raise the one or lower the other`,
+    `${lowerName} is ${lower[lowerName]} and ${upperName} is ${upper[upperName]}: ${why}; lower the first or raise the second`,
   );
 }

@@ -45,7 +45,9 @@ describe('a layout', () => {
   });
 
   it('needs as many nodes as replicas', () => {
-    expect(() => place(2, 4, 3)).toThrow(new RangeError('replication degree 3 needs as many nodes, there are 2'));
+    expect(() => place(2, 4, 3)).toThrow(
+      new RangeError('replication factor 3 needs at least as many nodes, but there are 2'),
+    );
     expect(() => place(0, 4, 1)).toThrow(RangeError);
   });
 

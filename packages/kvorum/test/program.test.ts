@@ -35,7 +35,7 @@ test.each(['inspect', 'repair'])('the program has "server %s", and its help', as
   expect((await program('help', 'server', command)).out).toContain(`Usage: kvorum server ${command} [options] <dir>`);
   const refused = await program('server', command, '/nowhere');
   expect(refused).toMatchObject({ status: 1, out: '' });
-  expect(refused.err).toContain('/nowhere is no data directory of Kvorum');
+  expect(refused.err).toContain('/nowhere is not a Kvorum data directory');
 });
 
 test('V8 takes the code that it made of the program when that was built', async () => {

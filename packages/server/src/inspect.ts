@@ -14,10 +14,10 @@ const TAGS_SHOWN_MAX = 10;
 export async function main(): Promise<void> {
   const command = new Command('kvorum server inspect')
     .description(
-      'Reads a data directory from one end to the other, says what it has, and changes nothing, also while a server works in it.',
+      'Summarizes a data directory and checks all of it for corruption. Read-only, and safe to run while a server uses the directory.',
     )
     .argument('<dir>', 'the --data-dir of the server')
-    .option('--json', 'as one JSON object')
+    .option('--json', 'print the result as one JSON object')
     .allowExcessArguments(false)
     .parse(process.argv.slice(3), { from: 'user' });
 
@@ -39,10 +39,10 @@ export async function main(): Promise<void> {
 function describe(found: Inspection): string {
   const { directory, format, usedBy, node, cluster, starts, layout, commits, groups, damage } = found;
   const own = layout?.nodes.find(({ id }) => id === node);
-  const use = usedBy === undefined ? 'no server works in it' : `process ${usedBy} works in it`;
+  const use = usedBy === undefined ? 'not in use' : `in use by process ${usedBy}`;
   const facts = [
     ['directory', `${directory}, format ${format}; ${use}`],
-    ['node', node === 0 ? 'waits for a cluster' : `${nodeName(node)} of cluster ${cluster}`],
+    ['node', node === 0 ? 'not yet a member of a cluster' : `${nodeName(node)} of cluster ${cluster}`],
     ['address', own === undefined ? '' : formatAddress(own.address)],
     ['incarnation', `${starts}`],
     ['log', commits === undefined ? '' : `${commits} commits`],
@@ -53,10 +53,10 @@ function describe(found: Inspection): string {
     ...(groups.length === 0 ? [] : ['', ...columns([header, ...groups.map(row)]), '']),
     ...tagLines(groups),
     ...(damage.length === 0
-      ? ['Everything in it is whole.']
+      ? ['No corruption found.']
       : [
           ...damage.map((each) => `DAMAGE: ${each}`),
-          `"kvorum server repair ${directory}" has the node get its data from the others.`,
+          `Run "kvorum server repair ${directory}" to recover the data from the other nodes.`,
         ]),
   ].join('\n');
 }

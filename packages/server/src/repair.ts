@@ -8,12 +8,15 @@ import { repair } from './adapters/storage/repair.ts';
 export async function main(): Promise<void> {
   const command = new Command('kvorum server repair')
     .description(
-      'For a server that stops because its data are damaged. Sets its log and its state aside; when it is started again, it gets both ' +
-        'from the other members of its groups while they serve, and votes again once it has them. They must all be there for that. ' +
-        'Repair one server after the other: what most members have forgotten is lost.',
+      'Repairs a node whose data is corrupt by moving its log and state aside. At its next start the node recovers both ' +
+        'from the other members of its groups, which keep serving, and then resumes voting. All other members must be up. ' +
+        'Repair one server at a time: data that a majority of members has lost cannot be recovered.',
     )
-    .argument('<dir>', 'the --data-dir of the server, which must not run')
-    .option('--force', 'also when nothing is found to be damaged, as for a member that "kvorum client verify" names')
+    .argument('<dir>', 'the --data-dir of the server, which must be stopped')
+    .option(
+      '--force',
+      'repair even if no corruption is found, for example on a member that "kvorum client verify" reports',
+    )
     .allowExcessArguments(false)
     .parse(process.argv.slice(3), { from: 'user' });
 
@@ -24,8 +27,8 @@ export async function main(): Promise<void> {
       setAside.length === 0 ? 'missing, so nothing was set aside' : `in ${setAside.join(' and ')} now`;
     process.stdout.write(
       `The log and the state of n${node} of cluster ${cluster} are ${whereabouts}.\n` +
-        'Start the server as before: it gets both from the other members, and says when it votes again.\n' +
-        'REPAIR NO OTHER SERVER BEFORE IT DOES: what most members have forgotten is lost. Then the damaged files can be deleted.\n',
+        'Start the server as before: it recovers both from the other members, and logs when it resumes voting.\n' +
+        'REPAIR NO OTHER SERVER BEFORE IT DOES: data that a majority has lost cannot be recovered. Afterwards you can delete the corrupt files.\n',
     );
   } catch (error) {
     process.stderr.write(`kvorum server repair: ${directory} was not repaired: ${(error as Error).message}\n`);

@@ -32,9 +32,9 @@ export function describeFailure(error: unknown, where: Where): Failure {
   if (error instanceof CorruptRecord) {
     return {
       message:
-        `the data in ${where.dataDir} cannot be used: ${error.message}. ${mountAdvice(where.dataDir)}The other nodes go on without this one while most of them are up. ` +
-        `"kvorum server repair ${where.dataDir}" sets the damaged files aside, and has the node get everything from the others when it starts again; repair one node after the other. ` +
-        'Where records/ is damaged, start it with an empty --data-dir and --replace NODE instead',
+        `the data in ${where.dataDir} cannot be used: ${error.message}. ${mountAdvice(where.dataDir)}The other nodes keep serving while a majority is up. ` +
+        `"kvorum server repair ${where.dataDir}" moves the damaged files aside, and the node recovers from its peers at its next start; repair one node at a time. ` +
+        'If records/ is damaged, start the node with an empty --data-dir and --replace NODE instead',
     };
   }
   // Before there is a node nothing waits for room.
@@ -42,7 +42,7 @@ export function describeFailure(error: unknown, where: Where): Failure {
   if (!isSystemError(error)) return describeOwnFault(error);
   const sentence = describeSystemError(error, where);
   if (sentence !== undefined) return { message: sentence };
-  return { message: `cannot go on: ${systemSays(error)}`, fields: { stack: error.stack } };
+  return { message: `cannot continue: ${systemSays(error)}`, fields: { stack: error.stack } };
 }
 
 /** Why a running server stops after a storage write failed in `directory`, the resolved path of its data directory. */
@@ -54,7 +54,7 @@ export function describeStorageFailure(error: Error, directory: string, where: W
     return { message: `${message}. The data in ${directory} is intact (${error.message})` };
   }
   return {
-    message: `a write to ${directory} failed: ${error.message}${roomIn(directory)}; nothing was acknowledged that is not on disk. Make room or replace the disk, then start again`,
+    message: `a write to ${directory} failed: ${error.message}${roomIn(directory)}; every acknowledged write is on disk. Free disk space or replace the disk, then start again`,
   };
 }
 
@@ -73,13 +73,13 @@ function describeOwnFault(error: unknown): Failure {
   const { message, stack } = error instanceof Error ? error : new Error(describeThrown(error));
   const line = message.replaceAll(/\s*\n\s*/g, ' ') || 'an error without a message';
   return {
-    message: `stops because of a fault of its own: ${line}; please report it with the output of --log-level debug`,
+    message: `stopping because of an internal error: ${line}; please report it with the output of --log-level debug`,
     fields: { stack },
   };
 }
 
 function describeThrown(thrown: unknown): string {
-  return typeof thrown === 'string' ? thrown : `something was thrown that is no error (${typeof thrown})`;
+  return typeof thrown === 'string' ? thrown : `a value that is not an Error was thrown (${typeof thrown})`;
 }
 
 /** Node's own complaints about how it is used have codes too, such as ERR_INVALID_ARG_TYPE. */
@@ -99,21 +99,21 @@ function describeSystemError(error: NodeJS.ErrnoException, { host, port, dataDir
     case 'EADDRINUSE':
       return `${at} is in use by another program; choose another port with -p`;
     case 'EADDRNOTAVAIL':
-      return `${host} is no address of this machine; choose another with --host`;
+      return `${host} is not an address of this machine; choose another with --host`;
     case 'ENOTFOUND':
     case 'EAI_AGAIN':
-      return `${host} is no name that can be resolved; choose another with --host`;
+      return `${host} cannot be resolved; choose another with --host`;
     case 'EAFNOSUPPORT':
-      return `this machine has no addresses of the kind of ${host}; choose another with --host`;
+      return `this machine does not support the address family of ${host}; choose another with --host`;
     case 'EINVAL':
-      return listening ? `${at} cannot be listened on; choose another address with --host` : undefined;
+      return listening ? `cannot listen on ${at}; choose another address with --host` : undefined;
     case 'EACCES':
     case 'EPERM':
       if (listening && port > 0 && port < 1024) {
         return `port ${port} is reserved for privileged programs; choose one of 1024 or above with -p`;
       }
       if (listening) return `no permission to listen on ${at}; choose another with --host or -p`;
-      return `no permission: ${systemSays(error)}; give this user the right to use ${dataDir}, or choose another --data-dir`;
+      return `no permission: ${systemSays(error)}; give this user access to ${dataDir}, or choose another --data-dir`;
     case 'ENOTDIR':
     case 'EISDIR':
     case 'EEXIST':
@@ -121,17 +121,17 @@ function describeSystemError(error: NodeJS.ErrnoException, { host, port, dataDir
       return `${dataDir} cannot be used: ${systemSays(error)}; choose another --data-dir`;
     case 'ENOSPC':
     case 'EDQUOT':
-      return `there is no room left in ${dataDir}; make room, or choose another --data-dir`;
+      return `there is no disk space left in ${dataDir}; free some, or choose another --data-dir`;
     case 'EFBIG':
-      return `files in ${dataDir} may not become large enough; raise the limit (ulimit -f) and start again`;
+      return `files in ${dataDir} have reached the file size limit; raise the limit (ulimit -f) and start again`;
     case 'EMFILE':
       return 'too many files are open: this process is out of file descriptors; raise the limit (ulimit -n) and start again';
     case 'ENFILE':
       return 'too many files are open: the system is out of file descriptors; stop other programs or raise its limit (sysctl fs.file-max), and start again';
     case 'ENOMEM':
-      return `the system has no memory left for ${systemSays(error)}; free some and start again`;
+      return `the system is out of memory: ${systemSays(error)}; free some and start again`;
     case 'EIO':
-      return `a disk does not work: ${systemSays(error)}; replace it, or choose another --data-dir`;
+      return `disk I/O failed: ${systemSays(error)}; replace the disk, or choose another --data-dir`;
     default:
       return undefined;
   }

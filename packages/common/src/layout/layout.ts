@@ -98,7 +98,7 @@ export function writeAddress(writer: Writer, address: Address): void {
 
 export function readAddress(reader: Reader): Address {
   const address = { host: reader.text(255), port: reader.uint(65535) };
-  if (!isHost(address.host) || address.port === 0) throw new DecodeError('what should be an address is none');
+  if (!isHost(address.host) || address.port === 0) throw new DecodeError('invalid address');
   return address;
 }
 
@@ -150,14 +150,15 @@ function layoutProblem({ clusterVersion, nodes, groups }: Layout): string | unde
   if (clusterVersion !== undefined && clusterVersion < 2)
     return `a layout of format 2 with cluster version ${clusterVersion}`;
   const ids = new Set(nodes.map((node) => node.id));
-  if (ids.size !== nodes.length || ids.has(0)) return 'a layout whose nodes do not have an id each';
-  if (groups.length < 2) return 'a layout without a group for keys';
+  if (ids.size !== nodes.length || ids.has(0)) return 'a layout with missing or duplicate node IDs';
+  if (groups.length < 2) return 'a layout without a data group';
   for (const [place, { id, members }] of groups.entries()) {
-    if (id !== place) return `a layout with group ${id} at place ${place}`;
+    if (id !== place) return `a layout with group ${id} at index ${place}`;
     if (members.length === 0) return `a layout whose group ${id} has no member`;
-    if (new Set(members).size !== members.length) return `a layout whose group ${id} has a member twice`;
+    if (new Set(members).size !== members.length) return `a layout whose group ${id} lists a member twice`;
     const stranger = members.find((member) => !ids.has(member));
-    if (stranger !== undefined) return `a layout whose group ${id} has the member ${stranger}, which is no node of it`;
+    if (stranger !== undefined)
+      return `a layout whose group ${id} has the member ${stranger}, which is not one of its nodes`;
   }
   return undefined;
 }

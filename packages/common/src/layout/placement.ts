@@ -69,7 +69,9 @@ export function hasLeader(protocol: string): boolean {
 /** The first layout of a cluster, epoch 1. Throws a RangeError when there are fewer nodes than replicas. */
 export function computeLayout(clusterId: string, nodes: readonly NodeLayout[], options: PlacementOptions): Layout {
   if (options.replication > nodes.length) {
-    throw new RangeError(`replication degree ${options.replication} needs as many nodes, there are ${nodes.length}`);
+    throw new RangeError(
+      `replication factor ${options.replication} needs at least as many nodes, but there are ${nodes.length}`,
+    );
   }
   const sorted = [...nodes].sort((a, b) => a.id - b.id);
   const ring = buildRing(sorted.map((node) => node.id));

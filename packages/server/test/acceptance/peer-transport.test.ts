@@ -329,8 +329,8 @@ describe('peer transport on websockets', () => {
       two.transport.send(1, Uint8Array.of(1));
       return one.refusals.length > 1 && two.refusals.length > 1;
     });
-    expect(one.refusals[0]).toBe('this is a node of cluster ours, you are one of cluster theirs');
-    expect(two.refusals[0]).toBe('this is a node of cluster theirs, you are one of cluster ours');
+    expect(one.refusals[0]).toBe('this node belongs to cluster ours, but the caller belongs to cluster theirs');
+    expect(two.refusals[0]).toBe('this node belongs to cluster theirs, but the caller belongs to cluster ours');
     expect([one.heard, two.heard]).toEqual([[], []]);
     expect([one.accepted, two.accepted]).toEqual([[], []]);
   });
@@ -340,7 +340,7 @@ describe('peer transport on websockets', () => {
     one.transport.setPeers(1, 'ours', [{ id: 2, address: two.address }], handlersOf(one));
     two.transport.setPeers(2, 'theirs', [{ id: 1, address: one.address }], handlersOf(two));
     await rig.until(() => one.refusals.length > 1 && two.refusals.length > 1);
-    expect(one.logger.lines.join()).toContain('you are one of cluster ours');
+    expect(one.logger.lines.join()).toContain('but the caller belongs to cluster ours');
   });
 
   it('tells the operator once of a peer that speaks another version, naming both', async () => {
@@ -359,7 +359,7 @@ describe('peer transport on websockets', () => {
     one.transport.setPeers(1, 'ours', [{ id: 2, address }], handlersOf(one));
     await rig.until(() => dials > 3);
     expect(one.logger.lines).toEqual([
-      `warn ${formatAddress(address)}, where n2 should be, does not take this node: this server speaks peer protocol 9, you offered 1`,
+      `warn ${formatAddress(address)}, the address of n2, rejected this node: this server speaks peer protocol 9, you offered 1`,
     ]);
   });
 
@@ -386,7 +386,7 @@ describe('peer transport on websockets', () => {
     two.stop();
     await rig.until(() => one.logger.lines.length > 0);
     expect(one.logger.lines[0]).toBe(
-      `info the connection to n2 at ${formatAddress(two.address)} is lost; it is made again`,
+      `info the connection to n2 at ${formatAddress(two.address)} was lost; reconnecting`,
     );
   });
 
@@ -396,7 +396,7 @@ describe('peer transport on websockets', () => {
     two.transport.setPeers(7, 'ours', [{ id: 1, address: one.address }], handlersOf(two));
     three.transport.setPeers(1, 'ours', [{ id: 2, address: one.address }], handlersOf(three));
     const refused = (reason: string): boolean => one.refusals.some((refusal) => refusal.includes(reason));
-    await rig.until(() => refused('has no node n7') && refused('has no node n1 besides this one'));
+    await rig.until(() => refused('has no peer n7') && refused('has no peer n1'));
     expect(one.accepted).toEqual([]);
   });
 

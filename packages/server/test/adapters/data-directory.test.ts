@@ -51,20 +51,20 @@ describe('a data directory is refused when', () => {
       '/dev/shm',
     ])("it is %s, which is the system's", (directory) => {
     expect(refusal(directory)).toBe(
-      `the data directory ${directory} cannot be used: it belongs to the system, which keeps no data there; choose another --data-dir`,
+      `the data directory ${directory} cannot be used: it is on a system file system that cannot store data; choose another --data-dir`,
     );
   });
 
   it.runIf(isLinux)('a link leads to the system', () => {
     symlinkSync('/proc', path.join(base, 'link'));
-    expect(refusal(path.join(base, 'link', 'a'))).toContain('it belongs to the system');
+    expect(refusal(path.join(base, 'link', 'a'))).toContain('it is on a system file system');
   });
 
   it('a file is in its place, or above it', () => {
     const file = path.join(base, 'file');
     writeFileSync(file, '');
     expect(refusal(file)).toBe(
-      `the data directory ${file} cannot be used: ${file} is no directory; choose another --data-dir`,
+      `the data directory ${file} cannot be used: ${file} is not a directory; choose another --data-dir`,
     );
     expect(refusal(path.join(file, 'below'))).toMatch(/file\/below cannot be used: .*; choose another --data-dir$/);
   });
@@ -72,7 +72,7 @@ describe('a data directory is refused when', () => {
   it.runIf(isPosix)('a FIFO is in its place, or above it', () => {
     const fifo = path.join(base, 'fifo');
     execFileSync('mkfifo', [fifo]);
-    expect(refusal(fifo)).toContain(`${fifo} is no directory`);
+    expect(refusal(fifo)).toContain(`${fifo} is not a directory`);
     expect(refusal(path.join(fifo, 'below'))).toContain('choose another --data-dir');
   });
 
@@ -95,7 +95,7 @@ describe('a data directory is refused when', () => {
     const directory = path.join(disk, 'a');
     try {
       expect(refusal(directory)).toBe(
-        `the data directory ${directory} cannot be used: there are only 524288 bytes left; make room, or choose another --data-dir`,
+        `the data directory ${directory} cannot be used: there are only 524288 bytes left; free some disk space, or choose another --data-dir`,
       );
     } finally {
       spawnSync('umount', [disk]);
@@ -105,7 +105,7 @@ describe('a data directory is refused when', () => {
   it.runIf(isPosix)('there is no permission to make it, or to write there', () => {
     chmodSync(base, 0o555);
     const directory = path.join(base, 'a');
-    const message = `the data directory ${directory} cannot be used: no permission to write there; give it to this user, or choose another --data-dir`;
+    const message = `the data directory ${directory} cannot be used: no permission to write there; make it writable for this user, or choose another --data-dir`;
     expect(asNobody(() => refusal(directory))).toBe(message);
     chmodSync(base, 0o755);
     mkdirSync(directory, { mode: 0o555 });

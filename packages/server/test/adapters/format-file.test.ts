@@ -52,7 +52,7 @@ describe('the format of a data directory', () => {
     writeFileSync(path.join(directory, name, 'any'), '');
     expect(() => checkDataFormat(directory)).toThrow(DirectoryUnusable);
     expect(() => checkDataFormat(directory)).toThrow(
-      `${file()} is missing, and there are data. This version of Kvorum does not recognise the contents`,
+      `${file()} is missing, but the directory contains data. This version of Kvorum does not recognise the contents`,
     );
     expect(readdirSync(directory)).toEqual([name]);
   });

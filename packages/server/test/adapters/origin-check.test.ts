@@ -98,7 +98,7 @@ describe('a Host', () => {
   it('is named in the refusal, with what to do', () => {
     const asked = { method: 'GET', target: '/', hosts: ['evil.example:80'], origins: [], upgrade: false };
     expect(refusalByOrigin(asked, names)?.reason).toBe(
-      'this server does not go by the name evil.example; if it should, start it with --allowed-host evil.example',
+      'this server does not accept the host name evil.example; to allow it, start the server with --allowed-host evil.example',
     );
   });
 });

@@ -89,7 +89,7 @@ describePage('pages in a browser', () => {
     const { port } = web.address;
     const answer = await page.goto(`http://evil.example:${port}/status`);
     expect(answer?.status()).toBe(421);
-    expect(await answer?.text()).toContain('does not go by the name evil.example');
+    expect(await answer?.text()).toContain('does not accept the host name evil.example');
     // The page's origin and the Host agree: only the name gives it away.
     expect(await page.evaluate('location.origin')).toBe(`http://evil.example:${port}`);
     console_.length = 0;

@@ -13,19 +13,19 @@ function systemError(code: string, syscall: string, message = `${code}: as the s
 describe('of the system', () => {
   it.each<[string, string, RegExp]>([
     ['EADDRINUSE', 'listen', /^127\.0\.0\.1:80 is in use by another program; choose another port with -p$/],
-    ['EADDRNOTAVAIL', 'listen', /^127\.0\.0\.1 is no address of this machine; choose another with --host$/],
-    ['ENOTFOUND', 'getaddrinfo', /no name that can be resolved; choose another with --host$/],
-    ['EAI_AGAIN', 'getaddrinfo', /no name that can be resolved; choose another with --host$/],
-    ['EAFNOSUPPORT', 'listen', /no addresses of the kind of 127\.0\.0\.1; choose another with --host$/],
-    ['EINVAL', 'listen', /^127\.0\.0\.1:80 cannot be listened on; choose another address with --host$/],
+    ['EADDRNOTAVAIL', 'listen', /^127\.0\.0\.1 is not an address of this machine; choose another with --host$/],
+    ['ENOTFOUND', 'getaddrinfo', /cannot be resolved; choose another with --host$/],
+    ['EAI_AGAIN', 'getaddrinfo', /cannot be resolved; choose another with --host$/],
+    ['EAFNOSUPPORT', 'listen', /does not support the address family of 127\.0\.0\.1; choose another with --host$/],
+    ['EINVAL', 'listen', /^cannot listen on 127\.0\.0\.1:80; choose another address with --host$/],
     ['EACCES', 'listen', /^port 80 is reserved for privileged programs; choose one of 1024 or above with -p$/],
     ['EPERM', 'listen', /^port 80 is reserved for privileged programs/],
-    ['EACCES', 'open', /^no permission: .*; give this user the right to use \/data, or choose another --data-dir$/],
+    ['EACCES', 'open', /^no permission: .*; give this user access to \/data, or choose another --data-dir$/],
     ['EPERM', 'open', /^no permission: .*choose another --data-dir$/],
     ['EROFS', 'mkdir', /^\/data cannot be used: .*; choose another --data-dir$/],
     ['EISDIR', 'read', /^\/data cannot be used: .*; choose another --data-dir$/],
-    ['ENOSPC', 'write', /^there is no room left in \/data; make room, or choose another --data-dir$/],
-    ['EDQUOT', 'write', /^there is no room left in \/data/],
+    ['ENOSPC', 'write', /^there is no disk space left in \/data; free some, or choose another --data-dir$/],
+    ['EDQUOT', 'write', /^there is no disk space left in \/data/],
     ['EFBIG', 'write', /raise the limit \(ulimit -f\) and start again$/],
     [
       'EMFILE',
@@ -33,8 +33,8 @@ describe('of the system', () => {
       /^too many files are open: this process is out of file descriptors; raise the limit \(ulimit -n\) and start again$/,
     ],
     ['ENFILE', 'open', /^too many files are open: the system is out of file descriptors; .*fs\.file-max/],
-    ['ENOMEM', 'mmap', /^the system has no memory left .*; free some and start again$/],
-    ['EIO', 'read', /^a disk does not work: .*; replace it, or choose another --data-dir$/],
+    ['ENOMEM', 'mmap', /^the system is out of memory: .*; free some and start again$/],
+    ['EIO', 'read', /^disk I\/O failed: .*; replace the disk, or choose another --data-dir$/],
   ])('%s in %s', (code, syscall, sentence) => {
     const { message, fields } = describeFailure(systemError(code, syscall), where);
     expect(message).toMatch(sentence);
@@ -48,32 +48,34 @@ describe('of the system', () => {
 
   it.each(['EXYZ', 'ESTALE', 'E2BIG'])('that nobody thought of, such as %s', (code) => {
     const { message, fields } = describeFailure(systemError(code, 'frobnicate'), where);
-    expect(message).toBe(`cannot go on: ${code}: as the system has it, frobnicate`);
+    expect(message).toBe(`cannot continue: ${code}: as the system has it, frobnicate`);
     expect(fields?.['stack']).toContain('start-failure.test');
   });
 
   it('without words', () => {
-    expect(describeFailure(systemError('EXYZ', 'read', ''), where).message).toBe('cannot go on: EXYZ');
-    expect(describeFailure(systemError('EXYZ', 'read', 'odd'), where).message).toBe('cannot go on: odd (EXYZ)');
+    expect(describeFailure(systemError('EXYZ', 'read', ''), where).message).toBe('cannot continue: EXYZ');
+    expect(describeFailure(systemError('EXYZ', 'read', 'odd'), where).message).toBe('cannot continue: odd (EXYZ)');
   });
 });
 
 it('of stored data names the directory and what to do', () => {
   const { message } = describeFailure(new CorruptRecord('the log of group 1 is damaged'), where);
-  expect(message).toMatch(/^the data in \/data cannot be used: the log of group 1 is damaged\. The other nodes go on/);
+  expect(message).toMatch(
+    /^the data in \/data cannot be used: the log of group 1 is damaged\. The other nodes keep serving/,
+  );
 });
 
 describe('of our own', () => {
   it.each<[string, unknown, RegExp]>([
-    ['an error', new Error('a broken invariant'), /fault of its own: a broken invariant;/],
-    ['an error of several lines', new Error('first\nsecond'), /fault of its own: first second;/],
-    ['an error without a message', new Error(), /fault of its own: an error without a message;/],
-    ['text', 'as it was thrown', /fault of its own: as it was thrown;/],
-    ['nothing', undefined, /fault of its own: something was thrown that is no error \(undefined\);/],
+    ['an error', new Error('a broken invariant'), /internal error: a broken invariant;/],
+    ['an error of several lines', new Error('first\nsecond'), /internal error: first second;/],
+    ['an error without a message', new Error(), /internal error: an error without a message;/],
+    ['text', 'as it was thrown', /internal error: as it was thrown;/],
+    ['nothing', undefined, /internal error: a value that is not an Error was thrown \(undefined\);/],
     [
       'wrong use of Node',
       Object.assign(new TypeError('bad argument'), { code: 'ERR_INVALID_ARG_TYPE' }),
-      /fault of its own: bad argument;/,
+      /internal error: bad argument;/,
     ],
   ])('%s: one line that asks for a report, the stack in a field', (_what, error, sentence) => {
     const { message, fields } = describeFailure(error, where);
@@ -90,7 +92,7 @@ it('a disk without room for the first file of the log is told as one', () => {
     syscall: 'write',
   });
   const { message } = describeFailure(new NoRoom(cause.message, { cause }), where);
-  expect(message).toBe(`there is no room left in ${where.dataDir}; make room, or choose another --data-dir`);
+  expect(message).toBe(`there is no disk space left in ${where.dataDir}; free some, or choose another --data-dir`);
 });
 
 describe('of a storage write', () => {

@@ -85,7 +85,7 @@ describe('Host and Origin', () => {
       expect([refused.status, refused.headers['content-type']]).toEqual([421, 'application/json']);
       expect(JSON.parse(refused.body)).toEqual({
         error:
-          'this server does not go by the name evil.example; if it should, start it with --allowed-host evil.example',
+          'this server does not accept the host name evil.example; to allow it, start the server with --allowed-host evil.example',
       });
       expect((await ask(at, path, { origin: 'http://evil.example' }, 'POST')).status).toBe(403);
     },
@@ -100,7 +100,7 @@ describe('Host and Origin', () => {
     const at = await serve(node);
     expect(await upgrade(at, path, [protocol], { host: `evil.example:${at.port}` })).toMatch(/^421 .*evil\.example/);
     expect(await upgrade(at, path, [protocol], { origin: 'http://127.0.0.2:1' })).toMatch(
-      /^403 a page of another origin/,
+      /^403 cross-origin requests are not allowed/,
     );
     expect(node.clients).toEqual([]);
   });
@@ -214,7 +214,7 @@ describe('probes', () => {
     [
       '/livez',
       { liveness: () => livenessChecks({ sinceTurnMs: 5001, turnMsMax: 5000, storageFailure: undefined }) },
-      /the event loop has not turned for 5\.0 s/,
+      /the event loop has been blocked for 5\.0 s/,
     ],
     [
       '/livez',
@@ -229,9 +229,9 @@ describe('probes', () => {
     [
       '/readyz',
       { readiness: () => readinessChecks({ state: 'forming', stopping: false }) },
-      /the cluster is not complete/,
+      /the cluster is still waiting for nodes/,
     ],
-    ['/readyz', { readiness: () => readinessChecks({ state: 'spare', stopping: false }) }, /waits as a spare/],
+    ['/readyz', { readiness: () => readinessChecks({ state: 'spare', stopping: false }) }, /which is a spare/],
     ['/readyz', { readiness: () => readinessChecks({ state: 'member', stopping: true }) }, /shutting down/],
     [
       '/healthz',
@@ -245,7 +245,7 @@ describe('probes', () => {
       },
       /no leader in groups 3, 7/,
     ],
-    ['/healthz', { health: () => healthChecks(false, []) }, /no member of a cluster yet/],
+    ['/healthz', { health: () => healthChecks(false, []) }, /not a member of a cluster yet/],
   ])('%s answers 503 with the reason otherwise', async (path, pages, reason) => {
     const at = await serve(fakeNode({ ...well, ...pages }));
     const answer = await ask(at, path);

@@ -28,7 +28,7 @@ it.each<[string, string, ErrorCode?]>([
   ['426 Upgrade Required', 'this server speaks client protocol 9, you offered 1\n', 'unsupported-version'],
   [
     '421 Misdirected Request',
-    'this server does not go by the name db; if it should, start it with --allowed-host db\n',
+    'this server does not accept the host name db; to allow it, start the server with --allowed-host db\n',
   ],
   ['503 Service Unavailable', 'this server has its limit of 4096 connections\n', 'busy'],
 ])('a refusal with %s is told as it is', async (status, body, code) => {

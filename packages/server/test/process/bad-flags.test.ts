@@ -40,7 +40,7 @@ describe('refuses with status 1 and a sentence', () => {
     // TEST-NET-1, RFC 5737: nobody's address.
     const server = bench.start('-p', '0', '--host', '192.0.2.1', '--data-dir', bench.directory('data'));
     expect(await server.exit()).toEqual({ code: 1, signal: null });
-    expect(server.output).toContain('192.0.2.1 is no address of this machine; choose another with --host');
+    expect(server.output).toContain('192.0.2.1 is not an address of this machine; choose another with --host');
   });
 
   it('a host name that does not exist, without a stack trace', async () => {

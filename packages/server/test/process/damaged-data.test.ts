@@ -39,8 +39,8 @@ describe('damaged', () => {
     const exit = await server.exit();
     expect(exit, server.output).toEqual({ code: 1, signal: null });
     expect(server.output).toContain(`the data in ${directory} cannot be used`);
-    expect(server.output).toContain(`"kvorum server repair ${directory}" sets the damaged files aside`);
-    expect(server.output).not.toContain('fault of its own');
+    expect(server.output).toContain(`"kvorum server repair ${directory}" moves the damaged files aside`);
+    expect(server.output).not.toContain('internal error');
     // It stays like that: nothing was repaired by being thrown away.
     const again = cluster.start(0);
     expect(await again.exit()).toEqual({ code: 1, signal: null });
@@ -79,7 +79,7 @@ describe('damaged', () => {
     const directory = directoryOf(cluster);
     flipLastBit(path.join(directory, SEGMENT));
     const server = await expectStop(cluster, directory);
-    expect(server.output).toMatch(/the log ends at offset \d+ of \S+ with commit \d+, and had come to \d+/);
+    expect(server.output).toMatch(/the log ends at offset \d+ of \S+ with commit \d+, but had reached commit \d+/);
   });
 
   it('without its log: the node stops', async () => {
@@ -95,7 +95,7 @@ describe('damaged', () => {
     const directory = directoryOf(cluster);
     rmSync(path.join(directory, 'records'), { recursive: true });
     const server = await expectStop(cluster, directory);
-    expect(server.output).toMatch(/the log in \S+ has commits, and the records of the node do not know it/);
+    expect(server.output).toMatch(/the log in \S+ contains writes, but the node records do not refer to it/);
   });
 
   it('in the state, in the applied index: the node stops', async () => {
@@ -122,7 +122,7 @@ describe('damaged', () => {
     expect(reads.some((read) => read.status === 'rejected')).toBe(true);
     expect(await server.exit()).toEqual({ code: 1, signal: null });
     expect(server.output).toMatch(/cannot be used: .*value.* is damaged/);
-    expect(server.output).not.toContain('fault of its own');
+    expect(server.output).not.toContain('internal error');
   });
 
   it.each([SEGMENT, 'records/journal-', 'state/journal-'])('%s, cut in half: the node stops', async (name) => {
@@ -141,7 +141,7 @@ describe('damaged', () => {
     rmSync(path.join(directory, 'state'), { recursive: true });
     cpSync(path.join(directoryOf(foreign), 'state'), path.join(directory, 'state'), { recursive: true });
     const server = await expectStop(cluster, directory);
-    expect(server.output).toMatch(/the state in \S+ is of another node or time/);
+    expect(server.output).toMatch(/the state in \S+ belongs to another node or another point in time/);
   });
 
   it.each([SEGMENT, 'records/journal-', 'state/journal-'])('%s, something else: the node stops', async (name) => {
@@ -210,7 +210,7 @@ describe('forgotten', () => {
 
   it('by a disk that was damaged: the node says how to repair that, and gets everything from the others', async () => {
     const { cluster, client, directory } = await stoppedThree();
-    expect(repair(directory)).toMatch(/was not repaired: nothing in it is damaged; --force does it all the same\n$/);
+    expect(repair(directory)).toMatch(/was not repaired: no corruption was found; use --force to repair it anyway\n$/);
     flipBitAt(path.join(directory, SEGMENT), after);
     writeFileSync(fileIn(directory, 'state/journal-'), 'garbage');
     cluster.startAll();

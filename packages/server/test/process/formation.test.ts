@@ -25,7 +25,7 @@ describe('a cluster of three', () => {
     expect((await first.http('/healthz')).status).toBe(503);
     expect(await (await first.http('/healthz')).json()).toEqual({
       healthy: false,
-      reason: 'the node is no member of a cluster yet',
+      reason: 'the node is not a member of a cluster yet',
     });
     expect(await first.status()).toMatchObject({ state: 'forming', present: 2, wanted: 3 });
 

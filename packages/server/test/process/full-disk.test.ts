@@ -35,7 +35,7 @@ it.runIf(isPosix)(
     const exit = await server.exit();
     expect(exit, server.output).toEqual({ code: 1, signal: null });
     expect(server.output).toMatch(
-      /files in \S+ may not become large enough; raise the limit \(ulimit -f\) and start again/,
+      /files in \S+ have reached the file size limit; raise the limit \(ulimit -f\) and start again/,
     );
 
     cluster.start(0);

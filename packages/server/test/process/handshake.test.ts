@@ -72,14 +72,19 @@ describe('of peers', () => {
       'of another cluster',
       () => peerHandshake('0123456789abcdef', 2),
       403,
-      /this is a node of cluster \w{16}, you are one of cluster 0123456789abcdef/,
+      /this node belongs to cluster \w{16}, but the caller belongs to cluster 0123456789abcdef/,
     ],
-    ['that is no member', () => peerHandshake(clusterId, 4), 403, /has no node n4 besides this one/],
-    ['that is the node itself', () => peerHandshake(clusterId, 1), 403, /has no node n1 besides this one/],
-    ['without a name', () => ({ ...peerHandshake(clusterId, 2), headers: {} }), 403, /does not say which node/],
-    ['whose id is no number', () => peerHandshake(clusterId, 'two'), 403, /does not say which node/],
-    ['whose address is none', () => peerHandshake(clusterId, 2, 'nowhere'), 403, /does not say which node/],
-    ['whose cluster is 10,000 letters long', () => peerHandshake('x'.repeat(10_000), 2), 403, /you are one of cluster/],
+    ['that is no member', () => peerHandshake(clusterId, 4), 403, /has no peer n4/],
+    ['that is the node itself', () => peerHandshake(clusterId, 1), 403, /has no peer n1/],
+    ['without a name', () => ({ ...peerHandshake(clusterId, 2), headers: {} }), 403, /does not identify a node/],
+    ['whose id is no number', () => peerHandshake(clusterId, 'two'), 403, /does not identify a node/],
+    ['whose address is none', () => peerHandshake(clusterId, 2, 'nowhere'), 403, /does not identify a node/],
+    [
+      'whose cluster is 10,000 letters long',
+      () => peerHandshake('x'.repeat(10_000), 2),
+      403,
+      /but the caller belongs to cluster/,
+    ],
   ] as const)('one %s is refused with a reason', async (_what, handshake, status, reason) => {
     const refused = await refusedUpgrade(cluster.address(0), handshake());
     expect(refused.status).toBe(status);

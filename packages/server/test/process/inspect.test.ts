@@ -45,7 +45,7 @@ it('shows the node, its groups and what they have, and leaves every file as it i
   for (const { log, appliedIndex } of found.groups) expect(log?.end).toBe(appliedIndex);
   const text = inspect(directory).stdout;
   expect(text).toMatch(/^node +n1 of cluster [0-9a-f]{16}$/m);
-  expect(text).toContain('Everything in it is whole.');
+  expect(text).toContain('No corruption found.');
   expect(contentsOf(directory)).toEqual(before);
 });
 
@@ -100,7 +100,7 @@ it('says what is missing', () => {
   expect(inspect(empty)).toMatchObject({
     status: 1,
     stdout: '',
-    stderr: `kvorum server inspect: ${path.resolve(empty)} is no data directory of Kvorum\n`,
+    stderr: `kvorum server inspect: ${path.resolve(empty)} is not a Kvorum data directory\n`,
   });
   expect(inspect()).toMatchObject({ status: 1, stderr: "error: missing required argument 'dir'\n" });
 });

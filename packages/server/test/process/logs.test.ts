@@ -28,7 +28,7 @@ it('a node that comes and goes has one line of its peer for all its connections'
   }
   // What was only counted so far is told when the process ends.
   await first.end('SIGTERM');
-  const lost = first.lines.filter(({ message }) => /connection to n2 at .* is lost; it is made again/.test(message));
+  const lost = first.lines.filter(({ message }) => /connection to n2 at .* was lost; reconnecting/.test(message));
   const more = lost.flatMap(({ message }) => / … and (\d+) more like it in the last 10 s$/.exec(message)?.[1] ?? []);
   expect(lost.length - more.length).toBe(1);
   expect(more.reduce((sum, count) => sum + Number(count), 0)).toBeGreaterThanOrEqual(2);

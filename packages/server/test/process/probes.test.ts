@@ -21,7 +21,7 @@ it('a node that waits for others is alive, and not ready', async () => {
   expect(await probe(server, '/livez')).toEqual({ status: 200, body: { live: true } });
   expect(await probe(server, '/readyz')).toEqual({
     status: 503,
-    body: { ready: false, reason: 'the cluster is not complete yet' },
+    body: { ready: false, reason: 'the cluster is still waiting for nodes to join' },
   });
 });
 

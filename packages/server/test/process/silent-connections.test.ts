@@ -74,7 +74,7 @@ async function silentWebsockets(): Promise<void> {
   const closes = await Promise.all(clients.map((client) => client.closing(defaultTimings.firstFrameTimeoutMs + 3000)));
   const tookMs = performance.now() - openedMs;
   expect(tookMs).toBeGreaterThanOrEqual(defaultTimings.firstFrameTimeoutMs - 100);
-  const expected: Closed = { code: 1008, reason: 'nothing was asked for 10 s' };
+  const expected: Closed = { code: 1008, reason: 'no request was received within 10 s' };
   expect(closes).toEqual(clients.map(() => expected));
   print(`${SILENT_CLIENTS} silent websocket clients were closed after ${Math.round(tookMs)} ms`);
   expect((await busy.request({ type: 'layout' })).type).toBe('layout');

@@ -39,12 +39,12 @@ export function refusalByOrigin(asked: Asked, names: ReadonlySet<string>): Refus
   const parsed = HOST.exec(host)?.groups;
   const name = parsed?.['name']?.toLowerCase();
   if (name === undefined || Number(parsed?.['port'] ?? 1) > 65535) {
-    return { status: 400, reason: 'the Host header is no HOST or HOST:PORT' };
+    return { status: 400, reason: 'the Host header is not HOST or HOST:PORT' };
   }
   if (!isAddress(name) && name !== 'localhost' && !names.has(name)) {
     return {
       status: 421,
-      reason: `this server does not go by the name ${name}; if it should, start it with --allowed-host ${name}`,
+      reason: `this server does not accept the host name ${name}; to allow it, start the server with --allowed-host ${name}`,
     };
   }
   return refusalOfPage(asked, host);
@@ -54,7 +54,7 @@ function refusalOfPage({ method, upgrade, origins }: Asked, host: string): Refus
   if (origins.length === 0 || (!upgrade && (method === 'GET' || method === 'HEAD'))) return undefined;
   const [origin] = origins;
   if (origins.length === 1 && (origin === `http://${host}` || origin === `https://${host}`)) return undefined;
-  return { status: 403, reason: `a page of another origin may not do this; only pages of http://${host} may` };
+  return { status: 403, reason: `cross-origin requests are not allowed; the origin must be http://${host}` };
 }
 
 function isAddress(name: string): boolean {

@@ -25,7 +25,7 @@ export interface Liveness {
 }
 
 export function livenessChecks({ sinceTurnMs, turnMsMax, storageFailure }: Liveness): readonly Check[] {
-  const stands = `the event loop has not turned for ${(sinceTurnMs / 1000).toFixed(1)} s`;
+  const stands = `the event loop has been blocked for ${(sinceTurnMs / 1000).toFixed(1)} s`;
   return [
     { name: 'loop', trouble: sinceTurnMs > turnMsMax ? stands : undefined },
     { name: 'storage', trouble: storageFailure && `storage has failed: ${storageFailure}` },
@@ -51,9 +51,9 @@ function troubleOfState(state: Readiness['state']): string | undefined {
     case undefined:
       return 'the server is just starting';
     case 'forming':
-      return 'the cluster is not complete yet';
+      return 'the cluster is still waiting for nodes to join';
     case 'spare':
-      return 'the cluster is complete without this node, which waits as a spare';
+      return 'the cluster was formed without this node, which is a spare';
     case 'member':
       return undefined;
   }
@@ -70,7 +70,9 @@ export function healthChecks(healthy: boolean, groups: readonly GroupLeader[]): 
   const leaderless = groups.filter(({ leader }) => leader === 0).map(({ group }) => group);
   const named = `no leader in group${leaderless.length === 1 ? '' : 's'} ${leaderless.join(', ')}`;
   const isLearner = groups.some(({ learner }) => learner === true);
-  const other = isLearner ? 'the node catches up with what it has forgotten' : 'the node is no member of a cluster yet';
+  const other = isLearner
+    ? 'the node is recovering lost state from its peers'
+    : 'the node is not a member of a cluster yet';
   const trouble = leaderless.length === 0 ? other : named;
   return [{ name: 'leaders', trouble: healthy ? undefined : trouble }];
 }

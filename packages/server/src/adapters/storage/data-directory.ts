@@ -88,10 +88,10 @@ function makeDirectory(directory: string): void {
   }
   const real = path.join(realpathSync(existing), ...missing);
   if (SYSTEM_DIRECTORIES.test(real)) {
-    throw new DirectoryUnusable(unusable(directory, 'it belongs to the system, which keeps no data there'));
+    throw new DirectoryUnusable(unusable(directory, 'it is on a system file system that cannot store data'));
   }
   if (!statSync(existing).isDirectory()) {
-    throw new DirectoryUnusable(unusable(directory, `${existing} is no directory`));
+    throw new DirectoryUnusable(unusable(directory, `${existing} is not a directory`));
   }
   for (const name of missing) {
     existing = path.join(existing, name);
@@ -119,7 +119,9 @@ function checkRoom(directory: string): void {
   const { bavail, bsize, blocks } = statfsSync(directory);
   // Some file systems of the network do not say.
   if (blocks === 0 || bavail * bsize >= FREE_BYTES_MIN) return;
-  throw new DirectoryUnusable(unusable(directory, `there are only ${bavail * bsize} bytes left`, 'make room'));
+  throw new DirectoryUnusable(
+    unusable(directory, `there are only ${bavail * bsize} bytes left`, 'free some disk space'),
+  );
 }
 
 /** What an operator can do about it; undefined when that is not known. */
@@ -128,14 +130,14 @@ function describeFault(directory: string, error: NodeJS.ErrnoException): string 
     case 'EACCES':
     case 'EPERM':
       if (error.syscall === 'link') return unusable(directory, 'its file system has no hard links');
-      return unusable(directory, 'no permission to write there', 'give it to this user');
+      return unusable(directory, 'no permission to write there', 'make it writable for this user');
     case 'ENOTSUP':
       return unusable(directory, 'its file system has no hard links');
     case 'EROFS':
       return unusable(directory, 'its file system is read-only');
     case 'ENOSPC':
     case 'EDQUOT':
-      return unusable(directory, 'there is no room left', 'make room');
+      return unusable(directory, 'there is no disk space left', 'free some disk space');
     case 'ENOENT':
     case 'ENOTDIR':
     case 'EISDIR':

@@ -154,7 +154,7 @@ class TreeRegisterStorage implements RegisterStorage {
 
   readHardState(group: GroupId): Uint8Array | undefined {
     const record = this.#tree.get(headKey(group));
-    return record && decodeLogHead(record, `the head of group ${group}`).hardState;
+    return record && decodeLogHead(record, `the log head of group ${group}`).hardState;
   }
 
   readRecords(group: GroupId): readonly StateRecord[] {
@@ -195,7 +195,7 @@ const COMMIT_COUNT_FORMAT = 1;
 const commitCountKey = Uint8Array.of(COMMIT_COUNT);
 
 function readCommitCount(record: Uint8Array): number {
-  return readSealed(record, 'the number of commits', COMMIT_COUNT_FORMAT, (reader) => reader.uint());
+  return readSealed(record, 'the WAL write counter', COMMIT_COUNT_FORMAT, (reader) => reader.uint());
 }
 
 function nodeRecordKey(name: string): Uint8Array {
@@ -259,7 +259,7 @@ class TreeStateStorage implements OwnState {
 
   get id(): number | undefined {
     const record = this.#tree.get(idKey);
-    return record && readSealed(record, 'the number of the state', ID_FORMAT, (reader) => reader.u32());
+    return record && readSealed(record, 'the ID of the state', ID_FORMAT, (reader) => reader.u32());
   }
 
   setId(id: number, done: () => void): void {

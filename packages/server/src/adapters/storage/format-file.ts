@@ -54,7 +54,9 @@ export function readDataFormat(directory: string): number | undefined {
   const found = declaredFormat(directory);
   const file = path.join(directory, NAME);
   if (found !== undefined || (!existsSync(file) && dataFilesIn(directory).length === 0)) return found;
-  const fault = existsSync(file) ? 'is damaged: it is no number' : 'is missing, and there are data';
+  const fault = existsSync(file)
+    ? 'is damaged: it does not contain a number'
+    : 'is missing, but the directory contains data';
   // Without its records the node would start as a new one, on top of whatever the other files are.
   const remedy = hasNodeRecords(directory)
     ? `Copy ${NAME} from another node of the same cluster, or from a copy of this directory`

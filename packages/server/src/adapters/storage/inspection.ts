@@ -74,7 +74,7 @@ export function optionsForPeople(readOnly: boolean): DatabaseOptions {
 export async function inspect(directory: string): Promise<Inspection> {
   const isDirectory = statSync(directory, { throwIfNoEntry: false })?.isDirectory() === true;
   const format = isDirectory ? readDataFormat(directory) : undefined;
-  if (format === undefined) throw new NoDataDirectory(`${directory} is no data directory of Kvorum`);
+  if (format === undefined) throw new NoDataDirectory(`${directory} is not a Kvorum data directory`);
   const options = optionsForPeople(true);
   const usedBy = runningOwner(directory);
   const attempts = usedBy === undefined ? 1 : ATTEMPTS_MAX;

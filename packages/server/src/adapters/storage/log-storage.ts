@@ -88,7 +88,8 @@ export class LogStorage implements ReplicatedLogStorage {
 
   commit(writes: readonly LogWrite[], done: () => void): void {
     const both = writes.find(({ append, records }) => append !== undefined && records !== undefined);
-    if (both !== undefined) throw new Error(`group ${both.group} writes records and entries: it can have one of them`);
+    if (both !== undefined)
+      throw new Error(`group ${both.group} writes both records and log entries; a group may use only one kind`);
     this.#commits.push({ writes, askedMs: this.#clock.monotonicMs(), done });
     if (this.#commits.length === 1) this.#work = this.#writeAll();
   }

@@ -28,7 +28,7 @@ export interface Repair {
 /** Rejects with NoDataDirectory, UnknownFormat, DirectoryInUse or {@link Irreparable}. `force`: also when nothing is found to be damaged. */
 export async function repair(directory: string, force: boolean): Promise<Repair> {
   const { damage } = await inspect(directory);
-  if (damage.length === 0 && !force) throw new Irreparable('nothing in it is damaged; --force does it all the same');
+  if (damage.length === 0 && !force) throw new Irreparable('no corruption was found; use --force to repair it anyway');
   const claimed = claimDirectory(directory);
   try {
     // Nothing is changed before it is known to be of use.
@@ -74,8 +74,8 @@ async function openOwnRecords(directory: string, readOnly: boolean): Promise<Own
     return await openRecords(directory, optionsForPeople(readOnly));
   } catch (error) {
     if (!(error instanceof CorruptRecord)) throw error;
-    throw new Irreparable(`${error.message}, so nobody knows which node it was. ${NEW_NODE}`);
+    throw new Irreparable(`${error.message}, so the identity of the node is unknown. ${NEW_NODE}`);
   }
 }
 
-const NEW_NODE = 'Start it with an empty --data-dir and --replace NODE, such as n3: it takes the place of that one';
+const NEW_NODE = 'To replace the node, start it with an empty --data-dir and --replace NODE, such as n3';

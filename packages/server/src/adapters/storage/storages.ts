@@ -95,7 +95,8 @@ export function checkState(directory: string, records: NodeRecords, { id }: OwnS
   const known = record && readSealed(record, 'the record of the state', STATE_RECORD_FORMAT, (reader) => reader.u32());
   if (known === undefined) return undefined;
   const part = path.join(directory, 'state');
-  if (id !== undefined && id !== known) throw new CorruptRecord(`the state in ${part} is of another node or time`);
+  if (id !== undefined && id !== known)
+    throw new CorruptRecord(`the state in ${part} belongs to another node or another point in time`);
   // After a repair the state is empty too, but then the log has no commits.
   if (isEmptyDirectory(part) && (readLogRecord(records)?.sequence ?? 1) > 1)
     throw new CorruptRecord(`the files of the state in ${part} are missing`);

@@ -38,7 +38,7 @@ export function attachClient(
     close: (reason) => close(POLICY_VIOLATION, reason),
   });
   const silent = setTimeout(() => {
-    close(POLICY_VIOLATION, `nothing was asked for ${firstFrameTimeoutMs / 1000} s`);
+    close(POLICY_VIOLATION, `no request was received within ${firstFrameTimeoutMs / 1000} s`);
   }, firstFrameTimeoutMs);
   socket.on('message', (data: RawData, isBinary) => {
     clearTimeout(silent);

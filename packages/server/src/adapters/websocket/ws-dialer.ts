@@ -15,7 +15,7 @@ export const wsDialer: Dialer = {
     try {
       socket = openWebSocket(address, { path: CLIENT_PATH, subprotocols: clientProtocols.subprotocols });
     } catch (error) {
-      setImmediate(() => handlers.onClose(`it cannot be an address: ${(error as Error).message}`));
+      setImmediate(() => handlers.onClose(`invalid address: ${(error as Error).message}`));
       return { remote, send: () => undefined, backlogBytes: () => 0, close: () => undefined };
     }
     /** The first one is the one that tells. */

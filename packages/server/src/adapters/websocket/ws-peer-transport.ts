@@ -58,7 +58,7 @@ interface Link {
 function connectionLost({ id, address }: Link): [string, LogFields] {
   const peer = nodeName(id);
   return [
-    `the connection to ${peer} at ${formatAddress(address)} is lost; it is made again`,
+    `the connection to ${peer} at ${formatAddress(address)} was lost; reconnecting`,
     { event: 'peer.lost', peer },
   ];
 }
@@ -197,13 +197,11 @@ export class WsPeerTransport implements PeerTransport {
 
   #refusal(peer: PeerIdentity | undefined): string | undefined {
     const self = this.#self;
-    if (peer === undefined) return 'the handshake does not say which node of which cluster this is';
+    if (peer === undefined) return 'the handshake does not identify a node and a cluster';
     if (peer.clusterId !== self?.clusterId) {
-      return `this is a node of cluster ${self?.clusterId ?? '?'}, you are one of cluster ${peer.clusterId}`;
+      return `this node belongs to cluster ${self?.clusterId ?? '?'}, but the caller belongs to cluster ${peer.clusterId}`;
     }
-    return this.#links.has(peer.node)
-      ? undefined
-      : `cluster ${peer.clusterId} has no node ${nodeName(peer.node)} besides this one`;
+    return this.#links.has(peer.node) ? undefined : `cluster ${peer.clusterId} has no peer ${nodeName(peer.node)}`;
   }
 
   /** A peer dialled; `check` has let it in. */
@@ -298,7 +296,7 @@ export class WsPeerTransport implements PeerTransport {
         timeoutMs: this.#timings.handshakeTimeoutMs,
       });
     } catch (error) {
-      this.#report(link, `it cannot be an address: ${(error as Error).message}`);
+      this.#report(link, `invalid address: ${(error as Error).message}`);
       this.#redialLater(link);
       return undefined;
     }
@@ -357,7 +355,7 @@ export class WsPeerTransport implements PeerTransport {
     if (link.lastTrouble === trouble) return;
     link.lastTrouble = trouble;
     this.#logger.warn(
-      `${formatAddress(link.address)}, where ${nodeName(link.id)} should be, does not take this node: ${trouble}`,
+      `${formatAddress(link.address)}, the address of ${nodeName(link.id)}, rejected this node: ${trouble}`,
       { event: 'peer.refused', peer: nodeName(link.id), ...(code && { code }) },
     );
   }

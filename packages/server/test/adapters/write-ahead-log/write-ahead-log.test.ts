@@ -87,7 +87,7 @@ describe('damage', () => {
     expect(await found(known(end.sequence - 1))).toBe(before);
     await expect(found(end)).rejects.toThrow(
       new RegExp(
-        `ends at offset \\d+ of \\S+segment-0+3 with commit ${end.sequence - 2}, and had come to ${end.sequence - 1}:`,
+        `ends at offset \\d+ of \\S+segment-0+3 with commit ${end.sequence - 2}, but had reached commit ${end.sequence - 1}:`,
       ),
     );
   });
@@ -95,7 +95,7 @@ describe('damage', () => {
   it('that took the newest segment away is refused once it was noted', async () => {
     directory.change((names) => names.delete(nameOf(3)));
     await expect(found(end)).rejects.toThrow(
-      /ends at offset \d+ of \S+segment-0+2 .*: what follows is damaged or missing$/,
+      /ends at offset \d+ of \S+segment-0+2 .*: the rest is damaged or missing$/,
     );
   });
 
@@ -132,7 +132,7 @@ describe('damage', () => {
   });
 
   it('to the records of the node, which do not know its log any more, is refused', async () => {
-    await expect(openLog(directory)).rejects.toThrow('the records of the node do not know it');
+    await expect(openLog(directory)).rejects.toThrow('the node records do not refer to it');
   });
 
   it('by another log is refused, in part and as a whole', async () => {
@@ -142,8 +142,10 @@ describe('damage', () => {
       await log.commit([write(1, append(index, 'x'.repeat(50)))]);
     const foreign = other.names.get(nameOf(2))?.shown ?? Buffer.alloc(0);
     directory.rewrite(nameOf(2), () => foreign);
-    await expect(found()).rejects.toThrow(`${nameOf(2)} is of another log`);
-    await expect(openLog(other, { known: known() })).rejects.toThrow(/are of another node or time$/);
+    await expect(found()).rejects.toThrow(`${nameOf(2)} belongs to another log`);
+    await expect(openLog(other, { known: known() })).rejects.toThrow(
+      /belong to another node or another point in time$/,
+    );
   });
 
   it('is not a segment of a newer format, which is refused with both formats', async () => {

@@ -48,7 +48,7 @@ export async function recoverLog(files: StorageFiles, known: KnownLog | undefine
   }
   const { oldest, log } = await readHeader(files, newest);
   if (known !== undefined && known.id !== log) {
-    throw new CorruptRecord(`the segments of the log in ${directory} are of another node or time`);
+    throw new CorruptRecord(`the segments of the log in ${directory} belong to another node or another point in time`);
   }
   const reader = new SegmentReader(files);
   const groups = new Map<GroupId, GroupLog>();
@@ -61,7 +61,7 @@ export async function recoverLog(files: StorageFiles, known: KnownLog | undefine
     sequence = replayed.sequence;
     if (segment < newest) continue;
     if (known === undefined && sequence > 1) {
-      throw new CorruptRecord(`the log in ${directory} has commits, and the records of the node do not know it`);
+      throw new CorruptRecord(`the log in ${directory} contains writes, but the node records do not refer to it`);
     }
     checkEnd(files, read, replayed, known);
     await secure(files, read, replayed);
@@ -116,7 +116,7 @@ function checkFollows(
   { log, sequence = header.sequence }: { readonly log: number; readonly sequence: number | undefined },
 ): void {
   const what = files.pathOf(segmentName(header.segment));
-  if (header.log !== log) throw new CorruptRecord(`${what} is of another log`);
+  if (header.log !== log) throw new CorruptRecord(`${what} belongs to another log`);
   if (header.sequence === sequence) return;
   const before = files.pathOf(segmentName(header.segment - 1));
   throw new CorruptRecord(
@@ -177,7 +177,7 @@ function checkEnd(
   if (known !== undefined && known.sequence > sequence) {
     const [last, former] = [sequence - 1, known.sequence - 1];
     throw new CorruptRecord(
-      `the log ends at offset ${end} of ${what} with commit ${last}, and had come to ${former}: what follows is damaged or missing`,
+      `the log ends at offset ${end} of ${what} with commit ${last}, but had reached commit ${former}: the rest is damaged or missing`,
     );
   }
 }

@@ -38,7 +38,7 @@ export function encodeHeader({ bytes, log, segment, oldest, sequence }: SegmentH
 
 /** Throws CorruptRecord or UnknownFormat; `what` names the file in them. */
 export function decodeHeader(bytes: Uint8Array, what: string): SegmentHeader {
-  if (!MAGIC.equals(bytes.subarray(0, MAGIC.length))) throw new CorruptRecord(`${what} is no segment of a log`);
+  if (!MAGIC.equals(bytes.subarray(0, MAGIC.length))) throw new CorruptRecord(`${what} is not a WAL segment`);
   return readSealed(bytes.subarray(MAGIC.length, HEADER_BYTES), `the header of ${what}`, FORMAT, (reader) => {
     const [bytes, log, segment] = [reader.uint(), reader.u32(), reader.uint()];
     const header = { bytes, log, segment, oldest: reader.uint(), sequence: reader.uint() };
