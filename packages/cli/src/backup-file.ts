@@ -62,7 +62,7 @@ async function writeTo(
   if (stats !== undefined && isSpecialFile(stats))
     return pipeline(chunks, await writeSpecialFile(file, stats, signal), { signal });
   const isTaken = (await lstat(file).catch(() => undefined)) !== undefined;
-  if (isTaken) throw new UsageError(`${file} is there already; a backup takes no other file's place`);
+  if (isTaken) throw new UsageError(`${file} already exists; a backup never overwrites a file`);
   await writeNewFile(file, chunks);
 }
 
@@ -114,5 +114,5 @@ function explain(error: unknown, what: string): unknown {
   if (error.name === 'AbortError') return new KvorumError('cancelled', 'it was cancelled');
   if (!('syscall' in error)) return error;
   const fault = error as NodeJS.ErrnoException;
-  return new UsageError(`${what}: ${fault.code === 'EEXIST' ? 'it is there already' : fileFault(fault)}`);
+  return new UsageError(`${what}: ${fault.code === 'EEXIST' ? 'it already exists' : fileFault(fault)}`);
 }

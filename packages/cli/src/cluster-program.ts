@@ -22,9 +22,9 @@ type Action = (client: Client, flags: Flags) => Promise<number>;
 
 const moreHelp = `
 To upgrade a cluster, restart one node at a time with the new release, then finalize. Until then, any node can return to the
-previous release. Afterwards none can.
+previous release. After finalizing, rollback is not possible.
 
-Exit status: 0 done; 1 usage, or the output cannot be written; 2 no node answers, or finalize finds a member that is down or
+Exit status: 0 success; 1 usage error, or the output cannot be written; 2 no node answers, or finalize finds a member that is down or
 runs an older release; 4 the outcome is unknown, so repeat the command.
 
 Examples:

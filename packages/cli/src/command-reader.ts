@@ -201,7 +201,7 @@ export class CommandReader {
   }
 
   #endJson(text: string, end: number): void {
-    const trouble = this.#endsWord(end) ? jsonTrouble(text) : 'something follows its last bracket';
+    const trouble = this.#endsWord(end) ? jsonTrouble(text) : 'there is text after its closing bracket';
     if (trouble !== undefined) throw notJson(explainLookalike(text.replaceAll(/"[^"]*"/g, '')) ?? trouble);
     this.#words.push({ bytes: encodeUtf8(text), text, literal: true });
     this.#at = end;
@@ -246,7 +246,9 @@ export class CommandReader {
 }
 
 function notJson(trouble: string): UsageError {
-  return new UsageError(`this looks like JSON and is not: ${trouble}; in single quotes a value is stored as it stands`);
+  return new UsageError(
+    `this looks like JSON but is not valid: ${trouble}; use single quotes to store a value verbatim`,
+  );
 }
 
 /** "\x40file" is a value that begins with "@". */

@@ -39,7 +39,7 @@ function repeatAdvice(command: ParsedCommand | undefined): string {
     case 'cas':
       return 'repeating it is safe: if it did take effect, the repeat finds the new value and changes nothing';
     case 'add':
-      return 'look at the value before you repeat it: both may be added';
+      return 'check the value before you repeat it, or the delta may be added twice';
     default:
       return 'repeating it is safe';
   }
@@ -50,7 +50,7 @@ function hintFor(error: KvorumError, message: string, servers: readonly Address[
   if (/has its limit of \d+ connections/.test(message))
     return 'Start the server with a higher --connections-max and enough open files (ulimit -n), or use fewer clients.';
   if (message.startsWith('the deadline passed'))
-    return 'A group answers while most of its members are up: "status" shows which are.';
+    return 'A group is available while a majority of its members is up: "status" shows which are.';
   const [first] = servers;
   if (first === undefined || !/^(?:no answer from|none of)/.test(message)) return undefined;
   if (/local port/.test(message)) return undefined;

@@ -2,7 +2,7 @@
 export function fileFault({ code, message }: NodeJS.ErrnoException): string {
   if (code === 'ENOENT') return 'there is no such file or directory';
   if (code === 'EISDIR') return 'it is a directory';
-  if (code === 'EACCES' || code === 'EPERM') return 'this user may not do that';
-  if (code === 'ENOSPC' || code === 'EDQUOT') return 'there is no room left';
+  if (code === 'EACCES' || code === 'EPERM') return 'permission denied';
+  if (code === 'ENOSPC' || code === 'EDQUOT') return 'there is no disk space left';
   return message;
 }

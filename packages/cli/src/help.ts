@@ -16,8 +16,8 @@ export function helpOverview(paint: Paint): string[] {
     lines.push(...alignColumns(rows), '');
   }
   lines.push(
-    'Quotes keep spaces in a value: put city "New York". JSON is taken as it stands. A quote that is open goes on in the',
-    'next line. ";" separates commands. "help COMMAND" tells more about one command.',
+    'Quotes preserve spaces in a value: put city "New York". JSON is stored verbatim. An open quote continues on the',
+    'next line. ";" separates commands. "help COMMAND" explains one command.',
   );
   return lines;
 }

@@ -73,7 +73,7 @@ export class HistoryFile {
     try {
       act(this.#path);
     } catch (error) {
-      this.trouble = `the history is not kept: ${(error as Error).message}`;
+      this.trouble = `the history cannot be saved: ${(error as Error).message}`;
     }
   }
 }

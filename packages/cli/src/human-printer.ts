@@ -115,7 +115,7 @@ function linesOf(result: ShownByLines, paint: Paint): string[] {
       return [result.level];
     case 'forming':
       return [
-        `the cluster is being formed: ${result.present} of ${result.wanted} nodes have checked in at ${result.address}`,
+        `the cluster is being formed: ${result.present} of ${result.wanted} nodes have joined at ${result.address}`,
       ];
     case 'status':
       return statusLines(result.view, paint);
@@ -269,7 +269,7 @@ function describeTiming({ durationMs, served }: Timing): string {
   const { node, group, ballot, revision, level, ageMs } = served;
   const by = `${duration}, served by ${nodeName(node)} for group ${group}, ballot ${ballot}, revision ${revision}`;
   if (level === 'linearizable') return by;
-  return ageMs === undefined ? `${by}, ${level}` : `${by}, ${level}, lacks ${ageMs} ms at most`;
+  return ageMs === undefined ? `${by}, ${level}` : `${by}, ${level}, at most ${ageMs} ms stale`;
 }
 
 function header(titles: readonly string[], paint: Paint): string[] {

@@ -55,7 +55,7 @@ export type Commands =
   /** Lines of commands separated by ";". */
   | { readonly type: 'text'; readonly text: string };
 
-const WELCOME = 'Kvorum. "help" lists the commands, Tab completes, Ctrl-D leaves.';
+const WELCOME = 'Kvorum. "help" lists the commands, Tab completes, Ctrl-D exits.';
 
 /**
  * Opens the prompt on a terminal, or runs the commands of a stream, until somebody leaves or the input ends. Resolves with

@@ -77,7 +77,7 @@ export class IncompleteCommand extends UsageError {
 
 export function parseCommand(words: readonly Word[]): ParsedCommand {
   const [first, ...rest] = words;
-  if (first === undefined) throw new UsageError('there is no command');
+  if (first === undefined) throw new UsageError('no command was given');
   const spec = findCommand(first.text) ?? findCommand(first.text.toLowerCase());
   if (spec === undefined) throw new UsageError(unknownCommand(first));
   const { operands, flags } = splitFlags(spec, rest);
@@ -245,7 +245,7 @@ function counterDelta(text: string): bigint {
     const delta = BigInt(text.replace('+', ''));
     if (BigInt.asIntN(64, delta) === delta) return delta;
   }
-  throw new UsageError(`DELTA is a whole number of 64 bits, not "${text}"`);
+  throw new UsageError(`DELTA must be a 64-bit integer, not "${text}"`);
 }
 
 function aboutCommand(name: Word): CommandSpec {

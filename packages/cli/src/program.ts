@@ -43,25 +43,26 @@ Commands: "kvorum client help" lists them, "kvorum client help COMMAND" explains
 terminal, else a script from standard input, a line at a time. A script is UTF-8 or UTF-16 with any line ending. A comment
 begins with # and needs a line of its own.
 
-Values: @FILE is the content of a file ("~" is the home directory), "-" what comes on standard input. After "--" every word
-of the command is taken as it stands: put -- dir 'D:\\build\\x64'. An argument that is not UTF-8 is refused. At the prompt, in
-scripts and with -e, ";" separates commands, quotes keep spaces (put city "New York"), JSON is taken as it stands
-(put city {"name": "New York"}), and a quote or JSON that is open at the end of a line goes on in the next one.
+Values: @FILE is the content of a file ("~" is the home directory), "-" is standard input. After "--" every word
+of the command is taken verbatim: put -- dir 'D:\\build\\x64'. An argument that is not UTF-8 is refused. At the prompt, in
+scripts and with -e, ";" separates commands, quotes keep spaces (put city "New York"), JSON is stored verbatim
+(put city {"name": "New York"}), and a quote or JSON that is open at the end of a line continues on the next one.
 
 ${escapeNotes.join('\n')}
 
-Output: data goes to standard output, everything else to standard error. Bytes that do not print are shown as \\xHH;
-"get KEY --raw" gives them as they are. With --json there is one JSON object per result on standard output, for example
+Output: data goes to standard output, everything else to standard error. Non-printable bytes are shown as \\xHH;
+"get KEY --raw" prints them unchanged. With --json there is one JSON object per result on standard output, for example
   {"command":"get","key":"city","found":true,"value":"Stockholm","version":3}
   {"command":"cas","key":"city","applied":false,"value":"Oslo","version":4}
   {"error":{"code":"unavailable","message":"...","outcome":"not-applied"}}
-A value that is not UTF-8 is base64 and marked "encoding":"base64" (a key: "keyEncoding"). The codes of errors are those
+A value that is not UTF-8 is base64 and marked "encoding":"base64" (a key: "keyEncoding"). Error codes are those
 of the TypeScript client, and "usage"; the outcome "unknown" means that a write may still take effect.
 
-Exit status: 0 done; 1 usage; 2 no server or no majority answers; 3 not found, cas found another value, add
-could not add, or verify found keys that differ; 4 the outcome of a write is unknown. A script goes on after a line that failed, and exits with the status of the first one that did. Of a
-line with several commands none is run if one is not understood. Lost output stops a script: the status is 1 if the
-output cannot be written (a full disk), and 141 if its reader went away (| head).
+Exit status: 0 success; 1 usage error; 2 no server or no majority answers; 3 not found, cas found another value, add
+could not add, or verify found keys that differ; 4 the outcome of a write is unknown. A script continues after a
+failed line, and exits with the status of the first failure. If one command on a line cannot be parsed, no command on
+that line runs. Lost output stops a script: the status is 1 if the
+output cannot be written (a full disk), and 141 if the pipe was closed (| head).
 
 Environment: KVORUM_HISTFILE names the file of the prompt's history (default ~/.kvorum_history, empty for none); NO_COLOR
 turns colours off.
@@ -84,25 +85,24 @@ export function parseInvocation(argv: readonly string[]): Invocation {
     .option(
       '-s, --server <HOST:PORT>',
       help(
-        'a node to start from; any node of the cluster will do. May be given several times or with commas',
+        'address of any node of the cluster; repeat the flag or use commas to give several',
         DEFAULT_SERVER,
         '-s 10.0.0.1:45678',
       ),
       collectServers,
     )
+    .option('-p, --local-port <PORT>', help('local source port of outgoing connections', 'any', '-p 50000'), parsePort)
     .option(
-      '-p, --local-port <PORT>',
-      help('the port of this machine that connections leave from', 'any', '-p 50000'),
-      parsePort,
+      '--json',
+      help('print results and errors as JSON objects, one per line', 'off', 'kvorum client --json get city'),
     )
-    .option('--json', help('results and errors as JSON objects, one per line', 'off', 'kvorum client --json get city'))
     .option(
       '--after <TOKEN>',
-      help('go on from an earlier session, which gave the command "token"', 'a new session', '--after AQJjMQMH'),
+      help('continue an earlier session, from the output of its "token" command', 'a new session', '--after AQJjMQMH'),
     )
     .option(
       '--level <LEVEL>',
-      help('what reads promise: "kvorum client help level" has them all', 'linearizable', '--level session'),
+      help('consistency level of reads: see "kvorum client help level"', 'linearizable', '--level session'),
       parseReadLevel,
     )
     .option(
@@ -118,8 +118,8 @@ export function parseInvocation(argv: readonly string[]): Invocation {
     .option(
       '--parallel <LINES>',
       help(
-        'work on so many lines of a script at a time. Answers come in the order of the lines, and lines about the same key are done in theirs; others ' +
-          'may see a later line done before an earlier one',
+        'number of script lines to run concurrently. Results are printed in line order, and lines on the same key run in order; other clients ' +
+          'may see a later line take effect before an earlier one',
         '1',
         'kvorum client --parallel 100 < puts.txt',
       ),

@@ -175,7 +175,7 @@ export async function completeByAsking(
         break;
       case 'level':
         answer = await questions.choose(
-          'What do reads promise?',
+          'Which consistency level should reads use?',
           plainChoices(levelNames.filter((name) => name !== 'bounded:MS')),
         );
         break;

@@ -176,7 +176,7 @@ class Repl {
   #tellOpen(): void {
     const { output } = this.#options;
     const open = this.#reader.open?.name ?? '';
-    output.notice(output.paintNotice('dim', `${open} is open and goes on in the next line; Ctrl-C drops it`));
+    output.notice(output.paintNotice('dim', `${open} is open and continues on the next line; Ctrl-C discards it`));
   }
 
   /** Asks for what was left out; not in the middle of a paste or among several, where that is rather a mistake. */

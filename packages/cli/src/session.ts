@@ -177,7 +177,7 @@ export class Session {
       ? withSpinner(output, `${command.name} ...`, work)
       : work(() => undefined));
     await turn?.comes;
-    if (isWeaker) output.notice('no leader can be asked: this is what a member has, however old');
+    if (isWeaker) output.notice('no leader is reachable: this value comes from another member and may be stale');
     if (result.type === 'listing') return this.#list(result, command, signal);
     if (result.type === 'counted' && result.count === 0) this.#hintAtPattern(command);
     // Who asks for a level is told what came of it, where that disturbs nobody.

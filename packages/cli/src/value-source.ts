@@ -30,7 +30,7 @@ export class ValueSource {
   async #readInput(): Promise<Uint8Array> {
     if (this.#input === undefined) {
       throw new UsageError(
-        '"-" reads standard input, which the commands come from here; use @FILE, or "\\x2d" for a dash',
+        '"-" reads standard input, which already carries the commands; use @FILE, or "\\x2d" for a dash',
       );
     }
     if (this.#inputTaken) throw new UsageError('"-" can stand for one value only');

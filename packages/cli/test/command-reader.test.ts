@@ -83,13 +83,13 @@ test.each([['{tag}key'], ['[x]'], ['{{name}}'], ['[0,5)'], ['[1]x'], ["{'a':1}"]
 
 test.each([
   ['put j {"a":x}', 'is not valid JSON'],
-  ['put j {"a" 1}', 'looks like JSON and is not'],
-  ['put j {"a":1}x', 'something follows its last bracket'],
+  ['put j {"a" 1}', 'looks like JSON but is not valid'],
+  ['put j {"a":1}x', 'there is text after its closing bracket'],
   ['put j {a:"b c"}', 'its quotes would be lost'],
 ])('what looks like JSON and is not is refused: %s', (line, message) => {
   expect(() => read(line)).toThrow(UsageError);
   expect(() => read(line)).toThrow(message);
-  expect(() => read(line)).toThrow('in single quotes a value is stored as it stands');
+  expect(() => read(line)).toThrow('use single quotes to store a value verbatim');
   const value = line.slice('put j '.length);
   expect(texts(`put j '${value}'`)).toEqual(['put', 'j', value]);
 });

@@ -74,7 +74,7 @@ describe('what people see, and exit statuses', () => {
       err: '',
     });
     expect(readdirSync(folder)).toEqual(['all']);
-    expect((await run(client, ['backup', file])).err).toContain('is there already');
+    expect((await run(client, ['backup', file])).err).toContain('already exists');
     expect((await run(client, ['backup', join(folder, 'none', 'all')])).err).toContain('cannot write');
     expect(await run(client, ['restore', file])).toEqual({ status: 0, out: 'OK 2 keys\n', err: '' });
     expect((await run(client, ['restore', file], { json: true })).out).toBe(
@@ -194,7 +194,7 @@ describe('add', () => {
   test.each(['x', '1.5', '', '9223372036854775808', '1e3'])('of "%s" is a usage error', async (delta) => {
     const { status, err } = await run(new FakeClient(), ['add', 'n', delta]);
     expect(status).toBe(1);
-    expect(err).toContain(`DELTA is a whole number of 64 bits, not "${delta}"`);
+    expect(err).toContain(`DELTA must be a 64-bit integer, not "${delta}"`);
   });
 
   test('to something else than a number changes nothing', async () => {
@@ -211,7 +211,7 @@ describe('add', () => {
     client.failures.push(new KvorumError('outcome-unknown', 'who knows'));
     const { status, err } = await run(client, ['add', 'n', '1']);
     expect(status).toBe(4);
-    expect(err).toContain('look at the value before you repeat it');
+    expect(err).toContain('check the value before you repeat it');
     expect(err).not.toContain('repeating it is safe');
   });
 });

@@ -49,7 +49,7 @@ test('a file that cannot be written costs nothing else', () => {
   const history = new HistoryFile('/proc/nowhere/history');
   history.add('get a');
   expect(history.lines).toEqual(['get a']);
-  expect(history.trouble).toContain('the history is not kept');
+  expect(history.trouble).toContain('the history cannot be saved');
 });
 
 test.skipIf(process.platform === 'win32')('a file that is not regular is left alone', () => {

@@ -263,7 +263,7 @@ test('JSON and apostrophes are stored as they were typed', async () => {
 test('what is open goes on in the next line, and Ctrl-C drops it', async () => {
   const { client, terminal } = await start();
   terminal.type('put a "one\r');
-  await terminal.seeError('a double quote is open and goes on in the next line; Ctrl-C drops it');
+  await terminal.seeError('a double quote is open and continues on the next line; Ctrl-C discards it');
   await terminal.see('"> ');
   terminal.type('two"\r');
   await terminal.see('OK version 1\n');

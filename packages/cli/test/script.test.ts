@@ -115,7 +115,7 @@ function failingOutput(code: string, writes = 0): Writable {
 describe('lost output', () => {
   test.each([
     ['EPIPE', 141, ''],
-    ['ENOSPC', 1, 'cannot write the output: there is no room left\n'],
+    ['ENOSPC', 1, 'cannot write the output: there is no disk space left\n'],
   ])('%s stops a script with status %i, and says where', async (code, status, message) => {
     const streams = new Streams();
     const { input, error } = streams;

@@ -97,13 +97,13 @@ export function protocolOf(field: Field): string | undefined {
   const { value } = field;
   if (value === undefined) return undefined;
   if (typeof value === 'string' && (protocolNames as readonly string[]).includes(value)) return value;
-  return fail(field, `there is no protocol ${JSON.stringify(value)}; there is ${protocolNames.join(', ')}`);
+  return fail(field, `there is no protocol ${JSON.stringify(value)}; choose one of ${protocolNames.join(', ')}`);
 }
 
 function replicationOf(field: Field, nodes: number): number {
   const { value = nodes } = field;
   if (typeof value !== 'number' || !Number.isInteger(value) || value < 1)
-    return fail(field, 'it is how many nodes hold each key: a whole number from 1 on');
+    return fail(field, 'it must be the number of replicas of each key: a whole number of at least 1');
   if (value <= nodes) return value;
   const quorum = Math.floor(value / 2) + 1;
   return fail(
@@ -138,12 +138,15 @@ function refuseShared(
 }
 
 function nodeOf(field: Field, id: string): ClusterNode {
-  if (!/^[1-9]\d{0,5}$/.test(id)) return fail(field, `"${id}" is no id of a node: take a whole number from 1 on`);
+  if (!/^[1-9]\d{0,5}$/.test(id)) return fail(field, `"${id}" is not a node ID: use a whole number of at least 1`);
   field.allow(['source', 'destination', 'delays']);
   const source = addressOf(field.field('source'));
   const destination = field.field('destination').value === undefined ? source : addressOf(field.field('destination'));
   if (isWildcard(destination.host))
-    return fail(field.field('destination'), `others cannot reach it at ${destination.host}: say where they can`);
+    return fail(
+      field.field('destination'),
+      `other nodes cannot reach it at ${destination.host}: give an address that they can reach`,
+    );
   return { id: Number(id), source, destination };
 }
 
@@ -153,7 +156,7 @@ function addressOf(field: Field): Address {
   if (address !== undefined) return address;
   return fail(
     field,
-    `${value === undefined ? 'it is missing' : `${JSON.stringify(value)} is no address`}; write HOST:PORT, for example "127.0.0.1:7001"`,
+    `${value === undefined ? 'it is missing' : `${JSON.stringify(value)} is not an address`}; write HOST:PORT, for example "127.0.0.1:7001"`,
   );
 }
 
@@ -161,14 +164,14 @@ function delayOf(field: Field): number | undefined {
   const { value } = field;
   if (value === undefined) return undefined;
   const ms = typeof value === 'string' || typeof value === 'number' ? parseDelay(value) : undefined;
-  return ms ?? fail(field, `${JSON.stringify(value)} is no delay; write "100ms", up to ${DELAY_MS_MAX / 1000} s`);
+  return ms ?? fail(field, `${JSON.stringify(value)} is not a delay; write "100ms", up to ${DELAY_MS_MAX / 1000} s`);
 }
 
 function rowOf(field: Field, from: number, nodes: readonly ClusterNode[], usual: number): number[] {
   const ids = nodes.map(({ id }) => String(id));
   for (const id of field.names()) {
     if (!ids.includes(id)) fail(field.field(id), `there is no node ${id}`);
-    if (id === String(from)) fail(field.field(id), 'a message to oneself takes no time: leave it out');
+    if (id === String(from)) fail(field.field(id), 'a node has no delay to itself: remove this entry');
   }
   return ids.map((id) => (id === String(from) ? 0 : (delayOf(field.field(id)) ?? usual)));
 }

@@ -42,7 +42,7 @@ export class Field {
   names(): readonly string[] {
     const { value } = this;
     if (value === undefined) return [];
-    return isTable(value) ? Object.keys(value) : fail(this, 'it must have fields of its own');
+    return isTable(value) ? Object.keys(value) : fail(this, 'it must be a table or an object');
   }
 
   /** Of the list in it. */
@@ -54,7 +54,7 @@ export class Field {
 
   allow(known: readonly string[]): void {
     const unknown = this.names().find((name) => !known.includes(name));
-    if (unknown !== undefined) fail(this.field(unknown), `there is no such field; there is ${known.join(', ')}`);
+    if (unknown !== undefined) fail(this.field(unknown), `there is no such field; the fields are ${known.join(', ')}`);
   }
 
   /** `cluster.toml:7: nodes.2.source`; for a field that is not there the line of what it belongs to. */
@@ -143,7 +143,7 @@ function jsonSource(file: string, text: string): Source {
   }
   const repeated = repeatedProperty(root);
   if (repeated !== undefined)
-    throw new FileProblem(`${file}:${lineAt(repeated.offset)}: ${String(repeated.value)}: it is there already`);
+    throw new FileProblem(`${file}:${lineAt(repeated.offset)}: ${String(repeated.value)}: it is defined twice`);
   return {
     file,
     value: getNodeValue(root),

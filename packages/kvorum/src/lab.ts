@@ -10,10 +10,10 @@ import { simulate } from './simulate.ts';
 const help = `Usage: kvorum lab node ID FILE [SERVER FLAGS...]
        kvorum lab [FLAGS...]
 
-The first one starts the node with that id of a cluster that a file of TOML or JSON describes: where its nodes
-are, what they run, and delays that are added to what they send each other. Server flags such as --data-dir go on.
+The first form starts node ID of the cluster described in a TOML or JSON file: node addresses, the protocol, and
+delays added to messages between nodes. Server flags such as --data-dir are passed to the server.
 
-The second one compares replication protocols in simulation; "kvorum lab --help" explains its flags.
+The second form compares replication protocols in simulation; "kvorum lab --help" explains its flags.
 
 A file for two nodes:
   protocol = "abd"
@@ -40,7 +40,7 @@ export async function lab(
     ['--protocol', '--seeds', '--server', '-s'].includes(flag.replace(/=.*/, ''));
   const said = flags.find(isOfFile);
   if (said !== undefined) {
-    process.stderr.write(`kvorum lab: ${said}: the file says that for all nodes; leave it out\n`);
+    process.stderr.write(`kvorum lab: ${said}: the file sets this for all nodes; omit the flag\n`);
     process.exitCode = 1;
     return;
   }

@@ -46,21 +46,21 @@ const help = `Usage: kvorum COMMAND [ARGS...]
 A partitioned, replicated, linearizable key-value store.
 
 Commands:
-  kvorum local      three servers on this machine and a prompt on them
-  kvorum server     a server; without -s the first one of a cluster. "server inspect DIR" and "server repair DIR" are for its data
+  kvorum local      starts three servers on this machine and opens a prompt
+  kvorum server     runs a node; "server inspect DIR" and "server repair DIR" check and repair its data
   kvorum client     reads and writes keys, or opens a prompt
   kvorum cluster    shows the versions in a cluster, and finalizes an upgrade
   kvorum migrate    turns the data directories of release ffc11a1 into a backup
-  kvorum lab        nodes of a cluster that a file describes, with slow links; compares replication protocols
-  kvorum levels     clients and servers of a file in simulation, and whether reads keep their consistency level
+  kvorum lab        compares replication protocols, or runs a node of a cluster file with added latency
+  kvorum levels     simulates the clients and servers in a file, and checks the consistency level of reads
   kvorum simulate   runs seeded fault scenarios on a simulated cluster and checks every history
-  kvorum help       this text; "kvorum help server" explains the server's flags
+  kvorum help       shows this help; "kvorum help server" explains the server's flags
 
 Flags:
   --version         show the version of this program
-  --help            this text
+  --help            show this help
 
-A cluster of three on this machine, each in a terminal of its own:
+A three-node cluster on this machine, one terminal per node:
   kvorum server -p 45678
   kvorum server -p 45679 -s 127.0.0.1:45678
   kvorum server -p 45680 -s 127.0.0.1:45678

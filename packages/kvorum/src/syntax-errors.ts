@@ -9,7 +9,7 @@ import { explainLookalike } from '@kvorum/cli/internal';
 const BACKSLASH = 'a backslash in a string begins an escape; write \\\\ for the character';
 
 const jsonReasons: Readonly<Record<string, string>> = {
-  InvalidSymbol: 'this is no number, true, false or null, and names and strings need double quotes',
+  InvalidSymbol: 'this is not a number, true, false or null, and names and strings need double quotes',
   InvalidNumberFormat: 'this is not a number',
   PropertyNameExpected: 'a name in double quotes is expected',
   ValueExpected: 'a value is expected',

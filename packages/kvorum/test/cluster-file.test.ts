@@ -98,21 +98,24 @@ describe('a cluster file', () => {
     ['a = ', 'cluster.toml:1:5: '],
     [`${node}[nodes.1]\n`, 'cluster.toml:3:2: trying to redefine'],
     ['', 'cluster.toml: nodes: it names no node; write [nodes.1]'],
-    [`nods = 1\n${node}`, 'cluster.toml:1: nods: there is no such field; there is protocol, replication, delay, nodes'],
+    [
+      `nods = 1\n${node}`,
+      'cluster.toml:1: nods: there is no such field; the fields are protocol, replication, delay, nodes',
+    ],
     [`protocol = "zab"\n${node}`, 'cluster.toml:1: protocol: there is no protocol "zab"; there is sequence-paxos'],
     ['[nodes.1]\nsource = "here"', 'cluster.toml:2: nodes.1.source: "here" is no address; write HOST:PORT'],
     ['[nodes.1]\ndelays = {}', 'cluster.toml:1: nodes.1.source: it is missing; write HOST:PORT'],
-    ['[nodes.1]\nsource = "0.0.0.0:1"', 'cluster.toml:1: nodes.1.destination: others cannot reach it at 0.0.0.0'],
+    ['[nodes.1]\nsource = "0.0.0.0:1"', 'cluster.toml:1: nodes.1.destination: other nodes cannot reach it at 0.0.0.0'],
     [`${node}destination = "a"`, 'cluster.toml:3: nodes.1.destination: "a" is no address; write HOST:PORT'],
-    ['[nodes.n1]\nsource = "a:1"', 'cluster.toml:1: nodes.n1: "n1" is no id of a node'],
+    ['[nodes.n1]\nsource = "a:1"', 'cluster.toml:1: nodes.n1: "n1" is not a node ID'],
     [`${node}[nodes.2]\nsource = "127.0.0.1:1"`, 'cluster.toml:4: nodes.2.source: node 1 has 127.0.0.1:1, too'],
     [`replication = 5\n${node}`, 'cluster.toml:1: replication: a quorum would be 3 of 5 members, but the file has 1'],
-    [`replication = 0.5\n${node}`, 'cluster.toml:1: replication: it is how many nodes hold each key'],
-    [`delay = "soon"\n${node}`, 'cluster.toml:1: delay: "soon" is no delay; write "100ms"'],
+    [`replication = 0.5\n${node}`, 'cluster.toml:1: replication: it must be the number of replicas of each key'],
+    [`delay = "soon"\n${node}`, 'cluster.toml:1: delay: "soon" is not a delay; write "100ms"'],
     [`delay = -1\n${node}`, 'cluster.toml:1: delay: -1 is no delay'],
-    [`${node}delays = { 1 = 5 }`, 'cluster.toml:3: nodes.1.delays.1: a message to oneself takes no time'],
+    [`${node}delays = { 1 = 5 }`, 'cluster.toml:3: nodes.1.delays.1: a node has no delay to itself'],
     [`${node}delays = { 2 = 5 }`, 'cluster.toml:3: nodes.1.delays.2: there is no node 2'],
-    ['nodes = 3', 'cluster.toml:1: nodes: it must have fields of its own'],
+    ['nodes = 3', 'cluster.toml:1: nodes: it must be a table or an object'],
   ])('%j is refused', (text, message) => {
     expect(problem(text)).toContain(message);
   });
@@ -121,7 +124,7 @@ describe('a cluster file', () => {
     ['', 'cluster.json:1: '],
     ['[]', 'cluster.json:1: it must be an object with fields'],
     ['{\n"nodes": {,}}', 'cluster.json:2: no JSON: '],
-    ['{"nodes": {\n"1": {"source": "a:1"},\n"1": {"source": "a:2"}}}', 'cluster.json:3: 1: it is there already'],
+    ['{"nodes": {\n"1": {"source": "a:1"},\n"1": {"source": "a:2"}}}', 'cluster.json:3: 1: it is defined twice'],
     ['{"nodes": {\n"1": {\n"source": 5}}}', 'cluster.json:3: nodes.1.source: 5 is no address'],
   ])('so is %j', (text, message) => {
     expect(problem(text, 'cluster.json')).toContain(message);

@@ -35,7 +35,7 @@ describe.skipIf(process.platform !== 'linux')('in a shell on Linux', () => {
   ])('a full disk fails %s with one message', (command) => {
     expect(shell(`${command} > /dev/full`)).toEqual({
       status: 1,
-      stderr: 'cannot write the output: there is no room left\n',
+      stderr: 'cannot write the output: there is no disk space left\n',
     });
   });
 

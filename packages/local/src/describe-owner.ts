@@ -10,7 +10,7 @@ export function describeOwner(pid: number): string {
   const parent = parentOf(pid);
   const parentCommand = parent === undefined ? undefined : commandOf(parent);
   if (parentCommand !== undefined && /kvorum(?:\.js)? local\b/.test(parentCommand)) {
-    return `, a server of the "kvorum local" that runs as process ${parent}; leave that one first`;
+    return `, a server of the "kvorum local" that runs as process ${parent}; exit that one first`;
   }
   return ` (${command}); stop that one first`;
 }

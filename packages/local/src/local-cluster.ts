@@ -128,7 +128,7 @@ export class LocalCluster {
       if (ended !== undefined) throw new Error(explainEnd(ended));
       if (performance.now() > deadline) {
         const logs = this.#servers.map((server) => server.logFile).join(', ');
-        throw new Error(`the servers do not serve after ${START_TIMEOUT_MS / 1000} s; see ${logs}`);
+        throw new Error(`the servers are not ready after ${START_TIMEOUT_MS / 1000} s; see ${logs}`);
       }
       await delay(LOOK_MS);
     }
@@ -141,17 +141,17 @@ export class LocalCluster {
     const died = `${server.name} at ${server.address} ${server.howItEnded}`;
     if (lately.length >= RESTARTS_MAX) {
       this.news.push(
-        `${died}; it was started again ${RESTARTS_MAX} times within a minute and is left alone now, see ${server.logFile}`,
+        `${died}; it was restarted ${RESTARTS_MAX} times within a minute and will not be restarted again, see ${server.logFile}`,
       );
       return;
     }
     this.#restarts.set(server, [...lately, now]);
-    this.news.push(`${died}; it is started again`);
+    this.news.push(`${died}; restarting it`);
     delay(RESTART_PAUSE_MS, undefined, { signal: this.#stopping.signal })
       .then(() => server.start())
       .catch((error: Error) => {
         if (this.#stopping.signal.aborted) return;
-        this.news.push(`${server.name} at ${server.address} cannot be started again: ${error.message}`);
+        this.news.push(`${server.name} at ${server.address} cannot be restarted: ${error.message}`);
       });
   }
 }

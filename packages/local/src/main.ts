@@ -12,10 +12,10 @@ import { FIRST_PORT, LocalCluster } from './local-cluster.ts';
 const help = `Usage: kvorum local [-p PORT]
 
 Starts three servers on this machine and opens a prompt on them; leaving the prompt stops them. Their data and logs stay in
-.kvorum/local of the directory it is started in. A server that dies is started again. Without a terminal, standard input is
+.kvorum/local of the directory it is started in. A server that dies is restarted. Without a terminal, standard input is
 a script. Data of the first release, in the folders node-1..3, is migrated at the first start; those folders are kept.
 
-  -p, --port PORT  the first of three ports (default: ${FIRST_PORT}, others if they are taken; 0 lets the system choose)
+  -p, --port PORT  the first of three ports (default: ${FIRST_PORT}, others if they are taken; 0 picks free ports)
   -h, --help       show this help
 
 Examples:

@@ -121,9 +121,9 @@ export class ServerProcess {
   /** "ended with status 1: ..." */
   get howItEnded(): string {
     const { exitCode = null, signalCode = null } = this.#child ?? {};
-    const how = signalCode === null ? `ended with status ${exitCode}` : `was ended by ${signalCode}`;
+    const how = signalCode === null ? `exited with status ${exitCode}` : `was killed by ${signalCode}`;
     const words = this.lastWords;
-    return words === '' ? how : `${how}; its last words: ${words}`;
+    return words === '' ? how : `${how}; last output: ${words}`;
   }
 
   /** What this run has logged last, as an error if it did; empty when there is no log any more. */

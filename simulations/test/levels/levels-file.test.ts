@@ -52,7 +52,7 @@ it('names a protocol, unless another one is chosen', () => {
 
 it.each([
   [':1: no JSON: remove the trailing comma before "}"', '{"num_servers": 1,}'],
-  [': servers: there is no such field; there is num_servers, consistency_level', { ...right, servers: 3 }],
+  [': servers: there is no such field; the fields are num_servers, consistency_level', { ...right, servers: 3 }],
   [':2: num_servers: it is 0; it takes a whole number from 1 to 9', { ...right, num_servers: 0 }],
   [': protocol: there is no protocol "zab"; there is sequence-paxos, raft', { ...right, protocol: 'zab' }],
   [
@@ -71,7 +71,7 @@ it.each([
   [':4: clients: it must be a list', { ...right, clients: {} }],
   [':4: clients: it takes 1 to 100', { ...right, clients: [] }],
   [':11: clients[1].client_number: there is a client 1 already', { ...right, clients: [client, client] }],
-  [':5: clients[0]: it must have fields of its own', { ...right, clients: [3] }],
+  [':5: clients[0]: it must be a table or an object', { ...right, clients: [3] }],
   [
     ':7: clients[0].server_number: it is 1; it takes a whole number from 0 to 0',
     { ...right, clients: [{ ...client, server_number: 1 }] },

@@ -76,15 +76,15 @@ test.runIf(isPosix)('a server that dies is named and started again, and given up
   await kill(server);
   await until(() => news.length === 1);
   expect(news[0]).toMatch(
-    new RegExp(`^n2 at ${server.address} was ended by SIGKILL; its last words: .+; it is started again$`),
+    new RegExp(`^n2 at ${server.address} was killed by SIGKILL; last output: .+; restarting it$`),
   );
   await expect.poll(() => server.isHealthy(), { timeout: 10_000 }).toBe(true);
   for (let times = 2; times <= 6; times += 1) {
     await kill(server);
     await until(() => news.length === times);
   }
-  expect(news[4]).toContain('it is started again');
-  expect(news[5]).toContain('it was started again 5 times within a minute and is left alone now');
+  expect(news[4]).toContain('restarting it');
+  expect(news[5]).toContain('it was restarted 5 times within a minute and will not be restarted again');
   expect(news[5]).toContain(server.logFile);
   expect(server.running).toBe(false);
 });
@@ -97,7 +97,7 @@ test('a server whose folder was taken away is not started again, and that is sai
   rmSync(server.dataDir, { recursive: true });
   await kill(server);
   await until(() => news.length === 2);
-  expect(news[1]).toMatch(/^n3 at \S+ cannot be started again: ENOENT/);
+  expect(news[1]).toMatch(/^n3 at \S+ cannot be restarted: ENOENT/);
 });
 
 test.runIf(isLinux)('who holds the data is named: another kvorum local', async () => {
@@ -121,7 +121,7 @@ test.runIf(isLinux)('who holds the data is named: another kvorum local', async (
   const cluster = await start(path.join(directory, '.kvorum', 'local'));
   await expect(cluster.ready()).rejects.toThrow(
     new RegExp(
-      `^the data of n\\d in .*/n\\d is in use by process \\d+, a server of the "kvorum local" that runs as process ${other.pid}; leave that one first$`,
+      `^the data of n\\d in .*/n\\d is in use by process \\d+, a server of the "kvorum local" that runs as process ${other.pid}; exit that one first$`,
     ),
   );
 });
@@ -168,7 +168,7 @@ test('a server that cannot start is named, with what it said', async () => {
   // Where its lock belongs stands something else.
   mkdirSync(path.join(directory, 'n3', 'LOCK'));
   const cluster = await start(directory);
-  await expect(cluster.ready()).rejects.toThrow(/^n3 at 127\.0\.0\.1:\d+ ended with status 1; its last words: .+/);
+  await expect(cluster.ready()).rejects.toThrow(/^n3 at 127\.0\.0\.1:\d+ exited with status 1; last output: .+/);
 });
 
 test.runIf(isPosix)('as on Windows, where a signal kills, the servers shut down cleanly without one', () => {
