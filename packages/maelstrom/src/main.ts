@@ -40,13 +40,13 @@ function help(): string {
   return `Usage: kvorum-maelstrom PROGRAM [FLAGS...]
        kvorum-maelstrom test -w WORKLOAD [FLAGS...]
 
-Nodes for the workloads of Maelstrom, on standard input and output:
+Node programs for Maelstrom workloads, which communicate over standard input and output:
 ${lines.join('\n')}
 
 The workbench runs nodes, a network, clients and a checker, without a JVM:
   kvorum-maelstrom test -w broadcast --node-count 5 --time-limit 10 --rate 50 --nemesis partition --nemesis-interval 2
   kvorum-maelstrom test --help
 
-With the harness itself: maelstrom test -w broadcast --bin packages/maelstrom/bin/broadcast.js ...
+With Maelstrom itself: maelstrom test -w broadcast --bin packages/maelstrom/bin/broadcast.js ...
 `;
 }

@@ -82,7 +82,7 @@ Examples:
   ${SIMULATE} --list
   ${SIMULATE} --scenario leader-crash --seed 7 --seeds 100
   ${SIMULATE} --scenario chaos-3,aimed-3 --seeds 50
-  ${SIMULATE} --seed commit --seeds 20           seeds that nobody has run before
+  ${SIMULATE} --seed commit --seeds 20           new seeds, derived from the commit
   ${SIMULATE} --scenario chaos-5 --seeds 2000 --steer
   ${SIMULATE} --seeds 1000 --jobs 4              every scenario, a thousand seeds each, on four cores
   ${SIMULATE} --scenario chaos-5 --seed 7 --trace
@@ -90,8 +90,8 @@ Examples:
   ${SIMULATE} --scenario chaos-5 --seed 7 --shrink
   ${SIMULATE} --scenario chaos-5 --seed 7 --seconds 12 --nodes 3 --without 0-4,6,9-30 --trace
 
-The exit status is 0 if every run passed, 1 if one failed or a flag is wrong, 130 after Ctrl-C or
-when nobody reads the output any more.
+The exit status is 0 if every run passed, 1 if one failed or a flag is invalid, 130 after Ctrl-C or
+when the output pipe is closed.
 `;
 
 export function simulateCommand(scenarios: readonly Scenario[]): Command {
@@ -99,35 +99,39 @@ export function simulateCommand(scenarios: readonly Scenario[]): Command {
     .configureHelp({ commandUsage: () => `${SIMULATE} [options]` })
     .description('Runs the production node and client on simulated time, network and disks, and checks every history.')
     .option('--list', 'list the scenarios')
-    .option('--scenario <names>', 'run these only, with commas between them (default: all)', scenariosOf(scenarios))
+    .option('--scenario <names>', 'comma-separated scenarios to run (default: all)', scenariosOf(scenarios))
     .addOption(
-      new Option('--seed <n>', 'the first seed; "commit" for seeds of the commit\'s own')
+      new Option('--seed <n>', 'the first seed; "commit" derives it from the current commit')
         .argParser(firstSeed)
         .default({ seed: 1 }, '1'),
     )
-    .option('--seeds <n>', 'how many seeds to run, from the first on', positiveInteger, 1)
-    .option('--seconds <n>', 'simulated seconds of load and faults (default: what the scenario says)', positiveInteger)
-    .option('--nodes <n>', 'how many nodes (default: what the scenario says)', nodeCount)
-    .option('--protocol <name>', 'what the groups that hold keys run (default: what the scenario says)', protocolName)
-    .option('--clients <n>', 'at most so many clients', positiveInteger)
-    .option('--operations <n>', 'at most so many operations of the load', positiveInteger)
+    .option('--seeds <n>', 'number of consecutive seeds to run', positiveInteger, 1)
+    .option('--seconds <n>', 'simulated seconds of load and faults (default: set by the scenario)', positiveInteger)
+    .option('--nodes <n>', 'number of nodes (default: set by the scenario)', nodeCount)
+    .option('--protocol <name>', 'replication protocol of the data groups (default: set by the scenario)', protocolName)
+    .option('--clients <n>', 'maximum number of clients', positiveInteger)
+    .option('--operations <n>', 'maximum number of client operations', positiveInteger)
     .option('--without <numbers>', 'leave out the faults with these numbers, such as 0-4,6,9-30', numberRanges)
-    .option('--branches <list>', 'part from the run of the seed there, such as 31250:77:timing', branchList)
-    .option('--reached', 'count what runs reach: marks, and pairs of a state and a message')
-    .option('--steer', 'keep the runs that reach what few do, and go on from there')
+    .option(
+      '--branches <list>',
+      'diverge from the run of the seed at these points, such as 31250:77:timing',
+      branchList,
+    )
+    .option('--reached', 'report coverage: marks, and pairs of a state and a message')
+    .option('--steer', 'coverage-guided search: keep the runs that reach rare states, and branch from them')
     .option('--trace', 'print the last lines of the trace of one run')
-    .option('--shrink', 'make the first run that fails smaller while it fails in the same way')
-    .option('--jobs <n>', 'processes that run seeds at the same time', positiveInteger, 1)
+    .option('--shrink', 'minimize the first failing run while preserving its failure')
+    .option('--jobs <n>', 'number of worker processes', positiveInteger, 1)
     .option(
       '--repeat <percent>',
-      'make so many of the runs of each scenario twice, at least one, and compare trace hashes',
+      'repeat this percentage of the runs of each scenario, at least one, and compare trace hashes',
       percentage,
       1,
     )
     .option('--require-marks', 'fail if a coverage mark was never hit')
-    .option('--rare-marks <names>', 'do not require these of the coverage marks', markNames)
-    .option('--require-operations <n>', 'fail if fewer operations were checked, in all runs together', positiveInteger)
-    .option('--report <file>', 'write a page with pictures of one run', outputFile)
+    .option('--rare-marks <names>', 'coverage marks to exempt from --require-marks', markNames)
+    .option('--require-operations <n>', 'fail if fewer operations were checked across all runs', positiveInteger)
+    .option('--report <file>', 'write an HTML report of one run', outputFile)
     .option('--shiviz <file>', 'write a log of one run for ShiViz', outputFile)
     .allowExcessArguments()
     .addHelpText('after', EXAMPLES);

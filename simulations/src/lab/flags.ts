@@ -53,22 +53,27 @@ export function labCommand(): Command {
   return new Command('lab')
     .configureHelp({ commandUsage: () => USAGE })
     .description('Runs replication protocols on the same simulated network, clients and faults, and compares them.')
-    .option('--protocols <names>', 'these only, with commas between them', names([...protocols.keys()]), [
+    .option('--protocols <names>', 'comma-separated protocols to compare', names([...protocols.keys()]), [
       ...protocols.keys(),
     ])
-    .option('--nodes <list>', 'sizes of the group', numbers(1, NODES_MAX), [3, 5])
+    .option('--nodes <list>', 'group sizes', numbers(1, NODES_MAX), [3, 5])
     .addOption(delayOption())
-    .option('--config <file>', 'nodes, delays and protocol of a cluster file, as "kvorum lab node" takes it')
-    .option('--clients <n>', 'clients that ask for one operation after the other', positiveInteger, 4)
-    .option('--conflicts <list>', 'percent of the operations on one key that all clients use', numbers(0, 100), [0, 50])
-    .option('--reads <percent>', 'percent of the operations that read', percent, 50)
-    .option('--faults <names>', 'how long nobody is served after these; or "none"', faults, faultNames)
+    .option('--config <file>', 'read nodes, delays and protocol from a cluster file, as for "kvorum lab node"')
+    .option('--clients <n>', 'number of clients, each with one operation in flight', positiveInteger, 4)
+    .option(
+      '--conflicts <list>',
+      'percentage of operations on a single key shared by all clients',
+      numbers(0, 100),
+      [0, 50],
+    )
+    .option('--reads <percent>', 'percentage of operations that are reads', percent, 50)
+    .option('--faults <names>', 'faults after which to measure unavailability, or "none"', faults, faultNames)
     .option('--seconds <n>', 'simulated seconds of load', positiveInteger, 10)
-    .option('--seed <n>', 'of all that is random', positiveInteger, 1)
-    .option('--json <file>', 'write the figures', outputFile)
-    .option('--markdown <file>', 'write the tables', outputFile)
-    .option('--report <file>', 'write a page with charts', outputFile)
-    .option('--side-by-side <file>', 'write a page with the runs of two protocols under one fault', outputFile)
+    .option('--seed <n>', 'random seed', positiveInteger, 1)
+    .option('--json <file>', 'write the results as JSON', outputFile)
+    .option('--markdown <file>', 'write the tables as Markdown', outputFile)
+    .option('--report <file>', 'write an HTML report with charts', outputFile)
+    .option('--side-by-side <file>', 'write an HTML report of two protocols under one fault', outputFile)
     .allowExcessArguments(false)
     .addHelpText('after', EXAMPLES);
 }
@@ -127,8 +132,7 @@ function withPossibleFaults(command: Command, flags: LabFlags): LabFlags {
 }
 
 export function delayOption(): Option {
-  const what =
-    'how long a message takes, one way, such as 100ms; or a matrix with a row for each node that sends, such as "0,50;80,0"';
+  const what = 'one-way message delay, such as 100ms; or a matrix with one row per sender, such as "0,50;80,0"';
   return new Option('--delay <delay>', what).argParser(delay);
 }
 

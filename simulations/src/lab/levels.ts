@@ -94,7 +94,7 @@ function cutOffShare(world: World, load: LevelLoad): number {
 
 new Command('levels')
   .description(
-    'Compares what reads cost at each consistency level, in simulation, and what each can still do behind a cut.',
+    'Compares the cost of reads at each consistency level in simulation, and their availability during a network partition.',
   )
   .allowExcessArguments(false)
   .parse();

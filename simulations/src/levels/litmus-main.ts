@@ -9,7 +9,7 @@ import { markdownTable } from '../cli/table.ts';
 import { forbids, litmusLevels, litmusTests, surprises } from './litmus.ts';
 
 new Command('litmus')
-  .description('Runs small tests at each consistency level, and counts how often their surprising outcome is seen.')
+  .description('Runs litmus tests at each consistency level, and counts how often each anomaly occurs.')
   .option('--seeds <n>', 'runs of each test at each level', positiveInteger, 100)
   .option('--seed <n>', 'the first seed', positiveInteger, 1)
   .allowExcessArguments(false)

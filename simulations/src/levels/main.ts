@@ -19,7 +19,7 @@ import { runLevelsFile } from './run-levels-file.ts';
 const DELAY_MS_MAX = 100;
 
 const EXAMPLE = `
-A file: the first server has the number 0, a client sleeps for up to a second, and ports are not used.
+Example file. Servers are numbered from 0, a sleep lasts up to one second, and ports are ignored.
   { "num_servers": 3, "consistency_level": "session", "clients": [
     { "client_number": 0, "server_number": 0, "requests": [{ "type": "set", "key": "a", "value": 1 }] },
     { "client_number": 1, "server_number": 2, "requests": [{ "type": "sleep" }, { "type": "get", "key": "a" }] } ] }
@@ -37,13 +37,13 @@ interface LevelsFlags {
 
 new Command('kvorum levels')
   .description(
-    'Simulates the servers and clients of a file, and checks that reads keep the consistency level it asks for.',
+    'Simulates the servers and clients in a file, and checks that reads satisfy the requested consistency level.',
   )
   .argument('<file>', 'in JSON')
-  .option('--protocol <name>', 'what replicates the keys, whatever the file says', protocolName)
-  .option('--level <level>', 'what reads promise, whatever the file says', levelName)
+  .option('--protocol <name>', 'replication protocol; overrides the file', protocolName)
+  .option('--level <level>', 'consistency level of reads; overrides the file', levelName)
   .addOption(delayOption().default(LOAD_DELAY_MS))
-  .option('--seed <n>', 'of all that is random, such as how long clients sleep', positiveInteger, 1)
+  .option('--seed <n>', 'random seed, which determines for example how long clients sleep', positiveInteger, 1)
   .option('--json', 'print one JSON object')
   .allowExcessArguments(false)
   .addHelpText('after', EXAMPLE)

@@ -25,27 +25,32 @@ interface Program {
 }
 
 const within: Flag = {
-  summary: 'a value is on every node after so many milliseconds',
+  summary: 'time within which a value reaches every node, in milliseconds',
   default: 350,
   min: 1,
   // The harness reads for the last time ten seconds after the network is whole.
   max: 3000,
 };
-const partitions: Flag = { summary: 'groups that the keys are spread over', default: 1, min: 1, max: 64 };
+const partitions: Flag = {
+  summary: 'number of groups that the keys are partitioned into',
+  default: 1,
+  min: 1,
+  max: 64,
+};
 
 export const programs: Readonly<Record<string, Program>> = {
-  echo: { summary: 'says what it hears', load: async () => (await import('./echo.ts')).echo },
+  echo: { summary: 'echoes each message', load: async () => (await import('./echo.ts')).echo },
   'unique-ids': { summary: 'ids without coordination', load: async () => (await import('./unique-ids.ts')).uniqueIds },
   broadcast: {
-    summary: 'tells every node every value, through a relay that batches',
+    summary: 'delivers every value to every node, through a batching relay',
     flags: { within },
     load: async (flags) => {
       const { Broadcast } = await import('./broadcast.ts');
       return (node) => void new Broadcast(node, flags['within'] ?? within.default);
     },
   },
-  'g-set': { summary: 'a set that grows, a CRDT', load: async () => (await import('./g-set.ts')).gSet },
-  'g-counter': { summary: 'a counter that grows, a CRDT', load: async () => (await import('./counters.ts')).gCounter },
+  'g-set': { summary: 'a grow-only set (CRDT)', load: async () => (await import('./g-set.ts')).gSet },
+  'g-counter': { summary: 'a grow-only counter (CRDT)', load: async () => (await import('./counters.ts')).gCounter },
   'pn-counter': { summary: 'a counter, a CRDT', load: async () => (await import('./counters.ts')).pnCounter },
   kafka: {
     summary: 'logs on several nodes, each ordered by the group of its key',
@@ -60,7 +65,7 @@ export const programs: Readonly<Record<string, Program>> = {
     load: async () => (await import('./kafka-lessons.ts')).kafkaLinKv,
   },
   'lin-kv': {
-    summary: 'a linearizable store: a whole node of Kvorum',
+    summary: 'a linearizable store: a complete Kvorum node',
     flags: { partitions },
     load: async (flags) => {
       const { linKv } = await import('./lin-kv.ts');

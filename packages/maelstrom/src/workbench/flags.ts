@@ -82,61 +82,80 @@ const elsewhere = {
 export function parseFlags(argv: readonly string[]): TestFlags {
   const command = new Command('kvorum-maelstrom test')
     .description(
-      'Runs nodes, a network, clients and a checker, and says whether the nodes keep what the workload promises.',
+      'Runs nodes, a network, clients and a checker, and reports whether the nodes meet the guarantees of the workload.',
     )
     .addOption(
-      new Option('-w, --workload <name>', 'what the clients do').choices(Object.keys(workloads)).default('lin-kv'),
+      new Option('-w, --workload <name>', 'the workload that the clients run')
+        .choices(Object.keys(workloads))
+        .default('lin-kv'),
     )
+    .option('--bin <file>', 'node executable, in any language; default: the built-in program for the workload')
+    .option('--program <name>', 'another built-in program, such as kafka-single')
     .option(
-      '--bin <file>',
-      'the program of the nodes, in any language; default: the one of this package for the workload',
+      '--node-count <n>',
+      'number of nodes, named n0, n1 and so on; default: five, starting at n1',
+      wholeNumber(1, 256),
     )
-    .option('--program <name>', 'another program of this package, such as kafka-single')
-    .option('--node-count <n>', 'nodes: n0, n1 and so on; default: five, from n1 on', wholeNumber(1, 256))
     .addOption(
-      new Option('--nodes <names>', 'their names, separated by commas, instead of their number')
+      new Option('--nodes <names>', 'comma-separated node names, instead of a node count')
         .argParser(nodeNames)
         .conflicts('nodeCount'),
     )
-    .option('--time-limit <s>', 'how long the clients ask, seconds', amount(0, SECONDS_MAX), 60)
-    .option('--rate <n>', 'operations a second, of all clients together', amount(0, 100_000), 5)
-    .option('--concurrency <n>', 'clients: a number, or a number for each node such as 2n')
-    .option('--latency <ms>', 'of messages between nodes: the mean', amount(0, 1000 * SECONDS_MAX), 0)
+    .option('--time-limit <s>', 'duration of the load, in seconds', amount(0, SECONDS_MAX), 60)
+    .option('--rate <n>', 'operations per second, across all clients', amount(0, 100_000), 5)
+    .option('--concurrency <n>', 'number of clients, in total or per node, such as 2n')
+    .option('--latency <ms>', 'mean latency of messages between nodes', amount(0, 1000 * SECONDS_MAX), 0)
     .addOption(
       new Option('--latency-dist <name>', 'its distribution').choices(latencyDistributions).default('constant'),
     )
-    .addOption(new Option('--nemesis <name>', 'cuts the network and heals it, in turn').choices(['partition']))
-    .option('--nemesis-interval <s>', 'the mean time between the two, seconds', amount(0.01, SECONDS_MAX), 10)
-    .addOption(new Option('--topology <name>', 'that broadcast suggests').choices(topologies).default('grid'))
-    .option('--availability <share>', 'the least share of operations that must be ok: total, or 0 to 1', availability)
+    .addOption(new Option('--nemesis <name>', 'alternately partition and heal the network').choices(['partition']))
+    .option(
+      '--nemesis-interval <s>',
+      'mean time between partitioning and healing, in seconds',
+      amount(0.01, SECONDS_MAX),
+      10,
+    )
+    .addOption(
+      new Option('--topology <name>', 'topology suggested to broadcast nodes').choices(topologies).default('grid'),
+    )
+    .option(
+      '--availability <share>',
+      'minimum fraction of operations that must succeed: total, or 0 to 1',
+      availability,
+    )
     .option(
       '--max-link-traffic <MB>',
-      `megabytes that a node may send to one node or service in a second; default: no limit, but for kafka ${KAFKA_LINK_TRAFFIC_MAX}, and proportionally more above --rate 1000`,
+      `megabytes that a node may send to one node or service per second; default: no limit, but for kafka ${KAFKA_LINK_TRAFFIC_MAX}, and proportionally more above --rate 1000`,
       amount(0.001, 1_000_000),
     )
-    .option('--consistency-models <names>', 'for transactions, separated by commas', models, ['strict-serializable'])
-    .option('--key-count <n>', 'keys at a time', wholeNumber(1, 1000))
-    .option('--max-txn-length <n>', 'operations of a transaction', wholeNumber(1, 100), 4)
-    .option('--max-writes-per-key <n>', 'before another key takes its place', wholeNumber(1, 10_000), 16)
-    .option('--log-stderr', 'show what nodes write on standard error')
-    .option('--json <file>', 'write the results and the history there')
-    .option('--report <file>', 'draw the run there, as a page for a browser')
+    .option(
+      '--consistency-models <names>',
+      'comma-separated consistency models to check transactions against',
+      models,
+      ['strict-serializable'],
+    )
+    .option('--key-count <n>', 'number of keys in use at a time', wholeNumber(1, 1000))
+    .option('--max-txn-length <n>', 'maximum number of operations in a transaction', wholeNumber(1, 100), 4)
+    .option('--max-writes-per-key <n>', 'writes to a key before a new key replaces it', wholeNumber(1, 10_000), 16)
+    .option('--log-stderr', 'show the standard error of the nodes')
+    .option('--json <file>', 'write the results and the history to this file')
+    .option('--report <file>', 'write an HTML report of the run to this file')
     .option(
       '--report-window <from..to>',
-      'the seconds to draw; default: those around the first problem, else around the first partition',
+      'time range of the report, in seconds; default: around the first problem, else around the first partition',
       span,
     )
-    .option('--seed <n>', 'chooses the load, the latencies and the partitions', wholeNumber(0, 2 ** 31), 1)
+    .option('--seed <n>', 'random seed for the load, latencies and partitions', wholeNumber(0, 2 ** 31), 1)
     .option(
       '--seeds <n>',
-      'so many runs on virtual time, from --seed on, with nodes of this package',
+      'number of runs in virtual time, starting at --seed; built-in programs only',
       wholeNumber(1, 1e9),
     )
     .argument('[args...]', 'flags for every node, after --')
     .addHelpText(
       'after',
       `
-Exit status: 0 valid, 1 not valid, 2 too little or too much to judge, 254 wrong flags, 255 the run was aborted.
+Exit status: 0 valid, 1 not valid, 2 inconclusive (too little or too much to check), 254 invalid flags, 255 the run was aborted.
 
 Consistency models: ${consistencyModels.join(', ')}.
 `,
