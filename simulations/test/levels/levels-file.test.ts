@@ -54,7 +54,7 @@ it.each([
   [':1: no JSON: remove the trailing comma before "}"', '{"num_servers": 1,}'],
   [': servers: there is no such field; the fields are num_servers, consistency_level', { ...right, servers: 3 }],
   [':2: num_servers: it is 0; it takes a whole number from 1 to 9', { ...right, num_servers: 0 }],
-  [': protocol: there is no protocol "zab"; there is sequence-paxos, raft', { ...right, protocol: 'zab' }],
+  [': protocol: there is no protocol "zab"; choose one of sequence-paxos, raft', { ...right, protocol: 'zab' }],
   [
     ': consistency_level: it is missing; with sequence-paxos there is linear',
     { ...right, consistency_level: undefined },
