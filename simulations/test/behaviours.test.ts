@@ -1,5 +1,5 @@
 /**
- * What a replicated store must do whatever protocol it runs: the seven expectations of a student project that had Raft (docs/protocols.md),
+ * What a replicated store must do whatever protocol it runs: the seven expectations of a student project that had Raft (docs/lab/comparison.md),
  * of each protocol.
  */
 import type { ReplicationProtocol } from '@kvorum/server/core';

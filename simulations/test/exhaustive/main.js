@@ -18,7 +18,7 @@ const print = (line) => void process.stdout.write(`${line}\n`);
 const flags = new Command('simulate:exhaustive')
   .description(
     'Goes through every order of messages, losses, repetitions, writes, crashes and elections of three replicas of the ' +
-      'consensus core, within bounds. Without flags: the searches of docs/evidence.md, one after the other.',
+      'consensus core, within bounds. Without flags: the searches of bounds.js, one after the other.',
   )
   .addOption(
     new Option('--protocol <name>', 'of the replicas (default: sequence-paxos, or that of the bug)').choices(

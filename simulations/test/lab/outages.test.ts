@@ -1,4 +1,4 @@
-/** What a fault costs each protocol: see docs/protocols.md. */
+/** What a fault costs each protocol: see docs/lab/comparison.md. */
 import { expect, it } from 'vitest';
 import { electionTimeoutMs, measureOutage } from '../../src/lab/outages.ts';
 import { ELECTION_TIMEOUT_MS } from '../../src/run/run.ts';
