@@ -33,6 +33,7 @@ import { attachClient } from './adapters/websocket/ws-client-gateway.ts';
 import { wsDialer } from './adapters/websocket/ws-dialer.ts';
 import { WsPeerTransport } from './adapters/websocket/ws-peer-transport.ts';
 import { Node, protocols } from './core/index.ts';
+import { warnUnlessLinearizable } from './core/lab/consistency-warning.ts';
 import type { ServerFlags } from './flags.ts';
 import { exposureWarning, packageVersion } from './flags.ts';
 import { flags } from './command-line.ts';
@@ -133,7 +134,7 @@ async function startServer(flags: ServerFlags, logger: ThrottledLogger): Promise
       clusterSize: flags.clusterSize,
       replication: flags.replication,
       partitions: flags.partitions,
-      protocols,
+      protocols: warnUnlessLinearizable(protocols, flags.protocol, logger),
       ...(flags.protocol === undefined ? {} : { protocol: flags.protocol }),
       ...(flags.replace === undefined ? {} : { replaces: flags.replace }),
       settings,

@@ -86,6 +86,8 @@ it.runIf(isPosix).each(weaker)(
   async (protocol) => {
     // Groups that are sequential need not be so together.
     const cluster = await formed(protocol, 1);
+    // Only the first server has the flag.
+    for (const server of cluster.servers) await server.logged(new RegExp(`^protocol ${protocol} is not linearizable`));
     const only = (place: number): TestClient => {
       const address = cluster.addresses[place % cluster.addresses.length] as (typeof cluster.addresses)[number];
       return new TestClient(cluster.bench, [address], onlyTo(address));
