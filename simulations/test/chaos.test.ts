@@ -116,7 +116,7 @@ describe('the checks', () => {
   it('catch disks that lie about what is durable', () => {
     for (const seed of SEEDS.slice(0, 3)) {
       const { complaints } = runScenario(forgetful, { seed, seconds: 5 });
-      expect(complaints.join('\n')).toMatch(/violation|lost|damaged|lacks/);
+      expect(complaints.join('\n')).toMatch(/violation|lost|corrupt|lacks|is missing entries/);
     }
   });
 

@@ -278,7 +278,7 @@ describe('a world', () => {
     for (let flips = 0; flips < 30; flips += 1) world.disk(1).flipBit(random);
     world.start(1);
     expect(world.node(1)).toBeUndefined();
-    expect(world.brokenBecause(1)).toMatch(/damaged/);
+    expect(world.brokenBecause(1)).toMatch(/is corrupt/);
     expect(world.sound).toEqual([0, 2]);
   });
 

@@ -37,7 +37,7 @@ export function noAnswer(isRead: boolean, message: string): Refused {
 
 /** `leader` is 0 when it is not known. */
 export function notLeader(group: GroupId, leader: NodeId): Refused {
-  const hint = leader === 0 ? 'no leader is known yet' : `${nodeName(leader)} may lead it`;
+  const hint = leader === 0 ? 'no leader is known yet' : `${nodeName(leader)} is the likely leader`;
   return { ...refusal('not-leader', `not the leader of group ${group}; ${hint}`), leader };
 }
 

@@ -421,7 +421,7 @@ describe('a node that is told that it is a member', () => {
     rig.answerCheckIn({ type: 'member', layout: withLaterProtocol(rig.layout()) });
     rig.commitAll();
     expect(rig.rejections.join()).toMatch(
-      /^this node cannot serve in cluster cluster-a: group 2 is to run the protocol later,/,
+      /^this node cannot serve in cluster cluster-a: group 2 requires protocol later,/,
     );
     expect(readStoredLayout(rig.nodeRecords)).toBeUndefined();
   });

@@ -129,7 +129,7 @@ describe('frames that do not decode', () => {
     const session = await openSession(client, group);
     const request: GroupRequest = { ...putTo(group, key, 'again'), session } as GroupRequest;
     client.send(encodeRequests([{ id: 1, body: { type: 'group', forward: false, request } }]));
-    expect((await client.closing()).reason).toMatch(/must grow/);
+    expect((await client.closing()).reason).toMatch(/ids must increase/);
     expect(await normal.get(key)).toBeUndefined();
   });
 

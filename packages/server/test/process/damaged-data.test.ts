@@ -48,8 +48,8 @@ describe('damaged', () => {
   }
 
   it.each([
-    ['the identity', OwnRecord.identity, /the identity record is damaged/],
-    ['the layout', OwnRecord.layout, /the layout record is damaged/],
+    ['the identity', OwnRecord.identity, /the identity record is corrupt/],
+    ['the layout', OwnRecord.layout, /the layout record is corrupt/],
   ])("in the node's records, in %s: the node stops", async (_what, record, message) => {
     const bench = testBench();
     const cluster = copyOf(template, bench);
@@ -104,7 +104,7 @@ describe('damaged', () => {
     const directory = directoryOf(cluster);
     await flipByte(path.join(directory, 'state'), StateRecord.applied);
     const server = await expectStop(cluster, directory);
-    expect(server.output).toMatch(/the applied index of group \d+ is damaged/);
+    expect(server.output).toMatch(/the applied index of group \d+ is corrupt/);
   });
 
   it('in the state, in a value: it is never served, and the node stops when it is read', async () => {
@@ -121,7 +121,7 @@ describe('damaged', () => {
     }
     expect(reads.some((read) => read.status === 'rejected')).toBe(true);
     expect(await server.exit()).toEqual({ code: 1, signal: null });
-    expect(server.output).toMatch(/cannot be used: .*value.* is damaged/);
+    expect(server.output).toMatch(/cannot be used: .*value.* is corrupt/);
     expect(server.output).not.toContain('internal error');
   });
 

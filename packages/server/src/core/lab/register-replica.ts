@@ -118,7 +118,7 @@ export class RegisterReplica<T extends RegisterTypes> implements Replica {
       });
       return { hardState, cells };
     } catch (error) {
-      if (error instanceof DecodeError) throw new CorruptRecord(`${what} are damaged: ${error.message}`);
+      if (error instanceof DecodeError) throw new CorruptRecord(`${what} are corrupt: ${error.message}`);
       throw error;
     }
   }
@@ -205,9 +205,9 @@ export class RegisterReplica<T extends RegisterTypes> implements Replica {
     } else if (request.type === 'open-session') {
       this.#reply(ticket, this.#openSession(nowMs));
     } else if (this.#running.size >= settings.limits.pendingCommandsPerGroupMax) {
-      this.#reply(ticket, refusal('busy', `group ${group} has its limit of unanswered operations; try again`));
+      this.#reply(ticket, refusal('busy', `group ${group} has too many pending operations; retry later`));
     } else if (request.type === 'revision') {
-      this.#reply(ticket, refusal('unsupported', `group ${group} has no order of all its commands`));
+      this.#reply(ticket, refusal('unsupported', `group ${group} has no total order of commands`));
     } else if (request.type === 'read' || request.type === 'local-read') {
       const { query } = request;
       invariant(query.type !== 'gets', 'the router gives blocks to logs only');
@@ -284,7 +284,7 @@ export class RegisterReplica<T extends RegisterTypes> implements Replica {
     for (const running of this.#running.values()) {
       running.roundsLeft -= 1;
       if (running.roundsLeft > 0) continue;
-      this.#replyAll(running, noAnswer(running.isRead, this.#tooFew('there answered')));
+      this.#replyAll(running, noAnswer(running.isRead, this.#tooFew('replies came from')));
     }
   }
 
@@ -294,7 +294,7 @@ export class RegisterReplica<T extends RegisterTypes> implements Replica {
       if (running === undefined) continue;
       this.#running.delete(outcome.ticket);
       running.forget();
-      const why = this.#tooFew('there answered');
+      const why = this.#tooFew('replies came from');
       this.#replyAll(running, 'refusal' in outcome ? refusal('unavailable', why) : running.finish(outcome.result));
     }
   }

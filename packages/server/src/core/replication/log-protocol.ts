@@ -60,7 +60,7 @@ export function recoverLog<T extends LogTypes>(
   const isInstalled = state.installedProof !== undefined;
   if (!isInstalled) checkFits(seat.group, index, stored);
   if (stored === undefined) return undefined;
-  if (stored.hardState === undefined) throw new CorruptRecord(`${what} has entries, and no promise`);
+  if (stored.hardState === undefined) throw new CorruptRecord(`${what} has entries but no hard state`);
   const hardState = readHardState(protocol, stored.hardState, what);
   const { compactedIndex, entries } = stored;
   return { hardState, compactedIndex, entries, appliedIndex: isInstalled ? 0 : index };
@@ -71,7 +71,7 @@ export function checkFits(group: GroupId, appliedIndex: number, log: StoredLog |
   const [from, to] = log ? [log.compactedIndex, log.compactedIndex + log.entries.length] : [0, 0];
   if (appliedIndex >= from && appliedIndex <= to) return;
   throw new CorruptRecord(
-    `the state of group ${group} has ${appliedIndex} entries applied, its log holds ${from} to ${to}`,
+    `the state of group ${group} has ${appliedIndex} entries applied, but its log holds ${from} to ${to}`,
   );
 }
 
@@ -86,7 +86,7 @@ export function readHardState<H>(protocol: HardStateFormat<H>, record: Uint8Arra
       return protocol.codec.readHardState(reader);
     });
   } catch (error) {
-    if (error instanceof DecodeError) throw new CorruptRecord(`${what} is damaged: ${error.message}`);
+    if (error instanceof DecodeError) throw new CorruptRecord(`${what} is corrupt: ${error.message}`);
     throw error;
   }
 }

@@ -57,7 +57,7 @@ export const logTraits: Traits = {
 };
 
 /** The usual reason for an unknown outcome. */
-const LEADER_CHANGED = 'leadership moved';
+const LEADER_CHANGED = 'the leader changed';
 
 export class LogReplica<T extends LogTypes> implements Replica, AppliedState, LogView {
   readonly #seat: ReplicaSeat;
@@ -299,7 +299,7 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
         if (this.#successor === 0) this.#abortPending(LEADER_CHANGED);
         return;
       case 'quorum-lost':
-        this.#abortPending('the leader lost touch with the majority');
+        this.#abortPending('the leader lost its quorum');
         return;
       default:
         return;
@@ -403,8 +403,8 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
     const isFlushKeepingUp = this.#state.machine.unflushedBytes <= this.#limits.unflushedBytesMax;
     if (isFlushKeepingUp && this.#proposals.take(ticket, command)) return;
     mark('busy');
-    const what = isFlushKeepingUp ? 'undecided commands' : 'changes that are not on disk';
-    this.#reply(ticket, refusal('busy', `group ${group} has its limit of ${what}; try again`));
+    const what = isFlushKeepingUp ? 'undecided commands' : 'unflushed changes';
+    this.#reply(ticket, refusal('busy', `group ${group} has too many ${what}; retry later`));
   }
 
   /** Tells the log of an installed snapshot, right after the installation or after a restart. */
@@ -442,7 +442,7 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
     const tickets = this.#proposals.giveUp();
     if (tickets.length === 0) return;
     mark('pending-given-up');
-    const unknown = refusal('outcome-unknown', `group ${this.#seat.group}: ${why} while the command was under way`);
+    const unknown = refusal('outcome-unknown', `group ${this.#seat.group}: ${why} while the command was in flight`);
     this.#replyAll(tickets, unknown);
   }
 
@@ -456,7 +456,7 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
       case 'not-leader':
         return notLeader(group, this.leader === self ? 0 : this.leader);
       case 'no-quorum':
-        return refusal('unavailable', `the leader of group ${group} cannot reach a majority of its members`);
+        return refusal('unavailable', `the leader of group ${group} cannot reach a quorum`);
       case 'stopped':
         return refusal('unavailable', `the configuration of group ${group} has ended`);
     }

@@ -151,7 +151,7 @@ export class Proposals {
 
   #takeProposed(proposal: number): Proposed {
     const proposed = this.#proposed.get(proposal);
-    if (proposed === undefined) throw new Error(`an outcome of proposal ${proposal}, which was not made in this step`);
+    if (proposed === undefined) throw new Error(`got an outcome for proposal ${proposal}, which is not from this step`);
     this.#proposed.delete(proposal);
     return proposed;
   }

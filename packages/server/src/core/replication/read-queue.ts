@@ -120,7 +120,7 @@ export class ReadQueue {
     this.#localReads = this.#localReads.filter(({ roundsLeft }) => roundsLeft > 0);
     const { revision } = this.#state.applied;
     for (const read of expired) {
-      const message = `this member of group ${this.#seat.group} has applied revision ${revision}, the read needs ${read.minRevision}`;
+      const message = `this replica of group ${this.#seat.group} has applied revision ${revision}, but the read needs revision ${read.minRevision}`;
       this.#finish(read, refusal('behind', message));
     }
   }
@@ -132,7 +132,7 @@ export class ReadQueue {
       return true;
     }
     mark('busy');
-    this.#sink.reply(ticket, refusal('busy', `group ${this.#seat.group} has its limit of unanswered reads; try again`));
+    this.#sink.reply(ticket, refusal('busy', `group ${this.#seat.group} has too many pending reads; retry later`));
     return false;
   }
 

@@ -69,7 +69,7 @@ export class UnknownProtocol extends Error {
 
   constructor(group: Pick<GroupLayout, 'id' | 'protocol'>, known: Iterable<string>) {
     super(
-      `group ${group.id} is to run the protocol ${group.protocol}, which this version of Kvorum does not know; it knows ${[...known].join(', ')}`,
+      `group ${group.id} requires protocol ${group.protocol}, which this version of Kvorum does not support; supported: ${[...known].join(', ')}`,
     );
   }
 }

@@ -55,12 +55,14 @@ export class Exports {
   /** Pushes pages as the client grants credit; the last reply has the revision. */
   start(group: GroupId, responder: Responder): void {
     if (responder.credit === 0) {
-      responder.reply(refusal('bad-request', 'an export is a stream of replies: it needs credit from the beginning'));
+      responder.reply(refusal('bad-request', 'an export is a stream and needs initial credit'));
       return;
     }
     const { exportsMax } = this.#settings.limits;
     if (this.#count >= exportsMax) {
-      responder.reply(refusal('busy', `this node has its limit of ${exportsMax} exports under way; try again`));
+      responder.reply(
+        refusal('busy', `this node has reached its limit of ${exportsMax} concurrent exports; retry later`),
+      );
       return;
     }
     this.#count += 1;
@@ -88,7 +90,7 @@ export class Exports {
   #begin(group: GroupId, { node, ballot }: Served, responder: Responder): void {
     const applied = this.#host.applied(group);
     if (applied === undefined || applied.isBeingReplaced) {
-      this.#refuse(responder, refusal('unavailable', `the state of group ${group} is just being replaced; try again`));
+      this.#refuse(responder, refusal('unavailable', `group ${group} is installing a snapshot; retry later`));
       return;
     }
     const view = this.#storage.snapshot(group, keysWith(Uint8Array.of(MACHINE_RECORD)));
@@ -142,7 +144,9 @@ export class Exports {
       one.idleRounds += 1;
       if (one.idleRounds <= this.#settings.timings.exportIdleRoundsMax) continue;
       this.#end(one);
-      one.responder.reply(refusal('unavailable', `the export of group ${one.group} was not read for too long`));
+      one.responder.reply(
+        refusal('unavailable', `the export of group ${one.group} timed out because the client stopped reading`),
+      );
     }
   }
 

@@ -71,7 +71,9 @@ export class Forwarder {
     if (message.incarnation !== this.#host.incarnation) {
       mark('forwarded-to-earlier-incarnation');
       // The earlier incarnation may have executed another copy.
-      reply(noAnswer(isRead(message.request), `${nodeName(this.#host.self)} was restarted meanwhile`));
+      reply(
+        noAnswer(isRead(message.request), `${nodeName(this.#host.self)} restarted while the request was in flight`),
+      );
       return undefined;
     }
     // Serving a read twice is harmless, and reads are too frequent to remember: each bounded read may query the revision.
@@ -106,7 +108,7 @@ export class Forwarder {
       if (request.roundsLeft > 0 && this.#host.isAlive(request.to) && !restarted) continue;
       mark('forward-given-up');
       this.#inFlight.delete(id);
-      const message = `${nodeName(request.to)} did not answer a request that was passed on to it`;
+      const message = `${nodeName(request.to)} did not answer a forwarded request`;
       request.waiter.reply(noAnswer(request.isRead, message));
     }
   }
@@ -114,7 +116,9 @@ export class Forwarder {
   /** Fails all requests in flight. */
   close(): void {
     for (const request of this.#inFlight.values()) {
-      request.waiter.reply(noAnswer(request.isRead, `${nodeName(this.#host.self)} has left its groups`));
+      request.waiter.reply(
+        noAnswer(request.isRead, `${nodeName(this.#host.self)} closed its replicas while the request was in flight`),
+      );
     }
     this.#inFlight.clear();
   }

@@ -242,7 +242,7 @@ export class Gateway {
     this.#repliesMs = undefined;
     for (const request of requests) {
       if (request.id <= link.lastRequestId) {
-        link.close(`request id ${request.id} after ${link.lastRequestId}: the ids of a connection must grow`);
+        link.close(`request id ${request.id} after ${link.lastRequestId}: ids must increase within a connection`);
         return;
       }
       link.lastRequestId = request.id;
@@ -290,12 +290,12 @@ export class Gateway {
   #whatIsFull(link: ClientLink, bytes: number): string | undefined {
     const { requestsPerConnectionMax, pendingBytesPerConnectionMax, pendingBytesPerNodeMax } = this.#limits;
     if (link.unanswered >= requestsPerConnectionMax)
-      return `the connection has its limit of ${requestsPerConnectionMax} unanswered requests`;
+      return `the connection has reached its limit of ${requestsPerConnectionMax} requests in flight`;
     if (bytes === 0) return undefined;
     if (link.pendingBytes >= pendingBytesPerConnectionMax)
-      return `the connection has its limit of ${pendingBytesPerConnectionMax} bytes of unanswered commands`;
+      return `the connection has reached its limit of ${pendingBytesPerConnectionMax} bytes of commands in flight`;
     if (this.#pendingBytes >= pendingBytesPerNodeMax)
-      return `the node has its limit of ${pendingBytesPerNodeMax} bytes of unanswered commands`;
+      return `the node has reached its limit of ${pendingBytesPerNodeMax} bytes of commands in flight`;
     return undefined;
   }
 

@@ -84,13 +84,13 @@ export class RequestValidator {
 
   #checkBatch(what: string, count: number, bytes: number, group: GroupId, layout: Layout): GroupReply | undefined {
     if (bytes > COMMAND_BYTES_PER_REQUEST_MAX) {
-      const message = `the ${count} ${what}s have ${bytes} bytes, the limit of several is ${COMMAND_BYTES_PER_REQUEST_MAX}`;
+      const message = `the ${count} ${what}s have ${bytes} bytes; the limit for a batch is ${COMMAND_BYTES_PER_REQUEST_MAX}`;
       return refusal('too-large', message);
     }
     // Register protocols serve each operation separately, and one may take much longer than another.
     const protocol = layout.groups[group]?.protocol ?? '';
     if (this.#host.protocols.get(protocol)?.traits.order === 'log') return undefined;
-    return refusal('unsupported', `group ${group} runs ${protocol}, which takes one ${what} in a request`);
+    return refusal('unsupported', `group ${group} runs ${protocol}, which accepts only one ${what} per request`);
   }
 
   #checkOperation(operation: Command | Query, group: GroupId, layout: Layout): GroupReply | undefined {
@@ -112,8 +112,8 @@ export class RequestValidator {
     const protocol = this.#host.protocols.get(name);
     const traits = protocol?.traits;
     if (what === 'open-session' ? traits?.sessions === true : traits?.operations.has(what) === true) return undefined;
-    const lacks = what === 'open-session' ? 'sessions' : what;
-    const why = protocol === undefined ? 'which this node does not know' : `which has no ${lacks}`;
+    const feature = what === 'open-session' ? 'sessions' : what;
+    const why = protocol === undefined ? 'which this node does not know' : `which does not support ${feature}`;
     return refusal('unsupported', `group ${group} runs ${name}, ${why}`);
   }
 
@@ -123,7 +123,7 @@ export class RequestValidator {
     const levels = this.#host.protocols.get(name)?.traits.levels ?? [];
     const isEventual = floor === undefined && ageMsMax === undefined && after === undefined;
     if (isEventual || levels.includes('linearizable')) return undefined;
-    const instead = `ask for eventual, or for none: such a read is ${levels.join(', ')} within the group`;
+    const instead = `use eventual, or omit the level for a read that is ${levels.join(', ')} within the group`;
     return refusal(
       'unsupported',
       `group ${group} runs ${name}, which does not offer this consistency level; ${instead}`,

@@ -272,7 +272,7 @@ export class GroupState {
 
   #loadInstalledProof(): Uint8Array | undefined {
     const record = this.#storage.get(this.group, installedKey);
-    const what = `the installed record of group ${this.group}`;
+    const what = `the snapshot installation record of group ${this.group}`;
     return record && readSealed(record, what, INSTALLED_FORMAT, (reader) => reader.raw(reader.remaining));
   }
 

@@ -39,8 +39,11 @@ const execute: Admission = { type: 'execute' };
 /** What a client is told of a command that its session does not take. */
 export const notAdmitted: { readonly [T in Exclude<Admission['type'], 'execute' | 'done'>]: Problem } = {
   expired: { code: 'session-expired', message: 'the session is unknown or has expired; open a new one' },
-  stale: { code: 'bad-request', message: 'the sequence is below the floor: its reply was already taken' },
-  'beyond-window': { code: 'busy', message: 'too many commands of the session are unanswered' },
+  stale: {
+    code: 'bad-request',
+    message: 'the sequence number is stale: the client has already acknowledged its reply',
+  },
+  'beyond-window': { code: 'busy', message: 'the session has too many commands in flight' },
 };
 
 export class Sessions {

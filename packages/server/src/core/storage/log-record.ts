@@ -53,7 +53,7 @@ export function joinAppends(compactedIndex: number, appends: readonly StoredAppe
   const entries: Entry[] = [];
   for (const append of appends) {
     const end = compactedIndex + entries.length;
-    if (append.from > end) throw new CorruptRecord(`${what} lacks entries ${end} to ${append.from}`);
+    if (append.from > end) throw new CorruptRecord(`${what} is missing entries ${end} to ${append.from}`);
     const skip = Math.max(0, compactedIndex - append.from);
     entries.length = Math.max(0, append.from - compactedIndex);
     // Not push(...): an append may hold more entries than a call takes arguments.

@@ -47,7 +47,7 @@ function checkFormat(record: Uint8Array, what: string, format: number, oldest: n
 /** Throws {@link CorruptRecord} when the record is damaged, whatever its format. */
 export function checkSeal(record: Uint8Array, what: string): void {
   if (record.length <= CHECKSUM_BYTES || new Reader(record).u32() !== crc32(record, CHECKSUM_BYTES)) {
-    throw new CorruptRecord(`${what} is damaged`);
+    throw new CorruptRecord(`${what} is corrupt`);
   }
 }
 
@@ -64,7 +64,7 @@ export function readSealed<T>(
     return decodeAll(record, read, HEAD_BYTES);
   } catch (error) {
     if (error instanceof OtherFormat) throw new UnknownFormat(what, error.found, error.known);
-    if (error instanceof DecodeError) throw new CorruptRecord(`${what} is damaged: ${error.message}`);
+    if (error instanceof DecodeError) throw new CorruptRecord(`${what} is corrupt: ${error.message}`);
     throw error;
   }
 }

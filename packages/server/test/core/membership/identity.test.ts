@@ -46,7 +46,7 @@ describe.each([
 
   it('is not taken when it is damaged', () => {
     expect(reading(withFlippedBit(record))).toThrow(CorruptRecord);
-    expect(reading(withFlippedBit(record))).toThrow(`${what} is damaged`);
+    expect(reading(withFlippedBit(record))).toThrow(`${what} is corrupt`);
   });
 
   it('is not taken when it is of a newer format', () => {

@@ -493,14 +493,14 @@ describe('what is on disk', () => {
   it('without a promise, or with one that does not decode, is corrupt', () => {
     const rig = new Rig();
     persist(rig, { append: { from: 0, entries: [batch()] } });
-    expect(() => rig.open()).toThrow('the log of group 1 has entries, and no promise');
+    expect(() => rig.open()).toThrow('the log of group 1 has entries but no hard state');
     persist(rig, { hardState: 'promised' });
     const readHardState = (): never => {
       throw new DecodeError('that is none');
     };
     const protocol = { ...rig.protocol, codec: { ...rig.protocol.codec, readHardState } };
     expect(() => rig.open(protocol)).toThrow(CorruptRecord);
-    expect(() => rig.open(protocol)).toThrow('the log of group 1 is damaged: that is none');
+    expect(() => rig.open(protocol)).toThrow('the log of group 1 is corrupt: that is none');
   });
 
   it('of a state that is ahead of its log is corrupt', () => {
@@ -509,7 +509,7 @@ describe('what is on disk', () => {
     rig.step(rig.put('a'));
     const flush = rig.replica.startFlush();
     rig.stateStorage.write(1, flush?.records ?? []);
-    expect(() => rig.open()).toThrow('the state of group 1 has 1 entries applied, its log holds 0 to 0');
+    expect(() => rig.open()).toThrow('the state of group 1 has 1 entries applied, but its log holds 0 to 0');
   });
 });
 

@@ -128,7 +128,7 @@ describe('a client frame', () => {
       rig.gateway.onFrame(link, frame);
       rig.gateway.onFrame(link, frame);
       expect(rig.asked).toHaveLength(2);
-      expect(connection.closedWith).toBe(`request id ${repeated} after 5: the ids of a connection must grow`);
+      expect(connection.closedWith).toBe(`request id ${repeated} after 5: ids must increase within a connection`);
     }
   });
 

@@ -191,11 +191,11 @@ describe('checks', () => {
     rig.layout = { ...whole, groups };
     expect(rig.submit(commands({ type: 'add', key, delta: 1n }))).toMatchObject({
       code: 'unsupported',
-      message: 'group 1 runs register, which has no add',
+      message: 'group 1 runs register, which does not support add',
     });
     expect(rig.submit(commands({ type: 'delete', key }, { type: 'delete', key }))).toMatchObject({
       code: 'unsupported',
-      message: 'group 1 runs register, which takes one command in a request',
+      message: 'group 1 runs register, which accepts only one command per request',
     });
     rig.submit(put(b('v')));
     rig.submit(read());
@@ -539,7 +539,7 @@ describe('a read from any member', () => {
     expect(rig.submit(local({ floor: 0 }))).toMatchObject({
       code: 'unsupported',
       message:
-        'group 1 runs ordering, which does not offer this consistency level; ask for eventual, or for none: such a read is sequential within the group',
+        'group 1 runs ordering, which does not offer this consistency level; use eventual, or omit the level for a read that is sequential within the group',
     });
     rig.submit(local());
     expect(rig.replies).toHaveLength(1);

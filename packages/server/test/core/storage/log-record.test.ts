@@ -96,7 +96,7 @@ describe('log records', () => {
         seal(1, (writer) => writer.u8(5)),
         'it',
       ),
-    ).toThrow('it is damaged: unexpected end');
+    ).toThrow('it is corrupt: unexpected end');
   });
 });
 
@@ -239,7 +239,7 @@ describe('joined segments', () => {
         [0, 'a'],
         [4, 'e'],
       ]),
-    ).toThrow('the log lacks entries 1 to 4');
+    ).toThrow('the log is missing entries 1 to 4');
   });
 
   it('may be longer than a call takes arguments', () => {

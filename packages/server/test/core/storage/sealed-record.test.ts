@@ -29,7 +29,7 @@ describe('sealed records', () => {
   });
 
   it('say what is damaged', () => {
-    expect(() => unseal(Uint8Array.of(1, 2, 3, 4, 5), 'the layout record', 1)).toThrow('the layout record is damaged');
+    expect(() => unseal(Uint8Array.of(1, 2, 3, 4, 5), 'the layout record', 1)).toThrow('the layout record is corrupt');
   });
 
   it('of a newer or an older format are refused, with both named', () => {
@@ -54,8 +54,8 @@ describe('sealed records', () => {
 
   it('whose checksum is right and whose body is not are corrupt', () => {
     expect(() => readSealed(sealed('ab'), 'it', 1, (reader) => reader.u8())).toThrow(CorruptRecord);
-    expect(() => readSealed(sealed('ab'), 'it', 1, (reader) => reader.u8())).toThrow('it is damaged: 1 bytes after');
-    expect(() => readSealed(sealed(''), 'it', 1, (reader) => reader.u8())).toThrow('it is damaged: unexpected end');
+    expect(() => readSealed(sealed('ab'), 'it', 1, (reader) => reader.u8())).toThrow('it is corrupt: 1 bytes after');
+    expect(() => readSealed(sealed(''), 'it', 1, (reader) => reader.u8())).toThrow('it is corrupt: unexpected end');
   });
 
   it('made of noise are corrupt', () => {

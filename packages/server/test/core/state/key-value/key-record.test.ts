@@ -33,7 +33,7 @@ describe('the record of a key', () => {
     for (const flags of [4, 8, 0x80, 0xff]) {
       const record = seal(1, (writer) => writer.u8(flags).uint(1).raw(b('v')));
       expect(() => decodeKeyRecord(record)).toThrow(CorruptRecord);
-      expect(() => decodeKeyRecord(record)).toThrow(`a value is damaged: unknown flags ${flags}`);
+      expect(() => decodeKeyRecord(record)).toThrow(`a value is corrupt: unknown flags ${flags}`);
     }
   });
 
