@@ -114,7 +114,7 @@ export default tseslint.config(
   {
     // The lab's protocols are injected. Only the entry point and the exported Node, which defaults to them, may name them.
     files: ['packages/server/src/core/**/*.ts'],
-    ignores: ['packages/server/src/core/lab/**', 'packages/server/src/core/{index,default-node,node}.ts'],
+    ignores: ['packages/server/src/core/lab/**', 'packages/server/src/core/{index,default-node}.ts'],
     rules: forbidImports(...outsideServerCore, '**/lab/**'),
   },
   {

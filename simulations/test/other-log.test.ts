@@ -37,6 +37,6 @@ it.each([1, 2, 3])('the member that alone has what the copy lacks stops, and say
   world.start(witness);
   world.runFor(2000);
   expect(world.up).toEqual([copied, absent]);
-  expect(world.trace.lines.join('\n')).toMatch(/what this node has of group 1 is not what n\d has.*repair --force/);
+  expect(world.trace.lines.join('\n')).toMatch(/log of group 1 diverges from that of the leader, n\d.*repair --force/);
   put(world, 'afterwards', 1);
 });

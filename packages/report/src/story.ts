@@ -71,7 +71,7 @@ function endText({ kind, processes, text }: PageFault, nameOf: NameOf): string {
   return text.includes(' cut: ') && kind === 'cut' ? text.replace(' cut: ', ' whole again: ') : `over: ${text}`;
 }
 
-/** What the new leader says of the former one, such as "n2, which led it before, does not answer"; or nothing. */
+/** What the new leader says of the former one, such as "n2, the previous leader, does not respond"; or nothing. */
 function reasonOf({ process, group, ballot, isChange }: Election, notes: readonly Note[], nameOf: NameOf): string {
   const begin = `${nameOf(process)}: leads group ${group} with ballot ${ballot}: `;
   const note = isChange

@@ -209,7 +209,7 @@ export const aimed: readonly Scenario[] = [aimedAt(3), aimedAt(5)];
 function startAndFetch({ world }: Run, away: ProcessId): void {
   let fetches = false;
   const stop = world.watch({
-    onNote: (line) => (fetches ||= line.startsWith(`${processName(away)}: fetches a snapshot`)),
+    onNote: (line) => (fetches ||= line.startsWith(`${processName(away)}: requests a snapshot`)),
   });
   world.start(away);
   world.runUntil(() => fetches, 2 * MOMENT_MS_MAX, LOOK_MS);
@@ -246,7 +246,9 @@ function settledLeader({ world }: Run): ProcessId | undefined {
 function watchLeader(run: Run, leader: ProcessId): (when: string) => void {
   const { world } = run;
   let madeRoom = false;
-  const stop = world.watch({ onNote: (line) => (madeRoom ||= line.startsWith(`${processName(leader)}: asks `)) });
+  const stop = world.watch({
+    onNote: (line) => (madeRoom ||= line.startsWith(`${processName(leader)}: transfers leadership `)),
+  });
   return (when) => {
     stop();
     run.expect(madeRoom || world.node(leader)?.group(GROUP)?.serves === true, `the leader was deposed ${when}`);

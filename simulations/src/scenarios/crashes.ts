@@ -128,7 +128,7 @@ export const snapshotCatchUp: Scenario = {
     run.world.runFor(run.durationMs);
     run.heal();
     run.expect(
-      run.world.trace.lines.some((line) => line.includes('fetches a snapshot of group 1')),
+      run.world.trace.lines.some((line) => line.includes('requests a snapshot of group 1')),
       'no snapshot was needed',
     );
     run.finish({ okShareMin: 0.29, okRateMin: 0.99 });

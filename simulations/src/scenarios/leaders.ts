@@ -13,7 +13,7 @@ const HOME_MS_MAX = 10_000;
 const LATENCY_MS_MAX = 15;
 
 /** What a node says that makes room. */
-const MOVES = ' to take over group';
+const MOVES = ': transfers leadership of group';
 const BURST_OPERATIONS = 12;
 /** Long enough for a node to be given its groups, if it could lead them. */
 const CUT_OFF_MS = defaultTimings.leaderWarmUpMs + 1000;

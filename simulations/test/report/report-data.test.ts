@@ -85,7 +85,7 @@ describe('the page', () => {
       .map(({ text }) => text);
     expect(texts).toEqual([
       'links cut: n1 – n2, n1 – n3',
-      'n3 wants to lead group 1, because n1, which led it before, does not answer: prepare, ballot 2.n3',
+      'n3 wants to lead group 1, because n1, the previous leader, does not respond: prepare, ballot 2.n3',
       'a majority has promised, 1.0 ms after it asked: n3 leads group 1, ballot 2.n3',
       'n3 gives its log to those that promised: the log of n2 was older, it gets entries 25–30',
       'first decision of n3 in group 1: up to log entry 30, 191 ms after the last one before it',

@@ -89,7 +89,7 @@ export function leaderChange(facts: Partial<RunFacts> = {}): Recording {
   sendTo(recorder, 500_000, 2, 1, prepareFrame(1, second));
   sendTo(recorder, 500_500, 1, 2, promiseFrame(1, second));
   recorder.observe(501_000, 2, 1, { serves: true, term: second, log: { decidedIndex: 30 } });
-  recorder.note(501_000, 'n3: leads group 1 with ballot 2.n3: n1, which led it before, does not answer');
+  recorder.note(501_000, 'n3: leads group 1 with ballot 2.n3: n1, the previous leader, does not respond');
   sendTo(
     recorder,
     501_000,

@@ -85,7 +85,7 @@ export class GroupNews {
       case 'implausible': {
         const peer = nodeName(event.from);
         this.#logger.warn(
-          `${peer} names ballot ${formatTerm(event.term)} in group ${group}, far above all that can be; it is ignored`,
+          `${peer} sent the implausibly high ballot ${formatTerm(event.term)} in group ${group}; it is ignored`,
           { event: 'peer.implausible', peer },
         );
         return;
@@ -178,7 +178,7 @@ export class GroupNews {
         this.#logger.info(`leads ${groups} with ${ballots}: ${why}`);
         return;
       case 'leader-transferred':
-        this.#logger.info(`asks ${why} to take over ${groups}`, fields);
+        this.#logger.info(`transfers leadership of ${groups} to ${why}`, fields);
         return;
       case 'quorum-lost':
         // Comes again and again where a link flaps.
@@ -194,48 +194,45 @@ export class GroupNews {
         if (why === '') this.#logger.error(`${LOST} ${groups}: ${RESTORE}`, fields);
         else
           this.#logger.warn(
-            `cannot catch up in ${groups} before ${why} can be reached: until then it has no vote`,
+            `recovery of ${groups} is waiting for ${why}; this node does not vote until it has caught up`,
             fields,
           );
         return;
       case 'learner-done':
-        this.#logger.info(`has caught up with all that it may have forgotten, and votes again in ${groups}`, fields);
+        this.#logger.info(`recovery complete; voting resumed in ${groups}`, fields);
         return;
       case 'retention-exceeded':
         this.#logger.warn(
-          `keeps the log of ${groups} no longer for a member that fetches the state, which will have to fetch it again: more is written than it can catch up with`,
+          `log retention limit exceeded in ${groups}: writes outpace a member that is receiving a snapshot, so it will need another snapshot`,
           fields,
         );
         return;
       case 'other-log':
         this.#logger.error(
-          `does not count the vote of ${why} in ${groups}: it has decided something else. One of the nodes was started with an older copy of its data`,
+          `ignores the vote of ${why} in ${groups}: its decided log diverges. A node was started with a stale data directory`,
           fields,
         );
         return;
       case 'snapshot-needed':
-        this.#logger.info(
-          `fetches a snapshot of ${groups}: the log of ${why} no longer reaches back far enough`,
-          fields,
-        );
+        this.#logger.info(`requests a snapshot of ${groups}: ${why} has compacted the missing log entries`, fields);
         return;
     }
   }
 }
 
-const LOST = 'most members have forgotten something that others count on in';
+const LOST = 'a majority of the members lost durable state in';
 const RESTORE =
-  'nobody can tell what was acknowledged, and nobody leads; restore a backup into a new cluster (kvorum client restore)';
+  'acknowledged writes may be missing, so no leader is elected; restore a backup into a new cluster (kvorum client restore)';
 
 function reasonOf(cause: ElectionCause, leader: NodeId): string {
   switch (cause) {
     case 'no-leader':
       return 'it had no leader';
     case 'asked':
-      return `${nodeName(leader)} asked for it`;
+      return `${nodeName(leader)} transferred leadership`;
     case 'silent':
-      return `${nodeName(leader)}, which led it before, does not answer`;
+      return `${nodeName(leader)}, the previous leader, does not respond`;
     case 'unable':
-      return `${nodeName(leader)}, which led it before, answers but can no longer lead (see its log)`;
+      return `${nodeName(leader)}, the previous leader, responds but can no longer lead (see its log)`;
   }
 }

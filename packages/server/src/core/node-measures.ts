@@ -2,13 +2,20 @@
  * What the core counts while it runs, and what it says of its groups and peers when somebody asks. All through the Metrics port,
  * in production and in simulation.
  */
-import type { Counter, Gauge, Histogram, Limits, Metrics, NodeId } from '@kvorum/common';
+import type { Counter, Gauge, GroupId, Histogram, Layout, Limits, Metrics, NodeId } from '@kvorum/common';
 import { nodeName } from '@kvorum/common';
 import { GroupMeasures } from './group-measures.ts';
 import type { ElectionCause } from './group-news.ts';
-import type { HostedGroups } from './hosted-groups.ts';
+import type { GroupReplica } from './replication/group-replica.ts';
 import type { ElsewhereReason } from './requests/router.ts';
 import { RequestMetrics } from './requests/request-metrics.ts';
+
+interface MeasuredMember {
+  readonly self: NodeId;
+  readonly layout: Layout;
+  readonly replicas: ReadonlyMap<GroupId, GroupReplica>;
+  suspects(node: NodeId): boolean;
+}
 
 export class NodeMeasures {
   readonly metrics: Metrics;
@@ -63,7 +70,7 @@ export class NodeMeasures {
   }
 
   /** Takes the gauges of what is hosted down as it is now. */
-  collect(groups: HostedGroups): void {
+  collect(groups: MeasuredMember): void {
     this.#groups.collect(groups.replicas.values(), groups.self, (node) => groups.suspects(node));
     const peers = groups.layout.nodes.filter(({ id }) => id !== groups.self);
     for (const { id } of peers) this.#suspectedOf(id);

@@ -179,7 +179,7 @@ describe('a newer layout', () => {
     rig.groups.adoptLayout(withGroup(layoutOf(1), 1, { protocol: 'other' }));
     expect([rig.groups.layout.epoch, rig.layouts]).toEqual([1, []]);
     expect(rig.logger.lines.at(-1)).toBe(
-      'error a layout of epoch 2 is not taken over: group 1 is to change its protocol to other, which no group can',
+      'error rejected the layout of epoch 2: it changes the protocol of group 1 to other, which is not supported',
     );
   });
 
@@ -220,7 +220,7 @@ describe('a newer layout', () => {
     expect(rig.groups.layout.epoch).toBe(1);
     expect(rig.layouts).toEqual([]);
     expect(rig.logger.lines.at(-1)).toBe(
-      `error a layout of epoch ${2 ** 32 + 2} is not taken over: its epoch is far above all that can be`,
+      `error rejected the layout of epoch ${2 ** 32 + 2}: its epoch is implausibly high`,
     );
     rig.groups.adoptLayout({ ...layoutOf(1), epoch: 2 ** 32 + 1 });
     expect(rig.groups.layout.epoch).toBe(2 ** 32 + 1);
@@ -232,7 +232,7 @@ describe('a newer layout', () => {
     rig.groups.adoptLayout(foreign);
     expect([rig.groups.layout.epoch, rig.hosted]).toEqual([1, [0, 1, 2]]);
     expect(rig.logger.lines.at(-1)).toBe(
-      'error a layout of epoch 2 is not taken over: group 2 requires protocol later, which this version of Kvorum does not ' +
+      'error rejected the layout of epoch 2: group 2 requires protocol later, which this version of Kvorum does not ' +
         'support; supported: sequence-paxos',
     );
     rig.groups.adoptLayout(withGroup(foreign, 2, { members: [2, 3] }));
@@ -315,9 +315,7 @@ describe('what a replica tells its node', () => {
 
   it('of a number that cannot be is logged, and nothing else', () => {
     const rig = told({ type: 'implausible', from: 2, term });
-    expect(rig.logger.lines.at(-1)).toBe(
-      'warn n2 names ballot 7.n2 in group 1, far above all that can be; it is ignored',
-    );
+    expect(rig.logger.lines.at(-1)).toBe('warn n2 sent the implausibly high ballot 7.n2 in group 1; it is ignored');
     expect(rig.sent).toEqual([]);
   });
 
@@ -333,7 +331,7 @@ describe('what a replica tells its node', () => {
     tell({ ...rig.peerCommits.own(7), count: 8 });
     expect(rig.forgotten).toEqual([]);
     expect(rig.logger.lines.at(-1)).toBe(
-      'warn n2 says that this node had 8 commits, which it never said; that is ignored',
+      'warn ignored a claim by n2 that this node made 8 WAL writes: the proof is invalid',
     );
     tell(rig.peerCommits.own(7));
     expect(rig.forgotten).toEqual([{ witness: 2, count: 7 }]);
@@ -354,9 +352,9 @@ describe('what a replica tells its node', () => {
 
   it('of a message that does not decode is counted and logged, as a frame that does not is', () => {
     const rig = told({ type: 'bad-message', from: 3, reason: 'unexpected end' });
-    expect(rig.logger.lines.at(-1)).toBe('warn a frame of n3 does not decode and is dropped: unexpected end');
+    expect(rig.logger.lines.at(-1)).toBe('warn dropped a malformed frame from n3: unexpected end');
     rig.transport.handlers?.onFrame(2, Uint8Array.of(99));
-    expect(rig.logger.lines.at(-1)).toBe('warn a frame of n2 does not decode and is dropped: unknown kind 99');
+    expect(rig.logger.lines.at(-1)).toBe('warn dropped a malformed frame from n2: unknown kind 99');
     expect(rig.groups.badFrames).toBe(2);
   });
 
@@ -365,7 +363,7 @@ describe('what a replica tells its node', () => {
     const rig = told(needed, needed);
     expect(rig.sent.map(({ type }) => type)).toEqual(['snapshot-retain', 'snapshot-retain', 'snapshot-request']);
     expect(
-      rig.logger.lines.filter((line) => line.includes('fetches a snapshot of group 1: the log of n2')),
+      rig.logger.lines.filter((line) => line.includes('requests a snapshot of group 1: n2 has compacted')),
     ).toHaveLength(1);
   });
 });

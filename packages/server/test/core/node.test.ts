@@ -331,7 +331,7 @@ describe('a node that joins', () => {
     rig.clock.advance(200);
     expect(rig.dialer.last.address).toEqual(layout.nodes[2]?.address);
     expect(rig.rejections).toEqual([]);
-    expect(rig.logger.lines.join()).toContain('this is another cluster; still asking the others');
+    expect(rig.logger.lines.join()).toContain('this is another cluster; trying the other nodes');
   });
 
   it('of a cluster already goes on asking the others when a node that is no member sends it elsewhere', () => {
@@ -391,7 +391,7 @@ describe('a seed that is not the first', () => {
     const { instance = '' } = readIdentity(rig.nodeRecords) ?? {};
     rig.checkIn(instance, 2002);
     expect(rig.rejections.join()).toMatch(
-      /^h:1 in --seeds is this very node, .* h:2002: start it with --advertise h:1, or name it/,
+      /^h:1 in --seeds is this node, .* h:2002: start it with --advertise h:1, or list it as/,
     );
   });
 });
@@ -408,7 +408,7 @@ describe('a node that is told that it is a member', () => {
     rig.answerCheckIn({ type: 'member', layout: layoutOf(2) });
     rig.commitAll();
     expect([rig.node.state, readStoredLayout(rig.nodeRecords)]).toEqual(['joining', undefined]);
-    expect(rig.logger.lines.join()).toContain('h:7 says that this is n2, and its layout does not; still asking');
+    expect(rig.logger.lines.join()).toContain('h:7 identifies this node as n2, but its layout disagrees; retrying');
     rig.clock.advance(200);
     rig.answerCheckIn({ type: 'member', layout: rig.layout() });
     rig.commitAll();
@@ -557,7 +557,7 @@ describe('what a node is', () => {
     rig.answerCheckIn({ type: 'spare', layout: replaced as Layout }, 0);
     rig.commitAll();
     expect(rig.node.state).toBe('spare');
-    expect(rig.logger.lines.at(-1)).toMatch(/another node has taken the place of n2/);
+    expect(rig.logger.lines.at(-1)).toMatch(/n2 has been replaced in cluster/);
   });
 
   it('that stopped before its identity was on disk asks nobody any more', () => {

@@ -121,11 +121,9 @@ it('a bootstrap node that is not there is tried until it is, and the log says so
   const cluster = await Cluster.plan(bench, 2, ['--partitions', '2']);
   const joiner = cluster.start(1);
   const where = formatAddress(cluster.address(0));
-  const { level } = await joiner.logged(/cannot check in at/);
+  const { level } = await joiner.logged(/cannot join through/);
   expect(level).toBe('warn');
-  expect(joiner.output).toContain(
-    `cannot check in at ${where}: connection refused, nothing listens there; still trying`,
-  );
+  expect(joiner.output).toContain(`cannot join through ${where}: connection refused, nothing listens there; retrying`);
   expect((await joiner.status()).state).toBe('forming');
   cluster.start(0);
   await cluster.healthy();
@@ -139,7 +137,7 @@ it('a bootstrap address where something else listens is named in the log', async
   bench.atEnd(() => void other.close());
   await new Promise<void>((resolve) => other.listen(port, '127.0.0.1', resolve));
   const joiner = bench.start('-p', '0', '-s', `127.0.0.1:${port}`, '--data-dir', bench.directory('data'));
-  await joiner.logged(new RegExp(`cannot check in at 127.0.0.1:${port}: .+; still trying`));
+  await joiner.logged(new RegExp(`cannot join through 127.0.0.1:${port}: .+; retrying`));
   expect(joiner.alive).toBe(true);
   expect(await joiner.end('SIGTERM')).toEqual({ code: 0, signal: null });
 });

@@ -186,8 +186,8 @@ describe('forgotten', () => {
 
   /** The last server has everything again, and the others can do without one of them. */
   async function expectVote(cluster: Cluster, client: TestClient): Promise<void> {
-    await cluster.server(2).logged(/has caught up with all that it may have forgotten, and votes again in group/);
-    await cluster.server(2).logged(/votes in all of its groups again/);
+    await cluster.server(2).logged(/recovery complete; voting resumed in group/);
+    await cluster.server(2).logged(/voting resumed in all groups/);
     await until('all groups', 10_000, async () => {
       const { groups } = await cluster.server(2).status();
       return groups.every(({ learner }) => learner !== true);
@@ -204,7 +204,7 @@ describe('forgotten', () => {
     cluster.startAll();
     await cluster
       .server(2)
-      .logged(/this node's data are an older copy: n[123] has heard of more commits than they have/);
+      .logged(/the data directory is stale: n[123] has seen more WAL writes from this node than it holds/);
     await expectVote(cluster, client);
   });
 
@@ -259,7 +259,7 @@ describe('forgotten', () => {
     const { cluster, client, directory, copy } = await stoppedThree();
     rmSync(directory, { recursive: true });
     cluster.startAll();
-    const { message } = await cluster.server(2).logged(/which listened here, is lost with its data directory/);
+    const { message } = await cluster.server(2).logged(/had this address, but its data directory is gone/);
     const [flag = ''] = /--replace n\d/.exec(message) ?? [];
     await cluster.server(2).end('SIGTERM');
     cluster.servers[2] = cluster.bench.start(...(cluster.commands[2] ?? []), ...flag.split(' '));
@@ -279,8 +279,12 @@ describe('forgotten', () => {
     flipBitAt(path.join(other, SEGMENT), after);
     repair(other);
     cluster.startAll();
-    await cluster.server(1).logged(/most members have forgotten something .* restore a backup into a new cluster/);
-    await cluster.server(2).logged(/most members have forgotten something .* restore a backup into a new cluster/);
+    await cluster
+      .server(1)
+      .logged(/a majority of the members lost durable state .* restore a backup into a new cluster/);
+    await cluster
+      .server(2)
+      .logged(/a majority of the members lost durable state .* restore a backup into a new cluster/);
     const healthy = await Promise.all(cluster.servers.map((server) => server.healthy()));
     expect(healthy).toEqual([false, false, false]);
   });

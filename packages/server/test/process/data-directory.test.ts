@@ -108,7 +108,7 @@ describe('of another cluster', () => {
     expect(code).toBe(1);
     expect(lost.output).toContain(`this is cluster ${otherStatus?.clusterId}`);
     expect(lost.output).toContain(`belongs to cluster ${ownStatus?.clusterId}`);
-    expect(lost.output).toMatch(/start it with an empty --data-dir .* or with -s of a node of its own/);
+    expect(lost.output).toMatch(/start it with an empty --data-dir .* or point -s at a node of its own cluster/);
     await expectServing(other, other.client());
     own.start(0);
     await expectServing(own, own.client());

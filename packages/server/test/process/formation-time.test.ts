@@ -12,7 +12,7 @@ it('a cluster of three serves within two seconds of the last start', async () =>
   const cluster = await Cluster.plan(testBench(), 3);
   cluster.start(0);
   cluster.start(1);
-  await cluster.server(0).logged(/checked in, 2 of 3, waiting for 1 more/);
+  await cluster.server(0).logged(/joined, 2 of 3, waiting for 1 more/);
 
   const startedMs = performance.now();
   cluster.start(2);

@@ -21,7 +21,7 @@ describe('a cluster of three', () => {
   it('says who is missing, and serves when the last one is there', async () => {
     const first = cluster.start(0);
     const second = cluster.start(1);
-    await Promise.all([first.logged(/checked in, 2 of 3, waiting for 1 more/), second.address()]);
+    await Promise.all([first.logged(/joined, 2 of 3, waiting for 1 more/), second.address()]);
     expect((await first.http('/healthz')).status).toBe(503);
     expect(await (await first.http('/healthz')).json()).toEqual({
       healthy: false,
@@ -127,7 +127,7 @@ it('forms whatever the order of the starts, and though one dies in between', asy
   const cluster = await Cluster.plan(bench, 3, ['--partitions', '3']);
   cluster.start(2);
   cluster.start(1);
-  await cluster.server(2).logged(/cannot check in at .* nothing listens there; still trying/);
+  await cluster.server(2).logged(/cannot join through .* nothing listens there; retrying/);
   cluster.start(0);
   await cluster.server(0).logged(/3 of 3/);
   await cluster.healthy();

@@ -80,7 +80,7 @@ it('serve on when the first one comes back without its data, as a spare', async 
   rmSync(bench.directory(`${addresses[0]?.port}`), { recursive: true });
   const again = start(0);
   await again.logged(
-    /complete with its 3 nodes; this node waits as a spare; n1, which listened here, is lost with its data/,
+    /complete with its 3 nodes; this node waits as a spare; n1 had this address, but its data directory is gone/,
   );
   await until('a spare', FORM_MS_MAX, async () => (await again.status()).state === 'spare');
   expect((await client.get('kept'))?.value).toBe('yes');
@@ -91,19 +91,15 @@ it('a bootstrap server without them finds its cluster, too, once a member has ca
   const cluster = await Cluster.form(bench, 3, ['--partitions', '2']);
   await cluster.server(0).end('SIGKILL');
   rmSync(bench.directory(`node-${cluster.address(0).port}`), { recursive: true });
-  await cluster
-    .start(0)
-    .logged(/this node waits as a spare; n\d, which listened here, is lost with its data directory/);
+  await cluster.start(0).logged(/this node waits as a spare; n\d had this address, but its data directory is gone/);
 });
 
 it('say whom they wait for', async () => {
   const { addresses, start } = await plan(testBench());
   const second = start(1);
   const [first, , third] = addresses.map(formatAddress);
-  await second.logged(
-    new RegExp(`cannot check in at ${first}: connection refused, nothing listens there; still trying`),
-  );
-  await start(0).logged(new RegExp(`n2 at .* checked in, 2 of 3, waiting for ${third}`));
+  await second.logged(new RegExp(`cannot join through ${first}: connection refused, nothing listens there; retrying`));
+  await start(0).logged(new RegExp(`n2 at .* joined, 2 of 3, waiting for ${third}`));
 });
 
 it('end with the missing flag when they cannot find themselves in the list', async () => {
@@ -112,9 +108,9 @@ it('end with the missing flag when they cannot find themselves in the list', asy
   const flags = ['-p', `${port}`, '--data-dir', bench.directory('data'), '--seeds', `localhost:${port}`];
   const stranger = bench.start(...flags);
   expect(await stranger.exit()).toEqual({ code: 1, signal: null });
-  expect(stranger.output).toContain(`the others know this node as 127.0.0.1:${port}, which is not in --seeds`);
+  expect(stranger.output).toContain(`this node advertises 127.0.0.1:${port}, which is not in --seeds`);
   expect(stranger.output).toContain(
-    `localhost:${port} in --seeds is this very node, which tells others that it is 127.0.0.1:${port}: start it with --advertise localhost:${port}`,
+    `localhost:${port} in --seeds is this node, which advertises 127.0.0.1:${port}: start it with --advertise localhost:${port}`,
   );
   await healthy([bench.start(...flags, '--advertise', 'localhost')]);
 });

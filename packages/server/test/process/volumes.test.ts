@@ -65,7 +65,7 @@ it.for(['links', 'mount points'])(
     expect(statSync(path.join(log, segment)).uid).toBe(statSync(directory).uid);
     expect(statSync(path.join(log, 'lost+found')).uid).toBe(process.getuid?.() ?? 0);
 
-    await cluster.start(0).logged(/votes in all of its groups again/, 30_000);
+    await cluster.start(0).logged(/voting resumed in all groups/, 30_000);
     await cluster.server(1).end('SIGKILL');
     expect((await cluster.client().get('key'))?.value).toBe('value');
   },

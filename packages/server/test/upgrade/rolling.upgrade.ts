@@ -124,7 +124,8 @@ it('replaces a node with either binary before finalize, and rolls the replacemen
     const { node } = await cluster.server(2).status();
     await cluster.server(2).end('SIGKILL');
     rmSync(directory(cluster, 2), { recursive: true });
-    await start(cluster, 2, replacement, '--replace', `n${node}`).logged(/votes in all of its groups/, 60_000);
+    const recovered = replacement === previous ? /votes in all of its groups/ : /voting resumed in all groups/;
+    await start(cluster, 2, replacement, '--replace', `n${node}`).logged(recovered, 60_000);
     await restart(cluster, 2, previous);
   }
   expect(await (await connect(cluster, current)).verify()).toMatchObject({ keys: 1, differing: 0 });

@@ -34,9 +34,9 @@ export const boundBugs = [
     'nodes are of',
     'formation',
     {
-      at: 'Node.#enter',
-      find: 'clusterId: layout.clusterId, node',
-      replace: 'clusterId: this.#identity.instance, node',
+      at: 'NodeCore.#enter',
+      find: 'assignId(layout.clusterId, node)',
+      replace: 'assignId(this.#local.identity.instance, node)',
     },
   ),
   late(
@@ -45,7 +45,7 @@ export const boundBugs = [
     'formation',
     'two nodes have the same id',
     'formation',
-    { at: 'Node.#enter', find: 'clusterId: layout.clusterId, node', replace: 'clusterId: layout.clusterId, node: 1' },
+    { at: 'NodeCore.#enter', find: 'assignId(layout.clusterId, node)', replace: 'assignId(layout.clusterId, 1)' },
   ),
   late(
     'heartbeats-seldom',
@@ -65,7 +65,7 @@ export const boundBugs = [
     'many-nodes',
     'an idle node sends',
     'protocol',
-    { at: 'HostedGroups.#connect', find: '(partners, distant)', replace: '([...partners, ...distant])' },
+    { at: 'PeerLiveness.setPeers', find: '(partners, distant)', replace: '([...partners, ...distant])' },
   ),
   late(
     'reads-leave-doubt',
@@ -122,7 +122,7 @@ export const boundBugs = [
     'snapshot-catch-up',
     'no snapshot was needed',
     'protocol',
-    { at: 'GroupNews.#write', find: 'fetches a snapshot of ${groups}', replace: 'goes on with ${groups}' },
+    { at: 'GroupNews.#write', find: 'requests a snapshot of ${groups}', replace: 'goes on with ${groups}' },
   ),
   late(
     'hub-is-not-cut-off',

@@ -59,7 +59,7 @@ export const leaderBugs = [
     scenario: 'shutdown',
     name: 'leader-goes-without-a-word',
     wrong: 'A node that shuts down keeps its groups until it is gone.',
-    edits: [{ at: 'HostedGroups.handOver', find: 'this.#preferredLeaders.leave();', replace: '' }],
+    edits: [{ at: 'LeaderBalancer.handOver', find: 'this.#preferredLeaders.leave();', replace: '' }],
   },
   {
     ...late,
@@ -68,8 +68,8 @@ export const leaderBugs = [
     wrong: 'A member that was just asked to lead gives the group back at once to the node that shuts down.',
     edits: [
       {
-        at: 'HostedGroups.#onEvent',
-        find: 'this.#preferredLeaders.onAsked(replica, event.from, this.#ports.clock.monotonicMs())',
+        at: 'LeaderBalancer.onAskedToLead',
+        find: 'this.#preferredLeaders.onAsked(replica, from, this.#clock.monotonicMs())',
         replace: 'undefined',
       },
     ],

@@ -156,11 +156,11 @@ export const routingBugs = [
           'const { host, port } = checkIn.address; ' +
           'const node = layout.nodes.find(({ address }) => address.host === host && address.port === port);',
       },
-      { at: 'Node.#onMember', find: 'id === node && instance === this.#identity.instance', replace: 'id === node' },
+      { at: 'Joiner.#onMember', find: 'id === node && instance === identity.instance', replace: 'id === node' },
       {
-        at: 'HostedGroups.#onMessage',
-        find: 'message.yours.count > this.#options.peerCommits.own(this.#ports.logStorage.commitCount).count',
-        replace: 'false',
+        at: 'PeerDispatcher.#onWriteCounts',
+        find: 'seen.count <= peerCommits.own(this.#ports.logStorage.commitCount).count',
+        replace: 'true',
       },
     ],
   },

@@ -17,9 +17,9 @@ export const seedBugs = [
     hard: 'the first seed is lost before all have heard of the cluster, the next one there gathers them, its connections to them fail at once rather than by silence, and whoever tells them of the first cluster then loses its disk, all within two seconds; a test of the node catches it',
     edits: [
       {
-        at: 'Node.#startCheckIn',
+        at: 'Joiner.#request',
         find: 'clusterId: known,',
-        replace: 'clusterId: this.#contacts.decides(this.#checkIn.target) ? known : undefined,',
+        replace: 'clusterId: this.#local.contacts.decides(this.target) ? known : undefined,',
       },
     ],
   },
@@ -32,9 +32,9 @@ export const seedBugs = [
     scenario: 'seeds',
     edits: [
       {
-        at: 'Node.#whomToAsk',
-        find: 'return [...this.#contacts.others, ...addresses];',
-        replace: "return this.#state.type === 'new' ? [] : [...this.#contacts.others, ...addresses];",
+        at: 'Joiner.#targets',
+        find: 'return [...contacts.others, ...addresses];',
+        replace: "return this.#local.state.type === 'new' ? [] : [...contacts.others, ...addresses];",
       },
     ],
   },

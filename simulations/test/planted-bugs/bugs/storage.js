@@ -383,7 +383,7 @@ export const storageBugs = [
     scenario: 'formation',
     edits: [
       {
-        at: 'Node.constructor',
+        at: 'LocalNode.constructor',
         find: '? { ...known, incarnation: known.incarnation + 1 }',
         replace: '? { ...known, incarnation: known.incarnation + 1, instance: randomId(ports.random) }',
       },
@@ -397,9 +397,9 @@ export const storageBugs = [
     scenario: 'older-copy',
     edits: [
       {
-        at: 'HostedGroups.#onMessage',
-        find: 'message.yours.count > this.#options.peerCommits.own(this.#ports.logStorage.commitCount).count',
-        replace: 'false',
+        at: 'PeerDispatcher.#onWriteCounts',
+        find: 'seen.count <= peerCommits.own(this.#ports.logStorage.commitCount).count',
+        replace: 'true',
       },
     ],
   },

@@ -75,7 +75,7 @@ export const turnBugs = [
     scenario: 'forwarding-5',
     edits: [
       {
-        at: 'HostedGroups.#onFrame',
+        at: 'PeerDispatcher.onFrame',
         find: 'for (const message of messages) {',
         replace:
           "for (const [place, message] of messages.entries()) { if (place > 0 && message.type === 'forward') continue;",

@@ -66,7 +66,7 @@ export class AddressClaim {
     const { clock, logger } = this.#ports;
     this.#ask(address, (found, code) => {
       if (code === 'busy') {
-        const message = `the server at ${formatAddress(address)}, this node's former address, is at its connection limit; still asking which node it is`;
+        const message = `the server at ${formatAddress(address)}, this node's former address, is at its connection limit; retrying the identity check`;
         logger.warn(message, { event: 'claim.waiting' });
       } else if (found !== undefined || clock.monotonicMs() >= deadlineMs) return done(found);
       this.#cancel = clock.setTimer(this.#timings.checkInRetryMs, () => this.#askUntil(deadlineMs, address, done));
@@ -78,7 +78,7 @@ export class AddressClaim {
     const cancel = (): void => {
       isOver = true;
       cancelTimer();
-      connection.close('the question is answered');
+      connection.close('the identity check is finished');
     };
     const settle = (found: Answer, code?: ErrorCode): void => {
       if (isOver) return;

@@ -82,7 +82,7 @@ export class CheckInLoop {
       if (settled) return;
       settled = true;
       this.#cancelTimer?.();
-      this.#connection?.close('check-in is over');
+      this.#connection?.close('the join request is finished');
       this.#connection = undefined;
       if (trouble !== undefined) this.#report(target, trouble, code);
       if (againMs !== undefined) {
@@ -100,18 +100,20 @@ export class CheckInLoop {
       onFrame: (frame) => {
         if (settled) return;
         const answer = decodeAnswer(frame);
-        if (answer === undefined) settle('it gave an answer that is not one to a check-in', checkInRetryMs);
+        if (answer === undefined) settle('unexpected reply to the join request', checkInRetryMs);
         else settle(undefined, this.#host.onAnswer(answer, target));
       },
       onClose: (reason, code) => settle(opened ? `it closed the connection: ${reason}` : reason, checkInRetryMs, code),
     });
-    this.#cancelTimer = this.#clock.setTimer(checkInAnswerMsMax, () => settle('it does not answer', checkInRetryMs));
+    this.#cancelTimer = this.#clock.setTimer(checkInAnswerMsMax, () =>
+      settle('the join request timed out', checkInRetryMs),
+    );
   }
 
   stop(): void {
     this.#cancelTimer?.();
     this.#stopped = true;
-    this.#connection?.close('the node stops');
+    this.#connection?.close('the node is stopping');
   }
 
   #takeTurn(): Address | undefined {
@@ -125,11 +127,11 @@ export class CheckInLoop {
     if (code === 'unsupported-version') {
       // It may be about to be upgraded, and be the only one that this node knows.
       this.#logger.error(
-        `cannot check in at ${where}: ${trouble}; start the version of Kvorum that the cluster runs; still trying`,
+        `cannot join through ${where}: ${trouble}; start the version of Kvorum that the cluster runs; retrying`,
         { event: 'check-in.refused', peer: where, code },
       );
     } else if (this.#attempts % ATTEMPTS_PER_WARNING === 1) {
-      this.#logger.warn(`cannot check in at ${where}: ${trouble}; still trying`);
+      this.#logger.warn(`cannot join through ${where}: ${trouble}; retrying`);
     }
   }
 }

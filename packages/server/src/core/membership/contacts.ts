@@ -54,8 +54,8 @@ export class Contacts {
     const { seeds, address } = this.#options;
     if (seeds === undefined || seeds.some((seed) => this.isOwn(seed))) return undefined;
     return (
-      `the others know this node as ${formatAddress(address)}, which is not in --seeds: it waits as a spare. If it is one of the ` +
-      'seeds, start it with --advertise HOST:PORT as it stands there'
+      `this node advertises ${formatAddress(address)}, which is not in --seeds, so it waits as a spare. If it is one of the ` +
+      'seeds, start it with --advertise HOST:PORT as listed in --seeds'
     );
   }
 
@@ -63,8 +63,8 @@ export class Contacts {
   describeAlias(seed: Address): string {
     const { address } = this.#options;
     return (
-      `${formatAddress(seed)} in --seeds is this very node, which tells others that it is ${formatAddress(address)}: start it with ` +
-      `--advertise ${formatAddress(seed)}, or name it ${formatAddress(address)} in --seeds`
+      `${formatAddress(seed)} in --seeds is this node, which advertises ${formatAddress(address)}: start it with ` +
+      `--advertise ${formatAddress(seed)}, or list it as ${formatAddress(address)} in --seeds`
     );
   }
 }

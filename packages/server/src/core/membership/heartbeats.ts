@@ -145,7 +145,7 @@ export class Heartbeats {
     if (this.#stopped || !this.#detector.onEnded(peer)) return;
     mark('ended-peer');
     this.#onSuspected(peer);
-    this.#logger.warn(`node ${nodeName(peer)} is down: nothing listens where it did`, {
+    this.#logger.warn(`node ${nodeName(peer)} is down: its address refuses connections`, {
       event: 'peer.suspected',
       peer: nodeName(peer),
     });

@@ -64,8 +64,8 @@ export function checkIsSameNode({ clusterId, node, instance }: Identity, layout:
   const named = layout.nodes.find(({ id }) => id === node);
   if (layout.clusterId === clusterId && (named === undefined || named.instance === instance)) return;
   throw new CorruptRecord(
-    `the identity record is of node ${node} of cluster ${clusterId}, instance ${instance}; the layout record is of cluster ` +
-      `${layout.clusterId} and has instance ${named?.instance ?? '?'} there: they do not belong together`,
+    `the identity record names node ${node} of cluster ${clusterId}, instance ${instance}; the layout record names cluster ` +
+      `${layout.clusterId} and instance ${named?.instance ?? '?'} for that node: they do not belong together`,
   );
 }
 
@@ -99,13 +99,22 @@ export function encodeRoster(roster: readonly RosterEntry[]): Uint8Array {
   });
 }
 
+export function identityRecord(identity: Identity): NodeRecord {
+  return { name: IDENTITY_RECORD, value: encodeIdentity(identity) };
+}
+
+export function layoutRecord(layout: Layout): NodeRecord {
+  return { name: LAYOUT_RECORD, value: encodeLayoutRecord(layout) };
+}
+
+export function rosterRecord(roster: readonly RosterEntry[]): NodeRecord {
+  return { name: ROSTER_RECORD, value: encodeRoster(roster) };
+}
+
 /** What a member finds in its node records: a node that is given them takes part in the layout from its start, without a formation. */
 export function recordsOfMember(layout: Layout, node: NodeLayout): readonly NodeRecord[] {
   const identity = { instance: node.instance, clusterId: layout.clusterId, node: node.id, incarnation: 0 };
-  return [
-    { name: IDENTITY_RECORD, value: encodeIdentity(identity) },
-    { name: LAYOUT_RECORD, value: encodeLayoutRecord(layout) },
-  ];
+  return [identityRecord(identity), layoutRecord(layout)];
 }
 
 /** 64 random bits, as 16 hexadecimal digits. */

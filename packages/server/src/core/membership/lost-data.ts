@@ -9,7 +9,7 @@ import { readSealed, seal } from '../storage/sealed-record.ts';
 import type { NodeRecord, NodeRecords } from '../storage/storage-ports.ts';
 import { groupsOf, isReplacement } from './formation.ts';
 import type { Identity } from './identity.ts';
-import { encodeIdentity, IDENTITY_RECORD, readIdentity, readStoredLayout } from './identity.ts';
+import { identityRecord, readIdentity, readStoredLayout } from './identity.ts';
 
 export interface LostData {
   readonly learning: readonly GroupId[];
@@ -54,7 +54,7 @@ export function lostBefore(layout: Layout, node: NodeId): LostData {
 
 /** Both at once. */
 export function recordsAfterLoss(identity: Identity, lost: LostData): readonly NodeRecord[] {
-  return [{ name: IDENTITY_RECORD, value: encodeIdentity(identity) }, lostDataRecord(lost)];
+  return [identityRecord(identity), lostDataRecord(lost)];
 }
 
 /**
@@ -69,7 +69,7 @@ export function recordsToRepair(
   const [identity, layout] = [readIdentity(records), readStoredLayout(records)];
   if (identity === undefined || layout === undefined)
     throw new Irreparable(
-      'its records name no cluster that it is a member of. If it was in one, start it with an empty --data-dir and --replace NODE, such as n3',
+      'its records show no cluster membership. If it was a member, start it with an empty --data-dir and --replace NODE, such as n3',
     );
   const why = whyNoLearner(layout, identity.node, protocols);
   if (why !== undefined) throw new Irreparable(why);
@@ -87,7 +87,7 @@ export function whyNoLearner(layout: Layout, node: NodeId, protocols: ProtocolTa
   for (const { id, members, protocol } of groupsOf(layout, node)) {
     if (protocols.get(protocol)?.hasLearners !== true) return `its groups run ${protocol}, which has no learners`;
     if (members.length < 3)
-      return `group ${id} has ${members.length === 1 ? 'no other member' : 'one other member only'}`;
+      return `group ${id} has ${members.length === 1 ? 'no other member' : 'only one other member'}`;
   }
   return undefined;
 }

@@ -50,7 +50,7 @@ export class PeerCommits {
     const counts = records.read(COUNTS_RECORD);
     this.#counts = new Map(
       counts &&
-        readSealed(counts, 'the record of what other nodes had written', COUNTS_FORMAT, (reader) =>
+        readSealed(counts, "the record of the peers' WAL write counts", COUNTS_FORMAT, (reader) =>
           reader.list(NODES_MAX, (r) => [r.uint(), { count: r.uint(), proof: r.uint() }] as const),
         ),
     );

@@ -69,7 +69,7 @@ describe('checking in', () => {
         },
       },
     ]);
-    expect(connection.closedWith).toBe('check-in is over');
+    expect(connection.closedWith).toBe('the join request is finished');
     expect(rig.answers).toEqual([['forming', 1]]);
     rig.clock.advance(10_000);
     expect(rig.dialled).toEqual([1]);
@@ -98,21 +98,21 @@ describe('checking in', () => {
       },
       'it closed the connection: going down',
     ],
-    ['silent', (rig: Rig) => rig.clock.advance(2000), 'it does not answer'],
+    ['silent', (rig: Rig) => rig.clock.advance(2000), 'the join request timed out'],
     [
       'answering nonsense',
       (rig: Rig) => rig.dialer.last.handlers.onFrame(b('nonsense')),
-      'it gave an answer that is not one to a check-in',
+      'unexpected reply to the join request',
     ],
     [
       'answering something else',
       (rig: Rig) => rig.dialer.last.handlers.onFrame(encodeReplies([{ id: 1, body: { type: 'status', json: '{}' } }])),
-      'it gave an answer that is not one to a check-in',
+      'unexpected reply to the join request',
     ],
   ])('goes on with the next node when one is %s', (_name, fail, trouble) => {
     const rig = new Rig();
     fail(rig);
-    expect(rig.logger.lines).toEqual([`warn cannot check in at h:1: ${trouble}; still trying`]);
+    expect(rig.logger.lines).toEqual([`warn cannot join through h:1: ${trouble}; retrying`]);
     rig.clock.advance(defaultTimings.checkInRetryMs);
     expect(rig.dialled).toEqual([1, 2]);
     rig.answer(forming);
@@ -134,7 +134,7 @@ describe('checking in', () => {
     const speaks = 'this server speaks client protocol 9, you offered 6';
     rig.dialer.last.handlers.onClose(speaks, 'unsupported-version');
     expect(rig.logger.lines).toEqual([
-      `error cannot check in at h:1: ${speaks}; start the version of Kvorum that the cluster runs; still trying`,
+      `error cannot join through h:1: ${speaks}; start the version of Kvorum that the cluster runs; retrying`,
     ]);
     expect(rig.logger.fields).toEqual([{ event: 'check-in.refused', peer: 'h:1', code: 'unsupported-version' }]);
     rig.clock.advance(defaultTimings.checkInRetryMs);
@@ -187,7 +187,7 @@ describe('checking in', () => {
     const rig = new Rig();
     const { handlers, connection } = rig.dialer.last;
     rig.loop.stop();
-    expect(connection.closedWith).toBe('the node stops');
+    expect(connection.closedWith).toBe('the node is stopping');
     handlers.onClose('reset');
     rig.clock.advance(10_000);
     expect(rig.dialled).toEqual([1]);

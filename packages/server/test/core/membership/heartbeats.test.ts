@@ -75,7 +75,7 @@ describe('rounds', () => {
     rig.answer(3);
     rig.beats.onEnded(3);
     rig.beats.onEnded(3);
-    expect(rig.logger.lines).toEqual(['warn node n3 is down: nothing listens where it did']);
+    expect(rig.logger.lines).toEqual(['warn node n3 is down: its address refuses connections']);
     expect(rig.rounds.map((answers) => [...answers.keys()])).toEqual([[2]]);
     rig.beats.stop();
     rig.beats.onEnded(2);

@@ -1,0 +1,47 @@
+/**
+ * The ports and options of `HostedGroups`, shared with its parts.
+ */
+import type { Address, Clock, GroupId, Layout, Logger, NodeId, PeerTransport, Random, Settings } from '@kvorum/common';
+import type { PeerCommits } from './membership/peer-commits.ts';
+import type { NodeMeasures } from './node-measures.ts';
+import type { ProtocolTable } from './replication/replication-protocol.ts';
+import type { StateMachineFactory } from './state/state-machine.ts';
+import type { AppliedStateStorage, ReplicatedLogStorage } from './storage/storage-ports.ts';
+
+export interface HostPorts {
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly logger: Logger;
+  readonly transport: PeerTransport;
+  readonly logStorage: ReplicatedLogStorage;
+  readonly stateStorage: AppliedStateStorage;
+}
+
+export interface HostOptions {
+  readonly self: NodeId;
+  /** Grows with every start of the node; distinguishes this run's transfers from earlier ones. */
+  readonly incarnation: number;
+  readonly instance: string;
+  /** The current address of this node. The layout may still hold an older one. */
+  readonly address: Address;
+  readonly layout: Layout;
+  readonly settings: Settings;
+  readonly protocols: ProtocolTable;
+  readonly createMachine: StateMachineFactory;
+  readonly measures: NodeMeasures;
+  /** Persists a newer layout, then calls `done`. */
+  readonly onLayout: (layout: Layout, done: () => void) => void;
+  readonly peerCommits: PeerCommits;
+  /** The groups in which this node lost durable state and is a learner. */
+  readonly learning: readonly GroupId[];
+  /** The learner has caught up in the group, and its log is durable. */
+  readonly onLearnt: (group: GroupId) => void;
+  /** A peer knows another process with this node's id. */
+  readonly onDuplicate: (evidence: string) => void;
+  /** No peer answers heartbeats. The cluster may have replaced this node. */
+  readonly onAlone: () => void;
+  /** This node's decided log diverges from the leader's. */
+  readonly onOtherLog: (group: GroupId, leader: NodeId) => void;
+  /** A peer has seen `count` WAL writes of this node, more than its disk holds: the data directory is stale. */
+  readonly onForgotten: (witness: NodeId, count: number) => void;
+}

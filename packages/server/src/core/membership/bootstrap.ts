@@ -1,0 +1,97 @@
+/**
+ * Bootstraps a cluster: collects join requests in a roster and, once the roster is complete, enters the first layout. formation.ts has
+ * the rules of the roster and the safety argument.
+ *
+ * State: the roster, which exists only in the node state `new`; no other part changes it. Invariants: a node that is added to the roster
+ * is answered only after the roster is persisted; the first layout is computed once.
+ */
+import type { Address, Layout, NodeId, ReplyBody, Timings } from '@kvorum/common';
+import { formatAddress, nodeName } from '@kvorum/common';
+import type { NodeOptions, NodePorts } from '../node-options.ts';
+import type { CheckIn, Formation } from './formation.ts';
+import { rosterRecord } from './identity.ts';
+import type { Joiner } from './join.ts';
+import type { LocalNode } from './local-node.ts';
+import type { NodeState } from './node-state.ts';
+import { answerCheckIn } from './node-state.ts';
+
+type BootstrapPorts = Pick<NodePorts, 'clock' | 'logger'>;
+type BootstrapOptions = Pick<NodeOptions, 'address' | 'seeds'>;
+type Bootstrapping = Extract<NodeState, { type: 'new' }>;
+
+export interface BootstrapHost {
+  readonly local: LocalNode;
+  readonly joiner: Joiner;
+  readonly timings: Timings;
+  /** Persists the layout and starts the node as its member. */
+  enter(layout: Layout, node: NodeId, done: () => void): void;
+}
+
+export class Bootstrap {
+  readonly #ports: BootstrapPorts;
+  readonly #options: BootstrapOptions;
+  readonly #host: BootstrapHost;
+
+  constructor(ports: BootstrapPorts, options: BootstrapOptions, host: BootstrapHost) {
+    this.#ports = ports;
+    this.#options = options;
+    this.#host = host;
+  }
+
+  /** Adds this node to its own roster. */
+  start(formation: Formation): void {
+    this.#add(formation, this.#host.local.identity.instance, this.#options.address, () => undefined);
+  }
+
+  onJoinRequest({ formation, clusterId }: Bootstrapping, request: CheckIn, reply: (body: ReplyBody) => void): void {
+    const { local, timings } = this.#host;
+    const { instance, address } = request;
+    const nowMs = this.#ports.clock.monotonicMs();
+    const reason = formation.whyDuplicate(request, nowMs, timings);
+    if (reason !== undefined) {
+      return reply({ type: 'checked-in', clusterId: '', node: 0, state: { type: 'not-yet', reason } });
+    }
+    const answer = (): void => reply(answerCheckIn(local.state, request));
+    if (formation.counts(request, clusterId)) {
+      if (formation.agrees(request)) {
+        formation.hear(instance, nowMs, timings.checkInAnswerMsMax);
+        return this.#add(formation, instance, address, answer);
+      }
+      // If the sender is in the roster, one of the two nodes has since been restarted with another protocol.
+      if (formation.remove(instance)) return local.persist([rosterRecord(formation.roster)], answer);
+    }
+    if (request.clusterId !== undefined) this.onForeignNode(address);
+    answer();
+  }
+
+  /**
+   * A node of another cluster treats this node as a member. It may be right, if this node has lost its data, so this node asks it before
+   * it bootstraps a cluster. Seeds are asked anyway.
+   */
+  onForeignNode(address: Address): void {
+    const { local, joiner } = this.#host;
+    if (local.state.type === 'new' && this.#options.seeds === undefined) joiner.ask(address);
+  }
+
+  #add(formation: Formation, instance: string, address: Address, done: () => void): void {
+    if (!formation.add(instance, address)) return this.#finishIfComplete(done);
+    const { roster, wanted } = formation;
+    this.#host.local.persist([rosterRecord(roster)], () => {
+      const name = nodeName(formation.find(instance)?.id ?? 0);
+      const missing = formation.missing?.map(formatAddress).join(', ') ?? `${wanted - roster.length} more`;
+      const progress = roster.length < wanted ? `, waiting for ${missing}` : '';
+      this.#ports.logger.info(`${name} at ${formatAddress(address)} joined, ${roster.length} of ${wanted}${progress}`);
+      this.#finishIfComplete(done);
+    });
+  }
+
+  #finishIfComplete(done: () => void): void {
+    const { local, joiner } = this.#host;
+    const { state } = local;
+    // Bootstrap waits while this node asks whether it belongs to another cluster. With seeds it never stops asking, and need not wait:
+    // the roster holds no seed that has data.
+    const isInDoubt = this.#options.seeds === undefined && joiner.target !== undefined;
+    if (state.type !== 'new' || !state.formation.complete || state.entering || isInDoubt) done();
+    else this.#host.enter(state.formation.computeLayout(state.clusterId), local.identity.node, done);
+  }
+}

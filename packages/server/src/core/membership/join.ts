@@ -1,0 +1,258 @@
+/**
+ * Sends this node's join requests and acts on the replies: the node becomes a member or a spare, retries, or is rejected. A member also
+ * sends join requests, to report a new address or to learn whether it has been replaced.
+ *
+ * State: the request loop, and the warnings already logged. Invariants: the node enters only a layout that lists its own data directory;
+ * with seeds, it persists which cluster it waits for before it asks to be counted in that cluster.
+ */
+import type { Address, Layout, NodeId, ReplyBody, Timings } from '@kvorum/common';
+import { formatAddress, isSameAddress, nodeName } from '@kvorum/common';
+import type { NodeCoreOptions, NodePorts } from '../node-options.ts';
+import type { OtherProtocol, UnknownProtocol } from '../replication/replication-protocol.ts';
+import { otherProtocol, protocolOf, unknownProtocol } from '../replication/replication-protocol.ts';
+import { CheckInLoop } from './check-in.ts';
+import type { CheckIn } from './formation.ts';
+import { moveNode } from './formation.ts';
+import type { LocalNode } from './local-node.ts';
+import { whyNoLearner } from './lost-data.ts';
+
+type JoinPorts = Pick<NodePorts, 'clock' | 'dialer' | 'logger'>;
+type JoinReply = Extract<ReplyBody, { type: 'checked-in' }>;
+/** The delay before the next join request; undefined to send no more. */
+type RetryMs = number | undefined;
+
+export interface JoinHost {
+  readonly local: LocalNode;
+  readonly timings: Timings;
+  /** Persists the layout and starts the node as its member. */
+  enter(layout: Layout, node: NodeId, done: () => void): void;
+}
+
+export class Joiner {
+  readonly #ports: JoinPorts;
+  readonly #options: NodeCoreOptions;
+  readonly #host: JoinHost;
+  readonly #local: LocalNode;
+  #loop: CheckInLoop | undefined;
+  #hasWarnedOfCycle = false;
+  #lastDeferral = '';
+
+  constructor(ports: JoinPorts, options: NodeCoreOptions, host: JoinHost) {
+    this.#ports = ports;
+    this.#options = options;
+    this.#host = host;
+    this.#local = host.local;
+  }
+
+  /** The address of the request that is in flight or awaits a retry; undefined while idle. */
+  get target(): Address | undefined {
+    return this.#loop?.target;
+  }
+
+  start(): void {
+    const host = {
+      request: () => this.#request(),
+      onAnswer: (reply: JoinReply, from: Address) => this.#onReply(reply, from),
+    };
+    this.#loop = new CheckInLoop(this.#ports, () => this.#targets(), host, this.#host.timings);
+    this.#loop.start();
+  }
+
+  startIfIdle(): void {
+    if (this.target === undefined) this.start();
+  }
+
+  stop(): void {
+    this.#loop?.stop();
+  }
+
+  /** Sends the next join request to this address. */
+  ask(address: Address): void {
+    this.#loop?.ask(address);
+  }
+
+  /** After a restart, reports this node's address to the cluster and learns the current layout. */
+  announce(layout: Layout): void {
+    const { identity, contacts } = this.#local;
+    const hasMoved = moveNode(layout, identity.node, this.#options.address) !== undefined;
+    if (hasMoved || contacts.others.length > 0) this.start();
+  }
+
+  /** Corrects a layout that lists this running node at an address where no process answers. */
+  reclaimAddress(): void {
+    this.#local.groups?.noteAddress(this.#local.identity.instance, this.#options.address);
+    this.startIfIdle();
+  }
+
+  #request(): CheckIn {
+    const { identity, state } = this.#local;
+    const { clusterId, instance } = identity;
+    const { address, protocol } = this.#options;
+    // A bootstrap node is looking for an existing cluster, so it omits the id of its own.
+    const known = clusterId === '' || state.type === 'new' ? undefined : clusterId;
+    const replaces = state.type === 'member' ? undefined : this.#options.replaces;
+    return { type: 'check-in', instance, clusterId: known, address, protocol, replaces };
+  }
+
+  /** Computed for each request, because the other nodes may move. */
+  #targets(): readonly Address[] {
+    const { identity, knownLayout, contacts } = this.#local;
+    const nodes = knownLayout?.nodes.filter(({ id }) => id !== identity.node) ?? [];
+    const addresses = nodes.map(({ address }) => address).filter((address) => !contacts.isOwn(address));
+    return [...contacts.others, ...addresses];
+  }
+
+  #onReply({ clusterId, node, state: outcome }: JoinReply, from: Address): RetryMs {
+    const { timings } = this.#host;
+    const { type } = this.#local.state;
+    if (this.#isNewClusterOfFirstSeed(clusterId, from)) {
+      this.#waitFor(clusterId, () => this.ask(from));
+      return undefined;
+    }
+    switch (outcome.type) {
+      case 'forming':
+        if (this.#rejectOtherProtocol(outcome.protocol)) return undefined;
+        if (type === 'joining') this.ask(from);
+        else if (type === 'new') this.#warnOfCycle(from);
+        return timings.formingCheckInMs;
+      case 'elsewhere':
+        // A member ignores redirects: they come from non-members, which may know less than it does.
+        if (type !== 'member') this.#onRedirect(outcome.address, from);
+        return timings.checkInRetryMs;
+      case 'member':
+        return this.#onMember(outcome.layout, node, from);
+      case 'spare':
+        if (this.#rejectOtherProtocol(protocolOf(outcome.layout))) return undefined;
+        return this.#onSpare(outcome.layout, from);
+      case 'not-yet':
+        this.#onDeferred(outcome.reason, from);
+        return timings.checkInRetryMs;
+      case 'rejected':
+        return this.#onRejected(outcome.reason, from);
+    }
+  }
+
+  /** With seeds, the first seed decides which cluster a node without data waits for: see formation.ts. */
+  #isNewClusterOfFirstSeed(clusterId: string, from: Address): boolean {
+    const { state, identity, contacts } = this.#local;
+    const isWaiting = (state.type === 'joining' || state.type === 'spare') && !state.entering;
+    return isWaiting && contacts.decides(from) && clusterId !== '' && clusterId !== identity.clusterId;
+  }
+
+  /** Once this choice is durable, the node enters no other cluster, and no other cluster counts it. */
+  #waitFor(clusterId: string, done: () => void): void {
+    const { identity } = this.#local;
+    if (identity.clusterId === clusterId && identity.node === 0) return done();
+    this.#local.assignId(clusterId, 0);
+    this.#local.persistIdentity([], done);
+  }
+
+  /** Rejects a joining node whose `--protocol` differs from the cluster's, before the cluster depends on it. Returns whether it did. */
+  #rejectOtherProtocol(protocol: string): boolean {
+    const mismatch = this.#local.state.type === 'joining' ? otherProtocol(protocol, this.#options.protocol) : undefined;
+    if (mismatch !== undefined) this.#options.onRejected(mismatch.message);
+    return mismatch !== undefined;
+  }
+
+  #onMember(layout: Layout, node: NodeId, from: Address): RetryMs {
+    const { checkInRetryMs } = this.#host.timings;
+    const { identity, groups } = this.#local;
+    if (!layout.nodes.some(({ id, instance }) => id === node && instance === identity.instance)) {
+      this.#ports.logger.warn(
+        `${formatAddress(from)} identifies this node as ${nodeName(node)}, but its layout disagrees; retrying`,
+        { event: 'check-in.misled' },
+      );
+      return checkInRetryMs;
+    }
+    if (groups !== undefined) {
+      groups.adoptLayout(layout);
+    } else {
+      const mismatch = protocolMismatch(layout, node, this.#options);
+      if (mismatch !== undefined) {
+        this.#options.onRejected(`this node cannot serve in cluster ${layout.clusterId}: ${mismatch.message}`);
+        return undefined;
+      }
+      this.#host.enter(layout, node, () => undefined);
+    }
+    // Retry until the layout has this node's current address.
+    return moveNode(layout, node, this.#options.address) && checkInRetryMs;
+  }
+
+  #onSpare(layout: Layout, from: Address): RetryMs {
+    const { state, contacts, identity } = this.#local;
+    const { spareCheckInMs, checkInRetryMs } = this.#host.timings;
+    // The replacement has been proposed but not decided yet.
+    if (this.#options.replaces !== undefined && state.type !== 'member') return checkInRetryMs;
+    const predecessor = layout.nodes.find(({ address }) => contacts.isOwn(address))?.id;
+    // An unrelated cluster does not prevent the bootstrap.
+    if (state.type === 'new' && this.#options.seeds === undefined && predecessor === undefined) return undefined;
+    if (state.type === 'member' && state.groups.isNamed) {
+      state.groups.adoptLayout(layout);
+      if (!state.groups.isNamed) {
+        this.#ports.logger.warn(
+          `${nodeName(identity.node)} has been replaced in cluster ${layout.clusterId}; this node is a spare now`,
+        );
+      }
+    }
+    if (this.#local.beginTransition()) {
+      this.#waitFor(layout.clusterId, () => {
+        this.#local.become({ type: 'spare', bootstrap: from, layout, entering: false });
+        if (state.type !== 'spare') this.#warnOfSpare(layout, predecessor);
+      });
+    }
+    return spareCheckInMs;
+  }
+
+  /** `predecessor` is the member that the layout lists at this node's address. */
+  #warnOfSpare(layout: Layout, predecessor: NodeId | undefined): void {
+    let message = `cluster ${layout.clusterId} is complete with its ${layout.nodes.length} nodes; this node waits as a spare`;
+    if (predecessor !== undefined) {
+      const name = nodeName(predecessor);
+      message += `; ${name} had this address, but its data directory is gone`;
+      if (whyNoLearner(layout, predecessor, this.#options.protocols) === undefined) {
+        message += `: restart with --replace ${name} to replace it`;
+      }
+    }
+    this.#ports.logger.warn(message);
+  }
+
+  #onRedirect(address: Address, from: Address): void {
+    if (!this.#local.contacts.isOwn(address)) this.ask(address);
+    else if (this.#local.state.type === 'joining') this.#warnOfCycle(from);
+  }
+
+  #warnOfCycle(from: Address): void {
+    if (this.#hasWarnedOfCycle) return;
+    this.#hasWarnedOfCycle = true;
+    const { remedyForCircle } = this.#local.contacts;
+    this.#ports.logger.warn(`this node and ${formatAddress(from)} are waiting for each other: ${remedyForCircle}`);
+  }
+
+  #onDeferred(reason: string, from: Address): void {
+    if (this.#lastDeferral === reason) return;
+    this.#lastDeferral = reason;
+    this.#ports.logger.warn(`${formatAddress(from)} cannot admit this node yet: ${reason}; retrying`);
+  }
+
+  #onRejected(reason: string, from: Address): RetryMs {
+    const { join } = this.#options;
+    const { type } = this.#local.state;
+    const message = `${formatAddress(from)} refused this node: ${reason}`;
+    if (join === undefined || type === 'spare' || (type === 'member' && !isSameAddress(join, from))) {
+      // A node of another cluster has taken over the address of one of this cluster's nodes.
+      this.#ports.logger.warn(`${message}; trying the other nodes`, { event: 'check-in.refused' });
+      return this.#host.timings.checkInRetryMs;
+    }
+    this.#options.onRejected(message);
+    return undefined;
+  }
+}
+
+/** Returns the error if the layout assigns the node a protocol that it lacks, or another one than `--protocol` names. */
+export function protocolMismatch(
+  layout: Layout,
+  node: NodeId,
+  { protocols, protocol }: Pick<NodeCoreOptions, 'protocols' | 'protocol'>,
+): UnknownProtocol | OtherProtocol | undefined {
+  return unknownProtocol(layout, node, protocols) ?? otherProtocol(protocolOf(layout), protocol);
+}

@@ -1,0 +1,86 @@
+/**
+ * Transfers leadership: back to the preferred leader of each group, and away from this node before it stops. preferred-leaders.ts chooses
+ * the successors; this class gives it the events and carries out its choices.
+ *
+ * State: the history behind those choices, and the callback of a pending handover. Invariant: a handover completes only at the end of a
+ * heartbeat round with no transfer in flight, or at once if no group has another member.
+ */
+import type { Clock, GroupId, NodeId, Timings } from '@kvorum/common';
+import type { Term } from '@kvorum/consensus';
+import type { PeerLiveness } from '../peers/liveness.ts';
+import type { GroupReplica } from '../replication/group-replica.ts';
+import { PreferredLeaders } from './preferred-leaders.ts';
+
+export interface BalancerHost {
+  readonly self: NodeId;
+  readonly replicas: ReadonlyMap<GroupId, GroupReplica>;
+  readonly liveness: PeerLiveness;
+}
+
+export class LeaderBalancer {
+  readonly #clock: Clock;
+  readonly #host: BalancerHost;
+  readonly #preferredLeaders: PreferredLeaders;
+  #onHandedOver: (() => void) | undefined;
+
+  constructor(clock: Clock, timings: Timings, host: BalancerHost) {
+    this.#clock = clock;
+    this.#host = host;
+    this.#preferredLeaders = new PreferredLeaders(host.self, timings);
+  }
+
+  /** Whether a handover has begun. */
+  get isLeaving(): boolean {
+    return this.#preferredLeaders.isLeaving;
+  }
+
+  /** Transfers every group that this node leads and that another member can take over. */
+  handOver(done: () => void): void {
+    const isAlone = [...this.#host.replicas.values()].every(({ members }) => members.length === 1);
+    if (isAlone) return done();
+    this.#preferredLeaders.leave();
+    this.#host.liveness.withdraw();
+    this.#onHandedOver = done;
+    this.#requestTransfers();
+  }
+
+  /** To be called after the replicas have seen the round. */
+  onHeartbeatRound(): void {
+    this.#preferredLeaders.onRound(this.#host.liveness.unavailable, this.#clock.monotonicMs());
+    if (this.#requestTransfers()) return;
+    this.#onHandedOver?.();
+    this.#onHandedOver = undefined;
+  }
+
+  onOpened(replica: GroupReplica): void {
+    this.#preferredLeaders.onOpened(replica, this.#clock.monotonicMs());
+  }
+
+  onLeaderChanged(group: GroupId, term: Term, former: Term): void {
+    this.#preferredLeaders.onLeaderChanged(group, term, former, this.#clock.monotonicMs());
+  }
+
+  onTransferred(group: GroupId): void {
+    this.#preferredLeaders.onTransferred(group, this.#clock.monotonicMs());
+  }
+
+  onAskedToLead(group: GroupId, from: NodeId): void {
+    const replica = this.#host.replicas.get(group);
+    if (replica !== undefined) this.#preferredLeaders.onAsked(replica, from, this.#clock.monotonicMs());
+  }
+
+  /** Returns whether any group is changing its leader. */
+  #requestTransfers(): boolean {
+    const { self, replicas, liveness } = this.#host;
+    const nowMs = this.#clock.monotonicMs();
+    let isInFlight = false;
+    for (const replica of replicas.values()) {
+      const to = this.#preferredLeaders.successorOf(replica, liveness.replies, nowMs);
+      if (to !== undefined) replica.input({ type: 'transfer-leader', to });
+      // The successor has not taken over yet, or this node has been elected and does not serve yet.
+      const isBetweenLeaders = replica.term.node === self && !replica.serves && replica.leader !== 0;
+      isInFlight ||= to !== undefined || isBetweenLeaders;
+    }
+    return isInFlight;
+  }
+}

@@ -1,0 +1,113 @@
+/**
+ * Recovers a member that has lost durable state, because its data directory is stale or because it replaces another node. The member
+ * restarts as a learner, and votes again in each group once it has caught up.
+ *
+ * State: the groups in which the node is a learner, and the number of WAL writes that it lost. Invariants: a loss is persisted before the
+ * replicas reopen; a node that cannot recover safely stops.
+ */
+import type { GroupId, Layout, NodeId } from '@kvorum/common';
+import { nodeName } from '@kvorum/common';
+import type { HostedGroups } from '../hosted-groups.ts';
+import type { NodeLoop } from '../node-loop.ts';
+import type { NodePorts } from '../node-options.ts';
+import type { ProtocolTable } from '../replication/replication-protocol.ts';
+import type { NodeRecord } from '../storage/storage-ports.ts';
+import type { LocalNode } from './local-node.ts';
+import type { LostData } from './lost-data.ts';
+import { afterLoss, lostBefore, lostDataRecord, readLostData, recordsAfterLoss, whyNoLearner } from './lost-data.ts';
+import type { PeerCommits } from './peer-commits.ts';
+
+type RecoveryPorts = Pick<NodePorts, 'nodeRecords' | 'stateStorage' | 'logger'>;
+
+export interface RecoveryHost {
+  readonly local: LocalNode;
+  readonly loop: Pick<NodeLoop, 'whenCommitted'>;
+  readonly peerCommits: PeerCommits;
+  /** Opens the replicas of the layout. */
+  startMember(layout: Layout): void;
+  /** Stops the node and reports the reason. */
+  abort(reason: string): void;
+}
+
+export class Recovery {
+  readonly #ports: RecoveryPorts;
+  readonly #protocols: ProtocolTable;
+  readonly #host: RecoveryHost;
+  #lost: LostData;
+
+  constructor(ports: RecoveryPorts, protocols: ProtocolTable, host: RecoveryHost) {
+    this.#ports = ports;
+    this.#protocols = protocols;
+    this.#host = host;
+    this.#lost = readLostData(ports.nodeRecords);
+    host.peerCommits.lost = this.#lost.commits;
+  }
+
+  /** The groups in which the node must not vote yet. */
+  get learning(): readonly GroupId[] {
+    return this.#lost.learning;
+  }
+
+  /** A replacement node starts as a learner in all its groups. Returns the record to persist with the layout. */
+  onFirstLayout(layout: Layout, node: NodeId): NodeRecord {
+    this.#lost = lostBefore(layout, node);
+    return lostDataRecord(this.#lost);
+  }
+
+  /** Closes the replicas synchronously, so that they answer no further message of the same frame, and reopens them as learners. */
+  onStaleData(groups: HostedGroups, witness: NodeId, count: number): void {
+    const { local, loop, peerCommits } = this.#host;
+    const { layout } = groups;
+    const stale = `the data directory is stale: ${nodeName(witness)} has seen more WAL writes from this node than it holds`;
+    const obstacle = whyNoLearner(layout, local.identity.node, this.#protocols);
+    if (obstacle !== undefined) {
+      return this.#host.abort(
+        `${stale}. Other nodes depend on the lost writes, and this node cannot catch up: ${obstacle}. Restore the latest data ` +
+          'directory; with an empty --data-dir this would be a new node, which waits as a spare',
+      );
+    }
+    this.#ports.logger.warn(
+      `${stale}; this node resumes voting in each group once it has caught up with all other members`,
+      {
+        event: 'node.older-copy',
+      },
+    );
+    groups.close();
+    const { identity, lost } = afterLoss(local.identity, layout, count);
+    local.beginRestart(identity);
+    this.#lost = lost;
+    // Drain the writes of the closed replicas, so that none lands after the new replicas have read the disk.
+    loop.whenCommitted(() => {
+      this.#ports.stateStorage.commit([], () => {
+        local.persist(recordsAfterLoss(identity, lost), () => {
+          peerCommits.lost = lost.commits;
+          this.#host.startMember(layout);
+        });
+      });
+    });
+  }
+
+  onCaughtUp(groups: HostedGroups, group: GroupId): void {
+    if (!this.#isCurrent(groups)) return;
+    this.#lost = { ...this.#lost, learning: this.#lost.learning.filter((id) => id !== group) };
+    if (this.#lost.learning.length === 0) {
+      this.#ports.logger.info('recovery complete; voting resumed in all groups, so another node may be repaired now');
+    }
+    this.#host.local.persist([lostDataRecord(this.#lost)], () => undefined);
+  }
+
+  /** Stops the node: its decided log diverges from the leader's, so serving would violate linearizability. */
+  onLogDivergence(groups: HostedGroups, group: GroupId, leader: NodeId): void {
+    if (!this.#isCurrent(groups)) return;
+    this.#host.abort(
+      `this node's log of group ${group} diverges from that of the leader, ${nodeName(leader)}, and both were acknowledged: a node ` +
+        'was started with a stale data directory, and writes followed. The other nodes continue without this one. Run "kvorum server ' +
+        'repair --force DATA_DIR" to adopt their data; writes that only this node holds will be lost',
+    );
+  }
+
+  /** Replicas report asynchronously. A later loss or a stop makes their reports obsolete. */
+  #isCurrent(groups: HostedGroups): boolean {
+    return this.#host.local.groups === groups;
+  }
+}

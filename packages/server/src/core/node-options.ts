@@ -1,0 +1,44 @@
+/**
+ * The ports and options of a node.
+ */
+import type { Address, Dialer, Digest, Metrics, NodeId, Settings } from '@kvorum/common';
+import type { HostPorts } from './host-options.ts';
+import type { FormationOptions } from './membership/formation.ts';
+import type { ProtocolTable } from './replication/replication-protocol.ts';
+import type { StateMachineFactory } from './state/state-machine.ts';
+import type { NodeRecords } from './storage/storage-ports.ts';
+import type { ClusterVersion } from './versions/cluster-version.ts';
+
+export interface NodePorts extends HostPorts {
+  readonly dialer: Dialer;
+  readonly nodeRecords: NodeRecords;
+  readonly digest: Digest;
+  /** Default: a private registry. */
+  readonly metrics?: Metrics;
+}
+
+export interface NodeOptions extends FormationOptions {
+  /** The advertised address of this node. */
+  readonly address: Address;
+  /** A node of the cluster to join. With neither this nor seeds, this node is the bootstrap node. */
+  readonly join: Address | undefined;
+  /** A member that lost its data. If this node has no data, it replaces that member and catches up from the others. */
+  readonly replaces?: NodeId;
+  /** Called when this node cannot be part of the cluster. The caller should stop the process. */
+  readonly onRejected: (reason: string) => void;
+  /** Called before the node stores or serves a layout of this version, so that the adapters can lock out older binaries. */
+  readonly onClusterVersion?: (version: ClusterVersion) => void;
+  /** The release that `status` reports, such as "0.2.0". */
+  readonly release?: string;
+  /** Default: `defaultSettings`. */
+  readonly settings?: Settings;
+  /** The replication protocols that groups may use. Default: all built-in protocols. */
+  readonly protocols?: ProtocolTable;
+  /** The state machine of log protocols. Default: key-value. */
+  readonly createMachine?: StateMachineFactory;
+}
+
+/** The core knows only the protocol interface, so its caller supplies the implementations. */
+export interface NodeCoreOptions extends NodeOptions {
+  readonly protocols: ProtocolTable;
+}

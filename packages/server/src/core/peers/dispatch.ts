@@ -1,0 +1,159 @@
+/**
+ * Decodes peer frames and hands each message to the part that serves it.
+ *
+ * State: the count of malformed frames. Invariants: no message is delivered after `stop`, not even the rest of the current frame; a
+ * request with a large reply is served once per frame, however often the frame repeats it.
+ */
+import type { GroupId, NodeId } from '@kvorum/common';
+import { DecodeError, nodeName } from '@kvorum/common';
+import type { HostOptions, HostPorts } from '../host-options.ts';
+import type { Heartbeats } from '../membership/heartbeats.ts';
+import type { LayoutManager } from '../membership/layout-manager.ts';
+import type { CommitCount } from '../membership/peer-commits.ts';
+import type { PeerMessage } from '../peer-protocol.ts';
+import { decodePeerFrame, SNAPSHOT_WINDOW } from '../peer-protocol.ts';
+import type { GroupReplica } from '../replication/group-replica.ts';
+import type { SnapshotReceiver } from '../replication/snapshot-receiver.ts';
+import type { SnapshotSender } from '../replication/snapshot-sender.ts';
+import type { Router } from '../requests/router.ts';
+import type { PeerLiveness } from './liveness.ts';
+
+type DispatchPorts = Pick<HostPorts, 'logger' | 'logStorage'>;
+type DispatchOptions = Pick<HostOptions, 'measures' | 'peerCommits' | 'onForgotten'>;
+
+export interface PeerHandlers {
+  readonly replicas: ReadonlyMap<GroupId, GroupReplica>;
+  readonly heartbeats: Heartbeats;
+  readonly liveness: PeerLiveness;
+  readonly layouts: LayoutManager;
+  readonly router: Router;
+  readonly sender: SnapshotSender;
+  readonly receiver: SnapshotReceiver;
+  send(to: NodeId, message: PeerMessage): void;
+}
+
+export class PeerDispatcher {
+  readonly #ports: DispatchPorts;
+  readonly #options: DispatchOptions;
+  readonly #handlers: PeerHandlers;
+  #badFrames = 0;
+  #stopped = false;
+
+  constructor(ports: DispatchPorts, options: DispatchOptions, handlers: PeerHandlers) {
+    this.#ports = ports;
+    this.#options = options;
+    this.#handlers = handlers;
+  }
+
+  get badFrames(): number {
+    return this.#badFrames;
+  }
+
+  stop(): void {
+    this.#stopped = true;
+  }
+
+  onFrame(from: NodeId, frame: Uint8Array): void {
+    if (this.#stopped) return;
+    let messages;
+    try {
+      messages = decodePeerFrame(frame, this.#handlers.heartbeats.answerOf(from)?.groups);
+    } catch (error) {
+      if (!(error instanceof DecodeError)) throw error;
+      this.onBadFrame(from, error.message);
+      return;
+    }
+    let served: Set<string> | undefined;
+    for (const message of messages) {
+      const key = deduplicationKey(message);
+      if (key !== undefined) {
+        served ??= new Set();
+        if (served.has(key)) continue;
+        served.add(key);
+      }
+      this.#onMessage(from, message);
+      // The message may have revealed a stale data directory.
+      if (this.#stopped) return;
+    }
+  }
+
+  /** Counts and logs a frame, or a replica message within one, that does not decode. */
+  onBadFrame(from: NodeId, reason: string): void {
+    this.#badFrames += 1;
+    this.#options.measures.badFrames.add(1);
+    const peer = nodeName(from);
+    this.#ports.logger.warn(`dropped a malformed frame from ${peer}: ${reason}`, { event: 'peer.bad-frame', peer });
+  }
+
+  #onMessage(from: NodeId, message: PeerMessage): void {
+    const { replicas, liveness, layouts, router, sender, receiver } = this.#handlers;
+    switch (message.type) {
+      case 'heartbeat-request':
+        liveness.onRequest(from, message.round);
+        return;
+      case 'heartbeat-reply':
+        liveness.onReply(from, message);
+        if (message.epoch > layouts.current.epoch) this.#handlers.send(from, { type: 'layout-request' });
+        return;
+      case 'commits':
+        this.#onWriteCounts(from, message.own, message.yours);
+        return;
+      case 'replica':
+        replicas.get(message.group)?.input({ type: 'message', from, body: message.body });
+        return;
+      case 'forward':
+        router.onForward(from, message);
+        return;
+      case 'forwarded':
+        router.onForwarded(from, message);
+        return;
+      case 'layout-request':
+        this.#handlers.send(from, { type: 'layout', layout: layouts.current });
+        return;
+      case 'layout':
+        layouts.adopt(message.layout);
+        return;
+      case 'snapshot-request':
+        sender.onRequest(from, message);
+        return;
+      case 'snapshot-retain':
+        sender.onRetain(from, message);
+        return;
+      case 'snapshot-part':
+        receiver.onPart(from, message);
+        return;
+      case 'snapshot-lost':
+        receiver.onLost(from, message);
+        return;
+    }
+  }
+
+  /** If the peer has seen more WAL writes from this node than the disk holds, the data directory is stale: see peer-commits.ts. */
+  #onWriteCounts(from: NodeId, ofPeer: CommitCount, seen: CommitCount): void {
+    const { peerCommits } = this.#options;
+    peerCommits.note(from, ofPeer);
+    if (seen.count <= peerCommits.own(this.#ports.logStorage.commitCount).count) return;
+    if (peerCommits.isOwn(seen)) return this.#options.onForgotten(from, seen.count);
+    const peer = nodeName(from);
+    this.#ports.logger.warn(
+      `ignored a claim by ${peer} that this node made ${seen.count} WAL writes: the proof is invalid`,
+      {
+        event: 'peer.implausible',
+        peer,
+      },
+    );
+  }
+}
+
+/** Identifies a request whose reply may be much larger than the request; undefined for any other message. */
+function deduplicationKey(message: PeerMessage): string | undefined {
+  switch (message.type) {
+    case 'heartbeat-request':
+    case 'layout-request':
+      return message.type;
+    case 'snapshot-request':
+      return `${message.type} ${message.group} ${message.part % SNAPSHOT_WINDOW}`;
+    default:
+      return undefined;
+  }
+}

@@ -1,0 +1,121 @@
+/**
+ * The content of heartbeats: what this node reports to its peers, and which peers were available in the last round.
+ * membership/heartbeats.ts times the rounds and runs the failure detector.
+ *
+ * State: the replies of the last round, the peers that this node reports as reachable, and the number of its last heartbeat.
+ * Invariants: heartbeat numbers only grow; a node that cannot lead reports no reachable peers, so that no peer transfers leadership to it
+ * or relies on it for a replacement.
+ */
+import type { GroupId, NodeId } from '@kvorum/common';
+import type { HostOptions } from '../host-options.ts';
+import type { Heartbeats } from '../membership/heartbeats.ts';
+import type { Reconciliation } from '../membership/reconcile.ts';
+import type { PeerMessage } from '../peer-protocol.ts';
+import type { GroupReplica } from '../replication/group-replica.ts';
+
+type HeartbeatReply = Extract<PeerMessage, { type: 'heartbeat-reply' }>;
+export type HeartbeatReplies = ReadonlyMap<NodeId, HeartbeatReply>;
+
+type LivenessOptions = Pick<HostOptions, 'self' | 'incarnation' | 'settings' | 'onAlone'>;
+
+export interface LivenessHost {
+  readonly heartbeats: Heartbeats;
+  readonly replicas: ReadonlyMap<GroupId, GroupReplica>;
+  layout(): HostOptions['layout'];
+  send(to: NodeId, message: PeerMessage): void;
+}
+
+/** The round number of a heartbeat that no peer asked for. */
+const UNSOLICITED = 0;
+
+export class PeerLiveness {
+  readonly #options: LivenessOptions;
+  readonly #host: LivenessHost;
+  #replies: HeartbeatReplies = new Map();
+  #reachable: readonly NodeId[] = [];
+  /** The nodes that share a group with this one. */
+  #groupPeers: readonly NodeId[] = [];
+  #heartbeatNumber = 0;
+  /** Consecutive rounds without any reply. */
+  #roundsAlone = 0;
+
+  constructor(options: LivenessOptions, host: LivenessHost) {
+    this.#options = options;
+    this.#host = host;
+  }
+
+  /** The replies of the last round. */
+  get replies(): HeartbeatReplies {
+    return this.#replies;
+  }
+
+  /** The peers that are suspected, or that reported in the last round that they cannot lead. */
+  get unavailable(): readonly NodeId[] {
+    const unable = [...this.#replies.keys()].filter((peer) => !this.isAvailable(peer));
+    return [...this.#host.heartbeats.suspects, ...unable];
+  }
+
+  /** Whether the peer replied in the last round and is able to lead. */
+  isAvailable(peer: NodeId): boolean {
+    return (this.#replies.get(peer)?.reaches.length ?? 0) > 0;
+  }
+
+  /** Group peers are probed in every round, the other nodes in rotation. */
+  setPeers({ peers, partners }: Pick<Reconciliation, 'peers' | 'partners'>): void {
+    const { self } = this.#options;
+    const others = peers.map(({ id }) => id).filter((id) => !partners.includes(id));
+    this.#groupPeers = partners;
+    // Each node starts its rotation after its own id, which spreads the probes.
+    const distant = [...others.filter((id) => id > self), ...others.filter((id) => id < self)];
+    this.#host.heartbeats.setPeers(partners, distant);
+  }
+
+  /** Reports this node as unable to lead, without waiting for the end of the round. */
+  withdraw(): void {
+    this.#reachable = [];
+  }
+
+  onRound(replies: HeartbeatReplies, canLead: boolean): void {
+    const { self, settings } = this.#options;
+    this.#replies = replies;
+    this.#reachable = canLead && replies.size > 0 ? [self, ...this.#groupPeers.filter((id) => replies.has(id))] : [];
+    this.#roundsAlone = replies.size > 0 || this.#host.layout().nodes.length === 1 ? 0 : this.#roundsAlone + 1;
+    if (this.#roundsAlone === settings.timings.aloneRoundsMax) this.#options.onAlone();
+  }
+
+  onRequest(from: NodeId, round: number): void {
+    const shared: GroupReplica[] = [];
+    for (const replica of this.#host.replicas.values()) if (replica.members.includes(from)) shared.push(replica);
+    this.#host.send(from, this.#heartbeat(round, shared));
+  }
+
+  onReply(from: NodeId, reply: HeartbeatReply): void {
+    this.#host.heartbeats.onReply(from, reply);
+    if (reply.round !== UNSOLICITED) return;
+    for (const { group, body } of reply.groups) {
+      this.#host.replicas.get(group)?.input({ type: 'heartbeat-news', from, body });
+    }
+  }
+
+  /** Sends the group's changed election state to its members, so that an election need not wait for the next round. */
+  broadcast(group: GroupId): void {
+    const replica = this.#host.replicas.get(group);
+    if (replica === undefined) return;
+    for (const member of replica.members) {
+      if (member !== this.#options.self) this.#host.send(member, this.#heartbeat(UNSOLICITED, [replica]));
+    }
+  }
+
+  #heartbeat(round: number, replicas: readonly GroupReplica[]): HeartbeatReply {
+    this.#heartbeatNumber += 1;
+    const groups: HeartbeatReply['groups'][number][] = [];
+    for (const replica of replicas) {
+      const body = replica.heartbeat();
+      if (body !== undefined) groups.push({ group: replica.group, body });
+    }
+    const { incarnation } = this.#options;
+    const number = this.#heartbeatNumber;
+    const { epoch } = this.#host.layout();
+    return { type: 'heartbeat-reply', round, incarnation, number, epoch, reaches: this.#reachable, groups };
+  }
+}

@@ -1,0 +1,52 @@
+/**
+ * The status report of a node. Stateless. Tools parse the report, so its field names are a stable interface.
+ */
+import type { PeerTransport } from '@kvorum/common';
+import { clusterVersionOf, formatAddress } from '@kvorum/common';
+import type { LocalNode } from './membership/local-node.ts';
+import type { NodeOptions } from './node-options.ts';
+import type { Gateway } from './requests/gateway.ts';
+import { restoreMarkerOf } from './state/key-value/restorable-machine.ts';
+import { NEWEST_VERSION } from './versions/cluster-version.ts';
+
+export function nodeStatus(
+  { identity, state, role, groups, knownLayout }: LocalNode,
+  options: Pick<NodeOptions, 'address' | 'release'>,
+  gateway: Pick<Gateway, 'connections' | 'badFrames'>,
+  transport: Pick<PeerTransport, 'protocolVersionOf'>,
+): Record<string, unknown> {
+  const formation = state.type === 'new' ? state.formation : undefined;
+  const { node, clusterId, incarnation } = identity;
+  return {
+    node,
+    clusterId,
+    address: formatAddress(options.address),
+    state: role === 'new' || role === 'joining' ? 'forming' : role,
+    release: options.release,
+    clusterVersion: knownLayout && clusterVersionOf(knownLayout),
+    clusterVersionMax: NEWEST_VERSION.number,
+    incarnation,
+    // Deprecated alias.
+    starts: incarnation,
+    epoch: groups?.layout.epoch ?? 0,
+    present: formation?.roster.length,
+    wanted: formation?.wanted,
+    nodes: groups?.layout.nodes.map((entry) => ({
+      id: entry.id,
+      address: formatAddress(entry.address),
+      suspected: groups.suspects(entry.id),
+      peerProtocol: transport.protocolVersionOf?.(entry.id) || undefined,
+    })),
+    heartbeatDelayMs: groups?.heartbeatDelayMs,
+    diskStalled: groups?.isDiskStalled ?? false,
+    clients: gateway.connections,
+    badFrames: gateway.badFrames + (groups?.badFrames ?? 0),
+    groups: [...(groups?.replicas.values() ?? [])].map((replica) => ({
+      group: replica.group,
+      protocol: replica.protocol.name,
+      members: replica.members,
+      ...replica.describe(),
+      restore: restoreMarkerOf(replica.applied),
+    })),
+  };
+}
