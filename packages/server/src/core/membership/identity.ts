@@ -1,7 +1,7 @@
 /**
  * What a node remembers about itself and its cluster, in its node records.
  */
-import type { Address, Layout, NodeId, NodeLayout, Random } from '@kvorum/common';
+import type { Address, Layout, NodeId, NodeLayout } from '@kvorum/common';
 import { NODES_MAX, readAddress, readLayout, writeAddress, writeLayout, Writer } from '@kvorum/common';
 import { INCARNATION_MAX } from '../peer-protocol.ts';
 import { readSealed, seal } from '../storage/sealed-record.ts';
@@ -115,10 +115,4 @@ export function rosterRecord(roster: readonly RosterEntry[]): NodeRecord {
 export function recordsOfMember(layout: Layout, node: NodeLayout): readonly NodeRecord[] {
   const identity = { instance: node.instance, clusterId: layout.clusterId, node: node.id, incarnation: 0 };
   return [identityRecord(identity), layoutRecord(layout)];
-}
-
-/** 64 random bits, as 16 hexadecimal digits. */
-export function randomId(random: Random): string {
-  const half = (): string => random.nextUint32().toString(16).padStart(8, '0');
-  return half() + half();
 }

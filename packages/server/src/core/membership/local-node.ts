@@ -13,8 +13,9 @@ import type { NodeRecord, NodeRecords } from '../storage/storage-ports.ts';
 import { Contacts } from './contacts.ts';
 import { Formation } from './formation.ts';
 import type { Identity } from './identity.ts';
-import { checkIsSameNode, identityRecord, randomId, readIdentity, readRoster, readStoredLayout } from './identity.ts';
+import { checkIsSameNode, identityRecord, readIdentity, readRoster, readStoredLayout } from './identity.ts';
 import type { NodeState } from './node-state.ts';
+import { randomId } from './random-id.ts';
 
 type LocalPorts = Pick<NodePorts, 'nodeRecords' | 'random' | 'logger'>;
 

@@ -13,7 +13,7 @@ import type { Digest, NodeId, Random } from '@kvorum/common';
 import { NODES_MAX } from '@kvorum/common';
 import { readSealed, seal } from '../storage/sealed-record.ts';
 import type { NodeRecord, NodeRecords } from '../storage/storage-ports.ts';
-import { randomId } from './identity.ts';
+import { randomId } from './random-id.ts';
 
 const COUNTS_RECORD = 'peer-commits';
 const COUNTS_FORMAT = 2;

@@ -5,11 +5,11 @@ import {
   encodeIdentity,
   encodeLayoutRecord,
   encodeRoster,
-  randomId,
   readIdentity,
   readRoster,
   readStoredLayout,
 } from '../../../src/core/membership/identity.ts';
+import { randomId } from '../../../src/core/membership/random-id.ts';
 import { INCARNATION_MAX } from '../../../src/core/peer-protocol.ts';
 import { layoutOf } from '../values.ts';
 
