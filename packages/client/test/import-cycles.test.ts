@@ -38,7 +38,7 @@ function cyclesIn(graph: Graph): string[] {
 }
 
 describe('import cycles', () => {
-  it.each(['client/src', 'common/src/client-protocol'])('packages/%s has none', (folder) => {
+  it.each(['client/src', 'common/src/client-protocol', 'server/src/core'])('packages/%s has none', (folder) => {
     const graph = importGraph(join(packages, folder));
     expect([...graph.values()].flat().filter((file) => graph.has(file))).not.toEqual([]);
     expect(cyclesIn(graph)).toEqual([]);
