@@ -39,7 +39,7 @@ function chaosOf(shape: Pick<Scenario, 'name' | 'nodes' | 'replication' | 'parti
       const phase = stayPartial(run);
       run.heal();
       run.finish({ okShareMin: 0.2, faultyShareMin: 0.08, okRateMin: 0.35 });
-      // Others stand still in some partial partitions, or go on electing: docs/protocols.md has which.
+      // Others stand still in some partial partitions, or go on electing: docs/lab/comparison.md has which.
       if (run.protocol === METADATA_PROTOCOL) requireLatency(run, phase);
     },
   };

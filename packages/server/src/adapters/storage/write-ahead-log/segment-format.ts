@@ -1,5 +1,5 @@
 /**
- * The bytes of the log's segment files, as docs/storage.md describes them: a header, then commits, each in a frame.
+ * The bytes of the log's segment files, as docs/reference/disk-format.md describes them: a header, then commits, each in a frame.
  */
 import type { Writer } from '@kvorum/common';
 import { copyBytes, decodeAll } from '@kvorum/common';
