@@ -99,7 +99,7 @@ async function startServer(flags: ServerFlags, logger: ThrottledLogger): Promise
   };
   const onFull = (isFull: boolean): void => {
     if (isFull) logger.warn(fullDisk(directory.path));
-    else logger.info(`there is room in ${directory.path} again: this node writes`);
+    else logger.info(`disk space is available in ${directory.path} again; writing resumed`);
   };
   const events = { onFailure: onStorageFailure, onFull };
   const storages = await openStorages(directory.path, events, {
@@ -160,8 +160,8 @@ async function startServer(flags: ServerFlags, logger: ThrottledLogger): Promise
 
 function fullDisk(directory: string): string {
   return (
-    `there is no room left in ${directory}: this node writes nothing until there is some, and others lead in its place; make room, ` +
-    'it goes on by itself'
+    `no disk space left in ${directory}: this node stops writing and other nodes take over leadership; ` +
+    'free some space, and it resumes without a restart'
   );
 }
 

@@ -92,7 +92,7 @@ it('that is full for a while: the server stays, others lead, and it writes again
     const key = `full-${acked.size}`;
     await client.put(key, VALUE);
     acked.set(key, VALUE);
-    return full.lines.some(({ message }) => message.includes('no room left'));
+    return full.lines.some(({ message }) => message.includes('no disk space left'));
   });
   await until('others to lead', 10_000, async () => {
     const { groups, diskStalled } = await full.status();
@@ -103,7 +103,7 @@ it('that is full for a while: the server stays, others lead, and it writes again
   expect((await cluster.client().get('full-0'))?.value).toBe(VALUE);
 
   rmSync(filler);
-  await full.logged(/there is room in .* again/);
+  await full.logged(/disk space is available in .* again/);
   await cluster.healthy();
   await cluster.caughtUp();
   await until('word that it writes', 5000, async () => !(await full.status()).diskStalled);
