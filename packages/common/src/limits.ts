@@ -62,7 +62,7 @@ export const defaultLimits = {
   repairBytesMax: 1024 * 1024,
   /** Size of one WAL segment, unless a single write is larger. */
   logSegmentBytes: 8 * 1024 * 1024,
-  /** Applied log entries that a group keeps, so that a slow follower needs no snapshot. */
+  /** Applied log entries that a group keeps, so that a slow follower needs no snapshot. Trimming starts at twice this. */
   retainedEntriesMax: 4096,
   /** Applied log entries that a group keeps, by size. */
   retainedBytesMax: 2 * 1024 * 1024,

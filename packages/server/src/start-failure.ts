@@ -33,8 +33,8 @@ export function describeFailure(error: unknown, where: Where): Failure {
     return {
       message:
         `the data in ${where.dataDir} cannot be used: ${error.message}. ${mountAdvice(where.dataDir)}The other nodes keep serving while a majority is up. ` +
-        `"kvorum server repair ${where.dataDir}" moves the damaged files aside, and the node recovers from its peers at its next start; repair one node at a time. ` +
-        'If records/ is damaged, start the node with an empty --data-dir and --replace NODE instead',
+        `"kvorum server repair ${where.dataDir}" moves the corrupt files aside, and the node recovers from its peers at its next start; repair one node at a time. ` +
+        'If records/ is corrupt, start the node with an empty --data-dir and --replace NODE instead',
     };
   }
   // Before there is a node nothing waits for room.

@@ -8,7 +8,9 @@ import { protocols } from './lab/protocols.ts';
 export class Node extends NodeCore {
   constructor(ports: NodePorts, options: NodeOptions) {
     // Unlike a spread, this keeps the methods of an options object that is a class instance.
-    const complete = Object.create(options, { protocols: { value: options.protocols ?? protocols } }) as NodeCoreOptions;
+    const complete = Object.create(options, {
+      protocols: { value: options.protocols ?? protocols },
+    }) as NodeCoreOptions;
     super(ports, complete);
   }
 }

@@ -42,7 +42,7 @@ export function decodeHardState(record: Uint8Array, what: string): Required<Hard
       compactedIndex: reader.uint(),
     }));
   } catch (error) {
-    if (error instanceof DecodeError) throw new CorruptRecord(`${what} is damaged: ${error.message}`);
+    if (error instanceof DecodeError) throw new CorruptRecord(`${what} is corrupt: ${error.message}`);
     throw error;
   }
 }

@@ -152,6 +152,6 @@ describe('the format of a data directory', () => {
   ])('that is %s is damage', (_what, content) => {
     writeFileSync(file(), content);
     expect(() => checkDataFormat(directory)).toThrow(DirectoryUnusable);
-    expect(() => checkDataFormat(directory)).toThrow(`${file()} is damaged`);
+    expect(() => checkDataFormat(directory)).toThrow(`${file()} is corrupt`);
   });
 });

@@ -39,7 +39,7 @@ describe('damaged', () => {
     const exit = await server.exit();
     expect(exit, server.output).toEqual({ code: 1, signal: null });
     expect(server.output).toContain(`the data in ${directory} cannot be used`);
-    expect(server.output).toContain(`"kvorum server repair ${directory}" moves the damaged files aside`);
+    expect(server.output).toContain(`"kvorum server repair ${directory}" moves the corrupt files aside`);
     expect(server.output).not.toContain('internal error');
     // It stays like that: nothing was repaired by being thrown away.
     const again = cluster.start(0);
@@ -71,7 +71,7 @@ describe('damaged', () => {
     const before = files();
     const server = await expectStop(cluster, directory);
     expect(files()).toEqual(before);
-    expect(server.output).toMatch(/segment-0+1 is damaged at offset \d+: a later commit follows/);
+    expect(server.output).toMatch(/segment-0+1 is corrupt at offset \d+: a later commit follows/);
   });
 
   it('in the log, in what was written last before the server was stopped: the node stops', async () => {

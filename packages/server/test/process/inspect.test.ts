@@ -89,7 +89,7 @@ it('names what is damaged, and still shows the rest', async () => {
   expect(status).toBe(1);
   const { damage, groups } = JSON.parse(stdout) as Inspection;
   expect(damage).toEqual([
-    expect.stringMatching(/segment-0+1 is damaged at offset \d+/),
+    expect.stringMatching(/segment-0+1 is corrupt at offset \d+/),
     expect.stringMatching(/^a record in the state of group \d is corrupt$/),
   ]);
   expect(groups.filter(({ keys }) => keys !== undefined)).toHaveLength(2);

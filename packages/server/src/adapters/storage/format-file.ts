@@ -55,7 +55,7 @@ export function readDataFormat(directory: string): number | undefined {
   const file = path.join(directory, NAME);
   if (found !== undefined || (!existsSync(file) && dataFilesIn(directory).length === 0)) return found;
   const fault = existsSync(file)
-    ? 'is damaged: it does not contain a number'
+    ? 'is corrupt: it does not contain a number'
     : 'is missing, but the directory contains data';
   // Without its records the node would start as a new one, on top of whatever the other files are.
   const remedy = hasNodeRecords(directory)

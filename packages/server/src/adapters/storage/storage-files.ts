@@ -184,7 +184,7 @@ function viewOf(file: string): StorageView {
           const { message } = error as Error;
           throw new CorruptRecord(`${file} cannot be read at offset ${position + at}: ${message}`);
         }
-        if (read === 0) throw new CorruptRecord(`${file} is damaged: it ends at offset ${position + at}`);
+        if (read === 0) throw new CorruptRecord(`${file} is corrupt: it ends at offset ${position + at}`);
         at += read;
       }
     },

@@ -77,18 +77,18 @@ it.each<Lie>(['writes', 'names'])('a disk is found out that does not sync %s', a
   await expect(all()).rejects.toThrow();
 });
 
-/** A copy of the compiled log with one text in place of another. */
-async function logWith(find: string, replace: string): Promise<typeof WriteAheadLog> {
+/** A copy of the compiled log with one edit. The patterns match any private name, so a rename breaks nothing. */
+async function logWith(find: RegExp, replace: string): Promise<typeof WriteAheadLog> {
   const compiled = new URL('../../../dist/adapters/storage/write-ahead-log/', import.meta.url);
   const common = new URL('../../../../common/dist/index.js', import.meta.url);
   const copy = mkdtempSync(path.join(tmpdir(), 'kvorum-planted-'));
   onTestFinished(() => rmSync(copy, { recursive: true }));
   let places = 0;
   for (const name of readdirSync(compiled).filter((each) => each.endsWith('.js'))) {
-    const parts = readFileSync(new URL(name, compiled), 'utf8').split(find);
-    places += parts.length - 1;
-    const text = parts
-      .join(replace)
+    const source = readFileSync(new URL(name, compiled), 'utf8');
+    places += [...source.matchAll(find)].length;
+    const text = source
+      .replaceAll(find, replace)
       .replaceAll('@kvorum/common', common.href)
       .replace(/^\/\/# source.*/m, '');
     writeFileSync(path.join(copy, name), text.replaceAll(/(?<=from ["'])\.\.\//g, `${compiled.href}../`));
@@ -99,14 +99,14 @@ async function logWith(find: string, replace: string): Promise<typeof WriteAhead
 }
 
 it.each([
-  ['a segment is recycled too early', 'this.#oldest < oldest;', 'this.#oldest <= oldest && this.#oldest < segment;'],
-  ['the tail is cut too far', 'end: replayed.end,', 'end: replayed.last ?? replayed.end,'],
-  ['the name of a new segment is not synced', 'await this.#files.syncNames();', ''],
-  ['what a start has read is not synced', 'await secure(files, read, replayed);', ''],
+  ['a segment is recycled too early', /(this\.#\w+) < oldest;/g, '$1 <= oldest && $1 < segment;'],
+  ['the tail is cut too far', /end: (\w+)\.end,/g, 'end: $1.last ?? $1.end,'],
+  ['the name of a new segment is not synced', /await this\.#\w+\.syncNames\(\);/g, ''],
+  ['what a start has read is not synced', /await \w+\(files, read, replayed\);/g, ''],
 ])('a planted bug is found out: %s', async (_, find, replace) => {
   const Log = await logWith(find, replace);
   const all = async (): Promise<void> => {
     for (let seed = 1; seed <= SEEDS; seed += 1) await live(seed, undefined, Log);
   };
-  await expect(all()).rejects.toThrow(/is missing|are missing|is damaged|instead of/);
+  await expect(all()).rejects.toThrow(/is missing|are missing|is corrupt|instead of/);
 });

@@ -95,25 +95,25 @@ describe('damage', () => {
   it('that took the newest segment away is refused once it was noted', async () => {
     directory.change((names) => names.delete(nameOf(3)));
     await expect(found(end)).rejects.toThrow(
-      /ends at offset \d+ of \S+segment-0+2 .*: the rest is damaged or missing$/,
+      /ends at offset \d+ of \S+segment-0+2 .*: the rest is corrupt or missing$/,
     );
   });
 
   it('in the middle is refused with the file and the offset', async () => {
     directory.rewrite(nameOf(3), (bytes) => bytes.fill(0, 64, 80));
     await expect(found()).rejects.toThrow(
-      /^\/data\/log\/segment-0+3 is damaged at offset 64: a later commit follows at \d+$/,
+      /^\/data\/log\/segment-0+3 is corrupt at offset 64: a later commit follows at \d+$/,
     );
   });
 
   it('that lost the end of a segment is refused', async () => {
     directory.rewrite(nameOf(1), (bytes) => bytes.fill(0, 600));
-    await expect(found()).rejects.toThrow(/segment-0+1 is damaged: it ends before commit \d+, \S+2 begins with \d+$/);
+    await expect(found()).rejects.toThrow(/segment-0+1 is corrupt: it ends before commit \d+, \S+2 begins with \d+$/);
   });
 
   it.each([1, 2, 3])('that shortened segment %i is refused', async (segment) => {
     directory.rewrite(nameOf(segment), (bytes) => bytes.subarray(0, 1000));
-    await expect(found()).rejects.toThrow(`${nameOf(segment)} is damaged: it has 1000 bytes instead of 1024`);
+    await expect(found()).rejects.toThrow(`${nameOf(segment)} is corrupt: it has 1000 bytes instead of 1024`);
   });
 
   it.each([0, 5, 40])('that left %i bytes of a segment is refused', async (length) => {

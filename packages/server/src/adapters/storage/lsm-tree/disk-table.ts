@@ -152,7 +152,7 @@ export class DiskTable implements SortedTable {
 
   #readChecked(position: number, into: Uint8Array, checksum: number): Block {
     this.#view.read(into, position);
-    if (crc32(into) !== checksum) throw new CorruptRecord(`${this.#path} is damaged at offset ${position}`);
+    if (crc32(into) !== checksum) throw new CorruptRecord(`${this.#path} is corrupt at offset ${position}`);
     return new Block(into);
   }
 }

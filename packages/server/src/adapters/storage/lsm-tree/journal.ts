@@ -111,7 +111,7 @@ export async function readJournal(files: StorageFiles, number: number): Promise<
   await files.read(name, bytes);
   const log = bytes.length < 4 ? 0 : bytes.readUInt32BE(0);
   const damagedAt = (offset: number): CorruptRecord =>
-    new CorruptRecord(`${files.pathOf(name)} is damaged at offset ${offset}`);
+    new CorruptRecord(`${files.pathOf(name)} is corrupt at offset ${offset}`);
   const first = frameAt(bytes, 0, log);
   if (first?.sequence !== 0) throw damagedAt(0);
   try {

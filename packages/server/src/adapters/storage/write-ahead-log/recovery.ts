@@ -104,7 +104,7 @@ async function readHeader(files: StorageFiles, segment: number): Promise<Segment
   const header = decodeHeader(bytes, what);
   if (header.segment !== segment) throw new CorruptRecord(`${what} is segment ${header.segment}`);
   if (header.bytes !== size) {
-    throw new CorruptRecord(`${what} is damaged: it has ${size} bytes instead of ${header.bytes}`);
+    throw new CorruptRecord(`${what} is corrupt: it has ${size} bytes instead of ${header.bytes}`);
   }
   return header;
 }
@@ -120,7 +120,7 @@ function checkFollows(
   if (header.sequence === sequence) return;
   const before = files.pathOf(segmentName(header.segment - 1));
   throw new CorruptRecord(
-    `${before} is damaged: it ends before commit ${sequence}, ${what} begins with ${header.sequence}`,
+    `${before} is corrupt: it ends before commit ${sequence}, ${what} begins with ${header.sequence}`,
   );
 }
 
@@ -145,7 +145,7 @@ function replay(files: StorageFiles, { header, bytes }: Segment, groups: Map<Gro
     } catch (error) {
       if (!(error instanceof DecodeError)) throw error;
       const what = files.pathOf(segmentName(header.segment));
-      throw new CorruptRecord(`${what} is damaged at offset ${end}: ${error.message}`);
+      throw new CorruptRecord(`${what} is corrupt at offset ${end}: ${error.message}`);
     }
     last = end;
     end = commit.end;
@@ -172,12 +172,12 @@ function checkEnd(
   const what = files.pathOf(segmentName(header.segment));
   const later = findFrame(bytes, end, header.log, sequence);
   if (later !== undefined) {
-    throw new CorruptRecord(`${what} is damaged at offset ${end}: a later commit follows at ${later}`);
+    throw new CorruptRecord(`${what} is corrupt at offset ${end}: a later commit follows at ${later}`);
   }
   if (known !== undefined && known.sequence > sequence) {
     const [last, former] = [sequence - 1, known.sequence - 1];
     throw new CorruptRecord(
-      `the log ends at offset ${end} of ${what} with commit ${last}, but had reached commit ${former}: the rest is damaged or missing`,
+      `the log ends at offset ${end} of ${what} with commit ${last}, but had reached commit ${former}: the rest is corrupt or missing`,
     );
   }
 }
