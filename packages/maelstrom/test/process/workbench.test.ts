@@ -4,7 +4,7 @@ import { chmodSync, existsSync, mkdtempSync, readFileSync, realpathSync, rmSync,
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { afterAll, describe, expect, test } from 'vitest';
+import { afterAll, describe, expect, it as onEveryPlatform } from 'vitest';
 import { systemClock } from '../../src/node/stdio.ts';
 import { processHost } from '../../src/workbench/hosts.ts';
 import { runWorkload } from '../../src/workbench/run.ts';
@@ -13,7 +13,7 @@ import { workloads } from '../../src/workbench/workloads/index.ts';
 import { usual } from '../workbench/simulate.ts';
 
 /** The nodes are started by their shebang line, and some are shell scripts. */
-const it = test.skipIf(process.platform === 'win32');
+const it = onEveryPlatform.skipIf(process.platform === 'win32');
 
 const bin = fileURLToPath(new URL('../../bin/', import.meta.url));
 const folder = mkdtempSync(path.join(tmpdir(), 'kvorum-maelstrom-'));
