@@ -21,7 +21,7 @@ describe('healing', () => {
     nemesis.heal();
     world.watch({ onNote: (line) => notes.push(line) });
     world.runFor(3000);
-    expect(notes.filter((line) => /crashes|starts|stands still|goes on/.test(line))).toEqual([]);
+    expect(notes.filter((line) => /crashes|starts|is paused|goes on/.test(line))).toEqual([]);
     expect(world.processes.every((process) => world.node(process)?.healthy === true)).toBe(true);
   });
 });

@@ -187,7 +187,7 @@ export class Nemesis {
 
   /** Stands still, and finds its timers late afterwards. */
   pause(process: ProcessId, ms: number): void {
-    this.#do('pause', [process], `stands still for ${ms} ms`, this.#postponedOf(process), () => {
+    this.#do('pause', [process], `is paused for ${ms} ms`, this.#postponedOf(process), () => {
       this.#world.pause(process);
       this.#after(ms, () => this.#world.resume(process));
     });
@@ -473,7 +473,7 @@ export class Nemesis {
 
   /** Stands still, and finds its deadlines passed afterwards. */
   pauseClient(client: ProcessId, ms: number): void {
-    this.#do('client-pause', [client], `a client stands still for ${ms} ms`, this.#postponedOf(client), () => {
+    this.#do('client-pause', [client], `a client is paused for ${ms} ms`, this.#postponedOf(client), () => {
       this.#world.clients.pause(client);
       this.#after(ms, () => this.#world.clients.resume(client));
     });

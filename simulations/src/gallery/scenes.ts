@@ -47,7 +47,7 @@ export const scenes: readonly Scene[] = [
   { name: 'split-vote', title: 'Raft: a split vote', perform: splitVotes },
   {
     name: 'constrained-election',
-    title: 'Constrained election: Raft stands still, Sequence Paxos goes on',
+    title: 'Constrained election: Raft makes no progress, Sequence Paxos continues',
     perform: constrainedElection,
   },
   { name: 'chained', title: 'Nodes in a line: who may lead?', perform: chained },
@@ -134,7 +134,7 @@ function constrainedElection(): Performance {
   const [raft, paxos] = bothProtocols(fault, ['raft', 'sequence-paxos']);
   const struckUs = raft.struckMs * 1000;
   const asked = canvass(raft.recording, struckUs);
-  happened(raft.standsStill, 'Raft stands still');
+  happened(raft.standsStill, 'Raft makes no progress');
   happened(paxos.longestMs <= 4 * ELECTION_TIMEOUT_MS, 'Sequence Paxos is back within four election timeouts');
   const next = leaderAfter(paxos.recording, struckUs);
   const promise = firstMessage(paxos.recording, {

@@ -55,7 +55,7 @@ const faults: readonly Fault[] = [
   },
   {
     name: 'leader paused',
-    happens: 'The process of the leader stands still.',
+    happens: 'The process of the leader is paused.',
     strike: (run, home, timeoutMs) => run.nemesis.pause(home, FAULT_TIMEOUTS * timeoutMs),
   },
   {

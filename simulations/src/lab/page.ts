@@ -75,7 +75,7 @@ function chartsOf({ loads, outages }: Results): Chart[] {
         .map(({ protocol, longestMs, standsStill }) => ({
           label: protocol,
           amount: longestMs,
-          text: standsStill ? 'stands still' : `${longestMs.toFixed(0)} ms`,
+          text: standsStill ? 'no progress' : `${longestMs.toFixed(0)} ms`,
         })),
     })),
   ];
@@ -84,7 +84,7 @@ function chartsOf({ loads, outages }: Results): Chart[] {
 function chartHtml({ title, bars }: Chart): string {
   const most = Math.max(...bars.map(({ amount }) => amount));
   const rows = bars.map(({ label, amount, text }) => {
-    const kind = text === 'stands still' ? 'bar still' : 'bar';
+    const kind = text === 'no progress' ? 'bar still' : 'bar';
     const width = ((100 * amount) / most).toFixed(1);
     return `<div class="${kind}"><span>${escapeHtml(label)}</span><i style="width:${width}%"></i><span>${text}</span></div>`;
   });

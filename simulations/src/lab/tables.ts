@@ -116,7 +116,7 @@ function outageTable({ outages }: Results, { clients, delay, faults, nodes, prot
         ...faults.map((fault) => {
           const outage = outages.find((one) => one.protocol === protocol && one.fault === fault);
           if (outage === undefined) return '';
-          const time = outage.standsStill ? 'stands still' : (outage.longestMs / timeoutMs).toFixed(1);
+          const time = outage.standsStill ? 'no progress' : (outage.longestMs / timeoutMs).toFixed(1);
           const kept = outage.level.startsWith('not ') ? `${time}, ${outage.level}` : time;
           return outage.elections === 0 ? kept : `${kept} (${outage.elections})`;
         }),

@@ -133,7 +133,7 @@ const STANDSTILL_GAP_MS_MAX = 400;
 export const standstills: Scenario = {
   name: 'standstills',
   summary:
-    'the node that leads most stands still for less than a second, again and again; each time others lead as soon as the first time',
+    'the node that leads most is paused for less than a second, again and again; each time others lead as soon as the first time',
   nodes: 3,
   partitions: 5,
   seconds: 20,
@@ -155,7 +155,7 @@ export const standstills: Scenario = {
       run.longest('without a write after a standstill ms', longestMs);
       run.expect(
         longestMs <= STANDSTILL_GAP_MS_MAX,
-        `no write for ${longestMs} ms after ${processName(process)} stood still at ${startMs / 1000} s`,
+        `no write for ${longestMs} ms after ${processName(process)} was paused at ${startMs / 1000} s`,
       );
       world.runFor(random.int(300, 700));
     }

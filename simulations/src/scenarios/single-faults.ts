@@ -54,7 +54,7 @@ const troubles: readonly Trouble[] = [
   },
   {
     name: 'paused-leader',
-    summary: 'the process of a leader stands still for a while; another node leads, and late timers do no harm',
+    summary: 'the process of a leader is paused for a while; another node leads, and late timers do no harm',
     strike: (run, leader) => run.nemesis.pause(leader, run.random.int(3, 40) * ELECTION_TIMEOUT_MS),
     // Two of three that stand still leave no majority that could serve.
     relieve: (run) => {
@@ -182,7 +182,7 @@ const troubles: readonly Trouble[] = [
   },
   {
     name: 'client-pauses',
-    summary: 'clients stand still for a while and go on, with late timers; what is answered meanwhile is taken then',
+    summary: 'clients are paused for a while and resume, with late timers; what is answered meanwhile is taken then',
     strike: (run) => run.nemesis.pauseClient(run.random.pick(run.load.processes), run.random.int(50, 1000)),
     gapMsMax: GAP_MS_MAX,
   },
@@ -240,7 +240,7 @@ export const overload: Scenario = {
 
 export const fullBacklog: Scenario = {
   name: 'full-backlog',
-  summary: 'a follower stands still until frames for it are dropped; nobody else notices, and it catches up afterwards',
+  summary: 'a follower is paused until frames for it are dropped; nobody else notices, and it catches up afterwards',
   nodes: 3,
   partitions: 1,
   seconds: 10,
@@ -252,7 +252,7 @@ export const fullBacklog: Scenario = {
     const leader = run.leaderOf(1);
     const follower = run.random.pick(run.world.processes.filter((process) => process !== leader));
     run.nemesis.pause(follower, run.durationMs / 2);
-    run.longest('longest gap ms', run.requireProgress(GAP_MS_MAX, 'while a follower stood still'));
+    run.longest('longest gap ms', run.requireProgress(GAP_MS_MAX, 'while a follower was paused'));
     run.world.runFor(run.durationMs);
     run.heal();
     const peer = nodeName(run.world.node(follower)?.id ?? 0);

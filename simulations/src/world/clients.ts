@@ -88,7 +88,7 @@ export class SimulatedClients {
 
   pause(process: ProcessId): void {
     this.#machine(process).host.pause();
-    this.#world.note(`${processName(process)} stands still`);
+    this.#world.note(`${processName(process)} is paused`);
   }
 
   resume(process: ProcessId): void {

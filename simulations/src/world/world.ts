@@ -354,7 +354,7 @@ export class World {
     const machine = this.#machine(process);
     if (machine.node === undefined || machine.standsStill) return;
     machine.pause();
-    this.note(`${processName(process)} stands still`);
+    this.note(`${processName(process)} is paused`);
   }
 
   resume(process: ProcessId): void {

@@ -204,7 +204,7 @@ export class MaelstromNode {
     else if (this.#early.length < EARLY_MESSAGES_MAX) {
       if (this.#early.push({ message, cameMs }) === 1)
         this.log(`${message.src} spoke before init, which is waited for`);
-    } else this.log(`ignored, as too much came before init: a message of ${message.src}`);
+    } else this.log(`dropped a message from ${message.src}: too many messages arrived before init`);
   }
 
   /** Calls back once no request waits for its reply; no more will come. */

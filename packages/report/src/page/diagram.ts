@@ -328,7 +328,7 @@ export class Diagram {
       context.fillRect(x, y - 9, end - x, 18);
       context.fillStyle = 'rgba(201,42,42,0.12)';
       context.fillRect(x, y - 9, Math.max(2, end - x), 18);
-      this.#surface.fittedText(kind === 'crash' ? 'down' : 'stands still', x + 6, y, end - x - 8, faultColor);
+      this.#surface.fittedText(kind === 'crash' ? 'down' : 'paused', x + 6, y, end - x - 8, faultColor);
     }
   }
 
