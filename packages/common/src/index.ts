@@ -1,6 +1,7 @@
 export * from './arena.ts';
 export * from './checksum.ts';
 export * from './client-protocol/client-protocol.ts';
+export type { ClusterChange } from './client-protocol/cluster-change.ts';
 export * from './client-protocol/dialect.ts';
 export * from './client-protocol/identity-headers.ts';
 export * from './client-protocol/negotiation.ts';
@@ -19,6 +20,7 @@ export * from './key-value/get-block.ts';
 export * from './key-value/restore-marker.ts';
 export * from './layout/key-hash.ts';
 export * from './layout/layout.ts';
+export * from './layout/layout-codec.ts';
 export * from './limits.ts';
 export * from './marks.ts';
 export * from './metrics/metrics.ts';

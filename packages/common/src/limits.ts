@@ -20,6 +20,8 @@ export const COMMAND_BYTES_PER_REQUEST_MAX = 64 * 1024;
 export const PARTITIONS_MAX = 1024;
 /** Nodes of a cluster. */
 export const NODES_MAX = 256;
+/** Size of a zone label. @internal */
+export const ZONE_BYTES_MAX = 64;
 
 export const defaultLimits = {
   /** Size of a key. */

@@ -11,6 +11,7 @@ import type { CommandBlock } from '../key-value/command-block.ts';
 import type { Answer, CommandResult, Problem, Query, Version, Versioned } from '../key-value/commands.ts';
 import type { GetBlock } from '../key-value/get-block.ts';
 import type { Layout } from '../layout/layout.ts';
+import type { ClusterChange } from './cluster-change.ts';
 
 /** Path and WebSocket subprotocol of the newest version; negotiation.ts has the supported range. */
 export const CLIENT_PATH = '/client';
@@ -97,6 +98,8 @@ export type RequestBody =
   | { readonly type: 'export'; readonly group: GroupId }
   /** Raises the cluster version to the highest that the node supports. The reply is the layout once that is done, and a refusal until then. */
   | { readonly type: 'finalize' }
+  /** Starts a change of the cluster. The reply is the layout with the change's moves; with `dryRun`, that layout is not proposed. */
+  | { readonly type: 'change'; readonly change: ClusterChange; readonly dryRun: boolean }
   /** A join request. `instance` permanently identifies the node's data directory. */
   | {
       readonly type: 'check-in';
@@ -107,6 +110,8 @@ export type RequestBody =
       readonly protocol: string | undefined;
       /** The member that this node replaces, after that member lost its data. */
       readonly replaces: NodeId | undefined;
+      /** The node's failure domain. */
+      readonly zone?: string | undefined;
       /** The highest cluster version that an older binary supports. Not encoded: the connection's dialect supplies it. */
       readonly clusterVersionMax?: number;
     };

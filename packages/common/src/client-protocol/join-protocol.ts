@@ -6,7 +6,7 @@
  */
 import type { Reader, Writer } from '../codec.ts';
 import { readKind } from '../key-value/commands.ts';
-import { readAddress, readLayout, writeAddress, writeLayout } from '../layout/layout.ts';
+import { readAddress, readLayout, writeAddress, writeLayout } from '../layout/layout-codec.ts';
 import type { CheckInState, ReplyBody, RequestBody } from './client-protocol.ts';
 
 type JoinRequest = Extract<RequestBody, { type: 'check-in' }>;

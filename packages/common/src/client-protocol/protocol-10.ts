@@ -1,20 +1,26 @@
 /**
- * The dialect of client protocol 10, spoken by release b16603c. It lacks the `finalize` request and the cluster version in a layout.
+ * The dialect of client protocol 10, spoken by release b16603c. It lacks the requests `finalize` and `change`, and knows only layout format 1.
  */
 import type { Layout } from '../layout/layout.ts';
 import type { ReplyBody, RequestBody } from './client-protocol.ts';
 
 export const protocol10 = {
-  supports: (request: RequestBody): boolean => request.type !== 'finalize',
+  supports: (request: RequestBody): boolean => request.type !== 'finalize' && request.type !== 'change',
 
   upgradeRequest: (request: RequestBody): RequestBody =>
     request.type === 'check-in' ? { ...request, clusterVersionMax: 1 } : request,
 
   // A join reply needs no downgrade: a cluster above version 1 rejects a node that speaks this protocol.
   downgradeReply: (reply: ReplyBody): ReplyBody =>
-    reply.type === 'layout' ? { type: 'layout', layout: reply.layout && withoutVersion(reply.layout) } : reply,
+    reply.type === 'layout' ? { type: 'layout', layout: reply.layout && inFormat1(reply.layout) } : reply,
 };
 
-function withoutVersion({ clusterId, epoch, routing, nodes, groups }: Layout): Layout {
-  return { clusterId, epoch, routing, nodes, groups };
+function inFormat1({ clusterId, epoch, routing, nodes, groups }: Layout): Layout {
+  return {
+    clusterId,
+    epoch,
+    routing,
+    nodes: nodes.map(({ id, address, instance }) => ({ id, address, instance })),
+    groups: groups.map(({ id, members, protocol }) => ({ id, members, protocol })),
+  };
 }

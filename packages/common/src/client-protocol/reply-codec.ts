@@ -16,7 +16,7 @@ import {
   writeFound,
   writePage,
 } from '../key-value/commands.ts';
-import { readLayout, writeLayout } from '../layout/layout.ts';
+import { readLayout, writeLayout } from '../layout/layout-codec.ts';
 import { COMMANDS_PER_REQUEST_MAX, FRAME_BYTES_MAX } from '../limits.ts';
 import type { CommandOutcome, GroupReply, Reply, ReplyBody, Served } from './client-protocol.ts';
 import { RETRY_AFTER_MS_MAX } from './client-protocol.ts';

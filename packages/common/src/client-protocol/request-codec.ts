@@ -12,9 +12,20 @@ import { readQueries, writeQueries } from '../key-value/get-block.ts';
 import { OPERATIONS_PER_FRAME_MAX, PARTITIONS_MAX, REQUESTS_PER_FRAME_MAX } from '../limits.ts';
 import type { GroupRequest, Request, RequestBody } from './client-protocol.ts';
 import { AGE_MS_MAX, CREDIT_BYTES_MAX, operationsIn } from './client-protocol.ts';
+import { readChange, writeChange } from './cluster-change.ts';
 import { readJoinRequest, writeJoinRequest } from './join-protocol.ts';
 
-const requestKinds = ['layout', 'status', 'group', 'check-in', 'credit', 'cancel', 'export', 'finalize'] as const;
+const requestKinds = [
+  'layout',
+  'status',
+  'group',
+  'check-in',
+  'credit',
+  'cancel',
+  'export',
+  'finalize',
+  'change',
+] as const;
 const groupRequestKinds = ['open-session', 'execute', 'read', 'local-read', 'revision'] as const;
 
 export function encodeRequests(requests: readonly Request[], arena?: Arena): Uint8Array {
@@ -60,6 +71,9 @@ function writeRequestBody(writer: Writer, body: RequestBody): void {
     case 'export':
       writer.uint(body.group);
       return;
+    case 'change':
+      writeChange(writer.bool(body.dryRun), body.change);
+      return;
     case 'check-in':
       writeJoinRequest(writer, body);
       return;
@@ -83,6 +97,8 @@ function readRequestBody(reader: Reader): RequestBody {
       return { type, forward: reader.bool(), request: readGroupRequest(reader) };
     case 'export':
       return { type, group: reader.uint(PARTITIONS_MAX) };
+    case 'change':
+      return { type, dryRun: reader.bool(), change: readChange(reader) };
     case 'check-in':
       return readJoinRequest(reader);
     case 'credit':

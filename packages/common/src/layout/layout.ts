@@ -2,11 +2,7 @@
  * The layout: which nodes there are, which of them hold which partition, what protocol each group runs, and how a key finds
  * its group. A value of the metadata group; every node and client caches it by its epoch.
  */
-import type { Reader, Writer } from '../codec.ts';
-import { DecodeError, OtherFormat } from '../codec.ts';
 import type { Address, GroupId, NodeId } from '../ids.ts';
-import { isHost } from '../ids.ts';
-import { NODES_MAX, PARTITIONS_MAX } from '../limits.ts';
 import { murmur3 } from './key-hash.ts';
 
 export interface GroupLayout {
@@ -15,6 +11,28 @@ export interface GroupLayout {
   readonly members: readonly NodeId[];
   /** What the members run to agree, such as "sequence-paxos". */
   readonly protocol: string;
+  /** The number of the latest established configuration, whose members these are. Absent for 0, the first one. */
+  readonly configuration?: number | undefined;
+  readonly move?: Move | undefined;
+  /** Present once the group has been recovered from the loss of its quorum. */
+  readonly recovery?: GroupRecovery | undefined;
+}
+
+/**
+ * A change of a group's members. A `planned` move waits for its turn and can be dropped. A move that has started `copying` always ends
+ * with the group's next configuration. That keeps the present members if the move is `cancelled` before the group is sealed.
+ */
+export interface Move {
+  /** In order of preference as leader. */
+  readonly members: readonly NodeId[];
+  readonly state: 'planned' | 'copying' | 'cancelled';
+}
+
+export interface GroupRecovery {
+  /** The highest revision that any survivor had reached. The group's revision jumps far above it. */
+  readonly revision: number;
+  /** The survivor whose log becomes the group's. Absent once the group has a leader again. */
+  readonly source?: NodeId | undefined;
 }
 
 export interface NodeLayout {
@@ -22,6 +40,18 @@ export interface NodeLayout {
   readonly address: Address;
   /** Names the node's data directory, for good: how a node that comes back is recognised. */
   readonly instance: string;
+  /** The node's failure domain (`--zone`). */
+  readonly zone?: string | undefined;
+  /** Why the node's replicas are moving away: `cluster drain`, self-healing or `cluster recover`. It is removed when it has none left. */
+  readonly leaving?: 'drained' | 'dead' | 'lost' | undefined;
+}
+
+/** The goal of the change in progress. Its moves are in the groups. */
+export interface ChangeGoal {
+  /** Whether replicas move to even out the nodes. Otherwise only those of leaving nodes move. */
+  readonly rebalance: boolean;
+  /** The number of members that every group is to have. Absent if each keeps its size. */
+  readonly replication?: number | undefined;
 }
 
 /**
@@ -40,16 +70,16 @@ export interface Layout {
   readonly nodes: readonly NodeLayout[];
   /** The metadata group first, then one group for each partition, in order. */
   readonly groups: readonly GroupLayout[];
+  /** The number of nodes at bootstrap, and the highest id ever assigned. Absent until the first change of size or placement. */
+  readonly nodeIds?: { readonly founders: number; readonly last: NodeId } | undefined;
+  /** Present while a change is in progress. */
+  readonly goal?: ChangeGoal | undefined;
+  /** Why the last change was cancelled or rolled back, with the remedy. The next change clears it. */
+  readonly failure?: string | undefined;
 }
 
-/** Format 2 adds the cluster version. A layout without one keeps format 1, which the binaries of cluster version 1 read. */
-const LAYOUT_FORMAT = 2;
-const UNVERSIONED_FORMAT = 1;
 /** Epochs up to here are read, and none above it is made. */
 export const EPOCH_MAX = 2 ** 48;
-const NAME_BYTES_MAX = 64;
-
-const routings: readonly Routing[] = ['key', 'tag'];
 
 const BRACE_OPEN = 0x7b;
 const BRACE_CLOSE = 0x7d;
@@ -92,73 +122,8 @@ export function clusterVersionOf(layout: Layout): number {
   return layout.clusterVersion ?? 1;
 }
 
-export function writeAddress(writer: Writer, address: Address): void {
-  writer.text(address.host).uint(address.port);
-}
-
-export function readAddress(reader: Reader): Address {
-  const address = { host: reader.text(255), port: reader.uint(65535) };
-  if (!isHost(address.host) || address.port === 0) throw new DecodeError('invalid address');
-  return address;
-}
-
-export function writeLayout(writer: Writer, layout: Layout): void {
-  if (layout.clusterVersion === undefined) writer.u8(UNVERSIONED_FORMAT);
-  else writer.u8(LAYOUT_FORMAT).uint(layout.clusterVersion);
-  writer.text(layout.clusterId).uint(layout.epoch, EPOCH_MAX).u8(routings.indexOf(layout.routing));
-  writer.list(layout.nodes, (w, node) => {
-    w.uint(node.id);
-    writeAddress(w, node.address);
-    w.text(node.instance);
-  });
-  writer.list(layout.groups, (w, group) => {
-    w.uint(group.id)
-      .text(group.protocol)
-      .list(group.members, (inner, member) => inner.uint(member));
-  });
-}
-
-/** Throws a DecodeError for what is no layout, or not one that a cluster can have. */
-export function readLayout(reader: Reader): Layout {
-  const format = reader.u8();
-  if (format !== LAYOUT_FORMAT && format !== UNVERSIONED_FORMAT)
-    throw new OtherFormat('a layout', format, LAYOUT_FORMAT);
-  const versioned = format === LAYOUT_FORMAT && { clusterVersion: reader.uint() };
-  const clusterId = reader.text(NAME_BYTES_MAX);
-  const epoch = reader.uint(EPOCH_MAX);
-  const routing = routings[reader.u8()];
-  if (routing === undefined) throw new DecodeError('a layout with an unknown routing');
-  const layout: Layout = {
-    clusterId,
-    epoch,
-    ...versioned,
-    routing,
-    nodes: reader.list(NODES_MAX, (r) => ({ id: r.uint(), address: readAddress(r), instance: r.text(NAME_BYTES_MAX) })),
-    groups: reader.list(PARTITIONS_MAX + 1, (r) => ({
-      id: r.uint(PARTITIONS_MAX),
-      protocol: r.text(NAME_BYTES_MAX),
-      members: r.list(NODES_MAX, (inner) => inner.uint()),
-    })),
-  };
-  const problem = layoutProblem(layout);
-  if (problem !== undefined) throw new DecodeError(problem);
-  return layout;
-}
-
-/** What is wrong with a layout, whoever made it; undefined for nothing. */
-function layoutProblem({ clusterVersion, nodes, groups }: Layout): string | undefined {
-  if (clusterVersion !== undefined && clusterVersion < 2)
-    return `a layout of format 2 with cluster version ${clusterVersion}`;
-  const ids = new Set(nodes.map((node) => node.id));
-  if (ids.size !== nodes.length || ids.has(0)) return 'a layout with missing or duplicate node IDs';
-  if (groups.length < 2) return 'a layout without a data group';
-  for (const [place, { id, members }] of groups.entries()) {
-    if (id !== place) return `a layout with group ${id} at index ${place}`;
-    if (members.length === 0) return `a layout whose group ${id} has no member`;
-    if (new Set(members).size !== members.length) return `a layout whose group ${id} lists a member twice`;
-    const stranger = members.find((member) => !ids.has(member));
-    if (stranger !== undefined)
-      return `a layout whose group ${id} has the member ${stranger}, which is not one of its nodes`;
-  }
-  return undefined;
+/** The members of the group, and the nodes that a started move copies it to. @internal */
+export function hostsOf({ members, move }: GroupLayout): readonly NodeId[] {
+  if (move === undefined || move.state === 'planned') return members;
+  return [...members, ...move.members.filter((node) => !members.includes(node))];
 }

@@ -49,6 +49,9 @@ export class RequestDispatcher {
       case 'finalize':
         responder.reply(groups === undefined ? NOT_A_MEMBER : finalize(groups, transport));
         return;
+      case 'change':
+        responder.reply(refusal('unsupported', 'this node cannot change the cluster'));
+        return;
       case 'check-in':
         admission.onJoinRequest(body, (answer) => responder.reply(answer));
         return;

@@ -1,0 +1,87 @@
+/**
+ * The changes that an operator can ask of a cluster, and their encoding. Stateless.
+ *
+ * Invariant: a change's index in `changeKinds` is its tag on the wire, so new changes are appended.
+ */
+import type { Reader, Writer } from '../codec.ts';
+import type { Address, GroupId, NodeId } from '../ids.ts';
+import { readKind } from '../key-value/commands.ts';
+import { readAddress, writeAddress } from '../layout/layout-codec.ts';
+import { NODES_MAX, PARTITIONS_MAX } from '../limits.ts';
+
+/** @internal */
+export type ClusterChange =
+  /** Makes members of the spares at these addresses, and rebalances. */
+  | { readonly type: 'add'; readonly addresses: readonly Address[] }
+  /** Moves the replicas off these nodes, then removes the nodes. */
+  | { readonly type: 'drain'; readonly nodes: readonly NodeId[] }
+  | { readonly type: 'rebalance' }
+  | { readonly type: 'replication'; readonly factor: number }
+  /** Stops the change in progress. Completed moves stay. */
+  | { readonly type: 'cancel' }
+  /** Gives up the lost nodes, and restarts each group without a quorum from one survivor's log. */
+  | {
+      readonly type: 'recover';
+      /** The epoch of the layout that the operator confirmed the recovery for. */
+      readonly epoch: number;
+      readonly lost: readonly NodeId[];
+      /** The highest revision that any survivor has reached in any group. */
+      readonly revision: number;
+      /** The next members of each such group. The first one is the source. */
+      readonly groups: readonly { readonly group: GroupId; readonly members: readonly NodeId[] }[];
+    };
+
+const changeKinds = ['add', 'drain', 'rebalance', 'replication', 'cancel', 'recover'] as const;
+
+export function writeChange(writer: Writer, change: ClusterChange): void {
+  writer.u8(changeKinds.indexOf(change.type));
+  switch (change.type) {
+    case 'add':
+      writer.list(change.addresses, writeAddress);
+      return;
+    case 'drain':
+      writeNodes(writer, change.nodes);
+      return;
+    case 'replication':
+      writer.uint(change.factor);
+      return;
+    case 'recover':
+      writeNodes(writer.uint(change.epoch), change.lost);
+      writer.uint(change.revision).list(change.groups, (w, { group, members }) => writeNodes(w.uint(group), members));
+      return;
+    case 'rebalance':
+    case 'cancel':
+      return;
+  }
+}
+
+export function readChange(reader: Reader): ClusterChange {
+  const type = readKind(reader, changeKinds);
+  switch (type) {
+    case 'add':
+      return { type, addresses: reader.list(NODES_MAX, readAddress) };
+    case 'drain':
+      return { type, nodes: readNodes(reader) };
+    case 'replication':
+      return { type, factor: reader.uint() };
+    case 'recover':
+      return {
+        type,
+        epoch: reader.uint(),
+        lost: readNodes(reader),
+        revision: reader.uint(),
+        groups: reader.list(PARTITIONS_MAX + 1, (r) => ({ group: r.uint(PARTITIONS_MAX), members: readNodes(r) })),
+      };
+    case 'rebalance':
+    case 'cancel':
+      return { type };
+  }
+}
+
+function writeNodes(writer: Writer, nodes: readonly NodeId[]): void {
+  writer.list(nodes, (w, node) => w.uint(node));
+}
+
+function readNodes(reader: Reader): NodeId[] {
+  return reader.list(NODES_MAX, (r) => r.uint());
+}

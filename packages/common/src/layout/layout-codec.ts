@@ -1,0 +1,101 @@
+/**
+ * Encodes and decodes layouts, for frames and records alike. Stateless.
+ *
+ * Invariant: a layout is written in the lowest format that holds it, so the binaries of cluster version 1 read theirs.
+ */
+import type { Reader, Writer } from '../codec.ts';
+import { DecodeError, OtherFormat } from '../codec.ts';
+import type { Address, GroupId, NodeId } from '../ids.ts';
+import { isHost } from '../ids.ts';
+import { NODES_MAX, PARTITIONS_MAX } from '../limits.ts';
+import { hasExtension, readExtension, writeExtension } from './layout-extension.ts';
+import type { Layout, Routing } from './layout.ts';
+import { EPOCH_MAX } from './layout.ts';
+
+const UNVERSIONED_FORMAT = 1;
+/** Adds the cluster version. */
+const VERSIONED_FORMAT = 2;
+/** Adds the fields of layout-extension.ts. */
+const LAYOUT_FORMAT = 3;
+const NAME_BYTES_MAX = 64;
+
+const routings: readonly Routing[] = ['key', 'tag'];
+
+export function writeAddress(writer: Writer, address: Address): void {
+  writer.text(address.host).uint(address.port);
+}
+
+export function readAddress(reader: Reader): Address {
+  const address = { host: reader.text(255), port: reader.uint(65535) };
+  if (!isHost(address.host) || address.port === 0) throw new DecodeError('invalid address');
+  return address;
+}
+
+export function writeLayout(writer: Writer, layout: Layout): void {
+  const isExtended = hasExtension(layout);
+  if (layout.clusterVersion === undefined) writer.u8(UNVERSIONED_FORMAT);
+  else writer.u8(isExtended ? LAYOUT_FORMAT : VERSIONED_FORMAT).uint(layout.clusterVersion);
+  writer.text(layout.clusterId).uint(layout.epoch, EPOCH_MAX).u8(routings.indexOf(layout.routing));
+  writer.list(layout.nodes, (w, node) => {
+    w.uint(node.id);
+    writeAddress(w, node.address);
+    w.text(node.instance);
+  });
+  writer.list(layout.groups, (w, group) => {
+    w.uint(group.id)
+      .text(group.protocol)
+      .list(group.members, (inner, member) => inner.uint(member));
+  });
+  if (isExtended && layout.clusterVersion !== undefined) writeExtension(writer, layout);
+}
+
+/** Throws a DecodeError for what is no layout, or not one that a cluster can have. */
+export function readLayout(reader: Reader): Layout {
+  const format = reader.u8();
+  if (format < UNVERSIONED_FORMAT || format > LAYOUT_FORMAT) throw new OtherFormat('a layout', format, LAYOUT_FORMAT);
+  const versioned = format >= VERSIONED_FORMAT && { clusterVersion: reader.uint() };
+  const clusterId = reader.text(NAME_BYTES_MAX);
+  const epoch = reader.uint(EPOCH_MAX);
+  const routing = routings[reader.u8()];
+  if (routing === undefined) throw new DecodeError('a layout with an unknown routing');
+  const base: Layout = {
+    clusterId,
+    epoch,
+    ...versioned,
+    routing,
+    nodes: reader.list(NODES_MAX, (r) => ({ id: r.uint(), address: readAddress(r), instance: r.text(NAME_BYTES_MAX) })),
+    groups: reader.list(PARTITIONS_MAX + 1, (r) => ({
+      id: r.uint(PARTITIONS_MAX),
+      protocol: r.text(NAME_BYTES_MAX),
+      members: r.list(NODES_MAX, (inner) => inner.uint()),
+    })),
+  };
+  const layout = format === LAYOUT_FORMAT ? readExtension(reader, base) : base;
+  const problem = layoutProblem(layout);
+  if (problem !== undefined) throw new DecodeError(problem);
+  return layout;
+}
+
+/** What is wrong with a layout, whoever made it; undefined for nothing. */
+function layoutProblem({ clusterVersion, nodes, groups }: Layout): string | undefined {
+  if (clusterVersion !== undefined && clusterVersion < 2)
+    return `a layout of format 2 with cluster version ${clusterVersion}`;
+  const ids = new Set(nodes.map((node) => node.id));
+  if (ids.size !== nodes.length || ids.has(0)) return 'a layout with missing or duplicate node IDs';
+  if (groups.length < 2) return 'a layout without a data group';
+  for (const [place, { id, members, move }] of groups.entries()) {
+    if (id !== place) return `a layout with group ${id} at index ${place}`;
+    const problem = membersProblem(id, members, ids) ?? (move && membersProblem(id, move.members, ids));
+    if (problem !== undefined) return problem;
+  }
+  return undefined;
+}
+
+function membersProblem(id: GroupId, members: readonly NodeId[], ids: ReadonlySet<NodeId>): string | undefined {
+  if (members.length === 0) return `a layout whose group ${id} has no member`;
+  if (new Set(members).size !== members.length) return `a layout whose group ${id} lists a member twice`;
+  const stranger = members.find((member) => !ids.has(member));
+  if (stranger !== undefined)
+    return `a layout whose group ${id} has the member ${stranger}, which is not one of its nodes`;
+  return undefined;
+}
