@@ -28,6 +28,7 @@ export * from './metrics/log-linear-histogram.ts';
 export * from './metrics/metrics-registry.ts';
 export * from './number-map.ts';
 export * from './layout/placement.ts';
+export * from './layout/planner.ts';
 export * from './ports.ts';
 export * from './settings.ts';
 export * from './smoothed-time.ts';

@@ -84,8 +84,23 @@ export function computeLayout(clusterId: string, nodes: readonly NodeLayout[], o
   }
   const protocolOf = (group: GroupId): string =>
     group === METADATA_GROUP ? METADATA_PROTOCOL : (options.protocol ?? METADATA_PROTOCOL);
-  const groups = spreadLeaders(members).map((ordered, id) => ({ id, members: ordered, protocol: protocolOf(id) }));
+  const groups = spreadLeaders(rotateLeaders(members)).map((ordered, id) => ({
+    id,
+    members: ordered,
+    protocol: protocolOf(id),
+  }));
   return { clusterId, epoch: 1, routing: 'tag', nodes: sorted, groups };
+}
+
+/** Orders each group by how many of the groups before it its members lead, which also varies the second choice of leader. */
+function rotateLeaders(groups: readonly (readonly NodeId[])[]): NodeId[][] {
+  const led = new Map<NodeId, number>();
+  const ledBy = (node: NodeId): number => led.get(node) ?? 0;
+  return groups.map((members) => {
+    const ordered = [...members].sort((a, b) => ledBy(a) - ledBy(b));
+    if (ordered[0] !== undefined) led.set(ordered[0], ledBy(ordered[0]) + 1);
+    return ordered;
+  });
 }
 
 /**

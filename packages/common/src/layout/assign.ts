@@ -1,0 +1,111 @@
+/**
+ * Chooses nodes for groups, as a minimum-cost flow: group → (group, zone) → node → sink. Stateless.
+ *
+ * The result is optimal in this order: each group is spread evenly over zones; the nodes' loads are even; the fewest choices differ from
+ * the current ones. "Even" means the least sum of squares. A current assignment that is optimal is therefore returned unchanged.
+ */
+import type { NodeId } from '../ids.ts';
+import type { Arc, Vertex } from './flow-network.ts';
+import { FlowNetwork } from './flow-network.ts';
+
+/** The choice to be made for one group. */
+export interface Choice {
+  /** Nodes that the group has in any case. They count towards its zones and their own loads. */
+  readonly fixed: readonly NodeId[];
+  /** At least `count` nodes, none of them fixed. */
+  readonly candidates: readonly NodeId[];
+  readonly count: number;
+  /** Choosing one of these nodes changes nothing. */
+  readonly current: readonly NodeId[];
+}
+
+interface Zone {
+  /** An estimate of the load that the zone's nodes are filled up to. It affects only the running time. */
+  level: number;
+}
+
+interface Host {
+  readonly id: NodeId;
+  readonly zone: Zone;
+  readonly vertex: Vertex;
+  fixedLoad: number;
+  estimatedLoad: number;
+}
+
+interface Demand extends Pick<Choice, 'count' | 'current'> {
+  readonly fixed: readonly Host[];
+  readonly candidates: readonly Host[];
+}
+
+/** Returns the chosen candidates of each group. Nodes without an entry in `zones` share one zone. */
+export function assign(choices: readonly Choice[], zones?: ReadonlyMap<NodeId, string | undefined>): NodeId[][] {
+  const network = new FlowNetwork();
+  const hosts = new Map<NodeId, Host>();
+  const zonesByLabel = new Map<string | undefined, Zone>();
+  const addHost = (id: NodeId): Host => {
+    const zone = zonesByLabel.get(zones?.get(id)) ?? { level: 0 };
+    const host = { id, zone, vertex: network.addVertex(), fixedLoad: 0, estimatedLoad: 0 };
+    zonesByLabel.set(zones?.get(id), zone);
+    hosts.set(id, host);
+    return host;
+  };
+  const toHosts = (ids: readonly NodeId[]): Host[] => ids.map((id) => hosts.get(id) ?? addHost(id));
+  const demands = choices.map(({ fixed, candidates, count, current }) => ({
+    fixed: toHosts(fixed),
+    candidates: count > 0 ? toHosts(candidates) : [],
+    count,
+    current,
+  }));
+  for (const host of demands.flatMap(({ fixed }) => fixed)) host.fixedLoad += 1;
+  estimateLevels(demands, hosts.values());
+
+  // A change costs 1. Each weight exceeds all that a cycle of exchanges can save in the lesser goals.
+  const loadCost = hosts.size + 1;
+  const zoneCost = loadCost * (choices.length + 2);
+  // A zone's level is added on the way into the zone and subtracted on the way out, so the flow starts with every node at that level.
+  const sink = network.addVertex(-choices.reduce((sum, { count }) => sum + count, 0));
+  for (const { vertex, zone, fixedLoad } of hosts.values()) {
+    network.addArc(vertex, sink, choices.length, (fixedLoad - zone.level) * loadCost, loadCost);
+  }
+  const arcs = demands.map(({ fixed, candidates, count, current }) => {
+    const group = network.addVertex(count);
+    const entries = new Map<Zone, Vertex>();
+    const addEntry = (zone: Zone): Vertex => {
+      const entry = network.addVertex();
+      network.addArc(group, entry, count, countIn(zone, fixed) * zoneCost + zone.level * loadCost, zoneCost);
+      entries.set(zone, entry);
+      return entry;
+    };
+    return candidates.map(({ id, zone, vertex }) =>
+      network.addArc(entries.get(zone) ?? addEntry(zone), vertex, 1, current.includes(id) ? -1 : 0),
+    );
+  });
+  network.solve();
+  return arcs.map((ofGroup, group) => {
+    const { candidates } = demands[group] as Demand;
+    return candidates.filter((_, index) => (ofGroup[index] as Arc).flow > 0).map(({ id }) => id);
+  });
+}
+
+/** Places the groups greedily, without regard to their current nodes, and records the load that each zone reaches. */
+function estimateLevels(demands: readonly Demand[], hosts: Iterable<Host>): void {
+  for (const host of hosts) host.estimatedLoad = host.fixedLoad;
+  for (const { fixed, candidates, count } of demands) {
+    const taken = [...fixed];
+    const rank = (host: Host): number =>
+      taken.includes(host) ? Infinity : countIn(host.zone, taken) * (demands.length + 1) + host.estimatedLoad;
+    while (taken.length < fixed.length + count) {
+      const ranks = candidates.map(rank);
+      const best = candidates[ranks.indexOf(Math.min(...ranks))] as Host;
+      best.zone.level = best.estimatedLoad;
+      best.estimatedLoad += 1;
+      taken.push(best);
+    }
+  }
+}
+
+function countIn(zone: Zone, hosts: readonly Host[]): number {
+  let count = 0;
+  for (const host of hosts) if (host.zone === zone) count += 1;
+  return count;
+}

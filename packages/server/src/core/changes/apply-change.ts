@@ -1,0 +1,168 @@
+/**
+ * Applies an operator's change to a layout: validates it, merges it with the change in progress, and stores the plan as planned moves.
+ * Stateless. See docs/internals/placement.md.
+ *
+ * Invariant: a change that has nothing left to do returns the same layout object, so repeating a command is safe.
+ */
+import type { ChangeGoal, ClusterChange, GroupLayout, Layout, NodeId } from '@kvorum/common';
+import { nodeName, NODES_MAX } from '@kvorum/common';
+import type { IsDown } from './moves.ts';
+import { EVACUATE, hasQuorum, intendedMembers, planMove, replan, replicationOf, without } from './moves.ts';
+import { recover } from './recover.ts';
+import type { ChangeOutcome, Refused } from './refusal.ts';
+import { nodeNames, refuse, refuseUnknown, refuseUnsupported } from './refusal.ts';
+import { cancelChange } from './roll-back.ts';
+import type { Spare } from './roster.ts';
+import { addNode, isMember, leavingNodes, markNodes, nextEpoch, nodeIdsOf, sampleDown, targetNodes } from './roster.ts';
+import { Vacancies } from './vacancies.ts';
+
+export type { Spare } from './roster.ts';
+
+/** A change whose addresses have been resolved to spares. */
+export type ResolvedChange =
+  | Exclude<ClusterChange, { type: 'add' }>
+  | { readonly type: 'add'; readonly spares: readonly Spare[] }
+  /** Gives up the node, and rebuilds its replicas on the spare. */
+  | { readonly type: 'replace'; readonly node: NodeId; readonly spare: Spare };
+
+export interface ChangeView {
+  readonly isDown: IsDown;
+}
+
+const CANCELLED =
+  'the change was cancelled by "kvorum cluster cancel"; completed moves stay, repeat the command to resume';
+const ADD_FIRST = 'add nodes first with "kvorum cluster add"';
+
+export function applyChange(layout: Layout, change: ResolvedChange, view: ChangeView): ChangeOutcome {
+  const unsupported = refuseUnsupported(layout);
+  if (unsupported !== undefined) return unsupported;
+  const isDown = sampleDown(layout, (node) => view.isDown(node));
+  switch (change.type) {
+    case 'add':
+      return add(layout, change.spares, isDown);
+    case 'drain':
+      return drain(layout, change.nodes, isDown);
+    case 'rebalance':
+      return rebalance(layout, isDown);
+    case 'replication':
+      return setReplication(layout, change.factor, isDown);
+    case 'replace':
+      return replace(layout, change.node, change.spare, isDown);
+    case 'cancel':
+      return { layout: cancelChange(layout, CANCELLED) ?? layout };
+    case 'recover':
+      return recover(layout, change, isDown);
+  }
+}
+
+function add(layout: Layout, spares: readonly Spare[], isDown: IsDown): ChangeOutcome {
+  const named = new Set(spares.map(({ instance }) => instance));
+  const lost = layout.nodes.find(({ instance, leaving }) => leaving === 'lost' && named.has(instance));
+  if (lost !== undefined) {
+    return refuse(
+      `${nodeName(lost.id)} was given up as lost; add it again when "kvorum cluster status" no longer lists it`,
+    );
+  }
+  // Adding a node that is being drained ends its drain.
+  let grown = markNodes(layout, undefined, ({ instance }) => named.has(instance));
+  for (const spare of spares) if (!isMember(grown, spare)) grown = addNode(grown, spare);
+  if (grown === layout) return { layout };
+  return refuseTooMany(grown) ?? begin(layout, replan(grown, rebalancing(layout), isDown), isDown);
+}
+
+function drain(layout: Layout, nodes: readonly NodeId[], isDown: IsDown): ChangeOutcome {
+  const wasAssigned = (id: NodeId): boolean => id >= 1 && id <= nodeIdsOf(layout).last;
+  const unknown = refuseUnknown(
+    layout,
+    nodes.filter((id) => !wasAssigned(id)),
+  );
+  if (unknown !== undefined) return unknown;
+  const marked = markNodes(layout, 'drained', ({ id, leaving }) => leaving === undefined && nodes.includes(id));
+  if (marked === layout) return { layout };
+
+  const remaining = marked.nodes.length - leavingNodes(marked).size;
+  const replication = replicationOf(layout);
+  if (remaining < replication) {
+    const lower = remaining > 0 ? ', or lower the factor with "kvorum cluster set replication"' : '';
+    return refuse(
+      `draining ${nodeNames(nodes)} would leave ${countNodes(remaining)}, fewer than the replication factor ${replication}; ${ADD_FIRST}${lower}`,
+    );
+  }
+  const planned = replan(marked, rebalancing(layout), isDown);
+  const vacancies = new Vacancies(planned, isDown);
+  const stuck = planned.groups.find((group) => !vacancies.canSettle(intendedMembers(group)));
+  if (stuck !== undefined) {
+    const down = marked.nodes.filter(({ id, leaving }) => leaving === undefined && isDown(id)).map(({ id }) => id);
+    return refuse(
+      `no live node can take the replica of group ${stuck.id} (down or full: ${nodeNames(down)}); bring those nodes back, or ${ADD_FIRST}`,
+    );
+  }
+  return begin(layout, planned, isDown);
+}
+
+function rebalance(layout: Layout, isDown: IsDown): ChangeOutcome {
+  if (layout.goal?.rebalance === true) return { layout };
+  const planned = replan(layout, rebalancing(layout), isDown);
+  const isUnchanged = ({ id, members, move }: GroupLayout): boolean =>
+    move === undefined && members[0] === layout.groups[id]?.members[0];
+  return layout.goal === undefined && planned.groups.every(isUnchanged) ? { layout } : begin(layout, planned, isDown);
+}
+
+function setReplication(layout: Layout, factor: number, isDown: IsDown): ChangeOutcome {
+  if (factor < 1) return refuse('the replication factor must be at least 1; choose an odd number, such as 3');
+  if (factor % 2 === 0) {
+    return refuse(
+      `replication factor ${factor} is even, so it survives no more failures than ${factor - 1}; choose ${factor - 1} or ${factor + 1}`,
+    );
+  }
+  const hasFactor = ({ members, move }: GroupLayout): boolean =>
+    members.length === factor && (move?.members.length ?? factor) === factor;
+  const goal = layout.goal?.replication;
+  if (goal === undefined ? layout.groups.every(hasFactor) : goal === factor) return { layout };
+  const live = targetNodes(layout, isDown).size;
+  if (factor > live) {
+    return refuse(
+      `replication factor ${factor} needs ${countNodes(factor)}, but the cluster has ${live} live; ${ADD_FIRST}`,
+    );
+  }
+  return begin(layout, replan(layout, { rebalance: true, replication: factor }, isDown), isDown);
+}
+
+function replace(layout: Layout, node: NodeId, spare: Spare, isDown: IsDown): ChangeOutcome {
+  if (isMember(layout, spare)) return { layout };
+  const unknown = refuseUnknown(layout, [node]);
+  if (unknown !== undefined) return unknown;
+  if (!isDown(node)) return refuse(`${nodeName(node)} still answers; stop it first, or use "kvorum cluster drain"`);
+  if (layout.nodes.some(({ id, leaving }) => id === node && leaving === 'lost')) {
+    return refuse(`${nodeName(node)} has already been given up; use "kvorum cluster add" to add this server`);
+  }
+  const grown = markNodes(addNode(layout, spare), 'lost', ({ id }) => id === node);
+  const swap = (member: NodeId): NodeId => (member === node ? nodeIdsOf(grown).last : member);
+  const groups = layout.groups.map((group) => planMove(group, intendedMembers(group).map(swap)));
+  return refuseTooMany(grown) ?? begin(layout, { ...grown, groups, goal: layout.goal ?? EVACUATE }, isDown);
+}
+
+/** Makes `planned` the successor of `layout`, unless one of its moves could not start. */
+function begin(layout: Layout, planned: Layout, isDown: IsDown): ChangeOutcome {
+  const stuck = planned.groups.find(({ members, move }) => move?.state === 'planned' && !hasQuorum(members, isDown));
+  if (stuck === undefined) return { layout: nextEpoch(layout, without(planned, 'failure')) };
+  return refuse(
+    `group ${stuck.id} has to move but has no live majority (down: ${nodeNames(stuck.members.filter(isDown))}); ` +
+      'restart those nodes, or run "kvorum cluster recover" if they are permanently lost',
+  );
+}
+
+function rebalancing({ goal }: Layout): ChangeGoal {
+  return { ...goal, rebalance: true };
+}
+
+function refuseTooMany({ nodes }: Layout): Refused | undefined {
+  if (nodes.length <= NODES_MAX) return undefined;
+  return refuse(
+    `a cluster has at most ${NODES_MAX} nodes, and this one would have ${nodes.length}; drain a node first`,
+  );
+}
+
+function countNodes(count: number): string {
+  return count === 1 ? '1 node' : `${count} nodes`;
+}

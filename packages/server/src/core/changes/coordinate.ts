@@ -1,0 +1,117 @@
+/**
+ * Drives the change in progress, and starts healing. The leader of group 0 calls `coordinate` in every heartbeat round and proposes the
+ * result by compare-and-swap. Stateless, so a new leader continues from the layout alone. See docs/internals/placement.md.
+ *
+ * Invariant: the planner runs only in a call that returns a layout, so a cluster that is idle or stuck costs one scan of its groups.
+ */
+import type { GroupLayout, Layout, NodeId } from '@kvorum/common';
+import { METADATA_GROUP } from '@kvorum/common';
+import { heal } from './heal.ts';
+import type { IsDown } from './moves.ts';
+import { cancelMove, EVACUATE, hasQuorum, hasStarted, newcomersOf, replan, without } from './moves.ts';
+import { refuseUnsupported } from './refusal.ts';
+import type { Spare } from './roster.ts';
+import { leavingNodes, markNodes, nextEpoch, sampleDown } from './roster.ts';
+import { Vacancies } from './vacancies.ts';
+
+export { rollBack } from './roll-back.ts';
+
+export interface CoordinatorView {
+  /** Whether the node is suspected, or has reported a full disk. */
+  readonly isDown: IsDown;
+  /** Whether the node has been silent for `--dead-after`. */
+  readonly isDead: (node: NodeId) => boolean;
+  readonly spares: readonly Spare[];
+  /** Started moves that may copy to one node at a time. */
+  readonly movesPerNodeMax: number;
+}
+
+/** Returns the next layout, or undefined if there is nothing to do. Each step returns its argument if it changes nothing. */
+export function coordinate(layout: Layout, view: CoordinatorView): Layout | undefined {
+  if (refuseUnsupported(layout) !== undefined) return undefined;
+  const dead = new Set(layout.nodes.map(({ id }) => id).filter((id) => view.isDead(id)));
+  if (dead.size === 0 && layout.goal === undefined && leavingNodes(layout).size === 0) return undefined;
+  const isDown = sampleDown(layout, (node) => dead.has(node) || view.isDown(node));
+
+  const kept = keepRolledBackMembers(layout);
+  const healed = heal(kept, dead, view.spares, isDown);
+  let next = removeEmptyNodes(cancelMovesToLeaving(healed));
+  if (healed !== kept || needsPlan(next, isDown)) next = replan(next, next.goal ?? EVACUATE, isDown);
+  else next = finish(next, isDown);
+  next = startMoves(next, view.movesPerNodeMax, isDown);
+  return next === layout ? undefined : nextEpoch(layout, next);
+}
+
+/** A rollback marks the nodes that hold nothing. If a move to one of them completes before its cancellation does, the node stays. */
+function keepRolledBackMembers(layout: Layout): Layout {
+  if (layout.goal !== undefined) return layout;
+  const isMember = (node: NodeId): boolean => layout.groups.some(({ members }) => members.includes(node));
+  return markNodes(layout, undefined, ({ id, leaving }) => leaving === 'drained' && isMember(id));
+}
+
+function cancelMovesToLeaving(layout: Layout): Layout {
+  const leaving = leavingNodes(layout);
+  const isFutile = (group: GroupLayout): boolean =>
+    group.move?.state === 'copying' && newcomersOf(group).some((node) => leaving.has(node));
+  if (!layout.groups.some(isFutile)) return layout;
+  return { ...layout, groups: layout.groups.map((group) => (isFutile(group) ? cancelMove(group) : group)) };
+}
+
+/** Removes the leaving nodes that no group or move names. */
+function removeEmptyNodes(layout: Layout): Layout {
+  const empty = new Set(leavingNodes(layout));
+  for (const { members, move } of layout.groups) {
+    for (const node of [...members, ...(move?.members ?? [])]) empty.delete(node);
+  }
+  return empty.size === 0 ? layout : { ...layout, nodes: layout.nodes.filter(({ id }) => !empty.has(id)) };
+}
+
+/** Whether a group lacks a move that it needs and can have: its last move was cancelled, or a target has become available. */
+function needsPlan(layout: Layout, isDown: IsDown): boolean {
+  const vacancies = new Vacancies(layout, isDown);
+  return layout.groups.some(({ members, move }) => move === undefined && vacancies.canImprove(members));
+}
+
+/** Once all moves have ended and all groups are settled, plans once more, and clears the goal if that plan is empty. */
+function finish(layout: Layout, isDown: IsDown): Layout {
+  const vacancies = new Vacancies(layout, isDown);
+  const isDone = ({ members, move, recovery }: GroupLayout): boolean =>
+    move === undefined && recovery?.source === undefined && vacancies.isSettled(members);
+  if (layout.goal === undefined || !layout.groups.every(isDone)) return layout;
+  const planned = replan(layout, layout.goal, isDown);
+  return planned.groups.every(isDone) ? without(planned, 'goal') : planned;
+}
+
+function startMoves(layout: Layout, movesPerNodeMax: number, isDown: IsDown): Layout {
+  const inFlight = new Map<NodeId, number>();
+  const reserve = (group: GroupLayout): void => {
+    for (const node of newcomersOf(group)) inFlight.set(node, (inFlight.get(node) ?? 0) + 1);
+  };
+  const hasCapacity = (group: GroupLayout): boolean =>
+    newcomersOf(group).every((node) => !isDown(node) && (inFlight.get(node) ?? 0) < movesPerNodeMax);
+  layout.groups.filter(hasStarted).forEach(reserve);
+
+  const ready = layout.groups.filter((group) => isReady(group, isDown) && hasCapacity(group));
+  if (ready.length === 0) return layout;
+  const groups = [...layout.groups];
+  for (const group of ready.sort(byUrgency(leavingNodes(layout), isDown))) {
+    if (group.move === undefined || !hasCapacity(group)) continue;
+    reserve(group);
+    groups[group.id] = { ...group, move: { ...group.move, state: 'copying' } };
+  }
+  return { ...layout, groups };
+}
+
+/** Whether the group has a planned move, and a quorum before and after it. */
+function isReady({ members, move, recovery }: GroupLayout, isDown: IsDown): boolean {
+  if (move?.state !== 'planned' || recovery?.source !== undefined) return false;
+  return hasQuorum(members, isDown) && hasQuorum(move.members, isDown);
+}
+
+/** Fewest live members first, then groups with a leaving member. Among equals, the metadata group is last. */
+function byUrgency(leaving: ReadonlySet<NodeId>, isDown: IsDown): (a: GroupLayout, b: GroupLayout) => number {
+  const live = ({ members }: GroupLayout): number => members.filter((node) => !isDown(node)).length;
+  const drains = ({ members }: GroupLayout): number => Number(members.some((node) => leaving.has(node)));
+  const isMetadata = ({ id }: GroupLayout): number => Number(id === METADATA_GROUP);
+  return (a, b) => live(a) - live(b) || drains(b) - drains(a) || isMetadata(a) - isMetadata(b);
+}

@@ -1,0 +1,38 @@
+/**
+ * Decides which dead nodes to give up, and which spares take their place. Stateless.
+ *
+ * Invariant: a node is marked `dead` only if live nodes can take all its replicas, so healing never lowers a group's size.
+ */
+import type { Layout, NodeId, NodeLayout } from '@kvorum/common';
+import { NODES_MAX } from '@kvorum/common';
+import type { IsDown } from './moves.ts';
+import { hasQuorum, intendedMembers } from './moves.ts';
+import type { Spare } from './roster.ts';
+import { addNode, isMember, markNodes } from './roster.ts';
+import { Vacancies } from './vacancies.ts';
+
+/** Marks the dead nodes that can be healed, and unmarks those that answer again. Returns the same layout if there are none. */
+export function heal(layout: Layout, dead: ReadonlySet<NodeId>, spares: readonly Spare[], isDown: IsDown): Layout {
+  let healed = markNodes(layout, undefined, ({ id, leaving }) => leaving === 'dead' && !isDown(id));
+  for (const node of layout.nodes) if (dead.has(node.id)) healed = giveUp(healed, node, spares, isDown);
+  return healed;
+}
+
+function giveUp(layout: Layout, node: NodeLayout, spares: readonly Spare[], isDown: IsDown): Layout {
+  const groups = layout.groups.filter((group) => intendedMembers(group).includes(node.id));
+  const marked = markNodes(layout, 'dead', ({ id, leaving }) => id === node.id && leaving === undefined);
+  if (groups.length === 0) return marked;
+  // Without a quorum no replica can move, and a spare would be wasted.
+  if (!groups.some(({ members }) => hasQuorum(members, isDown))) return layout;
+
+  const hasTargets = (candidate: Layout): boolean => {
+    const vacancies = new Vacancies(candidate, isDown);
+    return groups.every((group) => vacancies.canSettle(intendedMembers(group)));
+  };
+  // A node that is already leaving has had its spare. It gets another one only if its targets have failed since.
+  if (node.leaving !== undefined && hasTargets(layout)) return layout;
+  const unused = layout.nodes.length < NODES_MAX ? spares.filter((spare) => !isMember(layout, spare)) : [];
+  const spare = unused.find(({ zone }) => zone === node.zone) ?? unused[0];
+  const healed = spare === undefined ? marked : addNode(marked, spare);
+  return hasTargets(healed) ? healed : layout;
+}

@@ -1,0 +1,62 @@
+/**
+ * Reads and writes the moves of a layout. Stateless; no function here changes the epoch.
+ *
+ * Invariant: a started move is never removed and its members never change. It can only be cancelled.
+ */
+import type { ChangeGoal, GroupLayout, Layout, NodeId } from '@kvorum/common';
+import { planPlacement } from '@kvorum/common';
+
+export type IsDown = (node: NodeId) => boolean;
+
+/** The goal of a change that only moves the replicas of leaving nodes. */
+export const EVACUATE: ChangeGoal = { rebalance: false };
+
+export function hasStarted({ move }: GroupLayout): boolean {
+  return move !== undefined && move.state !== 'planned';
+}
+
+/** The members that the group will have if its move, planned or started, ends as the layout asks. */
+export function intendedMembers({ members, move }: GroupLayout): readonly NodeId[] {
+  return move === undefined || move.state === 'cancelled' ? members : move.members;
+}
+
+export function newcomersOf({ members, move }: GroupLayout): NodeId[] {
+  return move?.members.filter((node) => !members.includes(node)) ?? [];
+}
+
+export function hasQuorum(members: readonly NodeId[], isDown: IsDown): boolean {
+  return 2 * members.filter((node) => !isDown(node)).length > members.length;
+}
+
+/** The number of members that groups have, or will have after the change in progress. */
+export function replicationOf({ goal, groups }: Layout): number {
+  return goal?.replication ?? Math.max(...groups.map((group) => intendedMembers(group).length));
+}
+
+/**
+ * Sets the goal and replaces all planned moves by a new plan. A started move counts as done. If its group has to move again, that move is
+ * planned when the started one has ended.
+ */
+export function replan(layout: Layout, goal: ChangeGoal, isDown: IsDown): Layout {
+  const present = layout.groups.map((group) => (hasStarted(group) ? intendedMembers(group) : group.members));
+  const planned = planPlacement(layout.nodes, present, goal, isDown);
+  return { ...layout, goal, groups: layout.groups.map((group) => planMove(group, planned[group.id] ?? group.members)) };
+}
+
+/** Plans the group's move to these members, unless it has a started move. A mere change of order takes effect at once. */
+export function planMove(group: GroupLayout, members: readonly NodeId[]): GroupLayout {
+  if (hasStarted(group)) return group;
+  const isSameSet = members.length === group.members.length && members.every((node) => group.members.includes(node));
+  return isSameSet ? { ...without(group, 'move'), members } : { ...group, move: { members, state: 'planned' } };
+}
+
+/** Drops the group's move if it is planned, and cancels it if it is copying. */
+export function cancelMove(group: GroupLayout): GroupLayout {
+  if (group.move?.state === 'copying') return { ...group, move: { ...group.move, state: 'cancelled' } };
+  return group.move?.state === 'planned' ? without(group, 'move') : group;
+}
+
+/** A copy without an optional field, so that it equals its decoded form. */
+export function without<T extends object, Key extends keyof T>(object: T, key: Key): Omit<T, Key> {
+  return Object.fromEntries(Object.entries(object).filter(([name]) => name !== key)) as Omit<T, Key>;
+}

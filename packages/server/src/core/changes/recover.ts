@@ -1,0 +1,70 @@
+/**
+ * Applies `kvorum cluster recover` to a layout. Stateless.
+ *
+ * Invariant: the epoch and the recovered groups' configuration numbers jump, so they exceed any that the lost nodes reached unseen.
+ */
+import type { ClusterChange, GroupLayout, Layout, NodeId } from '@kvorum/common';
+import type { IsDown } from './moves.ts';
+import { hasQuorum, hasStarted, replan, replicationOf, without } from './moves.ts';
+import type { ChangeOutcome, Refused } from './refusal.ts';
+import { nodeNames, refuse, refuseUnknown } from './refusal.ts';
+import { markNodes, nextEpoch, targetNodes } from './roster.ts';
+
+type Recover = Extract<ClusterChange, { type: 'recover' }>;
+
+const JUMP = 2 ** 20;
+const RETRY = 'run "kvorum cluster recover" again';
+
+export function recover(layout: Layout, change: Recover, isDown: IsDown): ChangeOutcome {
+  const refused = refuseRecovery(layout, change, isDown);
+  if (refused !== undefined) return refused;
+
+  const survivors = new Map(change.groups.map(({ group, members }) => [group, members]));
+  const groups = layout.groups.map((group) => {
+    const members = survivors.get(group.id);
+    return members === undefined ? group : restart(group, members, change.revision);
+  });
+  // A drain in progress is abandoned, because the survivors may be needed.
+  const undrained = markNodes({ ...layout, groups }, undefined, ({ leaving }) => leaving === 'drained');
+  const marked = markNodes(undrained, 'lost', ({ id }) => change.lost.includes(id));
+  const replication = Math.max(1, Math.min(replicationOf(layout), targetNodes(marked, isDown).size));
+  const planned = replan(without(marked, 'failure'), { rebalance: false, replication }, isDown);
+  return { layout: nextEpoch(layout, planned, JUMP) };
+}
+
+function restart(group: GroupLayout, members: readonly NodeId[], revision: number): GroupLayout {
+  const configuration = (group.configuration ?? 0) + JUMP;
+  return { ...without(group, 'move'), members, configuration, recovery: { revision, source: members[0] } };
+}
+
+function refuseRecovery(layout: Layout, { epoch, lost, groups }: Recover, isDown: IsDown): Refused | undefined {
+  if (epoch !== layout.epoch) return refuse(`the layout has changed since the recovery was planned; ${RETRY}`);
+  const unknown = refuseUnknown(layout, [...lost, ...groups.flatMap(({ members }) => members)]);
+  if (unknown !== undefined) return unknown;
+  const alive = lost.filter((node) => !isDown(node));
+  if (alive.length > 0) {
+    return refuse(`cannot give up ${nodeNames(alive)}: still answering; use "kvorum cluster drain" for a live node`);
+  }
+  if (groups.length === 0) {
+    return refuse('every group has a live majority; use "kvorum cluster drain" to remove a dead node');
+  }
+  const gone = new Set([...lost, ...layout.nodes.filter(({ leaving }) => leaving === 'lost').map(({ id }) => id)]);
+  for (const { group: id, members } of groups) {
+    const group = layout.groups[id];
+    if (group === undefined || members.length === 0 || new Set(members).size < members.length) {
+      return refuse(`the recovery plan for group ${id} is invalid; ${RETRY}`);
+    }
+    if (isAvailable(group, isDown)) {
+      return refuse(`a majority of group ${id} is alive; use "kvorum cluster drain" to remove a dead node`);
+    }
+    const unusable = members.filter((node) => gone.has(node) || isDown(node));
+    if (unusable.length > 0)
+      return refuse(`cannot restart group ${id} on ${nodeNames(unusable)}: down or lost; ${RETRY}`);
+  }
+  return undefined;
+}
+
+/** During a move the layout does not say which members are in force, so the group is known to be available only if both have a quorum. */
+function isAvailable(group: GroupLayout, isDown: IsDown): boolean {
+  return hasQuorum(group.members, isDown) && (!hasStarted(group) || hasQuorum(group.move?.members ?? [], isDown));
+}
