@@ -1,14 +1,16 @@
 /**
- * The program `kvorum cluster`: commands that administer a running cluster.
+ * The program `kvorum cluster`: the commands, flags and help for administering a running cluster.
  */
-import { Command, CommanderError } from 'commander';
-import type { Client } from '@kvorum/client';
-import { createClient, DEFAULT_SERVER, DEFAULT_TIMEOUT_MS, KvorumError } from '@kvorum/client';
-import { exitStatus, statusOfError } from './exit-status.ts';
+import { Argument, Command, CommanderError, InvalidArgumentError } from 'commander';
+import type { ChangeRequest } from '@kvorum/client';
+import { createClient, DEFAULT_SERVER, DEFAULT_TIMEOUT_MS } from '@kvorum/client';
+import type { ChangeFlags, ClusterCommandContext } from './cluster/change-commands.ts';
+import { runChange, runRecover } from './cluster/change-commands.ts';
+import type { ClusterAction } from './cluster/run-command.ts';
+import { printerOf, runClusterCommand } from './cluster/run-command.ts';
+import { runStatus } from './cluster/status-command.ts';
+import { exitStatus } from './exit-status.ts';
 import { collectServers, parseTimeout } from './flag-values.ts';
-import { HumanPrinter } from './human-printer.ts';
-import { runCommands } from './index.ts';
-import { JsonPrinter } from './json-printer.ts';
 import { Output } from './output.ts';
 
 interface Flags {
@@ -17,18 +19,23 @@ interface Flags {
   readonly timeout: number;
 }
 
-/** Resolves with the exit status. */
-type Action = (client: Client, flags: Flags) => Promise<number>;
-
 const moreHelp = `
-To upgrade a cluster, restart one node at a time with the new release, then finalize. Until then, any node can return to the
-previous release. After finalizing, rollback is not possible.
+A change prints its plan, asks for confirmation, shows its progress, and returns when it is complete. --yes skips the question,
+and --dry-run only prints the plan. Ctrl-C detaches: the change continues in the cluster. Repeating a command is safe, and
+resumes waiting.
 
-Exit status: 0 success; 1 usage error, or the output cannot be written; 2 no node answers, or finalize finds a member that is down or
-runs an older release; 4 the outcome is unknown, so repeat the command.
+To upgrade a cluster, restart one node at a time with the new release, then finalize. Until then, any node can return to the
+previous release, and changes are refused. After finalizing, rollback is not possible.
+
+Exit status: 0 success; 1 usage error, the change is refused or not confirmed, or the output cannot be written; 2 a node or a
+quorum that the command needs does not answer, or runs an older release; 3 the change was cancelled or rolled back; 4 the outcome
+is unknown, so repeat the command; 130 interrupted or detached.
 
 Examples:
   kvorum cluster status -s 10.0.0.1:45678
+  kvorum cluster add 10.0.0.4:45678 10.0.0.5:45678 -s 10.0.0.1:45678
+  kvorum cluster set replication 5 --dry-run
+  kvorum cluster drain n2 --yes
   kvorum cluster finalize -s 10.0.0.1:45678
 `;
 
@@ -42,21 +49,19 @@ export async function clusterMain(argv: readonly string[]): Promise<number> {
       collectServers,
     )
     .option('--json', 'print the result or the error as one JSON object')
-    .option('--timeout <MS>', 'how long the command may take, in milliseconds', parseTimeout, DEFAULT_TIMEOUT_MS)
+    .option(
+      '--timeout <MS>',
+      'how long each request may take, in milliseconds; moves have no time limit',
+      parseTimeout,
+      DEFAULT_TIMEOUT_MS,
+    )
     .addHelpText('afterAll', moreHelp)
     .showHelpAfterError('"kvorum cluster --help" lists the commands and flags')
     .configureHelp({ helpWidth: 120, showGlobalOptions: true })
     .exitOverride();
-  const add = (name: string, description: string, action: Action): void => {
-    program
-      .command(name)
-      .description(description)
-      .action(async () => {
-        status = await withClient(program.opts<Flags>(), action);
-      });
-  };
-  add('status', 'show health, the release of each node and the cluster version', showStatus);
-  add('finalize', 'finish an upgrade: raise the cluster version, which rules out a rollback', finalize);
+  addCommands(program, async (action) => {
+    status = await inProcess(program.opts<Flags>(), action);
+  });
   try {
     await program.parseAsync(argv, { from: 'user' });
     return status;
@@ -66,28 +71,75 @@ export async function clusterMain(argv: readonly string[]): Promise<number> {
   }
 }
 
-async function withClient(flags: Flags, action: Action): Promise<number> {
-  const client = createClient({ servers: flags.server ?? DEFAULT_SERVER, timeoutMs: flags.timeout });
-  try {
-    return await action(client, flags);
-  } finally {
-    await client.close();
-  }
+function addCommands(program: Command, run: (action: ClusterAction) => Promise<void>): void {
+  const changeCommand = (name: string, description: string, yes = 'apply the plan without asking'): Command =>
+    program
+      .command(name)
+      .description(description)
+      .option('-y, --yes', yes)
+      .option('--dry-run', 'print the plan and change nothing');
+  const change = (request: ChangeRequest, flags: ChangeFlags): Promise<void> =>
+    run((context) => runChange(context, request, flags));
+
+  program
+    .command('status')
+    .description('show health, versions, nodes, spares and the change in progress')
+    .action(() => run(runStatus));
+  changeCommand('add', 'make members of waiting spares, and move replicas onto them')
+    .argument('<HOST:PORT...>', 'the address of a spare: a server that was started with -s MEMBER', collectServers)
+    .action((addresses: string[], flags: ChangeFlags) => change({ type: 'add', addresses }, flags));
+  changeCommand('drain', 'move all replicas off nodes, alive or dead, and remove the nodes')
+    .argument('<NODE...>', 'a name such as n3, or an address')
+    .action((nodes: string[], flags: ChangeFlags) =>
+      change({ type: 'drain', nodes: nodes.flatMap((list) => list.split(',')) }, flags),
+    );
+  changeCommand('rebalance', 'even out replicas and leaders, and spread each group over the zones').action(
+    (flags: ChangeFlags) => change({ type: 'rebalance' }, flags),
+  );
+  changeCommand('set', '"set replication N" gives every group N replicas')
+    .addArgument(new Argument('<SETTING>', 'the setting to change').choices(['replication']))
+    .argument('<N>', 'an odd number, at most the number of nodes', parseFactor)
+    .action((_setting: string, factor: number, flags: ChangeFlags) => change({ type: 'replication', factor }, flags));
+  changeCommand('cancel', 'stop the change in progress; completed moves stay').action((flags: ChangeFlags) =>
+    change({ type: 'cancel' }, flags),
+  );
+  changeCommand(
+    'recover',
+    'restart groups that have permanently lost their majority; may lose writes',
+    'has no effect: type the cluster id, or use --confirm',
+  )
+    .option('--confirm <CLUSTER_ID>', 'accept the loss of data without being asked')
+    .action((flags: ChangeFlags) => run((context) => runRecover(context, flags)));
+  program
+    .command('finalize')
+    .description('finish an upgrade: raise the cluster version, which rules out a rollback')
+    .action(() => run(finalize));
 }
 
-function showStatus(client: Client, { json = false, timeout }: Flags): Promise<number> {
-  return runCommands({ client, json, timeoutMs: timeout }, { type: 'command', words: ['status'] });
-}
-
-async function finalize(client: Client, { json = false }: Flags): Promise<number> {
+/** Runs the action on the standard streams. The first Ctrl-C aborts its signal. */
+async function inProcess({ server, json = false, timeout }: Flags, action: ClusterAction): Promise<number> {
+  const client = createClient({ servers: server ?? DEFAULT_SERVER, timeoutMs: timeout });
   const output = new Output(process.stdout, process.stderr, process.env);
-  const printer = json ? new JsonPrinter(output) : new HumanPrinter(output);
+  const interrupted = new AbortController();
+  const interrupt = (): void => interrupted.abort();
+  process.once('SIGINT', interrupt);
   try {
-    printer.result({ type: 'finalized', ...(await client.cluster.finalize()) }, undefined);
-    return await output.finish(exitStatus.done);
-  } catch (error) {
-    if (!(error instanceof KvorumError)) throw error;
-    printer.error(error);
-    return output.finish(statusOfError(error));
+    const context = { client, json, timeoutMs: timeout, input: process.stdin, output, signal: interrupted.signal };
+    return await runClusterCommand(context, action);
+  } finally {
+    process.off('SIGINT', interrupt);
+    await client.close();
+    // An open pipe that was read from would keep the process alive.
+    process.stdin.destroy();
   }
+}
+
+async function finalize(context: ClusterCommandContext): Promise<void> {
+  const result = await context.client.cluster.finalize({ signal: context.signal });
+  printerOf(context).result({ type: 'finalized', ...result }, undefined);
+}
+
+function parseFactor(text: string): number {
+  if (/^[1-9]\d{0,5}$/.test(text)) return Number(text);
+  throw new InvalidArgumentError('A replication factor is an odd number from 1, such as 3.');
 }

@@ -7,6 +7,7 @@ import type { CallOptions, Client, Expectation, RangeOptions, ReadLevel, ServedB
 import { keyBytes } from '@kvorum/client';
 import type { BackupContext } from './backup-file.ts';
 import { restoreBackup, saveBackup } from './backup-file.ts';
+import type { AskOptions } from './cluster-view.ts';
 import { viewCluster } from './cluster-view.ts';
 import type { ParsedCommand, Range } from './parse-command.ts';
 import type { Listing, Result } from './result.ts';
@@ -91,7 +92,7 @@ export async function execute(
       return { type: 'token', token };
     }
     case 'status':
-      return status(client, options, call);
+      return clusterStatus(client, options, call);
     case 'nodes':
       return { type: 'nodes', nodes: (await view(client, options, call)).nodes };
     case 'groups':
@@ -136,7 +137,7 @@ async function layoutOf(client: Client, call: CallOptions): Promise<Layout> {
   return client.layout ?? (await client.ready(call));
 }
 
-async function view(client: Client, options: ExecuteOptions, call: CallOptions) {
+async function view(client: Client, options: AskOptions, call: CallOptions) {
   const layout = await layoutOf(client, call);
   return viewCluster(client, layout, options);
 }
@@ -155,7 +156,7 @@ async function where(client: Client, key: Uint8Array, options: ExecuteOptions, c
 }
 
 /** Of a cluster that is still being formed there is no layout, but its nodes answer. */
-async function status(client: Client, options: ExecuteOptions, call: CallOptions): Promise<Result> {
+export async function clusterStatus(client: Client, options: AskOptions, call: CallOptions): Promise<Result> {
   if (client.layout !== undefined) return { type: 'status', view: await view(client, options, call) };
   const formed = new AbortController();
   const signal = call.signal ? AbortSignal.any([call.signal, formed.signal]) : formed.signal;

@@ -130,7 +130,11 @@ function linesOf(result: ShownByLines, paint: Paint): string[] {
   }
 }
 
-function statusLines({ clusterId, epoch, versions, nodes, groups }: ClusterView, paint: Paint): string[] {
+export function statusLines(
+  { clusterId, epoch, versions, nodes, groups }: ClusterView,
+  paint: Paint,
+  moreRows: readonly string[][] = [],
+): string[] {
   const up = nodes.filter((node) => node.status !== undefined).length;
   const led = countLed(groups);
   const restore = viewRestore(groups);
@@ -149,6 +153,7 @@ function statusLines({ clusterId, epoch, versions, nodes, groups }: ClusterView,
     ],
     ...versionRows(versions),
     ...(restore === undefined ? [] : restoreRows(restore)),
+    ...moreRows,
   ]);
   return [...facts, ...groupTroubles(groups).map((trouble) => paint('red', trouble))];
 }

@@ -28,6 +28,8 @@ export const layout: Layout = {
   groups: [0, 1, 2].map((id) => ({ id, members: [1, 2, 3], protocol: 'sequence-paxos' })),
 };
 
+const unscripted = (): Promise<never> => Promise.reject(new Error('the test has not scripted this method'));
+
 interface Entry {
   readonly value: Uint8Array;
   readonly version: number;
@@ -37,7 +39,14 @@ type Bytes = string | Uint8Array;
 
 export class FakeClient implements Client {
   readonly session = { token: () => undefined };
-  readonly cluster = { finalize: () => Promise.reject(new Error('the fake has no cluster version')) };
+  readonly cluster: Client['cluster'] = {
+    finalize: unscripted,
+    plan: unscripted,
+    change: unscripted,
+    progress: unscripted,
+    planRecovery: unscripted,
+    recover: unscripted,
+  };
   readonly servers: readonly Address[] = [{ host: '127.0.0.1', port: 7001 }];
   layout: Layout | undefined = layout;
   connected: Address[] = [{ host: '127.0.0.1', port: 7001 }];

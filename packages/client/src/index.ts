@@ -18,6 +18,19 @@ export type {
 } from './api/client.ts';
 export { connect, createClient } from './api/connect.ts';
 export type { BackupOptions } from './api/backup.ts';
+export type {
+  ChangeOptions,
+  ChangePlan,
+  ChangeProgress,
+  ChangeRequest,
+  ClusterChanges,
+  ClusterOptions,
+  GroupMove,
+  GroupRecoveryPlan,
+  MoveProgress,
+  NodePlan,
+  RecoveryPlan,
+} from './api/cluster/cluster.ts';
 export type { Difference, Verification } from './api/verify.ts';
 export type { FinalizeResult } from './api/finalize.ts';
 export { DEFAULT_SERVER, DEFAULT_TIMEOUT_MS, keyBytes, valueBytes } from './api/arguments.ts';

@@ -49,7 +49,7 @@ Commands:
   kvorum local      starts three servers on this machine and opens a prompt
   kvorum server     runs a node; "server inspect DIR" and "server repair DIR" check and repair its data
   kvorum client     reads and writes keys, or opens a prompt
-  kvorum cluster    shows the versions in a cluster, and finalizes an upgrade
+  kvorum cluster    shows, grows, shrinks and recovers a cluster, and finalizes an upgrade
   kvorum migrate    turns the data directories of release ffc11a1 into a backup
   kvorum lab        compares replication protocols, or runs a node of a cluster file with added latency
   kvorum levels     simulates the clients and servers in a file, and checks the consistency level of reads

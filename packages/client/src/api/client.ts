@@ -4,6 +4,7 @@
  */
 import type { Address, GroupId, Layout, NodeId, Served, Version } from '@kvorum/common';
 import type { BackupOptions } from './backup.ts';
+import type { ClusterChanges } from './cluster/cluster.ts';
 import type { Verification } from './verify.ts';
 import type { ConnectionEvent, Fallback, ReadLevel } from '../core/index.ts';
 import type { FinalizeResult } from './finalize.ts';
@@ -293,7 +294,7 @@ export interface Client extends AsyncDisposable {
     token(): string | undefined;
   };
 
-  readonly cluster: {
+  readonly cluster: ClusterChanges & {
     /**
      * Ends a rolling upgrade by raising the cluster version to the highest that all members support. Afterwards no node
      * can roll back to an older release. Idempotent.

@@ -28,6 +28,7 @@ import {
 } from './arguments.ts';
 import type { BackupOptions } from './backup.ts';
 import { backupOf } from './backup.ts';
+import { clusterChanges } from './cluster/cluster-changes.ts';
 import { withCommands } from './command-scope.ts';
 import { restoreInto, verifyBackup } from './restore.ts';
 import type { Verification } from './verify.ts';
@@ -101,6 +102,8 @@ export class NetworkClient implements Client {
   readonly #connected = new Map<string, Address>();
   /** Called when a connection did not come about. */
   readonly #onTrouble = new Set<() => void>();
+  /** Runs from the first layout until `close`, and never keeps the process alive. */
+  #layoutPoll: NodeJS.Timeout | undefined;
   #closing: Promise<void> | undefined;
 
   constructor(options: NetworkClientOptions) {
@@ -138,6 +141,13 @@ export class NetworkClient implements Client {
   };
 
   readonly cluster = {
+    ...clusterChanges(async (options) => {
+      const timeoutMs = checkTimeout(options.timeoutMs ?? this.#options.timeoutMs);
+      const signal = checkSignal(options);
+      // A survey has a request in flight for each node.
+      if (signal !== undefined) setMaxListeners(0, signal);
+      return { core: this.#core, seeds: this.servers, layout: await this.#ready(options), timeoutMs, signal };
+    }),
     finalize: async (options: CallOptions = {}): Promise<FinalizeResult> => {
       warnOfUnknownOptions.finalize(options);
       const settings = {
@@ -330,6 +340,7 @@ export class NetworkClient implements Client {
   }
 
   async #close(): Promise<void> {
+    clearInterval(this.#layoutPoll);
     this.#core.close();
     this.#clock.release();
     await this.#dialer.closed();
@@ -419,6 +430,8 @@ export class NetworkClient implements Client {
   #onEvent(event: ConnectionEvent): void {
     if (event.type === 'connected') this.#connected.set(formatAddress(event.address), event.address);
     if (event.type === 'disconnected') this.#connected.delete(formatAddress(event.address));
+    if (event.type === 'layout')
+      this.#layoutPoll ??= setInterval(() => this.#core.pollLayout(), defaultClientTimings.layoutPollMs).unref();
     this.#events.push(event);
   }
 

@@ -36,6 +36,18 @@ export interface GroupStatus {
   readonly appliedIndex: number;
   /** True if the replica may have lost durable state and does not vote until it has caught up; absent otherwise. */
   readonly learner?: boolean;
+  /** The number of the replica's configuration. Absent, like the next three fields, before 0.2.0. */
+  readonly configuration?: number;
+  /** The members of that configuration. */
+  readonly voters?: readonly NodeId[];
+  /** The ballot in which the replica last accepted entries: its number, priority and node. */
+  readonly acceptedBallot?: readonly number[];
+  /** The revision of the applied state. */
+  readonly revision?: number;
+  /** The end of the log, including entries that are not decided. */
+  readonly logLength?: number;
+  /** The bytes received so far, while the replica receives a snapshot. */
+  readonly copiedBytes?: number;
   /** Present while a restore is unfinished; `restored` counts this group's keys. */
   readonly restore?: RestoreStatus;
 }
@@ -65,6 +77,8 @@ export interface NodeStatus {
    * True if the disk is full or unresponsive. The node then writes nothing, and other nodes take over its leaderships.
    */
   readonly diskStalled: boolean;
+  /** The spares that this member knows to be waiting. Absent before 0.2.0. */
+  readonly spares?: readonly { readonly address: string; readonly zone: string | undefined }[];
   readonly groups: readonly GroupStatus[];
   /** The complete status as parsed from JSON, including fields that this client does not know. */
   readonly raw: Readonly<Record<string, unknown>>;
@@ -98,6 +112,12 @@ export function parseNodeStatus(json: string): NodeStatus | undefined {
       .filter((node) => node['suspected'] === true)
       .map((node) => number(node['id'])),
     diskStalled: parsed['diskStalled'] === true,
+    ...(Array.isArray(parsed['spares']) && {
+      spares: records(parsed['spares']).map((spare) => ({
+        address: text(spare['address']),
+        zone: text(spare['zone']) || undefined,
+      })),
+    }),
     groups: records(parsed['groups']).map((group) => ({
       group: number(group['group']),
       members: Array.isArray(group['members']) ? group['members'].map(number) : [],
@@ -107,6 +127,9 @@ export function parseNodeStatus(json: string): NodeStatus | undefined {
       decidedIndex: number(group['decidedIndex']),
       appliedIndex: number(group['appliedIndex']),
       ...(group['learner'] === true && { learner: true }),
+      ...numbersAt(group, ['configuration', 'revision', 'logLength', 'copiedBytes']),
+      ...(Array.isArray(group['voters']) && { voters: group['voters'].map(number) }),
+      ...(Array.isArray(group['acceptedBallot']) && { acceptedBallot: group['acceptedBallot'].map(number) }),
       ...(isRecord(group['restore']) && { restore: restoreStatus(group['restore']) }),
     })),
     raw: parsed,
@@ -122,6 +145,13 @@ function restoreStatus(restore: Record<string, unknown>): RestoreStatus {
     restored: number(restore['restored']),
     resumable: restore['resumable'] === true,
   };
+}
+
+/** Those of the named fields that are numbers. */
+function numbersAt(record: Record<string, unknown>, names: readonly string[]): Record<string, number> {
+  return Object.fromEntries(
+    names.flatMap((name) => (optionalNumber(record[name]) === undefined ? [] : [[name, number(record[name])]])),
+  );
 }
 
 function isRecord(value: unknown): value is Record<string, unknown> {

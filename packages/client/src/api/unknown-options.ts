@@ -3,6 +3,7 @@
  */
 import type { BackupOptions } from './backup.ts';
 import type { CallOptions, ConnectOptions, GetOptions, RangeOptions, ScanOptions } from './client.ts';
+import type { ChangeOptions, ClusterOptions } from './cluster/cluster.ts';
 
 /** An option that is added to an interface does not compile without its entry. */
 type Names<Options> = Readonly<Record<keyof Options, true>>;
@@ -12,6 +13,8 @@ const get: Names<GetOptions> = { level: true, fallback: true, ...call };
 const range: Names<RangeOptions> = { prefix: true, from: true, to: true, ...get };
 const scan: Names<ScanOptions> = { ...range, reverse: true, limit: true, cursor: true };
 const backup: Names<BackupOptions> = { signal: true, timeoutMs: true, onProgress: true };
+const cluster: Names<ClusterOptions> = { signal: true, timeoutMs: true };
+const change: Names<ChangeOptions> = { ...cluster, onProgress: true };
 const connect: Names<ConnectOptions> = {
   servers: true,
   timeoutMs: true,
@@ -62,4 +65,9 @@ export const warnOfUnknownOptions = {
   ready: checkOf('ready', call),
   inspect: checkOf('inspect', call),
   finalize: checkOf('cluster.finalize', call),
+  plan: checkOf('cluster.plan', cluster),
+  change: checkOf('cluster.change', change),
+  progress: checkOf('cluster.progress', cluster),
+  planRecovery: checkOf('cluster.planRecovery', cluster),
+  recover: checkOf('cluster.recover', change),
 };

@@ -84,7 +84,8 @@ export async function verifyGroups(
   for (const group of groups) {
     for (let attempt = 1; ; attempt += 1) {
       try {
-        total = await verifyGroup(core, group, total, settings);
+        // The group may have moved since the last attempt.
+        total = await verifyGroup(core, core.layout?.groups[group.id] ?? group, total, settings);
         break;
       } catch (error) {
         await pauseBeforeRetry(error, attempt, settings);

@@ -159,6 +159,16 @@ export class ClientCore {
     this.#routes.ask(address, body, timeoutMs, done);
   }
 
+  /** Caches the layout in a node's reply, if it is newer than the cached one. */
+  adoptLayout(from: Address, reply: ReplyBody): void {
+    this.#routes.adopt(from, reply);
+  }
+
+  /** Refreshes the layout unless that has just happened. The host calls this every `layoutPollMs`. */
+  pollLayout(): void {
+    this.#routes.poll();
+  }
+
   /** Calls `done` with the layout once it is known, or with an error after `timeoutMs`. Returns a function that cancels the wait. */
   whenReady(timeoutMs: number, done: (outcome: Layout | KvorumError) => void): () => void {
     const deadlineMs = this.#ports.clock.monotonicMs() + timeoutMs;

@@ -140,7 +140,8 @@ export class NodeDialer implements Dialer {
 
   #expectedAt(address: Address): NodeIdentity | undefined {
     const layout = this.#host.layout();
-    const node = layout?.nodes.find((entry) => isSameAddress(entry.address, address));
+    // A lost node stays in the layout for a while, before the successor at its address.
+    const node = layout?.nodes.findLast((entry) => isSameAddress(entry.address, address));
     return layout && node && { clusterId: layout.clusterId, node: node.id };
   }
 }

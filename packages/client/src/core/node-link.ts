@@ -41,6 +41,8 @@ export interface LinkHost {
   onDisconnected(address: Address, reason: string): void;
   /** A connection did not come about. */
   onUnreachable(): void;
+  /** A refusal has named the epoch of the node's layout. */
+  onEpoch?(epoch: number): void;
 }
 
 /** A request under way. */
@@ -265,6 +267,7 @@ export class NodeLink {
         continue;
       }
       this.#outstanding.delete(id);
+      if (body.type === 'refused') this.#host.onEpoch?.(body.epoch);
       outstanding?.done({ type: 'reply', body });
     }
     // The others have not left if the oldest has not.

@@ -1,7 +1,8 @@
 /**
  * Where requests go: the cached layout, one link per node, and the choice of a node for each group.
  *
- * Invariant: the layout's epoch only grows; one request for it is under way at a time.
+ * Invariants: the layout's epoch only grows; at most one refresh and one request to a particular node are in flight for it; the link to
+ * a node that leaves the layout is closed once it is idle.
  */
 import type { Address, Clock, Dialer, GroupId, Layout, NodeId, Random, ReplyBody, RequestBody } from '@kvorum/common';
 import { formatAddress, hasLeader, KvorumError } from '@kvorum/common';
@@ -72,10 +73,13 @@ export class Routes {
   readonly #connected = new Set<string>();
   /** The links of the layout's nodes by id. */
   readonly #nodeLinks = new Map<NodeId, NodeLink>();
+  /** Nodes whose address a later node of the layout has taken over. */
+  #superseded: ReadonlySet<NodeId> = new Set();
   #layout: Layout | undefined;
   /** The addresses where another cluster has answered since the own one last did. */
   #foreign: { readonly what: string; readonly sinceMs: number; readonly at: Set<string> } | undefined;
   #refreshing = false;
+  #fetching = false;
   /** When a node last told the layout. */
   #layoutMs = 0;
   /** Whose turn it is to be asked for the layout. */
@@ -148,7 +152,7 @@ export class Routes {
 
   /** Of nodes from which nothing at all came for long: whatever waits for them is tried elsewhere, however young it is. */
   giveUpSilentNodes(): void {
-    for (const link of this.#links.values()) {
+    for (const link of [...this.#links.values(), ...this.#draining]) {
       if (link.silentForMs < link.patienceMs) continue;
       mark('silent-connection');
       link.suspect();
@@ -229,6 +233,7 @@ export class Routes {
   }
 
   #nodeUnreachable(node: NodeId): boolean {
+    if (this.#superseded.has(node)) return true;
     if (this.#nodeLinks.has(node) || this.#layout?.nodes.some(({ id }) => id === node) === true)
       return this.#nodeLink(node).trouble !== undefined;
     // A server has named a node that is newer than the cached layout.
@@ -241,7 +246,7 @@ export class Routes {
     if (link === undefined) {
       const address = this.#layout?.nodes.find((entry) => entry.id === node)?.address;
       link = this.#link(address ?? (this.#seeds[0] as Address));
-      this.#nodeLinks.set(node, link);
+      if (address !== undefined) this.#nodeLinks.set(node, link);
     }
     return link;
   }
@@ -268,6 +273,9 @@ export class Routes {
         },
         onDisconnected: (_, reason) => onDown(reason),
         onUnreachable: () => onDown('timed out'),
+        onEpoch: (epoch) => {
+          if (epoch > (this.#layout?.epoch ?? Infinity)) this.#fetchFrom(address);
+        },
       },
     );
     this.#links.set(name, link);
@@ -305,6 +313,29 @@ export class Routes {
     if (this.#refreshing || this.#closed) return;
     this.#refreshing = true;
     this.#askForLayout(1);
+  }
+
+  /** Prefers an open connection to a member, so that an idle client opens no further ones. */
+  poll(): void {
+    if (this.#ports.clock.monotonicMs() - this.#layoutMs < this.#ports.timings.layoutPollMs / 2) return;
+    const connected = this.#layout?.nodes.filter(({ address }) => this.#connected.has(formatAddress(address))) ?? [];
+    const node = connected[this.#ports.random.nextUint32() % connected.length];
+    if (node === undefined) this.refresh();
+    else this.#fetchFrom(node.address);
+  }
+
+  adopt(from: Address, reply: ReplyBody): void {
+    if (!this.#closed) this.#onLayout(from, reply);
+  }
+
+  /** Asks one node for the layout, and all others if it does not answer. */
+  #fetchFrom(address: Address): void {
+    if (this.#fetching || this.#closed) return;
+    this.#fetching = true;
+    this.ask(address, { type: 'layout' }, this.#ports.timings.attemptTimeoutMs, (reply) => {
+      this.#fetching = false;
+      if (!this.#onLayout(address, reply)) this.refresh();
+    });
   }
 
   #askForLayout(attempt: number): void {
@@ -346,10 +377,9 @@ export class Routes {
       this.#foreign = undefined;
       this.#layoutMs = this.#ports.clock.monotonicMs();
       if (this.#layout === undefined || reply.layout.epoch > this.#layout.epoch) {
+        const former = this.#layout;
         this.#layout = reply.layout;
-        this.#nodeLinks.clear();
-        for (const { address, connected } of this.#links.values())
-          if (connected && this.#dialer.isOutdated(address)) this.#replaceLink(address);
+        this.#relink(former, reply.layout);
         this.#host.onEvent({ type: 'layout', layout: reply.layout });
       }
       this.#host.onLayout(this.#layout);
@@ -359,6 +389,24 @@ export class Routes {
       reply instanceof KvorumError ? reply.message : `the cluster at ${formatAddress(from)} is still being formed`,
     );
     return false;
+  }
+
+  /** Retires the links that end at another node than the new layout names, or at a node that it no longer has. */
+  #relink(former: Layout | undefined, { nodes }: Layout): void {
+    const owners = new Map(nodes.map(({ id, address }) => [formatAddress(address), id]));
+    this.#superseded = new Set(
+      nodes.flatMap(({ id, address }) => (owners.get(formatAddress(address)) === id ? [] : id)),
+    );
+    this.#nodeLinks.clear();
+    for (const { address, connected } of this.#links.values())
+      if (connected && this.#dialer.isOutdated(address)) this.#replaceLink(address);
+    for (const { address } of former?.nodes ?? []) {
+      const name = formatAddress(address);
+      if (owners.has(name)) continue;
+      this.#replaceLink(address);
+      if (this.#connected.delete(name))
+        this.#host.onEvent({ type: 'disconnected', address, reason: 'no member has this address any more' });
+    }
   }
 }
 

@@ -23,6 +23,8 @@ export const defaultClientTimings = {
   overdueMsMin: 100,
   /** A node may have moved while nothing was asked of it: a client at work asks for the layout this often. */
   layoutAgeMsMax: 5000,
+  /** An idle client asks a connected node for the layout this often, so that it outlives the nodes that it knows. */
+  layoutPollMs: 2000,
   /** The pause before another attempt grows from the first to the second. */
   backoffMsMin: 10,
   backoffMsMax: 60,

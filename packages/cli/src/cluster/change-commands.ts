@@ -1,0 +1,133 @@
+/**
+ * The commands that change a cluster: print the plan, ask for confirmation, start the change, and show its progress.
+ *
+ * Invariants: nothing changes without confirmation; with --json, standard output gets exactly one object.
+ */
+import type { ChangeOptions, ChangePlan, ChangeProgress, ChangeRequest, Client } from '@kvorum/client';
+import { nodeName } from '@kvorum/common';
+import { withSpinner } from '../spinner.ts';
+import { isCapable } from '../style.ts';
+import { counted, planLines, progressLine, recoveryLines } from './change-text.ts';
+import type { Dialog } from './confirm.ts';
+import { confirmChange, confirmRecovery } from './confirm.ts';
+
+export interface ClusterCommandContext extends Dialog {
+  readonly client: Client;
+  readonly json: boolean;
+  readonly timeoutMs: number;
+}
+
+export interface ChangeFlags {
+  readonly yes?: boolean;
+  readonly dryRun?: boolean;
+  readonly confirm?: string;
+}
+
+/** Without a terminal, each update of the progress is a line, and lines come at most this often. */
+const PROGRESS_LINE_MS = 1000;
+const DRY_RUN = 'Dry run: nothing was changed.';
+
+export async function runChange(
+  context: ClusterCommandContext,
+  request: ChangeRequest,
+  { yes = false, dryRun = false }: ChangeFlags,
+): Promise<void> {
+  const { client, signal } = context;
+  const command = request.type === 'replication' ? 'set replication' : request.type;
+  const plan = await client.cluster.plan(request, { signal });
+  const hasWork = plan.changed || plan.moves.length > 0 || plan.nodes.some(({ action }) => action === 'remove');
+  if (!hasWork) return finish(context, { command, dryRun, ...plan }, `Nothing to do: ${nothingToDo(request)}.`);
+
+  showPlan(context, planLines(plan), plan.changed && !yes && !dryRun);
+  if (dryRun) return finish(context, { command, dryRun, ...plan }, DRY_RUN);
+  if (!plan.changed) context.output.notice('The cluster is already making this change.');
+  else if (!yes) await confirmChange(context);
+  const accepted = await withProgress(context, plan.moves.length, (options) => client.cluster.change(request, options));
+  finish(context, { command, dryRun, ...accepted }, summary(context, request, accepted));
+}
+
+export async function runRecover(context: ClusterCommandContext, flags: ChangeFlags): Promise<void> {
+  const { client, signal } = context;
+  const { dryRun = false, confirm } = flags;
+  const plan = await client.cluster.planRecovery({ signal });
+  const result = { command: 'recover', dryRun, ...plan };
+  showPlan(context, recoveryLines(plan), confirm === undefined && !dryRun);
+  if (dryRun) return finish(context, result, DRY_RUN);
+  await confirmRecovery(context, plan.clusterId, confirm);
+  await withProgress(context, 0, (options) => client.cluster.recover(plan, options));
+  const before = Math.max(...plan.groups.map(({ from }) => from.length));
+  const now = Math.min(...(client.layout?.groups ?? []).map(({ members }) => members.length));
+  const advice = `; the replication factor is now ${now}, so add nodes and run "kvorum cluster set replication ${before}"`;
+  finish(
+    context,
+    result,
+    `${ok(context)} recovered ${counted(plan.groups.length, 'group')}${now < before ? advice : ''}`,
+  );
+}
+
+/** With --json the plan is part of the result, and is shown beforehand only if a question about it follows. */
+function showPlan({ output, json }: ClusterCommandContext, lines: readonly string[], willAsk: boolean): void {
+  for (const line of lines) {
+    if (!json) output.printLine(line);
+    else if (willAsk) output.notice(line);
+  }
+}
+
+function finish({ output, json }: ClusterCommandContext, result: object, text: string): void {
+  output.printLine(json ? JSON.stringify(result) : text);
+}
+
+async function withProgress<T>(
+  { output, signal }: ClusterCommandContext,
+  plannedMoves: number,
+  run: (options: ChangeOptions) => Promise<T>,
+): Promise<T> {
+  await output.flushed();
+  const hasSpinner = isCapable(output.notices, output.env) && output.env['CI'] === undefined;
+  let total = plannedMoves;
+  let last = { line: '', atMs: -Infinity };
+  return withSpinner(output, 'starting ...', (tell) => {
+    const onProgress = (progress: ChangeProgress): void => {
+      total = Math.max(total, progress.moves.length);
+      const line = progressLine(progress, total);
+      if (hasSpinner) return tell(`${line} (Ctrl-C detaches)`);
+      const isDue = !progress.inProgress || performance.now() - last.atMs >= PROGRESS_LINE_MS;
+      if (!isDue || line === last.line || progress.failure !== undefined) return;
+      last = { line, atMs: performance.now() };
+      output.notice(line);
+    };
+    return run({ signal, onProgress });
+  });
+}
+
+function nothingToDo(request: ChangeRequest): string {
+  switch (request.type) {
+    case 'add':
+      return `the cluster already includes ${request.addresses.join(', ')}`;
+    case 'drain':
+      return `the cluster no longer includes ${request.nodes.join(', ')}`;
+    case 'rebalance':
+      return 'the cluster is balanced';
+    case 'replication':
+      return `the replication factor is already ${request.factor}`;
+    case 'cancel':
+      return 'no change is in progress';
+  }
+}
+
+function summary(context: ClusterCommandContext, request: ChangeRequest, { nodes }: ChangePlan): string {
+  const named = (wanted: string): string =>
+    nodes.flatMap(({ id, address, action }) => (action === wanted ? `${nodeName(id)} (${address})` : [])).join(', ');
+  const outcomes = {
+    add: `added ${named('add') || 'the nodes'}`,
+    drain: `removed ${named('remove') || 'the nodes'}; a removed node can be stopped`,
+    rebalance: 'the cluster is balanced',
+    replication: `the replication factor is ${context.client.layout?.groups[0]?.members.length}`,
+    cancel: 'the change is cancelled; completed moves stay',
+  };
+  return `${ok(context)} ${outcomes[request.type]}`;
+}
+
+function ok({ output }: ClusterCommandContext): string {
+  return output.paintData('green', 'OK');
+}

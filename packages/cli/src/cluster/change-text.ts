@@ -1,0 +1,97 @@
+/**
+ * Plans and progress of cluster changes, as text for people. Pure functions.
+ */
+import type { ChangePlan, ChangeProgress, GroupMove, MoveProgress, NodePlan, RecoveryPlan } from '@kvorum/client';
+import type { NodeId } from '@kvorum/common';
+import { METADATA_GROUP, nodeName } from '@kvorum/common';
+import { alignColumns } from '../table.ts';
+
+/** A longer list of moves is cut off; --json has all of them. */
+const MOVES_SHOWN_MAX = 40;
+
+export function planLines({ nodes, moves }: ChangePlan): string[] {
+  const copies = moves.reduce((sum, { from, to }) => sum + without(to, from).length, 0);
+  const shift = ({ before, after }: NodePlan['replicas']): string =>
+    before === after ? String(before) : `${before} -> ${after}`;
+  const rows = nodes.map(({ id, address, zone = '-', replicas, leaders, action }) => [
+    nodeName(id),
+    address,
+    zone,
+    shift(replicas),
+    shift(leaders),
+    action === 'keep' ? '' : action,
+  ]);
+  return [
+    `Plan: ${counted(moves.length, 'move')}, ${counted(copies, 'replica')} to copy`,
+    '',
+    ...alignColumns([['NODE', 'ADDRESS', 'ZONE', 'REPLICAS', 'LEADERS', 'CHANGE'], ...rows]),
+    ...movesTable(['GROUP', 'MEMBERS', 'MOVE'], moves.map(moveCells)),
+    '',
+  ];
+}
+
+export function recoveryLines({ clusterId, lost, groups }: RecoveryPlan): string[] {
+  const rows = groups.map(({ group, from, to, revision }) => {
+    const ofKeys = revision === undefined ? 'ALL KEYS: no replica survives' : `writes after revision ${revision}`;
+    return [String(group), names(from), names(to), group === METADATA_GROUP ? 'recent changes of the layout' : ofKeys];
+  });
+  return [
+    `Plan: recover ${counted(groups.length, 'group')} of cluster ${clusterId} without a quorum`,
+    '',
+    ...lost.map(({ id, address }) => `${nodeName(id)} at ${address} does not answer, and is removed permanently.`),
+    '',
+    ...alignColumns([['GROUP', 'MEMBERS', 'RESTARTS ON', 'MAY BE LOST'], ...rows]),
+    '',
+    'Acknowledged writes may be lost, and this cannot be undone. If a node can be started again, start it instead.',
+    'Make sure that the lost nodes are stopped: if they are only cut off, they keep serving their own clients.',
+    '',
+  ];
+}
+
+/** One line. `total` is the number of moves that the change has had. */
+export function progressLine({ moves, blockedBy }: ChangeProgress, total: number): string {
+  const copying = moves.filter(({ state }) => state === 'copying');
+  const bytes = copying.reduce((sum, { copiedBytes }) => sum + copiedBytes, 0);
+  const parts = [`${total - moves.length} of ${counted(total, 'move')} done`];
+  if (blockedBy !== undefined) parts.push(`blocked: ${blockedBy}`);
+  else if (copying.length > 0) parts.push(`copying ${counted(copying.length, 'group')}${received(bytes)}`);
+  return parts.join(', ');
+}
+
+/** The moves in flight come first. */
+export function progressTable(moves: readonly MoveProgress[]): string[] {
+  const ordered = [...moves].sort((a, b) => Number(a.state === 'planned') - Number(b.state === 'planned'));
+  const rows = ordered.map((move) => [
+    ...moveCells(move),
+    `${move.state}${received(move.copiedBytes)}${move.blockedBy === undefined ? '' : `, blocked: ${move.blockedBy}`}`,
+  ]);
+  return movesTable(['GROUP', 'MEMBERS', 'MOVE', 'STATE'], rows);
+}
+
+export function counted(count: number, noun: string): string {
+  return `${count} ${noun}${count === 1 ? '' : 's'}`;
+}
+
+function movesTable(titles: readonly string[], rows: readonly string[][]): string[] {
+  if (rows.length === 0) return [];
+  const rest = rows.length > MOVES_SHOWN_MAX ? [`and ${rows.length - MOVES_SHOWN_MAX} more; --json lists all`] : [];
+  return ['', ...alignColumns([titles, ...rows.slice(0, MOVES_SHOWN_MAX)]), ...rest];
+}
+
+function moveCells({ group, from, to }: GroupMove): string[] {
+  const leaving = without(from, to).map((node) => `-${nodeName(node)}`);
+  const joining = without(to, from).map((node) => `+${nodeName(node)}`);
+  return [String(group), names(from), [...leaving, ...joining].join(' ')];
+}
+
+function received(bytes: number): string {
+  return bytes === 0 ? '' : ` (${(bytes / 2 ** 20).toFixed(1)} MiB received)`;
+}
+
+function without(nodes: readonly NodeId[], others: readonly NodeId[]): NodeId[] {
+  return nodes.filter((node) => !others.includes(node));
+}
+
+function names(nodes: readonly NodeId[]): string {
+  return nodes.map(nodeName).join(' ');
+}

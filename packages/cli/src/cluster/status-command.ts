@@ -1,0 +1,118 @@
+/**
+ * `kvorum cluster status`: the summary of `kvorum client status`, followed by the placement and the change in progress.
+ */
+import type { ChangeProgress } from '@kvorum/client';
+import type { GroupId, Layout, NodeLayout } from '@kvorum/common';
+import { nodeName } from '@kvorum/common';
+import type { ClusterView } from '../cluster-view.ts';
+import { viewCluster } from '../cluster-view.ts';
+import { clusterStatus } from '../execute.ts';
+import { statusLines } from '../human-printer.ts';
+import { resultToJson } from '../json-printer.ts';
+import type { Paint } from '../style.ts';
+import { alignColumns } from '../table.ts';
+import type { ClusterCommandContext } from './change-commands.ts';
+import { counted, progressTable } from './change-text.ts';
+import { printerOf } from './run-command.ts';
+
+/** The fields that `cluster status --json` adds to those of `client status`. */
+interface Placement {
+  /** The size of the smallest group. */
+  readonly replication: number;
+  readonly members: readonly Member[];
+  readonly spares: readonly { readonly address: string; readonly zone?: string | undefined }[];
+  readonly change: ChangeProgress;
+  /** The groups that `recover` has restarted. */
+  readonly recovered: readonly GroupId[];
+}
+
+interface Member extends Pick<NodeLayout, 'id' | 'zone' | 'leaving'> {
+  readonly name: string;
+  readonly address: string;
+  readonly up: boolean;
+  readonly trouble: string | undefined;
+  readonly replicas: number;
+  readonly leaders: number;
+}
+
+const leavingText = { drained: 'draining', dead: 'declared dead', lost: 'lost' };
+
+export async function runStatus(context: ClusterCommandContext): Promise<void> {
+  const { client, output, json, signal, timeoutMs } = context;
+  const first = await clusterStatus(client, { signal, timeoutMs }, { signal });
+  if (first.type !== 'status') return printerOf(context).result(first, undefined);
+  // The first node to answer may have had an old layout.
+  const change = await client.cluster.progress({ signal });
+  const layout = await client.ready({ signal });
+  const view = layout.epoch === first.view.epoch ? first.view : await viewCluster(client, layout, context);
+  const placement = placementOf(layout, view, change);
+  if (json) return output.printLine(JSON.stringify({ ...resultToJson({ type: 'status', view }), ...placement }));
+  const paint = output.paintData;
+  const lines = [
+    ...statusLines(view, paint, placementRows(placement, paint)),
+    '',
+    ...nodesTable(placement, paint),
+    ...progressTable(change.moves),
+  ];
+  for (const line of lines) output.printLine(line);
+}
+
+function placementOf(layout: Layout, { nodes }: ClusterView, change: ChangeProgress): Placement {
+  const members = nodes.map(({ id, address, status, trouble, holds, leads }): Member => {
+    const { zone, leaving } = layout.nodes.find((node) => node.id === id) ?? {};
+    return {
+      id,
+      name: nodeName(id),
+      address,
+      zone,
+      up: status !== undefined,
+      trouble: status?.diskStalled === true ? 'its disk is full or unresponsive' : trouble,
+      leaving,
+      replicas: holds.length,
+      leaders: leads.length,
+    };
+  });
+  const spares = new Map(nodes.flatMap(({ status }) => status?.spares ?? []).map((spare) => [spare.address, spare]));
+  for (const { address, up } of members) if (up) spares.delete(address);
+  return {
+    replication: Math.min(...layout.groups.map((group) => group.members.length)),
+    members,
+    spares: [...spares.values()],
+    change,
+    recovered: layout.groups.flatMap(({ id, recovery }) => (recovery === undefined ? [] : id)),
+  };
+}
+
+function placementRows({ replication, change, recovered }: Placement, paint: Paint): string[][] {
+  const { inProgress, moves, blockedBy, failure } = change;
+  const rows = [
+    ['replicas', `${replication} per group`],
+    ['change', inProgress ? paint('yellow', `in progress, ${counted(moves.length, 'move')} left`) : 'none'],
+  ];
+  if (blockedBy !== undefined) rows.push(['blocked', paint('red', blockedBy)]);
+  if (failure !== undefined) rows.push(['failure', paint('yellow', failure)]);
+  if (recovered.length > 0) {
+    const groups = `${recovered.length === 1 ? 'group' : 'groups'} ${recovered.join(' ')}`;
+    rows.push(['recovered', paint('yellow', `${groups}; writes before the recovery may have been lost`)]);
+  }
+  return rows;
+}
+
+function nodesTable({ members, spares }: Placement, paint: Paint): string[] {
+  const stateOf = ({ up, leaving, trouble }: Member): string => {
+    const notes = [leaving && leavingText[leaving], trouble].flatMap((note) => (note ? paint('yellow', note) : []));
+    return [up ? paint('green', 'up') : paint('red', 'down'), ...notes].join(', ');
+  };
+  return alignColumns([
+    ['NODE', 'ADDRESS', 'ZONE', 'REPLICAS', 'LEADERS', 'STATE'].map((title) => paint('bold', title)),
+    ...members.map((each) => [
+      each.name,
+      each.address,
+      each.zone ?? '-',
+      String(each.replicas),
+      String(each.leaders),
+      stateOf(each),
+    ]),
+    ...spares.map(({ address, zone = '-' }) => ['-', address, zone, '-', '-', 'spare']),
+  ]);
+}

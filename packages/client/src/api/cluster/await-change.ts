@@ -1,0 +1,67 @@
+/**
+ * Waits for the end of an accepted change. It surveys all nodes, so it depends on no leader and on no single node. Stateless.
+ */
+import { setTimeout as delay } from 'node:timers/promises';
+import type { ClusterChange, Layout } from '@kvorum/common';
+import { KvorumError } from '@kvorum/common';
+import { hasNode } from './change-plan.ts';
+import { describeProgress, isChanging } from './change-progress.ts';
+import type { ChangeOptions } from './cluster.ts';
+import type { ClusterContext, Survey } from './survey.ts';
+import { survey } from './survey.ts';
+
+const POLL_MS_MIN = 50;
+const POLL_MS_MAX = 500;
+/** Long enough for all nodes to restart. */
+const SILENCE_MS_MIN = 30_000;
+
+/** Rejects if the change is cancelled or rolled back, also when another change has since erased the record of that. */
+export async function awaitChange(
+  context: ClusterContext,
+  change: ClusterChange,
+  accepted: Layout,
+  onProgress: ChangeOptions['onProgress'],
+): Promise<void> {
+  if (!isChanging(accepted)) return;
+  const hasFailed = ({ failure }: Layout): boolean => failure !== undefined && failure !== accepted.failure;
+  let answeredMs = performance.now();
+  for (let pauseMs = POLL_MS_MIN; ; pauseMs = Math.min(1.5 * pauseMs, POLL_MS_MAX)) {
+    await delay(pauseMs);
+    const latest = await surveyOrDetach(context);
+    const { layout, statuses } = latest;
+    onProgress?.(describeProgress(latest));
+    if (!isChanging(layout)) {
+      if (hasFailed(layout) || !isFulfilled(change, accepted, layout))
+        throw new KvorumError('cancelled', layout.failure ?? 'the change was superseded by another one');
+      return;
+    }
+    if (statuses.size > 0) answeredMs = performance.now();
+    else if (performance.now() - answeredMs > Math.max(context.timeoutMs, SILENCE_MS_MIN))
+      throw new KvorumError('unavailable', 'no member of the cluster answers any more', { outcome: 'unknown' });
+  }
+}
+
+async function surveyOrDetach(context: ClusterContext): Promise<Survey> {
+  try {
+    return await survey(context);
+  } catch (error) {
+    if (!(error instanceof KvorumError)) throw error;
+    const message = 'stopped waiting; the change continues in the cluster';
+    throw new KvorumError(error.code, message, { cause: error.cause, outcome: 'unknown' });
+  }
+}
+
+function isFulfilled(change: ClusterChange, accepted: Layout, layout: Layout): boolean {
+  switch (change.type) {
+    case 'drain':
+      return !change.nodes.some((node) => hasNode(layout, node));
+    case 'replication':
+      return layout.groups.every(({ members }) => members.length === change.factor);
+    case 'add': {
+      const isEmpty = (node: number): boolean => !accepted.groups.some(({ members }) => members.includes(node));
+      return accepted.nodes.every(({ id, leaving }) => leaving !== undefined || !isEmpty(id) || hasNode(layout, id));
+    }
+    default:
+      return true;
+  }
+}

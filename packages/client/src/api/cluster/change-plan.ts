@@ -1,0 +1,49 @@
+/**
+ * Describes a change by comparing the layouts before and after it. Pure functions.
+ */
+import type { GroupLayout, Layout, NodeId } from '@kvorum/common';
+import { formatAddress } from '@kvorum/common';
+import type { ChangePlan, NodePlan } from './cluster.ts';
+
+export function describePlan(before: Layout, after: Layout): ChangePlan {
+  const present = before.groups.map(({ members }) => members);
+  const final = after.groups.map(finalMembers);
+  const nodes = [...before.nodes.filter(({ id }) => !hasNode(after, id)), ...after.nodes]
+    .sort((a, b) => a.id - b.id)
+    .map(({ id, address, zone, leaving }): NodePlan => {
+      const count = (counts: (members: readonly NodeId[]) => boolean): NodePlan['replicas'] => ({
+        before: present.filter(counts).length,
+        after: final.filter(counts).length,
+      });
+      const stays = leaving === undefined && hasNode(after, id);
+      return {
+        id,
+        address: formatAddress(address),
+        zone,
+        action: stays ? (hasNode(before, id) ? 'keep' : 'add') : 'remove',
+        replicas: count((members) => members.includes(id)),
+        leaders: count((members) => members[0] === id),
+      };
+    });
+  const moves = after.groups.flatMap(({ id, members, move }) =>
+    move === undefined || move.state === 'cancelled' ? [] : [{ group: id, from: members, to: move.members }],
+  );
+  const hasNewMark = after.nodes.some(
+    ({ id, leaving }) => leaving !== before.nodes.find((node) => node.id === id)?.leaving,
+  );
+  return { changed: hasNewMark || intentOf(before) !== intentOf(after), nodes, moves };
+}
+
+export function hasNode({ nodes }: Layout, node: NodeId): boolean {
+  return nodes.some(({ id }) => id === node);
+}
+
+function finalMembers({ members, move }: GroupLayout): readonly NodeId[] {
+  return move === undefined || move.state === 'cancelled' ? members : move.members;
+}
+
+/** Where the cluster is heading. Unlike the epoch, it stays the same while a change proceeds. */
+function intentOf({ nodes, groups, goal }: Layout): string {
+  const staying = nodes.filter(({ leaving }) => leaving === undefined).map(({ id }) => id);
+  return JSON.stringify([staying, groups.map(finalMembers), goal?.rebalance, goal?.replication]);
+}

@@ -1,0 +1,79 @@
+/**
+ * Implements `ClusterChanges`: each call surveys the cluster, submits a change, and waits for its end. Stateless; the layout holds
+ * the state of a change, so any client can resume waiting.
+ */
+import { KvorumError, nodeName } from '@kvorum/common';
+import { warnOfUnknownOptions } from '../unknown-options.ts';
+import { awaitChange } from './await-change.ts';
+import { describePlan } from './change-plan.ts';
+import { describeProgress } from './change-progress.ts';
+import type { ClusterChanges, ClusterOptions, RecoveryPlan } from './cluster.ts';
+import { planRecovery, recoveryChange } from './recovery-plan.ts';
+import { resolveChange } from './resolve-change.ts';
+import { requireAnswer, submitChange } from './submit-change.ts';
+import type { ClusterContext, Survey } from './survey.ts';
+import { survey } from './survey.ts';
+
+/** A node counts as lost only after this long without an answer. */
+const LOST_AFTER_MS = 3000;
+
+export function clusterChanges(contextOf: (options: ClusterOptions) => Promise<ClusterContext>): ClusterChanges {
+  return {
+    async plan(request, options = {}) {
+      warnOfUnknownOptions.plan(options);
+      const context = await contextOf(options);
+      const before = await survey(context);
+      const change = await resolveChange(context, before.layout, request);
+      return describePlan(before.layout, await submitChange(context, before, change, true));
+    },
+
+    async change(request, options = {}) {
+      warnOfUnknownOptions.change(options);
+      const context = await contextOf(options);
+      const before = await survey(context);
+      const change = await resolveChange(context, before.layout, request);
+      const accepted = await submitChange(context, before, change, false);
+      await awaitChange(context, change, accepted, options.onProgress);
+      return describePlan(before.layout, accepted);
+    },
+
+    async progress(options = {}) {
+      warnOfUnknownOptions.progress(options);
+      return describeProgress(await survey(await contextOf(options)));
+    },
+
+    async planRecovery(options = {}) {
+      warnOfUnknownOptions.planRecovery(options);
+      const context = await contextOf(options);
+      const survivors = await survey(context, LOST_AFTER_MS);
+      const plan = requireLoss(survivors);
+      await submitChange(context, survivors, recoveryChange(survivors, plan), true);
+      return plan;
+    },
+
+    async recover(confirmed, options = {}) {
+      warnOfUnknownOptions.recover(options);
+      const context = await contextOf(options);
+      const survivors = await survey(context, LOST_AFTER_MS);
+      const plan = requireLoss(survivors);
+      if (lossOf(plan) !== lossOf(confirmed))
+        throw new KvorumError('bad-request', 'the lost nodes or groups differ from the confirmed plan; plan again');
+      const change = recoveryChange(survivors, plan);
+      await awaitChange(context, change, await submitChange(context, survivors, change, false), options.onProgress);
+    },
+  };
+}
+
+function requireLoss(survivors: Survey): RecoveryPlan {
+  requireAnswer(survivors);
+  const plan = planRecovery(survivors);
+  if (plan.groups.length > 0) return plan;
+  const down = plan.lost.map(({ id }) => nodeName(id)).join(' ');
+  const remedy = down === '' ? '' : `; to remove a dead node without losing data, run "kvorum cluster drain ${down}"`;
+  throw new KvorumError('bad-request', `every group has a live majority, so there is nothing to recover${remedy}`);
+}
+
+/** Tolerates any argument: a caller without types may pass none. */
+function lossOf({ clusterId, lost, groups }: Partial<RecoveryPlan> = {}): string {
+  return JSON.stringify([clusterId, lost?.map(({ id }) => id), groups?.map(({ group }) => group)]);
+}

@@ -1,0 +1,135 @@
+/**
+ * The public interface of `client.cluster`, with its options and results.
+ */
+import type { GroupId, NodeId, Version } from '@kvorum/common';
+
+/** A change of the cluster's size or placement. */
+export type ChangeRequest =
+  /** Makes members of the spares at these addresses ("HOST:PORT"), and rebalances. */
+  | { readonly type: 'add'; readonly addresses: readonly string[] }
+  /** Moves all replicas off these nodes, alive or dead, and removes them. A node is an id, a name ("n3") or an address. */
+  | { readonly type: 'drain'; readonly nodes: readonly (NodeId | string)[] }
+  /** Evens out the replicas and leaders per node, and spreads each group over the zones. */
+  | { readonly type: 'rebalance' }
+  /** Gives every group this odd number of members. */
+  | { readonly type: 'replication'; readonly factor: number }
+  /** Stops the change in progress. Completed moves stay. */
+  | { readonly type: 'cancel' };
+
+/** Options of the methods that plan or observe a change. */
+export interface ClusterOptions {
+  /** Cancels the call. A change that has started continues in the cluster. */
+  readonly signal?: AbortSignal | undefined;
+  /** The timeout of each request in milliseconds. It does not limit the moves. Default: the client's `timeoutMs`. */
+  readonly timeoutMs?: number | undefined;
+}
+
+/** Options of `change` and `recover`. */
+export interface ChangeOptions extends ClusterOptions {
+  /** Called repeatedly, from the moment that the cluster has accepted the change. */
+  readonly onProgress?: ((progress: ChangeProgress) => void) | undefined;
+}
+
+/** A change of one group's members. Both lists are in order of preference as leader. */
+export interface GroupMove {
+  readonly group: GroupId;
+  readonly from: readonly NodeId[];
+  readonly to: readonly NodeId[];
+}
+
+/** The effect of a change on one node. */
+export interface NodePlan {
+  readonly id: NodeId;
+  readonly address: string;
+  readonly zone: string | undefined;
+  readonly action: 'add' | 'keep' | 'remove';
+  readonly replicas: { readonly before: number; readonly after: number };
+  /** The number of groups that prefer the node as leader. */
+  readonly leaders: { readonly before: number; readonly after: number };
+}
+
+/** What a change does, together with what is left of a change in progress. */
+export interface ChangePlan {
+  /** False if the cluster is already in the requested state, or already moving towards it. */
+  readonly changed: boolean;
+  readonly nodes: readonly NodePlan[];
+  readonly moves: readonly GroupMove[];
+}
+
+export interface MoveProgress extends GroupMove {
+  /** A `planned` move waits for its turn. A `cancelled` one is being undone. */
+  readonly state: 'planned' | 'copying' | 'cancelled';
+  /** The size of the snapshots that the new members have received so far; 0 once they follow the log. */
+  readonly copiedBytes: number;
+  /** Why the move cannot proceed. */
+  readonly blockedBy: string | undefined;
+}
+
+/** The state of the change in progress, whether an operator or self-healing started it. */
+export interface ChangeProgress {
+  readonly inProgress: boolean;
+  /** The moves that are not complete. */
+  readonly moves: readonly MoveProgress[];
+  /** Why the change as a whole cannot proceed. */
+  readonly blockedBy: string | undefined;
+  /** Why the last change was cancelled or rolled back. */
+  readonly failure: string | undefined;
+}
+
+/** How one group restarts after the loss of its quorum. */
+export interface GroupRecoveryPlan {
+  readonly group: GroupId;
+  /** The voters that it had. */
+  readonly from: readonly NodeId[];
+  /** The voters that it restarts with. The log of the first one becomes the group's. */
+  readonly to: readonly NodeId[];
+  /** Writes after this revision may be lost. `undefined` if no replica survives, so that the group restarts empty. */
+  readonly revision: Version | undefined;
+}
+
+/** What `recover` gives up. */
+export interface RecoveryPlan {
+  readonly clusterId: string;
+  /** The nodes that do not answer. They are removed permanently. */
+  readonly lost: readonly { readonly id: NodeId; readonly address: string }[];
+  /** The groups without a quorum. */
+  readonly groups: readonly GroupRecoveryPlan[];
+}
+
+/**
+ * Changes of a running cluster. They need cluster version 2 and Sequence Paxos. A refusal has the outcome `not-applied`, and its
+ * message gives the reason and the remedy.
+ */
+export interface ClusterChanges {
+  /** Returns what {@link change} would do, or rejects as it would. Changes nothing. */
+  plan(request: ChangeRequest, options?: ClusterOptions): Promise<ChangePlan>;
+  /**
+   * Starts a change and waits until it is complete. Repeating a request is safe, and resumes waiting.
+   *
+   * @example
+   * ```ts
+   * await client.cluster.change({ type: 'add', addresses: ['10.0.0.4:45678'] });
+   * await client.cluster.change({ type: 'drain', nodes: ['n1'] });
+   * ```
+   * @returns The plan that the cluster accepted.
+   * @throws `cancelled` if the change was cancelled or rolled back. Any error with the outcome `unknown` means that the change
+   *   may still be in progress.
+   */
+  change(request: ChangeRequest, options?: ChangeOptions): Promise<ChangePlan>;
+  /** Asks all nodes for the state of the change in progress, and brings `client.layout` up to date. */
+  progress(options?: ClusterOptions): Promise<ChangeProgress>;
+  /**
+   * Returns what {@link recover} would give up. Changes nothing.
+   *
+   * @throws `bad-request` if every group has a live majority.
+   */
+  planRecovery(options?: ClusterOptions): Promise<RecoveryPlan>;
+  /**
+   * Restarts the groups that have permanently lost their quorum from the survivors' data, and waits until they are replicated
+   * again. Acknowledged writes may be lost.
+   *
+   * @param plan - The result of {@link planRecovery}, as confirmation.
+   * @throws `bad-request` if other nodes or groups are lost by now than the plan says.
+   */
+  recover(plan: RecoveryPlan, options?: ChangeOptions): Promise<void>;
+}

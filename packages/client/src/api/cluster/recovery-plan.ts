@@ -1,0 +1,67 @@
+/**
+ * Plans the recovery from a lost quorum, from the survivors' reports. Pure functions.
+ *
+ * Invariants: a group with a live majority of its latest voters is left alone; the source of a group holds every entry that any
+ * survivor knows to be decided.
+ */
+import type { ClusterChange, GroupLayout, NodeId } from '@kvorum/common';
+import { formatAddress } from '@kvorum/common';
+import type { GroupStatus } from '../node-status.ts';
+import type { GroupRecoveryPlan, RecoveryPlan } from './cluster.ts';
+import type { Survey } from './survey.ts';
+
+type Report = GroupStatus & { readonly node: NodeId };
+
+/** The survey has at least one answer. */
+export function planRecovery(survey: Survey): RecoveryPlan {
+  const { layout, statuses } = survey;
+  return {
+    clusterId: layout.clusterId,
+    lost: layout.nodes
+      .filter(({ id }) => !statuses.has(id))
+      .map(({ id, address }) => ({ id, address: formatAddress(address) })),
+    groups: layout.groups.flatMap((group) => planGroup(survey, group) ?? []),
+  };
+}
+
+export function recoveryChange({ layout, statuses }: Survey, { lost, groups }: RecoveryPlan): ClusterChange {
+  const reports = [...statuses.values()].flatMap((status) => status.groups);
+  return {
+    type: 'recover',
+    epoch: layout.epoch,
+    lost: lost.map(({ id }) => id),
+    revision: reports.reduce((highest, { revision = 0 }) => Math.max(highest, revision), 0),
+    groups: groups.map(({ group, to }) => ({ group, members: to })),
+  };
+}
+
+function planGroup(
+  { statuses }: Survey,
+  { id, members, configuration = 0 }: GroupLayout,
+): GroupRecoveryPlan | undefined {
+  const reports = [...statuses]
+    .flatMap(([node, { groups }]) => groups.filter(({ group }) => group === id).map((report) => ({ ...report, node })))
+    .sort(mostRecentFirst);
+  const [latest] = reports;
+  const voters = (latest?.configuration ?? 0) > configuration ? (latest?.voters ?? members) : members;
+  const survivors = voters.filter((node) => statuses.has(node));
+  const voting = survivors.filter((node) => !reports.some((report) => report.node === node && report.learner === true));
+  if (2 * voting.length > voters.length) return undefined;
+
+  const decidedIndex = Math.max(...reports.map((report) => report.decidedIndex));
+  const source = reports.find(({ logLength = 0 }) => logLength >= decidedIndex);
+  const live = [...statuses.keys()];
+  const first = source?.node ?? survivors[0] ?? (live[id % live.length] as NodeId);
+  const to = [first, ...survivors.filter((node) => node !== first)];
+  return { group: id, from: voters, to, revision: source?.logLength === 0 ? undefined : source?.revision };
+}
+
+/** The order in which a new leader adopts a log. */
+function mostRecentFirst(a: Report, b: Report): number {
+  const [ofA, ofB] = [rankOf(a), rankOf(b)];
+  return ofB.map((value, place) => value - (ofA[place] ?? 0)).find((difference) => difference !== 0) ?? 0;
+}
+
+function rankOf({ configuration = 0, acceptedBallot = [0, 0, 0], logLength = 0 }: Report): number[] {
+  return [configuration, ...acceptedBallot, logLength];
+}

@@ -1,0 +1,64 @@
+/**
+ * Validates a caller's change request, and resolves its addresses and node names. Stateless.
+ */
+import type { Address, ClusterChange, Layout, NodeId } from '@kvorum/common';
+import { formatAddress, isSameAddress, KvorumError, nodeName, NODES_MAX, parseAddress } from '@kvorum/common';
+import type { ChangeRequest } from './cluster.ts';
+import type { ClusterContext } from './survey.ts';
+import { statusAt } from './survey.ts';
+
+export async function resolveChange(
+  context: ClusterContext,
+  layout: Layout,
+  request: ChangeRequest | undefined,
+): Promise<ClusterChange> {
+  switch (request?.type) {
+    case 'add': {
+      const addresses = checkList(request.addresses, 'addresses').map(checkAddress);
+      return { type: 'add', addresses: [...new Map(addresses.map((each) => [formatAddress(each), each])).values()] };
+    }
+    case 'drain': {
+      const nodes = checkList(request.nodes, 'nodes').map((node) => resolveNode(context, layout, String(node)));
+      return { type: 'drain', nodes: [...new Set(await Promise.all(nodes))] };
+    }
+    case 'replication':
+      if (Number.isSafeInteger(request.factor) && request.factor >= 1) return request;
+      throw invalid(`the replication factor must be an odd number from 1, such as 3; got ${request.factor}`);
+    case 'rebalance':
+    case 'cancel':
+      return request;
+    default:
+      throw invalid('the type of a change is add, drain, rebalance, replication or cancel');
+  }
+}
+
+function checkList(list: unknown, name: string): unknown[] {
+  if (Array.isArray(list) && list.length >= 1 && list.length <= NODES_MAX) return list;
+  throw invalid(`${name} must be an array of 1 to ${NODES_MAX} entries`);
+}
+
+function checkAddress(text: unknown): Address {
+  const address = parseAddress(String(text));
+  if (address !== undefined) return address;
+  throw invalid(`"${String(text)}" is not HOST:PORT with a port from 1 to 65535`);
+}
+
+/** The cluster checks an id: only it can tell a removed node from an unknown one. */
+async function resolveNode(context: ClusterContext, layout: Layout, text: string): Promise<NodeId> {
+  const id = /^n?([1-9]\d{0,8})$/i.exec(text)?.[1];
+  if (id !== undefined) return Number(id);
+  const members = layout.nodes.map((node) => `${nodeName(node.id)} ${formatAddress(node.address)}`).join(', ');
+  const address = parseAddress(text);
+  if (address === undefined)
+    throw invalid(`"${text}" is neither a node name nor HOST:PORT; the members are ${members}`);
+  // The layout may spell the host differently, or the node may have been removed already.
+  const node =
+    layout.nodes.findLast((each) => isSameAddress(each.address, address))?.id ??
+    (await statusAt(context, address))?.node;
+  if (node !== undefined && node !== 0) return node;
+  throw invalid(`no member has the address ${text}, so there is nothing to drain; the members are ${members}`);
+}
+
+function invalid(message: string): KvorumError {
+  return new KvorumError('bad-request', message);
+}

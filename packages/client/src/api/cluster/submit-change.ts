@@ -1,0 +1,65 @@
+/**
+ * Sends a change to one member after another until the cluster accepts or refuses it. Stateless.
+ *
+ * Invariant: an error has the outcome `unknown` if any attempt may have been proposed.
+ */
+import { setTimeout as delay } from 'node:timers/promises';
+import type { ClusterChange, Layout, NodeLayout } from '@kvorum/common';
+import { formatAddress, KvorumError, METADATA_GROUP } from '@kvorum/common';
+import type { ClusterContext, Survey } from './survey.ts';
+import { ask } from './survey.ts';
+
+const ATTEMPT_MS_MAX = 4000;
+const PAUSE_MS = 100;
+
+/** Resolves with the layout that holds the change. Unless this is a dry run, the client adopts that layout. */
+export async function submitChange(
+  context: ClusterContext,
+  survey: Survey,
+  change: ClusterChange,
+  dryRun: boolean,
+): Promise<Layout> {
+  const members = rankMembers(survey);
+  const deadlineMs = performance.now() + context.timeoutMs;
+  const attemptMs = Math.min(context.timeoutMs, ATTEMPT_MS_MAX);
+  let mayBeProposed = false;
+  let refusal: KvorumError | undefined;
+  for (let attempt = 0; ; attempt += 1) {
+    const { address } = members[attempt % members.length] as NodeLayout;
+    const reply = await ask(context, address, { type: 'change', change, dryRun }, attemptMs).catch(
+      (error: unknown) => error as KvorumError,
+    );
+    let error: KvorumError;
+    if (reply instanceof KvorumError) error = reply;
+    else if (reply.type === 'refused') error = refusal = new KvorumError(reply.code, reply.message);
+    else if (reply.type === 'layout' && reply.layout !== undefined) {
+      if (!dryRun) context.core.adoptLayout(address, reply);
+      return reply.layout;
+    } else error = new KvorumError('bad-request', `${formatAddress(address)} sent an unexpected ${reply.type} reply`);
+
+    mayBeProposed ||= !dryRun && (error !== refusal || error.outcome === 'unknown');
+    const isFinal = !error.retryable || error.code === 'cancelled';
+    if (isFinal || performance.now() >= deadlineMs) {
+      // A refusal says more than a lost connection.
+      const { code, message, cause } = isFinal ? error : (refusal ?? error);
+      throw new KvorumError(code, message, { cause, outcome: mayBeProposed ? 'unknown' : 'not-applied' });
+    }
+    await delay(PAUSE_MS);
+  }
+}
+
+export function requireAnswer({ layout, statuses }: Survey): void {
+  if (statuses.size > 0) return;
+  const addresses = layout.nodes.map(({ address }) => formatAddress(address)).join(', ');
+  throw new KvorumError('unavailable', `no member of the cluster answers; start one of ${addresses}`);
+}
+
+/** The members that answer: those with the newest layout first, and among them the leader of the metadata group. */
+function rankMembers(survey: Survey): NodeLayout[] {
+  requireAnswer(survey);
+  const rankOf = ({ id }: NodeLayout): number => {
+    const { epoch = 0, groups = [] } = survey.statuses.get(id) ?? {};
+    return 2 * epoch + Number(groups.some(({ group, leading }) => group === METADATA_GROUP && leading));
+  };
+  return survey.layout.nodes.filter(({ id }) => survey.statuses.has(id)).sort((a, b) => rankOf(b) - rankOf(a));
+}
