@@ -8,6 +8,8 @@ export const mark = declareMarks('consensus', [
   'accept-sync-in-parts',
   'accept-sync-repeated',
   'adopted-other-log',
+  'entered-by-catch-up',
+  'entered-by-snapshot',
   'late-heartbeat',
   'learner-done',
   'left-behind-member',

@@ -34,6 +34,10 @@ export class Outbox<T extends LogTypes> {
     this.#reads = added(this.#reads, outcome);
   }
 
+  get isEmpty(): boolean {
+    return (this.#send ?? this.#sendAfterPersist ?? this.#proposals ?? this.#reads ?? this.#events) === undefined;
+  }
+
   /** The effects of the step, with what it persists. */
   take(persist: Effects<T>['persist']): Effects<T> {
     const effects = {

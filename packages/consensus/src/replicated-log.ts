@@ -104,6 +104,33 @@ export function formatTerm(term: Term): string {
   return `${term.number}.n${term.node}`;
 }
 
+/** One link in a group's chain of configurations. */
+export interface Configuration {
+  readonly number: number;
+  /** The voters. */
+  readonly members: readonly NodeId[];
+  /** The position of its first entry. The stop-sign of the previous configuration is right before it. */
+  readonly startIndex: number;
+}
+
+/** What a log offers if its members can change. Each call takes effect in the next step. @internal */
+export interface Reconfigurable {
+  /** The latest configuration that this replica has entered. */
+  readonly configuration: Configuration;
+  /** Whether a later configuration is established. The replica takes no part in its own then, and waits to catch up. */
+  readonly isOutdated: boolean;
+  /** Whether the log ends with the stop-sign of this configuration, decided or not. */
+  readonly isSealed: boolean;
+  /** The ballot in which the log was accepted. Unsafe recovery ranks the survivors by it. */
+  readonly acceptedBallot: Term & { readonly priority: number };
+  /** Names the latest established configuration, and the members that the one after it should have, if any. */
+  setGoal(established: number, next: readonly NodeId[] | undefined): void;
+  /** The entries below `index` are applied. Returns true if the next step enters the next configuration. */
+  onApplied(index: number): boolean;
+  /** Unsafe recovery: declares this replica's log and `last` decided, and starts the established configuration from it. */
+  force(members: readonly NodeId[], last: Entry): void;
+}
+
 /** Why a proposal or a read was not taken. Definite: it will not be ordered. */
 export type Refusal = 'not-leader' | 'no-quorum' | 'stopped';
 
@@ -148,6 +175,8 @@ export type LogEvent =
    * cannot follow it (`follows`), or does not count its promise.
    */
   | { readonly type: 'other-log'; readonly from: NodeId; readonly follows: boolean }
+  /** This replica entered another configuration. What it proposed and has not applied has an unknown outcome. */
+  | { readonly type: 'reconfigured'; readonly configuration: Configuration }
   /** The log cannot catch up by entries alone: install a state of at least `atLeast` from this member. */
   | { readonly type: 'snapshot-needed'; readonly from: NodeId; readonly atLeast: number };
 
@@ -190,4 +219,6 @@ export interface ReplicatedLog<T extends LogTypes> {
   readonly hasQuorum: boolean;
   /** Decided and other entries of [from, to), not compacted. */
   entries(from: number, to: number): readonly Entry[];
+  /** Undefined if the members are fixed. @internal */
+  readonly reconfiguration?: Reconfigurable;
 }

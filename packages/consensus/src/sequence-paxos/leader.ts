@@ -109,6 +109,7 @@ export class Leader {
       mark('promise-after-majority');
       return this.#synchronize(from, message);
     }
+    if (!this.#others.includes(from)) return;
     if (this.#isOfOtherLog(message)) {
       this.#outbox.emit({ type: 'other-log', from, follows: false });
       return;
@@ -254,6 +255,22 @@ export class Leader {
     this.#successor = member;
   }
 
+  /** Replicates the log to these nodes as to the members, and counts them in no quorum. */
+  setNewcomers(newcomers: readonly NodeId[]): void {
+    if (this.#phase.type !== 'accepting') return;
+    const { progress } = this.#phase;
+    for (const node of progress.keys())
+      if (!this.#others.includes(node) && !newcomers.includes(node)) progress.delete(node);
+    for (const node of newcomers) if (!progress.has(node)) progress.set(node, { stage: 'preparing' });
+  }
+
+  /** Whether the node has acknowledged the log of this ballot, except for what fits into one message. */
+  isInSync(node: NodeId): boolean {
+    const progress = this.#member(node);
+    if (progress?.stage !== 'accepting' || (progress.acceptedIndex === 0 && progress.inFlight.length > 0)) return false;
+    return this.#state.log.endsWithin(progress.acceptedIndex, this.#limits.messageEntryBytesMax);
+  }
+
   onAccepted(from: NodeId, message: MessageOf<'accepted'>): void {
     const member = this.#member(from);
     if (!sameBallot(message.ballot, this.ballot) || member?.stage !== 'accepting') return;
@@ -264,7 +281,7 @@ export class Leader {
   }
 
   onPersisted(receipt: PersistReceipt): void {
-    if (this.#phase.type !== 'accepting' || !sameBallot(receipt.acceptedBallot, this.ballot)) return;
+    if (this.#phase.type !== 'accepting' || !this.#state.isCurrent(receipt)) return;
     this.#phase.durableLength = Math.max(this.#phase.durableLength, receipt.logLength);
     this.#decideAccepted();
   }
@@ -272,8 +289,9 @@ export class Leader {
   #decideAccepted(): void {
     if (this.#phase.type !== 'accepting') return;
     const accepted = [this.#phase.durableLength];
-    for (const member of this.#phase.progress.values()) {
-      accepted.push(member.stage === 'accepting' ? member.acceptedIndex : 0);
+    for (const voter of this.#others) {
+      const member = this.#phase.progress.get(voter);
+      accepted.push(member?.stage === 'accepting' ? member.acceptedIndex : 0);
     }
     accepted.sort((a, b) => b - a);
     this.#state.decide(accepted[this.#majority - 1] as number);
@@ -330,7 +348,7 @@ export class Leader {
     const to = this.#successor;
     this.#successor = undefined;
     const progress = to === undefined ? undefined : this.#member(to);
-    if (to === undefined || progress?.stage !== 'accepting') return;
+    if (to === undefined || progress?.stage !== 'accepting' || !this.#others.includes(to)) return;
     const { log } = this.#state;
     const hasAll = progress.sentIndex === log.length;
     if (!hasAll || !log.endsWithin(progress.acceptedIndex, this.#limits.messageEntryBytesMax)) return;

@@ -24,6 +24,7 @@ const PATIENCE_ROUNDS = 30;
 
 export class Learner {
   readonly #others: readonly NodeId[];
+  readonly #majority: number;
   readonly #run: number;
   readonly #answers = new Map<NodeId, Recalled>();
   /** Of the leader that it follows. */
@@ -32,7 +33,8 @@ export class Learner {
   #rounds = 0;
 
   /** `run`: a number that this member never had before, so that no answer to an earlier question counts. */
-  constructor(others: readonly NodeId[], run: number) {
+  constructor(others: readonly NodeId[], members: number, run: number) {
+    this.#majority = majorityOf(members);
     this.#others = others;
     this.#run = run;
   }
@@ -79,10 +81,10 @@ export class Learner {
     return highest !== undefined && sameBallot(ballot, acceptedBallot) && compareBallots(ballot, highest.ballot) >= 0;
   }
 
-  /** Whether it has all that it can have accepted before. */
-  isDone({ acceptedBallot, log }: ReplicaState): boolean {
+  /** Whether it has all that it can have accepted before. Behind a stop-sign it may have voted in the next configuration, too. */
+  isDone({ acceptedBallot, log, isSealed }: ReplicaState): boolean {
     const highest = this.#highest();
-    if (highest === undefined) return false;
+    if (highest === undefined || isSealed) return false;
     const order = compareBallots(acceptedBallot, highest.ballot);
     return order > 0 || (order === 0 && log.length >= highest.sentLength);
   }
@@ -90,8 +92,7 @@ export class Learner {
   /** The highest ballot that anybody has promised, and how much its leader has sent at the most; undefined while that is not known. */
   #highest(): { readonly ballot: Ballot; readonly sentLength: number } | undefined {
     const whole = [...this.#answers.values()].filter((answer) => answer.isWhole);
-    if (this.#answers.size < this.#others.length || whole.length < majorityOf(this.#others.length + 1))
-      return undefined;
+    if (this.#answers.size < this.#others.length || whole.length < this.#majority) return undefined;
     const { ballot } = whole.reduce((a, b) => (compareBallots(b.ballot, a.ballot) > 0 ? b : a));
     // Of one that does not lead any more nobody can tell what it has sent.
     const { sentLength = Infinity } =

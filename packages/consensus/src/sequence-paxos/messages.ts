@@ -95,7 +95,7 @@ export type Message =
       readonly sentLength: number | undefined;
     };
 
-const messageKinds = [
+export const messageKinds = [
   'prepare',
   'promise',
   'prepare-request',
@@ -169,7 +169,10 @@ export function writeMessage(writer: Writer, message: Message): void {
 
 /** Throws a DecodeError when the bytes are not a message. */
 export function readMessage(reader: Reader): Message {
-  const type = readKind(reader, messageKinds);
+  return readMessageBody(reader, readKind(reader, messageKinds));
+}
+
+export function readMessageBody(reader: Reader, type: Message['type']): Message {
   if (type === 'prepare-request') return { type };
   if (type === 'recall') return { type, run: reader.uint() };
   const ballot = readBallot(reader);

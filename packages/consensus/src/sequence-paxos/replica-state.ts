@@ -9,11 +9,17 @@ import { mark } from '../marks.ts';
 import type { Entry } from '../entry.ts';
 import { invariant, InvariantViolation } from '../invariant.ts';
 import { Log } from '../log.ts';
-import type { Persist } from '../replicated-log.ts';
+import type { Configuration, Persist } from '../replicated-log.ts';
 import { formatTerm } from '../replicated-log.ts';
 import type { Ballot } from './ballot.ts';
-import { compareBallots, sameBallot } from './ballot.ts';
+import { compareBallots, sameBallot, ZERO_BALLOT } from './ballot.ts';
 import type { HardState, PersistReceipt, Recovered, SequencePaxosTypes } from './types.ts';
+
+const newReplica: Recovered = {
+  hardState: { promisedBallot: ZERO_BALLOT, acceptedBallot: ZERO_BALLOT, decidedIndex: 0 },
+  compactedIndex: 0,
+  entries: [],
+};
 
 export class ReplicaState {
   readonly log: Log;
@@ -23,6 +29,8 @@ export class ReplicaState {
   #acceptedBallot: Ballot;
   /** Entries below it are chosen; within the log. Only grows. */
   #decidedIndex: number;
+  /** Undefined in the first configuration. The ballots only grow within a configuration. */
+  #configuration: Configuration | undefined;
 
   /** Entries below it are on disk. */
   #durableLength: number;
@@ -33,11 +41,12 @@ export class ReplicaState {
   /** The lowest position whose entry changed in this step. */
   #changedFrom: number | undefined;
 
-  constructor(recovered: Recovered) {
+  constructor(recovered = newReplica) {
     const { hardState, compactedIndex, appliedIndex = 0 } = recovered;
     this.log = new Log(compactedIndex, recovered.entries);
     this.#promisedBallot = hardState.promisedBallot;
     this.#acceptedBallot = hardState.acceptedBallot;
+    this.#configuration = hardState.configuration;
     // What was applied from this log was decided, even where the disk does not say so.
     this.#decidedIndex = Math.max(hardState.decidedIndex, compactedIndex, appliedIndex);
     this.#durableLength = this.log.length;
@@ -56,6 +65,15 @@ export class ReplicaState {
     return this.#decidedIndex;
   }
 
+  get configuration(): Configuration | undefined {
+    return this.#configuration;
+  }
+
+  /** Whether the log ends with the stop-sign of this configuration. Those of earlier configurations stay in the log. */
+  get isSealed(): boolean {
+    return this.log.stopped && this.log.length > (this.#configuration?.startIndex ?? 0);
+  }
+
   /** Decided, and on this replica's disk. */
   get applicableIndex(): number {
     return Math.min(this.#decidedIndex, this.#durableLength);
@@ -63,11 +81,16 @@ export class ReplicaState {
 
   /** A persist is on disk. One of an earlier round says nothing about this round's log; a later one will. */
   onPersisted(receipt: PersistReceipt): void {
-    if (!sameBallot(receipt.acceptedBallot, this.#acceptedBallot)) {
+    if (!this.isCurrent(receipt)) {
       mark('persist-of-earlier-round');
       return;
     }
     this.#durableLength = Math.max(this.#durableLength, receipt.logLength);
+  }
+
+  /** Whether the receipt is for a write of the present configuration and round. */
+  isCurrent({ configuration, acceptedBallot }: PersistReceipt): boolean {
+    return configuration === this.#configuration?.number && sameBallot(acceptedBallot, this.#acceptedBallot);
   }
 
   promise(ballot: Ballot): void {
@@ -83,13 +106,32 @@ export class ReplicaState {
     invariant(compareBallots(ballot, this.#acceptedBallot) >= 0, 'the accepted ballot only grows');
     this.#acceptedBallot = ballot;
     this.#hardStateChanged = true;
-    if (from < this.log.length) {
-      mark('log-cut');
-      this.log.truncate(from);
-      this.#durableLength = Math.min(this.#durableLength, from);
-      this.#noteChange(from);
-    }
+    this.#truncate(from);
     this.append(entries);
+  }
+
+  #truncate(length: number): void {
+    if (length >= this.log.length) return;
+    mark('log-cut');
+    this.log.truncate(length);
+    this.#durableLength = Math.min(this.#durableLength, length);
+    this.#noteChange(length);
+  }
+
+  /**
+   * Leaves the present configuration for a later one. The undecided suffix gives way to `decided`, the entries that really follow.
+   * Nothing is accepted in the new configuration yet, and its stop-sign is not applicable before this change is on disk.
+   */
+  enter(configuration: Configuration, promise: Ballot, decided: readonly Entry[]): void {
+    invariant(configuration.number > (this.#configuration?.number ?? 0), 'the configuration only grows');
+    this.#truncate(this.#decidedIndex);
+    this.append(decided);
+    this.#decidedIndex = this.log.length;
+    this.#durableLength = Math.min(this.#durableLength, configuration.startIndex - 1);
+    this.#configuration = configuration;
+    this.#promisedBallot = promise;
+    this.#acceptedBallot = ZERO_BALLOT;
+    this.#hardStateChanged = true;
   }
 
   /** Accepts more entries of the round. */
@@ -107,7 +149,7 @@ export class ReplicaState {
   /** Forgets entries below `index` that are decided. */
   compact(index: number): void {
     // The stop-sign stays: without it the log would take entries again.
-    const upTo = Math.min(index, this.#decidedIndex, this.log.stopped ? this.log.length - 1 : Infinity);
+    const upTo = Math.min(index, this.#decidedIndex, this.isSealed ? this.log.length - 1 : Infinity);
     if (upTo <= this.log.compactedIndex) return;
     this.log.compact(upTo);
     this.#hardStateChanged = true;
@@ -132,11 +174,17 @@ export class ReplicaState {
     this.#check();
     const from = this.#changedFrom;
     if (from === undefined && !this.#hardStateChanged) return undefined;
-    const receipt: PersistReceipt = { acceptedBallot: this.#acceptedBallot, logLength: this.log.length };
+    const configuration = this.#configuration;
+    const receipt: PersistReceipt = {
+      acceptedBallot: this.#acceptedBallot,
+      logLength: this.log.length,
+      configuration: configuration?.number,
+    };
     const hardState: HardState = {
       promisedBallot: this.#promisedBallot,
       acceptedBallot: this.#acceptedBallot,
       decidedIndex: this.#decidedIndex,
+      ...(configuration && { configuration }),
     };
     const persist = {
       hardState: this.#hardStateChanged ? hardState : undefined,

@@ -43,18 +43,23 @@ export interface SequencePaxosOptions {
   readonly learnerRun?: number | undefined;
   /** Default: {@link defaultProtocolLimits}. */
   readonly limits?: LogLimits;
+  /**
+   * The state that the instances of all configurations share, in place of `recovered`. With it `self` need not be a member: such a replica
+   * follows the leader without a vote.
+   * @internal
+   */
+  readonly state?: ReplicaState;
 }
 
 type FollowerOrLeaderMessage = Exclude<Message, { type: 'recall' | 'recalled' }>;
 
-const newReplica: Recovered = {
-  hardState: { promisedBallot: ZERO_BALLOT, acceptedBallot: ZERO_BALLOT, decidedIndex: 0 },
-  compactedIndex: 0,
-  entries: [],
-};
+/** The messages by which a newcomer follows the leader. It has no say in anything else. */
+const fromNewcomers: ReadonlySet<Message['type']> = new Set(['promise', 'accepted', 'prepare-request', 'recall']);
 
 export class SequencePaxos implements ReplicatedLog<SequencePaxosTypes> {
   readonly #others: readonly NodeId[];
+  readonly #isVoter: boolean;
+  #newcomers: readonly NodeId[] = [];
   readonly #state: ReplicaState;
   readonly #outbox = new Outbox<SequencePaxosTypes>();
   readonly #parts: RoleParts;
@@ -67,16 +72,17 @@ export class SequencePaxos implements ReplicatedLog<SequencePaxosTypes> {
   #lastHeartbeat: GroupHeartbeat | undefined;
 
   constructor(options: SequencePaxosOptions) {
-    const { self, members, limits = defaultProtocolLimits, recovered = newReplica, learnerRun } = options;
+    const { self, members, limits = defaultProtocolLimits, recovered, learnerRun, state } = options;
     const place = members.indexOf(self);
-    invariant(place >= 0, `node ${self} is not a member`);
+    this.#isVoter = place >= 0;
+    invariant(this.#isVoter || state !== undefined, `node ${self} is not a member`);
     this.#others = members.filter((member) => member !== self);
-    this.#state = new ReplicaState(recovered);
+    this.#state = state ?? new ReplicaState(recovered);
     this.#parts = { state: this.#state, outbox: this.#outbox, others: this.#others, limits };
-    const promised = recovered.hardState.promisedBallot;
+    const promised = this.#state.promisedBallot;
     this.#election = new LeaderElection(self, members.length - place, members.length, promised);
     this.#knownLeaderBallot = promised;
-    this.#learner = learnerRun === undefined ? undefined : new Learner(this.#others, learnerRun);
+    this.#learner = learnerRun === undefined ? undefined : new Learner(this.#others, members.length, learnerRun);
     this.#role = new Follower(this.#parts, this.#learner !== undefined || !sameBallot(promised, ZERO_BALLOT));
   }
 
@@ -141,6 +147,33 @@ export class SequencePaxos implements ReplicatedLog<SequencePaxosTypes> {
     return isPlausible(proof, maxBallot(this.#election.leaderBallot, this.promisedBallot));
   }
 
+  /** Names the nodes that may follow the leader without a vote. @internal */
+  setNewcomers(newcomers: readonly NodeId[]): void {
+    this.#newcomers = newcomers;
+  }
+
+  /** Whether this replica leads and the node has nearly all of its log. @internal */
+  isInSync(node: NodeId): boolean {
+    return this.#role.kind === 'leader' && this.#role.isInSync(node);
+  }
+
+  /** Starts a configuration whose first ballot is agreed, so that no timeout has to pass. `sealer` led the previous one. @internal */
+  begin(first: Ballot, sealer: NodeId): void {
+    if (this.#others.includes(first.node)) {
+      this.#election.onPromised(first);
+      // Its prepare may have arrived too early.
+      this.#outbox.send(first.node, { type: 'prepare-request' });
+    } else if (this.#isVoter && this.#learner === undefined) {
+      this.#onTimeoutNow(sealer, this.#state.promisedBallot);
+    }
+  }
+
+  /** Ends this instance. Returns the refusals of the reads that it has not served. @internal */
+  close(): SequencePaxosEffects['reads'] {
+    this.#becomeFollower();
+    return this.#outbox.take(undefined).reads;
+  }
+
   step(inputs: readonly SequencePaxosInput[]): SequencePaxosEffects {
     for (const input of inputs) this.#take(input);
     if (this.#role.kind === 'leader') this.#role.flush();
@@ -193,18 +226,19 @@ export class SequencePaxos implements ReplicatedLog<SequencePaxosTypes> {
   #propose(entry: Entry): number | Refusal {
     const refusal = this.#refusal();
     if (refusal !== undefined) return refusal;
-    if (this.#state.log.stopped) return 'stopped';
     return this.#role.kind === 'leader' ? this.#role.append(entry) : 'not-leader';
   }
 
   /** Why this replica takes neither proposals nor reads now. */
   #refusal(): Refusal | undefined {
     if (!this.leading) return 'not-leader';
-    return this.#election.hasFollowers ? undefined : 'no-quorum';
+    if (!this.#election.hasFollowers) return 'no-quorum';
+    // Reads too: a quorum of this configuration may still confirm the ballot while the next one decides newer writes.
+    return this.#state.isSealed ? 'stopped' : undefined;
   }
 
   #onMessage(from: NodeId, message: Message): void {
-    if (!this.#others.includes(from)) return;
+    if (!this.#others.includes(from) && !(this.#newcomers.includes(from) && fromNewcomers.has(message.type))) return;
     if (message.type === 'recall') return this.#onRecall(from, message.run);
     if (message.type !== 'prepare-request' && !this.#isKnownOrNear(from, message.ballot)) return;
     if (message.type === 'recalled') return this.#learner?.onRecalled(from, message);
@@ -279,7 +313,7 @@ export class SequencePaxos implements ReplicatedLog<SequencePaxosTypes> {
       case 'read-check':
         return follower.onReadCheck(from, message);
       case 'timeout-now':
-        return this.#onTimeoutNow(from, message.ballot);
+        return this.#isVoter ? this.#onTimeoutNow(from, message.ballot) : undefined;
       case 'promise':
       case 'accepted':
       case 'prepare-request':
@@ -316,8 +350,9 @@ export class SequencePaxos implements ReplicatedLog<SequencePaxosTypes> {
     const replies = new Map<NodeId, GroupHeartbeat>();
     for (const [from, answer] of answers) if (this.#isHeartbeatPlausible(from, answer)) replies.set(from, answer);
     const hadFollowers = this.#election.hasFollowers;
-    this.#election.onHeartbeatRound(replies, stalled || this.#learner !== undefined);
+    this.#election.onHeartbeatRound(replies, stalled || this.#learner !== undefined || !this.#isVoter);
     if (this.#learner !== undefined) this.#ask(this.#learner);
+    if (this.#role.kind === 'leader') this.#role.setNewcomers(this.#newcomers);
     this.#role.onHeartbeatRound(replies);
     if (this.#role.kind === 'leader') {
       if (hadFollowers && !this.#election.hasFollowers) this.#role.onQuorumLost();

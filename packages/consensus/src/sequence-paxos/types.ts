@@ -2,7 +2,7 @@
  * What Sequence Paxos has of its own behind the ReplicatedLog seam: what it keeps on disk, what members say of themselves in
  * heartbeats, what a write proves.
  */
-import type { Effects, Input, RecoveredLog } from '../replicated-log.ts';
+import type { Configuration, Effects, Input, RecoveredLog } from '../replicated-log.ts';
 import type { Ballot } from './ballot.ts';
 import type { Message } from './messages.ts';
 
@@ -13,6 +13,8 @@ export interface HardState {
   readonly acceptedBallot: Ballot;
   /** May lag behind; never ahead of the log that was written with it. */
   readonly decidedIndex: number;
+  /** The configuration that the ballots belong to. Absent for the first one. */
+  readonly configuration?: Configuration;
   /** @deprecated Use `Persist.compactedIndex`. */
   readonly compactedIndex?: number;
 }
@@ -24,6 +26,8 @@ export type Recovered = RecoveredLog<HardState>;
 export interface PersistReceipt {
   readonly acceptedBallot: Ballot;
   readonly logLength: number;
+  /** The number of the configuration that the ballot belongs to. Absent for the first one. */
+  readonly configuration?: number | undefined;
 }
 
 /** What one member says of itself about one group in each heartbeat reply. */

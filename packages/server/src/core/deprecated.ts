@@ -26,7 +26,7 @@ export const joinSegments = joinAppends;
 export type StateStorage = AppliedStateStorage;
 
 /** @deprecated Writes the record of ffc11a1. Use `encodeLogHead` with `sequencePaxosCodec.writeHardState`. */
-export function encodeHardState(state: Required<HardState>): Uint8Array {
+export function encodeHardState(state: HardState & { readonly compactedIndex: number }): Uint8Array {
   const writer = new Writer();
   sequencePaxosCodec.writeHardState(writer, state);
   const body = writer.uint(state.compactedIndex).finish();
@@ -34,7 +34,7 @@ export function encodeHardState(state: Required<HardState>): Uint8Array {
 }
 
 /** @deprecated Reads the record of ffc11a1. Use `decodeLogHead` with `sequencePaxosCodec.readHardState`. */
-export function decodeHardState(record: Uint8Array, what: string): Required<HardState> {
+export function decodeHardState(record: Uint8Array, what: string): HardState & { readonly compactedIndex: number } {
   checkSeal(record, what);
   try {
     return decodeAll(record.subarray(CHECKSUM_BYTES), (reader) => ({

@@ -103,6 +103,12 @@ export class GroupNews {
       case 'other-log':
         this.#add(event.type, group, '', nodeName(event.from));
         return;
+      case 'reconfigured': {
+        const { number, members } = event.configuration;
+        const message = `group ${group} has configuration ${number}: ${members.map(nodeName).join(', ')}`;
+        this.#logger.info(message, { event: 'group.reconfigured', group });
+        return;
+      }
       case 'applied':
       case 'standing':
       case 'heartbeat-changed':

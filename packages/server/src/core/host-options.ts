@@ -30,12 +30,12 @@ export interface HostOptions {
   readonly createMachine: StateMachineFactory;
   readonly measures: NodeMeasures;
   /** Persists a newer layout, then calls `done`. */
-  readonly onLayout: (layout: Layout, done: () => void) => void;
+  readonly onLayout: (layout: Layout, done: () => void, former: Layout) => void;
   readonly peerCommits: PeerCommits;
   /** The groups in which this node lost durable state and is a learner. */
   readonly learning: readonly GroupId[];
-  /** The learner has caught up in the group, and its log is durable. */
-  readonly onLearnt: (group: GroupId) => void;
+  /** The learner has caught up in these groups and its log is durable, or it does not host them. */
+  readonly onLearnt: (groups: readonly GroupId[]) => void;
   /** A peer knows another process with this node's id. */
   readonly onDuplicate: (evidence: string) => void;
   /** No peer answers heartbeats. The cluster may have replaced this node. */

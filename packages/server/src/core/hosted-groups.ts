@@ -1,18 +1,16 @@
 /**
- * The replicas that a member hosts. Opens and closes them as the layout demands, and wires them to the parts that they share, which own
- * their state. docs/internals/architecture.md describes the data path.
- *
- * State: the open replicas, and the groups in which this node is a learner. Invariant: a replica opens only after the layout that assigns
- * it, and every write of the group's previous replica, is on disk.
+ * Wires the replicas that a member hosts to the parts that they share, which own their state. docs/internals/architecture.md describes
+ * the data path.
  */
 import type { Address, CheckInState, GroupId, GroupLayout, Layout, NodeId, NodeLayout } from '@kvorum/common';
 import { METADATA_GROUP, nodeName } from '@kvorum/common';
 import { GroupNews } from './group-news.ts';
 import type { HostOptions, HostPorts } from './host-options.ts';
+import { establish } from './membership/established.ts';
 import { answersByGroup, Heartbeats } from './membership/heartbeats.ts';
 import { LayoutManager } from './membership/layout-manager.ts';
 import { LeaderBalancer } from './membership/leader-balancer.ts';
-import type { Reconciliation } from './membership/reconcile.ts';
+import { LearnerGroups } from './membership/learner-groups.ts';
 import { reconcile } from './membership/reconcile.ts';
 import { isLayoutChange } from './membership/replicated-layout.ts';
 import type { NodeLoop } from './node-loop.ts';
@@ -22,6 +20,7 @@ import type { HeartbeatReplies } from './peers/liveness.ts';
 import { PeerLiveness } from './peers/liveness.ts';
 import { Flusher } from './replication/flusher.ts';
 import { GroupReplica } from './replication/group-replica.ts';
+import { ReplicaSet } from './replication/replica-set.ts';
 import type { ReplicaEvent } from './replication/replication-protocol.ts';
 import { UnknownProtocol } from './replication/replication-protocol.ts';
 import { SnapshotReceiver } from './replication/snapshot-receiver.ts';
@@ -48,11 +47,10 @@ export class HostedGroups {
   readonly #receiver: SnapshotReceiver;
   readonly #flusher: Flusher;
   readonly #dispatcher: PeerDispatcher;
-  readonly #replicas = new Map<GroupId, GroupReplica>();
-  readonly #learning: Set<GroupId>;
+  readonly #set: ReplicaSet;
+  readonly #learning: LearnerGroups;
   #isDiskStalled = false;
   #lastRoundMs: number;
-  #stopped = false;
 
   /** Reads the logs and states of the groups. Throws CorruptRecord, UnknownFormat or UnknownProtocol if one is unusable. */
   constructor(ports: HostPorts, loop: NodeLoop, options: HostOptions) {
@@ -63,11 +61,26 @@ export class HostedGroups {
     this.#options = options;
     this.#loop = loop;
     this.#lastRoundMs = clock.monotonicMs();
-    this.#learning = new Set(options.learning);
     this.#eventLog = new GroupNews(logger, this);
-    const replicas = this.#replicas;
+    this.#set = new ReplicaSet(
+      ports,
+      {
+        self,
+        create: (group) => this.#createReplica(group),
+        onClosed: (group) => this.#onClosed(group),
+        whenCommitted: (done) => loop.whenCommitted(done),
+      },
+      options.layout,
+    );
+    const { replicas } = this.#set;
     const send = (to: NodeId, message: PeerMessage): void => loop.send(to, message);
     const layout = (): Layout => this.#layouts.current;
+    this.#learning = new LearnerGroups(options.learning, {
+      self,
+      layout,
+      submit: (request, reply) => this.router.submitInternal(request, { reply }),
+      onUnhosted: options.onLearnt,
+    });
 
     const heartbeats = new Heartbeats(
       clock,
@@ -88,10 +101,10 @@ export class HostedGroups {
     this.#layouts = new LayoutManager(ports, options, {
       replicas,
       heartbeats,
-      isUpToDate: (node) => (node === self ? this.#learning.size === 0 : liveness.isAvailable(node)),
+      isUpToDate: (node) => (node === self ? this.#learning.isEmpty : liveness.isAvailable(node)),
       submit: (request) => this.router.submitInternal(request, { reply: () => undefined }),
       connect: (next) => this.#connect(next),
-      onAdopted: (next) => this.#onLayoutAdopted(next),
+      onAdopted: (next, former) => this.#onLayoutAdopted(next, former),
     });
 
     const peers = {
@@ -119,7 +132,7 @@ export class HostedGroups {
     const snapshotHost = {
       ...peers,
       applied: (group: GroupId) => replicas.get(group)?.applied,
-      othersOf: (group: GroupId) => replicas.get(group)?.members.filter((member) => member !== self) ?? [],
+      othersOf: (group: GroupId) => replicas.get(group)?.hosts.filter((node) => node !== self) ?? [],
       onInstalled: (group: GroupId) => replicas.get(group)?.input({ type: 'snapshot-installed' }),
     };
     const firstTransfer = incarnation * TRANSFERS_PER_INCARNATION;
@@ -148,7 +161,7 @@ export class HostedGroups {
       receiver: this.#receiver,
       send,
     });
-    this.#openMissing();
+    this.#set.start();
   }
 
   get layout(): Layout {
@@ -156,7 +169,7 @@ export class HostedGroups {
   }
 
   get replicas(): ReadonlyMap<GroupId, GroupReplica> {
-    return this.#replicas;
+    return this.#set.replicas;
   }
 
   get heartbeatDelayMs(): number {
@@ -173,14 +186,22 @@ export class HostedGroups {
     return this.layout.nodes.some(({ id }) => id === this.self);
   }
 
-  /** Whether this node is in the layout and all its groups appear to be available. */
+  /** Whether this node is in the layout and all groups of which it is a member appear to be available. */
   get healthy(): boolean {
-    return this.isNamed && [...this.#replicas.values()].every((replica) => replica.healthy);
+    return (
+      this.isNamed &&
+      [...this.replicas.values()].every(({ healthy, members }) => healthy || !members.includes(this.self))
+    );
   }
 
   /** Whether the disk is full, or a WAL write has been pending so long that this node gives up leadership. */
   get isDiskStalled(): boolean {
     return this.#isDiskStalled;
+  }
+
+  /** The size so far of the snapshot that this node is receiving for the group, if any. */
+  copiedBytesOf(group: GroupId): number | undefined {
+    return this.#receiver.receivedBytesOf(group);
   }
 
   suspects(node: NodeId): boolean {
@@ -197,7 +218,7 @@ export class HostedGroups {
   }
 
   stop(): void {
-    this.#stopped = true;
+    this.#set.stop();
     this.#dispatcher.stop();
     this.#heartbeats.stop();
     this.#flusher.stop();
@@ -210,8 +231,13 @@ export class HostedGroups {
   close(): void {
     this.stop();
     this.router.close();
-    for (const replica of this.#replicas.values()) replica.close();
-    this.#replicas.clear();
+    this.#set.closeAll();
+  }
+
+  /** Closes the replicas and deletes the data of all groups. */
+  wipe(done: () => void): void {
+    this.close();
+    this.#set.wipe(done);
   }
 
   /** Transfers leadership before a shutdown. Calls back at the end of a heartbeat round with no transfer in flight. */
@@ -249,37 +275,29 @@ export class HostedGroups {
     return this.#layouts.replaceNode(lost, next);
   }
 
-  #onLayoutAdopted(layout: Layout): void {
-    for (const group of this.#plan(layout).close) this.#close(group);
+  #onLayoutAdopted(layout: Layout, former: Layout): void {
+    this.#set.adopt(layout);
+    this.#learning.onLayout(former, layout);
+    this.#balancer.onLayout(former, layout);
     this.#connect(layout);
     this.#ports.logger.info(`the layout has epoch ${layout.epoch} now`);
-    this.#options.onLayout(layout, () => this.#openWhenDrained());
+    this.#options.onLayout(layout, () => this.#set.onDurable(layout), former);
+    this.#establish();
   }
 
-  #plan(layout: Layout): Reconciliation {
-    const hosted = [...this.#replicas.values()].map(({ group, members }) => ({ id: group, members }));
-    return reconcile(hosted, layout, this.self);
+  /** Proposes the configurations that this node leads and the layout lacks. A conflicting change makes it try again. */
+  #establish(): void {
+    const request = establish(this.layout, this.replicas);
+    if (request !== undefined) this.router.submitInternal(request, { reply: () => undefined });
   }
 
-  /** Drains the writes of closed replicas, so that none lands after a new replica has read the disk. */
-  #openWhenDrained(): void {
-    if (this.#plan(this.layout).open.length === 0) return;
-    // An empty commit completes after all earlier ones, including flushes and snapshot installations.
-    this.#loop.whenCommitted(() => this.#ports.stateStorage.commit([], () => this.#openMissing()));
-  }
-
-  #openMissing(): void {
-    if (this.#stopped) return;
-    for (const group of this.#plan(this.layout).open) this.#open(group);
-  }
-
-  #open(layout: GroupLayout): void {
+  #createReplica(layout: GroupLayout): GroupReplica {
     const { self, settings, protocols, incarnation, createMachine, measures } = this.#options;
     const { logStorage, stateStorage, clock } = this.#ports;
     const protocol = protocols.get(layout.protocol);
     if (protocol === undefined) throw new UnknownProtocol(layout, protocols.keys());
-    const { id: group, members } = layout;
-    const identity = { group, self, members, incarnation, isLearner: this.#learning.has(group) };
+    const { id: group, members, configuration } = layout;
+    const identity = { group, self, members, configuration, incarnation, isLearner: this.#learning.has(group) };
     const context = {
       ...identity,
       clock,
@@ -293,20 +311,18 @@ export class HostedGroups {
       wake: (id) => this.#loop.wake(id),
       onEvent: (id, event) => this.#onEvent(id, event),
     });
-    this.#replicas.set(group, replica);
     this.#balancer.onOpened(replica);
+    return replica;
   }
 
-  #close(group: GroupId): void {
-    this.#replicas.get(group)?.close();
-    this.#replicas.delete(group);
+  #onClosed(group: GroupId): void {
     this.#sender.forget(group);
     this.#receiver.forget(group);
     this.#eventLog.forget(group);
   }
 
   #connect(layout: Layout): void {
-    const plan = this.#plan(layout);
+    const plan = reconcile([], layout, this.self);
     this.#liveness.setPeers(plan);
     this.#ports.transport.setPeers(this.self, layout.clusterId, plan.peers, {
       onFrame: (from, frame) => this.#dispatcher.onFrame(from, frame),
@@ -327,7 +343,7 @@ export class HostedGroups {
     const roundSeconds = (nowMs - this.#lastRoundMs) / 1000;
     this.#lastRoundMs = nowMs;
     const byGroup = answersByGroup(replies);
-    for (const [group, replica] of this.#replicas) {
+    for (const [group, replica] of this.replicas) {
       if (replica.leader === 0) this.#options.measures.leaderless.add(roundSeconds);
       replica.input({ type: 'heartbeat-round', answers: byGroup.get(group) ?? new Map(), stalled });
     }
@@ -336,12 +352,14 @@ export class HostedGroups {
     this.#sender.onHeartbeatRound();
     this.#receiver.onHeartbeatRound();
     this.exports.onHeartbeatRound();
+    this.#learning.onHeartbeatRound();
+    this.#establish();
   }
 
   /** Whether this node, as a leader, would have to catch up before it could serve. */
   #isCatchingUp(): boolean {
-    if (this.#learning.size > 0 || this.#receiver.isFetching) return true;
-    return [...this.#replicas.values()].some(({ applied }) => applied?.isBehind === true);
+    if (!this.#learning.isEmpty || this.#receiver.isFetching) return true;
+    return [...this.replicas.values()].some(({ applied }) => applied?.isBehind === true);
   }
 
   #onEvent(group: GroupId, event: ReplicaEvent): void {
@@ -354,6 +372,7 @@ export class HostedGroups {
       case 'leading':
         this.#eventLog.tell(group, event);
         if (group === METADATA_GROUP) this.#layouts.onLeadingMetadata();
+        this.#establish();
         return;
       case 'heartbeat-changed':
         this.#liveness.broadcast(group);
@@ -379,6 +398,7 @@ export class HostedGroups {
       case 'stepped-down':
       case 'implausible':
       case 'learner-waits':
+      case 'reconfigured':
         this.#eventLog.tell(group, event);
         return;
       case 'bad-message':
@@ -393,7 +413,7 @@ export class HostedGroups {
         this.#learning.delete(group);
         this.#eventLog.tell(group, event);
         // The entries that the replica received in this step are not durable yet.
-        this.#ports.clock.defer(() => this.#loop.whenCommitted(() => this.#options.onLearnt(group)));
+        this.#ports.clock.defer(() => this.#loop.whenCommitted(() => this.#options.onLearnt([group])));
         return;
       case 'retention-exceeded':
         measures.retentionExceeded.add(1);

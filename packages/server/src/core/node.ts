@@ -290,10 +290,10 @@ export class NodeCore {
       peerCommits: this.#peerCommits,
       learning: this.#recovery.learning,
       createMachine: createMachine ?? ((group, storage) => new RestorableMachine(group, storage, cache)),
-      onLayout: (newer, done) => {
+      onLayout: (newer, done, former) => {
         this.#useVersionOf(newer);
         this.#claim.check(newer, self, () => this.#joiner.reclaimAddress());
-        local.persist([layoutRecord(newer)], done);
+        local.persist([layoutRecord(newer), ...this.#recovery.onLayout(former, newer)], done);
       },
       onDuplicate: (evidence) => {
         // After a decided move, the peer is merely behind. The former process stops when it learns the layout.
@@ -301,7 +301,7 @@ export class NodeCore {
       },
       onAlone: () => this.#joiner.startIfIdle(),
       onForgotten: (witness, count) => this.#recovery.onStaleData(groups, witness, count),
-      onLearnt: (group) => this.#recovery.onCaughtUp(groups, group),
+      onLearnt: (done) => this.#recovery.onCaughtUp(groups, done),
       onOtherLog: (group, leader) => this.#recovery.onLogDivergence(groups, group, leader),
     });
     local.become({ type: 'member', groups });

@@ -3,6 +3,7 @@
  */
 import type { PeerTransport } from '@kvorum/common';
 import { clusterVersionOf, formatAddress } from '@kvorum/common';
+import type { Ballot } from '@kvorum/consensus';
 import type { LocalNode } from './membership/local-node.ts';
 import type { NodeOptions } from './node-options.ts';
 import type { Gateway } from './requests/gateway.ts';
@@ -45,8 +46,17 @@ export function nodeStatus(
       group: replica.group,
       protocol: replica.protocol.name,
       members: replica.members,
+      configuration: replica.log?.configuration?.number,
+      voters: replica.log?.configuration?.members,
+      voting: replica.isVoter,
+      acceptedBallot: ballotFields(replica.log?.acceptedBallot),
+      copiedBytes: groups?.copiedBytesOf(replica.group),
       ...replica.describe(),
       restore: restoreMarkerOf(replica.applied),
     })),
   };
+}
+
+function ballotFields(ballot: Ballot | undefined): number[] | undefined {
+  return ballot && [ballot.number, ballot.priority, ballot.node];
 }

@@ -4,9 +4,10 @@
 import { statSync } from 'node:fs';
 import path from 'node:path';
 import type { Layout, NodeId } from '@kvorum/common';
-import { defaultLimits, defaultTimings } from '@kvorum/common';
+import { defaultLimits, defaultTimings, hostsOf } from '@kvorum/common';
 import type { StoredLog } from '../../core/index.ts';
 import type { TagFigures } from '../../core/index.ts';
+import { isTombstone } from '../../core/storage/tombstone.ts';
 import { checkFits, CorruptRecord, examineState, readIdentity, readStoredLayout } from '../../core/index.ts';
 import { systemClock } from '../process/system-clock.ts';
 import { runningOwner } from './data-directory.ts';
@@ -100,13 +101,14 @@ export async function inspect(directory: string): Promise<Inspection> {
   const log = own && (await steadily(attempts, () => recoverLog(files, readLogRecord(own.records))).catch(note));
   const node = identity?.node ?? 0;
   const groups = (layout?.groups ?? [])
-    .filter(({ members }) => members.includes(node))
+    .filter((group) => hostsOf(group).includes(node))
     .map(({ id, protocol }): GroupInspection => {
       const stored = whole(() => log?.groups.get(id)?.read());
       const state = whole(() => states && examineState(id, states));
       const registers = whole(() => own?.registers.readRecords(id)) ?? [];
       whole(() => {
-        if (stored !== undefined && state?.isInstalled === false) checkFits(id, state.appliedIndex, stored);
+        if (stored !== undefined && !isTombstone(stored) && state?.isInstalled === false)
+          checkFits(id, state.appliedIndex, stored);
       });
       return {
         group: id,

@@ -31,7 +31,7 @@ export interface LayoutHost {
   /** Points the transport at the layout's addresses. */
   connect(layout: Layout): void;
   /** The current layout has changed. */
-  onAdopted(layout: Layout): void;
+  onAdopted(layout: Layout, former: Layout): void;
 }
 
 /** A larger jump of the epoch indicates corruption or a foreign program. */
@@ -62,8 +62,9 @@ export class LayoutManager {
       this.#ports.logger.error(`rejected the layout of epoch ${layout.epoch}: ${problem}`, { event: 'layout.refused' });
       return;
     }
+    const former = this.#layout;
     this.#layout = layout;
-    this.#host.onAdopted(layout);
+    this.#host.onAdopted(layout, former);
   }
 
   /** Proposes a layout of the next epoch. A concurrent change makes the proposal fail, so the caller retries until it takes effect. */

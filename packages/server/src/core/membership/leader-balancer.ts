@@ -5,7 +5,7 @@
  * State: the history behind those choices, and the callback of a pending handover. Invariant: a handover completes only at the end of a
  * heartbeat round with no transfer in flight, or at once if no group has another member.
  */
-import type { Clock, GroupId, NodeId, Timings } from '@kvorum/common';
+import type { Clock, GroupId, Layout, NodeId, Timings } from '@kvorum/common';
 import type { Term } from '@kvorum/consensus';
 import type { PeerLiveness } from '../peers/liveness.ts';
 import type { GroupReplica } from '../replication/group-replica.ts';
@@ -54,6 +54,14 @@ export class LeaderBalancer {
 
   onOpened(replica: GroupReplica): void {
     this.#preferredLeaders.onOpened(replica, this.#clock.monotonicMs());
+  }
+
+  onLayout(former: Layout, layout: Layout): void {
+    for (const { id, members, configuration } of layout.groups) {
+      const before = former.groups[id];
+      if (before?.members[0] !== members[0] || before?.configuration !== configuration)
+        this.#preferredLeaders.onReassigned(id);
+    }
   }
 
   onLeaderChanged(group: GroupId, term: Term, former: Term): void {

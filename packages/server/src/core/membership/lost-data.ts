@@ -3,7 +3,7 @@
  * learner in these groups.
  */
 import type { GroupId, Layout, NodeId } from '@kvorum/common';
-import { PARTITIONS_MAX } from '@kvorum/common';
+import { clusterVersionOf, PARTITIONS_MAX } from '@kvorum/common';
 import type { ProtocolTable } from '../replication/replication-protocol.ts';
 import { readSealed, seal } from '../storage/sealed-record.ts';
 import type { NodeRecord, NodeRecords } from '../storage/storage-ports.ts';
@@ -41,15 +41,23 @@ export function lostDataRecord({ learning, commits }: LostData): NodeRecord {
 export function afterLoss(identity: Identity, layout: Layout, heard: number): { identity: Identity; lost: LostData } {
   // The same copy may take the place of the data again: what others have heard tells one time from the next.
   const losses = 1 + Math.floor(heard / COMMITS_MAX);
+  // Where replicas can move, the node may have voted in groups that this layout does not assign to it.
+  const groups = clusterVersionOf(layout) > 1 ? layout.groups : groupsOf(layout, identity.node);
   return {
     identity: { ...identity, incarnation: identity.incarnation + losses * STARTS_MAX },
-    lost: { learning: groupsOf(layout, identity.node).map(({ id }) => id), commits: heard + COMMITS_MAX },
+    lost: { learning: groups.map(({ id }) => id), commits: heard + COMMITS_MAX },
   };
 }
 
 /** What a node is to write down that a layout names for the first time: who takes another one's place has all to learn. */
 export function lostBefore(layout: Layout, node: NodeId): LostData {
   return { learning: isReplacement(layout, node) ? groupsOf(layout, node).map(({ id }) => id) : [], commits: 0 };
+}
+
+/** A data directory from before an upgrade cannot tell that replicas have moved since. Recovery covers all groups once that is possible. */
+export function learningUnder(layout: Layout, former: Layout, learning: readonly GroupId[]): readonly GroupId[] {
+  const isUpgrade = clusterVersionOf(former) === 1 && clusterVersionOf(layout) > 1;
+  return isUpgrade && learning.length > 0 ? layout.groups.map(({ id }) => id) : learning;
 }
 
 /** Both at once. */

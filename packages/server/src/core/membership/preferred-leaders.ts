@@ -62,6 +62,11 @@ export class PreferredLeaders {
     if (term.number > 0 || (log?.logLength ?? 0) > 0) this.onTransferred(group, nowMs);
   }
 
+  /** The layout prefers another leader, or the group has moved. That calls for a transfer without the usual pause. */
+  onReassigned(group: GroupId): void {
+    this.#transferredMs.delete(group);
+  }
+
   /** The group was given from one node to another. */
   onTransferred(group: GroupId, nowMs: number): void {
     this.#transferredMs.set(group, nowMs);

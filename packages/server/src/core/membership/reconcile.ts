@@ -1,14 +1,14 @@
 /**
- * From what a node hosts to what a layout says that it should: a pure plan. HostedGroups carries it out.
+ * From what a node hosts to what a layout says that it should: a pure plan. `ReplicaSet` carries it out.
  */
 import type { GroupId, GroupLayout, Layout, NodeId, NodeLayout } from '@kvorum/common';
-import { groupsOf } from './formation.ts';
+import { hostsOf } from '@kvorum/common';
 
 /** A replica that a node has open. */
 export type HostedGroup = Pick<GroupLayout, 'id' | 'members'>;
 
 export interface Reconciliation {
-  /** Replicas to close: the node is no member any more, or the group has other members now. */
+  /** Replicas to close: the node does not host the group any more, or a member was replaced within the first configuration. */
   readonly close: readonly GroupId[];
   /** Replicas to open, once what the closed ones had asked to be written is on disk. */
   readonly open: readonly GroupLayout[];
@@ -19,21 +19,22 @@ export interface Reconciliation {
 }
 
 export function reconcile(hosted: Iterable<HostedGroup>, layout: Layout, self: NodeId): Reconciliation {
-  const own = groupsOf(layout, self);
-  const partners = new Set(own.flatMap(({ members }) => members));
+  const own = layout.groups.filter((group) => hostsOf(group).includes(self));
+  const partners = new Set(own.flatMap(hostsOf));
   partners.delete(self);
   const wanted = new Map(own.map((group) => [group.id, group]));
   const close: GroupId[] = [];
   for (const group of hosted) {
     const next = wanted.get(group.id);
-    if (next !== undefined && isSame(group, next)) wanted.delete(group.id);
+    if (next !== undefined && !isReplaced(group, next)) wanted.delete(group.id);
     else close.push(group.id);
   }
   const peers = layout.nodes.filter((node) => node.id !== self);
   return { close, open: [...wanted.values()], peers, partners: [...partners] };
 }
 
-/** The order of the members counts: it says who is preferred as leader. */
-function isSame(a: HostedGroup, b: HostedGroup): boolean {
-  return a.members.join() === b.members.join();
+/** Only the first configuration takes its members from the layout. An open replica learns every later one from its log. */
+function isReplaced({ members }: HostedGroup, next: GroupLayout): boolean {
+  if (next.configuration !== undefined) return false;
+  return members.length !== next.members.length || members.some((member) => !next.members.includes(member));
 }

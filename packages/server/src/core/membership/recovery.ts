@@ -14,7 +14,15 @@ import type { ProtocolTable } from '../replication/replication-protocol.ts';
 import type { NodeRecord } from '../storage/storage-ports.ts';
 import type { LocalNode } from './local-node.ts';
 import type { LostData } from './lost-data.ts';
-import { afterLoss, lostBefore, lostDataRecord, readLostData, recordsAfterLoss, whyNoLearner } from './lost-data.ts';
+import {
+  afterLoss,
+  learningUnder,
+  lostBefore,
+  lostDataRecord,
+  readLostData,
+  recordsAfterLoss,
+  whyNoLearner,
+} from './lost-data.ts';
 import type { PeerCommits } from './peer-commits.ts';
 
 type RecoveryPorts = Pick<NodePorts, 'nodeRecords' | 'stateStorage' | 'logger'>;
@@ -54,6 +62,14 @@ export class Recovery {
     return lostDataRecord(this.#lost);
   }
 
+  /** Returns the records to persist with a newer layout. */
+  onLayout(former: Layout, layout: Layout): readonly NodeRecord[] {
+    const learning = learningUnder(layout, former, this.#lost.learning);
+    if (learning === this.#lost.learning) return [];
+    this.#lost = { ...this.#lost, learning };
+    return [lostDataRecord(this.#lost)];
+  }
+
   /** Closes the replicas synchronously, so that they answer no further message of the same frame, and reopens them as learners. */
   onStaleData(groups: HostedGroups, witness: NodeId, count: number): void {
     const { local, loop, peerCommits } = this.#host;
@@ -87,9 +103,9 @@ export class Recovery {
     });
   }
 
-  onCaughtUp(groups: HostedGroups, group: GroupId): void {
+  onCaughtUp(groups: HostedGroups, done: readonly GroupId[]): void {
     if (!this.#isCurrent(groups)) return;
-    this.#lost = { ...this.#lost, learning: this.#lost.learning.filter((id) => id !== group) };
+    this.#lost = { ...this.#lost, learning: this.#lost.learning.filter((id) => !done.includes(id)) };
     if (this.#lost.learning.length === 0) {
       this.#ports.logger.info('recovery complete; voting resumed in all groups, so another node may be repaired now');
     }

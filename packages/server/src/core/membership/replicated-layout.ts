@@ -2,7 +2,7 @@
  * The layout as the metadata group holds it: one key of its state, changed by compare-and-swap, so that of two changes made at
  * the same time one is made again from the other's outcome.
  */
-import type { GroupRequest, Layout } from '@kvorum/common';
+import type { Answer, GroupReply, GroupRequest, Layout } from '@kvorum/common';
 import {
   decodeAll,
   decodeCommands,
@@ -21,7 +21,18 @@ const LAYOUT_KEY = encodeUtf8('layout');
 
 /** As it was applied here so far; undefined where nobody has put it there yet. */
 export function storedLayout(state: AppliedState | undefined): Layout | undefined {
-  const answer = state?.query({ type: 'get', key: LAYOUT_KEY });
+  return layoutIn(state?.query({ type: 'get', key: LAYOUT_KEY }));
+}
+
+/** A linearizable read of the layout. */
+export const layoutRead: GroupRequest = {
+  type: 'read',
+  group: METADATA_GROUP,
+  query: { type: 'get', key: LAYOUT_KEY },
+};
+
+/** The layout in the answer to a read of it; undefined for a refusal. */
+export function layoutIn(answer: Answer | GroupReply | undefined): Layout | undefined {
   if (answer?.type !== 'value' || answer.found === undefined) return undefined;
   try {
     return decodeAll(answer.found.value, readLayout);
@@ -41,6 +52,11 @@ export function layoutChange(next: Layout, current: Layout | undefined): GroupRe
   } as const;
   const commands = encodeCommands([{ sequence: 0, command }]);
   return { type: 'execute', group: METADATA_GROUP, session: 0, floor: 0, after: 0, commands };
+}
+
+export function isLayoutRead(request: GroupRequest): boolean {
+  if (request.group !== METADATA_GROUP || request.type !== 'read') return false;
+  return request.query.type === 'get' && equalBytes(request.query.key, LAYOUT_KEY);
 }
 
 /** Whether it is such a change of the cluster's layout, made by whatever node. */

@@ -85,7 +85,7 @@ export class PeerLiveness {
 
   onRequest(from: NodeId, round: number): void {
     const shared: GroupReplica[] = [];
-    for (const replica of this.#host.replicas.values()) if (replica.members.includes(from)) shared.push(replica);
+    for (const replica of this.#host.replicas.values()) if (replica.hosts.includes(from)) shared.push(replica);
     this.#host.send(from, this.#heartbeat(round, shared));
   }
 
@@ -101,7 +101,7 @@ export class PeerLiveness {
   broadcast(group: GroupId): void {
     const replica = this.#host.replicas.get(group);
     if (replica === undefined) return;
-    for (const member of replica.members) {
+    for (const member of replica.hosts) {
       if (member !== this.#options.self) this.#host.send(member, this.#heartbeat(UNSOLICITED, [replica]));
     }
   }

@@ -2,7 +2,7 @@
  * Applies the decided entries of a log to the group's state, and answers the requests that this replica proposed in them.
  *
  * State: whether the last turn left decided entries unapplied. Invariants: entries are applied in order, exactly once, and only after
- * they are decided; a turn applies at most one entry beyond its byte budget; a stop-sign is never applied.
+ * they are decided; a turn applies at most one entry beyond its byte budget.
  */
 import type { Histogram } from '@kvorum/common';
 import type { LogTypes, ReplicatedLog } from '@kvorum/consensus';
@@ -55,9 +55,8 @@ export class Applier<T extends LogTypes> {
         break;
       }
       bytes += entryBytes(entry);
-      // The state ends with the configuration: a snapshot never covers the stop-sign.
-      if (entry.kind === 'stop-sign') break;
-      this.#applyEntry(entry.payload, nowMs);
+      if (entry.kind === 'stop-sign') this.#state.skip(this.#state.applied.index);
+      else this.#applyEntry(entry.payload, nowMs);
     }
     this.#duration.observe((clock.monotonicMs() - startedMs) / 1000);
     return true;

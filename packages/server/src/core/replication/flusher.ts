@@ -64,7 +64,8 @@ export class Flusher {
   onApplied(group: GroupId): void {
     this.#active.add(group);
     this.#beginInterval();
-    if (this.#unflushedBytes(group) > this.#worthBytes) this.#add(group);
+    const isOutdated = this.#host.replicas.get(group)?.applied?.isStoredOutdated === true;
+    if (isOutdated || this.#unflushedBytes(group) > this.#worthBytes) this.#add(group);
     this.#count(group);
     if (this.#allBytes > this.#nodeBytes && !this.#isBusy) this.#addLargest();
   }

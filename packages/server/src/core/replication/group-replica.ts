@@ -5,8 +5,8 @@
  * State: the inputs of this turn and who waits for which ticket. Invariant: each request is answered once, at the latest when
  * the replica is closed.
  */
-import type { GroupId, GroupReply, GroupRequest, LogFields, NodeId, Writer } from '@kvorum/common';
-import { isRead, NumberMap, operationsIn } from '@kvorum/common';
+import type { GroupId, GroupLayout, GroupReply, GroupRequest, LogFields, NodeId, Writer } from '@kvorum/common';
+import { hostsOf, isRead, NumberMap, operationsIn } from '@kvorum/common';
 import type { Term } from '@kvorum/consensus';
 import { noAnswer } from '../replies.ts';
 import { DeprecatedGroupView } from './deprecated-group-view.ts';
@@ -42,7 +42,10 @@ interface Waiting {
 
 export class GroupReplica extends DeprecatedGroupView {
   readonly group: GroupId;
-  readonly members: readonly NodeId[];
+  /** The members in the layout, in order of preference as leader. */
+  members: readonly NodeId[];
+  /** The members, and the newcomers of a move. */
+  hosts: readonly NodeId[];
   readonly protocol: ReplicationProtocol;
   readonly #replica: Replica;
   readonly #host: ReplicaHost;
@@ -58,6 +61,7 @@ export class GroupReplica extends DeprecatedGroupView {
     super();
     this.group = seat.group;
     this.members = seat.members;
+    this.hosts = seat.members;
     this.protocol = protocol;
     this.#host = host;
     this.#replica = protocol.open({ ...seat, awaited: (ticket) => this.#awaited(ticket) });
@@ -73,6 +77,10 @@ export class GroupReplica extends DeprecatedGroupView {
   /** Whom it sees at work, itself included; 0 for nobody. */
   get leader(): NodeId {
     return this.#replica.leader;
+  }
+
+  get isVoter(): boolean {
+    return this.#replica.isVoter ?? true;
   }
 
   get healthy(): boolean {
@@ -97,6 +105,15 @@ export class GroupReplica extends DeprecatedGroupView {
 
   describe(): LogFields {
     return this.#replica.describe();
+  }
+
+  /** Takes the group's entry in a layout that is on disk. */
+  assign(layout: GroupLayout): void {
+    this.members = layout.members;
+    this.hosts = hostsOf(layout);
+    this.#replica.assign?.(layout);
+    this.#heartbeat = undefined;
+    this.#host.wake(this.group);
   }
 
   /** How much was asked of this replica since this was last called. */

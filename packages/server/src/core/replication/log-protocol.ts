@@ -8,6 +8,7 @@ import type { LogCodec, LogLimits, LogTypes, RecoveredLog, ReplicatedLog } from 
 import type { GroupState } from '../state/group-state.ts';
 import type { StoredLog } from '../storage/storage-ports.ts';
 import { CorruptRecord, UnknownFormat } from '../storage/storage-ports.ts';
+import { isTombstone } from '../storage/tombstone.ts';
 import type { ReplicaSeat } from './replication-protocol.ts';
 
 /** Whose hard state it is, and how it stands there. */
@@ -24,6 +25,8 @@ export interface LogProtocol<T extends LogTypes> extends HardStateFormat<T['hard
   create(options: {
     readonly self: NodeId;
     readonly members: readonly NodeId[];
+    /** The number of the configuration that has these members. */
+    readonly established: number;
     readonly limits: LogLimits;
     /** Undefined for a new replica. */
     readonly recovered: RecoveredLog<T['hardState']> | undefined;
@@ -55,7 +58,8 @@ export function recoverLog<T extends LogTypes>(
   state: GroupState,
 ): RecoveredLog<T['hardState']> | undefined {
   const what = `the log of group ${seat.group}`;
-  const stored = seat.logStorage.readLog(seat.group);
+  const found = seat.logStorage.readLog(seat.group);
+  const stored = isTombstone(found) ? undefined : found;
   const { index } = state.applied;
   const isInstalled = state.installedProof !== undefined;
   if (!isInstalled) checkFits(seat.group, index, stored);

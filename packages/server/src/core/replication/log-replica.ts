@@ -8,6 +8,7 @@
  */
 import type {
   Answer,
+  GroupLayout,
   GroupReply,
   GroupRequest,
   Limits,
@@ -20,7 +21,17 @@ import type {
   Writer,
 } from '@kvorum/common';
 import { Arena, decodeAll, DecodeError, operationsIn, operationTypes } from '@kvorum/common';
-import type { Effects, Input, LogCodec, LogEvent, LogTypes, ReplicatedLog, Term } from '@kvorum/consensus';
+import type {
+  Ballot,
+  Configuration,
+  Effects,
+  Input,
+  LogCodec,
+  LogEvent,
+  LogTypes,
+  ReplicatedLog,
+  Term,
+} from '@kvorum/consensus';
 import { mark } from '../marks.ts';
 import type { ReplySink } from '../replies.ts';
 import { notLeader, refusal } from '../replies.ts';
@@ -29,6 +40,7 @@ import { checkBatch } from '../state/batch.ts';
 import { GroupState, storedApplied } from '../state/group-state.ts';
 import type { LogWrite, StateRecord } from '../storage/storage-ports.ts';
 import { Applier } from './applier.ts';
+import { assign } from './assignment.ts';
 import { LogClock } from './log-clock.ts';
 import type { LogProtocol } from './log-protocol.ts';
 import { encodeOpaque, recoverLog, writeHardState } from './log-protocol.ts';
@@ -100,7 +112,7 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
     const limits = { messageEntryBytesMax, acceptsInFlightMax, stalledAcceptRoundsMax, quorumLostRoundsMax };
     this.#isLearner = isLearner;
     const learnerRun = isLearner ? incarnation : undefined;
-    this.#log = protocol.create({ self, members, limits, recovered, learnerRun });
+    this.#log = protocol.create({ self, members, established: seat.configuration ?? 0, limits, recovered, learnerRun });
     this.#clock = new LogClock(settings.timings, seat.clock.monotonicMs());
     const sink: ReplySink = { served: () => this.#served(), reply: (ticket, reply) => this.#reply(ticket, reply) };
     this.#applier = new Applier(seat, this.#log, this.#state, this.#proposals, sink);
@@ -127,6 +139,20 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
     return this.#electionRoundsLeft > 0;
   }
 
+  /** Whether requests wait for the end of an election, or for the next configuration. */
+  get #isParking(): boolean {
+    return this.#isCandidate || (this.#log.reconfiguration?.isSealed === true && this.#log.hasQuorum);
+  }
+
+  get isVoter(): boolean {
+    const chain = this.#log.reconfiguration;
+    return chain === undefined || (!chain.isOutdated && chain.configuration.members.includes(this.#seat.self));
+  }
+
+  assign(layout: GroupLayout): void {
+    if (this.#log.reconfiguration !== undefined) assign(this.#log.reconfiguration, this.#seat.self, layout);
+  }
+
   get healthy(): boolean {
     return this.leader !== 0 && !this.#isLearner;
   }
@@ -135,9 +161,9 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
     return this.#log.term;
   }
 
-  /** A learner sends no heartbeat, so no quorum counts it. */
+  /** A learner or an outdated replica sends no heartbeat, so no quorum counts it. */
   heartbeat(): Uint8Array | undefined {
-    if (this.#isLearner) return undefined;
+    if (this.#isLearner || this.#log.reconfiguration?.isOutdated === true) return undefined;
     return encodeOpaque((writer) => this.#codec.writeHeartbeat(writer, this.#log.heartbeat()));
   }
 
@@ -150,6 +176,7 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
       appliedIndex: this.#state.applied.index,
       logLength: this.#log.logLength,
       compactedIndex: this.#log.compactedIndex,
+      revision: this.revision,
       sessions: this.#state.sessions.size,
       pendingBytes: this.#proposals.pendingBytes,
       ...(this.#isLearner && { learner: true }),
@@ -176,6 +203,14 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
 
   get logLength(): number {
     return this.#log.logLength;
+  }
+
+  get configuration(): Configuration | undefined {
+    return this.#log.reconfiguration?.configuration;
+  }
+
+  get acceptedBallot(): Ballot | undefined {
+    return this.#log.reconfiguration?.acceptedBallot;
   }
 
   entries(from: number, to: number): ReturnType<LogView['entries']> {
@@ -206,6 +241,10 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
 
   get isBeingReplaced(): boolean {
     return this.#state.isBeingReplaced;
+  }
+
+  get isStoredOutdated(): boolean {
+    return this.#state.durableIndex < (this.configuration?.startIndex ?? 0);
   }
 
   snapshotProof(): Uint8Array {
@@ -248,7 +287,7 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
   step(inputs: readonly ReplicaInput[], nowMs: number, share = 1): ReplicaEffects {
     this.#clock.onTurn(nowMs);
     for (const input of inputs) this.#onInput(input);
-    const proposals = this.#isCandidate ? [] : this.#propose(nowMs);
+    const proposals = this.#isParking ? [] : this.#propose(nowMs);
     const effects = this.#log.step(this.#inputs);
     this.#inputs = [];
     // Entries that were appended without a proposal came from another member.
@@ -297,6 +336,11 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
       case 'stepped-down':
         // After a transfer the successor holds every pending proposal, and will decide it.
         if (this.#successor === 0) this.#abortPending(LEADER_CHANGED);
+        return;
+      case 'reconfigured':
+        this.#electionRoundsLeft = 0;
+        this.#successor = 0;
+        this.#abortPending(LEADER_CHANGED);
         return;
       case 'quorum-lost':
         this.#abortPending('the leader lost its quorum');
@@ -473,8 +517,9 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
   #takeEffects(effects: Effects<T>): ReplicaEffects {
     const outcomes = this.#outcomes;
     const events = this.#events;
-    const canPropose = !this.#isCandidate && (this.#proposals.hasQueued || this.#reads.hasQueued);
-    const again = canPropose || this.#applier.isBehind || this.#reads.isBehind;
+    const canPropose = !this.#isParking && (this.#proposals.hasQueued || this.#reads.hasQueued);
+    const isAtSeal = this.#log.reconfiguration?.onApplied(this.#state.applied.index) === true;
+    const again = canPropose || isAtSeal || this.#applier.isBehind || this.#reads.isBehind;
     this.#outcomes = [];
     this.#events = [];
     const persist = effects.persist && { write: this.#logWrite(effects.persist), receipt: effects.persist.receipt };

@@ -1,10 +1,13 @@
 /**
  * Sequence Paxos as a `ReplicationProtocol`: the production protocol. The alternatives are wired in lab/protocols.ts.
  */
+import type { GroupId } from '@kvorum/common';
 import { METADATA_PROTOCOL } from '@kvorum/common';
-import type { LogTypes, SequencePaxosTypes } from '@kvorum/consensus';
-import { SequencePaxos, sequencePaxosCodec } from '@kvorum/consensus';
+import type { ChainTypes, LogTypes } from '@kvorum/consensus';
+import { chainCodec, ConfigurationChain } from '@kvorum/consensus';
+import type { StoredLog } from '../storage/storage-ports.ts';
 import type { LogProtocol } from './log-protocol.ts';
+import { readHardState } from './log-protocol.ts';
 import { LogReplica, logTraits } from './log-replica.ts';
 import type { ReplicationProtocol } from './replication-protocol.ts';
 
@@ -14,10 +17,17 @@ export function logProtocol<T extends LogTypes>(protocol: LogProtocol<T>): Repli
   return { name, hasLearners, traits: logTraits, open: (seat) => new LogReplica(protocol, seat) };
 }
 
-export const sequencePaxos = logProtocol<SequencePaxosTypes>({
+const chain: LogProtocol<ChainTypes> = {
   name: METADATA_PROTOCOL,
   format: 1,
-  codec: sequencePaxosCodec,
+  codec: chainCodec,
   hasLearners: true,
-  create: (options) => new SequencePaxos(options),
-});
+  create: (options) => new ConfigurationChain(options),
+};
+
+export const sequencePaxos = logProtocol(chain);
+
+/** The number of the configuration that a stored log of Sequence Paxos is in. */
+export function storedConfiguration(group: GroupId, { hardState }: StoredLog): number {
+  return (hardState && readHardState(chain, hardState, `the log of group ${group}`).configuration?.number) ?? 0;
+}

@@ -25,7 +25,7 @@ import type {
   Writer,
 } from '@kvorum/common';
 import { METADATA_GROUP, METADATA_PROTOCOL } from '@kvorum/common';
-import type { Entry, Term } from '@kvorum/consensus';
+import type { Ballot, Configuration, Entry, Term } from '@kvorum/consensus';
 import type { StateMachineFactory } from '../state/state-machine.ts';
 import type { Flush } from '../storage/record-span.ts';
 import type { AppliedStateStorage, LogWrite, ReplicatedLogStorage, StateRecord } from '../storage/storage-ports.ts';
@@ -102,8 +102,10 @@ export function unknownProtocol(layout: Layout, node: NodeId, known: ProtocolTab
 export interface ReplicaSeat {
   readonly group: GroupId;
   readonly self: NodeId;
-  /** All members, this one included, in order of preference as leader. */
+  /** In order of preference as leader. This node is among them, unless it is a newcomer to the group. */
   readonly members: readonly NodeId[];
+  /** The number of the established configuration, whose members these are. Default: 0. */
+  readonly configuration?: number | undefined;
   /** How often the node was started: with it a replica can make numbers that no earlier start has used. */
   readonly incarnation: number;
   /** What is on disk may lack something that others count on: the replica votes only once it has it again. */
@@ -173,6 +175,8 @@ export type ReplicaEvent =
   | { readonly type: 'other-log'; readonly from: NodeId; readonly follows: boolean }
   /** The log has grown beyond its bound while a member fetches a state, and is not kept for that one any longer. */
   | { readonly type: 'retention-exceeded' }
+  /** The replica entered another configuration. */
+  | { readonly type: 'reconfigured'; readonly configuration: Configuration }
   /** Entries were applied: `applied` has something to flush. */
   | { readonly type: 'applied' };
 
@@ -194,6 +198,10 @@ export interface Replica {
    * its groups in this turn, where that takes long; default: all of it.
    */
   step(inputs: readonly ReplicaInput[], nowMs: number, share?: number): ReplicaEffects;
+  /** Takes the group's entry in a layout that is on disk. Omit it if the protocol's members are fixed. */
+  assign?(layout: GroupLayout): void;
+  /** False for a newcomer, a removed replica, and one that has missed the end of its configuration. Default: true. */
+  readonly isVoter?: boolean;
   /** Writes a message that a step of this replica sent. */
   writeMessage(writer: Writer, message: unknown): void;
   /** Whether requests are to be given to this replica rather than to `leader`. */
@@ -227,6 +235,8 @@ export interface AppliedState {
   startFlush(): Flush | undefined;
   /** A fetched state is taking the place of the stored one, and `snapshotProof` may be of either: nothing can be handed on. */
   readonly isBeingReplaced: boolean;
+  /** Whether the stored state is from before the present configuration. It is no snapshot then, and should be flushed soon. */
+  readonly isStoredOutdated?: boolean;
   /** What the receiver of a snapshot of the stored state must know of it. */
   snapshotProof(): Uint8Array;
   /** Throws CorruptRecord for a record that must not be handed on. */
@@ -244,6 +254,9 @@ export interface LogView {
   readonly decidedIndex: number;
   readonly compactedIndex: number;
   readonly logLength: number;
+  /** Undefined if the protocol's members are fixed. */
+  readonly configuration?: Configuration | undefined;
+  readonly acceptedBallot?: Ballot | undefined;
   /** Of [from, to), not compacted. */
   entries(from: number, to: number): readonly Entry[];
 }

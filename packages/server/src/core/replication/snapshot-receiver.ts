@@ -19,7 +19,7 @@ import { checksumAfter, recordBytes } from './snapshot-sender.ts';
 type Part = PeerMessageOf<'snapshot-part'>;
 
 export interface ReceiverHost extends SenderHost {
-  /** The group's members besides this node. */
+  /** The other nodes that host the group, its members first. */
   othersOf(group: GroupId): readonly NodeId[];
   /** The incarnation of the peer, as far as it has told. */
   incarnationOf(node: NodeId): number;
@@ -46,6 +46,7 @@ interface Fetch {
   /** What that has; undefined for nothing. */
   progress: SnapshotProgress | undefined;
   transfer: Transfer;
+  receivedBytes: number;
   /** A part is being written, or the next one is not due yet. */
   isWriting: boolean;
 }
@@ -93,6 +94,11 @@ export class SnapshotReceiver {
     return this.#fetches.size > 0;
   }
 
+  /** The size of the snapshot so far; undefined unless one is being received. */
+  receivedBytesOf(group: GroupId): number | undefined {
+    return this.#fetches.get(group)?.receivedBytes;
+  }
+
   /** Fetches a state with at least `atLeast` entries applied. False when that is under way, or others are: it is offered again. */
   fetch(group: GroupId, offeredBy: NodeId, atLeast: number): boolean {
     const current = this.#fetches.get(group);
@@ -109,7 +115,7 @@ export class SnapshotReceiver {
     const wanted = { group, atLeast, offeredBy, offered: atLeast, failed: [] };
     const transfer = this.#transferFrom(this.#senderFor(wanted) ?? offeredBy);
     const install = this.#ports.stateStorage.install(group);
-    const fetch = { ...wanted, install, progress: undefined, transfer, isWriting: false };
+    const fetch = { ...wanted, install, progress: undefined, receivedBytes: 0, transfer, isWriting: false };
     this.#fetches.set(group, fetch);
     this.#retainLogs(fetch);
     this.#ask(fetch);
@@ -187,12 +193,14 @@ export class SnapshotReceiver {
     this.#discard(fetch);
     fetch.install = this.#ports.stateStorage.install(fetch.group);
     fetch.progress = undefined;
+    fetch.receivedBytes = 0;
   }
 
   #write(fetch: Fetch, { records }: Part): void {
     const { clock } = this.#ports;
     const bytes = recordBytes(records);
     this.#receivedBytes.add(bytes);
+    fetch.receivedBytes += bytes;
     const refillMs = (1000 * bytes) / this.#settings.limits.snapshotBytesPerSecond;
     const goOn = (): void => {
       if (this.#fetches.get(fetch.group) !== fetch) return;

@@ -95,7 +95,7 @@ export class SnapshotSender {
     // A later part is one of an earlier start of this node, or its receiver was silent for too long.
     if (part !== 0 || applied === undefined || applied.isBeingReplaced) return undefined;
     const index = applied.storedIndex();
-    if (index < atLeast) return undefined;
+    if (index < atLeast || applied.isStoredOutdated === true) return undefined;
     this.#end((sending) => sending.to === to && (sending.group === group || isRead(sending)));
     // All members have the same at one position, so what the receiver has of another one counts.
     const start = resume?.index === index ? Uint8Array.of(...resume.lastKey, 0) : new Uint8Array();

@@ -20,7 +20,7 @@ export interface RouterHost {
   /** Whether the failure detector does not suspect the peer. */
   isAlive(node: NodeId): boolean;
   send(to: NodeId, message: PeerMessage): void;
-  /** Whether the request proposes a new layout, which is all that the metadata group accepts from peers. */
+  /** Whether the request proposes a new layout. The metadata group accepts no other write from peers. */
   isLayoutChange(request: GroupRequest): boolean;
   /** For metrics, and so that the failure detector monitors the target. */
   onForward?(reason: ElsewhereReason, to: NodeId): void;

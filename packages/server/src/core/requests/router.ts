@@ -5,6 +5,7 @@
  * State: none of its own; see `Forwarder` and `FollowerReads`. Invariant: each request is answered once, and never dropped silently.
  */
 import type { GroupRequest, NodeId } from '@kvorum/common';
+import { isLayoutRead } from '../membership/replicated-layout.ts';
 import type { PeerMessage } from '../peer-protocol.ts';
 import { notLeader } from '../replies.ts';
 import type { Waiter } from '../replication/group-replica.ts';
@@ -46,7 +47,8 @@ export class Router {
     const waiter = this.#forwarder.accept(from, message);
     if (waiter === undefined) return;
     const { request, hops } = message;
-    const refused = this.#host.isLayoutChange(request) ? undefined : this.#validator.check(request);
+    const refused =
+      this.#host.isLayoutChange(request) || isLayoutRead(request) ? undefined : this.#validator.check(request);
     if (refused !== undefined) waiter.reply(refused);
     else this.#route(request, hops, waiter);
   }
@@ -68,7 +70,7 @@ export class Router {
 
   #route(request: GroupRequest, hops: number, waiter: Waiter): void {
     const replica = this.#host.replica(request.group);
-    if (request.type === 'local-read' && replica?.applied !== undefined) {
+    if (request.type === 'local-read' && replica?.applied !== undefined && replica.isVoter) {
       this.#followerReads.serve(request, replica.applied.revision, waiter);
       return;
     }
@@ -77,8 +79,9 @@ export class Router {
       replica.submit(request, waiter);
       return;
     }
-    const reason = replica === undefined ? 'not-member' : 'not-leader';
-    const leader = replica === undefined ? this.#forwarder.likelyLeader(request.group) : replica.leader;
+    const reason = replica?.isVoter === true ? 'not-leader' : 'not-member';
+    const known = replica?.leader ?? 0;
+    const leader = reason === 'not-member' && known === 0 ? this.#forwarder.likelyLeader(request.group) : known;
     const target = this.#forwarder.nextHop(request, hops, leader);
     if (target === 0) {
       this.#host.onRedirect?.(reason);

@@ -16,7 +16,9 @@ export type LoggedCommand =
       readonly commands: CommandBlock;
     }
   /** Changes nothing but the revision, which is above this one then. */
-  | { readonly type: 'advance'; readonly after: Version };
+  | { readonly type: 'advance'; readonly after: Version }
+  /** The last command before an unsafe recovery. It drops the sessions, and raises the revision far above `after`. */
+  | { readonly type: 'recover'; readonly after: Version };
 
 /** Log time that passed between two entries, by the proposer's own monotonic clock. Whole milliseconds. */
 export interface Elapsed {
@@ -29,7 +31,7 @@ export interface Batch extends Elapsed {
   readonly commands: readonly LoggedCommand[];
 }
 
-const kinds = ['open-session', 'execute', 'execute-after', 'advance'] as const;
+const kinds = ['open-session', 'execute', 'execute-after', 'advance', 'recover'] as const;
 /** More than any cluster lives; keeps the sum of all a whole number. */
 const ELAPSED_MS_MAX = 2 ** 42;
 /** Revisions of other groups count up to here, whatever a node passes on: more are left above than a group can need. */
@@ -43,8 +45,8 @@ function writeLoggedCommand(writer: Writer, logged: LoggedCommand, revision: Ver
     return;
   }
   const after = Math.min(logged.after, AFTER_MAX);
-  if (logged.type === 'advance') {
-    writer.u8(kinds.indexOf('advance')).uint(after);
+  if (logged.type === 'advance' || logged.type === 'recover') {
+    writer.u8(kinds.indexOf(logged.type)).uint(after);
     return;
   }
   if (after <= revision) writer.u8(kinds.indexOf('execute'));
@@ -87,7 +89,7 @@ export function decodeBatch(payload: Uint8Array): Batch {
         if (type === undefined) throw new OtherFormat('a command in a log', tag, kinds.length - 1);
         if (type === 'open-session') return { type };
         const after = type === 'execute' ? 0 : r.uint(AFTER_MAX);
-        if (type === 'advance') return { type, after };
+        if (type === 'advance' || type === 'recover') return { type, after };
         return { type: 'execute', session: r.uint(), floor: r.uint(), after, commands: readCommandBlock(r) };
       }),
     };

@@ -55,6 +55,9 @@ const POSITION_MAX = 2 ** 48;
 /** Of the storage, how much is looked at in one go. */
 const SCAN_BYTES = 1 << 20;
 
+/** More revisions than an unsafe recovery can lose, so that no version or session id is issued twice. */
+const RECOVERY_REVISION_JUMP = 2 ** 32;
+
 const nothingApplied: Applied = { index: 0, revision: 0, logMs: 0, leaseMs: 0 };
 
 /**
@@ -150,6 +153,11 @@ export class GroupState {
     return replies;
   }
 
+  /** Counts the entry at `index`, which has no commands, as applied. */
+  skip(index: number): void {
+    this.#applied = { ...this.#applied, index: index + 1 };
+  }
+
   /** What an entry holds, which a newer version may have written. */
   #decode(payload: Uint8Array): Batch {
     try {
@@ -179,6 +187,10 @@ export class GroupState {
       }
       case 'advance':
         this.#nextRevision(logged.after);
+        return { type: 'revision' };
+      case 'recover':
+        this.#revision = Math.max(this.#revision, logged.after) + RECOVERY_REVISION_JUMP;
+        this.#sessions.dropAll();
         return { type: 'revision' };
       case 'execute': {
         const { session, floor, after, commands } = logged;

@@ -143,6 +143,10 @@ export class Sessions {
     }
   }
 
+  dropAll(): void {
+    for (const session of this.#byId.values()) this.#drop(session);
+  }
+
   /** Sessions to write, and to remove where the record is undefined. */
   takeChanges(): { readonly id: number; readonly record: Uint8Array | undefined }[] {
     const changes = [...this.#changed].map((id) => {

@@ -1,0 +1,80 @@
+/**
+ * Brings a replica that missed the end of its configuration to a later one. Any replica of a later configuration serves the decided
+ * entries up to its own start, or offers a snapshot if it has compacted them.
+ *
+ * State: the entries received so far. Invariant: they stay out of the log until the last one is here. Until then the replica may still
+ * vote in its configuration, where a quorum may depend on its undecided suffix.
+ */
+import type { NodeId } from '@kvorum/common';
+import type { Entry } from '../entry.ts';
+import type { Outbox } from '../outbox.ts';
+import type { ReplicaState } from '../sequence-paxos/replica-state.ts';
+import type { ChainMessage, ChainTypes } from './chain-messages.ts';
+
+export class CatchUp {
+  readonly #state: ReplicaState;
+  readonly #outbox: Outbox<ChainTypes>;
+  readonly #partBytesMax: number;
+  /** The position of the first received entry. */
+  #from = 0;
+  #received: Entry[] = [];
+  /** Whether a request has been sent in this heartbeat round. */
+  #hasAsked = false;
+  #rounds = 0;
+
+  constructor(state: ReplicaState, outbox: Outbox<ChainTypes>, partBytesMax: number) {
+    this.#state = state;
+    this.#outbox = outbox;
+    this.#partBytesMax = partBytesMax;
+  }
+
+  /** `ahead` are the nodes that report a later configuration. They are asked in turn. */
+  onHeartbeatRound(ahead: readonly NodeId[]): void {
+    this.#rounds += 1;
+    this.#hasAsked = false;
+    const next = ahead[this.#rounds % ahead.length];
+    if (next !== undefined) this.onAhead(next);
+  }
+
+  /** The node is in a later configuration. */
+  onAhead(node: NodeId): void {
+    if (this.#hasAsked) return;
+    this.#hasAsked = true;
+    this.#outbox.send(node, { type: 'catch-up', from: this.#nextIndex() });
+  }
+
+  onRequest(node: NodeId, from: number): void {
+    const { log, configuration } = this.#state;
+    const end = configuration?.startIndex ?? 0;
+    if (from >= end) return;
+    if (from < log.compactedIndex) {
+      return this.#outbox.send(node, { type: 'compacted', index: Math.max(end, log.compactedIndex) });
+    }
+    const entries = log.chunk(from, this.#partBytesMax).slice(0, end - from);
+    // A forced configuration exists only once it is on disk.
+    this.#outbox.sendAfterPersist(node, { type: 'decided', from, entries, isLast: from + entries.length === end });
+  }
+
+  /** With the last part, returns the entries that follow the decided prefix. They end with a stop-sign. */
+  onPart(node: NodeId, { from, entries, isLast }: Extract<ChainMessage, { type: 'decided' }>): Entry[] | undefined {
+    const known = this.#nextIndex() - from;
+    if (known < 0 || known >= entries.length) return undefined;
+    for (const entry of entries.slice(known)) this.#received.push(entry);
+    if (isLast) return this.#received.splice(0);
+    this.#outbox.send(node, { type: 'catch-up', from: this.#nextIndex() });
+    return undefined;
+  }
+
+  /** The replica has entered a configuration, by whatever way. */
+  reset(): void {
+    this.#received = [];
+  }
+
+  /** Drops the received entries that the log has decided meanwhile, and returns the first position that is missing. */
+  #nextIndex(): number {
+    const { decidedIndex } = this.#state;
+    this.#received.splice(0, decidedIndex - this.#from);
+    this.#from = decidedIndex;
+    return decidedIndex + this.#received.length;
+  }
+}

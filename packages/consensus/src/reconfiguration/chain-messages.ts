@@ -1,0 +1,127 @@
+/**
+ * The messages and records of a chain of configurations, and their encoding. Stateless.
+ *
+ * Invariant: everything of the first configuration has the encoding of plain Sequence Paxos, so a group that has never moved works with
+ * older binaries. Later configurations append their number.
+ */
+import type { Reader, Writer } from '@kvorum/common';
+import { DecodeError, EPOCH_MAX, readKind } from '@kvorum/common';
+import type { Entry } from '../entry.ts';
+import { readEntries, writeEntries } from '../entry.ts';
+import type { Configuration, LogCodec } from '../replicated-log.ts';
+import type { Ballot } from '../sequence-paxos/ballot.ts';
+import { sequencePaxosCodec as plain } from '../sequence-paxos/codec.ts';
+import type { Message } from '../sequence-paxos/messages.ts';
+import { messageKinds, readMessage, readMessageBody, writeMessage } from '../sequence-paxos/messages.ts';
+import type { GroupHeartbeat, HardState, PersistReceipt } from '../sequence-paxos/types.ts';
+import { decodeStopSign, readMembers, writeMembers } from './stop-sign.ts';
+
+/** @internal */
+export type ChainMessage =
+  /** A message of the first configuration. */
+  | Message
+  /** A message of a later one. */
+  | { readonly type: 'configured'; readonly configuration: number; readonly message: Message }
+  /** Asks a replica of a later configuration for the decided entries from this position on. */
+  | { readonly type: 'catch-up'; readonly from: number }
+  /** A part of the answer. The last part ends with the stop-sign that starts the sender's configuration. */
+  | { readonly type: 'decided'; readonly from: number; readonly entries: readonly Entry[]; readonly isLast: boolean }
+  /** The answer if those entries are compacted: the receiver needs a snapshot of at least this position. */
+  | { readonly type: 'compacted'; readonly index: number };
+
+/** @internal */
+export interface ChainTypes {
+  readonly message: ChainMessage;
+  readonly hardState: HardState;
+  readonly receipt: PersistReceipt;
+  readonly heartbeat: GroupHeartbeat & { readonly configuration?: number };
+  /** The sender's promise, and the configuration that it belongs to. The snapshot covers that configuration's start. */
+  readonly proof: Ballot & { readonly configuration?: Configuration };
+}
+
+const kinds = [...messageKinds, 'configured', 'catch-up', 'decided', 'compacted'] as const;
+
+/** @internal */
+export const chainCodec: LogCodec<ChainTypes> = {
+  writeMessage: writeChainMessage,
+  readMessage(reader) {
+    const message = readChainMessage(reader);
+    // A stop-sign that nobody can read must never be decided.
+    for (const entry of entriesIn(message)) if (entry.kind === 'stop-sign') decodeStopSign(entry);
+    return message;
+  },
+  entriesIn,
+  writeHardState(writer, hardState) {
+    plain.writeHardState(writer, hardState);
+    appendConfiguration(writer, hardState.configuration);
+  },
+  readHardState: (reader) => withConfiguration(plain.readHardState(reader), reader),
+  writeHeartbeat(writer, heartbeat) {
+    plain.writeHeartbeat(writer, heartbeat);
+    if (heartbeat.configuration !== undefined) writer.uint(heartbeat.configuration);
+  },
+  readHeartbeat(reader) {
+    const heartbeat = plain.readHeartbeat(reader);
+    return reader.remaining === 0 ? heartbeat : { ...heartbeat, configuration: reader.uint(EPOCH_MAX) };
+  },
+  writeProof(writer, proof) {
+    plain.writeProof(writer, proof);
+    appendConfiguration(writer, proof.configuration);
+  },
+  readProof: (reader) => withConfiguration(plain.readProof(reader), reader),
+};
+
+function entriesIn(message: ChainMessage): readonly Entry[] {
+  if (message.type === 'configured') return plain.entriesIn(message.message);
+  if (message.type === 'decided') return message.entries;
+  return message.type === 'catch-up' || message.type === 'compacted' ? [] : plain.entriesIn(message);
+}
+
+function writeChainMessage(writer: Writer, message: ChainMessage): void {
+  switch (message.type) {
+    case 'configured':
+      return writeMessage(writer.u8(kinds.indexOf(message.type)).uint(message.configuration), message.message);
+    case 'catch-up':
+      return void writer.u8(kinds.indexOf(message.type)).uint(message.from);
+    case 'decided':
+      return writeEntries(
+        writer.u8(kinds.indexOf(message.type)).uint(message.from).bool(message.isLast),
+        message.entries,
+      );
+    case 'compacted':
+      return void writer.u8(kinds.indexOf(message.type)).uint(message.index);
+    default:
+      return writeMessage(writer, message);
+  }
+}
+
+function readChainMessage(reader: Reader): ChainMessage {
+  const type = readKind(reader, kinds);
+  switch (type) {
+    case 'configured':
+      return { type, configuration: reader.uint(EPOCH_MAX), message: readMessage(reader) };
+    case 'catch-up':
+      return { type, from: reader.uint() };
+    case 'decided': {
+      const part = { type, from: reader.uint(), isLast: reader.bool(), entries: readEntries(reader) };
+      if (part.isLast && part.entries.at(-1)?.kind !== 'stop-sign')
+        throw new DecodeError('a last part without a stop-sign');
+      return part;
+    }
+    case 'compacted':
+      return { type, index: reader.uint() };
+    default:
+      return readMessageBody(reader, type);
+  }
+}
+
+function appendConfiguration(writer: Writer, configuration: Configuration | undefined): void {
+  if (configuration === undefined) return;
+  writeMembers(writer.uint(configuration.number).uint(configuration.startIndex), configuration.members);
+}
+
+function withConfiguration<T>(value: T, reader: Reader): T & { readonly configuration?: Configuration } {
+  if (reader.remaining === 0) return value as T & object;
+  const configuration = { number: reader.uint(EPOCH_MAX), startIndex: reader.uint(), members: readMembers(reader) };
+  return { ...value, configuration };
+}

@@ -1,0 +1,178 @@
+/**
+ * The replicas that a node has open, and the data of those that have moved away. Opens, closes and deletes them as the layout demands.
+ *
+ * State: the open replicas, the groups with data to delete, and whether the layout is on disk. Invariants: a replica is opened, assigned
+ * or deleted only under a layout that is on disk, and only after every write of the group's previous replica; data is deleted only once
+ * a configuration without this node is established, and never if the replica has got beyond that configuration.
+ */
+import type { GroupId, GroupLayout, Layout, NodeId } from '@kvorum/common';
+import { hostsOf } from '@kvorum/common';
+import type { HostPorts } from '../host-options.ts';
+import { reconcile } from '../membership/reconcile.ts';
+import { storedApplied } from '../state/group-state.ts';
+import { isTombstone, tombstoneWrite } from '../storage/tombstone.ts';
+import type { GroupReplica } from './group-replica.ts';
+import { storedConfiguration } from './protocols.ts';
+
+type SetPorts = Pick<HostPorts, 'logStorage' | 'stateStorage' | 'logger'>;
+
+export interface ReplicaSetHost {
+  readonly self: NodeId;
+  create(layout: GroupLayout): GroupReplica;
+  onClosed(group: GroupId): void;
+  /** Calls back once every WAL write of the replicas so far is on disk. */
+  whenCommitted(done: () => void): void;
+}
+
+export class ReplicaSet {
+  readonly #ports: SetPorts;
+  readonly #host: ReplicaSetHost;
+  readonly #replicas = new Map<GroupId, GroupReplica>();
+  /** The layout entry that each open replica was last assigned. */
+  readonly #assigned = new Map<GroupId, GroupLayout>();
+  /** The groups without an open replica that may have data on disk. */
+  readonly #closed = new Set<GroupId>();
+  #layout: Layout;
+  #isDurable = true;
+  /** Whether writes are being drained or data is being deleted. */
+  #isBusy = false;
+  #stopped = false;
+
+  /** The layout must be on disk. */
+  constructor(ports: SetPorts, host: ReplicaSetHost, layout: Layout) {
+    this.#ports = ports;
+    this.#host = host;
+    this.#layout = layout;
+  }
+
+  get replicas(): ReadonlyMap<GroupId, GroupReplica> {
+    return this.#replicas;
+  }
+
+  /** Reads the logs and states. Throws CorruptRecord, UnknownFormat or UnknownProtocol if one is unusable. */
+  start(): void {
+    for (const { id } of this.#layout.groups) if (this.#hasData(id)) this.#closed.add(id);
+    for (const group of this.#missing()) if (!this.#isHalfDeleted(group.id)) this.#open(group);
+    this.#settle();
+  }
+
+  /** Closes the replicas that the layout takes away. Everything else waits for `onDurable`. */
+  adopt(layout: Layout): void {
+    this.#layout = layout;
+    this.#isDurable = false;
+    for (const group of reconcile(this.#assigned.values(), layout, this.#host.self).close) this.#close(group);
+  }
+
+  onDurable(layout: Layout): void {
+    if (layout !== this.#layout || this.#stopped) return;
+    this.#isDurable = true;
+    for (const group of layout.groups) if (this.#replicas.has(group.id)) this.#assign(group);
+    this.#settle();
+  }
+
+  stop(): void {
+    this.#stopped = true;
+  }
+
+  closeAll(): void {
+    for (const group of this.#replicas.keys()) this.#close(group);
+  }
+
+  /** Deletes all data of all groups. To be called after `closeAll`; nothing is opened afterwards. */
+  wipe(done: () => void): void {
+    this.#stopped = false;
+    this.#isBusy = true;
+    this.#drain(() => this.#delete([...this.#closed], done));
+  }
+
+  /** Deletes what is obsolete, then opens what is missing. */
+  #settle(): void {
+    if (this.#isBusy || this.#stopped || !this.#isDurable) return;
+    if (this.#missing().length === 0 && this.#obsolete().length === 0) return;
+    this.#isBusy = true;
+    const layout = this.#layout;
+    const isCurrent = (): boolean => !this.#stopped && this.#layout === layout;
+    const end = (): void => {
+      this.#isBusy = false;
+      if (isCurrent()) for (const group of this.#missing()) this.#open(group);
+      else this.#settle();
+    };
+    this.#drain(() => (isCurrent() ? this.#delete(this.#obsolete(), end) : end()));
+  }
+
+  /** An empty commit completes after all earlier ones, including flushes and snapshot installations. */
+  #drain(done: () => void): void {
+    this.#host.whenCommitted(() => {
+      if (!this.#stopped) this.#ports.stateStorage.commit([], done);
+    });
+  }
+
+  #missing(): readonly GroupLayout[] {
+    return reconcile(this.#assigned.values(), this.#layout, this.#host.self).open;
+  }
+
+  /** A node that the cluster has given up keeps its data, which may hold writes that a recovery lost. */
+  #obsolete(): GroupId[] {
+    const { self } = this.#host;
+    const { nodes, groups } = this.#layout;
+    const isInService = nodes.some(({ id, leaving }) => id === self && leaving !== 'lost');
+    return [...this.#closed].filter((id) => {
+      if (this.#isHalfDeleted(id)) return true;
+      const group = groups[id];
+      if (!isInService || group?.configuration === undefined || hostsOf(group).includes(self)) return false;
+      const log = this.#ports.logStorage.readLog(id);
+      return log === undefined || isTombstone(log) || storedConfiguration(id, log) <= group.configuration;
+    });
+  }
+
+  #delete(groups: readonly GroupId[], done: () => void): void {
+    if (this.#stopped) return;
+    if (groups.length === 0) return done();
+    const { logStorage, stateStorage, logger } = this.#ports;
+    let left = groups.length;
+    const onDeleted = (group: GroupId): void => {
+      if (this.#stopped) return;
+      this.#closed.delete(group);
+      logger.info(`deleted the replica of group ${group}`, { event: 'group.deleted', group });
+      left -= 1;
+      if (left === 0) done();
+    };
+    logStorage.commit(groups.map(tombstoneWrite), () => {
+      if (this.#stopped) return;
+      // Installing an empty state drops the stored one as a whole.
+      for (const group of groups) stateStorage.install(group).finish(() => onDeleted(group));
+    });
+  }
+
+  #hasData(group: GroupId): boolean {
+    const log = this.#ports.logStorage.readLog(group);
+    return (log !== undefined && !isTombstone(log)) || this.#hasState(group);
+  }
+
+  #isHalfDeleted(group: GroupId): boolean {
+    return isTombstone(this.#ports.logStorage.readLog(group)) && this.#hasState(group);
+  }
+
+  #hasState(group: GroupId): boolean {
+    return storedApplied(group, this.#ports.stateStorage).index > 0;
+  }
+
+  #open(group: GroupLayout): void {
+    this.#replicas.set(group.id, this.#host.create(group));
+    this.#closed.delete(group.id);
+    this.#assign(group);
+  }
+
+  #assign(group: GroupLayout): void {
+    this.#assigned.set(group.id, group);
+    this.#replicas.get(group.id)?.assign(group);
+  }
+
+  #close(group: GroupId): void {
+    this.#replicas.get(group)?.close();
+    this.#replicas.delete(group);
+    this.#assigned.delete(group);
+    this.#closed.add(group);
+    this.#host.onClosed(group);
+  }
+}
