@@ -21,6 +21,7 @@ export * from './key-value/restore-marker.ts';
 export * from './layout/key-hash.ts';
 export * from './layout/layout.ts';
 export * from './layout/layout-codec.ts';
+export * from './layout/zone.ts';
 export * from './limits.ts';
 export * from './marks.ts';
 export * from './metrics/metrics.ts';

@@ -40,6 +40,8 @@ export const defaultLimits = {
   clientBacklogBytesMax: 16 * 1024 * 1024,
   /** Frames queued for one peer. Further frames are dropped, and the protocol resends them. */
   peerBacklogBytesMax: 32 * 1024 * 1024,
+  /** Replicas that are copied to one node at a time. Further moves wait. */
+  movesPerNodeMax: 2,
   /** Undecided commands of one group. Further ones are refused as `busy`. */
   pendingBytesPerGroupMax: 4 * 1024 * 1024,
   /** Undecided commands of one group, by count. */

@@ -87,7 +87,7 @@ export function checkSettings({ limits, timings }: Settings): void {
 }
 
 /** What may be switched off. */
-const MAY_BE_ZERO = new Set(['retainedEntriesMax', 'forwardHopsMax', 'suspicionStepMs']);
+const MAY_BE_ZERO = new Set(['retainedEntriesMax', 'forwardHopsMax', 'suspicionStepMs', 'deadAfterMs']);
 
 function atMost<A extends string, B extends string>(
   lower: Readonly<Record<A, number>>,

@@ -31,6 +31,14 @@ export const defaultTimings = {
   leaderWarmUpMs: 2000,
   /** A node that has not answered for so long can be replaced by another one. */
   lostAfterMs: 5000,
+  /** The replicas of a node that has not answered for so long are rebuilt on other nodes (`--dead-after`). 0 turns that off. */
+  deadAfterMs: 5 * 60 * 1000,
+  /** For so long after a node reported a full disk, self-healing copies nothing to it. */
+  fullDiskPauseMs: 5 * 60 * 1000,
+  /** How long a member tries to have a change of the cluster decided. */
+  changeAnswerMsMax: 5000,
+  /** How often a member asks one of the nodes that it has no link to for its layout. */
+  layoutProbeMs: 1000,
   /** After so many rounds without any answer a node asks what it is to its cluster. */
   aloneRoundsMax: 20,
   /** A member that stands for election has so many rounds to lead: the first of them may end a moment after it set out. */

@@ -10,11 +10,13 @@ import {
   defaultTimings,
   isHost,
   isWildcard,
+  isZone,
   METADATA_PROTOCOL,
   NODES_MAX,
   parseAddress,
   PARTITIONS_MAX,
   protocolNames,
+  ZONE_BYTES_MAX,
 } from '@kvorum/common';
 import type { LogFormat, LogLevel } from './adapters/logs/log-options.ts';
 import { logFormats, logLevels } from './adapters/logs/log-options.ts';
@@ -27,6 +29,10 @@ export interface ServerFlags {
   readonly seeds?: readonly Address[];
   /** A node whose data are lost, and whose place this one takes if it has none. */
   readonly replace?: NodeId;
+  /** The failure domain of this node. */
+  readonly zone?: string;
+  /** How long a node may be down before its replicas are rebuilt elsewhere; 0 for never, undefined for the default. */
+  readonly deadAfterMs?: number;
   readonly host: string;
   /** Where others reach this server; without a port, at the one it listens on. */
   readonly advertise: Advertised | undefined;
@@ -67,6 +73,7 @@ type Derived =
   | 'dataDir'
   | 'heartbeatRoundMs'
   | 'electionTimeoutMs'
+  | 'deadAfterMs'
   | 'formationGiven';
 
 interface RawFlags extends Omit<ServerFlags, Derived> {
@@ -77,12 +84,16 @@ interface RawFlags extends Omit<ServerFlags, Derived> {
   readonly dataDir?: string;
   readonly heartbeatRound: number;
   readonly electionTimeout?: number;
+  readonly deadAfter?: number;
 }
 
 const REPLICATION_DEFAULT = 3;
 const HEARTBEAT_ROUND_MS_MAX = 60_000;
 const ELECTION_TIMEOUT_MS_MAX = 600_000;
 const TIME_MS_MIN = 10;
+const DEAD_AFTER_MS_MIN = 1000;
+const DEAD_AFTER_MS_MAX = 365 * 24 * 3_600_000;
+const UNIT_MS: Readonly<Record<string, number>> = { ms: 1, s: 1000, m: 60_000, h: 3_600_000, d: 24 * 3_600_000 };
 const ALLOWED_HOSTS_MAX = 100;
 const PEER_DELAY_MS_MAX = 60_000;
 
@@ -114,6 +125,7 @@ export function parseFlags(argv: readonly string[]): ServerFlags {
     dataDir = `.kvorum/node-${raw.port}`,
     allowedHost: allowedHosts = [],
     peerDelay: peerDelays = [],
+    deadAfter: deadAfterMs,
     ...others
   } = raw;
   const { heartbeatRound: heartbeatRoundMs, electionTimeout: electionTimeoutMs = heartbeatRoundMs, ...rest } = others;
@@ -121,6 +133,12 @@ export function parseFlags(argv: readonly string[]): ServerFlags {
     command.error(
       `error: --election-timeout ${electionTimeoutMs} is shorter than --heartbeat-round ${heartbeatRoundMs}: a leader would time out ` +
         'between heartbeats; raise --election-timeout or lower --heartbeat-round',
+    );
+  }
+  if (deadAfterMs !== undefined && deadAfterMs > 0 && deadAfterMs < electionTimeoutMs) {
+    command.error(
+      `error: --dead-after is shorter than the election timeout of ${electionTimeoutMs} ms: a node would be dead as soon as it is ` +
+        'suspected; raise --dead-after',
     );
   }
   const formationGiven = ['clusterSize', 'replication', 'partitions'].some(
@@ -135,6 +153,7 @@ export function parseFlags(argv: readonly string[]): ServerFlags {
     heartbeatRoundMs,
     electionTimeoutMs,
     formationGiven,
+    ...(deadAfterMs !== undefined && { deadAfterMs }),
   };
   return { ...rest, advertise: raw.advertise, ...derived };
 }
@@ -187,6 +206,16 @@ function createCommand(): Command {
       '--replace <node>',
       'replace a node that lost its data, such as n3, and recover the data from its peers; ignored once this node has data',
       node,
+    )
+    .option(
+      '--zone <label>',
+      'failure domain of this node, such as a rack or an availability zone; the replicas of each key are spread over zones',
+      zone,
+    )
+    .option(
+      '--dead-after <duration>',
+      `how long a node may be down before its replicas are rebuilt on a spare or on the other nodes, such as 90s or 1h, or off; use the same value on every node (default: ${defaultTimings.deadAfterMs / 60_000}m)`,
+      deadAfter,
     )
     .option(
       '--host <host>',
@@ -280,6 +309,10 @@ The same cluster with --seeds, run once for each port:
 Six nodes, five replicas of each key:
   kvorum server -p 45678 --cluster-size 6 --replication 5
 
+A further server waits as a spare, until it is added or a dead node's replicas need it:
+  kvorum server -p 45681 -s 127.0.0.1:45678
+  kvorum cluster add 127.0.0.1:45681 -s 127.0.0.1:45678
+
 Restart a stopped node with the same command; it finds its data in --data-dir.
 kvorum server inspect DIR summarizes a data directory and checks it for corruption.
 kvorum server repair DIR makes a node with corrupt data recover from its peers.
@@ -296,6 +329,24 @@ function node(text: string): NodeId {
   const [, digits = ''] = /^n?([1-9]\d{0,8})$/.exec(text) ?? [];
   if (digits === '') throw new InvalidArgumentError('It must be a node ID, for example n3.');
   return Number(digits);
+}
+
+function zone(text: string): string {
+  if (isZone(text)) return text;
+  throw new InvalidArgumentError(
+    `It must be up to ${ZONE_BYTES_MAX} letters, digits and . _ : / = -, and start with a letter or digit, for example eu-west-1a.`,
+  );
+}
+
+/** In milliseconds; 0 for `off`. */
+function deadAfter(text: string): number {
+  if (text === 'off') return 0;
+  const [, amount, unit = ''] = /^(\d+(?:\.\d+)?)(ms|s|m|h|d)$/.exec(text) ?? [];
+  const ms = Math.round(Number(amount) * (UNIT_MS[unit] ?? NaN));
+  if (ms >= DEAD_AFTER_MS_MIN && ms <= DEAD_AFTER_MS_MAX) return ms;
+  throw new InvalidArgumentError(
+    'It must be off, or a duration from 1s to 365d with its unit, for example 90s, 5m or 1h.',
+  );
 }
 
 function address(text: string): Address {

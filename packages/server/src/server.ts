@@ -5,7 +5,7 @@ import { hostname } from 'node:os';
 import path from 'node:path';
 import { setFlagsFromString } from 'node:v8';
 import type { Address } from '@kvorum/common';
-import { formatAddress, isWildcard, MetricsRegistry, settingsWith } from '@kvorum/common';
+import { defaultTimings, formatAddress, isWildcard, MetricsRegistry, settingsWith } from '@kvorum/common';
 import type { DataDirectory } from './adapters/storage/data-directory.ts';
 import { claimDirectory } from './adapters/storage/data-directory.ts';
 import { checkDataFormat, raiseDataFormat } from './adapters/storage/format-file.ts';
@@ -42,10 +42,10 @@ import { viewOf } from './node-view.ts';
 import type { Failure } from './start-failure.ts';
 import { describeFailure, describeStorageFailure } from './start-failure.ts';
 
-const { heartbeatRoundMs, electionTimeoutMs } = flags;
+const { heartbeatRoundMs, electionTimeoutMs, deadAfterMs = defaultTimings.deadAfterMs } = flags;
 const settings = settingsWith({
   limits: { clientConnectionsMax: flags.connectionsMax },
-  timings: { heartbeatRoundMs, electionTimeoutMs },
+  timings: { heartbeatRoundMs, electionTimeoutMs, deadAfterMs },
 });
 const terminal = process.stderr.isTTY;
 const writer = createLogger({
@@ -130,6 +130,7 @@ async function startServer(flags: ServerFlags, logger: ThrottledLogger): Promise
     {
       address,
       join: flags.join,
+      zone: flags.zone,
       ...(flags.seeds === undefined ? {} : { seeds: flags.seeds }),
       clusterSize: flags.clusterSize,
       replication: flags.replication,
@@ -191,7 +192,7 @@ async function startWeb(flags: ServerFlags, processMetrics: ProcessMetrics): Pro
       peerProtocols: () => running.transport?.protocols ?? peerProtocolsAt(),
       checkPeer: (request) => {
         const caller = readPeerHeaders(request.headers);
-        if (caller !== undefined) running.node?.onStranger(caller.address);
+        if (caller !== undefined) running.node?.onStranger(caller.address, caller.clusterId);
         return running.transport?.check(request) ?? (running.transport ? undefined : 'this node is just starting');
       },
       peerHeaders: () => running.transport?.headers() ?? [],

@@ -78,6 +78,10 @@ function peerPart(message: Exclude<PeerMessage, { type: 'commits' }>, { from, to
       return part('layout', NO_GROUP, 'layout request');
     case 'layout':
       return part('layout', NO_GROUP, `layout, epoch ${message.layout.epoch}`);
+    case 'spare':
+      return part('layout', NO_GROUP, 'a spare is waiting');
+    case 'disk-full':
+      return part('layout', NO_GROUP, 'disk full');
     case 'snapshot-request':
       return part('snapshot', message.group, `snapshot request, part ${message.part}`);
     case 'snapshot-retain':

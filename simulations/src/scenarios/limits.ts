@@ -86,6 +86,7 @@ function smallestLimits(random: RandomStream): Limits {
     applyBytesPerTurnMax: random.int(1, 1000),
     readBytesPerReplyMax: 1,
     recordCacheBytes: 400,
+    movesPerNodeMax: 1,
   };
   const chosen = Object.entries(smallest).filter(([name]) => related.has(name) || random.chance(0.5));
   return { ...defaultLimits, ...Object.fromEntries(chosen) };

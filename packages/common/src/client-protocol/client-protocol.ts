@@ -112,6 +112,8 @@ export type RequestBody =
       readonly replaces: NodeId | undefined;
       /** The node's failure domain. */
       readonly zone?: string | undefined;
+      /** Whether self-healing may make the node a member. A former member never volunteers. */
+      readonly volunteers?: boolean;
       /** The highest cluster version that an older binary supports. Not encoded: the connection's dialect supplies it. */
       readonly clusterVersionMax?: number;
     };

@@ -7,6 +7,7 @@
 import type { Reader, Writer } from '../codec.ts';
 import { readKind } from '../key-value/commands.ts';
 import { readAddress, readLayout, writeAddress, writeLayout } from '../layout/layout-codec.ts';
+import { readZone } from '../layout/zone.ts';
 import type { CheckInState, ReplyBody, RequestBody } from './client-protocol.ts';
 
 type JoinRequest = Extract<RequestBody, { type: 'check-in' }>;
@@ -14,10 +15,16 @@ type JoinReply = Extract<ReplyBody, { type: 'checked-in' }>;
 
 const joinStateKinds = ['forming', 'member', 'spare', 'elsewhere', 'rejected', 'not-yet'] as const;
 
+/** Whether the request has fields that client protocol 10 lacks. It then has a tag of its own, and these fields follow the others. */
+export function isExtendedJoin(request: RequestBody): boolean {
+  return request.type === 'check-in' && (request.zone !== undefined || request.volunteers === true);
+}
+
 export function writeJoinRequest(writer: Writer, request: JoinRequest): void {
   writer.text(request.instance).text(request.clusterId ?? '');
   writeAddress(writer, request.address);
   writer.text(request.protocol ?? '').uint(request.replaces ?? 0);
+  if (isExtendedJoin(request)) writer.text(request.zone ?? '').bool(request.volunteers === true);
 }
 
 export function readJoinRequest(reader: Reader): JoinRequest {
@@ -26,6 +33,10 @@ export function readJoinRequest(reader: Reader): JoinRequest {
   const address = readAddress(reader);
   const protocol = reader.text(64) || undefined;
   return { type: 'check-in', instance, clusterId, address, protocol, replaces: reader.uint() || undefined };
+}
+
+export function readExtendedJoinRequest(reader: Reader): JoinRequest {
+  return { ...readJoinRequest(reader), ...readZone(reader), ...(reader.bool() && { volunteers: true }) };
 }
 
 export function writeJoinReply(writer: Writer, { clusterId, node, state }: JoinReply): void {

@@ -13,7 +13,7 @@ import { OPERATIONS_PER_FRAME_MAX, PARTITIONS_MAX, REQUESTS_PER_FRAME_MAX } from
 import type { GroupRequest, Request, RequestBody } from './client-protocol.ts';
 import { AGE_MS_MAX, CREDIT_BYTES_MAX, operationsIn } from './client-protocol.ts';
 import { readChange, writeChange } from './cluster-change.ts';
-import { readJoinRequest, writeJoinRequest } from './join-protocol.ts';
+import { isExtendedJoin, readExtendedJoinRequest, readJoinRequest, writeJoinRequest } from './join-protocol.ts';
 
 const requestKinds = [
   'layout',
@@ -25,6 +25,7 @@ const requestKinds = [
   'export',
   'finalize',
   'change',
+  'extended-check-in',
 ] as const;
 const groupRequestKinds = ['open-session', 'execute', 'read', 'local-read', 'revision'] as const;
 
@@ -58,7 +59,7 @@ export function decodeRequests(frame: Uint8Array): Request[] {
 }
 
 function writeRequestBody(writer: Writer, body: RequestBody): void {
-  writer.u8(requestKinds.indexOf(body.type));
+  writer.u8(requestKinds.indexOf(isExtendedJoin(body) ? 'extended-check-in' : body.type));
   switch (body.type) {
     case 'layout':
     case 'status':
@@ -101,6 +102,8 @@ function readRequestBody(reader: Reader): RequestBody {
       return { type, dryRun: reader.bool(), change: readChange(reader) };
     case 'check-in':
       return readJoinRequest(reader);
+    case 'extended-check-in':
+      return readExtendedJoinRequest(reader);
     case 'credit':
       return { type, of: reader.uint(), bytes: reader.uint(CREDIT_BYTES_MAX) };
     case 'cancel':

@@ -235,6 +235,26 @@ export const metricFamilies = {
     help: 'Peer frames, and messages within them, that could not be decoded.',
     labels: {},
   },
+  // changes
+  moves: {
+    kind: 'gauge',
+    unit: 'none',
+    help: 'Groups of the cluster whose members are being changed.',
+    labels: { state: ['planned', 'copying', 'cancelled'] },
+  },
+  moves_completed_total: {
+    kind: 'counter',
+    unit: 'none',
+    help: 'Moves in the cluster that this node has seen complete.',
+    labels: {},
+  },
+  nodes_declared_dead_total: {
+    kind: 'counter',
+    unit: 'none',
+    help: 'Times this node has seen self-healing start to rebuild the replicas of a dead node.',
+    labels: {},
+  },
+  spares: { kind: 'gauge', unit: 'none', help: 'Spares that self-healing can use.', labels: {} },
   // connections
   client_connections: { kind: 'gauge', unit: 'none', help: 'Open client connections.', labels: {} },
   peer_backlog_bytes: {

@@ -4,6 +4,7 @@
 import type { Address, Clock, GroupId, Layout, Logger, NodeId, PeerTransport, Random, Settings } from '@kvorum/common';
 import type { PeerCommits } from './membership/peer-commits.ts';
 import type { NodeMeasures } from './node-measures.ts';
+import type { ControlMessage } from './peer-protocol.ts';
 import type { ProtocolTable } from './replication/replication-protocol.ts';
 import type { StateMachineFactory } from './state/state-machine.ts';
 import type { AppliedStateStorage, ReplicatedLogStorage } from './storage/storage-ports.ts';
@@ -32,6 +33,11 @@ export interface HostOptions {
   /** Persists a newer layout, then calls `done`. */
   readonly onLayout: (layout: Layout, done: () => void, former: Layout) => void;
   readonly peerCommits: PeerCommits;
+  /** The control plane, which changes the cluster. */
+  readonly control?: {
+    onHeartbeatRound(): void;
+    onMessage(from: NodeId, message: ControlMessage): void;
+  };
   /** The groups in which this node lost durable state and is a learner. */
   readonly learning: readonly GroupId[];
   /** The learner has caught up in these groups and its log is durable, or it does not host them. */

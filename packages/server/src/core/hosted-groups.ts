@@ -208,6 +208,16 @@ export class HostedGroups {
     return this.#heartbeats.suspects.has(node);
   }
 
+  /** Whether the node is this one, or has answered a heartbeat and is not suspected. */
+  answers(node: NodeId): boolean {
+    return node === this.self || (this.#heartbeats.incarnationOf(node) > 0 && !this.suspects(node));
+  }
+
+  /** For how long the node has been suspected; 0 while it is not. */
+  missedForMs(node: NodeId): number {
+    return this.#heartbeats.missedForMs(node);
+  }
+
   start(): void {
     const { clusterId, nodes, groups } = this.layout;
     this.#connect(this.layout);
@@ -354,6 +364,7 @@ export class HostedGroups {
     this.exports.onHeartbeatRound();
     this.#learning.onHeartbeatRound();
     this.#establish();
+    this.#options.control?.onHeartbeatRound();
   }
 
   /** Whether this node, as a leader, would have to catch up before it could serve. */

@@ -22,6 +22,8 @@ export interface NodeOptions extends FormationOptions {
   readonly address: Address;
   /** A node of the cluster to join. With neither this nor seeds, this node is the bootstrap node. */
   readonly join: Address | undefined;
+  /** The failure domain of this node. The replicas of a group are spread over zones. */
+  readonly zone?: string | undefined;
   /** A member that lost its data. If this node has no data, it replaces that member and catches up from the others. */
   readonly replaces?: NodeId;
   /** Called when this node cannot be part of the cluster. The caller should stop the process. */

@@ -8,6 +8,7 @@
 import type { Address, Connection, GroupId, Layout, NodeId, Settings } from '@kvorum/common';
 import { checkSettings, defaultSettings, MetricsRegistry } from '@kvorum/common';
 import type { Term } from '@kvorum/consensus';
+import { ControlPlane } from './changes/control-plane.ts';
 import { HostedGroups } from './hosted-groups.ts';
 import { AddressClaim, describeDuplicate } from './membership/address-claim.ts';
 import { Admission } from './membership/admission.ts';
@@ -18,6 +19,7 @@ import { LocalNode } from './membership/local-node.ts';
 import type { NodeState } from './membership/node-state.ts';
 import { PeerCommits } from './membership/peer-commits.ts';
 import { Recovery } from './membership/recovery.ts';
+import { rejoinIfAdded } from './membership/rejoin.ts';
 import { NodeLoop } from './node-loop.ts';
 import { NodeMeasures } from './node-measures.ts';
 import type { NodeCoreOptions, NodePorts } from './node-options.ts';
@@ -53,6 +55,7 @@ export class NodeCore {
   readonly #joiner: Joiner;
   readonly #bootstrap: Bootstrap;
   readonly #recovery: Recovery;
+  readonly #control: ControlPlane;
   readonly #requests: RequestDispatcher;
   readonly #gateway: Gateway;
 
@@ -108,10 +111,17 @@ export class NodeCore {
       abort: (reason) => this.#abort(reason),
     });
 
+    this.#control = new ControlPlane(ports, options, {
+      local,
+      settings,
+      metrics: this.#measures.metrics,
+      send: (to, message) => this.#loop.send(to, message),
+    });
     this.#requests = new RequestDispatcher({
       local,
       transport: ports.transport,
-      admission: new Admission(options, local, this.#joiner, this.#bootstrap),
+      admission: new Admission(options, local, this.#joiner, this.#bootstrap, this.#control),
+      control: this.#control,
       status: () => this.status(),
     });
     this.#gateway = new Gateway(
@@ -168,7 +178,9 @@ export class NodeCore {
 
   /** The report that answers a `status` request. */
   status(): Record<string, unknown> {
-    return nodeStatus(this.#local, this.#options, this.#gateway, this.#ports.transport);
+    const { transport, logStorage } = this.#ports;
+    const resources = { spares: this.#control.spares, diskFull: logStorage.isFull };
+    return nodeStatus(this.#local, this.#options, this.#gateway, transport, resources);
   }
 
   /** Updates the gauges. */
@@ -176,6 +188,7 @@ export class NodeCore {
     const { groups } = this.#local;
     this.#measures.pending.set(this.pendingRequests);
     if (groups !== undefined) this.#measures.collect(groups);
+    this.#control.collectMetrics();
   }
 
   start(): void {
@@ -198,6 +211,7 @@ export class NodeCore {
     this.#loop.stop();
     this.#claim.stop();
     this.#joiner.stop();
+    this.#control.stop();
     this.#local.groups?.stop();
     this.#local.become({ type: 'stopping' });
   }
@@ -235,9 +249,12 @@ export class NodeCore {
     this.#gateway.onClose(link);
   }
 
-  /** A node of another cluster, which listens at `address`, treats this node as one of its members. */
-  onStranger(address: Address): void {
+  /** The node that listens at `address` treats this node as a member of its cluster, which is `clusterId` if the caller knows. */
+  onStranger(address: Address, clusterId = this.clusterId): void {
     this.#bootstrap.onForeignNode(address);
+    if (clusterId !== this.clusterId) return;
+    if (this.state === 'spare') this.#joiner.hurry();
+    else this.#control.onHandshake(address);
   }
 
   /** The new incarnation and the node's secret must be durable before any peer hears of this start. */
@@ -288,12 +305,16 @@ export class NodeCore {
       settings: this.#settings,
       measures: this.#measures,
       peerCommits: this.#peerCommits,
+      control: this.#control,
       learning: this.#recovery.learning,
       createMachine: createMachine ?? ((group, storage) => new RestorableMachine(group, storage, cache)),
       onLayout: (newer, done, former) => {
         this.#useVersionOf(newer);
         this.#claim.check(newer, self, () => this.#joiner.reclaimAddress());
+        this.#peerCommits.retain(newer.nodes);
+        this.#control.onLayout(former, newer, self);
         local.persist([layoutRecord(newer), ...this.#recovery.onLayout(former, newer)], done);
+        this.#followIfRemoved(groups);
       },
       onDuplicate: (evidence) => {
         // After a decided move, the peer is merely behind. The former process stops when it learns the layout.
@@ -305,7 +326,26 @@ export class NodeCore {
       onOtherLog: (group, leader) => this.#recovery.onLogDivergence(groups, group, leader),
     });
     local.become({ type: 'member', groups });
+    this.#control.start(groups);
     groups.start();
+    this.#followIfRemoved(groups);
+  }
+
+  /** A removed node has no peers. It follows the layout by join requests, and starts over if it is added again. */
+  #followIfRemoved(groups: HostedGroups): void {
+    if (groups.isNamed) return;
+    // The replicas must not close in the middle of a turn.
+    this.#ports.clock.defer(() => {
+      if (this.#local.groups !== groups) return;
+      this.#joiner.startIfIdle();
+      rejoinIfAdded(groups, {
+        local: this.#local,
+        transport: this.#ports.transport,
+        peerCommits: this.#peerCommits,
+        recovery: this.#recovery,
+        startMember: (layout) => this.#startMember(layout),
+      });
+    });
   }
 
   #onDuplicate(evidence: string): void {

@@ -2,18 +2,21 @@
  * The protocol between the nodes of a cluster: a frame is a list of messages for any number of groups. What the members of a
  * group say to each other is opaque here: the protocol that the group runs has its own encoding.
  */
-import type { GroupId, GroupReply, GroupRequest, Layout, NodeId, Writer } from '@kvorum/common';
+import type { GroupId, GroupReply, GroupRequest, Layout, NodeId, NodeLayout, Writer } from '@kvorum/common';
 import {
   copyBytes,
   FRAME_BYTES_MAX,
   NODES_MAX,
   PARTITIONS_MAX,
+  readAddress,
   readGroupReply,
   readGroupRequest,
   readKind,
   EPOCH_MAX,
   readLayout,
   Reader,
+  readZone,
+  writeAddress,
   writeGroupReply,
   writeGroupRequest,
   writeLayout,
@@ -27,7 +30,15 @@ export interface GroupHeartbeat {
   readonly body: Uint8Array;
 }
 
+/** The messages of the control plane. They need cluster version 2. */
+export type ControlMessage =
+  /** This spare has just sent me its join request. */
+  | { readonly type: 'spare'; readonly spare: Pick<NodeLayout, 'instance' | 'address' | 'zone'> }
+  /** My disk is full. To the members of the metadata group, each round. */
+  | { readonly type: 'disk-full' };
+
 export type PeerMessage =
+  | ControlMessage
   /** Are you there? To every peer, each round. */
   | { readonly type: 'heartbeat-request'; readonly round: number }
   /**
@@ -119,6 +130,8 @@ const kinds = [
   'snapshot-part',
   'snapshot-lost',
   'snapshot-retain',
+  'spare',
+  'disk-full',
 ] as const;
 
 /** How often a node can be started, far beyond any that is. */
@@ -161,6 +174,11 @@ export function writePeerMessage(writer: Writer, message: PeerMessage): void {
       writeGroupReply(writer, message.reply);
       return;
     case 'layout-request':
+    case 'disk-full':
+      return;
+    case 'spare':
+      writeAddress(writer.text(message.spare.instance), message.spare.address);
+      writer.text(message.spare.zone ?? '');
       return;
     case 'layout':
       writeLayout(writer, message.layout);
@@ -229,7 +247,10 @@ function readPeerMessage(reader: Reader, before: readonly GroupHeartbeat[]): Pee
     case 'forwarded':
       return { type, id: reader.uint(), reply: readGroupReply(reader) };
     case 'layout-request':
+    case 'disk-full':
       return { type };
+    case 'spare':
+      return { type, spare: { instance: reader.text(64), address: readAddress(reader), ...readZone(reader) } };
     case 'layout':
       return { type, layout: readLayout(reader) };
     case 'snapshot-request':

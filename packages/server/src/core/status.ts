@@ -4,6 +4,7 @@
 import type { PeerTransport } from '@kvorum/common';
 import { clusterVersionOf, formatAddress } from '@kvorum/common';
 import type { Ballot } from '@kvorum/consensus';
+import type { Spare } from './changes/roster.ts';
 import type { LocalNode } from './membership/local-node.ts';
 import type { NodeOptions } from './node-options.ts';
 import type { Gateway } from './requests/gateway.ts';
@@ -12,16 +13,19 @@ import { NEWEST_VERSION } from './versions/cluster-version.ts';
 
 export function nodeStatus(
   { identity, state, role, groups, knownLayout }: LocalNode,
-  options: Pick<NodeOptions, 'address' | 'release'>,
+  options: Pick<NodeOptions, 'address' | 'release' | 'zone'>,
   gateway: Pick<Gateway, 'connections' | 'badFrames'>,
   transport: Pick<PeerTransport, 'protocolVersionOf'>,
+  { spares, diskFull }: { readonly spares: readonly Spare[] | undefined; readonly diskFull: boolean },
 ): Record<string, unknown> {
   const formation = state.type === 'new' ? state.formation : undefined;
-  const { node, clusterId, incarnation } = identity;
+  const { node, clusterId, instance, incarnation } = identity;
   return {
     node,
     clusterId,
+    instance,
     address: formatAddress(options.address),
+    zone: options.zone,
     state: role === 'new' || role === 'joining' ? 'forming' : role,
     release: options.release,
     clusterVersion: knownLayout && clusterVersionOf(knownLayout),
@@ -35,11 +39,15 @@ export function nodeStatus(
     nodes: groups?.layout.nodes.map((entry) => ({
       id: entry.id,
       address: formatAddress(entry.address),
+      zone: entry.zone,
+      leaving: entry.leaving,
       suspected: groups.suspects(entry.id),
       peerProtocol: transport.protocolVersionOf?.(entry.id) || undefined,
     })),
+    spares: spares?.map((spare) => ({ ...spare, address: formatAddress(spare.address) })),
     heartbeatDelayMs: groups?.heartbeatDelayMs,
     diskStalled: groups?.isDiskStalled ?? false,
+    diskFull,
     clients: gateway.connections,
     badFrames: gateway.badFrames + (groups?.badFrames ?? 0),
     groups: [...(groups?.replicas.values() ?? [])].map((replica) => ({

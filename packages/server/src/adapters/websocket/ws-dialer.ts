@@ -37,6 +37,9 @@ export const wsDialer: Dialer = {
     );
     return {
       remote,
+      get protocolVersion() {
+        return clientProtocols.versionOf(socket.protocol);
+      },
       send: (frame) => {
         if (socket.readyState === WebSocket.OPEN) socket.send(frame, { binary: true });
       },

@@ -1,10 +1,12 @@
 /**
  * Answers the join requests of other nodes. A bootstrap node adds the sender to its roster; a member proposes the sender's new address,
- * or the replacement that it asks for. Stateless.
+ * or the replacement that it asks for, or notes a spare. Stateless.
  *
  * Invariant: a node whose binary is too old is rejected before its request changes anything.
  */
 import type { CheckInState, ReplyBody } from '@kvorum/common';
+import { clusterVersionOf } from '@kvorum/common';
+import type { ControlPlane } from '../changes/control-plane.ts';
 import type { NodeOptions } from '../node-options.ts';
 import type { Bootstrap } from './bootstrap.ts';
 import type { CheckIn } from './formation.ts';
@@ -19,12 +21,20 @@ export class Admission {
   readonly #local: LocalNode;
   readonly #joiner: Joiner;
   readonly #bootstrap: Bootstrap;
+  readonly #control: ControlPlane;
 
-  constructor(options: AdmissionOptions, local: LocalNode, joiner: Joiner, bootstrap: Bootstrap) {
+  constructor(
+    options: AdmissionOptions,
+    local: LocalNode,
+    joiner: Joiner,
+    bootstrap: Bootstrap,
+    control: ControlPlane,
+  ) {
     this.#options = options;
     this.#local = local;
     this.#joiner = joiner;
     this.#bootstrap = bootstrap;
+    this.#control = control;
   }
 
   onJoinRequest(request: CheckIn, reply: (body: ReplyBody) => void): void {
@@ -46,11 +56,14 @@ export class Admission {
   }
 
   /** Proposes the layout change that the request calls for, if any. Returns the refusal of a replacement. */
-  #updateLayout({ instance, address, replaces }: CheckIn): CheckInState | undefined {
+  #updateLayout({ instance, address, zone, replaces, volunteers }: CheckIn): CheckInState | undefined {
     const { groups } = this.#local;
     if (groups === undefined) return undefined;
     const isMember = groups.layout.nodes.some((node) => node.instance === instance);
-    if (!isMember && replaces !== undefined) return groups.replaceNode(replaces, { instance, address });
+    // A layout of cluster version 1 has no zones. The node records its own after the upgrade.
+    const sender = { instance, address, ...(zone !== undefined && clusterVersionOf(groups.layout) >= 2 && { zone }) };
+    if (!isMember && replaces !== undefined) return groups.replaceNode(replaces, sender);
+    if (!isMember && volunteers === true) this.#control.onSpare(sender);
     groups.noteAddress(instance, address);
     return undefined;
   }

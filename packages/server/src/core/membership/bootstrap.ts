@@ -5,7 +5,7 @@
  * State: the roster, which exists only in the node state `new`; no other part changes it. Invariants: a node that is added to the roster
  * is answered only after the roster is persisted; the first layout is computed once.
  */
-import type { Address, Layout, NodeId, ReplyBody, Timings } from '@kvorum/common';
+import type { Address, Layout, NodeId, NodeLayout, ReplyBody, Timings } from '@kvorum/common';
 import { formatAddress, nodeName } from '@kvorum/common';
 import type { NodeOptions, NodePorts } from '../node-options.ts';
 import type { CheckIn, Formation } from './formation.ts';
@@ -16,7 +16,7 @@ import type { NodeState } from './node-state.ts';
 import { answerCheckIn } from './node-state.ts';
 
 type BootstrapPorts = Pick<NodePorts, 'clock' | 'logger'>;
-type BootstrapOptions = Pick<NodeOptions, 'address' | 'seeds'>;
+type BootstrapOptions = Pick<NodeOptions, 'address' | 'seeds' | 'zone'>;
 type Bootstrapping = Extract<NodeState, { type: 'new' }>;
 
 export interface BootstrapHost {
@@ -40,7 +40,8 @@ export class Bootstrap {
 
   /** Adds this node to its own roster. */
   start(formation: Formation): void {
-    this.#add(formation, this.#host.local.identity.instance, this.#options.address, () => undefined);
+    const { address, zone } = this.#options;
+    this.#add(formation, { instance: this.#host.local.identity.instance, address, zone }, () => undefined);
   }
 
   onJoinRequest({ formation, clusterId }: Bootstrapping, request: CheckIn, reply: (body: ReplyBody) => void): void {
@@ -55,7 +56,7 @@ export class Bootstrap {
     if (formation.counts(request, clusterId)) {
       if (formation.agrees(request)) {
         formation.hear(instance, nowMs, timings.checkInAnswerMsMax);
-        return this.#add(formation, instance, address, answer);
+        return this.#add(formation, request, answer);
       }
       // If the sender is in the roster, one of the two nodes has since been restarted with another protocol.
       if (formation.remove(instance)) return local.persist([rosterRecord(formation.roster)], answer);
@@ -73,8 +74,10 @@ export class Bootstrap {
     if (local.state.type === 'new' && this.#options.seeds === undefined) joiner.ask(address);
   }
 
-  #add(formation: Formation, instance: string, address: Address, done: () => void): void {
-    if (!formation.add(instance, address)) return this.#finishIfComplete(done);
+  #add(formation: Formation, { instance, address, zone }: Omit<NodeLayout, 'id'>, done: () => void): void {
+    const hasChanged = formation.add(instance, address);
+    formation.noteZone(instance, zone);
+    if (!hasChanged) return this.#finishIfComplete(done);
     const { roster, wanted } = formation;
     this.#host.local.persist([rosterRecord(roster)], () => {
       const name = nodeName(formation.find(instance)?.id ?? 0);

@@ -15,7 +15,7 @@ import type {
   RequestBody,
   Timings,
 } from '@kvorum/common';
-import { DecodeError, decodeReplies, encodeRequests, formatAddress } from '@kvorum/common';
+import { DecodeError, decodeReplies, dialectOf, encodeRequests, formatAddress } from '@kvorum/common';
 
 type CheckedIn = Extract<ReplyBody, { type: 'checked-in' }>;
 
@@ -40,6 +40,7 @@ export class CheckInLoop {
   #target: Address | undefined;
   #turns = 0;
   #attempts = 0;
+  #startedMs = 0;
   #stopped = false;
   #connection: Connection | undefined;
   #cancelTimer: CancelTimer | undefined;
@@ -69,12 +70,21 @@ export class CheckInLoop {
     if (this.#target === undefined) this.start();
   }
 
+  /** Cuts the pause before the next request short, down to the pause after a failure. */
+  hurry(): void {
+    const isPausing = this.#target !== undefined && this.#connection === undefined && !this.#stopped;
+    if (!isPausing || this.#clock.monotonicMs() - this.#startedMs < this.#timings.checkInRetryMs) return;
+    this.#cancelTimer?.();
+    this.start();
+  }
+
   start(): void {
     const target = this.#stopped ? undefined : (this.#next ?? this.#takeTurn());
     this.#next = undefined;
     this.#target = target;
     if (target === undefined) return;
     this.#attempts += 1;
+    this.#startedMs = this.#clock.monotonicMs();
     const { checkInRetryMs, checkInAnswerMsMax } = this.#timings;
     let opened = false;
     let settled = false;
@@ -95,7 +105,10 @@ export class CheckInLoop {
     this.#connection = this.#dialer.dial(target, {
       onOpen: () => {
         opened = true;
-        this.#connection?.send(encodeRequests([{ id: 1, body: this.#host.request() }]));
+        const request = this.#host.request();
+        const isSupported = dialectOf(this.#connection?.protocolVersion).supports(request);
+        const body = isSupported ? request : { ...request, zone: undefined, volunteers: false };
+        this.#connection?.send(encodeRequests([{ id: 1, body }]));
       },
       onFrame: (frame) => {
         if (settled) return;

@@ -32,6 +32,8 @@ export class Formation {
   #roster: readonly RosterEntry[];
   /** When each node checked in last, by its instance. */
   readonly #heardMs = new Map<string, number>();
+  /** By instance. Not persisted: the nodes repeat their join requests, and a member records a label that the layout lacks. */
+  readonly #zones = new Map<string, string | undefined>();
 
   constructor(options: FormationOptions, roster: readonly RosterEntry[]) {
     this.#options = options;
@@ -97,6 +99,10 @@ export class Formation {
     return true;
   }
 
+  noteZone(instance: string, zone: string | undefined): void {
+    if (this.find(instance) !== undefined) this.#zones.set(instance, zone);
+  }
+
   /** A seed that comes with another data directory has lost the former one. */
   #lostAt(address: Address): RosterEntry | undefined {
     return this.#options.seeds && this.#roster.find((entry) => isSameAddress(entry.address, address));
@@ -126,7 +132,11 @@ export class Formation {
   }
 
   computeLayout(clusterId: string): Layout {
-    return { ...computeLayout(clusterId, this.#roster, this.#options), clusterVersion: NEWEST_VERSION.number };
+    const nodes = this.#roster.map((entry) => {
+      const zone = this.#zones.get(entry.instance);
+      return zone === undefined ? entry : { ...entry, zone };
+    });
+    return { ...computeLayout(clusterId, nodes, this.#options), clusterVersion: NEWEST_VERSION.number };
   }
 }
 
@@ -154,9 +164,12 @@ export function replaceNode(layout: Layout, lost: NodeId, next: Omit<NodeLayout,
   return { ...layout, epoch: layout.epoch + 1, nodes, groups };
 }
 
-/** Whether the node took the place of another one. Those that a cluster is formed of have the numbers from 1 on. */
+/**
+ * Whether the node came after the founders, which have the ids from 1 on. If its first layout makes it a member of groups, it took the
+ * place of another node there. A node that was added becomes a member only by moves, so it has no lost state to recover.
+ */
 export function isReplacement(layout: Layout, node: NodeId): boolean {
-  return node > layout.nodes.length;
+  return node > (layout.nodeIds?.founders ?? layout.nodes.length);
 }
 
 /** The groups that a node is a member of, the metadata group first. */

@@ -32,6 +32,7 @@ const ROSTER_FORMAT = 1;
 
 export const IDENTITY_RECORD = 'identity';
 export const LAYOUT_RECORD = 'layout';
+const SPARE_LAYOUT_RECORD = 'spare-layout';
 export const ROSTER_RECORD = 'roster';
 
 export function readIdentity(records: Pick<NodeRecords, 'read'>): Identity | undefined {
@@ -57,6 +58,12 @@ export function encodeIdentity(identity: Identity): Uint8Array {
 export function readStoredLayout(records: Pick<NodeRecords, 'read'>): Layout | undefined {
   const record = records.read(LAYOUT_RECORD);
   return record && readSealed(record, 'the layout record', LAYOUT_RECORD_FORMAT, readLayout);
+}
+
+/** The layout that the node last saw as a spare. It is a layout record under another name, and tells only where the members are. */
+export function readSpareLayout(records: Pick<NodeRecords, 'read'>): Layout | undefined {
+  const record = records.read(SPARE_LAYOUT_RECORD);
+  return record && readSealed(record, "the spare's layout record", LAYOUT_RECORD_FORMAT, readLayout);
 }
 
 /** Throws CorruptRecord for records of two directories, or of two clusters. A node that was removed is in its layout no more. */
@@ -105,6 +112,10 @@ export function identityRecord(identity: Identity): NodeRecord {
 
 export function layoutRecord(layout: Layout): NodeRecord {
   return { name: LAYOUT_RECORD, value: encodeLayoutRecord(layout) };
+}
+
+export function spareLayoutRecord(layout: Layout): NodeRecord {
+  return { name: SPARE_LAYOUT_RECORD, value: encodeLayoutRecord(layout) };
 }
 
 export function rosterRecord(roster: readonly RosterEntry[]): NodeRecord {

@@ -1,6 +1,6 @@
 /**
  * Sends this node's join requests and acts on the replies: the node becomes a member or a spare, retries, or is rejected. A member also
- * sends join requests, to report a new address or to learn whether it has been replaced.
+ * sends join requests, to report a new address or to learn whether it has been removed. A removed node keeps sending them, for fresh layouts.
  *
  * State: the request loop, and the warnings already logged. Invariants: the node enters only a layout that lists its own data directory;
  * with seeds, it persists which cluster it waits for before it asks to be counted in that cluster.
@@ -13,10 +13,11 @@ import { otherProtocol, protocolOf, unknownProtocol } from '../replication/repli
 import { CheckInLoop } from './check-in.ts';
 import type { CheckIn } from './formation.ts';
 import { moveNode } from './formation.ts';
+import { spareLayoutRecord } from './identity.ts';
 import type { LocalNode } from './local-node.ts';
 import { whyNoLearner } from './lost-data.ts';
 
-type JoinPorts = Pick<NodePorts, 'clock' | 'dialer' | 'logger'>;
+type JoinPorts = Pick<NodePorts, 'clock' | 'dialer' | 'logger' | 'logStorage'>;
 type JoinReply = Extract<ReplyBody, { type: 'checked-in' }>;
 /** The delay before the next join request; undefined to send no more. */
 type RetryMs = number | undefined;
@@ -71,11 +72,18 @@ export class Joiner {
     this.#loop?.ask(address);
   }
 
+  /** A member has tried to link to this spare, so the spare may have been added. */
+  hurry(): void {
+    this.#loop?.hurry();
+  }
+
   /** After a restart, reports this node's address to the cluster and learns the current layout. */
   announce(layout: Layout): void {
     const { identity, contacts } = this.#local;
     const hasMoved = moveNode(layout, identity.node, this.#options.address) !== undefined;
-    if (hasMoved || contacts.others.length > 0) this.start();
+    // The nodes on the command line of a sole member have been removed.
+    const isSole = layout.nodes.every(({ id }) => id === identity.node);
+    if (hasMoved || (contacts.others.length > 0 && !isSole)) this.startIfIdle();
   }
 
   /** Corrects a layout that lists this running node at an address where no process answers. */
@@ -87,19 +95,30 @@ export class Joiner {
   #request(): CheckIn {
     const { identity, state } = this.#local;
     const { clusterId, instance } = identity;
-    const { address, protocol } = this.#options;
+    const { address, protocol, zone } = this.#options;
     // A bootstrap node is looking for an existing cluster, so it omits the id of its own.
     const known = clusterId === '' || state.type === 'new' ? undefined : clusterId;
     const replaces = state.type === 'member' ? undefined : this.#options.replaces;
-    return { type: 'check-in', instance, clusterId: known, address, protocol, replaces };
+    const volunteers = identity.node === 0 && replaces === undefined && !this.#ports.logStorage.isFull;
+    return { type: 'check-in', instance, clusterId: known, address, protocol, replaces, zone, volunteers };
   }
 
   /** Computed for each request, because the other nodes may move. */
   #targets(): readonly Address[] {
-    const { identity, knownLayout, contacts } = this.#local;
-    const nodes = knownLayout?.nodes.filter(({ id }) => id !== identity.node) ?? [];
-    const addresses = nodes.map(({ address }) => address).filter((address) => !contacts.isOwn(address));
-    return [...contacts.others, ...addresses];
+    const { contacts } = this.#local;
+    const members = this.#members();
+    // Once nodes come and go, those on the command line may be gone.
+    return this.#local.knownLayout?.nodeIds === undefined
+      ? [...contacts.others, ...members]
+      : [...members, ...contacts.others];
+  }
+
+  /** The addresses of the other members, as far as this node knows them. */
+  #members(): readonly Address[] {
+    const { identity, knownLayout, spareLayout, contacts } = this.#local;
+    const layout = knownLayout ?? (spareLayout?.clusterId === identity.clusterId ? spareLayout : undefined);
+    const nodes = layout?.nodes.filter(({ id }) => id !== identity.node) ?? [];
+    return nodes.map(({ address }) => address).filter((address) => !contacts.isOwn(address));
   }
 
   #onReply({ clusterId, node, state: outcome }: JoinReply, from: Address): RetryMs {
@@ -186,25 +205,31 @@ export class Joiner {
     const predecessor = layout.nodes.find(({ address }) => contacts.isOwn(address))?.id;
     // An unrelated cluster does not prevent the bootstrap.
     if (state.type === 'new' && this.#options.seeds === undefined && predecessor === undefined) return undefined;
-    if (state.type === 'member' && state.groups.isNamed) {
+    if (state.type === 'member') {
+      const wasNamed = state.groups.isNamed;
       state.groups.adoptLayout(layout);
-      if (!state.groups.isNamed) {
+      if (wasNamed && !state.groups.isNamed && layout.nodeIds === undefined) {
         this.#ports.logger.warn(
           `${nodeName(identity.node)} has been replaced in cluster ${layout.clusterId}; this node is a spare now`,
         );
       }
     }
     if (this.#local.beginTransition()) {
+      // The members answer in turn, and one of them may be behind.
+      const known = state.type === 'spare' && state.layout.clusterId === layout.clusterId ? state.layout : undefined;
+      const latest = known !== undefined && known.epoch >= layout.epoch ? known : layout;
       this.#waitFor(layout.clusterId, () => {
-        this.#local.become({ type: 'spare', bootstrap: from, layout, entering: false });
-        if (state.type !== 'spare') this.#warnOfSpare(layout, predecessor);
+        this.#local.become({ type: 'spare', bootstrap: from, layout: latest, entering: false });
+        // After a restart, the node that -s names may be gone.
+        if (latest !== known) this.#local.persist([spareLayoutRecord(latest)], () => undefined);
+        if (state.type !== 'spare') this.#warnOfSpare(layout, predecessor, from);
       });
     }
     return spareCheckInMs;
   }
 
   /** `predecessor` is the member that the layout lists at this node's address. */
-  #warnOfSpare(layout: Layout, predecessor: NodeId | undefined): void {
+  #warnOfSpare(layout: Layout, predecessor: NodeId | undefined, member: Address): void {
     let message = `cluster ${layout.clusterId} is complete with its ${layout.nodes.length} nodes; this node waits as a spare`;
     if (predecessor !== undefined) {
       const name = nodeName(predecessor);
@@ -214,6 +239,8 @@ export class Joiner {
       }
     }
     this.#ports.logger.warn(message);
+    const command = `kvorum cluster add ${formatAddress(this.#options.address)} -s ${formatAddress(member)}`;
+    this.#ports.logger.info(`to make this node a member, run: ${command}`, { event: 'spare.waiting' });
   }
 
   #onRedirect(address: Address, from: Address): void {
@@ -235,16 +262,26 @@ export class Joiner {
   }
 
   #onRejected(reason: string, from: Address): RetryMs {
-    const { join } = this.#options;
-    const { type } = this.#local.state;
     const message = `${formatAddress(from)} refused this node: ${reason}`;
-    if (join === undefined || type === 'spare' || (type === 'member' && !isSameAddress(join, from))) {
+    if (this.#mayTryOthers(from)) {
       // A node of another cluster has taken over the address of one of this cluster's nodes.
       this.#ports.logger.warn(`${message}; trying the other nodes`, { event: 'check-in.refused' });
       return this.#host.timings.checkInRetryMs;
     }
     this.#options.onRejected(message);
     return undefined;
+  }
+
+  /** A rejection is final if it answers `-s`, unless the node that `-s` names may have left the cluster since. */
+  #mayTryOthers(from: Address): boolean {
+    const { join } = this.#options;
+    const { state, knownLayout, spareLayout } = this.#local;
+    if (join === undefined || state.type === 'spare') return true;
+    const members = this.#members();
+    if (state.type !== 'member' && members.length === 0) return false;
+    const mayHaveLeft =
+      (knownLayout ?? spareLayout)?.nodeIds !== undefined && !members.some((each) => isSameAddress(each, join));
+    return mayHaveLeft || !isSameAddress(join, from);
   }
 }
 

@@ -8,6 +8,7 @@
 import type { Address, CheckInState, GroupId, GroupRequest, Layout, NodeId, NodeLayout } from '@kvorum/common';
 import { clusterVersionOf, formatAddress, isSameAddress, METADATA_GROUP, nodeName } from '@kvorum/common';
 import { majorityOf } from '@kvorum/consensus';
+import { applyChange } from '../changes/apply-change.ts';
 import type { HostOptions, HostPorts } from '../host-options.ts';
 import { mark } from '../marks.ts';
 import type { GroupReplica } from '../replication/group-replica.ts';
@@ -125,8 +126,18 @@ export class LayoutManager {
         'if their data is lost too, restore a backup into a new cluster';
       return { type: 'not-yet', reason };
     }
+    if (layout.nodeIds !== undefined) return this.#replaceByMoves(lost, next);
     const replaced = replaceNode(layout, lost, next);
     if (replaced !== undefined) this.propose(replaced);
+    return undefined;
+  }
+
+  /** Once groups may have moved, their logs are the authority on their members, so the layout cannot simply swap the ids. */
+  #replaceByMoves(node: NodeId, spare: Omit<NodeLayout, 'id'>): CheckInState | undefined {
+    const isDown = (id: NodeId): boolean => this.#host.heartbeats.missedForMs(id) > 0;
+    const result = applyChange(this.#layout, { type: 'replace', node, spare }, { isDown });
+    if ('refusal' in result) return { type: 'not-yet', reason: result.refusal.message };
+    if (result.layout !== this.#layout) this.propose(result.layout);
     return undefined;
   }
 

@@ -13,7 +13,14 @@ import type { NodeRecord, NodeRecords } from '../storage/storage-ports.ts';
 import { Contacts } from './contacts.ts';
 import { Formation } from './formation.ts';
 import type { Identity } from './identity.ts';
-import { checkIsSameNode, identityRecord, readIdentity, readRoster, readStoredLayout } from './identity.ts';
+import {
+  checkIsSameNode,
+  identityRecord,
+  readIdentity,
+  readRoster,
+  readSpareLayout,
+  readStoredLayout,
+} from './identity.ts';
 import type { NodeState } from './node-state.ts';
 import { randomId } from './random-id.ts';
 
@@ -23,6 +30,8 @@ export class LocalNode {
   readonly contacts: Contacts;
   /** The layout that was on disk at startup. A node that has one restarts as a member. */
   readonly storedLayout: Layout | undefined;
+  /** The layout that the node last saw as a spare, before this start. */
+  readonly spareLayout: Layout | undefined;
   readonly #records: NodeRecords;
   readonly #options: NodeOptions;
   #identity: Identity;
@@ -38,6 +47,7 @@ export class LocalNode {
       ? { ...known, incarnation: known.incarnation + 1 }
       : { instance: randomId(ports.random), clusterId: '', node: 0, incarnation: 1 };
     this.storedLayout = readStoredLayout(ports.nodeRecords);
+    this.spareLayout = readSpareLayout(ports.nodeRecords);
     if (this.storedLayout !== undefined) checkIsSameNode(this.#identity, this.storedLayout);
     this.#state = this.storedLayout === undefined ? this.#stateWithoutLayout(ports) : this.#restarting();
   }

@@ -89,6 +89,11 @@ export class PeerCommits {
     this.#changed = true;
   }
 
+  /** Drops the counts of removed nodes, whose ids never return, so that the record stays within its bound. */
+  retain(nodes: readonly { readonly id: NodeId }[]): void {
+    for (const peer of this.#counts.keys()) if (!nodes.some(({ id }) => id === peer)) this.#counts.delete(peer);
+  }
+
   /** Writes down what is new. */
   save(done: () => void = () => undefined): void {
     if (!this.#changed) return done();

@@ -19,7 +19,7 @@ import type { Router } from '../requests/router.ts';
 import type { PeerLiveness } from './liveness.ts';
 
 type DispatchPorts = Pick<HostPorts, 'logger' | 'logStorage'>;
-type DispatchOptions = Pick<HostOptions, 'measures' | 'peerCommits' | 'onForgotten'>;
+type DispatchOptions = Pick<HostOptions, 'measures' | 'peerCommits' | 'onForgotten' | 'control'>;
 
 export interface PeerHandlers {
   readonly replicas: ReadonlyMap<GroupId, GroupReplica>;
@@ -124,6 +124,10 @@ export class PeerDispatcher {
         return;
       case 'snapshot-lost':
         receiver.onLost(from, message);
+        return;
+      case 'spare':
+      case 'disk-full':
+        this.#options.control?.onMessage(from, message);
         return;
     }
   }

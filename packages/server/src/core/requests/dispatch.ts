@@ -4,9 +4,10 @@
  * State: the status report of the current turn. Invariant: the report is built at most once per turn, however many requests ask for it.
  */
 import type { PeerTransport, RequestBody } from '@kvorum/common';
+import type { ControlPlane } from '../changes/control-plane.ts';
 import type { Admission } from '../membership/admission.ts';
 import type { LocalNode } from '../membership/local-node.ts';
-import { refusal } from '../replies.ts';
+import { refusal, wrongGroup } from '../replies.ts';
 import { finalize } from '../versions/finalize.ts';
 import type { Responder } from './gateway.ts';
 
@@ -14,10 +15,13 @@ export interface RequestHandlers {
   readonly local: LocalNode;
   readonly transport: PeerTransport;
   readonly admission: Admission;
+  readonly control: ControlPlane;
   status(): Record<string, unknown>;
 }
 
 const NOT_A_MEMBER = refusal('unavailable', 'this node is not a member of a cluster yet');
+/** Sent as `wrong-group`, which makes clients of every release refresh their layout and retry. */
+const REMOVED = 'this node has been removed from the cluster';
 
 export class RequestDispatcher {
   readonly #handlers: RequestHandlers;
@@ -28,7 +32,7 @@ export class RequestDispatcher {
   }
 
   dispatch(body: RequestBody, responder: Responder): void {
-    const { local, transport, admission } = this.#handlers;
+    const { local, transport, admission, control } = this.#handlers;
     const { groups } = local;
     switch (body.type) {
       case 'layout':
@@ -40,17 +44,19 @@ export class RequestDispatcher {
         return;
       case 'group':
         if (groups === undefined) responder.reply(NOT_A_MEMBER);
+        else if (!groups.isNamed) responder.reply(wrongGroup(groups.layout, REMOVED));
         else groups.router.submit(body.request, body.forward, responder);
         return;
       case 'export':
         if (groups === undefined) responder.reply(NOT_A_MEMBER);
+        else if (!groups.isNamed) responder.reply(wrongGroup(groups.layout, REMOVED));
         else groups.exports.start(body.group, responder);
         return;
       case 'finalize':
         responder.reply(groups === undefined ? NOT_A_MEMBER : finalize(groups, transport));
         return;
       case 'change':
-        responder.reply(refusal('unsupported', 'this node cannot change the cluster'));
+        control.onChangeRequest(body.change, body.dryRun, (answer) => responder.reply(answer));
         return;
       case 'check-in':
         admission.onJoinRequest(body, (answer) => responder.reply(answer));

@@ -1,0 +1,97 @@
+/**
+ * Reports the progress of changes in the log and in the metrics, by comparing each adopted layout with the one before. Every member
+ * reports nodes and whole changes; a move is logged by the nodes that it involves.
+ *
+ * State: none but the metrics. A member that skips layouts reports only their net effect.
+ */
+import type { Counter, Gauge, GroupLayout, Layout, Logger, Metrics, Move, NodeId, NodeLayout } from '@kvorum/common';
+import { formatAddress, hostsOf, nodeName } from '@kvorum/common';
+
+const whyLeaving: Readonly<Record<NonNullable<NodeLayout['leaving']>, string>> = {
+  drained: 'is being drained; its replicas move to other nodes',
+  dead: 'has been down for longer than --dead-after; its replicas are rebuilt on other nodes',
+  lost: 'was declared lost; its replicas are rebuilt on other nodes',
+};
+
+export class ChangeLog {
+  readonly #logger: Logger;
+  readonly #moves: ReadonlyMap<Move['state'], Gauge>;
+  readonly #spares: Gauge;
+  readonly #completed: Counter;
+  readonly #healed: Counter;
+
+  constructor(logger: Logger, metrics: Metrics) {
+    this.#logger = logger;
+    const states = ['planned', 'copying', 'cancelled'] as const;
+    this.#moves = new Map(states.map((state) => [state, metrics.gauge('moves', { state })]));
+    this.#spares = metrics.gauge('spares');
+    this.#completed = metrics.counter('moves_completed_total');
+    this.#healed = metrics.counter('nodes_declared_dead_total');
+  }
+
+  collect({ groups }: Layout, spares: number): void {
+    for (const [state, gauge] of this.#moves) gauge.set(groups.filter(({ move }) => move?.state === state).length);
+    this.#spares.set(spares);
+  }
+
+  onLayout(before: Layout, layout: Layout, self: NodeId): void {
+    // Only the old `--replace` changes the nodes of a layout without `nodeIds`, and it has its own messages.
+    if (layout.nodeIds === undefined) return;
+    for (const node of layout.nodes) {
+      const former = before.nodes.find(({ id }) => id === node.id);
+      this.#onNode(former, node);
+    }
+    for (const group of layout.groups) this.#onGroup(before.groups[group.id] ?? group, group, self);
+    for (const { id } of before.nodes) if (!layout.nodes.some((node) => node.id === id)) this.#onRemoved(id, self);
+    if (layout.failure !== undefined && layout.failure !== before.failure) {
+      this.#logger.warn(`the change was stopped: ${layout.failure}`, { event: 'change.stopped' });
+    } else if (before.goal !== undefined && layout.goal === undefined && layout.failure === undefined) {
+      this.#logger.info(`the change is complete; the cluster has ${layout.nodes.length} nodes`, {
+        event: 'change.complete',
+      });
+    }
+  }
+
+  #onNode(before: NodeLayout | undefined, { id, address, leaving }: NodeLayout): void {
+    const peer = nodeName(id);
+    if (before === undefined)
+      this.#logger.info(`${peer} at ${formatAddress(address)} was added`, { event: 'node.added', peer });
+    if (leaving === before?.leaving) return;
+    if (leaving === undefined) return this.#logger.info(`${peer} stays in the cluster`, { event: 'node.stays', peer });
+    if (leaving === 'dead') this.#healed.add(1);
+    const level = leaving === 'drained' ? 'info' : 'warn';
+    this.#logger[level](`${peer} ${whyLeaving[leaving]}`, { event: `node.${leaving}`, peer });
+  }
+
+  #onRemoved(node: NodeId, self: NodeId): void {
+    const peer = nodeName(node);
+    const remark =
+      node === self ? '; this server can be stopped, and until then it directs clients to the members' : '';
+    this.#logger.info(`${peer} was removed from the cluster${remark}`, { event: 'node.removed', peer });
+  }
+
+  #onGroup(before: GroupLayout, after: GroupLayout, self: NodeId): void {
+    const { id: group, members, move, configuration, recovery } = after;
+    const isNext = configuration !== before.configuration;
+    const isRecovered = isNext && recovery !== undefined && recovery.revision !== before.recovery?.revision;
+    const hasMoved = members.length !== before.members.length || members.some((id) => !before.members.includes(id));
+    if (isNext && hasMoved && !isRecovered) this.#completed.add(1);
+    if (!hostsOf(before).includes(self) && !hostsOf(after).includes(self)) return;
+    if (isRecovered) {
+      const message = `group ${group} was recovered on ${names(members)}; acknowledged writes may have been lost`;
+      this.#logger.warn(message, { event: 'group.recovered', group });
+    } else if (isNext && hasMoved) {
+      this.#logger.info(`group ${group} has moved to ${names(members)}`, { event: 'move.complete', group });
+    } else if (isNext) {
+      this.#logger.info(`group ${group} stays on ${names(members)}`, { event: 'move.cancelled', group });
+    }
+    if (move?.state === 'copying' && (isNext || before.move?.state !== 'copying')) {
+      const message = `group ${group} is moving from ${names(members)} to ${names(move.members)}`;
+      this.#logger.info(message, { event: 'move.started', group });
+    }
+  }
+}
+
+function names(nodes: readonly NodeId[]): string {
+  return nodes.map(nodeName).join(', ');
+}

@@ -1,0 +1,126 @@
+/**
+ * Serves the `change` requests of operators, at any member: resolves the addresses to add, applies the change to the layout, and proposes
+ * the result until the metadata group stores it.
+ *
+ * State: the timers of the requests in flight. Invariants: each request is answered once; a change is reported as started only once its
+ * layout is durable; each attempt applies the change to the latest known layout, which is safe because changes are idempotent.
+ */
+import type { Address, CancelTimer, Clock, ClusterChange, ReplyBody, Timings } from '@kvorum/common';
+import { clusterVersionOf, METADATA_GROUP } from '@kvorum/common';
+import { layoutRecord } from '../membership/identity.ts';
+import type { LocalNode } from '../membership/local-node.ts';
+import { refusal } from '../replies.ts';
+import type { ResolvedChange } from './apply-change.ts';
+import { applyChange } from './apply-change.ts';
+import type { Arrivals } from './arrivals.ts';
+import { examineSpare } from './examine-spare.ts';
+import type { NodeCaller } from './node-caller.ts';
+import { proposeLayout } from './propose-layout.ts';
+import type { Spare } from './roster.ts';
+
+type Reply = (body: ReplyBody) => void;
+
+export interface ChangeHost {
+  readonly local: LocalNode;
+  readonly caller: NodeCaller;
+  readonly arrivals: Arrivals;
+  /** The advertised address of this node. */
+  readonly address: Address;
+}
+
+const NOT_A_MEMBER = refusal('unavailable', 'this node is not a member of a cluster; send the change to a member');
+const UNDECIDED = refusal(
+  'outcome-unknown',
+  'the metadata group did not decide the change in time; check "kvorum cluster status" and repeat the command. If a majority of its ' +
+    'members is lost permanently, run "kvorum cluster recover"',
+);
+
+export class ChangeRequests {
+  readonly #clock: Clock;
+  readonly #timings: Timings;
+  readonly #host: ChangeHost;
+  readonly #timers = new Set<CancelTimer>();
+
+  constructor(clock: Clock, timings: Timings, host: ChangeHost) {
+    this.#clock = clock;
+    this.#timings = timings;
+    this.#host = host;
+  }
+
+  serve(change: ClusterChange, dryRun: boolean, reply: Reply): void {
+    if (change.type !== 'add') return this.#start(change, dryRun, reply);
+    this.#resolve(change.addresses, reply, (spares) => this.#start({ type: 'add', spares }, dryRun, reply));
+  }
+
+  stop(): void {
+    for (const cancel of this.#timers) cancel();
+  }
+
+  /** Asks the servers for their status, in parallel. The first unfit one refuses the whole change. */
+  #resolve(addresses: readonly Address[], refuse: Reply, done: (spares: readonly Spare[]) => void): void {
+    const { local, caller, address: member } = this.#host;
+    const layout = local.groups?.layout;
+    // These changes are refused, or do nothing, whatever the servers would answer.
+    if (layout === undefined || clusterVersionOf(layout) < 2 || addresses.length === 0) return done([]);
+    const results: (Spare | ReplyBody)[] = [];
+    let missing = addresses.length;
+    addresses.forEach((address, place) => {
+      caller.call(address, { type: 'status' }, (result) => {
+        results[place] = examineSpare(layout, member, address, result);
+        missing -= 1;
+        if (missing > 0) return;
+        const refused = results.find((each) => 'type' in each);
+        if (refused !== undefined) refuse(refused);
+        else done(results.filter((each): each is Spare => !('type' in each)));
+      });
+    });
+  }
+
+  #start(change: ResolvedChange, dryRun: boolean, reply: Reply): void {
+    let isAnswered = false;
+    const answer: Reply = (body) => {
+      if (isAnswered) return;
+      isAnswered = true;
+      cancelDeadline();
+      reply(body);
+    };
+    const cancelDeadline = this.#setTimer(this.#timings.changeAnswerMsMax, () => answer(UNDECIDED));
+    const attempt = (): void => {
+      if (!isAnswered)
+        this.#attempt(change, dryRun, answer, () => this.#setTimer(this.#timings.heartbeatRoundMs, attempt));
+    };
+    attempt();
+  }
+
+  #attempt(change: ResolvedChange, dryRun: boolean, answer: Reply, retry: () => void): void {
+    const { local, arrivals } = this.#host;
+    const { groups } = local;
+    if (groups?.isNamed !== true) return answer(NOT_A_MEMBER);
+    const result = applyChange(groups.layout, change, {
+      isDown: (node) => groups.suspects(node) && !arrivals.has(node),
+    });
+    if ('refusal' in result) return answer(refusal(result.refusal.code, result.refusal.message));
+    const { layout } = result;
+    const succeed = (): void => answer({ type: 'layout', layout });
+    if (dryRun) return succeed();
+    if (change.type === 'recover' && change.groups.some(({ group }) => group === METADATA_GROUP)) {
+      // No quorum can decide this layout. The other survivors learn it from this node's heartbeats.
+      groups.adoptLayout(layout);
+      return local.persist([layoutRecord(groups.layout)], succeed);
+    }
+    proposeLayout(groups, layout, (outcome) => (outcome === 'stored' ? succeed() : retry()));
+  }
+
+  #setTimer(delayMs: number, callback: () => void): CancelTimer {
+    const cancelTimer = this.#clock.setTimer(delayMs, () => {
+      this.#timers.delete(cancel);
+      callback();
+    });
+    const cancel = (): void => {
+      this.#timers.delete(cancel);
+      cancelTimer();
+    };
+    this.#timers.add(cancel);
+    return cancel;
+  }
+}

@@ -1,0 +1,149 @@
+/**
+ * The parts of a member that change the cluster: requests of operators, the coordinator, spares and layout probes. This file wires them to
+ * the heartbeat rounds and to the peers. docs/internals/membership.md describes them.
+ *
+ * Invariant: at cluster version 1 it sends and proposes nothing.
+ */
+import type { Address, ClusterChange, Layout, Metrics, NodeId, ReplyBody, Settings } from '@kvorum/common';
+import { clusterVersionOf, EPOCH_MAX, METADATA_GROUP } from '@kvorum/common';
+import type { ControlMessage } from '../peer-protocol.ts';
+import type { HostedGroups } from '../hosted-groups.ts';
+import type { LocalNode } from '../membership/local-node.ts';
+import type { NodeOptions, NodePorts } from '../node-options.ts';
+import { Arrivals } from './arrivals.ts';
+import { ChangeLog } from './change-log.ts';
+import { ChangeRequests } from './change-requests.ts';
+import { Coordinator } from './coordinator.ts';
+import { LayoutProbe } from './layout-probe.ts';
+import { NodeCaller } from './node-caller.ts';
+import { proposeLayout } from './propose-layout.ts';
+import type { Spare } from './roster.ts';
+import { Spares } from './spares.ts';
+
+type ControlPorts = Pick<NodePorts, 'clock' | 'dialer' | 'logger' | 'logStorage'>;
+type ControlOptions = Pick<NodeOptions, 'address' | 'zone'>;
+
+export interface ControlHost {
+  readonly local: LocalNode;
+  readonly settings: Settings;
+  readonly metrics: Metrics;
+  send(to: NodeId, message: ControlMessage): void;
+}
+
+export class ControlPlane {
+  readonly #ports: ControlPorts;
+  readonly #options: ControlOptions;
+  readonly #host: ControlHost;
+  readonly #caller: NodeCaller;
+  readonly #requests: ChangeRequests;
+  readonly #spares: Spares;
+  readonly #arrivals: Arrivals;
+  readonly #probe: LayoutProbe;
+  readonly #log: ChangeLog;
+  /** Undefined until the node is a member. */
+  #current: { isProposingZone: boolean; readonly coordinator: Coordinator } | undefined;
+
+  constructor(ports: ControlPorts, options: ControlOptions, host: ControlHost) {
+    const { local, settings, metrics } = host;
+    const { timings } = settings;
+    this.#ports = ports;
+    this.#options = options;
+    this.#host = host;
+    this.#caller = new NodeCaller(ports, timings.checkInAnswerMsMax);
+    this.#arrivals = new Arrivals(ports.clock, timings);
+    this.#requests = new ChangeRequests(ports.clock, timings, {
+      local,
+      caller: this.#caller,
+      arrivals: this.#arrivals,
+      address: options.address,
+    });
+    this.#spares = new Spares(ports.clock, timings);
+    this.#probe = new LayoutProbe(ports.clock, timings, this.#caller, (layout) => local.groups?.adoptLayout(layout));
+    this.#log = new ChangeLog(ports.logger, metrics);
+  }
+
+  /** The spares that self-healing may use; undefined unless the node is a member. */
+  get spares(): readonly Spare[] | undefined {
+    const layout = this.#member?.layout;
+    return layout && this.#spares.waiting(layout);
+  }
+
+  /** The node has opened its replicas, for the first time or again. */
+  start(groups: HostedGroups): void {
+    const coordinator = new Coordinator(this.#ports, this.#host.settings, groups, this.#spares, this.#arrivals);
+    this.#current = { isProposingZone: false, coordinator };
+  }
+
+  stop(): void {
+    this.#requests.stop();
+    this.#caller.stop();
+  }
+
+  collectMetrics(): void {
+    const layout = this.#host.local.groups?.layout;
+    if (layout !== undefined) this.#log.collect(layout, this.spares?.length ?? 0);
+  }
+
+  onChangeRequest(change: ClusterChange, dryRun: boolean, reply: (body: ReplyBody) => void): void {
+    this.#requests.serve(change, dryRun, reply);
+  }
+
+  /** A spare has sent its join request to this node. Any member may become the coordinator, so all are told. */
+  onSpare(spare: Spare): void {
+    const member = this.#member;
+    if (member === undefined) return;
+    const ids = member.layout.nodes.map(({ id }) => id);
+    this.#tell(member, ids, { type: 'spare', spare });
+  }
+
+  onMessage(from: NodeId, message: ControlMessage): void {
+    if (message.type === 'spare') this.#spares.note(message.spare);
+    else this.#current?.coordinator.onDiskFull(from);
+  }
+
+  onHandshake(address: Address): void {
+    const layout = this.#member?.layout;
+    if (layout !== undefined) this.#probe.onHandshake(layout, address);
+  }
+
+  onLayout(former: Layout, layout: Layout, self: NodeId): void {
+    this.#arrivals.onLayout(former, layout);
+    this.#log.onLayout(former, layout, self);
+  }
+
+  onHeartbeatRound(): void {
+    const member = this.#member;
+    if (member === undefined) return;
+    if (this.#ports.logStorage.isFull) {
+      this.#tell(member, member.layout.groups[METADATA_GROUP]?.members ?? [], { type: 'disk-full' });
+    }
+    this.#recordZone(member);
+    this.#current?.coordinator.onHeartbeatRound();
+    this.#probe.onHeartbeatRound(member);
+  }
+
+  /** Undefined unless this node is in a layout that can change. */
+  get #member(): HostedGroups | undefined {
+    const { groups } = this.#host.local;
+    return groups?.isNamed === true && clusterVersionOf(groups.layout) >= 2 ? groups : undefined;
+  }
+
+  #tell({ self }: HostedGroups, nodes: readonly NodeId[], message: ControlMessage): void {
+    for (const node of nodes) {
+      if (node === self) this.onMessage(self, message);
+      else this.#host.send(node, message);
+    }
+  }
+
+  /** Proposes this node's `--zone` until the layout has it. A node without the flag keeps its label. */
+  #recordZone(member: HostedGroups): void {
+    const { layout, self } = member;
+    const { zone } = this.#options;
+    const current = this.#current;
+    if (zone === undefined || current === undefined || current.isProposingZone || layout.epoch >= EPOCH_MAX) return;
+    if (layout.nodes.some((node) => node.id === self && node.zone === zone)) return;
+    const nodes = layout.nodes.map((node) => (node.id === self ? { ...node, zone } : node));
+    current.isProposingZone = true;
+    proposeLayout(member, { ...layout, epoch: layout.epoch + 1, nodes }, () => (current.isProposingZone = false));
+  }
+}

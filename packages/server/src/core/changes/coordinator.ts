@@ -1,0 +1,123 @@
+/**
+ * Drives changes and self-healing while this node leads the metadata group. It turns the failure detector's view into the input of
+ * `coordinate`, and proposes the result.
+ *
+ * State: observations only; all intent is in the layout, so any leader can take over. Invariants: at most one proposal is in flight; a
+ * deposed coordinator is harmless, because each proposal is a compare-and-swap.
+ */
+import type { Layout, NodeId, Settings } from '@kvorum/common';
+import { METADATA_GROUP, nodeName } from '@kvorum/common';
+import type { HostedGroups } from '../hosted-groups.ts';
+import type { NodePorts } from '../node-options.ts';
+import type { Arrivals } from './arrivals.ts';
+import { coordinate } from './coordinate.ts';
+import { newcomersOf } from './moves.ts';
+import { proposeLayout } from './propose-layout.ts';
+import { rollBack } from './roll-back.ts';
+import type { Spares } from './spares.ts';
+
+type CoordinatorPorts = Pick<NodePorts, 'clock' | 'logger'>;
+
+/** A node reports a full disk in every heartbeat round. After so many rounds without a report, it has space again. */
+const FULL_DISK_ROUNDS = 10;
+
+export class Coordinator {
+  readonly #ports: CoordinatorPorts;
+  readonly #settings: Settings;
+  readonly #groups: HostedGroups;
+  readonly #spares: Spares;
+  readonly #arrivals: Arrivals;
+  /** When each node last reported a full disk. */
+  readonly #fullMs = new Map<NodeId, number>();
+  #leadingSinceMs: number | undefined;
+  #isProposing = false;
+  /** The last input for which there was nothing to do. */
+  #idleInput = '';
+
+  constructor(ports: CoordinatorPorts, settings: Settings, groups: HostedGroups, spares: Spares, arrivals: Arrivals) {
+    this.#ports = ports;
+    this.#settings = settings;
+    this.#groups = groups;
+    this.#spares = spares;
+    this.#arrivals = arrivals;
+  }
+
+  onDiskFull(node: NodeId): void {
+    this.#fullMs.set(node, this.#ports.clock.monotonicMs());
+  }
+
+  onHeartbeatRound(): void {
+    if (this.#groups.replicas.get(METADATA_GROUP)?.serves !== true) {
+      this.#leadingSinceMs = undefined;
+      return;
+    }
+    this.#leadingSinceMs ??= this.#ports.clock.monotonicMs();
+    if (this.#isProposing) return;
+    const { layout } = this.#groups;
+    const next = this.#rollBackIfFull(layout) ?? this.#coordinate(layout, this.#msSince(this.#leadingSinceMs));
+    if (next === undefined) return;
+    this.#isProposing = true;
+    proposeLayout(this.#groups, next, () => (this.#isProposing = false));
+  }
+
+  #coordinate(layout: Layout, leadingMs: number): Layout | undefined {
+    const groups = this.#groups;
+    const { limits, timings } = this.#settings;
+    const ids = layout.nodes.map(({ id }) => id);
+    // A rollback frees space at its target. Healing would fill it again at once, whereas an operator may have made room.
+    const isHealing = layout.goal === undefined || layout.nodes.some(({ leaving }) => leaving === 'dead');
+    const fullForMs = isHealing ? timings.fullDiskPauseMs : this.#reportIntervalMs;
+    const isSilent = (id: NodeId): boolean => !groups.answers(id) && !this.#arrivals.has(id);
+    const down = ids.filter((id) => isSilent(id) || this.#msSince(this.#fullMs.get(id)) < fullForMs);
+    // A new leader may have been cut off itself, so its suspicions count only after its links have had time to return.
+    const mayJudge = timings.deadAfterMs > 0 && leadingMs >= Math.min(timings.deadAfterMs, timings.lostAfterMs);
+    const dead = mayJudge ? down.filter((id) => groups.missedForMs(id) >= timings.deadAfterMs) : [];
+    const spares = this.#spares.waiting(layout);
+
+    const input = [layout.epoch, down.join(), dead.join(), spares.map(({ instance }) => instance).join()].join(' ');
+    if (input === this.#idleInput) return undefined;
+    const next = coordinate(layout, {
+      isDown: (node) => down.includes(node),
+      isDead: (node) => dead.includes(node),
+      spares,
+      movesPerNodeMax: limits.movesPerNodeMax,
+    });
+    if (next !== undefined) return next;
+    this.#idleInput = input;
+    this.#warnOfUnhealed(layout, dead);
+    return undefined;
+  }
+
+  #rollBackIfFull(layout: Layout): Layout | undefined {
+    for (const [node, reportedMs] of this.#fullMs) {
+      if (this.#msSince(reportedMs) >= this.#reportIntervalMs || !awaitsReplica(layout, node)) continue;
+      const reason = `the disk of ${nodeName(node)} is full; free some space there or add another node, then repeat the change`;
+      return rollBack(layout, reason);
+    }
+    return undefined;
+  }
+
+  #warnOfUnhealed(layout: Layout, dead: readonly NodeId[]): void {
+    for (const { id, leaving } of layout.nodes) {
+      if (leaving !== undefined || !dead.includes(id)) continue;
+      const peer = nodeName(id);
+      this.#ports.logger.warn(
+        `${peer} has been down for longer than --dead-after, but its replicas cannot be rebuilt now; restart it, or start a spare`,
+        { event: 'healing.blocked', peer },
+      );
+    }
+  }
+
+  get #reportIntervalMs(): number {
+    return FULL_DISK_ROUNDS * this.#groups.heartbeatDelayMs;
+  }
+
+  #msSince(timeMs: number | undefined): number {
+    return timeMs === undefined ? Infinity : this.#ports.clock.monotonicMs() - timeMs;
+  }
+}
+
+/** Whether a move that is not cancelled makes the node a member of a group. */
+function awaitsReplica({ groups }: Layout, node: NodeId): boolean {
+  return groups.some((group) => group.move?.state !== 'cancelled' && newcomersOf(group).includes(node));
+}
