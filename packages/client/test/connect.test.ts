@@ -10,6 +10,7 @@ import {
 import type { Client, ConnectionEvent, ScanOptions } from '../src/index.ts';
 import { connect, createClient } from '../src/index.ts';
 import { formatToken } from '../src/api/session-token.ts';
+import { ClientCore, defaultClientTimings } from '../src/core/index.ts';
 import { FakeServer } from './fake-server.ts';
 import { until } from './until.ts';
 
@@ -535,3 +536,20 @@ test.each(['strong', 'bounded:', 'bounded:-1', 'bounded:1e3', 'bounded:999999999
     );
   },
 );
+
+test('an idle client refreshes its layout until it is closed, with a timer that lets the process exit', async () => {
+  vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
+  const intervals = vi.spyOn(globalThis, 'setInterval');
+  const poll = vi.spyOn(ClientCore.prototype, 'pollLayout');
+  try {
+    const { client } = await start();
+    expect(intervals.mock.results.map(({ value }) => (value as NodeJS.Timeout).hasRef())).toEqual([false]);
+    vi.advanceTimersByTime(defaultClientTimings.layoutPollMs);
+    await client.close();
+    vi.advanceTimersByTime(defaultClientTimings.layoutPollMs);
+    expect(poll).toHaveBeenCalledTimes(1);
+  } finally {
+    vi.restoreAllMocks();
+    vi.useRealTimers();
+  }
+});

@@ -40,7 +40,7 @@ export async function runChange(
 
   showPlan(context, planLines(plan), plan.changed && !yes && !dryRun);
   if (dryRun) return finish(context, { command, dryRun, ...plan }, DRY_RUN);
-  if (!plan.changed) context.output.notice('The cluster is already making this change.');
+  if (!plan.changed) context.output.notice('Nothing new to start; waiting for the change in progress.');
   else if (!yes) await confirmChange(context);
   const accepted = await withProgress(context, plan.moves.length, (options) => client.cluster.change(request, options));
   finish(context, { command, dryRun, ...accepted }, summary(context, request, accepted));

@@ -66,7 +66,7 @@ function placementOf(layout: Layout, { nodes }: ClusterView, change: ChangeProgr
       address,
       zone,
       up: status !== undefined,
-      trouble: status?.diskStalled === true ? 'its disk is full or unresponsive' : trouble,
+      trouble: status?.diskStalled === true || status?.diskFull === true ? 'its disk is full or unresponsive' : trouble,
       leaving,
       replicas: holds.length,
       leaders: leads.length,

@@ -77,6 +77,8 @@ export interface NodeStatus {
    * True if the disk is full or unresponsive. The node then writes nothing, and other nodes take over its leaderships.
    */
   readonly diskStalled: boolean;
+  /** True if the disk is full. Absent otherwise, and before 0.2.0. */
+  readonly diskFull?: boolean;
   /** The spares that this member knows to be waiting. Absent before 0.2.0. */
   readonly spares?: readonly { readonly address: string; readonly zone: string | undefined }[];
   readonly groups: readonly GroupStatus[];
@@ -112,6 +114,7 @@ export function parseNodeStatus(json: string): NodeStatus | undefined {
       .filter((node) => node['suspected'] === true)
       .map((node) => number(node['id'])),
     diskStalled: parsed['diskStalled'] === true,
+    ...(parsed['diskFull'] === true && { diskFull: true }),
     ...(Array.isArray(parsed['spares']) && {
       spares: records(parsed['spares']).map((spare) => ({
         address: text(spare['address']),

@@ -2,7 +2,7 @@
  * Waits for the end of an accepted change. It surveys all nodes, so it depends on no leader and on no single node. Stateless.
  */
 import { setTimeout as delay } from 'node:timers/promises';
-import type { ClusterChange, Layout } from '@kvorum/common';
+import type { ClusterChange, GroupLayout, Layout } from '@kvorum/common';
 import { KvorumError } from '@kvorum/common';
 import { hasNode } from './change-plan.ts';
 import { describeProgress, isChanging } from './change-progress.ts';
@@ -14,6 +14,7 @@ const POLL_MS_MIN = 50;
 const POLL_MS_MAX = 500;
 /** Long enough for all nodes to restart. */
 const SILENCE_MS_MIN = 30_000;
+const SETTLE_MS_MAX = 5000;
 
 /** Rejects if the change is cancelled or rolled back, also when another change has since erased the record of that. */
 export async function awaitChange(
@@ -33,12 +34,25 @@ export async function awaitChange(
     if (!isChanging(layout)) {
       if (hasFailed(layout) || !isFulfilled(change, accepted, layout))
         throw new KvorumError('cancelled', layout.failure ?? 'the change was superseded by another one');
-      return;
+      return awaitSettled(context, latest);
     }
     if (statuses.size > 0) answeredMs = performance.now();
     else if (performance.now() - answeredMs > Math.max(context.timeoutMs, SILENCE_MS_MIN))
       throw new KvorumError('unavailable', 'no member of the cluster answers any more', { outcome: 'unknown' });
   }
+}
+
+/** Gives the last layout and the leaderships time to arrive, so that a caller sees the planned state. The change is complete anyway. */
+async function awaitSettled(context: ClusterContext, first: Survey): Promise<void> {
+  const deadlineMs = performance.now() + SETTLE_MS_MAX;
+  for (let latest = first; !isSettled(latest) && performance.now() < deadlineMs; latest = await surveyOrDetach(context))
+    await delay(2 * POLL_MS_MIN);
+}
+
+function isSettled({ layout, statuses }: Survey): boolean {
+  const isLedAsPreferred = ({ id, members: [preferred = 0] }: GroupLayout): boolean =>
+    statuses.get(preferred)?.groups.some(({ group, leading }) => group === id && leading) ?? true;
+  return [...statuses.values()].every(({ epoch }) => epoch >= layout.epoch) && layout.groups.every(isLedAsPreferred);
 }
 
 async function surveyOrDetach(context: ClusterContext): Promise<Survey> {

@@ -60,7 +60,7 @@ function targetBlocker({ statuses }: Survey, newcomers: readonly NodeId[]): stri
   for (const node of newcomers) {
     const status = statuses.get(node);
     if (status === undefined) return `${nodeName(node)} does not answer; start it, drain it, or cancel the change`;
-    if (status.diskStalled) return `the disk of ${nodeName(node)} is full or unresponsive`;
+    if (status.diskStalled || status.diskFull === true) return `the disk of ${nodeName(node)} is full or unresponsive`;
   }
   return undefined;
 }

@@ -1,0 +1,152 @@
+import type { ChangePlan, RecoveryPlan } from '@kvorum/client';
+import { KvorumError } from '@kvorum/client';
+import { describe, expect, it, vi } from 'vitest';
+import type { ChangeFlags } from '../src/cluster/change-commands.ts';
+import { runChange, runRecover } from '../src/cluster/change-commands.ts';
+import type { ClusterAction } from '../src/cluster/run-command.ts';
+import { runClusterCommand } from '../src/cluster/run-command.ts';
+import { runStatus } from '../src/cluster/status-command.ts';
+import { Output } from '../src/output.ts';
+import { FakeClient, layout } from './fake-client.ts';
+import { Streams } from './terminal.ts';
+
+const move = { group: 1, from: [1, 2, 3], to: [1, 2, 4] };
+const plan: ChangePlan = {
+  changed: true,
+  nodes: [
+    {
+      id: 4,
+      address: 'db-4:1',
+      zone: 'b',
+      action: 'add',
+      replicas: { before: 0, after: 1 },
+      leaders: { before: 0, after: 0 },
+    },
+  ],
+  moves: [move],
+};
+const recovery: RecoveryPlan = {
+  clusterId: 'feedc0de',
+  lost: [{ id: 2, address: 'db-2:1' }],
+  groups: [
+    { group: 1, from: [1, 2, 3], to: [1], revision: 7 },
+    { group: 2, from: [2], to: [1], revision: undefined },
+  ],
+};
+
+function setUp({ json = false, isTTY = false } = {}) {
+  const client = new FakeClient();
+  const streams = new Streams();
+  const interrupt = new AbortController();
+  const planned = vi.spyOn(client.cluster, 'plan').mockResolvedValue(plan);
+  const change = vi.spyOn(client.cluster, 'change').mockResolvedValue(plan);
+  const recover = vi.spyOn(client.cluster, 'recover').mockResolvedValue();
+  vi.spyOn(client.cluster, 'planRecovery').mockResolvedValue(recovery);
+  const input = Object.assign(streams.input, { isTTY });
+  const output = new Output(streams.output, streams.error, {});
+  const run = (action: ClusterAction) =>
+    runClusterCommand({ client, json, timeoutMs: 1000, input, output, signal: interrupt.signal }, action);
+  const add = (flags: ChangeFlags) =>
+    run((context) => runChange(context, { type: 'add', addresses: ['db-4:1'] }, flags));
+  return { client, streams, interrupt, planned, change, recover, run, add };
+}
+
+describe('a change', () => {
+  it.each([
+    ['y', 0, 1],
+    ['', 1, 0],
+    ['no', 1, 0],
+  ])('prints its plan and takes the answer "%s"', async (answer, status, calls) => {
+    const { streams, change, add } = setUp({ isTTY: true });
+    streams.type(`${answer}\n`);
+    expect(await add({})).toBe(status);
+    expect(streams.out).toMatch(/n4 +db-4:1 +b +0 -> 1 +0 +add\n[^]*1 +n1 n2 n3 +-n3 \+n4\n/);
+    expect(change).toHaveBeenCalledTimes(calls);
+  });
+
+  it('is refused without a terminal and without --yes', async () => {
+    const { streams, change, add } = setUp();
+    expect(await add({})).toBe(1);
+    expect(streams.err).toContain('add --yes');
+    expect(change).not.toHaveBeenCalled();
+  });
+
+  it.each([true, false])('prints one JSON object (dry run: %s)', async (dryRun) => {
+    const { streams, change, add } = setUp({ json: true });
+    expect(await add({ yes: true, dryRun })).toBe(0);
+    expect(JSON.parse(streams.out)).toEqual({ command: 'add', dryRun, ...plan });
+    expect(change).toHaveBeenCalledTimes(dryRun ? 0 : 1);
+  });
+
+  it.each([
+    [[move], 1],
+    [[], 0],
+  ])('needs no confirmation when it is repeated (%#)', async (moves, calls) => {
+    const { planned, change, add } = setUp();
+    planned.mockResolvedValue({ changed: false, nodes: [], moves });
+    expect(await add({})).toBe(0);
+    expect(change).toHaveBeenCalledTimes(calls);
+  });
+
+  it('exits with 3 and the reason after a rollback', async () => {
+    const { streams, change, add } = setUp();
+    change.mockRejectedValue(new KvorumError('cancelled', 'the disk of n4 is full'));
+    expect(await add({ yes: true })).toBe(3);
+    expect(streams.err).toContain('the disk of n4 is full');
+  });
+
+  it('detaches on Ctrl-C', async () => {
+    const { streams, interrupt, change, add } = setUp();
+    change.mockImplementation(() => {
+      interrupt.abort();
+      return Promise.reject(new KvorumError('cancelled', 'stopped waiting', { outcome: 'unknown' }));
+    });
+    expect(await add({ yes: true })).toBe(130);
+    expect(streams.err).toContain('Repeat the command');
+  });
+
+  it('does not start after Ctrl-C at the question', async () => {
+    const { streams, interrupt, change, add } = setUp({ isTTY: true });
+    const adding = add({});
+    await streams.seeError('[y/N]');
+    interrupt.abort();
+    expect(await adding).toBe(130);
+    expect(change).not.toHaveBeenCalled();
+  });
+});
+
+it.each<[ChangeFlags, string, number, number]>([
+  [{}, 'feedc0de\r\n', 0, 1],
+  [{}, 'feedc0de', 0, 1],
+  [{ confirm: 'feedc0de' }, '', 0, 1],
+  [{ confirm: 'feedc0de', dryRun: true }, '', 0, 0],
+  [{ confirm: 'other' }, 'feedc0de\n', 1, 0],
+  [{ yes: true }, '', 1, 0],
+  [{}, 'yes\n', 1, 0],
+])('recover with %j and the input %j exits with %i', async (flags, input, status, calls) => {
+  const { streams, recover, run } = setUp();
+  streams.input.end(input);
+  expect(await run((context) => runRecover(context, flags))).toBe(status);
+  expect(streams.out).toMatch(/writes after revision 7\n.*ALL KEYS/);
+  expect(recover).toHaveBeenCalledTimes(calls);
+});
+
+it('status shows zones, leaving nodes, moves, their blockers, the last failure and recovered groups', async () => {
+  const { client, streams, run } = setUp();
+  client.layout = {
+    ...layout,
+    nodes: layout.nodes.map((node) => (node.id === 3 ? { ...node, zone: 'b', leaving: 'drained' } : node)),
+    groups: layout.groups.map((group) => (group.id === 2 ? { ...group, recovery: { revision: 1 } } : group)),
+  };
+  vi.spyOn(client, 'ready').mockResolvedValue(client.layout);
+  vi.spyOn(client.cluster, 'progress').mockResolvedValue({
+    inProgress: true,
+    moves: [{ ...move, state: 'copying', copiedBytes: 2 ** 20, blockedBy: 'n4 does not answer' }],
+    blockedBy: 'n4 does not answer',
+    failure: 'the disk was full',
+  });
+  expect(await run(runStatus)).toBe(0);
+  expect(streams.out).toMatch(/failure +the disk was full\nrecovered +group 2;/);
+  expect(streams.out).toMatch(/n3 +127.0.0.1:7003 +b +3 +0 +\w+, draining/);
+  expect(streams.out).toContain('-n3 +n4  copying (1.0 MiB received), blocked: n4 does not answer');
+});
