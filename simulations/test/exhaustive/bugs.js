@@ -44,7 +44,7 @@ const furtherBugs = [
       { at: 'Learner.#highest', find: 'this.#answers.size < this.#others.length', replace: 'this.#answers.size < 1' },
       {
         at: 'Learner.#highest',
-        find: 'whole.length < majorityOf(this.#others.length + 1)',
+        find: 'whole.length < this.#majority',
         replace: 'whole.length < 1',
       },
     ],
@@ -131,8 +131,8 @@ const furtherBugs = [
     edits: [
       {
         at: 'Leader.#decideAccepted',
-        find: "accepted.push(member.stage === 'accepting' ? member.acceptedIndex : 0);",
-        replace: "accepted.push(member.stage === 'accepting' ? member.sentIndex : 0);",
+        find: "accepted.push(member?.stage === 'accepting' ? member.acceptedIndex : 0);",
+        replace: "accepted.push(member?.stage === 'accepting' ? member.sentIndex : 0);",
       },
     ],
   },

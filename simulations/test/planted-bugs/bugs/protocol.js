@@ -52,7 +52,7 @@ export const protocolBugs = [
     edits: [
       {
         at: 'Leader.onPersisted',
-        find: "if (this.#phase.type !== 'accepting' || !sameBallot(receipt.acceptedBallot, this.ballot))",
+        find: "if (this.#phase.type !== 'accepting' || !this.#state.isCurrent(receipt))",
         replace: "if (this.#phase.type !== 'accepting')",
       },
     ],
@@ -244,8 +244,8 @@ export const protocolBugs = [
     scenario: 'random-schedules',
     edits: [
       {
-        at: 'ReplicaState.acceptRound',
-        find: 'this.#durableLength = Math.min(this.#durableLength, from);',
+        at: 'ReplicaState.#truncate',
+        find: 'this.#durableLength = Math.min(this.#durableLength, length);',
         replace: '',
       },
     ],

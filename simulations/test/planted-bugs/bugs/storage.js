@@ -204,8 +204,8 @@ export const storageBugs = [
     edits: [
       {
         at: 'Flusher.onApplied',
-        find: 'if (this.#unflushedBytes(group) > this.#worthBytes) this.#add(group);',
-        replace: '',
+        find: 'isOutdated || this.#unflushedBytes(group) > this.#worthBytes',
+        replace: 'isOutdated',
       },
     ],
   },

@@ -40,10 +40,22 @@ describe('from what is hosted to what the layout says', () => {
   it.each([
     ['other members', group(1, [1, 2, 4])],
     ['one member more', group(1, [1, 2, 3, 4])],
-    ['its members in another order of preference', group(1, [2, 1, 3])],
   ])('a group with %s is closed and opened again', (_what, changed) => {
     const layout = layoutWith(group(0, [1]), changed);
     expect(plan([group(0, [1]), group(1, [1, 2, 3])], layout)).toMatchObject({ close: [1], open: [1] });
+  });
+
+  it.each([
+    ['another order of preference', group(1, [2, 1, 3])],
+    ['a later configuration', { ...group(1, [1, 2, 4]), configuration: 1 }],
+  ])('a group with %s stays open', (_what, changed) => {
+    expect(plan([group(1, [1, 2, 3])], layoutWith(changed))).toMatchObject({ close: [], open: [] });
+  });
+
+  it('a newcomer hosts the group from the start of a move until its end, even if it is cancelled', () => {
+    const opened = (state: 'planned' | 'copying' | 'cancelled'): number[] =>
+      plan([], layoutWith({ ...group(1, [1, 2, 3]), move: { members: [1, 2, 4], state } }), 4).open;
+    expect([opened('planned'), opened('copying'), opened('cancelled')]).toEqual([[], [1], [1]]);
   });
 
   it('members with many digits are told apart', () => {
