@@ -6,7 +6,7 @@ import { sampleOf } from './sample.ts';
 
 const SEEDS = [1, 2, 3];
 
-const named = scenarios.filter((scenario) => !scenario.name.startsWith('chaos'));
+const named = scenarios.filter(({ name, onDemand }) => !name.startsWith('chaos') && onDemand !== true);
 const { chosen, meta } = sampleOf('seeds of each scenario', SEEDS, { quick: 3, change: 3 });
 const runs = named.flatMap((scenario) => chosen.map((seed) => ({ name: scenario.name, scenario, seed })));
 

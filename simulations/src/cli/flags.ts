@@ -99,7 +99,11 @@ export function simulateCommand(scenarios: readonly Scenario[]): Command {
     .configureHelp({ commandUsage: () => `${SIMULATE} [options]` })
     .description('Runs the production node and client on simulated time, network and disks, and checks every history.')
     .option('--list', 'list the scenarios')
-    .option('--scenario <names>', 'comma-separated scenarios to run (default: all)', scenariosOf(scenarios))
+    .option(
+      '--scenario <names>',
+      'comma-separated scenarios to run (default: all but the on-demand ones)',
+      scenariosOf(scenarios),
+    )
     .addOption(
       new Option('--seed <n>', 'the first seed; "commit" derives it from the current commit')
         .argParser(firstSeed)
@@ -144,7 +148,7 @@ export function readFlags(command: Command, argv: readonly string[], scenarios: 
   const problem = contradiction(parsed);
   if (problem !== undefined) command.error(`error: ${problem}`);
   const { seconds, nodes, protocol, clients, operations, without, branches } = parsed;
-  const named = parsed.scenario ?? scenarios;
+  const named = parsed.scenario ?? scenarios.filter(({ onDemand }) => onDemand !== true);
   const whyNot = (scenario: Scenario): string | undefined => {
     const chosen = protocols.get(protocol ?? '');
     return chosen && scenario.unsuited?.(chosen);

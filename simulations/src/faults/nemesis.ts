@@ -13,6 +13,9 @@ import type { World } from '../world/world.ts';
 import { PowerOff } from '../world/world.ts';
 import { measureNoise } from './noise.ts';
 
+/** The operator's requests. They count as faults, so that a failing run can be shrunk without them. */
+export const changeKinds = ['add', 'drain', 'rebalance', 'replication', 'cancel', 'recover'] as const;
+
 export const faultKinds = [
   'crash',
   'crash-at-a-moment',
@@ -45,6 +48,8 @@ export const faultKinds = [
   'client-cut',
   'slow-reader',
   'overload',
+  'permanent-loss',
+  ...changeKinds,
 ] as const;
 
 export type FaultKind = (typeof faultKinds)[number];
@@ -126,6 +131,13 @@ export class Nemesis {
   /** Its machine goes on, and refuses connections. */
   kill(process: ProcessId): void {
     this.#do('crash', [process], 'killed', this.#crashesOf([process]), () => this.#world.kill(process));
+  }
+
+  /** Power off, permanently: healing does not start these processes again. */
+  lose(...processes: readonly ProcessId[]): void {
+    this.#do('permanent-loss', processes, 'power off, permanently', this.#crashesOf(processes), () => {
+      for (const process of processes) this.#world.retire(process);
+    });
   }
 
   /**
@@ -498,6 +510,20 @@ export class Nemesis {
     this.#do('overload', [], `${operations} operations at once`, measure, () => {
       started = burst();
     });
+  }
+
+  // ---- the operator ----
+
+  /** `send` sends the request, and calls its argument if the cluster accepts it. */
+  change(kind: (typeof changeKinds)[number], text: string, send: (onAccepted: () => void) => void): void {
+    let effect: string | undefined;
+    this.#do(
+      kind,
+      [],
+      text,
+      () => effect,
+      () => send(() => (effect = 'the change was accepted')),
+    );
   }
 
   // ---- the end of it ----

@@ -11,7 +11,7 @@ import {
   METADATA_GROUP,
   METADATA_PROTOCOL,
 } from '@kvorum/common';
-import { formatTerm, sequencePaxosCodec } from '@kvorum/consensus';
+import { chainCodec, formatTerm } from '@kvorum/consensus';
 import type { Part } from '@kvorum/report';
 import { NO_GROUP } from '@kvorum/report';
 import type { GroupHeartbeat, PeerMessage } from '@kvorum/server/core';
@@ -99,7 +99,7 @@ function runBy(group: number, protocol: string): string {
 
 function heartbeatText({ group, body }: GroupHeartbeat, protocol: string): string {
   if (runBy(group, protocol) !== METADATA_PROTOCOL) return `group ${group}`;
-  const heartbeat = decodeAll(body, (reader) => sequencePaxosCodec.readHeartbeat(reader));
+  const heartbeat = decodeAll(body, (reader) => chainCodec.readHeartbeat(reader));
   const view = heartbeat.happy ? 'sees' : 'misses';
   return `group ${group} ${view} its leader ${formatTerm(heartbeat.leaderBallot)}`;
 }

@@ -3,16 +3,16 @@
  */
 import type { ProtocolName, Reader } from '@kvorum/common';
 import { decodeAll, decodeUtf8 } from '@kvorum/common';
-import type { Message, MultiPaxosMessage, RaftMessage, TermLogMessage } from '@kvorum/consensus';
+import type { ChainMessage, MultiPaxosMessage, RaftMessage, TermLogMessage } from '@kvorum/consensus';
 import {
   abdCodec,
   broadcastCodec,
+  chainCodec,
   formatTerm,
   lastWriterWinsCodec,
   multiPaxosCodec,
   paxosRegisterCodec,
   raftCodec,
-  sequencePaxosCodec,
   timestampText,
 } from '@kvorum/consensus';
 import type { Part } from '@kvorum/report';
@@ -22,7 +22,7 @@ type Told = Omit<Part, 'group'>;
 type Tell = (body: Uint8Array, from: number, to: number) => Told;
 
 const tellers: Readonly<Record<ProtocolName, Tell>> = {
-  'sequence-paxos': (body) => tellSequencePaxos(decodeAll(body, sequencePaxosCodec.readMessage)),
+  'sequence-paxos': (body) => tellSequencePaxos(decodeAll(body, chainCodec.readMessage)),
   raft: (body, from, to) => tellRaft(decodeAll(body, raftCodec.readMessage), from, to),
   'multi-paxos': (body, from, to) => tellMultiPaxos(decodeAll(body, multiPaxosCodec.readMessage), from, to),
   abd: tellRegister(abdCodec.readMessage),
@@ -49,7 +49,15 @@ function told(kind: Part['kind'], text: string, ballot?: string, from = 0, end =
 
 const TIMEOUT_NOW = 'take my place: stand now';
 
-function tellSequencePaxos(message: Message): Told {
+function tellSequencePaxos(message: ChainMessage): Told {
+  if (message.type === 'configured') {
+    const inner = tellSequencePaxos(message.message);
+    return { ...inner, text: `${inner.text}, configuration ${message.configuration}` };
+  }
+  if (message.type === 'catch-up') return told('message', `catch-up request from ${message.from}`);
+  if (message.type === 'decided')
+    return told('message', `catch-up with ${range(message.from, message.entries.length)}`);
+  if (message.type === 'compacted') return told('snapshot', `catch-up needs a snapshot of ${message.index}`);
   if (message.type === 'prepare-request') return told('prepare-request', 'prepare me again');
   if (message.type === 'recall') return told('message', 'I may have forgotten something: what have you promised?');
   const ballot = formatTerm(message.ballot);

@@ -188,4 +188,11 @@ const shownAs: Readonly<Record<NemesisKind, FaultKind | undefined>> = {
   'client-cut': 'network',
   'slow-reader': 'network',
   overload: 'other',
+  'permanent-loss': undefined,
+  add: 'other',
+  drain: 'other',
+  rebalance: 'other',
+  replication: 'other',
+  cancel: 'other',
+  recover: 'other',
 };

@@ -7,29 +7,37 @@ import type { ReplicaState } from '../checkers/index.ts';
 import { DecidedLogs, stateComplaints } from '../checkers/index.ts';
 import type { ProcessId } from '../world/network.ts';
 import type { GroupView } from '@kvorum/server/core';
+import type { Roster } from '../world/roster.ts';
+import { eraOf } from './configurations.ts';
 import type { World, WorldWatcher } from '../world/world.ts';
 
 export class Agreement implements WorldWatcher {
   readonly #world: World;
-  readonly #logs = new DecidedLogs();
+  readonly #roster: Roster;
+  /** By era. */
+  readonly #logs: DecidedLogs[] = [];
   /** By process and group: its replica, and up to where the decided entries of that were taken down. */
   readonly #seen: { readonly replica: GroupView; readonly life: number; decidedIndex: number }[][];
   #replicas = 0;
   /** States as they were when their nodes went down. */
   readonly #states: ReplicaState[] = [];
 
-  constructor(world: World) {
+  constructor(world: World, roster: Roster) {
+    this.#roster = roster;
     this.#world = world;
     this.#seen = world.processes.map(() => []);
     world.watch(this);
   }
 
   get complaints(): readonly string[] {
-    return [...this.#logs.complaints, ...stateComplaints([...this.#states, ...this.states()])];
+    return [
+      ...this.#logs.flatMap(({ complaints }) => complaints),
+      ...stateComplaints([...this.#states, ...this.states()]),
+    ];
   }
 
-  /** What is on the disks that still are what they were. */
-  states(processes = this.#world.sound): ReplicaState[] {
+  /** The stored states of the members with intact disks. */
+  states(processes = this.#world.sound.filter((process) => !this.#roster.isOutside(process))): ReplicaState[] {
     const states: ReplicaState[] = [];
     for (const process of processes) {
       const disk = this.#world.disk(process);
@@ -45,7 +53,7 @@ export class Agreement implements WorldWatcher {
 
   /** Entries that a second replica showed as well. */
   get compared(): number {
-    return this.#logs.figures.confirmations;
+    return this.#logs.reduce((sum, { figures }) => sum + figures.confirmations, 0);
   }
 
   onTurn(process: ProcessId): void {
@@ -64,13 +72,14 @@ export class Agreement implements WorldWatcher {
       }
       const known = last.decidedIndex;
       if (decidedIndex === known) continue;
-      this.#logs.progress(group, process, last.life, decidedIndex);
+      const logs = (this.#logs[eraOf(log.configuration)] ??= new DecidedLogs());
+      logs.progress(group, process, last.life, decidedIndex);
       last.decidedIndex = decidedIndex;
       const from = Math.max(known, log.compactedIndex);
       if (from >= decidedIndex) continue;
       for (const [offset, entry] of log.entries(from, decidedIndex).entries()) {
         const hash = murmur3(entry.payload, entry.kind === 'command' ? 0 : 1);
-        this.#logs.note(group, process, from + offset, hash);
+        logs.note(group, process, from + offset, hash);
       }
     }
   }

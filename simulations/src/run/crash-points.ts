@@ -6,7 +6,7 @@
  * are all there are, up to the healing at the end.
  */
 import { decodeAll } from '@kvorum/common';
-import { sequencePaxosCodec } from '@kvorum/consensus';
+import { chainCodec } from '@kvorum/consensus';
 import { decodePeerFrame } from '@kvorum/server/core';
 import type { Run, RunResult, Scenario } from './run.ts';
 import { runScenario } from './run.ts';
@@ -24,14 +24,19 @@ export interface CrashPoint {
   readonly writing: boolean;
 }
 
+/** A small run. Its crash points are those between `arm` and the healing. */
+export interface Story extends Pick<Scenario, 'summary' | 'nodes' | 'spares' | 'timings'> {
+  run(run: Run, arm: () => void): void;
+}
+
 /** How long a node stays down. */
 const DOWN_MS = 150;
 
 /** The points of the run that this seed makes without a crash. */
-export function crashPointsOf(seed: number): CrashPoint[] {
+export function crashPointsOf(seed: number, story = failover): CrashPoint[] {
   const points: CrashPoint[] = [];
   const result = runScenario(
-    smallRun((point) => (points.push(point()), false)),
+    scenarioOf(story, (point) => (points.push(point()), false)),
     { seed, seconds: 1 },
   );
   if (result.complaints.length > 0) throw new Error(`the run fails without a crash: ${result.complaints.join('; ')}`);
@@ -53,10 +58,10 @@ export function distinctPoints(points: readonly CrashPoint[]): readonly CrashPoi
 }
 
 /** The run with a crash at the point; `keeps` tells whether the commit under way then is on disk. */
-export function crashAt(seed: number, number: number, keeps: boolean): RunResult {
+export function crashAt(seed: number, number: number, keeps: boolean, story = failover): RunResult {
   let next = 0;
   return runScenario(
-    smallRun(() => (next += 1) === number + 1, keeps),
+    scenarioOf(story, () => (next += 1) === number + 1, keeps),
     { seed, seconds: 1 },
   );
 }
@@ -64,12 +69,10 @@ export function crashAt(seed: number, number: number, keeps: boolean): RunResult
 /** Whether the power goes at this point; there are thousands of them in a run, and what each is takes time to say. */
 type Strike = (point: () => CrashPoint) => boolean;
 
-/** Formation, some writes, a follower that falls behind and is brought up by a snapshot, a change of leader. */
-function smallRun(strikes: Strike, keeps = true): Scenario {
+function scenarioOf(story: Story, strikes: Strike, keeps = true): Scenario {
   return {
+    ...story,
     name: 'crash-points',
-    summary: 'a small run with formation, a snapshot and a change of leader',
-    nodes: 3,
     partitions: 1,
     seconds: 1,
     limits: () => ({
@@ -81,28 +84,36 @@ function smallRun(strikes: Strike, keeps = true): Scenario {
     }),
     run(run) {
       for (const process of run.world.processes) run.world.disk(process).keepsUnderWay = keeps;
-      watch(run, strikes);
-      run.world.startInOrder();
-      run.require(
-        run.world.runUntil(() => run.allHealthy(), 3000),
-        'the cluster did not form',
-      );
-      run.startLoad({ clients: 3, keys: 1, counters: 1, pauseMs: [10, 50] });
-      run.world.runFor(60);
-      const leader = run.leaderOf(1);
-      const away = (leader + 1) % 3;
-      run.nemesis.crash(away);
-      // Long enough for the state to be flushed and the log to be trimmed.
-      run.world.runFor(250);
-      run.world.start(away);
-      run.world.runFor(150);
-      run.nemesis.crash(run.leaderOf(1));
-      run.world.runFor(250);
-      run.heal();
-      run.finish({ okShareMin: 0.1, okRateMin: 0 });
+      story.run(run, () => watch(run, strikes));
     },
   };
 }
+
+const failover: Story = {
+  summary: 'formation, some writes, a follower that falls behind and receives a snapshot, and a change of leader',
+  nodes: 3,
+  run(run, arm) {
+    arm();
+    run.world.startInOrder();
+    run.require(
+      run.world.runUntil(() => run.allHealthy(), 3000),
+      'the cluster did not form',
+    );
+    run.startLoad({ clients: 3, keys: 1, counters: 1, pauseMs: [10, 50] });
+    run.world.runFor(60);
+    const leader = run.leaderOf(1);
+    const away = (leader + 1) % 3;
+    run.nemesis.crash(away);
+    // Long enough for the state to be flushed and the log to be trimmed.
+    run.world.runFor(250);
+    run.world.start(away);
+    run.world.runFor(150);
+    run.nemesis.crash(run.leaderOf(1));
+    run.world.runFor(250);
+    run.heal();
+    run.finish({ okShareMin: 0.1, okRateMin: 0 });
+  },
+};
 
 function watch(run: Run, strikes: Strike): void {
   const { world } = run;
@@ -115,6 +126,7 @@ function watch(run: Run, strikes: Strike): void {
     };
     if (!strikes(point)) return;
     world.note(`crash point ${number}: ${processName(process)}, ${point().kind}`);
+    run.count('crash points reached');
     world.schedule.after(DOWN_MS * 1000, () => world.start(process));
     throw new PowerOff();
   };
@@ -126,7 +138,8 @@ function typesOf(frame: Uint8Array): string {
   const messages = decodePeerFrame(frame).filter(({ type }) => type !== 'commits');
   const types = messages.map((message) => {
     if (message.type !== 'replica') return message.type;
-    return decodeAll(message.body, (reader) => sequencePaxosCodec.readMessage(reader)).type;
+    const body = decodeAll(message.body, (reader) => chainCodec.readMessage(reader));
+    return body.type === 'configured' ? `${body.message.type} after a move` : body.type;
   });
   return [...new Set(types)].sort().join('+');
 }

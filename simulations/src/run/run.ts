@@ -1,7 +1,7 @@
 /**
  * One run of a scenario: a world, its load, the faults the scenario inflicts, and everything that must hold at the end.
  */
-import type { Layout, Limits } from '@kvorum/common';
+import type { Layout, Limits, Timings } from '@kvorum/common';
 import {
   decodeUtf8,
   defaultTimings,
@@ -16,6 +16,7 @@ import type { ClientCore } from '@kvorum/client/core';
 import type { ProtocolTable, ReplicationProtocol, Traits } from '@kvorum/server/core';
 import { protocols as knownProtocols, UnknownProtocol } from '@kvorum/server/core';
 import { Agreement } from './agreement.ts';
+import { Configurations } from './configurations.ts';
 import { disorder, divergence } from './own-level.ts';
 import type { HistoryFigures } from '../checkers/index.ts';
 import {
@@ -30,12 +31,14 @@ import {
 } from '../checkers/index.ts';
 import type { Deed } from '../faults/nemesis.ts';
 import { Nemesis } from '../faults/nemesis.ts';
+import { Operator } from '../faults/operator.ts';
 import type { WorkloadOptions } from '../workload/workload.ts';
 import { defaultWorkload, sumOf, Workload } from '../workload/workload.ts';
 import type { ProcessId } from '../world/network.ts';
 import { processName } from '../world/process-name.ts';
 import type { Branch } from '../world/random-stream.ts';
 import { RandomStream } from '../world/random-stream.ts';
+import { Roster } from '../world/roster.ts';
 import { World } from '../world/world.ts';
 
 export interface RunOptions {
@@ -95,6 +98,9 @@ export interface Scenario {
   /** What happens and what must hold. */
   readonly summary: string;
   readonly nodes: number;
+  /** Further processes, which wait as spares. */
+  readonly spares?: number;
+  readonly zones?: number;
   readonly partitions?: number;
   readonly replication?: number;
   /** All nodes are started alike, with `--seeds`. Default: the others with `-s` of the first. */
@@ -109,6 +115,10 @@ export interface Scenario {
   readonly mixed?: boolean;
   /** Limits that are smaller than in production. */
   limits?(random: RandomStream): Partial<Limits>;
+  /** Timings that differ from production. */
+  readonly timings?: Partial<Timings>;
+  /** Too large for the tests: it runs only when it is named. */
+  readonly onDemand?: boolean;
   /** What the groups that hold keys run, and what nodes know. Default: as in production. */
   readonly protocol?: string;
   readonly protocols?: ProtocolTable;
@@ -129,6 +139,8 @@ export interface ActivityBounds {
 
 export interface Shape {
   readonly nodes: number;
+  readonly spares?: number;
+  readonly zones?: number | undefined;
   readonly replication: number;
   readonly partitions: number;
 }
@@ -166,6 +178,8 @@ const LOOK_MS = 20;
 export class Run {
   readonly world: World;
   readonly nemesis: Nemesis;
+  readonly roster: Roster;
+  readonly operator: Operator;
   readonly options: RunOptions;
   readonly limits: Limits;
   /** What the groups that hold keys run, and its traits. */
@@ -177,6 +191,7 @@ export class Run {
   readonly random: RandomStream;
   readonly counts: Record<string, number> = {};
   readonly #agreement: Agreement;
+  readonly #configurations: Configurations;
   readonly #mixed: boolean;
   readonly #complaints: string[] = [];
   readonly #verdicts: RunVerdict[] = [];
@@ -199,12 +214,14 @@ export class Run {
     // Scenarios move nodes in quick succession.
     const settings = settingsWith({
       limits: { flushBytes: FLUSH_BYTES, ...limits },
-      timings: { claimRefusedMsMax: 1 },
+      timings: { claimRefusedMsMax: 1, ...scenario.timings },
     });
     this.world = new World({
       seed: options.seed,
       turnUsMax: options.turnUsMax ?? scenario.turnUsMax,
       nodes,
+      spares: shape.spares,
+      zones: shape.zones,
       settings,
       protocol: this.protocol,
       protocols,
@@ -214,10 +231,13 @@ export class Run {
     });
     for (const branch of options.branches ?? []) this.world.branch(branch);
     this.nemesis = new Nemesis(this.world, new Set(options.without));
+    this.roster = new Roster(this.world);
+    this.operator = new Operator(this.world, this.nemesis, this.roster);
     this.options = options;
     this.limits = settings.limits;
     this.random = this.world.random.stream('faults');
-    this.#agreement = new Agreement(this.world);
+    this.#agreement = new Agreement(this.world, this.roster);
+    this.#configurations = new Configurations(this.world);
     this.#mixed = scenario.mixed === true;
   }
 
@@ -268,7 +288,7 @@ export class Run {
     this.counts[name] = Math.min(this.counts[name] ?? Infinity, share);
   }
 
-  /** Starts every node and waits until all groups have leaders. */
+  /** Starts the founders, waits until all groups have leaders, and then starts the spares. */
   form(): void {
     this.world.startInOrder();
     this.require(
@@ -277,6 +297,7 @@ export class Run {
     );
     // Its connections are there before anything happens to them.
     this.requireProgress(FORMATION_MS_MAX, 'after the formation');
+    for (const spare of this.world.processes.slice(this.world.options.nodes)) this.world.start(spare);
   }
 
   /** Until each group is led by whom it prefers: a lead that comes home later is a change without a fault. */
@@ -305,7 +326,11 @@ export class Run {
   }
 
   allHealthy(): boolean {
-    return this.world.processes.every((process) => this.world.node(process)?.healthy === true);
+    return this.world.processes.every((process) => this.#isHealthyIfMember(process));
+  }
+
+  #isHealthyIfMember(process: ProcessId): boolean {
+    return this.roster.isOutside(process) || this.world.node(process)?.healthy === true;
   }
 
   startLoad(options: Partial<WorkloadOptions> = {}): void {
@@ -408,7 +433,11 @@ export class Run {
     this.count('decided entries compared', compared);
     const hasLogs = this.traits.order === 'log' && this.#copies >= 2;
     const nothing = compared > 0 || !hasLogs ? [] : ['no decided entry was seen on two replicas'];
-    this.#judge('logs and states agree', `${compared} decided entries compared`, [...complaints, ...nothing]);
+    this.#judge('logs and states agree', `${compared} decided entries compared`, [
+      ...complaints,
+      ...this.#configurations.complaints,
+      ...nothing,
+    ]);
   }
 
   #judge(name: string, detail: string, complaints: readonly string[]): void {
@@ -474,7 +503,9 @@ export class Run {
   /** Every node is back whose disk let it, and no node found damage that its disk did not suffer. */
   #checkNodes(): void {
     const { world } = this;
-    const missing = (): number[] => world.sound.filter((process) => world.node(process)?.healthy !== true);
+    const isBack = (process: ProcessId): boolean =>
+      world.node(process) !== undefined && this.#isHealthyIfMember(process);
+    const missing = (): number[] => world.sound.filter((process) => !isBack(process));
     world.runUntil(() => missing().length === 0, RECOVERY_MS_MAX);
     const complaints = missing().map(
       (process) => `${processName(process)} is not back: ${world.brokenBecause(process) ?? 'down'}`,

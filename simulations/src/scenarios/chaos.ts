@@ -5,7 +5,7 @@
 import type { Limits } from '@kvorum/common';
 import { METADATA_PROTOCOL } from '@kvorum/common';
 import type { FaultKind } from '../faults/nemesis.ts';
-import { faultKinds } from '../faults/nemesis.ts';
+import { changeKinds, faultKinds } from '../faults/nemesis.ts';
 import type { Run, Scenario } from '../run/run.ts';
 import { hasLearnt, LEARNT_MS_MAX } from './crashes.ts';
 import type { WorkloadOptions } from '../workload/workload.ts';
@@ -21,7 +21,7 @@ const ELECTION_ROUNDS = 4;
 const PARTIAL_MS = 4000;
 const ASKED_MIN = 4;
 /** Even the laziest load has operations that overlap. */
-const BURST_OPERATIONS = 48;
+export const BURST_OPERATIONS = 48;
 
 function chaosOf(shape: Pick<Scenario, 'name' | 'nodes' | 'replication' | 'partitions'>): Scenario {
   return {
@@ -66,7 +66,7 @@ export function strikeAtRandom(
     run.world.runFor(run.random.int(200, 2500));
     if (mix.length > 0) inflict(run, run.random.pick(mix), victim, mover);
     run.world.runFor(run.random.int(200, 2500));
-    if (run.random.chance(0.6)) recover(run);
+    if (run.random.chance(0.6)) endSomeFaults(run);
   }
   run.heal();
 }
@@ -78,7 +78,7 @@ export const chaos: readonly Scenario[] = [
 ];
 
 /** Others notice that a node is away, and write down what they know of it, within this time. */
-const SILENCE_MS = 1000;
+export const SILENCE_MS = 1000;
 
 /** Members forget what they have promised, one after the other, while everything else happens that passes. */
 export const chaosLearners: Scenario = {
@@ -174,6 +174,8 @@ const elsewhere = [
   'second-cluster',
   'swapped-addresses',
   'clone',
+  'permanent-loss',
+  ...changeKinds,
 ] as const;
 type Elsewhere = (typeof elsewhere)[number];
 export const strikes = faultKinds.filter((kind) => !elsewhere.includes(kind as Elsewhere)) as Exclude<
@@ -185,11 +187,11 @@ export const strikes = faultKinds.filter((kind) => !elsewhere.includes(kind as E
 export const passingStrikes = strikes.filter((kind) => !['wiped-disk', 'torn-write', 'bit-flip'].includes(kind));
 
 /** In half of the runs no two clocks run alike. */
-function driftClocks(run: Run): void {
+export function driftClocks(run: Run): void {
   if (run.random.chance(0.5)) run.nemesis.driftClocks(() => 1 + run.random.int(-50, 50) / 1000);
 }
 
-function inflict(run: Run, fault: Strike, victim: number, mover: number): void {
+export function inflict(run: Run, fault: Strike, victim: number, mover: number): void {
   const { world, random, nemesis } = run;
   const [a, b] = random.shuffle(world.processes) as [number, number];
   switch (fault) {
@@ -258,7 +260,7 @@ function inflict(run: Run, fault: Strike, victim: number, mover: number): void {
 }
 
 /** Ends some of the trouble. */
-function recover(run: Run): void {
+export function endSomeFaults(run: Run): void {
   const { world, random } = run;
   const [nodes, disks, links, noise] = [0.7, 0.7, 0.7, 0.3].map((probability) => random.chance(probability));
   for (const process of world.processes) {

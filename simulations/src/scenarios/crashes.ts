@@ -392,7 +392,7 @@ function returnOfTheLost(run: Run, process: ProcessId, other: ProcessId, lost: D
   run.heal();
 }
 
-function isLearner(run: Run, process: ProcessId): boolean {
+export function isLearner(run: Run, process: ProcessId): boolean {
   const { groups = [] } = (run.world.node(process)?.status() ?? {}) as { groups?: readonly { learner?: boolean }[] };
   return groups.some(({ learner }) => learner === true);
 }

@@ -2,6 +2,7 @@ import type { Scenario } from '../run/run.ts';
 import { aimed } from './aimed.ts';
 import { busyMachine, distantNodes, formation, littleUnflushed, manyNodes, steadyLoad } from './calm.ts';
 import { chaos, chaosLearners } from './chaos.ts';
+import { chaosElastic } from './chaos-elastic.ts';
 import {
   followerCrash,
   leaderCrash,
@@ -16,6 +17,7 @@ import {
   snapshotCatchUp,
   stalledDisk,
 } from './crashes.ts';
+import { elasticity } from './elasticity.ts';
 import { identity } from './identity.ts';
 import { leadersComeHome, shutdown, standstills } from './leaders.ts';
 import { readLevels } from './levels.ts';
@@ -26,6 +28,8 @@ import { exactlyOnce, lossAndDuplication } from './messages.ts';
 import { partialPartitions, symmetricPartition } from './partitions.ts';
 import { power } from './power.ts';
 import { protocols } from './protocols.ts';
+import { recoveries } from './recovery.ts';
+import { removedLeader } from './removed-leader.ts';
 import { routing } from './routing.ts';
 import { seeds } from './seeds.ts';
 import { fullBacklog, overload, singleFaults, slowReader } from './single-faults.ts';
@@ -73,6 +77,10 @@ export const scenarios: readonly Scenario[] = [
   ...power,
   ...chaos,
   chaosLearners,
+  chaosElastic,
+  ...elasticity,
+  removedLeader,
+  ...recoveries,
   limits,
   ...readLevels,
   ...protocols,

@@ -13,7 +13,7 @@ import { randomLoad, shrunkLimits, strikeAtRandom, strikes } from './chaos.ts';
 
 const IDLE_MS_MAX = 5000;
 
-const everyLevel: LevelLoadOptions = {
+export const everyLevel: LevelLoadOptions = {
   clients: 6,
   keys: 6,
   pauseMsMax: 200,
@@ -38,7 +38,7 @@ function levelsOf(
         load = new LevelLoad(run.world, options);
         return randomLoad(random);
       });
-      if (load !== undefined) judge(run, load);
+      if (load !== undefined) judgeLevels(run, load);
       run.finish({ okShareMin: 0.2, faultyShareMin: 0.08, okRateMin: 0.35 });
     },
   };
@@ -65,7 +65,7 @@ function oldNews(
         run.world.runFor(run.random.int(500, 2000));
       }
       run.heal();
-      const { stale } = judge(run, load);
+      const { stale } = judgeLevels(run, load);
       const isStale = Object.values(stale).some((count) => count > 0);
       run.expect(isStale, 'no read was stale: nothing tells whether one may be');
       run.finish({ okShareMin: 0.2 });
@@ -91,7 +91,7 @@ function cutOneLinkAndJump(run: Run): void {
   run.nemesis.jumpClock(run.random.pick(run.world.processes), run.random.int(1, 20) * run.random.pick([-1000, 1000]));
 }
 
-function judge(run: Run, load: LevelLoad): LevelFigures {
+export function judgeLevels(run: Run, load: LevelLoad): LevelFigures {
   load.stop();
   const ended = run.world.runUntil(() => load.idle, IDLE_MS_MAX);
   run.expect(ended, 'reads at some level were still open 5 s after the last');

@@ -26,6 +26,7 @@ import {
   encodeEntries,
   encodeLogHead,
   isInstalledRecord,
+  isTombstone,
   joinAppends,
   protocols,
   recordsToRepair,
@@ -195,6 +196,16 @@ export class Disk {
   /** Log entries that a group's stored state has applied. */
   appliedIndex(group: GroupId): number {
     return storedApplied(group, { get: (_, key) => this.#states.get(group)?.get(bytesToMapKey(key)) }).index;
+  }
+
+  hasTombstone(group: GroupId): boolean {
+    const log = this.#logs.get(group);
+    return log !== undefined && isTombstone({ ...log.headNow, entries: [] });
+  }
+
+  /** Whether it has a log or a state of the group. */
+  holds(group: GroupId): boolean {
+    return (this.#logs.has(group) && !this.hasTombstone(group)) || (this.#states.get(group)?.size ?? 0) > 0;
   }
 
   /** Of a group's applied state; equal states have equal hashes. */

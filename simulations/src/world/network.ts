@@ -51,7 +51,7 @@ export type FrameWatcher = (from: ProcessId, to: ProcessId, frame: Uint8Array, s
 /** How long a connection over a cut link stands before its ends notice. */
 export const HALF_OPEN_US: readonly [number, number] = [500_000, 15_000_000];
 /** How much later a repeated request arrives. */
-const REPETITION_US: readonly [number, number] = [500_000, 3_000_000];
+export const REPETITION_US: readonly [number, number] = [500_000, 3_000_000];
 /** A repeated frame takes so many times as long as the first copy. */
 const REPEATED_DELAY = 20;
 

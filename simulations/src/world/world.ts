@@ -24,7 +24,12 @@ import { Trace } from './trace.ts';
 
 export interface WorldOptions {
   readonly seed: number;
+  /** The founders of the cluster. */
   readonly nodes: number;
+  /** Further processes, numbered after the founders. They wait as spares once the cluster has formed. */
+  readonly spares?: number | undefined;
+  /** The number of zones, which are assigned to the processes in turn. Default: no zone labels. */
+  readonly zones?: number | undefined;
   readonly partitions: number;
   readonly replication: number;
   /** So many of the nodes are named by `--seeds`, with which all are started alike. Default: the others are started with `-s` of the first. */
@@ -68,6 +73,8 @@ class Machine extends SimulatedProcess {
   broken: string | undefined;
   /** Its disk was replaced: what runs here since is another node. */
   wiped = false;
+  /** It does not start until it is brought back. */
+  retired = false;
   /** Whose place it takes while it has no data. */
   replaces: NodeId | undefined;
   moves = 0;
@@ -143,11 +150,11 @@ export class World {
       random: this.random,
       network: this.network,
       turnUs: this.#turnUs,
-      addresses: () => this.#machines.map(({ address }) => address),
+      addresses: () => this.#machines.filter((machine) => this.#isKnown(machine)).map(({ address }) => address),
       dialer: (process, fence, onPoint) => this.#dialer(process, fence, onPoint),
       note: (line) => this.note(line),
     });
-    for (let process = 0; process < options.nodes; process += 1) {
+    for (let process = 0; process < options.nodes + (options.spares ?? 0); process += 1) {
       const join = process === 0 || options.seeds !== undefined ? undefined : addressOf(0, 0);
       const machine = new Machine(this.schedule, process, this.#newDisk(process, 0), join);
       machine.onThrow = (error) => this.#onThrow(machine, error);
@@ -173,10 +180,10 @@ export class World {
     return this.#outsiders.map((machine) => machine.process);
   }
 
-  /** Processes whose disk still is the one that the cluster was formed with, or is to be, and is not damaged. */
+  /** Processes whose disk still is the one that the cluster was formed with, or is to be, and is not damaged. Without retired ones. */
   get sound(): readonly ProcessId[] {
     return this.#machines
-      .filter((machine) => (!machine.wiped || machine.isMember) && !machine.disk.damaged)
+      .filter((machine) => (!machine.wiped || machine.isMember) && !machine.disk.damaged && !machine.retired)
       .map((machine) => machine.process);
   }
 
@@ -215,6 +222,11 @@ export class World {
     return this.#machine(process).address;
   }
 
+  zoneOf(process: ProcessId): string | undefined {
+    const { zones } = this.options;
+    return zones === undefined ? undefined : `zone-${(process % zones) + 1}`;
+  }
+
   #host(process: ProcessId): SimulatedProcess {
     return isClient(process) ? this.clients.host(process) : this.#machine(process);
   }
@@ -239,10 +251,10 @@ export class World {
 
   // ---- processes ----
 
-  /** Starts the node, unless it is up or its disk does not let it. */
+  /** Starts the node, unless it is up or retired, or its disk does not let it. */
   start(process: ProcessId): void {
     const machine = this.#machine(process);
-    if (machine.node !== undefined || machine.broken !== undefined) return;
+    if (machine.node !== undefined || machine.broken !== undefined || machine.retired) return;
     machine.nextIncarnation();
     const fence = machine.fence();
     if (machine.wasMember && this.options.seeds === undefined) machine.join = this.#whereTheClusterIs(machine);
@@ -284,10 +296,10 @@ export class World {
     });
   }
 
-  /** Starts each node once the one before it has checked in, so that process 0 is n1 and process 1 is n2. */
+  /** Starts each founder once the one before it has checked in, so that process 0 is n1 and process 1 is n2. */
   startInOrder(): void {
     const checkedIn = (): unknown => this.#machine(0).node?.status()['present'];
-    for (const process of this.processes) {
+    for (const process of this.processes.slice(0, this.options.nodes)) {
       this.start(process);
       if (process < this.options.nodes - 1) this.runUntil(() => checkedIn() === process + 1, CHECK_IN_MS_MAX);
     }
@@ -339,6 +351,18 @@ export class World {
     this.#stop(machine);
     this.note(`${processName(process)} crashes`);
     return true;
+  }
+
+  /** Powers the machine off permanently. Its disk is kept. */
+  retire(process: ProcessId): void {
+    this.#machine(process).retired = true;
+    this.crash(process);
+  }
+
+  /** Starts a retired machine again. */
+  bringBack(process: ProcessId): void {
+    this.#machine(process).retired = false;
+    this.start(process);
   }
 
   /** As SIGTERM does. */
@@ -448,6 +472,7 @@ export class World {
 
   #createNode(machine: Machine, fence: Fence): Node {
     const { process } = machine;
+    const zone = this.zoneOf(process);
     machine.metrics = new MetricsRegistry();
     const onPoint = (what: string): void => this.onPoint?.(process, what);
     const disk = {
@@ -481,6 +506,7 @@ export class World {
         settings: this.#settings,
         protocols: this.options.protocols ?? protocols,
         ...(this.options.protocol === undefined ? {} : { protocol: this.options.protocol }),
+        ...(zone === undefined ? {} : { zone }),
         ...(machine.replaces === undefined ? {} : { replaces: machine.replaces }),
         onRejected: (reason) => {
           // Any other reason may be gone at its next start.
@@ -516,8 +542,15 @@ export class World {
 
   /** What an operator would name with `-s`: a member that is up, else the one that is started next. */
   #whereTheClusterIs(machine: Machine): Address | undefined {
-    const others = this.#machines.filter((other) => other !== machine && !other.wiped && other.broken === undefined);
+    const others = this.#machines.filter(
+      (other) => other !== machine && this.#isKnown(other) && !other.wiped && other.broken === undefined,
+    );
     return (others.find((other) => other.node !== undefined) ?? others[0])?.address;
+  }
+
+  /** Whether users would name its address: it is a founder or has been a member, and is not retired. */
+  #isKnown(machine: Machine): boolean {
+    return !machine.retired && (machine.process < this.options.nodes || machine.isMember);
   }
 
   #stop(machine: Machine): void {

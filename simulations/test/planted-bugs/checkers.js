@@ -7,6 +7,8 @@ const checkers = [
   [/read your writes|monotonic|writes follow reads/, 'session guarantees'],
   [/^counter .* (lost|too often|not a count)/, 'exactly-once count'],
   [/^group \d+: n\d+ decided/, 'log agreement'],
+  [/^group \d+: configuration /, 'chain of configurations'],
+  [/^placement:/, 'placement'],
   [/^position \d+ is .* and, on|was lost at/, 'log agreement'],
   [/^logs do not match|both lead term|leads term \d+ and lacks/, 'log agreement'],
   [/the decided index of n\d|undecides/, 'decided index'],
@@ -58,6 +60,7 @@ export function checkersOf(complaints) {
 const livenessCheckers = [
   'elections',
   'progress',
+  'placement',
   'every node is back',
   'forgotten requests',
   'message storms',

@@ -23,3 +23,4 @@ export * from './storage/log-record.ts';
 export * from './storage/record-span.ts';
 export * from './storage/sealed-record.ts';
 export * from './storage/storage-ports.ts';
+export { isTombstone } from './storage/tombstone.ts';

@@ -14,6 +14,7 @@ import { labBugs } from './lab.js';
 import { leaderBugs } from './leaders.js';
 import { levelBugs } from './levels.js';
 import { limitBugs } from './limits.js';
+import { moveBugs } from './moves.js';
 import { multiPaxosBugs } from './multi-paxos.js';
 import { protocolBugs } from './protocol.js';
 import { raftBugs } from './raft.js';
@@ -32,6 +33,7 @@ export const bugs = [
   ...electionBugs,
   ...seedBugs,
   ...leaderBugs,
+  ...moveBugs,
   ...storageBugs,
   ...sessionBugs,
   ...routingBugs,

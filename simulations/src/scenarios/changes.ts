@@ -1,0 +1,112 @@
+/** What the scenarios with membership changes share: their settings, the operator's steps, and the checks of a settled cluster. */
+import type { ClusterChange, Layout } from '@kvorum/common';
+import { METADATA_PROTOCOL, nodeName } from '@kvorum/common';
+import { placementComplaints } from '../checkers/index.ts';
+import { RECOVERY_JUMP } from '../run/configurations.ts';
+import type { Run, Scenario } from '../run/run.ts';
+import type { ProcessId } from '../world/network.ts';
+import { processName } from '../world/process-name.ts';
+
+export const DEAD_AFTER_MS = 6000;
+const LEADER_TRANSFER_PAUSE_MS = 2000;
+/** A healthy cluster accepts a change within this time, and completes it within the next. */
+const ACCEPTED_MS_MAX = 8000;
+export const COMPLETE_MS_MAX = 30_000;
+/** Removed replicas are deleted, and leadership returns to the preferred leaders. */
+const TIDY_MS_MAX = 10_000;
+const LOOK_MS = 10;
+
+export const elastic = {
+  timings: { deadAfterMs: DEAD_AFTER_MS, leaderTransferPauseMs: LEADER_TRANSFER_PAUSE_MS },
+  unsuited: ({ name }) => (name === METADATA_PROTOCOL ? undefined : 'its groups cannot change their members'),
+} satisfies Partial<Scenario>;
+
+export function add({ world }: Run, processes: readonly ProcessId[]): ClusterChange {
+  return { type: 'add', addresses: processes.map((process) => world.address(process)) };
+}
+
+export function drain({ roster }: Run, processes: readonly ProcessId[]): ClusterChange {
+  return { type: 'drain', nodes: processes.map((process) => roster.idOf(process)) };
+}
+
+/** Requires that the cluster accepts the change. */
+export function begin(run: Run, change: ClusterChange): void {
+  const outcome = run.operator.insist(change, ACCEPTED_MS_MAX);
+  if (typeof outcome === 'string') run.require(false, `no progress: ${change.type} was refused: ${outcome}`);
+  else awaitLayout(run, `epoch ${outcome.epoch}`, ({ epoch }) => epoch >= outcome.epoch);
+}
+
+export function awaitLayout(
+  run: Run,
+  what: string,
+  holds: (layout: Layout) => boolean,
+  limitMs = COMPLETE_MS_MAX,
+): void {
+  const isReached = run.world.runUntil(() => holds(run.roster.layout), limitMs, LOOK_MS);
+  run.require(isReached, `no progress towards ${what} within ${limitMs} ms: ${describeLayout(run.roster.layout)}`);
+}
+
+export function isSettled({ goal, groups, nodes }: Layout): boolean {
+  return goal === undefined && groups.every(({ move }) => move === undefined) && nodes.every(({ leaving }) => !leaving);
+}
+
+/** Waits for the end of the change in progress, which may take only a few layouts per group and node. */
+export function awaitSettled(run: Run, limitMs = COMPLETE_MS_MAX): void {
+  const { epoch, groups, nodes } = run.roster.layout;
+  const startMs = run.world.nowMs;
+  awaitLayout(run, 'the end of the change', isSettled, limitMs);
+  run.longest('change complete after ms', run.world.nowMs - startMs);
+  // A group may end one move and make another. Each is planned, started and established.
+  const layoutsMax = 6 * groups.length + nodes.length;
+  const layouts = run.roster.layout.epoch - epoch;
+  run.expect(layouts <= layoutsMax, `placement: the change took ${layouts} layouts, more than ${layoutsMax}`);
+}
+
+export function complete(run: Run, change: ClusterChange): void {
+  begin(run, change);
+  awaitSettled(run);
+  const { failure } = run.roster.layout;
+  run.require(failure === undefined, `no progress: ${change.type} failed: ${failure}`);
+}
+
+/** Checks a healthy cluster after a rebalance: its layout is even, its nodes follow that layout, and nothing changes any more. */
+export function expectBalanced(run: Run, replication: number): void {
+  const { world, roster } = run;
+  const { layout } = roster;
+  for (const complaint of placementComplaints(layout, replication)) run.expect(false, complaint);
+  world.runUntil(() => deviations(run).length === 0, TIDY_MS_MAX, 10 * LOOK_MS);
+  for (const complaint of deviations(run)) run.expect(false, complaint);
+  begin(run, { type: 'rebalance' });
+  world.runFor(LEADER_TRANSFER_PAUSE_MS);
+  run.expect(
+    roster.layout.epoch === layout.epoch,
+    `placement: a balanced cluster changed: ${describeLayout(roster.layout)}`,
+  );
+  run.count(
+    'configurations established',
+    layout.groups.reduce((sum, { configuration = 0 }) => sum + (configuration % RECOVERY_JUMP), 0),
+  );
+}
+
+/** Where the members' replicas, disks and leaders differ from the layout. */
+function deviations({ world, roster }: Run): string[] {
+  return roster.members.flatMap((process) =>
+    roster.layout.groups.flatMap(({ id, members, configuration = 0 }) => {
+      const name = `placement: ${processName(process)}`;
+      const replica = world.node(process)?.group(id);
+      const place = members.indexOf(roster.idOf(process));
+      if (place < 0) return replica || world.disk(process).holds(id) ? [`${name} keeps an orphan of group ${id}`] : [];
+      if (replica?.log?.configuration?.number !== configuration)
+        return [`${name} is not in configuration ${configuration} of group ${id}`];
+      return place === 0 && !replica.serves ? [`${name} is the preferred leader of group ${id} and does not lead`] : [];
+    }),
+  );
+}
+
+function describeLayout({ epoch, nodes, groups, goal }: Layout): string {
+  const names = nodes.map(({ id, leaving }) => `${nodeName(id)}${leaving ? ` (${leaving})` : ''}`);
+  const moves = groups.flatMap(({ id, members, move }) =>
+    move ? [`group ${id} ${move.state} from ${members.join()} to ${move.members.join()}`] : [],
+  );
+  return [`epoch ${epoch}`, names.join(', '), `goal ${JSON.stringify(goal)}`, ...moves].join('; ');
+}

@@ -1,0 +1,179 @@
+/**
+ * Membership changes amid all other faults. Each seed picks its cluster, its changes and its faults. Afterwards the cluster must heal
+ * itself where it can, and a rebalance must leave it even.
+ *
+ * Invariant: at most one member at a time, the victim, has lost data, and only while every group has three members or more. So no group
+ * loses its quorum permanently.
+ */
+import type { ClusterChange, NodeId } from '@kvorum/common';
+import { hostsOf } from '@kvorum/common';
+import type { Run, Scenario } from '../run/run.ts';
+import { LevelLoad } from '../workload/level-load.ts';
+import type { ProcessId } from '../world/network.ts';
+import { REPETITION_US } from '../world/network.ts';
+import {
+  add,
+  awaitLayout,
+  awaitSettled,
+  begin,
+  COMPLETE_MS_MAX,
+  DEAD_AFTER_MS,
+  drain,
+  elastic,
+  expectBalanced,
+} from './changes.ts';
+import {
+  BURST_OPERATIONS,
+  driftClocks,
+  endSomeFaults,
+  inflict,
+  passingStrikes,
+  randomLoad,
+  shrunkLimits,
+  SILENCE_MS,
+} from './chaos.ts';
+import { isLearner } from './crashes.ts';
+import { everyLevel, judgeLevels } from './levels.ts';
+
+const PROCESSES = 6;
+/** The replication factor at the end of a run. */
+const REPLICATION = 3;
+const LEARNT_MS_MAX = 15_000;
+const losses = ['permanent-loss', 'permanent-loss', 'wiped-disk', 'torn-write', 'bit-flip', 'stale-data'] as const;
+
+export const chaosElastic: Scenario = {
+  ...elastic,
+  name: 'chaos-elastic',
+  summary:
+    'nodes are added, drained and lost, and changes are cancelled, amid all other faults and reads at every level',
+  nodes: 3,
+  seconds: 30,
+  mixed: true,
+  limits: shrunkLimits,
+  shape: (random) => {
+    const nodes = random.pick([1, 3, 3, 3, 4, 5]);
+    const zones = random.chance(0.5) ? random.int(2, 3) : undefined;
+    return { nodes, spares: PROCESSES - nodes, zones, replication: REPLICATION, partitions: random.int(1, 4) };
+  },
+  run(run) {
+    const { world, random } = run;
+    driftClocks(run);
+    run.form();
+    const isReplicated = world.options.replication >= REPLICATION;
+    const losesData = isReplicated && random.chance(0.6);
+    const factors = losesData ? [3, 5] : [1, 3, 3, 5];
+    const strikes = passingStrikes.filter(() => random.chance(0.3));
+    const mover = random.pick(world.processes);
+    run.startLoad(randomLoad(random));
+    run.load.burst(BURST_OPERATIONS);
+    const levels = isReplicated ? new LevelLoad(world, { ...everyLevel, keys: 3, pauseMsMax: 1000 }) : undefined;
+
+    let victim = random.pick(run.roster.members);
+    const endMs = world.nowMs + run.durationMs;
+    while (world.nowMs < endMs) {
+      run.operator.request(randomChange(run, factors));
+      // A move takes a few heartbeat rounds, so short delays aim the faults at its steps.
+      for (let faults = random.int(1, 3); faults > 0; faults -= 1) {
+        world.runFor(random.int(0, random.pick([20, 200, 600])));
+        if (random.chance(0.3)) run.load.burst(random.int(4, 16));
+        if (random.chance(0.1)) run.operator.request({ type: 'cancel' });
+        else if (losesData && random.chance(0.15)) victim = loseData(run, victim);
+        else if (strikes.length > 0) inflict(run, random.pick(strikes), victim, mover);
+      }
+      world.runFor(random.int(200, 2000));
+      if (random.chance(0.8)) endSomeFaults(run);
+      world.runFor(random.int(0, 1500));
+    }
+
+    run.heal();
+    restore(run);
+    if (levels !== undefined) judgeLevels(run, levels);
+    expectBalanced(run, REPLICATION);
+    run.finish({ okShareMin: 0.2, faultyShareMin: 0.05, okRateMin: 0.35 });
+  },
+};
+
+/** The cluster may refuse it. */
+function randomChange(run: Run, factors: readonly number[]): ClusterChange {
+  const { world, roster, random } = run;
+  const some = (processes: readonly ProcessId[]): ProcessId[] =>
+    random.shuffle(processes).slice(0, random.pick([1, 1, 2, 3]));
+  const outside = world.processes.filter((process) => roster.isOutside(process));
+  const dice = random.int(0, 9);
+  if (dice === 0) return { type: 'rebalance' };
+  if (dice <= 2) return { type: 'replication', factor: random.pick(factors) };
+  const grows = random.int(1, PROCESSES - REPLICATION) <= outside.length;
+  return grows ? add(run, some(outside)) : drain(run, some(roster.members));
+}
+
+/** The nodes in the layout that will never serve again. */
+function lostNodes({ world, roster }: Run): NodeId[] {
+  const sound = world.sound.map((process) => roster.idOf(process));
+  return roster.layout.nodes.map(({ id }) => id).filter((id) => !sound.includes(id));
+}
+
+/** Makes a member lose data, unless the cluster has not got over the last loss yet. Returns the victim. */
+function loseData(run: Run, last: ProcessId): ProcessId {
+  const { world, roster, nemesis, random } = run;
+  const loss = random.pick(losses);
+  const [victim = last, witness = last] = random.shuffle(roster.members);
+  // A damaged node that is outside could still be added.
+  const hasLost =
+    lostNodes(run).length > 0 || world.disk(last).tearsOnce || world.up.some((up) => world.disk(up).damaged);
+  if (hasLost || world.sound.length <= REPLICATION + 1) return last;
+  if (loss === 'permanent-loss') nemesis.lose(victim);
+  else if (loss === 'wiped-disk') nemesis.wipe(victim, witness);
+  else if (loss === 'torn-write') nemesis.tearWrite(victim);
+  else if (loss === 'bit-flip') nemesis.flipBit(victim);
+  else restartStale(run, victim);
+  return victim;
+}
+
+/** A stale data directory is detected only if peers have seen later writes, so the other faults end first. */
+function restartStale(run: Run, victim: ProcessId): void {
+  const { world, nemesis, random } = run;
+  nemesis.heal();
+  world.runFor(SILENCE_MS);
+  const disk = world.disk(victim);
+  const putBack = disk.copy(false);
+  const { commitCount } = disk;
+  run.operator.request(randomChange(run, [REPLICATION]));
+  run.load.burst(BURST_OPERATIONS);
+  const heardMs = 2 * run.longestRoundMs;
+  const hasWritten = world.runUntil(() => disk.commitCount > commitCount, heardMs);
+  world.runFor(heardMs + random.int(0, 800));
+  if (hasWritten && random.chance(0.5)) nemesis.putBack(victim, putBack);
+  else nemesis.repair(victim);
+  world.runFor(SILENCE_MS);
+  world.start(victim);
+  world.runFor(SILENCE_MS);
+  const hasLearnt = (): boolean => run.roster.isOutside(victim) || !isLearner(run, victim);
+  run.require(world.runUntil(hasLearnt, LEARNT_MS_MAX, 50), 'no progress of a node with a stale data directory');
+}
+
+/** Lets the cluster heal itself where it has enough nodes, then does the rest as an operator would. */
+function restore(run: Run): void {
+  const { world, roster } = run;
+  for (const process of world.up) if (world.disk(process).damaged) world.retire(process);
+  // Duplicates of the operator's requests may still arrive.
+  world.runFor(REPETITION_US[1] / 1000);
+  const lost = lostNodes(run);
+  const staying = (): number => roster.layout.nodes.filter(({ id, leaving }) => !leaving && !lost.includes(id)).length;
+  const { groups, goal } = roster.layout;
+  const sizes = groups.flatMap(({ members, move }) => [members.length, move?.members.length ?? 0]);
+  if (staying() >= Math.max(goal?.replication ?? 0, ...sizes)) {
+    awaitLayout(
+      run,
+      'self-healing',
+      (layout) => !layout.groups.flatMap(hostsOf).some((host) => lost.includes(host)),
+      DEAD_AFTER_MS + COMPLETE_MS_MAX,
+    );
+  }
+  begin(run, { type: 'cancel' });
+  const outside = world.up.filter((process) => roster.isOutside(process));
+  if (staying() < REPLICATION) begin(run, add(run, outside));
+  begin(run, { type: 'replication', factor: REPLICATION });
+  if (lost.length > 0) begin(run, { type: 'drain', nodes: lost });
+  begin(run, { type: 'rebalance' });
+  awaitSettled(run);
+}
