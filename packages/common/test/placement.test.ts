@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { Layout, NodeId, NodeLayout } from '../src/index.ts';
-import { computeLayout, METADATA_GROUP } from '../src/index.ts';
+import { computeLayout, METADATA_GROUP, planPlacement } from '../src/index.ts';
 import { fixed } from './arbitraries.ts';
 
 const node = (id: NodeId): NodeLayout => ({ id, address: { host: `node-${id}`, port: 45678 }, instance: `i${id}` });
@@ -60,28 +60,28 @@ describe('a layout', () => {
   it('golden', () => {
     const golden = (layout: Layout): string => layout.groups.map(({ members }) => members.join('')).join(' ');
     expect(golden(place(3, 8, 3))).toBe('321 213 132 213 132 312 213 312 123');
-    expect(golden(place(5, 16, 3))).toBe('342 253 143 421 513 123 245 432 321 143 541 231 431 351 513 345 154');
+    expect(golden(place(5, 16, 3))).toBe('342 253 145 421 513 123 245 432 321 143 542 235 431 351 512 345 154');
   });
 });
 
 describe('one node more', () => {
   const partitions = 1023;
 
-  it.each([1, 3, 4, 5, 8, 12, 20, 40])('moves about its share of the replicas, from %i nodes', (count) => {
+  it.each([1, 3, 4, 5, 8, 12, 20, 40])('moves only its share of the replicas, from %i nodes', (count) => {
     const replication = Math.min(3, count);
     const before = place(count, partitions, replication);
-    const after = place(count + 1, partitions, replication);
+    const after = planPlacement(
+      nodes(count + 1),
+      before.groups.map(({ members }) => members),
+      { rebalance: true },
+    );
     let moved = 0;
     for (const [i, group] of before.groups.entries()) {
-      const gained = after.groups[i]?.members.filter((member) => !group.members.includes(member)) ?? [];
-      // What moves, moves to the new node: consistent hashing's promise.
+      const gained = after[i]?.filter((member) => !group.members.includes(member)) ?? [];
       expect(gained.every((member) => member === count + 1)).toBe(true);
       moved += gained.length;
     }
-    const share = moved / (before.groups.length * replication);
-    const fair = 1 / (count + 1);
-    expect(share).toBeGreaterThan(0.7 * fair);
-    expect(share).toBeLessThan(1.3 * fair);
+    expect(moved).toBe(Math.floor((before.groups.length * replication) / (count + 1)));
   });
 });
 
@@ -103,12 +103,19 @@ describe('load', () => {
     expect(Math.max(...led.values()) - Math.min(...led.values())).toBeLessThanOrEqual(1);
   });
 
-  it.each([5, 9, 20])('of replicas is about even: %i nodes', (count) => {
-    const layout = place(count, 1024, 3);
-    const held = new Map<NodeId, number>();
-    for (const member of layout.groups.flatMap(({ members }) => members)) held.set(member, (held.get(member) ?? 0) + 1);
-    const fair = (1025 * 3) / count;
-    expect(Math.max(...held.values())).toBeLessThan(1.25 * fair);
-    expect(Math.min(...held.values())).toBeGreaterThan(0.75 * fair);
+  it.each([
+    [5, 1024],
+    [9, 12],
+    [20, 1024],
+  ])('of replicas is even: %i nodes, %i partitions', (count, partitions) => {
+    const layout = place(count, partitions, 3);
+    const held = layout.nodes.map(({ id }) => layout.groups.filter(({ members }) => members.includes(id)).length);
+    expect(Math.max(...held) - Math.min(...held)).toBeLessThanOrEqual(1);
   });
+});
+
+it('the first layout puts the members of each group in different zones', () => {
+  const zoned = nodes(9).map((one) => ({ ...one, zone: `zone-${one.id % 3}` }));
+  const { groups } = computeLayout('c', zoned, { partitions: 12, replication: 3 });
+  expect(groups.map(({ members }) => new Set(members.map((id) => id % 3)).size)).toEqual(groups.map(() => 3));
 });

@@ -22,6 +22,8 @@ export interface Choice {
 interface Zone {
   /** An estimate of the load that the zone's nodes are filled up to. It affects only the running time. */
   level: number;
+  /** The members that the group being estimated has in this zone. */
+  taken: number;
 }
 
 interface Host {
@@ -43,7 +45,7 @@ export function assign(choices: readonly Choice[], zones?: ReadonlyMap<NodeId, s
   const hosts = new Map<NodeId, Host>();
   const zonesByLabel = new Map<string | undefined, Zone>();
   const addHost = (id: NodeId): Host => {
-    const zone = zonesByLabel.get(zones?.get(id)) ?? { level: 0 };
+    const zone = zonesByLabel.get(zones?.get(id)) ?? { level: 0, taken: 0 };
     const host = { id, zone, vertex: network.addVertex(), fixedLoad: 0, estimatedLoad: 0 };
     zonesByLabel.set(zones?.get(id), zone);
     hosts.set(id, host);
@@ -72,7 +74,8 @@ export function assign(choices: readonly Choice[], zones?: ReadonlyMap<NodeId, s
     const entries = new Map<Zone, Vertex>();
     const addEntry = (zone: Zone): Vertex => {
       const entry = network.addVertex();
-      network.addArc(group, entry, count, countIn(zone, fixed) * zoneCost + zone.level * loadCost, zoneCost);
+      const taken = fixed.filter((host) => host.zone === zone).length;
+      network.addArc(group, entry, count, taken * zoneCost + zone.level * loadCost, zoneCost);
       entries.set(zone, entry);
       return entry;
     };
@@ -91,21 +94,17 @@ export function assign(choices: readonly Choice[], zones?: ReadonlyMap<NodeId, s
 function estimateLevels(demands: readonly Demand[], hosts: Iterable<Host>): void {
   for (const host of hosts) host.estimatedLoad = host.fixedLoad;
   for (const { fixed, candidates, count } of demands) {
-    const taken = [...fixed];
-    const rank = (host: Host): number =>
-      taken.includes(host) ? Infinity : countIn(host.zone, taken) * (demands.length + 1) + host.estimatedLoad;
-    while (taken.length < fixed.length + count) {
-      const ranks = candidates.map(rank);
-      const best = candidates[ranks.indexOf(Math.min(...ranks))] as Host;
+    const free = [...candidates];
+    for (const { zone } of free) zone.taken = 0;
+    for (const { zone } of fixed) zone.taken += 1;
+    for (let place = 0; place < count; place += 1) {
+      const best = free.reduce((a, b) =>
+        (b.zone.taken - a.zone.taken || b.estimatedLoad - a.estimatedLoad) < 0 ? b : a,
+      );
+      free.splice(free.indexOf(best), 1);
+      best.zone.taken += 1;
       best.zone.level = best.estimatedLoad;
       best.estimatedLoad += 1;
-      taken.push(best);
     }
   }
-}
-
-function countIn(zone: Zone, hosts: readonly Host[]): number {
-  let count = 0;
-  for (const host of hosts) if (host.zone === zone) count += 1;
-  return count;
 }

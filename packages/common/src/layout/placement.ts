@@ -1,6 +1,6 @@
 /**
- * From nodes to layout: a consistent-hash ring assigns each partition its members. Same nodes, same layout, whatever the
- * order they are named in; one node more moves about 1/N of the replicas (Karger et al. 1997, section 4).
+ * Computes the first layout: a consistent-hash ring proposes the members of each group, and the planner evens them out and spreads them
+ * over zones. The same nodes give the same layout, in whatever order they are named.
  */
 import ConsistentHash from 'consistent-hash';
 import { encodeUtf8 } from '../codec.ts';
@@ -8,7 +8,7 @@ import type { GroupId, NodeId } from '../ids.ts';
 import { METADATA_GROUP } from '../ids.ts';
 import { murmur3 } from './key-hash.ts';
 import type { Layout, NodeLayout } from './layout.ts';
-import { spreadLeaders } from './spread-leaders.ts';
+import { planPlacement } from './planner.ts';
 
 const RING_RANGE = 1_000_003;
 const POINTS_PER_NODE = 320;
@@ -84,7 +84,8 @@ export function computeLayout(clusterId: string, nodes: readonly NodeLayout[], o
   }
   const protocolOf = (group: GroupId): string =>
     group === METADATA_GROUP ? METADATA_PROTOCOL : (options.protocol ?? METADATA_PROTOCOL);
-  const groups = spreadLeaders(rotateLeaders(members)).map((ordered, id) => ({
+  const planned = planPlacement(sorted, rotateLeaders(members), { rebalance: true });
+  const groups = planned.map((ordered, id) => ({
     id,
     members: ordered,
     protocol: protocolOf(id),

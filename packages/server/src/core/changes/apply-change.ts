@@ -16,8 +16,6 @@ import type { Spare } from './roster.ts';
 import { addNode, isMember, leavingNodes, markNodes, nextEpoch, nodeIdsOf, sampleDown, targetNodes } from './roster.ts';
 import { Vacancies } from './vacancies.ts';
 
-export type { Spare } from './roster.ts';
-
 /** A change whose addresses have been resolved to spares. */
 export type ResolvedChange =
   | Exclude<ClusterChange, { type: 'add' }>
@@ -77,7 +75,8 @@ function drain(layout: Layout, nodes: readonly NodeId[], isDown: IsDown): Change
     nodes.filter((id) => !wasAssigned(id)),
   );
   if (unknown !== undefined) return unknown;
-  const marked = markNodes(layout, 'drained', ({ id, leaving }) => leaving === undefined && nodes.includes(id));
+  // Unlike a `dead` mark, this one stays if the node answers again.
+  const marked = markNodes(layout, 'drained', ({ id, leaving }) => leaving !== 'lost' && nodes.includes(id));
   if (marked === layout) return { layout };
 
   const remaining = marked.nodes.length - leavingNodes(marked).size;

@@ -14,8 +14,6 @@ import type { Spare } from './roster.ts';
 import { leavingNodes, markNodes, nextEpoch, sampleDown } from './roster.ts';
 import { Vacancies } from './vacancies.ts';
 
-export { rollBack } from './roll-back.ts';
-
 export interface CoordinatorView {
   /** Whether the node is suspected, or has reported a full disk. */
   readonly isDown: IsDown;

@@ -4,6 +4,7 @@
  * Invariant: completed moves stay, and so do `lost` marks.
  */
 import type { Layout } from '@kvorum/common';
+import { EPOCH_MAX } from '@kvorum/common';
 import { cancelMove, newcomersOf, without } from './moves.ts';
 import { markNodes, nextEpoch, nodeIdsOf } from './roster.ts';
 
@@ -12,7 +13,7 @@ const FAILURE_LENGTH_MAX = 340;
 
 /** The next layout, without the goal and with `failure` set. Returns undefined if no change is in progress. */
 export function cancelChange(layout: Layout, failure: string): Layout | undefined {
-  if (layout.goal === undefined) return undefined;
+  if (layout.goal === undefined || layout.epoch >= EPOCH_MAX) return undefined;
   const unmarked = markNodes(layout, undefined, ({ leaving }) => leaving !== 'lost');
   return nextEpoch(layout, {
     ...without(unmarked, 'goal'),

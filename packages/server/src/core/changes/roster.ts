@@ -4,6 +4,7 @@
  * Invariant: a node id is never used twice, because `nodeIds` is recorded before any node is removed.
  */
 import type { Address, Layout, NodeId, NodeLayout } from '@kvorum/common';
+import { EPOCH_MAX } from '@kvorum/common';
 import type { IsDown } from './moves.ts';
 import { without } from './moves.ts';
 
@@ -20,7 +21,7 @@ export function nodeIdsOf({ nodeIds, nodes }: Layout): NonNullable<Layout['nodeI
 
 /** Turns an edited copy of `layout` into its successor. */
 export function nextEpoch(layout: Layout, edited: Layout, step = 1): Layout {
-  return { ...edited, epoch: layout.epoch + step, nodeIds: edited.nodeIds ?? nodeIdsOf(layout) };
+  return { ...edited, epoch: Math.min(layout.epoch + step, EPOCH_MAX), nodeIds: edited.nodeIds ?? nodeIdsOf(layout) };
 }
 
 export function isMember({ nodes }: Layout, { instance }: Spare): boolean {
