@@ -3,7 +3,8 @@ kind: StatefulSet
 metadata:
   name: kvorum
 spec:
-  # Must match --seeds. Changing it later does not resize the cluster.
+  # At first, the number of --seeds, which never change. To grow, raise it and run "kvorum cluster add" for the new pods. Until then they
+  # are spares and not ready, which blocks rolling updates and evictions. To shrink, run "kvorum cluster drain" for the last pods first.
   replicas: 3
   serviceName: kvorum-peers
   # The cluster forms only when all seeds run at the same time.

@@ -93,7 +93,7 @@ export class LocalCluster {
     return cluster;
   }
 
-  /** Resolves once every server sees leaders for all its groups. Rejects with what a server said when it ended instead. */
+  /** Resolves once every member sees leaders for all its groups. Rejects with what a server said when it ended instead. */
   async ready(): Promise<void> {
     const deadline = performance.now() + START_TIMEOUT_MS;
     for (const [index, server] of this.#servers.entries()) {
@@ -102,7 +102,8 @@ export class LocalCluster {
         server.start();
       }
     }
-    for (const server of this.#servers) await this.#until(deadline, () => server.isHealthy());
+    for (const server of this.#servers)
+      await this.#until(deadline, async () => (await server.isHealthy()) || server.isRemoved());
     for (const server of this.#servers) {
       server.onExit = () => this.#onDied(server);
       if (!server.running) this.#onDied(server);
@@ -119,7 +120,7 @@ export class LocalCluster {
   /** Whether that many nodes are known to the first server, or the cluster was formed earlier. */
   async #hasCheckedIn(count: number): Promise<boolean> {
     const status = await this.#servers[0]?.status();
-    return status !== undefined && (status.state === 'member' || (status.present ?? 0) >= count);
+    return status !== undefined && (status.state !== 'forming' || (status.present ?? 0) >= count);
   }
 
   async #until(deadline: number, done: () => Promise<boolean>): Promise<void> {

@@ -113,6 +113,12 @@ export class ServerProcess {
     return (await this.#ask('/healthz'))?.ok === true;
   }
 
+  /** Whether `cluster drain` or self-healing has removed the node. It then only directs clients to the members. @internal */
+  async isRemoved(): Promise<boolean> {
+    const status = await this.status();
+    return status?.state === 'spare' && status.node !== 0;
+  }
+
   async status(): Promise<Status | undefined> {
     const response = await this.#ask('/status');
     return response?.ok === true ? ((await response.json()) as Status) : undefined;

@@ -1,7 +1,7 @@
 /**
  * What the node says about itself as gauges, taken down when somebody asks. What the core measures it measures itself.
  */
-import type { Gauge, Metrics } from '@kvorum/common';
+import type { Gauge, Metrics, NodeId } from '@kvorum/common';
 import { marksPassed, nodeName } from '@kvorum/common';
 import type { NodeView } from './node-view.ts';
 
@@ -16,7 +16,7 @@ export class NodeMetrics {
   readonly #tellsMarks: boolean;
   /** As they were told last. */
   #marks: Readonly<Record<string, number>> = {};
-  #named = false;
+  #buildInfo: { readonly node: NodeId; readonly gauge: Gauge } | undefined;
 
   constructor(metrics: Metrics, version: string, tellsMarks: boolean) {
     this.#tellsMarks = tellsMarks;
@@ -32,11 +32,12 @@ export class NodeMetrics {
     const now = stopping ? 'stopping' : (view?.state ?? 'forming');
     for (const [state, gauge] of this.#states) gauge.set(state === now ? 1 : 0);
     if (this.#tellsMarks) this.#tellMarks();
-    // Who a node is, is settled once it is a member, and then for good.
-    if (this.#named || view?.state !== 'member') return;
-    this.#named = true;
+    if (view?.state !== 'member' || view.node === this.#buildInfo?.node) return;
+    // A removed node that is added again has a new id.
+    this.#buildInfo?.gauge.set(0);
     const labels = { version: this.#version, node: nodeName(view.node), cluster: view.clusterId };
-    this.#metrics.gauge('build_info', labels).set(1);
+    this.#buildInfo = { node: view.node, gauge: this.#metrics.gauge('build_info', labels) };
+    this.#buildInfo.gauge.set(1);
   }
 
   #tellMarks(): void {

@@ -223,7 +223,14 @@ function pageSources({ loop }: ProcessMetrics, collect: () => void): PageSources
         storageFailure: running.storageFailure,
       }),
     readiness: () => readinessChecks({ state: running.node && viewOf(running.node).state, stopping }),
-    health: () => healthChecks(running.node?.healthy === true, running.node ? viewOf(running.node).groups : []),
+    health: () => {
+      const view = running.node && viewOf(running.node);
+      return healthChecks(
+        running.node?.healthy === true,
+        view?.groups ?? [],
+        view?.state === 'spare' && view.node !== 0,
+      );
+    },
     status: () => ({ ...running.node?.status(), pid: process.pid, droppedPeerFrames: running.transport?.dropped }),
     metrics: () => {
       collect();
@@ -235,8 +242,8 @@ function pageSources({ loop }: ProcessMetrics, collect: () => void): PageSources
 function warnOfIgnoredFlags(flags: ServerFlags, { formed }: Node): void {
   if (!flags.formationGiven || formed === undefined) return;
   logger.warn(
-    `the cluster was formed with ${formed.nodes} nodes and ${formed.partitions} partitions; --cluster-size, --replication and ` +
-      '--partitions count only when a cluster is formed',
+    `the cluster already exists, with ${formed.nodes} nodes and ${formed.partitions} partitions; --cluster-size, --replication and ` +
+      '--partitions count only when a cluster is formed. "kvorum cluster" changes its nodes and its replication factor',
   );
 }
 

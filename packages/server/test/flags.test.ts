@@ -36,6 +36,12 @@ describe('refuses with status 1 and a sentence', () => {
     ['-s with a port out of range', ['-s', '127.0.0.1:70000'], /HOST:PORT/],
     ['-s as a url', ['-s', 'http://127.0.0.1:45678'], /HOST:PORT/],
     ['an empty -s', ['-s', ''], /HOST:PORT/],
+    ['a zone with a space', ['--zone', 'rack 1'], /--zone[\s\S]*up to 64 letters, digits/],
+    ['an empty zone', ['--zone', ''], /--zone[\s\S]*up to 64 letters, digits/],
+    ['a zone that is too long', ['--zone', 'z'.repeat(65)], /--zone[\s\S]*up to 64 letters, digits/],
+    ['a duration without a unit', ['--dead-after', '300'], /must be off, or a duration from 1s to 365d with its unit/],
+    ['a duration of nothing', ['--dead-after', '0s'], /must be off, or a duration/],
+    ['death before suspicion', ['--dead-after', '1s', '--election-timeout', '2000'], /raise --dead-after/],
     ['a seed without a port', ['--seeds', 'a:1,b'], /'b' must be HOST:PORT, for example db-1:45678/],
     ['a space between seeds', ['--seeds', 'a:1, b:2'], /' b:2' must be HOST:PORT/],
     ['a seed too few at the end', ['--seeds', 'a:1,'], /'' must be HOST:PORT/],
@@ -95,4 +101,13 @@ describe('listening beyond loopback', () => {
       expect(exposureWarning(host)).toContain(`listens on ${host} without authentication`);
     },
   );
+});
+
+it.each([
+  ['off', 0],
+  ['1500ms', 1500],
+  ['90s', 90_000],
+  ['1.5h', 5_400_000],
+])('reads --dead-after %s', (text, ms) => {
+  expect(parseFlags(['node', 'server', '--dead-after', text]).deadAfterMs).toBe(ms);
 });

@@ -17,3 +17,11 @@ it('coverage marks are told when that is asked for, each with how often it was p
   expect(telling.value('marks_total', { mark: 'there' })).toBeUndefined();
   expect(silent.value('marks_total', { mark: 'here' })).toBeUndefined();
 });
+
+it('build_info follows the id of a node that is added again', () => {
+  const registry = new MetricsRegistry();
+  const metrics = new NodeMetrics(registry, '1', false);
+  for (const node of [2, 5]) metrics.collect({ node, clusterId: 'c', state: 'member', groups: [] }, 0, false);
+  const values = ['n2', 'n5'].map((node) => registry.value('build_info', { version: '1', node, cluster: 'c' }));
+  expect(values).toEqual([0, 1]);
+});

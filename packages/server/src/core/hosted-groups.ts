@@ -332,7 +332,8 @@ export class HostedGroups {
   }
 
   #connect(layout: Layout): void {
-    const plan = reconcile([], layout, this.self);
+    // The members refuse links from a removed node.
+    const plan = this.isNamed ? reconcile([], layout, this.self) : { peers: [], partners: [] };
     this.#liveness.setPeers(plan);
     this.#ports.transport.setPeers(this.self, layout.clusterId, plan.peers, {
       onFrame: (from, frame) => this.#dispatcher.onFrame(from, frame),

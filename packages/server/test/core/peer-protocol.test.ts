@@ -39,6 +39,18 @@ const message: fc.Arbitrary<PeerMessage> = fc.oneof(
     resume: fc.option(fc.record({ index: uint, lastKey: fc.uint8Array() }), { nil: undefined }),
   }),
   fc.record({ type: type('snapshot-retain'), group, index: uint }),
+  fc.record({ type: type('disk-full') }),
+  fc.record({
+    type: type('spare'),
+    spare: fc.record(
+      {
+        instance: fc.string({ maxLength: 12 }),
+        address: fc.constant({ host: 'h', port: 1 }),
+        zone: fc.constant('eu-1a'),
+      },
+      { requiredKeys: ['instance', 'address'] },
+    ),
+  }),
   fc.record({ type: type('snapshot-lost'), group, transfer: uint }),
   fc.record({
     type: type('snapshot-part'),
@@ -70,7 +82,7 @@ describe('peer messages', () => {
       expect(decodePeerFrame(encode(sent))).toEqual(sent);
     });
     fc.assert(property, { seed: 20260101, numRuns: 400 });
-    expect(seen.size).toBe(12);
+    expect(seen.size).toBe(14);
   });
 
   it('read the same whatever their sender said before, and keep what it says again', () => {

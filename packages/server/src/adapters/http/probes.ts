@@ -53,7 +53,7 @@ function troubleOfState(state: Readiness['state']): string | undefined {
     case 'forming':
       return 'the cluster is still waiting for nodes to join';
     case 'spare':
-      return 'the cluster was formed without this node, which is a spare';
+      return 'the cluster does not include this node, which is a spare; "kvorum cluster add" makes it a member';
     case 'member':
       return undefined;
   }
@@ -66,7 +66,9 @@ export interface GroupLeader {
   readonly learner?: boolean;
 }
 
-export function healthChecks(healthy: boolean, groups: readonly GroupLeader[]): readonly Check[] {
+export function healthChecks(healthy: boolean, groups: readonly GroupLeader[], isRemoved = false): readonly Check[] {
+  if (isRemoved)
+    return [{ name: 'leaders', trouble: 'the node has been removed from the cluster, and can be stopped' }];
   const leaderless = groups.filter(({ leader }) => leader === 0).map(({ group }) => group);
   const named = `no leader in group${leaderless.length === 1 ? '' : 's'} ${leaderless.join(', ')}`;
   const isLearner = groups.some(({ learner }) => learner === true);

@@ -108,16 +108,19 @@ export class Joiner {
     const { contacts } = this.#local;
     const members = this.#members();
     // Once nodes come and go, those on the command line may be gone.
-    return this.#local.knownLayout?.nodeIds === undefined
-      ? [...contacts.others, ...members]
-      : [...members, ...contacts.others];
+    return this.#layout?.nodeIds === undefined ? [...contacts.others, ...members] : [...members, ...contacts.others];
+  }
+
+  /** The latest layout that this node knows of the cluster that it belongs to or waits for. */
+  get #layout(): Layout | undefined {
+    const { identity, knownLayout, spareLayout } = this.#local;
+    return knownLayout ?? (spareLayout?.clusterId === identity.clusterId ? spareLayout : undefined);
   }
 
   /** The addresses of the other members, as far as this node knows them. */
   #members(): readonly Address[] {
-    const { identity, knownLayout, spareLayout, contacts } = this.#local;
-    const layout = knownLayout ?? (spareLayout?.clusterId === identity.clusterId ? spareLayout : undefined);
-    const nodes = layout?.nodes.filter(({ id }) => id !== identity.node) ?? [];
+    const { identity, contacts } = this.#local;
+    const nodes = this.#layout?.nodes.filter(({ id }) => id !== identity.node) ?? [];
     return nodes.map(({ address }) => address).filter((address) => !contacts.isOwn(address));
   }
 
@@ -131,7 +134,7 @@ export class Joiner {
     switch (outcome.type) {
       case 'forming':
         if (this.#rejectOtherProtocol(outcome.protocol)) return undefined;
-        if (type === 'joining') this.ask(from);
+        if (type === 'joining' && this.#layout === undefined) this.ask(from);
         else if (type === 'new') this.#warnOfCycle(from);
         return timings.formingCheckInMs;
       case 'elsewhere':
@@ -151,11 +154,15 @@ export class Joiner {
     }
   }
 
-  /** With seeds, the first seed decides which cluster a node without data waits for: see formation.ts. */
+  /**
+   * With seeds, the first seed decides which cluster a node without data waits for: see formation.ts. That ends once nodes come and go,
+   * because the cluster may outlive all its seeds.
+   */
   #isNewClusterOfFirstSeed(clusterId: string, from: Address): boolean {
     const { state, identity, contacts } = this.#local;
     const isWaiting = (state.type === 'joining' || state.type === 'spare') && !state.entering;
-    return isWaiting && contacts.decides(from) && clusterId !== '' && clusterId !== identity.clusterId;
+    const decides = contacts.decides(from) && this.#layout?.nodeIds === undefined;
+    return isWaiting && decides && clusterId !== '' && clusterId !== identity.clusterId;
   }
 
   /** Once this choice is durable, the node enters no other cluster, and no other cluster counts it. */
@@ -275,12 +282,11 @@ export class Joiner {
   /** A rejection is final if it answers `-s`, unless the node that `-s` names may have left the cluster since. */
   #mayTryOthers(from: Address): boolean {
     const { join } = this.#options;
-    const { state, knownLayout, spareLayout } = this.#local;
+    const { state } = this.#local;
     if (join === undefined || state.type === 'spare') return true;
     const members = this.#members();
     if (state.type !== 'member' && members.length === 0) return false;
-    const mayHaveLeft =
-      (knownLayout ?? spareLayout)?.nodeIds !== undefined && !members.some((each) => isSameAddress(each, join));
+    const mayHaveLeft = this.#layout?.nodeIds !== undefined && !members.some((each) => isSameAddress(each, join));
     return mayHaveLeft || !isSameAddress(join, from);
   }
 }

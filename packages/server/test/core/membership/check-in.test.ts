@@ -18,7 +18,7 @@ class Rig {
   next: (answer: CheckedIn) => number | undefined = () => undefined;
   readonly loop: CheckInLoop;
 
-  constructor(ports: readonly number[] = [1, 2]) {
+  constructor(ports: readonly number[] = [1, 2], extension = {}) {
     const host: CheckInHost = {
       request: () => ({
         type: 'check-in',
@@ -27,6 +27,7 @@ class Rig {
         address: at(9),
         protocol: undefined,
         replaces: undefined,
+        ...extension,
       }),
       onAnswer: (answer, from) => {
         this.answers.push([answer.state.type, from.port]);
@@ -192,4 +193,15 @@ describe('checking in', () => {
     rig.clock.advance(10_000);
     expect(rig.dialled).toEqual([1]);
   });
+});
+
+it.each([
+  [11, { zone: 'a', volunteers: true }],
+  [10, {}],
+])('a join request in client protocol %i has the further fields %j', (protocolVersion, expected) => {
+  const { connection, handlers } = new Rig([1], { zone: 'a', volunteers: true }).dialer.last;
+  Object.assign(connection, { protocolVersion });
+  handlers.onOpen();
+  const bodies = connection.sent.flatMap(decodeRequests).map(({ body }) => body);
+  expect(bodies).toEqual([{ type: 'check-in', instance: 'i', address: at(9), ...expected }]);
 });

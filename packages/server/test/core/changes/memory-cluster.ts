@@ -1,0 +1,230 @@
+/** Whole nodes on in-memory ports and one manual clock. Servers are named by their ports, and a server keeps its disk when it is killed. */
+import type {
+  Address,
+  Clock,
+  ClusterChange,
+  Connection,
+  ConnectionHandlers,
+  Layout,
+  ReplyBody,
+  RequestBody,
+} from '@kvorum/common';
+import { decodeReplies, encodeRequests, MetricsRegistry, settingsWith } from '@kvorum/common';
+import {
+  countingRandom,
+  FakeConnection,
+  ListLogger,
+  ManualClock,
+  MemoryLogStorage,
+  MemoryNetwork,
+  MemoryNodeRecords,
+  MemoryStateStorage,
+  murmurDigest,
+} from '@kvorum/testing';
+import type { NodeOptions } from '../../../src/core/index.ts';
+import { Node } from '../../../src/core/index.ts';
+
+export const at = (port: number): Address => ({ host: 'h', port });
+
+export const DEAD_AFTER_MS = 10_000;
+const STEP_MS = 10;
+const WAIT_MS_MAX = 60_000;
+
+export class Server {
+  readonly logStorage = new MemoryLogStorage();
+  readonly stateStorage = new MemoryStateStorage();
+  readonly nodeRecords = new MemoryNodeRecords();
+  readonly logger = new ListLogger();
+  readonly metrics = new MetricsRegistry();
+  /** Undefined while the server is down. */
+  running: Node | undefined;
+
+  get node(): Node {
+    if (this.running === undefined) throw new Error('the server is down');
+    return this.running;
+  }
+
+  get log(): string {
+    return this.logger.lines.join('\n');
+  }
+
+  get commits() {
+    return [this.logStorage.commits, this.stateStorage.commits, this.nodeRecords.commits];
+  }
+
+  /** Only what the storage reports: its writes go on. */
+  set isFull(isFull: boolean) {
+    Object.assign(this.logStorage, { isFull });
+  }
+}
+
+export class MemoryCluster {
+  readonly clock = new ManualClock();
+  readonly #network = new MemoryNetwork();
+  readonly #servers = new Map<number, Server>();
+  readonly #defaults: Partial<NodeOptions>;
+  #starts = 0;
+
+  constructor(defaults: Partial<NodeOptions> = {}) {
+    this.#defaults = defaults;
+  }
+
+  /** Forms a cluster of the servers 1 to `size`, whose ids are their ports. */
+  static form(size: number, defaults: Partial<NodeOptions> = {}, zones: readonly string[] = []): MemoryCluster {
+    const cluster = new MemoryCluster({ clusterSize: size, replication: Math.min(size, 3), ...defaults });
+    const ports = Array.from({ length: size }, (_, place) => place + 1);
+    for (const port of ports) cluster.start(port, { zone: zones[port - 1] });
+    cluster.until(() => ports.every((port) => cluster.server(port).node.healthy));
+    return cluster;
+  }
+
+  server(port: number): Server {
+    const server = this.#servers.get(port) ?? new Server();
+    this.#servers.set(port, server);
+    return server;
+  }
+
+  /** The latest layout that a running server has. */
+  get layout(): Layout {
+    const layouts = [...this.#servers.values()].flatMap(({ running }) => running?.layout ?? []);
+    return layouts.reduce((a, b) => (b.epoch > a.epoch ? b : a));
+  }
+
+  get ids(): number[] {
+    return this.layout.nodes.map(({ id }) => id);
+  }
+
+  start(port: number, options: Partial<NodeOptions> = {}): Server {
+    const server = this.server(port);
+    const { logStorage, stateStorage, nodeRecords, logger, metrics } = server;
+    const whileUp = (callback: () => void) => (): void => {
+      if (server.running === node) callback();
+    };
+    const clock: Clock = {
+      monotonicMs: () => this.clock.monotonicMs(),
+      wallMs: () => this.clock.wallMs(),
+      setTimer: (delayMs, callback) => this.clock.setTimer(delayMs, whileUp(callback)),
+      defer: (callback) => this.clock.defer(whileUp(callback)),
+    };
+    for (const commits of server.commits) commits.later = (finish) => clock.defer(finish);
+    this.#starts += 1;
+    const node: Node = new Node(
+      {
+        logStorage,
+        stateStorage,
+        nodeRecords,
+        logger,
+        metrics,
+        clock,
+        random: countingRandom(1000 * this.#starts),
+        digest: murmurDigest,
+        transport: this.#network.transport(),
+        dialer: { dial: (address, handlers) => this.#dial(clock, address, handlers) },
+      },
+      {
+        address: at(port),
+        join: port === 1 ? undefined : at(1),
+        clusterSize: 3,
+        replication: 3,
+        partitions: 3,
+        settings: settingsWith({ timings: { deadAfterMs: DEAD_AFTER_MS } }),
+        onRejected: (reason) => {
+          throw new Error(`server ${port} was rejected: ${reason}`);
+        },
+        ...this.#defaults,
+        ...options,
+      },
+    );
+    server.running = node;
+    node.start();
+    this.clock.settle();
+    return server;
+  }
+
+  startSpare(port: number, options: Partial<NodeOptions> = {}): Server {
+    const server = this.start(port, options);
+    this.until(() => server.node.state === 'spare');
+    return server;
+  }
+
+  kill(...ports: readonly number[]): void {
+    for (const server of ports.map((port) => this.server(port))) {
+      this.#network.remove(server.node.id);
+      server.running = undefined;
+      for (const commits of server.commits) commits.lose();
+    }
+  }
+
+  /** Gives a killed server an empty disk. */
+  erase(port: number): void {
+    this.#servers.delete(port);
+  }
+
+  run(ms: number): void {
+    for (let passedMs = 0; passedMs < ms; passedMs += STEP_MS) {
+      this.#network.deliver();
+      this.clock.advance(STEP_MS);
+    }
+  }
+
+  until(isDone: () => boolean): void {
+    for (let passedMs = 0; !isDone(); passedMs += STEP_MS) {
+      if (passedMs > WAIT_MS_MAX) throw new Error(`never true: ${isDone.toString()}\n${JSON.stringify(this.layout)}`);
+      this.run(STEP_MS);
+    }
+  }
+
+  /** Sends the request at once, and returns the function that waits for its reply. */
+  send(port: number, body: RequestBody): () => ReplyBody | undefined {
+    const { node } = this.server(port);
+    const connection = new FakeConnection();
+    node.onClientFrame(node.openClient(connection), encodeRequests([{ id: 1, body }]));
+    return () => {
+      this.until(() => connection.sent.length > 0);
+      return connection.sent.flatMap(decodeReplies)[0]?.body;
+    };
+  }
+
+  ask(port: number, body: RequestBody): ReplyBody | undefined {
+    return this.send(port, body)();
+  }
+
+  request(port: number, change: ClusterChange, dryRun = false): ReplyBody | undefined {
+    return this.ask(port, { type: 'change', change, dryRun });
+  }
+
+  /** Requests the change, and waits until it is complete. */
+  change(port: number, change: ClusterChange): void {
+    const reply = this.request(port, change);
+    if (reply?.type !== 'layout') throw new Error(`the change was refused: ${JSON.stringify(reply)}`);
+    this.settle();
+  }
+
+  /** Waits until no change is in progress, and the running members know that. */
+  settle(): void {
+    this.until(() => {
+      const { goal, groups, epoch, nodes } = this.layout;
+      const isKnown = nodes.every(({ address }) => {
+        const { running } = this.server(address.port);
+        return running === undefined || running.layout?.epoch === epoch;
+      });
+      return isKnown && goal === undefined && groups.every(({ move }) => move === undefined);
+    });
+  }
+
+  #dial(clock: Clock, { port }: Address, handlers: ConnectionHandlers): Connection {
+    const server = this.server(port);
+    const node = server.running;
+    const end = (send: Connection['send']): Connection => ({
+      remote: 'h',
+      send,
+      backlogBytes: () => 0,
+      close: () => undefined,
+    });
+    const link = node?.openClient(end((frame) => clock.defer(() => handlers.onFrame(frame))));
+    clock.defer(() => (link === undefined ? handlers.onClose('connection refused') : handlers.onOpen()));
+    return end((frame) => {
+      if (link !== undefined && server.running === node) node?.onClientFrame(link, frame);
+    });
+  }
+}
