@@ -117,6 +117,7 @@ export class ControlPlane {
     if (this.#ports.logStorage.isFull) {
       this.#tell(member, member.layout.groups[METADATA_GROUP]?.members ?? [], { type: 'disk-full' });
     }
+    this.#arrivals.onHeartbeatRound(member);
     this.#recordZone(member);
     this.#current?.coordinator.onHeartbeatRound();
     this.#probe.onHeartbeatRound(member);

@@ -235,6 +235,7 @@ it('a node that knows none of the present members learns the layout from one tha
   const idle = cluster.ids.find((id) => cluster.layout.groups.every(({ members }) => !members.includes(id))) ?? 0;
   const others = cluster.ids.filter((id) => id !== idle);
   cluster.startSpare(4);
+  cluster.run(500);
   cluster.kill(idle);
   cluster.run(500);
   cluster.change(others[0] ?? 0, add(4));
