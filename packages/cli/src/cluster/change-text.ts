@@ -50,6 +50,7 @@ export function recoveryLines({ clusterId, lost, groups }: RecoveryPlan): string
 
 /** One line. `total` is the number of moves that the change has had. */
 export function progressLine({ moves, blockedBy }: ChangeProgress, total: number): string {
+  if (total === 0) return blockedBy === undefined ? 'no replica has to move' : `blocked: ${blockedBy}`;
   const copying = moves.filter(({ state }) => state === 'copying');
   const bytes = copying.reduce((sum, { copiedBytes }) => sum + copiedBytes, 0);
   const parts = [`${total - moves.length} of ${counted(total, 'move')} done`];

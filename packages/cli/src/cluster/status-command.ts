@@ -35,6 +35,7 @@ interface Member extends Pick<NodeLayout, 'id' | 'zone' | 'leaving'> {
   readonly leaders: number;
 }
 
+const QUORUM_ADVICE = 'Start the nodes that are down. If they are permanently lost, see "kvorum cluster recover --dry-run".';
 const leavingText = { drained: 'draining', dead: 'declared dead', lost: 'lost' };
 
 export async function runStatus(context: ClusterCommandContext): Promise<void> {
@@ -50,6 +51,7 @@ export async function runStatus(context: ClusterCommandContext): Promise<void> {
   const paint = output.paintData;
   const lines = [
     ...statusLines(view, paint, placementRows(placement, paint)),
+    ...(view.groups.some(({ members, silent }) => 2 * silent.length >= members.length) ? [QUORUM_ADVICE] : []),
     '',
     ...nodesTable(placement, paint),
     ...progressTable(change.moves),
