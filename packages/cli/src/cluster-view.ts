@@ -174,7 +174,9 @@ function findLeader(
   answers: readonly NodeAnswer[],
 ): { leader: NodeId; state: GroupState } {
   // Ballots are comparable only within a configuration.
-  const byBallot = [...reports].sort(({ status: a }, { status: b }) => (b.configuration ?? 0) - (a.configuration ?? 0) || b.ballot - a.ballot);
+  const byBallot = [...reports].sort(
+    ({ status: a }, { status: b }) => (b.configuration ?? 0) - (a.configuration ?? 0) || b.ballot - a.ballot,
+  );
   const claims = byBallot.find((report) => report.status.leading);
   const suspects = (by: NodeId): readonly NodeId[] => answers.find((one) => one.id === by)?.status?.suspected ?? [];
   if (claims !== undefined) {

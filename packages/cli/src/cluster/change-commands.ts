@@ -38,7 +38,7 @@ export async function runChange(
   const hasWork = plan.changed || plan.moves.length > 0 || plan.nodes.some(({ action }) => action === 'remove');
   if (!hasWork) return finish(context, { command, dryRun, ...plan }, `Nothing to do: ${nothingToDo(request)}.`);
 
-  showPlan(context, planLines(plan), plan.changed && !yes && !dryRun);
+  showPlan(context, planLines(request, plan), plan.changed && !yes && !dryRun);
   if (dryRun) return finish(context, { command, dryRun, ...plan }, DRY_RUN);
   if (!plan.changed) context.output.notice('Nothing new to start; waiting for the change in progress.');
   else if (!yes) await confirmChange(context);

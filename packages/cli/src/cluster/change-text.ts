@@ -1,7 +1,15 @@
 /**
  * Plans and progress of cluster changes, as text for people. Pure functions.
  */
-import type { ChangePlan, ChangeProgress, GroupMove, MoveProgress, NodePlan, RecoveryPlan } from '@kvorum/client';
+import type {
+  ChangePlan,
+  ChangeProgress,
+  ChangeRequest,
+  GroupMove,
+  MoveProgress,
+  NodePlan,
+  RecoveryPlan,
+} from '@kvorum/client';
 import type { NodeId } from '@kvorum/common';
 import { METADATA_GROUP, nodeName } from '@kvorum/common';
 import { alignColumns } from '../table.ts';
@@ -9,7 +17,7 @@ import { alignColumns } from '../table.ts';
 /** A longer list of moves is cut off; --json has all of them. */
 const MOVES_SHOWN_MAX = 40;
 
-export function planLines({ nodes, moves }: ChangePlan): string[] {
+export function planLines(request: ChangeRequest, { nodes, moves }: ChangePlan): string[] {
   const copies = moves.reduce((sum, { from, to }) => sum + without(to, from).length, 0);
   const shift = ({ before, after }: NodePlan['replicas']): string =>
     before === after ? String(before) : `${before} -> ${after}`;
@@ -22,7 +30,9 @@ export function planLines({ nodes, moves }: ChangePlan): string[] {
     action === 'keep' ? '' : action,
   ]);
   return [
-    `Plan: ${counted(moves.length, 'move')}, ${counted(copies, 'replica')} to copy`,
+    request.type === 'cancel'
+      ? 'Plan: stop the change in progress, and keep the moves that are complete'
+      : `Plan: ${counted(moves.length, 'move')}, ${counted(copies, 'replica')} to copy`,
     '',
     ...alignColumns([['NODE', 'ADDRESS', 'ZONE', 'REPLICAS', 'LEADERS', 'CHANGE'], ...rows]),
     ...movesTable(['GROUP', 'MEMBERS', 'MOVE'], moves.map(moveCells)),

@@ -35,7 +35,8 @@ interface Member extends Pick<NodeLayout, 'id' | 'zone' | 'leaving'> {
   readonly leaders: number;
 }
 
-const QUORUM_ADVICE = 'Start the nodes that are down. If they are permanently lost, see "kvorum cluster recover --dry-run".';
+const QUORUM_ADVICE =
+  'Start the nodes that are down. If they are permanently lost, see "kvorum cluster recover --dry-run".';
 const leavingText = { drained: 'draining', dead: 'declared dead', lost: 'lost' };
 
 export async function runStatus(context: ClusterCommandContext): Promise<void> {
