@@ -95,6 +95,13 @@ describe('change', () => {
     await expect(changing).rejects.toMatchObject({ code: 'cancelled', outcome: 'not-applied', message });
   });
 
+  it('is refused at once while the metadata group has no quorum', async () => {
+    const cluster = accepting();
+    cluster.down.add(1);
+    await expect(cluster.api.change(drain)).rejects.toThrow(/group 0 has no quorum.*recover/);
+    expect(cluster.changes).toEqual([]);
+  });
+
   it('ignores the failure of an earlier change', async () => {
     const cluster = new ScriptedCluster({ ...drained, failure: 'the disk is full' });
     expect(await cluster.api.change(drain)).toMatchObject({ changed: false });
@@ -109,7 +116,7 @@ describe('change', () => {
 
 it.each([
   [2, /n2 does not answer/],
-  [1, /group 0 has no quorum; start n1/],
+  [1, /group 0 has no quorum; start its members n1/],
 ])('progress names what blocks a move while n%i is down', async (node, blocker) => {
   const cluster = new ScriptedCluster(draining);
   cluster.down.add(node);

@@ -58,6 +58,7 @@ export class ScriptedCluster {
     const groups = this.current.groups
       .filter(({ members }) => members.includes(node))
       .map(({ id, members }) => ({ group: id, leading: members[0] === node, ...this.reportOf(node, id) }));
-    return { type: 'status', json: JSON.stringify({ node, clusterId, epoch, groups }) };
+    const nodes = [...this.down].map((id) => ({ id, suspected: true }));
+    return { type: 'status', json: JSON.stringify({ node, clusterId, epoch, nodes, groups }) };
   }
 }

@@ -30,7 +30,7 @@ function describeMove(survey: Survey, group: GroupLayout, { members, state }: Mo
     to: members,
     state,
     copiedBytes: copied.reduce((sum, bytes) => sum + bytes, 0),
-    blockedBy: quorumBlocker(survey, group) ?? targetBlocker(survey, newcomers),
+    blockedBy: quorumBlocker(group, (node) => !survey.statuses.has(node)) ?? targetBlocker(survey, newcomers),
   };
 }
 
@@ -38,7 +38,7 @@ function changeBlocker(survey: Survey, moves: readonly MoveProgress[]): string |
   const { layout, statuses } = survey;
   if (statuses.size === 0) return 'no node answers';
   const metadata = layout.groups[METADATA_GROUP];
-  const withoutQuorum = metadata && quorumBlocker(survey, metadata);
+  const withoutQuorum = metadata && quorumBlocker(metadata, (node) => !statuses.has(node));
   if (withoutQuorum !== undefined) return withoutQuorum;
   if (moves.length > 0) {
     const isCopying = moves.some(({ state, blockedBy }) => state !== 'planned' && blockedBy === undefined);
@@ -50,10 +50,10 @@ function changeBlocker(survey: Survey, moves: readonly MoveProgress[]): string |
   return stuck && `no live node can take the replicas of ${nodeName(stuck.id)}; add a node, or cancel the change`;
 }
 
-function quorumBlocker({ statuses }: Survey, { id, members }: GroupLayout): string | undefined {
-  const silent = members.filter((node) => !statuses.has(node));
+export function quorumBlocker({ id, members }: GroupLayout, isDown: (node: NodeId) => boolean): string | undefined {
+  const silent = members.filter(isDown);
   if (2 * silent.length < members.length) return undefined;
-  return `group ${id} has no quorum; start ${silent.map(nodeName).join(' or ')}, or run "kvorum cluster recover" after a permanent loss`;
+  return `group ${id} has no quorum; start its members ${silent.map(nodeName).join(', ')}, or run "kvorum cluster recover" after a permanent loss`;
 }
 
 function targetBlocker({ statuses }: Survey, newcomers: readonly NodeId[]): string | undefined {

@@ -2,15 +2,16 @@
  * Implements `ClusterChanges`: each call surveys the cluster, submits a change, and waits for its end. Stateless; the layout holds
  * the state of a change, so any client can resume waiting.
  */
-import { KvorumError, nodeName } from '@kvorum/common';
+import type { NodeId } from '@kvorum/common';
+import { formatAddress, KvorumError, METADATA_GROUP, nodeName } from '@kvorum/common';
 import { warnOfUnknownOptions } from '../unknown-options.ts';
 import { awaitChange } from './await-change.ts';
 import { describePlan } from './change-plan.ts';
-import { describeProgress } from './change-progress.ts';
+import { describeProgress, quorumBlocker } from './change-progress.ts';
 import type { ClusterChanges, ClusterOptions, RecoveryPlan } from './cluster.ts';
 import { planRecovery, recoveryChange } from './recovery-plan.ts';
 import { resolveChange } from './resolve-change.ts';
-import { requireAnswer, submitChange } from './submit-change.ts';
+import { submitChange } from './submit-change.ts';
 import type { ClusterContext, Survey } from './survey.ts';
 import { survey } from './survey.ts';
 
@@ -22,7 +23,7 @@ export function clusterChanges(contextOf: (options: ClusterOptions) => Promise<C
     async plan(request, options = {}) {
       warnOfUnknownOptions.plan(options);
       const context = await contextOf(options);
-      const before = await survey(context);
+      const before = await surveyBeforeChange(context);
       const change = await resolveChange(context, before.layout, request);
       return describePlan(before.layout, await submitChange(context, before, change, true));
     },
@@ -30,7 +31,7 @@ export function clusterChanges(contextOf: (options: ClusterOptions) => Promise<C
     async change(request, options = {}) {
       warnOfUnknownOptions.change(options);
       const context = await contextOf(options);
-      const before = await survey(context);
+      const before = await surveyBeforeChange(context);
       const change = await resolveChange(context, before.layout, request);
       const accepted = await submitChange(context, before, change, false);
       await awaitChange(context, change, accepted, options.onProgress);
@@ -64,6 +65,21 @@ export function clusterChanges(contextOf: (options: ClusterOptions) => Promise<C
   };
 }
 
+/** Refuses at once if the metadata group cannot store a change. The request would only time out, with an unknown outcome. */
+async function surveyBeforeChange(context: ClusterContext): Promise<Survey> {
+  const quick = await survey(context);
+  const before = quick.statuses.size > 0 ? quick : await survey(context, context.timeoutMs);
+  requireAnswer(before);
+  const { layout, statuses } = before;
+  const metadata = layout.groups[METADATA_GROUP];
+  // A node that only this client cannot reach still counts.
+  const isDown = (node: NodeId): boolean =>
+    !statuses.has(node) && [...statuses.values()].every(({ suspected }) => suspected.includes(node));
+  const blocker = metadata && quorumBlocker(metadata, isDown);
+  if (blocker !== undefined) throw new KvorumError('unavailable', blocker);
+  return before;
+}
+
 function requireLoss(survivors: Survey): RecoveryPlan {
   requireAnswer(survivors);
   const plan = planRecovery(survivors);
@@ -71,6 +87,12 @@ function requireLoss(survivors: Survey): RecoveryPlan {
   const down = plan.lost.map(({ id }) => nodeName(id)).join(' ');
   const remedy = down === '' ? '' : `; to remove a dead node without losing data, run "kvorum cluster drain ${down}"`;
   throw new KvorumError('bad-request', `every group has a live majority, so there is nothing to recover${remedy}`);
+}
+
+function requireAnswer({ layout, statuses }: Survey): void {
+  if (statuses.size > 0) return;
+  const addresses = layout.nodes.map(({ address }) => formatAddress(address)).join(', ');
+  throw new KvorumError('unavailable', `no member of the cluster answers; start one of ${addresses}`);
 }
 
 /** Tolerates any argument: a caller without types may pass none. */

@@ -51,7 +51,7 @@ function planGroup(
   const decidedIndex = Math.max(...reports.map((report) => report.decidedIndex));
   const source = reports.find(({ logLength = 0 }) => logLength >= decidedIndex);
   const live = [...statuses.keys()];
-  const first = source?.node ?? survivors[0] ?? (live[id % live.length] as NodeId);
+  const first = source?.node ?? survivors[0] ?? live[id % live.length] ?? 0;
   const to = [first, ...survivors.filter((node) => node !== first)];
   return { group: id, from: voters, to, revision: source?.logLength === 0 ? undefined : source?.revision };
 }

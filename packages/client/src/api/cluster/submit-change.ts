@@ -12,7 +12,7 @@ import { ask } from './survey.ts';
 const ATTEMPT_MS_MAX = 4000;
 const PAUSE_MS = 100;
 
-/** Resolves with the layout that holds the change. Unless this is a dry run, the client adopts that layout. */
+/** Resolves with the layout that holds the change. Unless this is a dry run, the client adopts that layout. The survey has at least one answer. */
 export async function submitChange(
   context: ClusterContext,
   survey: Survey,
@@ -48,15 +48,8 @@ export async function submitChange(
   }
 }
 
-export function requireAnswer({ layout, statuses }: Survey): void {
-  if (statuses.size > 0) return;
-  const addresses = layout.nodes.map(({ address }) => formatAddress(address)).join(', ');
-  throw new KvorumError('unavailable', `no member of the cluster answers; start one of ${addresses}`);
-}
-
 /** The members that answer: those with the newest layout first, and among them the leader of the metadata group. */
 function rankMembers(survey: Survey): NodeLayout[] {
-  requireAnswer(survey);
   const rankOf = ({ id }: NodeLayout): number => {
     const { epoch = 0, groups = [] } = survey.statuses.get(id) ?? {};
     return 2 * epoch + Number(groups.some(({ group, leading }) => group === METADATA_GROUP && leading));
