@@ -28,7 +28,7 @@ export type Digest = (text: string) => number;
 
 /**
  * `event` names the kind of event, such as `peer.suspected`, where it may come often: then only so many lines of one kind are
- * written about the same `peer` and `group`, and the rest is counted.
+ * written about the same `peer`, `group` and `epoch`, and the rest is counted.
  */
 export type LogFields = Readonly<Record<string, string | number | boolean | undefined>>;
 

@@ -219,11 +219,13 @@ export class HostedGroups {
   }
 
   start(): void {
-    const { clusterId, nodes, groups } = this.layout;
+    const { clusterId, nodes, groups, nodeIds } = this.layout;
     this.#connect(this.layout);
-    this.#ports.logger.info(
-      `cluster ${clusterId} is formed: ${nodes.length} nodes, ${groups.length - 1} partitions; this is ${nodeName(this.self)}`,
-    );
+    const size = `${nodes.length} nodes, ${groups.length - 1} partitions`;
+    const role = this.isNamed
+      ? `this is ${nodeName(this.self)}`
+      : `${nodeName(this.self)} was removed, and this server can be stopped`;
+    this.#ports.logger.info(`cluster ${clusterId} ${nodeIds === undefined ? 'is formed:' : 'has'} ${size}; ${role}`);
     this.#heartbeats.start(this.#ports.random);
   }
 

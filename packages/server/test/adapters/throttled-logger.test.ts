@@ -87,3 +87,9 @@ it('remembers no more subjects than it must, whatever it is given', () => {
   clock.advance(10_000);
   expect(clock.timers).toBe(0);
 });
+
+it('events of different layouts are no repetitions', () => {
+  const { log, lines } = start();
+  for (const epoch of [4, 9, 9]) log.info(`complete in ${epoch}`, { event: 'change.complete', epoch });
+  expect(lines.map(({ message }) => message)).toEqual(['complete in 4', 'complete in 9']);
+});

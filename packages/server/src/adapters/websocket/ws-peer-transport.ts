@@ -31,6 +31,7 @@ import { readRefusal } from './read-refusal.ts';
 import { sendWhole } from './whole-frame.ts';
 
 const LOOKS_PER_SILENCE = 3;
+const NOT_A_MEMBER = 'it is not a member of a cluster yet';
 
 interface Link {
   readonly id: NodeId;
@@ -191,7 +192,7 @@ export class WsPeerTransport implements PeerTransport {
 
   /** Why the node behind the request is not welcome; undefined if it is. */
   check(request: IncomingMessage): string | undefined {
-    if (this.#self === undefined) return 'it is not a member of a cluster yet';
+    if (this.#self === undefined) return NOT_A_MEMBER;
     return this.#refusal(readPeerHeaders(request.headers));
   }
 
@@ -354,6 +355,15 @@ export class WsPeerTransport implements PeerTransport {
   #report(link: Link, trouble: string, code?: ErrorCode): void {
     if (link.lastTrouble === trouble) return;
     link.lastTrouble = trouble;
+    if (trouble === NOT_A_MEMBER) {
+      // Members dial a new node before it has its layout.
+      const peer = nodeName(link.id);
+      this.#logger.info(`waiting for ${peer} at ${formatAddress(link.address)} to join`, {
+        event: 'peer.joining',
+        peer,
+      });
+      return;
+    }
     this.#logger.warn(
       `${formatAddress(link.address)}, the address of ${nodeName(link.id)}, rejected this node: ${trouble}`,
       { event: 'peer.refused', peer: nodeName(link.id), ...(code && { code }) },

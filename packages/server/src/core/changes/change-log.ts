@@ -37,40 +37,44 @@ export class ChangeLog {
   onLayout(before: Layout, layout: Layout, self: NodeId): void {
     // Only the old `--replace` changes the nodes of a layout without `nodeIds`, and it has its own messages.
     if (layout.nodeIds === undefined) return;
+    const { epoch } = layout;
     for (const node of layout.nodes) {
       const former = before.nodes.find(({ id }) => id === node.id);
-      this.#onNode(former, node);
+      this.#onNode(former, node, epoch);
     }
-    for (const group of layout.groups) this.#onGroup(before.groups[group.id] ?? group, group, self);
-    for (const { id } of before.nodes) if (!layout.nodes.some((node) => node.id === id)) this.#onRemoved(id, self);
+    for (const group of layout.groups) this.#onGroup(before.groups[group.id] ?? group, group, self, epoch);
+    for (const { id } of before.nodes)
+      if (!layout.nodes.some((node) => node.id === id)) this.#onRemoved(id, self, epoch);
     if (layout.failure !== undefined && layout.failure !== before.failure) {
-      this.#logger.warn(`the change was stopped: ${layout.failure}`, { event: 'change.stopped' });
+      this.#logger.warn(`the change was stopped: ${layout.failure}`, { event: 'change.stopped', epoch });
     } else if (before.goal !== undefined && layout.goal === undefined && layout.failure === undefined) {
-      this.#logger.info(`the change is complete; the cluster has ${layout.nodes.length} nodes`, {
+      this.#logger.info(`the change is complete; the cluster's size is ${layout.nodes.length}`, {
         event: 'change.complete',
+        epoch,
       });
     }
   }
 
-  #onNode(before: NodeLayout | undefined, { id, address, leaving }: NodeLayout): void {
+  #onNode(before: NodeLayout | undefined, { id, address, leaving }: NodeLayout, epoch: number): void {
     const peer = nodeName(id);
     if (before === undefined)
-      this.#logger.info(`${peer} at ${formatAddress(address)} was added`, { event: 'node.added', peer });
+      this.#logger.info(`${peer} at ${formatAddress(address)} was added`, { event: 'node.added', epoch, peer });
     if (leaving === before?.leaving) return;
-    if (leaving === undefined) return this.#logger.info(`${peer} stays in the cluster`, { event: 'node.stays', peer });
+    if (leaving === undefined)
+      return this.#logger.info(`${peer} stays in the cluster`, { event: 'node.stays', epoch, peer });
     if (leaving === 'dead') this.#healed.add(1);
     const level = leaving === 'drained' ? 'info' : 'warn';
-    this.#logger[level](`${peer} ${whyLeaving[leaving]}`, { event: `node.${leaving}`, peer });
+    this.#logger[level](`${peer} ${whyLeaving[leaving]}`, { event: `node.${leaving}`, epoch, peer });
   }
 
-  #onRemoved(node: NodeId, self: NodeId): void {
+  #onRemoved(node: NodeId, self: NodeId, epoch: number): void {
     const peer = nodeName(node);
     const remark =
       node === self ? '; this server can be stopped, and until then it directs clients to the members' : '';
-    this.#logger.info(`${peer} was removed from the cluster${remark}`, { event: 'node.removed', peer });
+    this.#logger.info(`${peer} was removed from the cluster${remark}`, { event: 'node.removed', epoch, peer });
   }
 
-  #onGroup(before: GroupLayout, after: GroupLayout, self: NodeId): void {
+  #onGroup(before: GroupLayout, after: GroupLayout, self: NodeId, epoch: number): void {
     const { id: group, members, move, configuration, recovery } = after;
     const isNext = configuration !== before.configuration;
     const isRecovered = isNext && recovery !== undefined && recovery.revision !== before.recovery?.revision;
@@ -79,15 +83,15 @@ export class ChangeLog {
     if (!hostsOf(before).includes(self) && !hostsOf(after).includes(self)) return;
     if (isRecovered) {
       const message = `group ${group} was recovered on ${names(members)}; acknowledged writes may have been lost`;
-      this.#logger.warn(message, { event: 'group.recovered', group });
+      this.#logger.warn(message, { event: 'group.recovered', epoch, group });
     } else if (isNext && hasMoved) {
-      this.#logger.info(`group ${group} has moved to ${names(members)}`, { event: 'move.complete', group });
+      this.#logger.info(`group ${group} has moved to ${names(members)}`, { event: 'move.complete', epoch, group });
     } else if (isNext) {
-      this.#logger.info(`group ${group} stays on ${names(members)}`, { event: 'move.cancelled', group });
+      this.#logger.info(`group ${group} stays on ${names(members)}`, { event: 'move.cancelled', epoch, group });
     }
     if (move?.state === 'copying' && (isNext || before.move?.state !== 'copying')) {
       const message = `group ${group} is moving from ${names(members)} to ${names(move.members)}`;
-      this.#logger.info(message, { event: 'move.started', group });
+      this.#logger.info(message, { event: 'move.started', epoch, group });
     }
   }
 }

@@ -28,6 +28,9 @@ export interface ChangeHost {
   readonly address: Address;
 }
 
+/** How long a request waits for the failure detector of a node that has just started. */
+const DETECTION_ROUNDS_MAX = 10;
+
 const NOT_A_MEMBER = refusal('unavailable', 'this node is not a member of a cluster; send the change to a member');
 const UNDECIDED = refusal(
   'outcome-unknown',
@@ -85,11 +88,23 @@ export class ChangeRequests {
       reply(body);
     };
     const cancelDeadline = this.#setTimer(this.#timings.changeAnswerMsMax, () => answer(UNDECIDED));
+    let rounds = 0;
+    const retry = (): void => void this.#setTimer(this.#timings.heartbeatRoundMs, attempt);
     const attempt = (): void => {
-      if (!isAnswered)
-        this.#attempt(change, dryRun, answer, () => this.#setTimer(this.#timings.heartbeatRoundMs, attempt));
+      if (isAnswered) return;
+      rounds += 1;
+      if (rounds <= DETECTION_ROUNDS_MAX && this.#isDetecting()) retry();
+      else this.#attempt(change, dryRun, answer, retry);
     };
     attempt();
+  }
+
+  /** Whether this node has started so recently that it cannot tell yet which nodes are down. */
+  #isDetecting(): boolean {
+    const { local, arrivals } = this.#host;
+    const { groups } = local;
+    if (groups?.isNamed !== true) return false;
+    return groups.layout.nodes.some(({ id }) => !groups.answers(id) && !groups.suspects(id) && !arrivals.has(id));
   }
 
   #attempt(change: ResolvedChange, dryRun: boolean, answer: Reply, retry: () => void): void {
