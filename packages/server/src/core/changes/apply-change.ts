@@ -64,7 +64,8 @@ function add(layout: Layout, spares: readonly Spare[], isDown: IsDown): ChangeOu
   // Adding a node that is being drained ends its drain.
   let grown = markNodes(layout, undefined, ({ instance }) => named.has(instance));
   for (const spare of spares) if (!isMember(grown, spare)) grown = addNode(grown, spare);
-  if (grown === layout) return { layout };
+  // After a cancellation or a rollback, the nodes may be members that still lack their share.
+  if (grown === layout) return layout.failure === undefined ? { layout } : rebalance(layout, isDown);
   return refuseTooMany(grown) ?? begin(layout, replan(grown, rebalancing(layout), isDown), isDown);
 }
 

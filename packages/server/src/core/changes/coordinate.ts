@@ -34,7 +34,8 @@ export function coordinate(layout: Layout, view: CoordinatorView): Layout | unde
   const kept = keepRolledBackMembers(layout);
   const healed = heal(kept, dead, view.spares, isDown);
   let next = removeEmptyNodes(cancelMovesToLeaving(healed));
-  if (healed !== kept || needsPlan(next, isDown)) next = replan(next, next.goal ?? EVACUATE, isDown);
+  if (healed !== kept || needsPlan(next, isDown) || needsOtherTarget(next, isDown))
+    next = replan(next, next.goal ?? EVACUATE, isDown);
   else next = finish(next, isDown);
   next = startMoves(next, view.movesPerNodeMax, isDown);
   return next === layout ? undefined : nextEpoch(layout, next);
@@ -68,6 +69,23 @@ function removeEmptyNodes(layout: Layout): Layout {
 function needsPlan(layout: Layout, isDown: IsDown): boolean {
   const vacancies = new Vacancies(layout, isDown);
   return layout.groups.some(({ members, move }) => move === undefined && vacancies.canImprove(members));
+}
+
+/**
+ * Whether the rebuilding of a lost replica waits for a target that has gone down, while a live node could take it. Other moves wait for
+ * their target. So does a move to a node without replicas, which may have been added a moment ago and not have connected yet.
+ */
+function needsOtherTarget(layout: Layout, isDown: IsDown): boolean {
+  const vacancies = new Vacancies(layout, isDown);
+  const holders = new Set(layout.groups.flatMap(({ members }) => members));
+  const leaving = leavingNodes(layout);
+  return layout.groups.some(
+    (group) =>
+      group.move?.state === 'planned' &&
+      group.members.some((node) => leaving.has(node) && isDown(node)) &&
+      newcomersOf(group).some((node) => holders.has(node) && isDown(node)) &&
+      vacancies.canSettle(group.members),
+  );
 }
 
 /** Once all moves have ended and all groups are settled, plans once more, and clears the goal if that plan is empty. */

@@ -55,6 +55,11 @@ it('removes a drained node that was being healed, even if it answers again', () 
   expect(idsOf(settle(changed(step(cluster(4), health), drain(4), health)))).toEqual([1, 2, 3]);
 });
 
+it('resumes a cancelled add when it is repeated', () => {
+  const cancelled = changed(changed(cluster(3), add(4)), { type: 'cancel' });
+  expect(loadsOf(settle(changed(cancelled, add(4))))).toEqual([6, 6, 6, 6]);
+});
+
 it('evens out leaders without a move', () => {
   const layout = changed(withMembers(cluster(3), [1, 2, 3], [1, 2, 3], [1, 2, 3]), { type: 'rebalance' });
   expect(layout.groups.map(({ members }) => members[0]).sort()).toEqual([1, 2, 3]);

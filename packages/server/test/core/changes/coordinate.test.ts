@@ -90,6 +90,17 @@ describe('healing', () => {
     expect(idsOf(settle(layout))).toEqual([1, 2, 3, 4]);
   });
 
+  it('turns to another target if a planned one goes down, but waits for a spare to connect', () => {
+    const plannedTargets = ({ groups }: Layout): number[] =>
+      groups.filter((group) => !hasStarted(group)).flatMap(newcomersOf);
+    const healing = step(cluster(6, 3, 63), { dead: [6] });
+    expect(plannedTargets(healing)).toContain(5);
+    expect(plannedTargets(step(healing, { dead: [6], down: [5] }))).not.toContain(5);
+
+    const withSpare = step(cluster(4), { dead: [4], spares: [spare(5)] });
+    expect(coordinate(withSpare, viewOf({ dead: [4], down: [5] }))).toBeUndefined();
+  });
+
   it('takes another spare if the first one dies during the copy', () => {
     const healing = step(cluster(3), { dead: [3], spares: [spare(4)] });
     const layout = settle(healing, { dead: [3, 4], spares: [spare(5), spare(6)] });
