@@ -33,7 +33,8 @@ export const writeMessage = write;
 export const readMessage = read;
 
 /** @deprecated Use `RecoveredLog<HardState>`. */
-export interface Recovered extends Required<HardState> {
+export interface Recovered extends HardState {
+  readonly compactedIndex: number;
   readonly entries: readonly Entry[];
 }
 
@@ -48,7 +49,11 @@ type AnyInput =
 type WithBallot<Event> = Event extends { readonly term: Term } ? Event & { readonly ballot: Ballot } : Event;
 
 interface AliasedEffects extends SequencePaxosEffects {
-  readonly persist: (Persist<SequencePaxosTypes> & { readonly hardState: Required<HardState> | undefined }) | undefined;
+  readonly persist:
+    | (Persist<SequencePaxosTypes> & {
+        readonly hardState: (HardState & { readonly compactedIndex: number }) | undefined;
+      })
+    | undefined;
   readonly events: readonly WithBallot<LogEvent>[];
 }
 
