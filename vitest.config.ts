@@ -35,6 +35,7 @@ const SLOW_TESTS = [
     'copies',
     'damaged-data',
     'data-directory',
+    'elasticity',
     'faults',
     'full-disk',
     'one-after-the-other',

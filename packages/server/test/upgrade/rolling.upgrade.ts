@@ -12,9 +12,8 @@ import { testBench } from '../process/support/bench.ts';
 import { Cluster } from '../process/support/cluster.ts';
 import { until } from '../process/support/deadline.ts';
 import { print } from '../process/support/print.ts';
-import type { LoadClient } from '../process/support/recorded-load.ts';
-import { RecordedLoad } from '../process/support/recorded-load.ts';
-import { Release } from './release.ts';
+import { loadClient, RecordedLoad } from '../process/support/recorded-load.ts';
+import { Release } from '../process/support/release.ts';
 
 const { current } = Release;
 let previous: Release;
@@ -58,24 +57,11 @@ async function connect(cluster: Cluster, release: Release, after?: string) {
   return client;
 }
 
-async function loadClient(cluster: Cluster, release: Release): Promise<LoadClient> {
-  const client = await connect(cluster, release);
-  return {
-    put: async (key, value) => (await client.put(key, value)).version,
-    get: async (key) => {
-      const found = await client.get(key);
-      return found && { value: found.text, version: found.version };
-    },
-  };
-}
-
 it('upgrades node by node under load, with one rollback', async () => {
   const cluster = await form(previous, previous, previous);
   const clients = [previous, previous, previous, previous, previous, previous, current, current];
-  const load = new RecordedLoad(await Promise.all(clients.map((release) => loadClient(cluster, release))), {
-    keys: 25,
-    pauseMs: 1,
-  });
+  const connected = await Promise.all(clients.map((release) => connect(cluster, release)));
+  const load = new RecordedLoad(connected.map(loadClient), { keys: 25, pauseMs: 1 });
   cluster.bench.atEnd(() => load.stop());
   const step = async (place: number, release: Release) => {
     await restart(cluster, place, release);

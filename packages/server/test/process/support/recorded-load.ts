@@ -1,6 +1,7 @@
 /**
  * Clients that read and write a few keys, and the history of all they did.
  */
+import type { Client } from '@kvorum/client';
 import type { Call } from '@kvorum/linearizability';
 import { pause, until } from './deadline.ts';
 import type { TestClient } from './test-client.ts';
@@ -8,6 +9,17 @@ import type { TestClient } from './test-client.ts';
 const OPERATION_MS_MAX = 5000;
 
 export type LoadClient = Pick<TestClient, 'get' | 'put'>;
+
+/** Adapts a client of the library, which keeps its own timeout. */
+export function loadClient(client: Client): LoadClient {
+  return {
+    put: async (key, value) => (await client.put(key, value)).version,
+    get: async (key) => {
+      const found = await client.get(key);
+      return found && { value: found.text, version: found.version };
+    },
+  };
+}
 
 export class RecordedLoad {
   readonly calls: Call[] = [];

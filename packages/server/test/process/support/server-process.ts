@@ -46,6 +46,8 @@ export interface GroupStatus {
   readonly appliedIndex: number;
   readonly sessions: number;
   readonly learner?: boolean;
+  readonly voting?: boolean;
+  readonly copiedBytes?: number;
 }
 
 export interface Status {

@@ -10,7 +10,7 @@ import { promisify } from 'node:util';
 import type * as library from '@kvorum/client';
 
 const run = promisify(execFile);
-const ROOT = fileURLToPath(new URL('../../../../', import.meta.url));
+const ROOT = fileURLToPath(new URL('../../../../../', import.meta.url));
 
 export class Release {
   static readonly current = new Release(ROOT);
@@ -49,13 +49,13 @@ export class Release {
     return createRequire(import.meta.url)(path.join(this.#root, 'packages/client/dist/index.js')) as typeof library;
   }
 
-  /** Runs the program `kvorum` to its end. */
+  /** Runs the program `kvorum` to its end, with empty input. */
   kvorum(...args: string[]): Promise<{ status: unknown; output: string }> {
     const program = path.join(this.#root, 'packages/kvorum/bin/kvorum.js');
     return new Promise((resolve) => {
       execFile(process.execPath, [program, ...args], { timeout: 60_000 }, (error, stdout, stderr) =>
         resolve({ status: error === null ? 0 : error.code, output: stdout + stderr }),
-      );
+      ).stdin?.end();
     });
   }
 }

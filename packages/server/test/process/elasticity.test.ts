@@ -1,0 +1,127 @@
+/**
+ * Real servers grow, shrink, heal and recover, driven by `kvorum cluster` or by nobody.
+ */
+import { rmSync, statfsSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
+import { expect, it } from 'vitest';
+import { testBench } from './support/bench.ts';
+import { CheckedLoad, SNAPSHOT_BULK_MIB, writeBulk } from './support/checked-load.ts';
+import { until } from './support/deadline.ts';
+import { smallDisk } from './support/disks.ts';
+import type { Server } from './support/elastic-cluster.ts';
+import { ElasticCluster, WAIT_MS_MAX } from './support/elastic-cluster.ts';
+import { growAndShrink } from './support/grow-and-shrink.ts';
+
+const MIB = 2 ** 20;
+
+it('goes from 1 to 3 to 6 to 3 nodes under load, with kills during moves, and keeps no founder', async () => {
+  const cluster = new ElasticCluster(testBench());
+  const founder = await cluster.foundAlone();
+  const spares = await Promise.all([cluster.spare(founder), cluster.spare(founder)]);
+  await spares[0].process.logged(new RegExp(`kvorum cluster add ${spares[0].address} -s ${founder.address}`));
+  await growAndShrink(cluster, founder, spares, [await cluster.connect(founder), await cluster.connect(founder)]);
+}, 300_000);
+
+it('survives the loss of two of three nodes with a spare, and gives a removed node no vote', async () => {
+  const cluster = new ElasticCluster(testBench(), '--dead-after', '2s');
+  const [first, second, third] = await cluster.foundThree();
+  const spare = await cluster.spare(first);
+  const client = await cluster.connect(first);
+  const expectBulk = await writeBulk(client, 1);
+  const load = new CheckedLoad(cluster.bench, [client]);
+  await load.progress();
+
+  await first.kill();
+  const healed = await third.settledOn([second, third, spare]);
+  expect(healed.groups.map(({ members }) => members.length)).toEqual(healed.groups.map(() => 3));
+  await second.kill();
+  await load.progress();
+  await load.check(client);
+
+  // The removed node and the one member left would be two of three, if the removed node voted.
+  await third.kill();
+  first.restart();
+  await first.process.address();
+  await expect(client.put('without', 'a quorum', { timeoutMs: 1000 })).rejects.toThrow();
+
+  third.restart();
+  await first.settledOn([second, third, spare]);
+  await expectNoVote(first);
+  await expectBulk(client);
+  // The second node has no replacement, because a former member does not volunteer.
+  await third.settledOn([second, third, spare]);
+});
+
+it('recovers from a lost majority, and gives the lost nodes no vote when they return together', async () => {
+  const cluster = new ElasticCluster(testBench());
+  const [first, second, survivor] = await cluster.foundThree();
+  const client = await cluster.connect(survivor);
+  const expectBulk = await writeBulk(client, 1);
+  const before = await client.put('key', 'before');
+  // This waits until every replica has applied the writes.
+  expect(await client.verify()).toMatchObject({ differing: 0 });
+  const { clusterId } = await survivor.layout();
+  const recover = () => survivor.admin('recover', '--confirm', clusterId);
+
+  await first.kill();
+  const refused = await recover();
+  expect(refused.output).toMatch(/majority|quorum/);
+  expect(refused.status).toBe(1);
+
+  await second.kill();
+  await until('two suspected nodes', WAIT_MS_MAX, async () => {
+    return (await survivor.process.status()).nodes?.filter(({ suspected }) => suspected).length === 2;
+  });
+  const unconfirmed = await survivor.admin('recover', '--yes');
+  expect(unconfirmed.output).toMatch(/MAY BE LOST[^]*not confirmed/);
+  expect(unconfirmed.status).toBe(1);
+  expect((await survivor.layout()).nodes).toHaveLength(3);
+  const recovered = await recover();
+  expect(recovered.status, recovered.output).toBe(0);
+  await survivor.settledOn([survivor]);
+  const reader = await cluster.connect(survivor);
+  await expectBulk(reader);
+  // No version that the lost nodes may have issued is issued again.
+  expect((await reader.put('key', 'after')).version).toBeGreaterThan(before.version + 2 ** 30);
+
+  for (const lost of [first, second]) lost.restart();
+  for (const lost of [first, second]) {
+    await lost.settledOn([survivor]);
+    await expectNoVote(lost);
+  }
+  expect(await (await cluster.connect(first)).get('key')).toMatchObject({ text: 'after' });
+});
+
+it('rolls an add back when the disk of the target fills up, and repeats it once there is space', async ({ skip }) => {
+  const cluster = new ElasticCluster(testBench());
+  const disk = smallDisk(cluster.bench, 'small-disk', 96);
+  if (disk === undefined) return skip('only root may mount a small disk');
+  const founders = await cluster.foundThree();
+  const [contact] = founders;
+  const spare = await cluster.spare(contact, '--data-dir', path.join(disk, 'data'));
+  const client = await cluster.connect(contact);
+  const expectBulk = await writeBulk(client, SNAPSHOT_BULK_MIB);
+  const load = new CheckedLoad(cluster.bench, [client]);
+  const filler = path.join(disk, 'filler');
+  const { bavail, bsize } = statfsSync(disk);
+  writeFileSync(filler, Buffer.alloc(bavail * bsize - MIB));
+
+  const failed = await contact.admin('add', spare.address, '--yes');
+  expect(failed.output).toMatch(/disk/);
+  expect(failed.status).toBe(3);
+  expect((await contact.settledOn(founders)).failure).toMatch(/disk/);
+  await load.progress();
+
+  rmSync(filler);
+  await spare.process.logged(/disk space is available in .* again/);
+  await contact.change('add', spare.address);
+  await contact.settledOn([...founders, spare]);
+  await load.check(client);
+  await expectBulk(client);
+  expect(await client.verify()).toMatchObject({ differing: 0 });
+});
+
+async function expectNoVote(server: Server): Promise<void> {
+  const { groups } = await server.process.status();
+  expect(groups.filter(({ voting, leading }) => voting !== false || leading)).toEqual([]);
+}
