@@ -51,6 +51,14 @@ it.each([4, 5])('opens directories of format %i, with a session token of format 
   expect(readFileSync(at('n1/FORMAT'), 'utf8')).toBe(`${format}\n`);
 });
 
+it('opens directories with moved replicas, tombstones and a layout of format 3', async () => {
+  const expected = unpack('format-5-moved', at('.'));
+  // The added node runs instead of a founder, so that the groups that both hold need it for a quorum.
+  rmSync(at('n3'), { recursive: true });
+  renameSync(at('n4'), at('n3'));
+  expect(await served(at('.'), { after: readFileSync(at('session-token'), 'utf8') })).toEqual(expected);
+});
+
 it('restores a backup of format 1', async () => {
   const expected = unpack('format-4', at('.'));
   const found = await served(at('new'), { prepare: (client) => client.restore(() => createReadStream(at('backup'))) });
