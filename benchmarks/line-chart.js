@@ -1,5 +1,5 @@
 /** A picture of figures, as SVG. */
-const COLORS = [
+export const COLORS = [
   ...['#4c3fb1', '#d9480f', '#2b8a3e', '#1971c2', '#a61e4d', '#b58900'],
   ...['#0b7285', '#8792a0', '#7a5230', '#111827', '#e599f7', '#74b816'],
 ];
@@ -47,12 +47,12 @@ ${text([(right + LEFT) / 2, HEIGHT - 10], xName, 'middle')}
 `;
 }
 
-function ticks(most) {
+export function ticks(most) {
   const power = 10 ** Math.floor(Math.log10(most));
   const step = power / (most / power < 3 ? 4 : 1);
   return Array.from({ length: Math.floor(most / step) + 1 }, (_, i) => i * step);
 }
 
-function text([x, y], words, anchor = 'start', fill = '#1d2733') {
+export function text([x, y], words, anchor = 'start', fill = '#1d2733') {
   return `<text x="${x}" y="${y}" text-anchor="${anchor}" fill="${fill}">${words}</text>`;
 }
