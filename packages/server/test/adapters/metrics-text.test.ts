@@ -20,6 +20,8 @@ function filled(): MetricsRegistry {
   metrics.counter('cpu_seconds_total').add(1.5);
   metrics.counter('gc_seconds_total').add(0.1);
   metrics.counter('log_retention_exceeded_total').add(1);
+  metrics.gauge('moves', { state: 'copying' }).set(2);
+  metrics.gauge('spares').set(1);
   metrics.gauge('pending_commands').set(2);
   metrics.gauge('client_connections').set(3);
   for (const peer of ['n2', 'n3']) {
@@ -43,6 +45,8 @@ function filled(): MetricsRegistry {
     'leader_transfers_total',
     'leaderless_seconds_total',
     'suspicions_total',
+    'moves_completed_total',
+    'nodes_declared_dead_total',
     'bad_frames_total',
     'sessions_evicted_total',
     'sessions_expired_total',

@@ -33,8 +33,8 @@ export const seedBugs = [
     edits: [
       {
         at: 'Joiner.#targets',
-        find: 'return [...contacts.others, ...addresses];',
-        replace: "return this.#local.state.type === 'new' ? [] : [...contacts.others, ...addresses];",
+        find: '[...contacts.others, ...members]',
+        replace: "(this.#local.state.type === 'new' ? [] : [...contacts.others, ...members])",
       },
     ],
   },

@@ -460,7 +460,11 @@ export const storageBugs = [
     scenario: 'replaced-node',
     edits: [
       { at: 'replaceNode', find: '1 + Math.max(...layout.nodes.map((node) => node.id))', replace: 'lost' },
-      { at: 'isReplacement', find: 'node > layout.nodes.length', replace: 'layout.epoch > 1' },
+      {
+        at: 'isReplacement',
+        find: 'node > (layout.nodeIds?.founders ?? layout.nodes.length)',
+        replace: 'layout.epoch > 1',
+      },
     ],
   },
   {

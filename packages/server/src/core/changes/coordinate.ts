@@ -15,8 +15,10 @@ import { leavingNodes, markNodes, nextEpoch, sampleDown } from './roster.ts';
 import { Vacancies } from './vacancies.ts';
 
 export interface CoordinatorView {
-  /** Whether the node is suspected, or has reported a full disk. */
+  /** Whether the node is suspected. */
   readonly isDown: IsDown;
+  /** Whether the node has reported a full disk. It takes no replica, but counts towards quorums. Default: no node has. */
+  readonly isFull?: (node: NodeId) => boolean;
   /** Whether the node has been silent for `--dead-after`. */
   readonly isDead: (node: NodeId) => boolean;
   readonly spares: readonly Spare[];
@@ -29,15 +31,16 @@ export function coordinate(layout: Layout, view: CoordinatorView): Layout | unde
   if (refuseUnsupported(layout) !== undefined) return undefined;
   const dead = new Set(layout.nodes.map(({ id }) => id).filter((id) => view.isDead(id)));
   if (dead.size === 0 && layout.goal === undefined && leavingNodes(layout).size === 0) return undefined;
-  const isDown = sampleDown(layout, (node) => dead.has(node) || view.isDown(node));
+  const isSilent = sampleDown(layout, (node) => dead.has(node) || view.isDown(node));
+  const isDown = sampleDown(layout, (node) => isSilent(node) || view.isFull?.(node) === true);
 
   const kept = keepRolledBackMembers(layout);
-  const healed = heal(kept, dead, view.spares, isDown);
+  const healed = heal(kept, dead, view.spares, isDown, isSilent);
   let next = removeEmptyNodes(cancelMovesToLeaving(healed));
   if (healed !== kept || needsPlan(next, isDown) || needsOtherTarget(next, isDown))
     next = replan(next, next.goal ?? EVACUATE, isDown);
   else next = finish(next, isDown);
-  next = startMoves(next, view.movesPerNodeMax, isDown);
+  next = startMoves(next, view.movesPerNodeMax, isDown, isSilent);
   return next === layout ? undefined : nextEpoch(layout, next);
 }
 
@@ -98,7 +101,7 @@ function finish(layout: Layout, isDown: IsDown): Layout {
   return planned.groups.every(isDone) ? without(planned, 'goal') : planned;
 }
 
-function startMoves(layout: Layout, movesPerNodeMax: number, isDown: IsDown): Layout {
+function startMoves(layout: Layout, movesPerNodeMax: number, isDown: IsDown, isSilent: IsDown): Layout {
   const inFlight = new Map<NodeId, number>();
   const reserve = (group: GroupLayout): void => {
     for (const node of newcomersOf(group)) inFlight.set(node, (inFlight.get(node) ?? 0) + 1);
@@ -107,10 +110,10 @@ function startMoves(layout: Layout, movesPerNodeMax: number, isDown: IsDown): La
     newcomersOf(group).every((node) => !isDown(node) && (inFlight.get(node) ?? 0) < movesPerNodeMax);
   layout.groups.filter(hasStarted).forEach(reserve);
 
-  const ready = layout.groups.filter((group) => isReady(group, isDown) && hasCapacity(group));
+  const ready = layout.groups.filter((group) => isReady(group, isSilent) && hasCapacity(group));
   if (ready.length === 0) return layout;
   const groups = [...layout.groups];
-  for (const group of ready.sort(byUrgency(leavingNodes(layout), isDown))) {
+  for (const group of ready.sort(byUrgency(leavingNodes(layout), isSilent))) {
     if (group.move === undefined || !hasCapacity(group)) continue;
     reserve(group);
     groups[group.id] = { ...group, move: { ...group.move, state: 'copying' } };

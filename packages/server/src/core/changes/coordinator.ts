@@ -67,17 +67,24 @@ export class Coordinator {
     // A rollback frees space at its target. Healing would fill it again at once, whereas an operator may have made room.
     const isHealing = layout.goal === undefined || layout.nodes.some(({ leaving }) => leaving === 'dead');
     const fullForMs = isHealing ? timings.fullDiskPauseMs : this.#reportIntervalMs;
-    const isSilent = (id: NodeId): boolean => !groups.answers(id) && !this.#arrivals.has(id);
-    const down = ids.filter((id) => isSilent(id) || this.#msSince(this.#fullMs.get(id)) < fullForMs);
+    const down = ids.filter((id) => !groups.answers(id) && !this.#arrivals.has(id));
+    const full = ids.filter((id) => this.#msSince(this.#fullMs.get(id)) < fullForMs);
     // A new leader may have been cut off itself, so its suspicions count only after its links have had time to return.
     const mayJudge = timings.deadAfterMs > 0 && leadingMs >= Math.min(timings.deadAfterMs, timings.lostAfterMs);
     const dead = mayJudge ? down.filter((id) => groups.missedForMs(id) >= timings.deadAfterMs) : [];
     const spares = this.#spares.waiting(layout);
 
-    const input = [layout.epoch, down.join(), dead.join(), spares.map(({ instance }) => instance).join()].join(' ');
+    const input = [
+      layout.epoch,
+      down.join(),
+      full.join(),
+      dead.join(),
+      spares.map(({ instance }) => instance).join(),
+    ].join(' ');
     if (input === this.#idleInput) return undefined;
     const next = coordinate(layout, {
       isDown: (node) => down.includes(node),
+      isFull: (node) => full.includes(node),
       isDead: (node) => dead.includes(node),
       spares,
       movesPerNodeMax: limits.movesPerNodeMax,

@@ -11,19 +11,28 @@ import type { Spare } from './roster.ts';
 import { addNode, isMember, markNodes } from './roster.ts';
 import { Vacancies } from './vacancies.ts';
 
-/** Marks the dead nodes that can be healed, and unmarks those that answer again. Returns the same layout if there are none. */
-export function heal(layout: Layout, dead: ReadonlySet<NodeId>, spares: readonly Spare[], isDown: IsDown): Layout {
-  let healed = markNodes(layout, undefined, ({ id, leaving }) => leaving === 'dead' && !isDown(id));
-  for (const node of layout.nodes) if (dead.has(node.id)) healed = giveUp(healed, node, spares, isDown);
+/**
+ * Marks the dead nodes that can be healed, and unmarks those that answer again. Returns the same layout if there are none. `isDown` rules
+ * out targets, and includes full disks; `isSilent` decides quorums.
+ */
+export function heal(
+  layout: Layout,
+  dead: ReadonlySet<NodeId>,
+  spares: readonly Spare[],
+  isDown: IsDown,
+  isSilent: IsDown,
+): Layout {
+  let healed = markNodes(layout, undefined, ({ id, leaving }) => leaving === 'dead' && !isSilent(id));
+  for (const node of layout.nodes) if (dead.has(node.id)) healed = giveUp(healed, node, spares, isDown, isSilent);
   return healed;
 }
 
-function giveUp(layout: Layout, node: NodeLayout, spares: readonly Spare[], isDown: IsDown): Layout {
+function giveUp(layout: Layout, node: NodeLayout, spares: readonly Spare[], isDown: IsDown, isSilent: IsDown): Layout {
   const groups = layout.groups.filter((group) => intendedMembers(group).includes(node.id));
   const marked = markNodes(layout, 'dead', ({ id, leaving }) => id === node.id && leaving === undefined);
   if (groups.length === 0) return marked;
   // Without a quorum no replica can move, and a spare would be wasted.
-  if (!groups.some(({ members }) => hasQuorum(members, isDown))) return layout;
+  if (!groups.some(({ members }) => hasQuorum(members, isSilent))) return layout;
 
   const hasTargets = (candidate: Layout): boolean => {
     const vacancies = new Vacancies(candidate, isDown);

@@ -169,6 +169,17 @@ describe('self-healing', () => {
     expect(node.clusterId).toBe(cluster.layout.clusterId);
   });
 
+  it('counts a node whose disk was full towards quorums', () => {
+    const cluster = MemoryCluster.form(3);
+    cluster.startSpare(4);
+    cluster.server(2).isFull = true;
+    cluster.run(300);
+    cluster.server(2).isFull = false;
+    cluster.kill(3);
+    cluster.until(() => !cluster.ids.includes(3));
+    expect(cluster.ids).toEqual([1, 2, 4]);
+  });
+
   it('ignores a flapping node', () => {
     const cluster = MemoryCluster.form(4);
     for (let flaps = 0; flaps < 3; flaps += 1) {
