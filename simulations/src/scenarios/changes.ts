@@ -17,7 +17,7 @@ const TIDY_MS_MAX = 10_000;
 const LOOK_MS = 10;
 
 export const elastic = {
-  timings: { deadAfterMs: DEAD_AFTER_MS, leaderTransferPauseMs: LEADER_TRANSFER_PAUSE_MS },
+  timings: { deadAfterMs: DEAD_AFTER_MS, fullDiskPauseMs: DEAD_AFTER_MS, leaderTransferPauseMs: LEADER_TRANSFER_PAUSE_MS },
   unsuited: ({ name }) => (name === METADATA_PROTOCOL ? undefined : 'its groups cannot change their members'),
 } satisfies Partial<Scenario>;
 

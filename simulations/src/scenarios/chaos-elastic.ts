@@ -62,7 +62,8 @@ export const chaosElastic: Scenario = {
     const isReplicated = world.options.replication >= REPLICATION;
     const losesData = isReplicated && random.chance(0.6);
     const factors = losesData ? [3, 5] : [1, 3, 3, 5];
-    const strikes = passingStrikes.filter(() => random.chance(0.3));
+    // If the only member changed its address, clients could not find it.
+    const strikes = passingStrikes.filter((kind) => random.chance(0.3) && (losesData || kind !== 'new-address'));
     const mover = random.pick(world.processes);
     run.startLoad(randomLoad(random));
     run.load.burst(BURST_OPERATIONS);

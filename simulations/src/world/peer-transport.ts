@@ -49,8 +49,8 @@ export interface TransportSurroundings {
   processAt(address: Address): ProcessId;
   /** Of the node that runs there. */
   transportOf(process: ProcessId): SimulatedPeerTransport | undefined;
-  /** It was called there, where a node listens that is in no cluster. */
-  onStranger(process: ProcessId): void;
+  /** The node that listens there refused this node's handshake, because it has no such peer. */
+  onStranger(process: ProcessId, clusterId: string): void;
   onPoint(what: string, frame: Uint8Array): void;
   /** The node knows its id. */
   onIdentified(id: NodeId): void;
@@ -125,7 +125,7 @@ export class SimulatedPeerTransport implements PeerTransport {
     this.#world.onPoint('frame: before', frame);
     network.send(process, target, frame, () => {
       const other = this.#world.transportOf(target);
-      if (other !== undefined && other.id === undefined) this.#world.onStranger(target);
+      if (other !== undefined && !other.#links.has(identity.id)) this.#world.onStranger(target, identity.clusterId);
       // Both have proved who they are before.
       if (other === undefined || other.id !== to || other.clusterId !== identity.clusterId) return undefined;
       if (!other.#admits(identity.id, this)) return undefined;

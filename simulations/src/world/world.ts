@@ -603,7 +603,10 @@ export class World {
       fence,
       processAt: (address) => this.#processAt(address),
       transportOf: (other) => this.#machine(other).transport,
-      onStranger: (other) => this.#machine(other).node?.onStranger(self.address),
+      onStranger: (other, clusterId) => {
+        const machine = this.#machine(other);
+        machine.fence().enter(() => machine.node?.onStranger(self.address, clusterId));
+      },
       onPoint: (what, frame) => this.onPoint?.(process, what, frame),
       address: self.address,
       isPaused: () => self.standsStill,
