@@ -38,7 +38,10 @@ it('counts the voters of a configuration that the layout does not show yet', asy
 it('does not count learners', async () => {
   const cluster = without([1], [[1, 2, 3]]);
   cluster.reportOf = (node) => (node === 2 ? { learner: true, logLength: 0 } : { logLength: 3 });
-  expect((await cluster.api.planRecovery()).groups).toMatchObject([{ to: [3, 2] }]);
+  const plan = await cluster.api.planRecovery();
+  expect(plan.groups).toMatchObject([{ to: [3] }]);
+  await cluster.api.recover(plan);
+  expect(cluster.changes).toMatchObject([{ groups: [{ members: [3], learners: [2] }] }]);
 });
 
 it('refuses a plan that no longer describes the loss', async () => {

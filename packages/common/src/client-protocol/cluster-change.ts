@@ -27,9 +27,16 @@ export type ClusterChange =
       readonly lost: readonly NodeId[];
       /** The highest revision that any survivor has reached in any group. */
       readonly revision: number;
-      /** The next members of each such group. The first one is the source. */
-      readonly groups: readonly { readonly group: GroupId; readonly members: readonly NodeId[] }[];
+      readonly groups: readonly GroupRestart[];
     };
+
+interface GroupRestart {
+  readonly group: GroupId;
+  /** The next members. The first one is the source. */
+  readonly members: readonly NodeId[];
+  /** The members that answer but cannot vote, because they have lost durable state. */
+  readonly learners?: readonly NodeId[];
+}
 
 const changeKinds = ['add', 'drain', 'rebalance', 'replication', 'cancel', 'recover'] as const;
 
@@ -47,7 +54,10 @@ export function writeChange(writer: Writer, change: ClusterChange): void {
       return;
     case 'recover':
       writeNodes(writer.uint(change.epoch), change.lost);
-      writer.uint(change.revision).list(change.groups, (w, { group, members }) => writeNodes(w.uint(group), members));
+      writer.uint(change.revision).list(change.groups, (w, { group, members, learners = [] }) => {
+        writeNodes(w.uint(group), members);
+        writeNodes(w, learners);
+      });
       return;
     case 'rebalance':
     case 'cancel':
@@ -70,7 +80,11 @@ export function readChange(reader: Reader): ClusterChange {
         epoch: reader.uint(),
         lost: readNodes(reader),
         revision: reader.uint(),
-        groups: reader.list(PARTITIONS_MAX + 1, (r) => ({ group: r.uint(PARTITIONS_MAX), members: readNodes(r) })),
+        groups: reader.list(PARTITIONS_MAX + 1, (r) => ({
+          group: r.uint(PARTITIONS_MAX),
+          members: readNodes(r),
+          learners: readNodes(r),
+        })),
       };
     case 'rebalance':
     case 'cancel':

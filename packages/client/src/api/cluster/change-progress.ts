@@ -24,13 +24,16 @@ function describeMove(survey: Survey, group: GroupLayout, { members, state }: Mo
   const copied = newcomers.map(
     (node) => survey.statuses.get(node)?.groups.find((each) => each.group === group.id)?.copiedBytes ?? 0,
   );
+  // The seal needs every newcomer, and a quorum of the next members.
+  const hasQuorum = 2 * members.filter((node) => survey.statuses.has(node)).length > members.length;
+  const needed = hasQuorum || state === 'cancelled' ? newcomers : members;
   return {
     group: group.id,
     from: group.members,
     to: members,
     state,
     copiedBytes: copied.reduce((sum, bytes) => sum + bytes, 0),
-    blockedBy: quorumBlocker(group, (node) => !survey.statuses.has(node)) ?? targetBlocker(survey, newcomers),
+    blockedBy: quorumBlocker(group, (node) => !survey.statuses.has(node)) ?? targetBlocker(survey, needed),
   };
 }
 
@@ -56,8 +59,8 @@ export function quorumBlocker({ id, members }: GroupLayout, isDown: (node: NodeI
   return `group ${id} has no quorum; start its members ${silent.map(nodeName).join(', ')}, or run "kvorum cluster recover" after a permanent loss`;
 }
 
-function targetBlocker({ statuses }: Survey, newcomers: readonly NodeId[]): string | undefined {
-  for (const node of newcomers) {
+function targetBlocker({ statuses }: Survey, targets: readonly NodeId[]): string | undefined {
+  for (const node of targets) {
     const status = statuses.get(node);
     if (status === undefined) return `${nodeName(node)} does not answer; start it, drain it, or cancel the change`;
     if (status.diskStalled || status.diskFull === true) return `the disk of ${nodeName(node)} is full or unresponsive`;

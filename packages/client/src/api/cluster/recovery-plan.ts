@@ -4,7 +4,7 @@
  * Invariants: a group with a live majority of its latest voters is left alone; the source of a group holds every entry that any
  * survivor knows to be decided.
  */
-import type { ClusterChange, GroupLayout, NodeId } from '@kvorum/common';
+import type { ClusterChange, GroupId, GroupLayout, NodeId } from '@kvorum/common';
 import { formatAddress } from '@kvorum/common';
 import type { GroupStatus } from '../node-status.ts';
 import type { GroupRecoveryPlan, RecoveryPlan } from './cluster.ts';
@@ -31,7 +31,7 @@ export function recoveryChange({ layout, statuses }: Survey, { lost, groups }: R
     epoch: layout.epoch,
     lost: lost.map(({ id }) => id),
     revision: reports.reduce((highest, { revision = 0 }) => Math.max(highest, revision), 0),
-    groups: groups.map(({ group, to }) => ({ group, members: to })),
+    groups: groups.map(({ group, to }) => ({ group, members: to, learners: learnersOf(statuses, group) })),
   };
 }
 
@@ -45,15 +45,22 @@ function planGroup(
   const [latest] = reports;
   const voters = (latest?.configuration ?? 0) > configuration ? (latest?.voters ?? members) : members;
   const survivors = voters.filter((node) => statuses.has(node));
-  const voting = survivors.filter((node) => !reports.some((report) => report.node === node && report.learner === true));
+  const voting = survivors.filter((node) => !learnersOf(statuses, id).includes(node));
   if (2 * voting.length > voters.length) return undefined;
 
   const decidedIndex = Math.max(...reports.map((report) => report.decidedIndex));
   const source = reports.find(({ logLength = 0 }) => logLength >= decidedIndex);
   const live = [...statuses.keys()];
   const first = source?.node ?? survivors[0] ?? live[id % live.length] ?? 0;
-  const to = [first, ...survivors.filter((node) => node !== first)];
+  // A learner could never finish among so few voters. It returns as a newcomer.
+  const to = [first, ...voting.filter((node) => node !== first)];
   return { group: id, from: voters, to, revision: source?.logLength === 0 ? undefined : source?.revision };
+}
+
+function learnersOf(statuses: Survey['statuses'], id: GroupId): NodeId[] {
+  return [...statuses]
+    .filter(([, { groups }]) => groups.some(({ group, learner }) => group === id && learner === true))
+    .map(([node]) => node);
 }
 
 /** The order in which a new leader adopts a log. */

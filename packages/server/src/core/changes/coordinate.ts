@@ -36,7 +36,7 @@ export function coordinate(layout: Layout, view: CoordinatorView): Layout | unde
 
   const kept = keepRolledBackMembers(layout);
   const healed = heal(kept, dead, view.spares, isDown, isSilent);
-  let next = removeEmptyNodes(cancelMovesToLeaving(healed));
+  let next = removeEmptyNodes(cancelFutileMoves(healed, isSilent));
   if (healed !== kept || needsPlan(next, isDown) || needsOtherTarget(next, isDown))
     next = replan(next, next.goal ?? EVACUATE, isDown);
   else next = finish(next, isDown);
@@ -51,10 +51,13 @@ function keepRolledBackMembers(layout: Layout): Layout {
   return markNodes(layout, undefined, ({ id, leaving }) => leaving === 'drained' && isMember(id));
 }
 
-function cancelMovesToLeaving(layout: Layout): Layout {
+/** A started move is futile if it copies to a leaving node, or if the nodes that have been given up leave its members no quorum. */
+function cancelFutileMoves(layout: Layout, isSilent: IsDown): Layout {
   const leaving = leavingNodes(layout);
   const isFutile = (group: GroupLayout): boolean =>
-    group.move?.state === 'copying' && newcomersOf(group).some((node) => leaving.has(node));
+    group.move?.state === 'copying' &&
+    (newcomersOf(group).some((node) => leaving.has(node)) ||
+      !hasQuorum(group.move.members, (node) => leaving.has(node) && isSilent(node)));
   if (!layout.groups.some(isFutile)) return layout;
   return { ...layout, groups: layout.groups.map((group) => (isFutile(group) ? cancelMove(group) : group)) };
 }

@@ -98,7 +98,7 @@ export class Coordinator {
   #rollBackIfFull(layout: Layout): Layout | undefined {
     for (const [node, reportedMs] of this.#fullMs) {
       if (this.#msSince(reportedMs) >= this.#reportIntervalMs || !awaitsReplica(layout, node)) continue;
-      const reason = `the disk of ${nodeName(node)} is full; free some space there or add another node, then repeat the change`;
+      const reason = `the disk of ${nodeName(node)} is full; free some space there and repeat the change, or drain that node`;
       return rollBack(layout, reason);
     }
     return undefined;

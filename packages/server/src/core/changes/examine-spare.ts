@@ -20,7 +20,8 @@ export function examineSpare(layout: Layout, member: Address, address: Address, 
 
   if (result.type === 'failed') {
     // The change that added the node goes on while the node restarts.
-    const added = layout.goal && layout.nodes.find((node) => isSameAddress(node.address, address));
+    const added =
+      layout.goal && layout.nodes.find((node) => node.leaving === undefined && isSameAddress(node.address, address));
     if (added !== undefined) return added;
     if (result.code === 'unsupported-version') return refuse('unsupported-version', upgrade);
     const cause = result.reason.slice(0, QUOTE_LENGTH_MAX);

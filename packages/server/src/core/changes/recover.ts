@@ -49,12 +49,12 @@ function refuseRecovery(layout: Layout, { epoch, lost, groups }: Recover, isDown
     return refuse('every group has a live majority; use "kvorum cluster drain" to remove a dead node');
   }
   const gone = new Set([...lost, ...layout.nodes.filter(({ leaving }) => leaving === 'lost').map(({ id }) => id)]);
-  for (const { group: id, members } of groups) {
+  for (const { group: id, members, learners = [] } of groups) {
     const group = layout.groups[id];
     if (group === undefined || members.length === 0 || new Set(members).size < members.length) {
       return refuse(`the recovery plan for group ${id} is invalid; ${RETRY}`);
     }
-    if (isAvailable(group, isDown)) {
+    if (isAvailable(group, (node) => isDown(node) || learners.includes(node))) {
       return refuse(`a majority of group ${id} is alive; use "kvorum cluster drain" to remove a dead node`);
     }
     const unusable = members.filter((node) => gone.has(node) || isDown(node));

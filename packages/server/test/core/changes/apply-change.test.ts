@@ -153,6 +153,12 @@ describe('recover', () => {
     expect(changed(withMembers(cluster(3), [1, 2, 3]), recover, { down }).goal?.replication).toBe(1);
   });
 
+  it('counts no learner in a majority', () => {
+    const groups = [{ group: 0, members: [3], learners: [2] }];
+    const layout = changed(withMembers(cluster(3), [1, 2, 3]), { ...recover, lost: [1], groups }, { down: [1] });
+    expect(layout.groups[0]).toMatchObject({ members: [3], recovery: { source: 3 } });
+  });
+
   it.each<[string, Partial<Extract<ResolvedChange, { type: 'recover' }>>, RegExp]>([
     ['a stale epoch', { epoch: 0 }, /layout has changed/],
     ['a lost node that answers', { lost: [1, 4] }, /n4: still answering/],

@@ -33,6 +33,16 @@ describe('moves', () => {
     expect(coordinate(layout, viewOf())).toBeUndefined();
   });
 
+  it('are cancelled if a dead node leaves the next members without a quorum', () => {
+    const base = withMembers(cluster(3), [1, 2, 3], [1, 2, 3]);
+    const groups = base.groups.map((group) => ({ ...group, move: { members: [1], state: 'copying' as const } }));
+    const layout = coordinate(
+      { ...base, groups, goal: { rebalance: true, replication: 1 } },
+      viewOf({ down: [1], dead: [1] }),
+    );
+    expect(layout?.groups.map(({ move }) => move?.state)).toEqual(['cancelled', 'cancelled']);
+  });
+
   it('wait for a target that is down', () => {
     expect(coordinate(growing, viewOf({ down: [4] }))).toBeUndefined();
   });

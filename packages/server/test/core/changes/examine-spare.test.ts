@@ -34,6 +34,14 @@ describe('examineSpare', () => {
     expect('message' in reply && reply.message).toMatch(reason);
   });
 
+  it('refuses an unreachable node that is being drained', () => {
+    const nodes = layout.nodes.map((node) => ({ ...node, leaving: 'drained' as const }));
+    const draining = { ...layout, nodes, goal: { rebalance: true } };
+    expect(examineSpare(draining, member, member, { type: 'failed', reason: 'refused' })).toMatchObject({
+      type: 'refused',
+    });
+  });
+
   it('takes an unreachable member only while a change is in progress', () => {
     const down = { type: 'failed', reason: 'refused' } as const;
     expect(examineSpare(layout, member, member, down)).toMatchObject({ type: 'refused' });
