@@ -192,6 +192,8 @@ export class Joiner {
     }
     if (groups !== undefined) {
       groups.adoptLayout(layout);
+      // The reply may be from before this node's removal. A removed node learns of later layouts only by asking.
+      if (!groups.isNamed) return this.#host.timings.spareCheckInMs;
     } else {
       const mismatch = protocolMismatch(layout, node, this.#options);
       if (mismatch !== undefined) {

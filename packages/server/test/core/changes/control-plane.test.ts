@@ -1,7 +1,7 @@
 /** The control plane of whole nodes: change requests, self-healing, spares and removed nodes. */
 import type { ClusterChange } from '@kvorum/common';
-import { defaultTimings, settingsWith } from '@kvorum/common';
-import { describe, expect, it } from 'vitest';
+import { defaultTimings, encodeReplies, settingsWith } from '@kvorum/common';
+import { describe, expect, it, vi } from 'vitest';
 import { at, DEAD_AFTER_MS, MemoryCluster } from './memory-cluster.ts';
 
 const NO_HEALING = { settings: settingsWith({ timings: { deadAfterMs: 0 } }) };
@@ -225,6 +225,27 @@ describe('a removed node', () => {
     cluster.start(3);
     cluster.until(() => server.node.healthy);
     expect([server.node.id, membersOf(cluster)[0]]).toEqual([5, '1,4,5']);
+  });
+
+  it('keeps following the layout after a reply from before its removal', () => {
+    const cluster = MemoryCluster.form(4);
+    const { layout } = cluster;
+    cluster.change(1, drain(3));
+    cluster.until(() => cluster.server(3).node.state === 'spare');
+    const body = {
+      type: 'checked-in',
+      clusterId: layout.clusterId,
+      node: 3,
+      state: { type: 'member', layout },
+    } as const;
+    const opened = vi.spyOn(cluster.server(1).node, 'openClient');
+    const asked = vi.spyOn(cluster.server(1).node, 'onClientFrame');
+    asked.mockImplementationOnce(() => opened.mock.lastCall?.[0].send(encodeReplies([{ id: 1, body }])));
+    cluster.until(() => asked.mock.calls.length > 0);
+    cluster.run(100);
+    cluster.change(1, { type: 'replication', factor: 1 });
+    cluster.run(2 * defaultTimings.spareCheckInMs);
+    expect(cluster.server(3).node.layout).toEqual(cluster.layout);
   });
 
   it('that was away learns of its removal, and does not bootstrap another cluster', () => {
