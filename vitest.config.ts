@@ -26,7 +26,14 @@ const TIMED_TESTS = [
 /** This one mocks a module, so it cannot share a process with other files. */
 const REPLACES_MODULES = 'packages/server/test/acceptance/peer-transport.test.ts';
 /** Many simulated runs each. They are a project of their own so that `npm test -w simulations` stays short. */
-const SAMPLED_TESTS = ofSimulations(['chaos', 'crash-points', 'exhaustive/exhaustive', 'gallery', 'scenarios']);
+const SAMPLED_TESTS = ofSimulations([
+  'chaos',
+  'crash-points',
+  'exhaustive/exhaustive',
+  'gallery',
+  'move-crash-points',
+  'scenarios',
+]);
 
 /** `npm test` leaves these to CI: they are slow, or need a browser, strace or an idle machine. */
 const SLOW_TESTS = [

@@ -20,6 +20,9 @@ const SCRIPTED_MARKS = [
   'yielded-to-unseen-leader',
 ];
 
+/** Only membership changes reach these. `simulations/test/chaos.test.ts` requires them. */
+const MOVE_MARKS = ['entered-by-catch-up', 'entered-by-snapshot'];
+
 /** Requires every other mark, except those that another batch requires. */
 const marksExcept = (...others) => ({ 'require-marks': true, 'rare-marks': [...SCRIPTED_MARKS, ...others] });
 
@@ -29,7 +32,7 @@ const PLAN = [
     scenario: 'chaos-limits',
     seed: 121,
     seeds: 240,
-    ...marksExcept('learner-done', 'local-read-behind', 'log-cut', 'read-hedged'),
+    ...marksExcept(...MOVE_MARKS, 'learner-done', 'local-read-behind', 'log-cut', 'read-hedged'),
   },
   { scenario: ['chaos-3', 'chaos-5', 'chaos-5-wide', 'chaos-limits'], seeds: 15, 'require-operations': 22_000 },
   {
@@ -47,7 +50,19 @@ const PLAN = [
     ],
     seeds: 10,
     'require-operations': 160_000,
-    ...marksExcept('applied-in-parts', 'session-lost-with-unknown-outcome', 'slow-reader-closed', 'stood-still'),
+    ...marksExcept(
+      ...MOVE_MARKS,
+      'applied-in-parts',
+      'session-lost-with-unknown-outcome',
+      'slow-reader-closed',
+      'stood-still',
+    ),
+  },
+  { scenario: 'chaos-elastic', seeds: 24, 'require-operations': 8000 },
+  {
+    scenario: ['grow-and-shrink', 'two-deaths', 'removed-leader', 'recover-data', 'recover-metadata'],
+    seed: 2,
+    seeds: 2,
   },
   { scenario: 'leader-crash', seeds: 40, seconds: 1 },
 ];

@@ -21,7 +21,7 @@ function seedsThatComplain(complaintsOf: (seed: number) => readonly string[], pa
   return count;
 }
 
-describe.each(['chaos-3', 'chaos-5', 'chaos-5-wide', 'chaos-limits'])('%s', { meta }, (name) => {
+describe.each(['chaos-3', 'chaos-5', 'chaos-5-wide', 'chaos-limits', 'chaos-elastic'])('%s', { meta }, (name) => {
   it.each(chosen)('seed %i', (seed) => {
     const result = runScenario(scenario(name), { seed, seconds: 20 });
     expect(result.complaints).toEqual([]);
@@ -72,6 +72,16 @@ describe('seeds that found something', { meta: finds.meta }, () => {
 });
 
 describe('a run', () => {
+  it('with membership changes brings replicas to later configurations by entries and by snapshots', () => {
+    const missing = new Set(['entered-by-catch-up', 'entered-by-snapshot']);
+    for (const seed of SEEDS) {
+      if (missing.size === 0) break;
+      const { marks } = runScenario(scenario('chaos-elastic'), { seed, seconds: 10 });
+      for (const mark of missing) if ((marks[mark] ?? 0) > 0) missing.delete(mark);
+    }
+    expect([...missing]).toEqual([]);
+  });
+
   it('is repeated exactly by its seed', () => {
     for (const name of ['chaos-3', 'aimed-3', 'formation', 'exactly-once-counter']) {
       const [first, second] = [1, 2].map(() => runScenario(scenario(name), { seed: 11, seconds: 5 }));

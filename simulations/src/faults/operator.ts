@@ -17,6 +17,9 @@ const RETRY_MS = 200;
 /** The layout with the change's moves, or the reason why there is none. */
 export type ChangeOutcome = Layout | string;
 
+/** A recovery needs a plan, so it is never a random fault. */
+export type RoutineChange = Exclude<ClusterChange, { type: 'recover' }>;
+
 export class Operator {
   readonly #world: World;
   readonly #nemesis: Nemesis;
@@ -32,7 +35,7 @@ export class Operator {
   }
 
   /** Sends the request once, as a fault, and does not wait for the reply. */
-  request(change: ClusterChange): void {
+  request(change: RoutineChange): void {
     this.#nemesis.change(change.type, describe(change), (onAccepted) => {
       this.#send(change, (outcome) => {
         if (typeof outcome !== 'string') onAccepted();

@@ -194,5 +194,4 @@ const shownAs: Readonly<Record<NemesisKind, FaultKind | undefined>> = {
   rebalance: 'other',
   replication: 'other',
   cancel: 'other',
-  recover: 'other',
 };

@@ -2,6 +2,7 @@
 import type { ClusterChange, Layout } from '@kvorum/common';
 import { METADATA_PROTOCOL, nodeName } from '@kvorum/common';
 import { placementComplaints } from '../checkers/index.ts';
+import type { RoutineChange } from '../faults/operator.ts';
 import { RECOVERY_JUMP } from '../run/configurations.ts';
 import type { Run, Scenario } from '../run/run.ts';
 import type { ProcessId } from '../world/network.ts';
@@ -17,15 +18,19 @@ const TIDY_MS_MAX = 10_000;
 const LOOK_MS = 10;
 
 export const elastic = {
-  timings: { deadAfterMs: DEAD_AFTER_MS, fullDiskPauseMs: DEAD_AFTER_MS, leaderTransferPauseMs: LEADER_TRANSFER_PAUSE_MS },
+  timings: {
+    deadAfterMs: DEAD_AFTER_MS,
+    fullDiskPauseMs: DEAD_AFTER_MS,
+    leaderTransferPauseMs: LEADER_TRANSFER_PAUSE_MS,
+  },
   unsuited: ({ name }) => (name === METADATA_PROTOCOL ? undefined : 'its groups cannot change their members'),
 } satisfies Partial<Scenario>;
 
-export function add({ world }: Run, processes: readonly ProcessId[]): ClusterChange {
+export function add({ world }: Run, processes: readonly ProcessId[]): RoutineChange {
   return { type: 'add', addresses: processes.map((process) => world.address(process)) };
 }
 
-export function drain({ roster }: Run, processes: readonly ProcessId[]): ClusterChange {
+export function drain({ roster }: Run, processes: readonly ProcessId[]): RoutineChange {
   return { type: 'drain', nodes: processes.map((process) => roster.idOf(process)) };
 }
 

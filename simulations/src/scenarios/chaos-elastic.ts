@@ -5,8 +5,9 @@
  * Invariant: at most one member at a time, the victim, has lost data, and only while every group has three members or more. So no group
  * loses its quorum permanently.
  */
-import type { ClusterChange, NodeId } from '@kvorum/common';
+import type { NodeId } from '@kvorum/common';
 import { hostsOf } from '@kvorum/common';
+import type { RoutineChange } from '../faults/operator.ts';
 import type { Run, Scenario } from '../run/run.ts';
 import { LevelLoad } from '../workload/level-load.ts';
 import type { ProcessId } from '../world/network.ts';
@@ -95,7 +96,7 @@ export const chaosElastic: Scenario = {
 };
 
 /** The cluster may refuse it. */
-function randomChange(run: Run, factors: readonly number[]): ClusterChange {
+function randomChange(run: Run, factors: readonly number[]): RoutineChange {
   const { world, roster, random } = run;
   const some = (processes: readonly ProcessId[]): ProcessId[] =>
     random.shuffle(processes).slice(0, random.pick([1, 1, 2, 3]));

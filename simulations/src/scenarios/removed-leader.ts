@@ -1,5 +1,5 @@
 /**
- * The stale read at the seal. A drained leader decides its stop-sign but cannot apply it, and one follower misses the decision. The two
+ * The stale read at the seal. A drained leader decides its stop-sign but has not applied the entries before it, and one follower misses the decision. The two
  * are a quorum that still confirms the old ballot, while the other members of the next configuration take writes.
  */
 import type { Command, GroupReply, Query } from '@kvorum/common';
@@ -36,7 +36,7 @@ export const removedLeader: Scenario = {
     put(run, leader, 'old');
 
     run.operator.request(drain(run, [leader]));
-    stallAtSeal(run, leader);
+    stallBeforeSeal(run, leader);
     const { members = [], move } = roster.layout.groups[GROUP] ?? {};
     const processOf = (id: number): ProcessId => roster.processOf(id) ?? 0;
     const next = (move?.members ?? []).map(processOf);
@@ -72,18 +72,14 @@ export const removedLeader: Scenario = {
   },
 };
 
-/** Runs until the leader proposes the stop-sign, and stalls that WAL write. */
-function stallAtSeal(run: Run, leader: ProcessId): void {
+/** Stalls the leader's disk once it copies to the newcomer, so that it cannot apply the entries before its stop-sign. */
+function stallBeforeSeal(run: Run, leader: ProcessId): void {
   const { world } = run;
-  world.onPoint = (process, what) => {
-    if (process !== leader || what !== 'log commit: asked' || !isSealed(run, leader)) return;
-    world.onPoint = undefined;
-    run.nemesis.slowDisk(leader, STALLED_FACTOR);
-  };
-  run.require(
-    world.runUntil(() => world.onPoint === undefined, STEP_MS_MAX, LOOK_MS),
-    'no progress of the move',
-  );
+  const newcomer = world.processes.find((process) => world.node(process)?.group(GROUP) === undefined) ?? 0;
+  const isCopying = (): boolean => (world.node(newcomer)?.group(GROUP)?.log?.logLength ?? 0) > 0;
+  run.require(world.runUntil(isCopying, STEP_MS_MAX), 'no progress of the move');
+  run.nemesis.slowDisk(leader, STALLED_FACTOR);
+  send(run, leader, { type: 'put', key: encodeUtf8('unapplied'), value: key });
 }
 
 function isSealed({ world }: Run, process: ProcessId): boolean {

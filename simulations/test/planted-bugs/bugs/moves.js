@@ -1,4 +1,4 @@
-/** Mutants of replica moves: the seal, the copy and the cleanup. */
+/** Mutants of replica moves: the seal, the copy and the cleanup. packages/consensus/test/reconfiguration scripts the rules too. */
 
 export const moveBugs = [
   {
@@ -37,31 +37,5 @@ export const moveBugs = [
     wrong: 'A removed replica deletes its state without replacing its log by a tombstone.',
     scenario: 'grow-and-shrink',
     edits: [{ at: 'ReplicaSet.#delete', find: 'groups.map(tombstoneWrite)', replace: '[]' }],
-  },
-  {
-    name: 'deleted-replica-votes-again',
-    breaks: 'safety',
-    area: 'moves',
-    wrong: 'A replica that is created again after its deletion votes in a configuration below the established one.',
-    scenario: 'chaos-elastic',
-    edits: [
-      { at: 'ConfigurationChain.isOutdated', find: 'this.configuration.number < this.#established', replace: 'false' },
-      { at: 'ConfigurationChain.constructor', find: 'established === 0 ? members : []', replace: 'members' },
-    ],
-  },
-  {
-    name: 'newcomer-counts-in-quorum',
-    breaks: 'safety',
-    area: 'moves',
-    wrong: 'A newcomer counts towards the quorum of the configuration that it has not joined yet.',
-    scenario: 'chaos-elastic',
-    edits: [
-      {
-        at: 'Leader.#decideAccepted',
-        module: 'sequence-paxos/leader',
-        find: 'of this.#others',
-        replace: 'of this.#phase.progress.keys()',
-      },
-    ],
   },
 ];
