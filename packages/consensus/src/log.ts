@@ -36,7 +36,7 @@ export class Log {
     return this.#bytes;
   }
 
-  /** A stop-sign can only be the last entry. */
+  /** Whether the last entry is a stop-sign. */
   get stopped(): boolean {
     return this.#entries.at(-1)?.kind === 'stop-sign';
   }

@@ -7,6 +7,7 @@
  */
 import type { NodeId } from '@kvorum/common';
 import type { Entry } from '../entry.ts';
+import { differs } from '../log.ts';
 import type { Outbox } from '../outbox.ts';
 import type { ReplicaState } from '../sequence-paxos/replica-state.ts';
 import type { ChainMessage, ChainTypes } from './chain-messages.ts';
@@ -45,18 +46,32 @@ export class CatchUp {
 
   onRequest(node: NodeId, from: number): void {
     const { log, configuration } = this.#state;
-    const end = configuration?.startIndex ?? 0;
-    if (from >= end) return;
-    if (from < log.compactedIndex) {
-      return this.#outbox.send(node, { type: 'compacted', index: Math.max(end, log.compactedIndex) });
+    if (configuration === undefined) return;
+    const end = configuration.startIndex;
+    if (from >= end || from < log.compactedIndex) {
+      const index = Math.max(end, log.compactedIndex);
+      return this.#outbox.send(node, { type: 'compacted', configuration: configuration.number, index });
     }
     const entries = log.chunk(from, this.#partBytesMax).slice(0, end - from);
     // A forced configuration exists only once it is on disk.
-    this.#outbox.sendAfterPersist(node, { type: 'decided', from, entries, isLast: from + entries.length === end });
+    this.#outbox.sendAfterPersist(node, {
+      type: 'decided',
+      from,
+      before: log.fingerprint(from),
+      entries,
+      isLast: from + entries.length === end,
+    });
   }
 
   /** With the last part, returns the entries that follow the decided prefix. They end with a stop-sign. */
-  onPart(node: NodeId, { from, entries, isLast }: Extract<ChainMessage, { type: 'decided' }>): Entry[] | undefined {
+  onPart(
+    node: NodeId,
+    { from, before, entries, isLast }: Extract<ChainMessage, { type: 'decided' }>,
+  ): Entry[] | undefined {
+    if (from <= this.#state.decidedIndex && differs(before, this.#state.log.fingerprint(from))) {
+      this.#outbox.emit({ type: 'other-log', from: node, follows: true });
+      return undefined;
+    }
     const known = this.#nextIndex() - from;
     if (known < 0 || known >= entries.length) return undefined;
     for (const entry of entries.slice(known)) this.#received.push(entry);

@@ -25,9 +25,16 @@ export type ChainMessage =
   /** Asks a replica of a later configuration for the decided entries from this position on. */
   | { readonly type: 'catch-up'; readonly from: number }
   /** A part of the answer. The last part ends with the stop-sign that starts the sender's configuration. */
-  | { readonly type: 'decided'; readonly from: number; readonly entries: readonly Entry[]; readonly isLast: boolean }
-  /** The answer if those entries are compacted: the receiver needs a snapshot of at least this position. */
-  | { readonly type: 'compacted'; readonly index: number };
+  | {
+      readonly type: 'decided';
+      readonly from: number;
+      /** The fingerprint of the sender's log before `from`. */
+      readonly before: number | undefined;
+      readonly entries: readonly Entry[];
+      readonly isLast: boolean;
+    }
+  /** The answer if the sender has no such entries: the receiver needs a snapshot of at least this position. */
+  | { readonly type: 'compacted'; readonly configuration: number; readonly index: number };
 
 /** @internal */
 export interface ChainTypes {
@@ -85,11 +92,15 @@ function writeChainMessage(writer: Writer, message: ChainMessage): void {
       return void writer.u8(kinds.indexOf(message.type)).uint(message.from);
     case 'decided':
       return writeEntries(
-        writer.u8(kinds.indexOf(message.type)).uint(message.from).bool(message.isLast),
+        writer
+          .u8(kinds.indexOf(message.type))
+          .uint(message.from)
+          .uint(message.before ?? 0)
+          .bool(message.isLast),
         message.entries,
       );
     case 'compacted':
-      return void writer.u8(kinds.indexOf(message.type)).uint(message.index);
+      return void writer.u8(kinds.indexOf(message.type)).uint(message.configuration).uint(message.index);
     default:
       return writeMessage(writer, message);
   }
@@ -103,13 +114,19 @@ function readChainMessage(reader: Reader): ChainMessage {
     case 'catch-up':
       return { type, from: reader.uint() };
     case 'decided': {
-      const part = { type, from: reader.uint(), isLast: reader.bool(), entries: readEntries(reader) };
+      const part = {
+        type,
+        from: reader.uint(),
+        before: reader.uint() || undefined,
+        isLast: reader.bool(),
+        entries: readEntries(reader),
+      };
       if (part.isLast && part.entries.at(-1)?.kind !== 'stop-sign')
         throw new DecodeError('a last part without a stop-sign');
       return part;
     }
     case 'compacted':
-      return { type, index: reader.uint() };
+      return { type, configuration: reader.uint(EPOCH_MAX), index: reader.uint() };
     default:
       return readMessageBody(reader, type);
   }

@@ -211,9 +211,10 @@ export class ConfigurationChain implements ReplicatedLog<ChainTypes>, Reconfigur
       case 'catch-up':
         return this.#catchUp.onRequest(from, message.from);
       case 'compacted':
-        if (message.index > this.decidedIndex)
-          this.#outbox.emit({ type: 'snapshot-needed', from, atLeast: message.index });
-        return;
+        if (!this.#canCatchUpTo(message.configuration)) return;
+        // Only a diverged log can have decided entries beyond the end of its configuration.
+        if (message.index <= this.decidedIndex) return this.#outbox.emit({ type: 'other-log', from, follows: true });
+        return this.#outbox.emit({ type: 'snapshot-needed', from, atLeast: message.index });
       case 'decided': {
         const entries = this.#catchUp.onPart(from, message);
         if (entries === undefined || decodeStopSign(entries.at(-1) as Entry).number <= this.configuration.number)

@@ -144,6 +144,7 @@ export class ChainCluster {
     for (const outgoing of effects.send) this.#post(id, outgoing);
     if (effects.persist !== undefined || effects.sendAfterPersist.length > 0)
       node.writes.push({ persist: effects.persist, sends: effects.sendAfterPersist });
+    if (effects.events.some(({ type }) => type === 'other-log')) throw new Error(`n${id} reports a diverged log`);
     for (const event of effects.events) if (event.type === 'snapshot-needed') node.needed = event;
     for (const outcome of [...effects.proposals, ...effects.reads]) {
       this.outcomes.set(outcome.ticket, 'index' in outcome ? outcome.index : outcome.refusal);

@@ -137,6 +137,19 @@ describe('a deleted replica', () => {
   });
 });
 
+describe('a replica that went on alone from a stale data directory', () => {
+  it.each([1, 30])('reports the divergence of its %i entries instead of catching up', (count) => {
+    const [real, stale] = [new ChainCluster([1, 2], [1]), new ChainCluster([1], [1])];
+    for (const cluster of [real, stale]) cluster.run(2);
+    for (let index = 0; index < 20; index += 1) real.propose(1, `real ${index}`);
+    for (let index = 0; index < count; index += 1) stale.propose(1, `stale ${index}`);
+    real.move([1, 2]);
+    real.run(5);
+    real.deliver({ from: 1, to: 2, message: { type: 'catch-up', from: count } });
+    expect(() => real.packets.forEach((packet) => stale.deliver(packet))).toThrow('n1 reports a diverged log');
+  });
+});
+
 describe('a forced configuration', () => {
   it('starts from the log of its source, undecided entries included', () => {
     const cluster = started();
