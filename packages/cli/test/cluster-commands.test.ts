@@ -19,6 +19,7 @@ const plan: ChangePlan = {
       address: 'db-4:1',
       zone: 'b',
       action: 'add',
+      down: false,
       replicas: { before: 0, after: 1 },
       leaders: { before: 0, after: 0 },
     },
@@ -62,6 +63,25 @@ describe('a change', () => {
     expect(await add({})).toBe(status);
     expect(streams.out).toMatch(/n4 +db-4:1 +b +0 -> 1 +0 +add\n[^]*1 +n1 n2 n3 +-n3 \+n4\n/);
     expect(change).toHaveBeenCalledTimes(calls);
+  });
+
+  it('warns of members that are down, and of single replicas', async () => {
+    const { streams, planned, add } = setUp();
+    const nodes = plan.nodes.map((node) => ({ ...node, action: 'keep' as const, down: true }));
+    planned.mockResolvedValue({ ...plan, nodes, moves: [{ group: 1, from: [1], to: [2] }] });
+    await add({ dryRun: true });
+    expect(streams.out).toMatch(/n4 \(down\)[^]*cluster drain n4[^]*one replica per group/);
+  });
+
+  it('prints what blocks a cancelled move', async () => {
+    const { streams, change, run } = setUp();
+    change.mockImplementation((_, options) => {
+      options?.onProgress?.({ inProgress: true, moves: [], blockedBy: 'group 1 has no quorum', failure: 'cancelled' });
+      return Promise.resolve(plan);
+    });
+    expect(await run((context) => runChange(context, { type: 'cancel' }, { yes: true }))).toBe(0);
+    expect(streams.err).toContain('blocked: group 1 has no quorum');
+    expect(streams.out).toContain('cannot end yet: group 1 has no quorum');
   });
 
   it('is refused without a terminal and without --yes', async () => {

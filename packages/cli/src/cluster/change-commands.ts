@@ -42,8 +42,16 @@ export async function runChange(
   if (dryRun) return finish(context, { command, dryRun, ...plan }, DRY_RUN);
   if (!plan.changed) context.output.notice('Nothing new to start; waiting for the change in progress.');
   else if (!yes) await confirmChange(context);
-  const accepted = await withProgress(context, plan.moves.length, (options) => client.cluster.change(request, options));
-  finish(context, { command, dryRun, ...accepted }, summary(context, request, accepted));
+  let blockedBy: string | undefined;
+  const accepted = await withProgress(context, plan.moves.length, (options) => {
+    const onProgress = (progress: ChangeProgress): void => {
+      ({ blockedBy } = progress);
+      options.onProgress?.(progress);
+    };
+    return client.cluster.change(request, { ...options, onProgress });
+  });
+  const rest = blockedBy === undefined ? '' : `\nSome cancelled moves cannot end yet: ${blockedBy}.`;
+  finish(context, { command, dryRun, ...accepted, blockedBy }, summary(context, request, accepted) + rest);
 }
 
 export async function runRecover(context: ClusterCommandContext, flags: ChangeFlags): Promise<void> {
@@ -92,7 +100,9 @@ async function withProgress<T>(
       const line = progressLine(progress, total);
       if (hasSpinner) return tell(`${line} (Ctrl-C detaches)`);
       const isDue = !progress.inProgress || performance.now() - last.atMs >= PROGRESS_LINE_MS;
-      if (!isDue || line === last.line || progress.failure !== undefined) return;
+      // The moves of a cancelled change are not progress, but their blocker is news.
+      const isWorthALine = progress.failure === undefined ? isDue : progress.blockedBy !== undefined;
+      if (!isWorthALine || line === last.line) return;
       last = { line, atMs: performance.now() };
       output.notice(line);
     };
@@ -119,7 +129,7 @@ function summary(context: ClusterCommandContext, request: ChangeRequest, { nodes
   const named = (wanted: string): string =>
     nodes.flatMap(({ id, address, action }) => (action === wanted ? `${nodeName(id)} (${address})` : [])).join(', ');
   const outcomes = {
-    add: `added ${named('add') || 'the nodes'}`,
+    add: `added ${named('add') || (request.type === 'add' ? request.addresses.join(', ') : '')}`,
     drain: `removed ${named('remove') || 'the nodes'}; a removed node can be stopped`,
     rebalance: 'the cluster is balanced',
     replication: `the replication factor is ${context.client.layout?.groups[0]?.members.length}`,

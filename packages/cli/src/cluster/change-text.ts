@@ -21,8 +21,8 @@ export function planLines(request: ChangeRequest, { nodes, moves }: ChangePlan):
   const copies = moves.reduce((sum, { from, to }) => sum + without(to, from).length, 0);
   const shift = ({ before, after }: NodePlan['replicas']): string =>
     before === after ? String(before) : `${before} -> ${after}`;
-  const rows = nodes.map(({ id, address, zone = '-', replicas, leaders, action }) => [
-    nodeName(id),
+  const rows = nodes.map(({ id, address, zone = '-', replicas, leaders, action, down }) => [
+    down ? `${nodeName(id)} (down)` : nodeName(id),
     address,
     zone,
     shift(replicas),
@@ -37,7 +37,22 @@ export function planLines(request: ChangeRequest, { nodes, moves }: ChangePlan):
     ...alignColumns([['NODE', 'ADDRESS', 'ZONE', 'REPLICAS', 'LEADERS', 'CHANGE'], ...rows]),
     ...movesTable(['GROUP', 'MEMBERS', 'MOVE'], moves.map(moveCells)),
     '',
+    ...warnings(nodes, moves).flatMap((warning) => [`Warning: ${warning}`, '']),
   ];
+}
+
+function warnings(nodes: readonly NodePlan[], moves: readonly GroupMove[]): string[] {
+  const down = nodes.filter((node) => node.down && node.action === 'keep').map(({ id }) => id);
+  const found: string[] = [];
+  if (down.length > 0) {
+    found.push(
+      `this plan keeps ${counted(down.length, 'member')} that ${down.length === 1 ? 'is' : 'are'} down. After a permanent loss, run ` +
+        `"kvorum cluster drain ${names(down)}" first, or as soon as enough nodes have been added.`,
+    );
+  }
+  if (moves.some(({ to }) => to.length === 1))
+    found.push('with one replica per group, losing a node loses its keys; see "kvorum cluster set replication".');
+  return found;
 }
 
 export function recoveryLines({ clusterId, lost, groups }: RecoveryPlan): string[] {

@@ -122,3 +122,28 @@ it.each([
   cluster.down.add(node);
   expect((await cluster.api.progress()).blockedBy).toMatch(blocker);
 });
+
+it.each(['a:2', 'alias:2'])('refuses to drain %s, which a lost node shares with its successor', async (address) => {
+  const nodes = [...start.nodes, { id: 3, address: { host: 'a', port: 2 }, instance: 'i3' }];
+  const { api } = new ScriptedCluster({ ...start, nodes });
+  await expect(api.plan({ type: 'drain', nodes: [address] })).rejects.toThrow(/ambiguous.*n2 and n3/);
+});
+
+it('marks the members that are down in a plan', async () => {
+  const cluster = new ScriptedCluster(start);
+  cluster.down.add(2);
+  expect((await cluster.api.plan({ type: 'rebalance' })).nodes.map(({ down }) => down)).toEqual([false, true]);
+});
+
+it('does not wait for a cancelled move whose group has no quorum', async () => {
+  const groups = start.groups.map((group) =>
+    group.id === 1 ? { ...group, move: { members: [1], state: 'cancelled' as const } } : group,
+  );
+  const cancelled = { ...start, epoch: 3, groups, failure: 'cancelled by the operator' };
+  const cluster = accepting();
+  cluster.down.add(2);
+  const changing = cluster.api.change(drain, { onProgress: () => (cluster.current = cancelled) });
+  await expect(changing).rejects.toThrow(cancelled.failure);
+  cluster.onChange = () => ({ type: 'layout', layout: cancelled });
+  await expect(cluster.api.change({ type: 'cancel' })).resolves.toMatchObject({ moves: [] });
+});

@@ -14,6 +14,7 @@ import { AddressClaim, describeDuplicate } from './membership/address-claim.ts';
 import { Admission } from './membership/admission.ts';
 import { Bootstrap } from './membership/bootstrap.ts';
 import { layoutRecord } from './membership/identity.ts';
+import { ForeignCallers } from './membership/foreign-callers.ts';
 import { Joiner, protocolMismatch } from './membership/join.ts';
 import { LocalNode } from './membership/local-node.ts';
 import type { NodeState } from './membership/node-state.ts';
@@ -53,6 +54,7 @@ export class NodeCore {
   readonly #loop: NodeLoop;
   readonly #claim: AddressClaim;
   readonly #joiner: Joiner;
+  readonly #foreignCallers: ForeignCallers;
   readonly #bootstrap: Bootstrap;
   readonly #recovery: Recovery;
   readonly #control: ControlPlane;
@@ -102,6 +104,7 @@ export class NodeCore {
     };
     this.#claim = new AddressClaim(ports, timings, options.address, (evidence) => this.#onDuplicate(evidence));
     this.#joiner = new Joiner(ports, options, host);
+    this.#foreignCallers = new ForeignCallers(ports);
     this.#bootstrap = new Bootstrap(ports, options, { ...host, joiner: this.#joiner });
     this.#recovery = new Recovery(ports, protocols, {
       local,
@@ -252,8 +255,9 @@ export class NodeCore {
   /** The node that listens at `address` treats this node as a member of its cluster, which is `clusterId` if the caller knows. */
   onStranger(address: Address, clusterId = this.clusterId): void {
     this.#bootstrap.onForeignNode(address);
-    if (clusterId !== this.clusterId) return;
-    if (this.state === 'spare') this.#joiner.hurry();
+    if (clusterId !== this.clusterId) {
+      if (this.state === 'member') this.#foreignCallers.onHandshake(address);
+    } else if (this.state === 'spare') this.#joiner.hurry();
     else this.#control.onHandshake(address);
   }
 

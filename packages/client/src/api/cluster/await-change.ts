@@ -30,8 +30,12 @@ export async function awaitChange(
     await delay(pauseMs);
     const latest = await surveyOrDetach(context);
     const { layout, statuses } = latest;
-    onProgress?.(describeProgress(latest));
-    if (!isChanging(layout)) {
+    const progress = describeProgress(latest);
+    onProgress?.(progress);
+    // A cancellation is recorded at once, but a cancelled move ends only when its group has a quorum.
+    const isAbandoned = layout.goal === undefined && statuses.size > 0 && progress.blockedBy !== undefined;
+    if (isAbandoned && change.type === 'cancel') return;
+    if (!isChanging(layout) || (isAbandoned && hasFailed(layout))) {
       if (hasFailed(layout) || !isFulfilled(change, accepted, layout))
         throw new KvorumError('cancelled', layout.failure ?? 'the change was superseded by another one');
       return awaitSettled(context, latest);

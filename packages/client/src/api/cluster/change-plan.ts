@@ -4,8 +4,9 @@
 import type { GroupLayout, Layout, NodeId } from '@kvorum/common';
 import { formatAddress } from '@kvorum/common';
 import type { ChangePlan, NodePlan } from './cluster.ts';
+import type { Survey } from './survey.ts';
 
-export function describePlan(before: Layout, after: Layout): ChangePlan {
+export function describePlan({ layout: before, statuses }: Survey, after: Layout): ChangePlan {
   const present = before.groups.map(({ members }) => members);
   const final = after.groups.map(finalMembers);
   const nodes = [...before.nodes.filter(({ id }) => !hasNode(after, id)), ...after.nodes]
@@ -21,6 +22,7 @@ export function describePlan(before: Layout, after: Layout): ChangePlan {
         address: formatAddress(address),
         zone,
         action: stays ? (hasNode(before, id) ? 'keep' : 'add') : 'remove',
+        down: hasNode(before, id) && !statuses.has(id),
         replicas: count((members) => members.includes(id)),
         leaders: count((members) => members[0] === id),
       };

@@ -25,7 +25,7 @@ export function clusterChanges(contextOf: (options: ClusterOptions) => Promise<C
       const context = await contextOf(options);
       const before = await surveyBeforeChange(context);
       const change = await resolveChange(context, before.layout, request);
-      return describePlan(before.layout, await submitChange(context, before, change, true));
+      return describePlan(before, await submitChange(context, before, change, true));
     },
 
     async change(request, options = {}) {
@@ -35,7 +35,7 @@ export function clusterChanges(contextOf: (options: ClusterOptions) => Promise<C
       const change = await resolveChange(context, before.layout, request);
       const accepted = await submitChange(context, before, change, false);
       await awaitChange(context, change, accepted, options.onProgress);
-      return describePlan(before.layout, accepted);
+      return describePlan(before, accepted);
     },
 
     async progress(options = {}) {

@@ -43,6 +43,8 @@ export interface NodePlan {
   readonly address: string;
   readonly zone: string | undefined;
   readonly action: 'add' | 'keep' | 'remove';
+  /** Whether the node is a member that does not answer. */
+  readonly down: boolean;
   readonly replicas: { readonly before: number; readonly after: number };
   /** The number of groups that prefer the node as leader. */
   readonly leaders: { readonly before: number; readonly after: number };

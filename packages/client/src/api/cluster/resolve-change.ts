@@ -53,10 +53,16 @@ async function resolveNode(context: ClusterContext, layout: Layout, text: string
     throw invalid(`"${text}" is neither a node name nor HOST:PORT; the members are ${members}`);
   // The layout may spell the host differently, or the node may have been removed already.
   const node =
-    layout.nodes.findLast((each) => isSameAddress(each.address, address))?.id ??
-    (await statusAt(context, address))?.node;
-  if (node !== undefined && node !== 0) return node;
-  throw invalid(`no member has the address ${text}, so there is nothing to drain; the members are ${members}`);
+    layout.nodes.find((each) => isSameAddress(each.address, address))?.id ?? (await statusAt(context, address))?.node;
+  if (node === undefined || node === 0)
+    throw invalid(`no member has the address ${text}, so there is nothing to drain; the members are ${members}`);
+  // A lost node and its successor may share an address.
+  const listed = layout.nodes.find((each) => each.id === node)?.address ?? address;
+  const sharing = layout.nodes.filter((each) => isSameAddress(each.address, listed)).map((each) => nodeName(each.id));
+  if (sharing.length <= 1) return node;
+  throw invalid(
+    `${text} is ambiguous: it is the address of ${sharing.join(' and ')}; name the node instead ("kvorum cluster status" shows which is down)`,
+  );
 }
 
 function invalid(message: string): KvorumError {

@@ -19,6 +19,8 @@ export interface CoordinatorView {
   readonly isDown: IsDown;
   /** Whether the node has reported a full disk. It takes no replica, but counts towards quorums. Default: no node has. */
   readonly isFull?: (node: NodeId) => boolean;
+  /** Whether the node has been silent for longer than a brief stall. Default: no node has. */
+  readonly isLost?: (node: NodeId) => boolean;
   /** Whether the node has been silent for `--dead-after`. */
   readonly isDead: (node: NodeId) => boolean;
   readonly spares: readonly Spare[];
@@ -36,7 +38,8 @@ export function coordinate(layout: Layout, view: CoordinatorView): Layout | unde
 
   const kept = keepRolledBackMembers(layout);
   const healed = heal(kept, dead, view.spares, isDown, isSilent);
-  let next = removeEmptyNodes(cancelFutileMoves(healed, isSilent));
+  const isLost = (node: NodeId): boolean => view.isLost?.(node) === true;
+  let next = removeEmptyNodes(cancelStalledRebuilds(cancelFutileMoves(healed, isSilent), isLost, isDown));
   if (healed !== kept || needsPlan(next, isDown) || needsOtherTarget(next, isDown))
     next = replan(next, next.goal ?? EVACUATE, isDown);
   else next = finish(next, isDown);
@@ -60,6 +63,19 @@ function cancelFutileMoves(layout: Layout, isSilent: IsDown): Layout {
       !hasQuorum(group.move.members, (node) => leaving.has(node) && isSilent(node)));
   if (!layout.groups.some(isFutile)) return layout;
   return { ...layout, groups: layout.groups.map((group) => (isFutile(group) ? cancelMove(group) : group)) };
+}
+
+/** The rebuilding of a lost replica does not wait for a target that is lost too, such as a dead spare, if a live node can take it. */
+function cancelStalledRebuilds(layout: Layout, isLost: IsDown, isDown: IsDown): Layout {
+  const leaving = leavingNodes(layout);
+  const vacancies = new Vacancies(layout, isDown);
+  const isStalled = (group: GroupLayout): boolean =>
+    group.move?.state !== 'cancelled' &&
+    newcomersOf(group).some(isLost) &&
+    group.members.some((node) => leaving.has(node) && isDown(node)) &&
+    vacancies.canSettle(group.members);
+  if (!layout.groups.some(isStalled)) return layout;
+  return { ...layout, groups: layout.groups.map((group) => (isStalled(group) ? cancelMove(group) : group)) };
 }
 
 /** Removes the leaving nodes that no group or move names. */

@@ -72,12 +72,14 @@ export class Coordinator {
     // A new leader may have been cut off itself, so its suspicions count only after its links have had time to return.
     const mayJudge = timings.deadAfterMs > 0 && leadingMs >= Math.min(timings.deadAfterMs, timings.lostAfterMs);
     const dead = mayJudge ? down.filter((id) => groups.missedForMs(id) >= timings.deadAfterMs) : [];
+    const lost = mayJudge ? down.filter((id) => groups.missedForMs(id) >= timings.lostAfterMs) : [];
     const spares = this.#spares.waiting(layout);
 
     const input = [
       layout.epoch,
       down.join(),
       full.join(),
+      lost.join(),
       dead.join(),
       spares.map(({ instance }) => instance).join(),
     ].join(' ');
@@ -85,6 +87,7 @@ export class Coordinator {
     const next = coordinate(layout, {
       isDown: (node) => down.includes(node),
       isFull: (node) => full.includes(node),
+      isLost: (node) => lost.includes(node),
       isDead: (node) => dead.includes(node),
       spares,
       movesPerNodeMax: limits.movesPerNodeMax,

@@ -8,6 +8,9 @@ import { planPlacement } from '@kvorum/common';
 
 export type IsDown = (node: NodeId) => boolean;
 
+/** The members of each group. */
+type Placement = readonly (readonly NodeId[])[];
+
 /** The goal of a change that only moves the replicas of leaving nodes. */
 export const EVACUATE: ChangeGoal = { rebalance: false };
 
@@ -39,8 +42,29 @@ export function replicationOf({ goal, groups }: Layout): number {
  */
 export function replan(layout: Layout, goal: ChangeGoal, isDown: IsDown): Layout {
   const present = layout.groups.map((group) => (hasStarted(group) ? intendedMembers(group) : group.members));
-  const planned = planPlacement(layout.nodes, present, goal, isDown);
+  const planned = planSparingLiveNodes(layout, present, goal, isDown);
   return { ...layout, goal, groups: layout.groups.map((group) => planMove(group, planned[group.id] ?? group.members)) };
+}
+
+/**
+ * The planner leaves the replicas of a node that is down in place. If it takes a group from a live member, a member of the same zone that
+ * is down gives way instead, so the same copy adds a live replica. Each round takes a replica from a node that is down, so the loop ends.
+ */
+function planSparingLiveNodes({ nodes }: Layout, present: Placement, goal: ChangeGoal, isDown: IsDown): Placement {
+  const zones = new Map(nodes.filter(({ leaving }) => leaving === undefined).map(({ id, zone }) => [id, zone]));
+  const spareLiveMember = (members: readonly NodeId[], group: number): readonly NodeId[] => {
+    const dropped = present[group]?.filter((node) => zones.has(node) && !isDown(node) && !members.includes(node)) ?? [];
+    for (const live of dropped) {
+      const down = members.find((node) => zones.has(node) && isDown(node) && zones.get(node) === zones.get(live));
+      if (down !== undefined) return members.map((node) => (node === down ? live : node));
+    }
+    return members;
+  };
+  for (let start = present; ;) {
+    const planned = planPlacement(nodes, start, goal, isDown);
+    start = planned.map(spareLiveMember);
+    if (start.every((members, group) => members === planned[group])) return planned;
+  }
 }
 
 /** Plans the group's move to these members, unless it has a started move. A mere change of order takes effect at once. */

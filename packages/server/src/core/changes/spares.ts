@@ -16,8 +16,8 @@ export class Spares {
 
   constructor(clock: Pick<Clock, 'monotonicMs'>, { spareCheckInMs, checkInAnswerMsMax }: Timings) {
     this.#clock = clock;
-    // A spare asks the members in turn, and some of them may be dead.
-    this.#silenceMsMax = 2 * (spareCheckInMs + checkInAnswerMsMax);
+    // A spare asks the members in turn, so allow for one that does not answer, and a margin.
+    this.#silenceMsMax = 1.5 * spareCheckInMs + checkInAnswerMsMax;
   }
 
   note(heard: Spare): void {

@@ -327,3 +327,22 @@ describe('--zone', () => {
     expect(cluster.layout.nodes.map(({ zone }) => zone).slice(4)).toEqual(['c', 'd']);
   });
 });
+
+it('a member reports once that another cluster keeps dialling it', () => {
+  const server = MemoryCluster.form(1).server(1);
+  const reportsAfter = (handshakes: number): number => {
+    for (let count = 0; count < handshakes; count += 1) server.node.onStranger(at(9), 'other');
+    return server.log.split('h:9 belongs to another cluster').length - 1;
+  };
+  expect([reportsAfter(2), reportsAfter(10)]).toEqual([0, 1]);
+});
+
+it('a spare that has stopped checking in drops out within three intervals', () => {
+  const cluster = MemoryCluster.form(1);
+  cluster.startSpare(2);
+  const spares = (): unknown => cluster.server(1).node.status()['spares'];
+  expect(spares()).toHaveLength(1);
+  cluster.kill(2);
+  cluster.run(3 * defaultTimings.spareCheckInMs);
+  expect(spares()).toEqual([]);
+});

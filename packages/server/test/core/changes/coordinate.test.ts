@@ -111,6 +111,13 @@ describe('healing', () => {
     expect(coordinate(withSpare, viewOf({ dead: [4], down: [5] }))).toBeUndefined();
   });
 
+  it('does not wait for a lost spare if the remaining nodes can take its copies', () => {
+    const view = { ...viewOf({ dead: [4], down: [5] }), isLost: (node: number) => node >= 4 };
+    const healing = step(cluster(4), { dead: [4], spares: [spare(5)] });
+    const layout = settle(coordinate(healing, view) ?? healing, { dead: [4], down: [5] });
+    expect(loadsOf(layout)).toEqual([8, 8, 8, 0]);
+  });
+
   it('takes another spare if the first one dies during the copy', () => {
     const healing = step(cluster(3), { dead: [3], spares: [spare(4)] });
     const layout = settle(healing, { dead: [3, 4], spares: [spare(5), spare(6)] });
@@ -147,4 +154,12 @@ describe('a rollback', () => {
   it('shortens a reason that the layout could not hold', () => {
     expect(encodeUtf8(rollBack(growing, '€'.repeat(2000))?.failure ?? '')).toHaveLength(1020);
   });
+});
+
+it('an added node takes the replicas of a member that is down, not those of live ones', () => {
+  const health = { down: [3] };
+  const layout = settle(changed(cluster(3), { type: 'add', spares: [spare(4)] }, health), health);
+  const [first, second, , added] = loadsOf(layout);
+  expect([first, second]).toEqual([8, 8]);
+  expect(added).toBeGreaterThanOrEqual(7);
 });
