@@ -7,11 +7,13 @@ import { decodeUtf8, encodeUtf8 } from '@kvorum/common';
 import type { Run, Scenario } from '../run/run.ts';
 import { DirectClient } from '../world/direct-client.ts';
 import type { ProcessId } from '../world/network.ts';
+import { calmNetwork } from '../world/network.ts';
 import { add, awaitSettled, complete, drain, elastic, expectBalanced } from './changes.ts';
 
 const GROUP = 1;
 const STALLED_FACTOR = 3000;
 const STEP_MS_MAX = 2000;
+const HOP_US = 300;
 /** Less than a network hop. */
 const LOOK_MS = 0.05;
 const key = encodeUtf8('sealed');
@@ -33,6 +35,8 @@ export const removedLeader: Scenario = {
     complete(run, add(run, [3]));
     expectBalanced(run, 3);
     const leader = run.leaderOf(GROUP);
+    // After reordered entries a follower needs a new prepare, which a stalled leader cannot send.
+    world.network.faults = { ...calmNetwork, delayUs: [HOP_US, HOP_US] };
     put(run, leader, 'old');
 
     run.operator.request(drain(run, [leader]));
