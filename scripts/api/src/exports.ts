@@ -84,7 +84,9 @@ function alternatives(type: ts.Type): readonly ts.Type[] {
 
 function hasInlineObjectType(node: ts.Declaration): boolean {
   const isProperty = ts.isPropertySignature(node) || ts.isPropertyDeclaration(node);
-  return isProperty && node.type !== undefined && ts.isTypeLiteralNode(node.type);
+  if (!isProperty || node.type === undefined) return false;
+  const parts = ts.isIntersectionTypeNode(node.type) ? node.type.types : [node.type];
+  return parts.some((part) => ts.isTypeLiteralNode(part));
 }
 
 function isPrivate(node: ts.Declaration): boolean {

@@ -25,6 +25,8 @@ export type ResolvedChange =
 
 export interface ChangeView {
   readonly isDown: IsDown;
+  /** Whether the node reports a full disk. A drain gives it no replica. Default: no node does. */
+  readonly isFull?: (node: NodeId) => boolean;
 }
 
 const CANCELLED =
@@ -39,7 +41,12 @@ export function applyChange(layout: Layout, change: ResolvedChange, view: Change
     case 'add':
       return add(layout, change.spares, isDown);
     case 'drain':
-      return drain(layout, change.nodes, isDown);
+      return drain(
+        layout,
+        change.nodes,
+        isDown,
+        sampleDown(layout, (node) => isDown(node) || view.isFull?.(node) === true),
+      );
     case 'rebalance':
       return rebalance(layout, isDown);
     case 'replication':
@@ -69,7 +76,7 @@ function add(layout: Layout, spares: readonly Spare[], isDown: IsDown): ChangeOu
   return refuseTooMany(grown) ?? begin(layout, replan(grown, rebalancing(layout), isDown), isDown);
 }
 
-function drain(layout: Layout, nodes: readonly NodeId[], isDown: IsDown): ChangeOutcome {
+function drain(layout: Layout, nodes: readonly NodeId[], isDown: IsDown, isUnfit: IsDown): ChangeOutcome {
   const wasAssigned = (id: NodeId): boolean => id >= 1 && id <= nodeIdsOf(layout).last;
   const unknown = refuseUnknown(
     layout,
@@ -88,11 +95,11 @@ function drain(layout: Layout, nodes: readonly NodeId[], isDown: IsDown): Change
       `draining ${nodeNames(nodes)} would leave ${countNodes(remaining)}, fewer than the replication factor ${replication}; ${ADD_FIRST}${lower}`,
     );
   }
-  const planned = replan(marked, rebalancing(layout), isDown);
-  const vacancies = new Vacancies(planned, isDown);
+  const planned = replan(marked, rebalancing(layout), isUnfit);
+  const vacancies = new Vacancies(planned, isUnfit);
   const stuck = planned.groups.find((group) => !vacancies.canSettle(intendedMembers(group)));
   if (stuck !== undefined) {
-    const down = marked.nodes.filter(({ id, leaving }) => leaving === undefined && isDown(id)).map(({ id }) => id);
+    const down = marked.nodes.filter(({ id, leaving }) => leaving === undefined && isUnfit(id)).map(({ id }) => id);
     return refuse(
       `no live node can take the replica of group ${stuck.id} (down or full: ${nodeNames(down)}); bring those nodes back, or ${ADD_FIRST}`,
     );

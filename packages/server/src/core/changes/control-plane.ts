@@ -56,6 +56,7 @@ export class ControlPlane {
       caller: this.#caller,
       arrivals: this.#arrivals,
       address: options.address,
+      isFull: (node) => this.#current?.coordinator.isFull(node) ?? false,
     });
     this.#spares = new Spares(ports.clock, timings);
     this.#probe = new LayoutProbe(ports.clock, timings, this.#caller, (layout) => local.groups?.adoptLayout(layout));

@@ -46,6 +46,10 @@ export class Coordinator {
     this.#fullMs.set(node, this.#ports.clock.monotonicMs());
   }
 
+  isFull(node: NodeId): boolean {
+    return this.#msSince(this.#fullMs.get(node)) < this.#reportIntervalMs;
+  }
+
   onHeartbeatRound(): void {
     if (this.#groups.replicas.get(METADATA_GROUP)?.serves !== true) {
       this.#leadingSinceMs = undefined;
@@ -99,8 +103,8 @@ export class Coordinator {
   }
 
   #rollBackIfFull(layout: Layout): Layout | undefined {
-    for (const [node, reportedMs] of this.#fullMs) {
-      if (this.#msSince(reportedMs) >= this.#reportIntervalMs || !awaitsReplica(layout, node)) continue;
+    for (const node of this.#fullMs.keys()) {
+      if (!this.isFull(node) || !awaitsReplica(layout, node)) continue;
       const reason = `the disk of ${nodeName(node)} is full; free some space there and repeat the change, or drain that node`;
       return rollBack(layout, reason);
     }

@@ -8,7 +8,7 @@ import { NODES_MAX } from '@kvorum/common';
 import type { IsDown } from './moves.ts';
 import { hasQuorum, intendedMembers } from './moves.ts';
 import type { Spare } from './roster.ts';
-import { addNode, isMember, markNodes } from './roster.ts';
+import { addNode, isMember, markNodes, targetNodes } from './roster.ts';
 import { Vacancies } from './vacancies.ts';
 
 /**
@@ -40,8 +40,17 @@ function giveUp(layout: Layout, node: NodeLayout, spares: readonly Spare[], isDo
   };
   // A node that is already leaving has had its spare. It gets another one only if its targets have failed since.
   if (node.leaving !== undefined && hasTargets(layout)) return layout;
+  // A cancellation clears the mark, but the spare stays a member.
+  if (layout.failure !== undefined && hasRoomFor(layout, node.id, isDown) && hasTargets(marked)) return marked;
   const unused = layout.nodes.length < NODES_MAX ? spares.filter((spare) => !isMember(layout, spare)) : [];
   const spare = unused.find(({ zone }) => zone === node.zone) ?? unused[0];
   const healed = spare === undefined ? marked : addNode(marked, spare);
   return hasTargets(healed) ? healed : layout;
+}
+
+/** Whether one live node could take all replicas of the dead one, and hold no more than the fullest node does. */
+function hasRoomFor(layout: Layout, dead: NodeId, isDown: IsDown): boolean {
+  const loadOf = (node: NodeId): number => layout.groups.filter(({ members }) => members.includes(node)).length;
+  const loads = [...targetNodes(layout, isDown)].map(loadOf);
+  return Math.min(...loads) + loadOf(dead) <= Math.max(...loads) + 1;
 }

@@ -172,3 +172,10 @@ describe('recover', () => {
     expect(refusalOf(before, { ...recover, ...fields }, down)).toMatch(message);
   });
 });
+
+it('a drain gives no replica to a node with a full disk', () => {
+  const view = { isDown: () => false, isFull: (node: number) => node === 1 };
+  const outcome = applyChange(withMembers(cluster(5), [2, 3, 5], [2, 4, 5]), { type: 'drain', nodes: [5] }, view);
+  const groups = 'layout' in outcome ? outcome.layout.groups : [];
+  expect(groups.map(({ move }) => move?.members.toSorted().join())).toEqual(['2,3,4', '2,3,4']);
+});

@@ -163,3 +163,9 @@ it('an added node takes the replicas of a member that is down, not those of live
   expect([first, second]).toEqual([8, 8]);
   expect(added).toBeGreaterThanOrEqual(7);
 });
+
+it('healing takes no second spare after a cancellation', () => {
+  const health = { dead: [3], spares: [spare(4), spare(5)] };
+  const cancelled = changed(step(cluster(3), health), { type: 'cancel' }, health);
+  expect(idsOf(settle(cancelled, health))).toEqual([1, 2, 4]);
+});
