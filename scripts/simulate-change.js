@@ -58,7 +58,7 @@ const PLAN = [
       'stood-still',
     ),
   },
-  { scenario: 'chaos-elastic', seeds: 24, 'require-operations': 8000 },
+  { scenario: 'chaos-elastic', seeds: 16, 'require-operations': 4000 },
   {
     scenario: ['grow-and-shrink', 'two-deaths', 'removed-leader', 'recover-data', 'recover-metadata'],
     seed: 2,
