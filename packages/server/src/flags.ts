@@ -1,8 +1,9 @@
 /**
  * The server's command line.
  */
-import { readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { isIPv4, isIPv6 } from 'node:net';
+import path from 'node:path';
 import { Command, InvalidArgumentError, Option } from 'commander';
 import type { Address, NodeId } from '@kvorum/common';
 import {
@@ -56,8 +57,22 @@ export interface ServerFlags {
   readonly metricsDebug?: boolean;
   readonly logLevel: LogLevel;
   readonly logFormat: LogFormat | 'auto';
+  /** Absent: the node is open, without TLS or authentication. */
+  readonly security?: SecurityFlags;
   /** Whether the command line says anything about how the cluster is to be formed. */
   readonly formationGiven: boolean;
+}
+
+export interface SecurityFlags {
+  readonly certFile: string;
+  readonly keyFile: string;
+  readonly caFile: string;
+  /** Holds the SHA-256 hash of the first admin token, in hexadecimal. */
+  readonly adminHashFile?: string;
+  /** A client certificate counts as a node only if it is valid for one of these names. */
+  readonly peerNames?: readonly string[];
+  /** Plaintext and anonymous clients are still served, until the cluster enforces security. */
+  readonly isTransitional: boolean;
 }
 
 export interface Advertised {
@@ -74,6 +89,7 @@ type Derived =
   | 'heartbeatRoundMs'
   | 'electionTimeoutMs'
   | 'deadAfterMs'
+  | 'security'
   | 'formationGiven';
 
 interface RawFlags extends Omit<ServerFlags, Derived> {
@@ -85,6 +101,13 @@ interface RawFlags extends Omit<ServerFlags, Derived> {
   readonly heartbeatRound: number;
   readonly electionTimeout?: number;
   readonly deadAfter?: number;
+  readonly securityDir?: string;
+  readonly tlsCert?: string;
+  readonly tlsKey?: string;
+  readonly tlsCa?: string;
+  readonly tlsPeerNames?: readonly string[];
+  readonly adminHashFile?: string;
+  readonly securityTransition?: boolean;
 }
 
 const REPLICATION_DEFAULT = 3;
@@ -155,7 +178,33 @@ export function parseFlags(argv: readonly string[]): ServerFlags {
     formationGiven,
     ...(deadAfterMs !== undefined && { deadAfterMs }),
   };
-  return { ...rest, advertise: raw.advertise, ...derived };
+  const security = securityOf(raw, command);
+  return { ...rest, advertise: raw.advertise, ...derived, ...(security !== undefined && { security }) };
+}
+
+function securityOf(raw: RawFlags, command: Command): SecurityFlags | undefined {
+  const inDirectory = (name: string): string | undefined =>
+    raw.securityDir === undefined ? undefined : path.join(raw.securityDir, name);
+  const {
+    tlsCert: certFile = inDirectory('node.crt'),
+    tlsKey: keyFile = inDirectory('node.key'),
+    tlsCa: caFile = inDirectory('ca.crt'),
+    adminHashFile = [inDirectory('admin.token.sha256')].find((file) => file !== undefined && existsSync(file)),
+    tlsPeerNames: peerNames,
+    securityTransition,
+  } = raw;
+  if ((certFile ?? keyFile ?? caFile ?? adminHashFile ?? peerNames ?? securityTransition) === undefined) return undefined;
+  if (certFile === undefined || keyFile === undefined || caFile === undefined) {
+    command.error('error: security needs --security-dir, or all of --tls-cert, --tls-key and --tls-ca');
+  }
+  return {
+    certFile,
+    keyFile,
+    caFile,
+    ...(adminHashFile !== undefined && { adminHashFile }),
+    ...(peerNames !== undefined && { peerNames }),
+    isTransitional: securityTransition === true,
+  };
 }
 
 /** The seeds are the nodes that form the cluster, so that they say how many. */
@@ -234,6 +283,13 @@ function createCommand(): Command {
       hostName,
     )
     .option('--data-dir <dir>', 'data directory (default: .kvorum/node-PORT)', notEmpty)
+    .option('--security-dir <dir>', 'host folder from "kvorum security init"; turns on TLS and tokens', notEmpty)
+    .option('--tls-cert <file>', 'certificate of this node, followed by its intermediates (PEM)', notEmpty)
+    .option('--tls-key <file>', 'private key of the certificate (PEM)', notEmpty)
+    .option('--tls-ca <file>', 'CA certificates that peers are verified against (PEM)', notEmpty)
+    .option('--tls-peer-names <name,...>', 'names that count as nodes', (text) => notEmpty(text).split(','))
+    .option('--admin-hash-file <file>', 'SHA-256 hash of the first admin token', notEmpty)
+    .option('--security-transition', 'also serve plaintext and anonymous clients, until security is enforced')
     .option(
       '--cluster-size <n>',
       'number of initial nodes, including this one (bootstrap node only)',
