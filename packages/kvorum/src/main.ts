@@ -25,6 +25,10 @@ const programs: Readonly<Record<string, Run>> = {
     const { clusterMain } = await import('@kvorum/cli/main');
     process.exitCode = await clusterMain(argv);
   },
+  security: async (argv) => {
+    const { main } = await import('@kvorum/security/main');
+    process.exitCode = await main(argv);
+  },
   migrate: async (argv) => {
     const { main } = await import('@kvorum/migrate/main');
     process.exitCode = await main(argv);
@@ -50,6 +54,7 @@ Commands:
   kvorum server     runs a node; "server inspect DIR" and "server repair DIR" check and repair its data
   kvorum client     reads and writes keys, or opens a prompt
   kvorum cluster    shows, grows, shrinks and recovers a cluster, and finalizes an upgrade
+  kvorum security   creates and rotates certificates, and enforces security on a running cluster
   kvorum migrate    turns the data directories of release ffc11a1 into a backup
   kvorum lab        compares replication protocols, or runs a node of a cluster file with added latency
   kvorum levels     simulates the clients and servers in a file, and checks the consistency level of reads
