@@ -40,7 +40,11 @@ export type ErrorCode =
   /** The replica did not catch up in time with what the read must see. */
   | 'behind'
   /** The client or its session token belongs to another cluster, or to a state that this cluster never had. */
-  | 'foreign-session';
+  | 'foreign-session'
+  /** The cluster needs a token, and it is missing, unknown, expired or revoked. */
+  | 'unauthenticated'
+  /** The token's role or key prefixes do not allow the request. */
+  | 'forbidden';
 
 interface CodeFacts {
   readonly retryable: boolean;
@@ -65,6 +69,8 @@ const facts: Record<ErrorCode, CodeFacts> = {
   'unsupported-version': { retryable: false, outcome: 'not-applied' },
   behind: { retryable: true, outcome: 'not-applied' },
   'foreign-session': { retryable: false, outcome: 'not-applied' },
+  unauthenticated: { retryable: false, outcome: 'not-applied' },
+  forbidden: { retryable: false, outcome: 'not-applied' },
 };
 
 /** In wire order: a code's place is its number in a frame, so new codes go to the end. */

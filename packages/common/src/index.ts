@@ -1,3 +1,6 @@
+export type { AccessReply, AccessRequest, TokenTableReply } from './access/access-protocol.ts';
+export { readTokenInfo, writeTokenInfo } from './access/access-protocol.ts';
+export * from './access/tokens.ts';
 export * from './arena.ts';
 export * from './checksum.ts';
 export * from './client-protocol/client-protocol.ts';

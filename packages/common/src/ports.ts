@@ -2,6 +2,7 @@
  * The only ways in which the deterministic core touches the world. The production adapters and the simulated ones
  * implement the same interfaces and pass the same acceptance suites.
  */
+import type { Credential } from './access/tokens.ts';
 import type { ErrorCode } from './errors.ts';
 import type { Address, NodeId } from './ids.ts';
 
@@ -78,6 +79,8 @@ export interface PeerTransport {
   protocolVersionOf?(peer: NodeId): number;
   /** The address that the connected process of the peer advertises; undefined while there is no link. */
   linkedAddressOf?(peer: NodeId): Address | undefined;
+  /** Whether there is a link to the peer, and it uses mutual TLS. */
+  isSecure?(peer: NodeId): boolean;
 }
 
 /** One end of a client connection. */
@@ -88,6 +91,10 @@ export interface Connection {
   readonly protocolVersion?: number | undefined;
   /** The node that accepted the connection, if it said so when the connection opened. */
   readonly identity?: NodeIdentity | undefined;
+  /** What the client presented when the connection opened. It counts only if the connection is encrypted. Default: anonymous. */
+  readonly credential?: Credential | undefined;
+  /** Whether the connection uses TLS. A dialed connection knows this once it is open. Default: false. */
+  readonly isEncrypted?: boolean | undefined;
   send(frame: Uint8Array): void;
   /** Bytes handed to `send` that have not left yet. */
   backlogBytes(): number;

@@ -61,6 +61,13 @@ export function checkSettings({ limits, timings }: Settings): void {
     'a peer must be sent a heartbeat before it can be suspected',
   );
   atMost(timings, 'electionTimeoutMs', timings, 'sessionIdleMs', 'a session must survive an election');
+  atMost(
+    timings,
+    'tokenRefreshMs',
+    timings,
+    'tokenStalenessMs',
+    'the token table must be refreshed before it is stale',
+  );
   atMost(timings, 'suspicionFactorMax', timings, 'peerSilenceRoundsMax', 'the longest round ends with a heartbeat');
   atMost(
     limits,

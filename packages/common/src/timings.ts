@@ -67,6 +67,10 @@ export const defaultTimings = {
   flushIntervalMs: 500,
   /** A session that was not used for this long, in log time without outages, is gone. */
   sessionIdleMs: 10 * 60 * 1000,
+  /** How often a node with certificates refreshes its token table and checks its open connections against it. */
+  tokenRefreshMs: 500,
+  /** A node that could not refresh its token table for so long allows tokens only to monitor. */
+  tokenStalenessMs: 10 * 60 * 1000,
   /** For so long a connection may take to say what it wants. */
   headersTimeoutMs: 5000,
   /** A client that has not sent its first frame by then is closed. */

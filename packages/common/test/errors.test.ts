@@ -21,6 +21,8 @@ const table: readonly (readonly [ErrorCode, retryable: boolean, Outcome])[] = [
   ['unsupported-version', false, 'not-applied'],
   ['behind', true, 'not-applied'],
   ['foreign-session', false, 'not-applied'],
+  ['unauthenticated', false, 'not-applied'],
+  ['forbidden', false, 'not-applied'],
 ];
 
 describe('errors', () => {

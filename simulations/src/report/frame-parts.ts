@@ -131,8 +131,7 @@ function requestText(request: GroupRequest): string {
 }
 
 function replyPart(body: ReplyBody): Part {
-  const text =
-    body.type === 'layout' || body.type === 'status' || body.type === 'checked-in' ? body.type : replyText(body);
+  const text = 'served' in body || body.type === 'refused' ? replyText(body) : body.type;
   return part('reply', NO_GROUP, text);
 }
 

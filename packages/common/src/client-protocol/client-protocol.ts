@@ -5,6 +5,7 @@
  * Invariants: a frame is a list of messages, and a reply repeats the id of its request. Ids increase on a connection; an id that
  * does not is a duplicate, and the node closes the connection.
  */
+import type { AccessReply, AccessRequest, TokenTableReply } from '../access/access-protocol.ts';
 import type { ErrorCode } from '../errors.ts';
 import type { Address, GroupId, NodeId } from '../ids.ts';
 import type { CommandBlock } from '../key-value/command-block.ts';
@@ -21,7 +22,7 @@ export const CLIENT_SUBPROTOCOL = `kvorum.client.${CLIENT_PROTOCOL_VERSION}`;
 /** A request to one group, sent by a client or forwarded by another node. */
 export type GroupRequest =
   /** Opens a session through the log; the reply carries the session id. */
-  | { readonly type: 'open-session'; readonly group: GroupId }
+  | { readonly type: 'open-session'; readonly group: GroupId; readonly principal?: number }
   | ExecuteRequest
   /** A linearizable read, served by the node that accepts the group's commands. */
   | { readonly type: 'read'; readonly group: GroupId; readonly query: Query | GetBlock }
@@ -46,6 +47,8 @@ export interface ExecuteRequest {
   readonly after: Version;
   /** At least one. Several commands total at most `COMMAND_BYTES_PER_REQUEST_MAX` bytes. */
   readonly commands: CommandBlock;
+  /** Who sent the request; absent for an anonymous client. The node that authenticated the client sets it, and only peers encode it. */
+  readonly principal?: number;
 }
 
 export interface LocalRead {
@@ -100,6 +103,8 @@ export type RequestBody =
   | { readonly type: 'finalize' }
   /** Starts a change of the cluster. The reply is the layout with the change's moves; with `dryRun`, that layout is not proposed. */
   | { readonly type: 'change'; readonly change: ClusterChange; readonly dryRun: boolean }
+  /** Manages tokens. */
+  | { readonly type: 'access'; readonly request: AccessRequest }
   /** A join request. `instance` permanently identifies the node's data directory. */
   | {
       readonly type: 'check-in';
@@ -186,6 +191,8 @@ export type CheckInState =
 
 export type ReplyBody =
   | GroupReply
+  | AccessReply
+  | TokenTableReply
   /** `layout` is undefined until the cluster is bootstrapped. */
   | { readonly type: 'layout'; readonly layout: Layout | undefined }
   | { readonly type: 'status'; readonly json: string }

@@ -1,6 +1,6 @@
 /**
- * The dialect of client protocol 10, spoken by release b16603c. It lacks the requests `finalize` and `change` and the extended join
- * request, and knows only layout format 1.
+ * The dialect of client protocol 10, spoken by release b16603c. It lacks the requests `finalize`, `change` and `access` and the
+ * extended join request, and knows only layout format 1.
  */
 import type { Layout } from '../layout/layout.ts';
 import type { ReplyBody, RequestBody } from './client-protocol.ts';
@@ -8,7 +8,7 @@ import { isExtendedJoin } from './join-protocol.ts';
 
 export const protocol10 = {
   supports: (request: RequestBody): boolean =>
-    request.type !== 'finalize' && request.type !== 'change' && !isExtendedJoin(request),
+    request.type !== 'finalize' && request.type !== 'change' && request.type !== 'access' && !isExtendedJoin(request),
 
   upgradeRequest: (request: RequestBody): RequestBody =>
     request.type === 'check-in' ? { ...request, clusterVersionMax: 1 } : request,

@@ -4,6 +4,12 @@
  * Invariants: the decoder throws only DecodeError, whatever the input. A kind's index in its table is its tag on the wire, so new
  * kinds are appended.
  */
+import {
+  readAccessReply,
+  readTokenTableReply,
+  writeAccessReply,
+  writeTokenTableReply,
+} from '../access/access-protocol.ts';
 import { DecodeError, Reader, Writer } from '../codec.ts';
 import { errorCodes } from '../errors.ts';
 import type { CommandResult } from '../key-value/commands.ts';
@@ -33,6 +39,8 @@ const replyKinds = [
   'revision',
   'page',
   'values',
+  'access',
+  'token-table',
 ] as const;
 
 export function encodeReplies(replies: readonly Reply[]): Uint8Array {
@@ -54,6 +62,12 @@ export function writeReply(writer: Writer, reply: Reply): void {
       return;
     case 'checked-in':
       writeJoinReply(writer.u8(replyKinds.indexOf(body.type)), body);
+      return;
+    case 'access':
+      writeAccessReply(writer.u8(replyKinds.indexOf(body.type)), body);
+      return;
+    case 'token-table':
+      writeTokenTableReply(writer.u8(replyKinds.indexOf(body.type)), body);
       return;
     default:
       writeGroupReply(writer, body);
@@ -108,10 +122,16 @@ export function writeGroupReply(writer: Writer, reply: GroupReply): void {
 
 export function readGroupReply(reader: Reader): GroupReply {
   const body = readReplyBody(reader);
-  if (body.type === 'layout' || body.type === 'status' || body.type === 'checked-in') {
-    throw new DecodeError(`${body.type} is not a group's reply`);
+  switch (body.type) {
+    case 'layout':
+    case 'status':
+    case 'checked-in':
+    case 'access':
+    case 'token-table':
+      throw new DecodeError(`${body.type} is not a group's reply`);
+    default:
+      return body;
   }
-  return body;
 }
 
 function readReplyBody(reader: Reader): ReplyBody {
@@ -146,6 +166,10 @@ function readReplyBody(reader: Reader): ReplyBody {
       return { type, json: reader.text(FRAME_BYTES_MAX) };
     case 'checked-in':
       return readJoinReply(reader);
+    case 'access':
+      return readAccessReply(reader);
+    case 'token-table':
+      return readTokenTableReply(reader);
   }
 }
 

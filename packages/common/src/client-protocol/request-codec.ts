@@ -4,6 +4,7 @@
  * Invariants: the decoder bounds the requests and operations in a frame, and throws only DecodeError, whatever the input. A kind's
  * index in its table is its tag on the wire, so new kinds are appended.
  */
+import { readAccessRequest, writeAccessRequest } from '../access/access-protocol.ts';
 import type { Arena } from '../arena.ts';
 import { DecodeError, Reader, Writer } from '../codec.ts';
 import { readCommandBlock, writeCommandBlock } from '../key-value/command-block.ts';
@@ -26,6 +27,7 @@ const requestKinds = [
   'finalize',
   'change',
   'extended-check-in',
+  'access',
 ] as const;
 const groupRequestKinds = ['open-session', 'execute', 'read', 'local-read', 'revision'] as const;
 
@@ -75,6 +77,9 @@ function writeRequestBody(writer: Writer, body: RequestBody): void {
     case 'change':
       writeChange(writer.bool(body.dryRun), body.change);
       return;
+    case 'access':
+      writeAccessRequest(writer, body.request);
+      return;
     case 'check-in':
       writeJoinRequest(writer, body);
       return;
@@ -100,6 +105,8 @@ function readRequestBody(reader: Reader): RequestBody {
       return { type, group: reader.uint(PARTITIONS_MAX) };
     case 'change':
       return { type, dryRun: reader.bool(), change: readChange(reader) };
+    case 'access':
+      return { type, request: readAccessRequest(reader) };
     case 'check-in':
       return readJoinRequest(reader);
     case 'extended-check-in':

@@ -118,6 +118,24 @@ export const metricFamilies = {
     labels: { reason: ['not-leader', 'not-member'] },
   },
   sessions: { kind: 'gauge', unit: 'none', help: 'Open sessions, across all groups on this node.', labels: {} },
+  access_denied_total: {
+    kind: 'counter',
+    unit: 'none',
+    help: 'Requests and handshakes that this node denied.',
+    labels: { reason: ['unauthenticated', 'forbidden'] },
+  },
+  admin_actions_total: {
+    kind: 'counter',
+    unit: 'none',
+    help: 'Requests to change the cluster or its tokens, or to back up a group, that this node allowed. Needs certificates.',
+    labels: {},
+  },
+  token_table_age_seconds: {
+    kind: 'gauge',
+    unit: 'seconds',
+    help: "Time since the metadata group last confirmed this node's token table.",
+    labels: {},
+  },
   sessions_evicted_total: {
     kind: 'counter',
     unit: 'none',

@@ -38,6 +38,11 @@ export interface HostOptions {
     onHeartbeatRound(): void;
     onMessage(from: NodeId, message: ControlMessage): void;
   };
+  readonly access?: {
+    onHeartbeatRound(): void;
+    /** Whether the peer may forward reads and changes of the token table. */
+    isTrusted(peer: NodeId): boolean;
+  };
   /** The groups in which this node lost durable state and is a learner. */
   readonly learning: readonly GroupId[];
   /** The learner has caught up in these groups and its log is durable, or it does not host them. */

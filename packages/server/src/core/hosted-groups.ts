@@ -122,6 +122,7 @@ export class HostedGroups {
       layout,
       replica: (group) => replicas.get(group),
       isLayoutChange: (request) => isLayoutChange(request, layout().clusterId),
+      isTrusted: (peer) => options.access?.isTrusted(peer) === true,
       onForward: (reason, to) => {
         measures.forwards[reason].add(1);
         heartbeats.need(to);
@@ -368,6 +369,7 @@ export class HostedGroups {
     this.#learning.onHeartbeatRound();
     this.#establish();
     this.#options.control?.onHeartbeatRound();
+    this.#options.access?.onHeartbeatRound();
   }
 
   /** Whether this node, as a leader, would have to catch up before it could serve. */

@@ -17,6 +17,16 @@ export interface NodePorts extends HostPorts {
   readonly metrics?: Metrics;
 }
 
+/** The options of a node that has certificates. */
+export interface SecurityOptions {
+  /** A transitional node also serves anonymous clients and plaintext peers, until the cluster is enforced. */
+  readonly mode: 'transitional' | 'secured';
+  /** The hash of a token that becomes the token named `admin`, once. */
+  readonly initialAdminHash?: string | undefined;
+  /** The node has learned that the cluster is enforced. The adapters must close and refuse plaintext connections from now on. */
+  onEnforced(): void;
+}
+
 export interface NodeOptions extends FormationOptions {
   /** The advertised address of this node. */
   readonly address: Address;
@@ -30,6 +40,8 @@ export interface NodeOptions extends FormationOptions {
   readonly onRejected: (reason: string) => void;
   /** Called before the node stores or serves a layout of this version, so that the adapters can lock out older binaries. */
   readonly onClusterVersion?: (version: ClusterVersion) => void;
+  /** Absent for an open node, which serves everybody. */
+  readonly security?: SecurityOptions | undefined;
   /** The release that `status` reports, such as "0.2.0". */
   readonly release?: string;
   /** Default: `defaultSettings`. */

@@ -5,9 +5,10 @@
  *
  * Invariants: the node serves a layout only after persisting it; after `stop` it calls no port.
  */
-import type { Address, Connection, GroupId, Layout, NodeId, Settings } from '@kvorum/common';
+import type { Address, Connection, Credential, GroupId, Layout, NodeId, Settings } from '@kvorum/common';
 import { checkSettings, defaultSettings, MetricsRegistry } from '@kvorum/common';
 import type { Term } from '@kvorum/consensus';
+import { AccessControl } from './access/access-control.ts';
 import { ControlPlane } from './changes/control-plane.ts';
 import { HostedGroups } from './hosted-groups.ts';
 import { AddressClaim, describeDuplicate } from './membership/address-claim.ts';
@@ -27,6 +28,7 @@ import type { NodeCoreOptions, NodePorts } from './node-options.ts';
 import type { DeprecatedGroupView } from './replication/deprecated-group-view.ts';
 import type { LogView } from './replication/replication-protocol.ts';
 import { UnknownProtocol } from './replication/replication-protocol.ts';
+import type { Refused } from './replies.ts';
 import { RequestDispatcher } from './requests/dispatch.ts';
 import type { ClientLink } from './requests/gateway.ts';
 import { Gateway } from './requests/gateway.ts';
@@ -58,12 +60,13 @@ export class NodeCore {
   readonly #bootstrap: Bootstrap;
   readonly #recovery: Recovery;
   readonly #control: ControlPlane;
+  readonly #access: AccessControl;
   readonly #requests: RequestDispatcher;
   readonly #gateway: Gateway;
 
   /**
    * Reads the node records. Throws CorruptRecord or UnknownFormat for unusable records, and InvalidSettings, UnknownProtocol or
-   * OtherProtocol for unusable options.
+   * OtherProtocol for unusable options. A data directory that is enforced makes options without `security` invalid.
    */
   constructor(ports: NodePorts, options: NodeCoreOptions) {
     const { settings = defaultSettings, protocol, protocols } = options;
@@ -120,15 +123,23 @@ export class NodeCore {
       metrics: this.#measures.metrics,
       send: (to, message) => this.#loop.send(to, message),
     });
+    this.#access = new AccessControl(ports, options.security, {
+      local,
+      settings,
+      metrics: this.#measures.metrics,
+      closeWhere: (reasonFor) => this.#gateway.closeWhere(reasonFor),
+      abort: (reason) => this.#abort(reason),
+    });
     this.#requests = new RequestDispatcher({
       local,
+      access: this.#access,
       transport: ports.transport,
       admission: new Admission(options, local, this.#joiner, this.#bootstrap, this.#control),
       control: this.#control,
       status: () => this.status(),
     });
     this.#gateway = new Gateway(
-      (body, responder) => this.#requests.dispatch(body, responder),
+      (body, responder, link) => this.#requests.dispatch(body, responder, link),
       () => this.#loop.schedule(),
       limits,
       { clock: ports.clock, requests: this.#measures.requests },
@@ -168,6 +179,19 @@ export class NodeCore {
     return this.#gateway.unanswered;
   }
 
+  /** Whether the node must never serve plaintext again, whatever its flags. */
+  get isEnforced(): boolean {
+    return this.#access.isEnforced;
+  }
+
+  /**
+   * Returns the refusal of a credential that may not open a client connection, or read the status and the metrics. It needs no
+   * quorum. Denials are logged, with `remote` if it is given.
+   */
+  authenticate(credential: Credential, action: 'connect' | 'monitor', remote?: string): Refused | undefined {
+    return this.#access.authenticate(credential, action, remote);
+  }
+
   /** A member's address in the layout; undefined while the failure detector suspects the member. @internal */
   addressOf(node: NodeId): Address | undefined {
     if (this.#local.groups?.suspects(node) === true) return undefined;
@@ -182,7 +206,7 @@ export class NodeCore {
   /** The report that answers a `status` request. */
   status(): Record<string, unknown> {
     const { transport, logStorage } = this.#ports;
-    const resources = { spares: this.#control.spares, diskFull: logStorage.isFull };
+    const resources = { spares: this.#control.spares, diskFull: logStorage.isFull, security: this.#access.status };
     return nodeStatus(this.#local, this.#options, this.#gateway, transport, resources);
   }
 
@@ -192,10 +216,12 @@ export class NodeCore {
     this.#measures.pending.set(this.pendingRequests);
     if (groups !== undefined) this.#measures.collect(groups);
     this.#control.collectMetrics();
+    this.#access.collectMetrics();
   }
 
   start(): void {
     const { state, storedLayout, contacts } = this.#local;
+    this.#access.start();
     if (storedLayout !== undefined) {
       const resume = (): void => this.#resume(storedLayout);
       if (!this.#claim.check(storedLayout, this.id, resume)) resume();
@@ -215,6 +241,7 @@ export class NodeCore {
     this.#claim.stop();
     this.#joiner.stop();
     this.#control.stop();
+    this.#access.stop();
     this.#local.groups?.stop();
     this.#local.become({ type: 'stopping' });
   }
@@ -310,6 +337,7 @@ export class NodeCore {
       measures: this.#measures,
       peerCommits: this.#peerCommits,
       control: this.#control,
+      access: this.#access,
       learning: this.#recovery.learning,
       createMachine: createMachine ?? ((group, storage) => new RestorableMachine(group, storage, cache)),
       onLayout: (newer, done, former) => {

@@ -5,6 +5,7 @@
 import type { GroupId, GroupReply, GroupRequest, Layout, NodeId, NodeLayout, Writer } from '@kvorum/common';
 import {
   copyBytes,
+  DecodeError,
   FRAME_BYTES_MAX,
   NODES_MAX,
   PARTITIONS_MAX,
@@ -132,6 +133,8 @@ const kinds = [
   'snapshot-retain',
   'spare',
   'disk-full',
+  // A `forward` whose request has a principal. It needs cluster version 2.
+  'forward-as',
 ] as const;
 
 /** How often a node can be started, far beyond any that is. */
@@ -150,7 +153,10 @@ export function beginReplicaMessage(writer: Writer, group: GroupId): number {
 }
 
 export function writePeerMessage(writer: Writer, message: PeerMessage): void {
-  writer.u8(kinds.indexOf(message.type));
+  const principal =
+    message.type === 'forward' && 'principal' in message.request ? message.request.principal : undefined;
+  if (principal === undefined) writer.u8(kinds.indexOf(message.type));
+  else writer.u8(kinds.indexOf('forward-as')).uint(principal);
   switch (message.type) {
     case 'heartbeat-request':
       writer.uint(message.round);
@@ -237,13 +243,15 @@ function readPeerMessage(reader: Reader, before: readonly GroupHeartbeat[]): Pee
     case 'replica':
       return { type, group: reader.uint(PARTITIONS_MAX), body: reader.sized() };
     case 'forward':
-      return {
-        type,
-        id: reader.uint(),
-        incarnation: reader.uint(INCARNATION_MAX),
-        hops: reader.uint(),
-        request: readGroupRequest(reader),
-      };
+      return readForward(reader);
+    case 'forward-as': {
+      const principal = reader.uint();
+      const forward = readForward(reader);
+      const { request } = forward;
+      if (request.type !== 'execute' && request.type !== 'open-session')
+        throw new DecodeError('a read has no principal');
+      return { ...forward, request: { ...request, principal } };
+    }
     case 'forwarded':
       return { type, id: reader.uint(), reply: readGroupReply(reader) };
     case 'layout-request':
@@ -281,6 +289,16 @@ function readPeerMessage(reader: Reader, before: readonly GroupHeartbeat[]): Pee
         })),
       };
   }
+}
+
+function readForward(reader: Reader): PeerMessageOf<'forward'> {
+  return {
+    type: 'forward',
+    id: reader.uint(),
+    incarnation: reader.uint(INCARNATION_MAX),
+    hops: reader.uint(),
+    request: readGroupRequest(reader),
+  };
 }
 
 function writeGroupHeartbeat(writer: Writer, { group, body }: GroupHeartbeat): void {

@@ -5,7 +5,7 @@ import type { GroupId, GroupReply, Layout, NodeId, Served } from '@kvorum/common
 import { nodeName } from '@kvorum/common';
 import type { AppliedReply } from './state/group-state.ts';
 
-type Refused = Extract<GroupReply, { type: 'refused' }>;
+export type Refused = Extract<GroupReply, { type: 'refused' }>;
 
 /** How the parts of a replica answer requests. */
 export interface ReplySink {

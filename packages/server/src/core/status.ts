@@ -1,7 +1,7 @@
 /**
  * The status report of a node. Stateless. Tools parse the report, so its field names are a stable interface.
  */
-import type { PeerTransport } from '@kvorum/common';
+import type { PeerTransport, SecurityStatus } from '@kvorum/common';
 import { clusterVersionOf, formatAddress } from '@kvorum/common';
 import type { Ballot } from '@kvorum/consensus';
 import type { Spare } from './changes/roster.ts';
@@ -11,12 +11,18 @@ import type { Gateway } from './requests/gateway.ts';
 import { restoreMarkerOf } from './state/key-value/restorable-machine.ts';
 import { NEWEST_VERSION } from './versions/cluster-version.ts';
 
+interface OtherParts {
+  readonly spares: readonly Spare[] | undefined;
+  readonly diskFull: boolean;
+  readonly security: SecurityStatus;
+}
+
 export function nodeStatus(
   { identity, state, role, groups, knownLayout }: LocalNode,
   options: Pick<NodeOptions, 'address' | 'release' | 'zone'>,
   gateway: Pick<Gateway, 'connections' | 'badFrames'>,
   transport: Pick<PeerTransport, 'protocolVersionOf'>,
-  { spares, diskFull }: { readonly spares: readonly Spare[] | undefined; readonly diskFull: boolean },
+  { spares, diskFull, security }: OtherParts,
 ): Record<string, unknown> {
   const formation = state.type === 'new' ? state.formation : undefined;
   const { node, clusterId, instance, incarnation } = identity;
@@ -48,6 +54,7 @@ export function nodeStatus(
     heartbeatDelayMs: groups?.heartbeatDelayMs,
     diskStalled: groups?.isDiskStalled ?? false,
     diskFull,
+    security,
     clients: gateway.connections,
     badFrames: gateway.badFrames + (groups?.badFrames ?? 0),
     groups: [...(groups?.replicas.values() ?? [])].map((replica) => ({

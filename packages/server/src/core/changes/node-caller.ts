@@ -15,12 +15,15 @@ export type CallResult =
 export class NodeCaller {
   readonly #ports: CallerPorts;
   readonly #timeoutMs: number;
+  readonly #needsTls: boolean;
   /** Each function ends one call. */
   readonly #calls = new Set<() => void>();
 
-  constructor(ports: CallerPorts, timeoutMs: number) {
+  /** With `needsTls`, a call fails if the dialer has fallen back to plaintext. */
+  constructor(ports: CallerPorts, timeoutMs: number, { needsTls = false } = {}) {
     this.#ports = ports;
     this.#timeoutMs = timeoutMs;
+    this.#needsTls = needsTls;
   }
 
   call(address: Address, body: RequestBody, done: (result: CallResult) => void): void {
@@ -34,7 +37,11 @@ export class NodeCaller {
       done(result);
     };
     const connection = this.#ports.dialer.dial(address, {
-      onOpen: (): void => connection.send(encodeRequests([{ id: 1, body }])),
+      onOpen: (): void => {
+        if (this.#needsTls && connection.isEncrypted !== true)
+          settle({ type: 'failed', reason: 'it does not use TLS' });
+        else connection.send(encodeRequests([{ id: 1, body }]));
+      },
       onFrame: (frame) => settle(decodeResult(frame)),
       onClose: (reason, code) => settle({ type: 'failed', reason, code }),
     });

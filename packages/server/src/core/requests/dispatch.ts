@@ -1,18 +1,22 @@
 /**
- * Hands each decoded client request to the part that serves it.
+ * Authorizes each decoded client request and hands it to the part that serves it.
  *
- * State: the status report of the current turn. Invariant: the report is built at most once per turn, however many requests ask for it.
+ * State: the status report of the current turn. Invariants: no request is served or forwarded before it is authorized; the report is
+ * built at most once per turn, however many requests ask for it.
  */
-import type { PeerTransport, RequestBody } from '@kvorum/common';
+import type { GroupRequest, Layout, PeerTransport, RequestBody } from '@kvorum/common';
+import { clusterVersionOf } from '@kvorum/common';
+import type { AccessControl } from '../access/access-control.ts';
 import type { ControlPlane } from '../changes/control-plane.ts';
 import type { Admission } from '../membership/admission.ts';
 import type { LocalNode } from '../membership/local-node.ts';
 import { refusal, wrongGroup } from '../replies.ts';
 import { finalize } from '../versions/finalize.ts';
-import type { Responder } from './gateway.ts';
+import type { ClientLink, Responder } from './gateway.ts';
 
 export interface RequestHandlers {
   readonly local: LocalNode;
+  readonly access: AccessControl;
   readonly transport: PeerTransport;
   readonly admission: Admission;
   readonly control: ControlPlane;
@@ -31,8 +35,10 @@ export class RequestDispatcher {
     this.#handlers = handlers;
   }
 
-  dispatch(body: RequestBody, responder: Responder): void {
-    const { local, transport, admission, control } = this.#handlers;
+  dispatch(body: RequestBody, responder: Responder, link: ClientLink): void {
+    const { local, access, transport, admission, control } = this.#handlers;
+    const refused = access.authorize(link, body);
+    if (refused !== undefined) return responder.reply(refused);
     const { groups } = local;
     switch (body.type) {
       case 'layout':
@@ -45,7 +51,7 @@ export class RequestDispatcher {
       case 'group':
         if (groups === undefined) responder.reply(NOT_A_MEMBER);
         else if (!groups.isNamed) responder.reply(wrongGroup(groups.layout, REMOVED));
-        else groups.router.submit(body.request, body.forward, responder);
+        else groups.router.submit(withPrincipal(body.request, link.principal, groups.layout), body.forward, responder);
         return;
       case 'export':
         if (groups === undefined) responder.reply(NOT_A_MEMBER);
@@ -57,6 +63,9 @@ export class RequestDispatcher {
         return;
       case 'change':
         control.onChangeRequest(body.change, body.dryRun, (answer) => responder.reply(answer));
+        return;
+      case 'access':
+        access.onAccessRequest(link, body.request, (answer) => responder.reply(answer));
         return;
       case 'check-in':
         admission.onJoinRequest(body, (answer) => responder.reply(answer));
@@ -71,4 +80,10 @@ export class RequestDispatcher {
   endTurn(): void {
     this.#statusJson = undefined;
   }
+}
+
+/** Binds a request that uses a session to its sender. The log of cluster version 1 cannot hold a principal. */
+function withPrincipal(request: GroupRequest, principal: number, layout: Layout): GroupRequest {
+  if (principal === 0 || clusterVersionOf(layout) < 2) return request;
+  return request.type === 'execute' || request.type === 'open-session' ? { ...request, principal } : request;
 }

@@ -8,6 +8,7 @@
 import type {
   Clock,
   Connection,
+  Credential,
   Dialect,
   GroupReply,
   Limits,
@@ -28,6 +29,7 @@ import {
   Writer,
   writeReply,
 } from '@kvorum/common';
+import { principalOf } from '../access/principal.ts';
 import { mark } from '../marks.ts';
 import { refusal } from '../replies.ts';
 import type { RequestMetrics } from './request-metrics.ts';
@@ -47,7 +49,7 @@ export interface Responder {
 }
 
 /** Answers a request, at once or later. */
-export type RequestHandler = (body: RequestBody, responder: Responder) => void;
+export type RequestHandler = (body: RequestBody, responder: Responder, link: ClientLink) => void;
 
 /** A stream of replies that was not ended. */
 interface Stream {
@@ -60,6 +62,9 @@ interface Stream {
 /** A client connection as the node sees it. */
 export class ClientLink {
   readonly dialect: Dialect;
+  /** What the client presented. A credential that arrived in plaintext does not count. */
+  readonly credential: Credential;
+  readonly principal: number;
   readonly #connection: Connection;
   readonly #backlogBytesMax: number;
   readonly #arena: Arena;
@@ -79,6 +84,8 @@ export class ClientLink {
 
   constructor(connection: Connection, backlogBytesMax: number, arena: Arena) {
     this.dialect = dialectOf(connection.protocolVersion);
+    this.credential = (connection.isEncrypted === true ? connection.credential : undefined) ?? { type: 'anonymous' };
+    this.principal = principalOf(this.credential);
     this.#arena = arena;
     this.#connection = connection;
     this.#backlogBytesMax = backlogBytesMax;
@@ -250,6 +257,16 @@ export class Gateway {
     }
   }
 
+  /** Closes each connection for which `reasonFor` returns a reason, after sending the replies that are ready. */
+  closeWhere(reasonFor: (link: ClientLink) => string | undefined): void {
+    for (const link of this.#links) {
+      const reason = link.isClosed ? undefined : reasonFor(link);
+      if (reason === undefined) continue;
+      link.flush();
+      link.close(reason);
+    }
+  }
+
   onClose(link: ClientLink): void {
     link.closed();
     this.#links.delete(link);
@@ -283,7 +300,7 @@ export class Gateway {
       credit === undefined || bytes > 0 || countOf(body) > 1
         ? new OneReply(this, link, id, body, this.#cameInMs)
         : this.#stream(link, id, credit);
-    this.#handler(link.dialect.upgradeRequest(body), responder);
+    this.#handler(link.dialect.upgradeRequest(body), responder, link);
   }
 
   /** The last request that is let in may go beyond a limit of bytes, so that a large one has the same chance as a small one. */

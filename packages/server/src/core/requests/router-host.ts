@@ -20,8 +20,10 @@ export interface RouterHost {
   /** Whether the failure detector does not suspect the peer. */
   isAlive(node: NodeId): boolean;
   send(to: NodeId, message: PeerMessage): void;
-  /** Whether the request proposes a new layout. The metadata group accepts no other write from peers. */
+  /** Whether the request proposes a new layout. */
   isLayoutChange(request: GroupRequest): boolean;
+  /** Whether the peer may forward reads and changes of the token table. Default: no peer may. */
+  isTrusted?(peer: NodeId): boolean;
   /** For metrics, and so that the failure detector monitors the target. */
   onForward?(reason: ElsewhereReason, to: NodeId): void;
   onRedirect?(reason: ElsewhereReason): void;

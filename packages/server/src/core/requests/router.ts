@@ -5,6 +5,8 @@
  * State: none of its own; see `Forwarder` and `FollowerReads`. Invariant: each request is answered once, and never dropped silently.
  */
 import type { GroupRequest, NodeId } from '@kvorum/common';
+import { clusterVersionOf } from '@kvorum/common';
+import { isTableRequest } from '../access/replicated-table.ts';
 import { isLayoutRead } from '../membership/replicated-layout.ts';
 import type { PeerMessage } from '../peer-protocol.ts';
 import { notLeader } from '../replies.ts';
@@ -47,8 +49,9 @@ export class Router {
     const waiter = this.#forwarder.accept(from, message);
     if (waiter === undefined) return;
     const { request, hops } = message;
-    const refused =
-      this.#host.isLayoutChange(request) || isLayoutRead(request) ? undefined : this.#validator.check(request);
+    const isMetadata =
+      this.#host.isLayoutChange(request) || isLayoutRead(request) || this.#mayUseTokenTable(from, request);
+    const refused = isMetadata ? undefined : this.#validator.check(request);
     if (refused !== undefined) waiter.reply(refused);
     else this.#route(request, hops, waiter);
   }
@@ -66,6 +69,12 @@ export class Router {
   /** Fails the forwarded requests that are still in flight. */
   close(): void {
     this.#forwarder.close();
+  }
+
+  #mayUseTokenTable(peer: NodeId, request: GroupRequest): boolean {
+    if (!isTableRequest(request) || this.#host.isTrusted?.(peer) !== true) return false;
+    const layout = this.#host.layout();
+    return layout !== undefined && clusterVersionOf(layout) >= 2;
   }
 
   #route(request: GroupRequest, hops: number, waiter: Waiter): void {

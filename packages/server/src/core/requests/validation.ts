@@ -47,6 +47,9 @@ export class RequestValidator {
     if (request.group === METADATA_GROUP) return refusal('bad-request', 'group 0 holds the layout, not keys');
     if (request.group >= layout.groups.length) return wrongGroup(layout, `there is no group ${request.group}`);
     if (request.type === 'revision') return undefined;
+    if ('principal' in request && clusterVersionOf(layout) < 2) {
+      return refusal('unavailable', 'this node does not know yet that the cluster version has been raised');
+    }
     if (request.type === 'open-session') return this.#checkSupported(request.group, layout, request.type);
     if (request.type === 'execute') return this.#checkCommands(request, layout);
     const { query, group } = request;

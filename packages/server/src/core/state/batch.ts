@@ -4,8 +4,9 @@
 import type { Arena, CommandBlock, Version } from '@kvorum/common';
 import { decodeAll, OtherFormat, readCommandBlock, writeCommandBlock, Writer } from '@kvorum/common';
 
+/** `principal` is the authenticated sender, who must own the session. It is absent for an anonymous client, and needs cluster version 2. */
 export type LoggedCommand =
-  | { readonly type: 'open-session' }
+  | { readonly type: 'open-session'; readonly principal?: number }
   /** Session 0 is the node's own: its commands are idempotent by themselves and not remembered. */
   | {
       readonly type: 'execute';
@@ -14,6 +15,7 @@ export type LoggedCommand =
       /** Their revisions are above this one, of whatever group. */
       readonly after: Version;
       readonly commands: CommandBlock;
+      readonly principal?: number;
     }
   /** Changes nothing but the revision, which is above this one then. */
   | { readonly type: 'advance'; readonly after: Version }
@@ -31,7 +33,15 @@ export interface Batch extends Elapsed {
   readonly commands: readonly LoggedCommand[];
 }
 
-const kinds = ['open-session', 'execute', 'execute-after', 'advance', 'recover'] as const;
+const kinds = [
+  'open-session',
+  'execute',
+  'execute-after',
+  'advance',
+  'recover',
+  'open-session-as',
+  'execute-as',
+] as const;
 /** More than any cluster lives; keeps the sum of all a whole number. */
 const ELAPSED_MS_MAX = 2 ** 42;
 /** Revisions of other groups count up to here, whatever a node passes on: more are left above than a group can need. */
@@ -41,7 +51,8 @@ const COMMANDS_MAX = 2 ** 31;
 
 function writeLoggedCommand(writer: Writer, logged: LoggedCommand, revision: Version): void {
   if (logged.type === 'open-session') {
-    writer.u8(kinds.indexOf('open-session'));
+    if (logged.principal === undefined) writer.u8(kinds.indexOf('open-session'));
+    else writer.u8(kinds.indexOf('open-session-as')).uint(logged.principal);
     return;
   }
   const after = Math.min(logged.after, AFTER_MAX);
@@ -49,7 +60,12 @@ function writeLoggedCommand(writer: Writer, logged: LoggedCommand, revision: Ver
     writer.u8(kinds.indexOf(logged.type)).uint(after);
     return;
   }
-  if (after <= revision) writer.u8(kinds.indexOf('execute'));
+  if (logged.principal !== undefined) {
+    writer
+      .u8(kinds.indexOf('execute-as'))
+      .uint(after <= revision ? 0 : after)
+      .uint(logged.principal);
+  } else if (after <= revision) writer.u8(kinds.indexOf('execute'));
   else writer.u8(kinds.indexOf('execute-after')).uint(after);
   writer.uint(logged.session).uint(logged.floor);
   writeCommandBlock(writer, logged.commands);
@@ -88,8 +104,20 @@ export function decodeBatch(payload: Uint8Array): Batch {
         // They only grow in number: it is that of a newer version.
         if (type === undefined) throw new OtherFormat('a command in a log', tag, kinds.length - 1);
         if (type === 'open-session') return { type };
+        if (type === 'open-session-as') return { type: 'open-session', principal: r.uint() };
         const after = type === 'execute' ? 0 : r.uint(AFTER_MAX);
         if (type === 'advance' || type === 'recover') return { type, after };
+        if (type === 'execute-as') {
+          const principal = r.uint();
+          return {
+            type: 'execute',
+            session: r.uint(),
+            floor: r.uint(),
+            after,
+            commands: readCommandBlock(r),
+            principal,
+          };
+        }
         return { type: 'execute', session: r.uint(), floor: r.uint(), after, commands: readCommandBlock(r) };
       }),
     };

@@ -182,7 +182,7 @@ export class GroupState {
     switch (logged.type) {
       case 'open-session': {
         const session = this.#nextRevision(0);
-        this.#sessions.open(session, leaseMs);
+        this.#sessions.open(session, leaseMs, logged.principal);
         return { type: 'session', session };
       }
       case 'advance':
@@ -193,11 +193,11 @@ export class GroupState {
         this.#sessions.dropAll();
         return { type: 'revision' };
       case 'execute': {
-        const { session, floor, after, commands } = logged;
+        const { after, commands } = logged;
         const results = new Array<CommandOutcome>(commands.length);
         const command = new CommandCursor(commands);
         for (let place = 0; command.next(); place += 1)
-          results[place] = this.#applyCommand(command, session, floor, this.#nextRevision(after), leaseMs);
+          results[place] = this.#applyCommand(command, logged, this.#nextRevision(after), leaseMs);
         return { type: 'results', results };
       }
     }
@@ -205,14 +205,13 @@ export class GroupState {
 
   #applyCommand(
     command: CommandCursor,
-    session: number,
-    floor: number,
+    { session, floor, principal }: Extract<LoggedCommand, { type: 'execute' }>,
     revision: Version,
     leaseMs: number,
   ): CommandOutcome {
     if (session === 0) return outcomeOf(this.machine.apply(command, revision));
     const { sequence } = command;
-    const admission = this.#sessions.admit(session, sequence, floor, revision, leaseMs);
+    const admission = this.#sessions.admit(session, sequence, floor, revision, leaseMs, principal);
     switch (admission.type) {
       case 'execute': {
         const execution = this.machine.apply(command, revision);

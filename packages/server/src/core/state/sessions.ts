@@ -4,7 +4,7 @@
  *
  * Invariants: every replica that applied the same commands holds the same sessions in the same order of use; a reply is
  * kept until the client says that it no longer waits for it; a session that is gone never comes back, because its id is
- * the revision that opened it.
+ * the revision that opened it; to any principal but its owner, a session does not exist.
  */
 import type { CommandResult, Counter, Limits, Metrics, Problem, Settings, Timings } from '@kvorum/common';
 import { decodeAll, readCommandResult, writeCommandResult, Writer } from '@kvorum/common';
@@ -13,6 +13,8 @@ import { KeptReplies } from './kept-replies.ts';
 
 interface Session {
   readonly id: number;
+  /** The principal that opened it; 0 for an anonymous client. */
+  readonly owner: number;
   /** Revision and lease time of its last use; the order of revisions is the order of eviction. */
   usedRevision: number;
   usedMs: number;
@@ -81,9 +83,10 @@ export class Sessions {
   }
 
   /** Opens the session whose id is this revision. */
-  open(revision: number, leaseMs: number): void {
+  open(revision: number, leaseMs: number, owner = 0): void {
     const session: Session = {
       id: revision,
+      owner,
       usedRevision: revision,
       usedMs: leaseMs,
       floor: 0,
@@ -96,9 +99,9 @@ export class Sessions {
   }
 
   /** Looks a command up before it is executed, and forgets what the client no longer waits for. */
-  admit(id: number, sequence: number, floor: number, revision: number, leaseMs: number): Admission {
+  admit(id: number, sequence: number, floor: number, revision: number, leaseMs: number, principal = 0): Admission {
     const session = this.#find(id);
-    if (session === undefined) {
+    if (session === undefined || session.owner !== principal) {
       mark('session-expired');
       return { type: 'expired' };
     }
@@ -209,6 +212,8 @@ function encodeSession(session: Session): Uint8Array {
     w.uint(sequence);
     writeCommandResult(w, result);
   });
+  // Records of cluster version 1 end here.
+  if (session.owner !== 0) writer.uint(session.owner);
   return writer.finish();
 }
 
@@ -219,6 +224,6 @@ function decodeSession(record: Uint8Array): Session {
     for (const [sequence, result] of reader.list(REPLIES_MAX, (r) => [r.uint(), readCommandResult(r)] as const)) {
       replies.add(sequence, result);
     }
-    return { ...head, replies };
+    return { ...head, replies, owner: reader.remaining > 0 ? reader.uint() : 0 };
   });
 }

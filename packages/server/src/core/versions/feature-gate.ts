@@ -25,6 +25,10 @@ export function gateRestoreMarker(clusterVersion: number): GroupReply | undefine
   return gateFeature('a resumable restore', 2, clusterVersion);
 }
 
+export function gateTokens(clusterVersion: number): GroupReply | undefined {
+  return gateFeature('token management', 2, clusterVersion);
+}
+
 function gateFeature(feature: string, needed: number, clusterVersion: number): GroupReply | undefined {
   if (needed <= clusterVersion) return undefined;
   return refusal(

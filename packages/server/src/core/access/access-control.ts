@@ -1,0 +1,249 @@
+/**
+ * The access control of a node. This file wires the parts to the requests, the connections and the refresh timer.
+ * docs/internals/access.md describes them.
+ *
+ * Invariants: an open node sends and stores nothing for it, unless the node finds that its cluster is enforced, and then it stops; at
+ * cluster version 1 no node sends or proposes anything.
+ */
+import type {
+  AccessRequest,
+  CancelTimer,
+  Credential,
+  Metrics,
+  NodeId,
+  ReplyBody,
+  RequestBody,
+  SecurityStatus,
+  Settings,
+  Version,
+} from '@kvorum/common';
+import { clusterVersionOf, InvalidSettings, METADATA_GROUP } from '@kvorum/common';
+import { NodeCaller } from '../changes/node-caller.ts';
+import type { LocalNode } from '../membership/local-node.ts';
+import type { NodePorts, SecurityOptions } from '../node-options.ts';
+import type { Refused } from '../replies.ts';
+import type { ClientLink } from '../requests/gateway.ts';
+import { adminAction, AuditLog } from './audit-log.ts';
+import { Authorizer } from './authorizer.ts';
+import { appliedTable } from './replicated-table.ts';
+import { TableCopy } from './table-copy.ts';
+import { TableFetcher } from './table-fetcher.ts';
+import { TableStore } from './table-store.ts';
+import { TokenRequests } from './token-requests.ts';
+import type { TokenTable } from './token-table.ts';
+import { initialAdmin, withEnforcement, withSeed } from './token-table.ts';
+
+export interface AccessHost {
+  readonly local: LocalNode;
+  readonly settings: Settings;
+  readonly metrics: Metrics;
+  closeWhere(reasonFor: (link: ClientLink) => string | undefined): void;
+  abort(reason: string): void;
+}
+
+const MUST_BE_SECURED =
+  "this node's cluster enforces security, so the node cannot run without certificates; " +
+  'start it with --security-dir, or with the --tls-* flags';
+
+/** Each stands for the requests of its kind. */
+const MANAGING: RequestBody = { type: 'access', request: { type: 'list' } };
+const MONITORING: RequestBody = { type: 'status' };
+const STREAMING: RequestBody = { type: 'export', group: 1 };
+
+/** The node that bootstraps a cluster gives itself this id. */
+const BOOTSTRAP_NODE = 1;
+
+export class AccessControl {
+  readonly #ports: NodePorts;
+  readonly #security: SecurityOptions | undefined;
+  readonly #host: AccessHost;
+  readonly #copy: TableCopy;
+  readonly #authorizer: Authorizer;
+  readonly #audit: AuditLog;
+  readonly #caller: NodeCaller;
+  readonly #store: TableStore;
+  readonly #fetcher: TableFetcher;
+  readonly #requests: TokenRequests;
+  #cancelTimer: CancelTimer | undefined;
+  #isRefreshing = false;
+  #wasStale = false;
+  /** The revision of the metadata group at which an open node last looked for enforcement. */
+  #watchedRevision: Version = 0;
+
+  /** Throws InvalidSettings for an open node on an enforced data directory, and CorruptRecord or UnknownFormat for its record. */
+  constructor(ports: NodePorts, security: SecurityOptions | undefined, host: AccessHost) {
+    const { clock } = ports;
+    const { local, settings } = host;
+    const { timings } = settings;
+    const copy = new TableCopy(ports, timings, local);
+    if (copy.isEnforced && security === undefined) throw new InvalidSettings(['security'], MUST_BE_SECURED);
+    this.#ports = ports;
+    this.#security = security;
+    this.#host = host;
+    this.#copy = copy;
+    this.#authorizer = new Authorizer(clock, security, copy);
+    this.#audit = new AuditLog(ports, host.metrics, timings);
+    const storeHost = {
+      table: () => copy.table,
+      adopt: (table: TokenTable, confirmedMs: number) => this.#adopt(table, confirmedMs),
+      complete: (table: TokenTable) => this.#complete(table),
+    };
+    this.#caller = new NodeCaller(ports, timings.checkInAnswerMsMax, { needsTls: true });
+    this.#store = new TableStore(clock, storeHost);
+    this.#fetcher = new TableFetcher(clock, timings, this.#caller, storeHost);
+    const isSecure = (peer: NodeId): boolean => this.#isSecure(peer);
+    this.#requests = new TokenRequests(clock, settings, { local, copy, store: this.#store, isSecure });
+  }
+
+  get isEnforced(): boolean {
+    return this.#copy.isEnforced;
+  }
+
+  get status(): SecurityStatus {
+    const { table, ageMs, isEnforcedOnDisk } = this.#copy;
+    return {
+      mode: this.#security === undefined ? 'open' : this.#authorizer.isSecured ? 'secured' : 'transitional',
+      enforced: isEnforcedOnDisk,
+      tokenTableVersion: table.version,
+      tokenTableAgeMs: table.version > 0 ? ageMs : undefined,
+    };
+  }
+
+  start(): void {
+    if (this.#security === undefined) return;
+    const { mode } = this.#security;
+    if (mode === 'transitional' && this.isEnforced) {
+      this.#ports.logger.info(
+        '--security-transition is ignored, because the cluster enforces security; remove the flag',
+      );
+    }
+    // Node records are written in order, so no crash leaves an identity without this one.
+    if (mode === 'secured' && this.#host.local.identity.incarnation === 1) this.#copy.enforce(() => undefined);
+    if (this.isEnforced) this.#security.onEnforced();
+    this.#scheduleTick();
+  }
+
+  stop(): void {
+    this.#cancelTimer?.();
+    this.#caller.stop();
+  }
+
+  collectMetrics(): void {
+    const { tokenTableAgeMs } = this.status;
+    if (tokenTableAgeMs !== undefined) this.#host.metrics.gauge('token_table_age_seconds').set(tokenTableAgeMs / 1000);
+  }
+
+  /** Checks a handshake or an HTTP request. Every role may do both. */
+  authenticate(credential: Credential, action: string, remote: string | undefined): Refused | undefined {
+    const refused = this.#authorizer.authorize(credential, MONITORING);
+    if (refused !== undefined) {
+      this.#audit.onDenial({ principal: this.#authorizer.describe(credential), remote }, action, refused);
+    }
+    return refused;
+  }
+
+  /** The one check of every request. Returns its refusal, or undefined if it may be served. */
+  authorize(link: ClientLink, body: RequestBody): Refused | undefined {
+    const { credential } = link;
+    const refused = this.#authorizer.authorize(credential, body);
+    if (this.#security !== undefined) this.#record(link, body, refused);
+    if (refused?.code !== 'unauthenticated' || credential.type !== 'anonymous') return refused;
+    // Clients of releases without tokens cannot decode that code.
+    return link.dialect.supports(MANAGING) ? refused : { ...refused, code: 'unavailable' };
+  }
+
+  onAccessRequest(link: ClientLink, request: AccessRequest, reply: (body: ReplyBody) => void): void {
+    this.#requests.serve(
+      request,
+      () => this.#authorizer.authorize(link.credential, { type: 'access', request }),
+      reply,
+    );
+  }
+
+  /** Whether the peer may forward reads and changes of the token table. An open node cannot tell its peers apart. */
+  isTrusted(peer: NodeId): boolean {
+    return this.#security === undefined || this.#isSecure(peer);
+  }
+
+  /** A member that has no table yet asks in every round. An open member watches its replica of the metadata group. */
+  onHeartbeatRound(): void {
+    if (this.#security === undefined) this.#watchForEnforcement();
+    else if (this.#copy.ageMs === undefined || this.#copy.isStale) this.#refresh();
+  }
+
+  #isSecure(peer: NodeId): boolean {
+    return this.#ports.transport.isSecure?.(peer) ?? this.#authorizer.isSecured;
+  }
+
+  #record({ credential, remote }: ClientLink, body: RequestBody, refused: Refused | undefined): void {
+    const action = adminAction(body);
+    if (refused === undefined && action === undefined) return;
+    const caller = { principal: this.#authorizer.describe(credential), remote };
+    const what = action ?? ('request' in body ? body.request.type : body.type);
+    if (refused === undefined) this.#audit.onAction(caller, what);
+    else this.#audit.onDenial(caller, what, refused);
+  }
+
+  #scheduleTick(): void {
+    this.#cancelTimer = this.#ports.clock.setTimer(this.#host.settings.timings.tokenRefreshMs, () => {
+      this.#scheduleTick();
+      this.#host.closeWhere(({ credential, streams }) => {
+        return this.#authorizer.authorize(credential, streams.size > 0 && this.#copy.isStale ? STREAMING : MONITORING)
+          ?.message;
+      });
+      this.#audit.flush();
+      this.#noteStaleness();
+      this.#refresh();
+    });
+  }
+
+  #refresh(): void {
+    const { knownLayout: layout, groups } = this.#host.local;
+    if (this.#isRefreshing || layout === undefined || clusterVersionOf(layout) < 2) return;
+    this.#isRefreshing = true;
+    const done = (): void => void (this.#isRefreshing = false);
+    if (groups?.isNamed === true) this.#store.refresh(groups, done);
+    else this.#fetcher.refresh(layout, done);
+  }
+
+  #complete(table: TokenTable): TokenTable {
+    const hash = this.#security?.initialAdminHash;
+    const seeded =
+      hash === undefined ? table : withSeed(table, initialAdmin(hash, Math.floor(this.#ports.clock.wallMs())));
+    // Any other node that started secured may have joined a cluster in transition.
+    const isFounder = this.#host.local.identity.node === BOOTSTRAP_NODE;
+    return this.#copy.table.isEnforced || (isFounder && this.isEnforced) ? withEnforcement(seeded) : seeded;
+  }
+
+  #adopt(table: TokenTable, confirmedMs: number): void {
+    const { logger } = this.#ports;
+    const { table: former, isEnforced: wasEnforced } = this.#copy;
+    this.#copy.adopt(table, confirmedMs);
+    if (table.version !== former.version) {
+      logger.info(`the token table has version ${table.version} now`, {
+        event: 'access.table',
+        tokens: table.tokens.length,
+      });
+    }
+    if (wasEnforced || !this.isEnforced) return;
+    logger.info('the cluster enforces security now; this node serves only TLS connections with credentials');
+    this.#security?.onEnforced();
+  }
+
+  #noteStaleness(): void {
+    const isStale = this.#copy.isStale && this.#copy.table.version > 0;
+    if (isStale === this.#wasStale) return;
+    this.#wasStale = isStale;
+    if (!isStale) return this.#ports.logger.info('the token table is fresh again');
+    this.#ports.logger.warn(
+      'the token table is stale; tokens may only monitor until this node reaches the metadata leader',
+    );
+  }
+
+  #watchForEnforcement(): void {
+    const state = this.#host.local.groups?.replicas.get(METADATA_GROUP)?.applied;
+    if (state === undefined || state.revision === this.#watchedRevision || this.isEnforced) return;
+    this.#watchedRevision = state.revision;
+    if (appliedTable(state)?.isEnforced === true) this.#copy.enforce(() => this.#host.abort(MUST_BE_SECURED));
+  }
+}

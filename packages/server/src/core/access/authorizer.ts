@@ -1,0 +1,104 @@
+/**
+ * Decides what a credential may do, from this node's copy of the token table. Stateless.
+ *
+ * Invariants: every decision is local, so it needs no quorum; no refusal quotes a token, a hash or a key.
+ */
+import type { Clock, Credential, RequestBody } from '@kvorum/common';
+import type { SecurityOptions } from '../node-options.ts';
+import type { Refused } from '../replies.ts';
+import { refusal } from '../replies.ts';
+import type { Rank } from './rules.ts';
+import { includes, isWithin, rankFor } from './rules.ts';
+import type { TableCopy } from './table-copy.ts';
+import type { Token } from './token-table.ts';
+import { fingerprintOf, initialAdmin } from './token-table.ts';
+
+const NO_TOKEN = refusal(
+  'unauthenticated',
+  'this request needs a token, sent over TLS; use --ca-file and --token-file',
+);
+const UNKNOWN = refusal('unauthenticated', 'the token is unknown; ask an admin for one ("kvorum token create")');
+const REVOKED = refusal('unauthenticated', 'the token has been revoked; ask an admin for a new one');
+const STALE = refusal(
+  'unauthenticated',
+  "this node's token table is stale because it cannot reach the metadata leader, so tokens may only monitor; " +
+    'use another node, restore the quorum, or act with a node certificate (--security-dir)',
+);
+const OPEN = refusal(
+  'unsupported',
+  'this node runs without security, so it has no tokens; create certificates with "kvorum security init", and restart it with --security-dir',
+);
+const OTHER_HOST = refusal(
+  'forbidden',
+  'the node certificate is not valid for the advertised host; issue one for that host with "kvorum security issue"',
+);
+
+export class Authorizer {
+  readonly #clock: Pick<Clock, 'wallMs'>;
+  readonly #security: SecurityOptions | undefined;
+  readonly #copy: TableCopy;
+  readonly #initialAdmin: Token | undefined;
+
+  constructor(clock: Pick<Clock, 'wallMs'>, security: SecurityOptions | undefined, copy: TableCopy) {
+    this.#clock = clock;
+    this.#security = security;
+    this.#copy = copy;
+    this.#initialAdmin =
+      security?.initialAdminHash === undefined ? undefined : initialAdmin(security.initialAdminHash, 0);
+  }
+
+  /** Whether the node serves only TLS connections with credentials. */
+  get isSecured(): boolean {
+    return this.#copy.isEnforced || this.#security?.mode === 'secured';
+  }
+
+  /** Returns the refusal of a request, or undefined if the credential allows it. */
+  authorize(credential: Credential, body: RequestBody): Refused | undefined {
+    if (body.type === 'access' && this.#security === undefined) return OPEN;
+    switch (credential.type) {
+      case 'anonymous':
+        return this.isSecured || body.type === 'access' ? NO_TOKEN : undefined;
+      case 'node':
+        return body.type === 'check-in' && !credential.mayClaim(body.address.host) ? OTHER_HOST : undefined;
+      case 'token': {
+        const token = this.#identify(credential.hash);
+        return 'code' in token ? token : this.#authorizeToken(token, body);
+      }
+    }
+  }
+
+  /** Names the credential for the log. */
+  describe(credential: Credential): string {
+    if (credential.type !== 'token') return credential.type === 'node' ? 'node certificate' : 'anonymous client';
+    const token = this.#find(credential.hash);
+    return token === undefined ? 'invalid token' : `token ${token.name}`;
+  }
+
+  #find(hash: string): Token | undefined {
+    if (this.#copy.table.version > 0) return this.#copy.find(hash);
+    return hash === this.#initialAdmin?.hash ? this.#initialAdmin : undefined;
+  }
+
+  #identify(hash: string): Token | Refused {
+    const token = this.#find(hash);
+    if (token === undefined) return this.#copy.table.revoked.includes(fingerprintOf(hash)) ? REVOKED : UNKNOWN;
+    if (token.expiresAtMs === undefined || this.#clock.wallMs() < token.expiresAtMs) return token;
+    return refusal('unauthenticated', `token ${token.name} has expired; ask an admin for a new one`);
+  }
+
+  #authorizeToken({ name, role, prefixes }: Token, body: RequestBody): Refused | undefined {
+    const needed = rankFor(body);
+    if (!includes(role, needed)) {
+      return refusal('forbidden', `token ${name} has the role ${role}, and this request needs ${describeRank(needed)}`);
+    }
+    if (prefixes.length > 0 && !isWithin(body, prefixes)) {
+      const remedy = 'keep keys and scans within one of them, or use another token';
+      return refusal('forbidden', `the request reaches outside the key prefixes of token ${name}; ${remedy}`);
+    }
+    return needed !== 'monitor' && this.#copy.isStale ? STALE : undefined;
+  }
+}
+
+function describeRank(rank: Rank): string {
+  return rank === 'node' ? 'a node certificate' : `the role ${rank}`;
+}

@@ -1,0 +1,111 @@
+/**
+ * Who may send which request. Stateless.
+ *
+ * Invariant: every table lists all types of its kind, so a new request, operation or role does not compile without a rule.
+ */
+import type { AccessRequest, GroupRequest, OperationType, RequestBody, Role } from '@kvorum/common';
+import { CommandCursor } from '@kvorum/common';
+import { hasKey, hasKeys, hasRange } from './prefixes.ts';
+
+/** Each rank includes the lower ones. Only a node certificate has the rank `node`. */
+export type Rank = Role | 'node';
+
+const levels: Readonly<Record<Rank, number>> = { monitor: 0, reader: 1, writer: 2, admin: 3, node: 4 };
+
+export function includes(rank: Rank, needed: Rank): boolean {
+  return levels[rank] >= levels[needed];
+}
+
+interface Rule<Request> {
+  /** The lowest rank that may send the request. */
+  rank(request: Request): Rank;
+  /** Whether a token that is limited to these prefixes may send it. */
+  isWithin(request: Request, prefixes: readonly Uint8Array[]): boolean;
+}
+
+type Rules<Request extends { type: string }> = {
+  readonly [Type in Request['type']]: Rule<Extract<Request, { type: Type }>>;
+};
+
+/** The rule of a request that names and reveals no keys. */
+const keyless = (rank: Rank): Rule<unknown> => ({ rank: () => rank, isWithin: () => true });
+
+type Read = Extract<GroupRequest, { type: 'read' | 'local-read' }>;
+
+const queryRules: Rules<Read['query']> = {
+  get: { rank: () => 'reader', isWithin: ({ key }, prefixes) => hasKey(prefixes, key, 0, key.length) },
+  gets: { rank: () => 'reader', isWithin: (gets, prefixes) => hasKeys(prefixes, gets) },
+  scan: { rank: () => 'reader', isWithin: ({ key, end }, prefixes) => hasRange(prefixes, key, end) },
+};
+
+const readRule: Rule<Read> = {
+  rank: ({ query }) => ruleOf(queryRules, query).rank(query),
+  isWithin: ({ query }, prefixes) => ruleOf(queryRules, query).isWithin(query, prefixes),
+};
+
+/**
+ * The commands that touch only their own key, which is all that a batch is checked for. The restore marker has the empty key, which
+ * is within no prefix.
+ */
+const isSingleKey: Readonly<Record<Exclude<OperationType, Read['query']['type']>, boolean>> = {
+  put: true,
+  cas: true,
+  'cas-version': true,
+  delete: true,
+  add: true,
+};
+
+const groupRules: Rules<GroupRequest> = {
+  revision: keyless('reader'),
+  read: readRule,
+  'local-read': readRule,
+  'open-session': keyless('writer'),
+  execute: {
+    rank: () => 'writer',
+    isWithin: ({ commands }, prefixes) => {
+      for (const command = new CommandCursor(commands); command.next();) {
+        const { type, bytes, keyStart, keyEnd } = command;
+        if (!isSingleKey[type] || !hasKey(prefixes, bytes, keyStart, keyEnd)) return false;
+      }
+      return true;
+    },
+  },
+};
+
+const accessRanks: Readonly<Record<AccessRequest['type'], Rank>> = {
+  create: 'admin',
+  list: 'admin',
+  revoke: 'admin',
+  enforce: 'admin',
+  fetch: 'node',
+};
+
+const requestRules: Rules<RequestBody> = {
+  layout: keyless('monitor'),
+  status: keyless('monitor'),
+  // These two act only on a stream that the same connection was allowed to open.
+  credit: keyless('monitor'),
+  cancel: keyless('monitor'),
+  group: {
+    rank: ({ request }) => ruleOf(groupRules, request).rank(request),
+    isWithin: ({ request }, prefixes) => ruleOf(groupRules, request).isWithin(request, prefixes),
+  },
+  export: { rank: () => 'reader', isWithin: () => false },
+  finalize: keyless('admin'),
+  change: keyless('admin'),
+  access: { rank: ({ request }) => accessRanks[request.type], isWithin: () => false },
+  'check-in': keyless('node'),
+};
+
+export function rankFor(body: RequestBody): Rank {
+  return ruleOf(requestRules, body).rank(body);
+}
+
+export function isWithin(body: RequestBody, prefixes: readonly Uint8Array[]): boolean {
+  return ruleOf(requestRules, body).isWithin(body, prefixes);
+}
+
+/** The compiler cannot follow that a request and the rule under its type belong together. */
+function ruleOf<Request extends { type: string }>(rules: Rules<Request>, request: Request): Rule<Request> {
+  return rules[request.type as Request['type']] as Rule<Request>;
+}

@@ -1,0 +1,106 @@
+/**
+ * Serves authorized `access` requests, at any member. Stateless.
+ *
+ * Invariants: no reply to a client holds a hash; the sender is authorized again against the table that its request reads or edits,
+ * so a revoked admin cannot use a lagging node to make itself a new token.
+ */
+import type { AccessRequest, Clock, NodeId, ReplyBody, Settings } from '@kvorum/common';
+import { clusterVersionOf, isTokenHash, nodeName, tokenProblem } from '@kvorum/common';
+import type { HostedGroups } from '../hosted-groups.ts';
+import type { LocalNode } from '../membership/local-node.ts';
+import type { Refused } from '../replies.ts';
+import { refusal } from '../replies.ts';
+import { gateTokens } from '../versions/feature-gate.ts';
+import type { TableCopy } from './table-copy.ts';
+import type { TableStore } from './table-store.ts';
+import type { TokenTable } from './token-table.ts';
+import { encodeTable, withEnforcement, withoutToken, withToken } from './token-table.ts';
+
+export interface TokenRequestHost {
+  readonly local: LocalNode;
+  readonly copy: TableCopy;
+  readonly store: TableStore;
+  isSecure(peer: NodeId): boolean;
+}
+
+type RequestOf<Type extends AccessRequest['type']> = Extract<AccessRequest, { type: Type }>;
+
+/** Keeps a refusal within its size on the wire. */
+const NAMES_MAX = 20;
+
+const NOT_A_MEMBER = refusal('unavailable', 'this node is not a member of a cluster; send the request to a member');
+
+export class TokenRequests {
+  readonly #clock: Pick<Clock, 'wallMs'>;
+  readonly #settings: Settings;
+  readonly #host: TokenRequestHost;
+
+  constructor(clock: Pick<Clock, 'wallMs'>, settings: Settings, host: TokenRequestHost) {
+    this.#clock = clock;
+    this.#settings = settings;
+    this.#host = host;
+  }
+
+  serve(request: AccessRequest, authorize: () => Refused | undefined, reply: (body: ReplyBody) => void): void {
+    const { local, store, copy } = this.#host;
+    const member = local.groups;
+    if (member?.isNamed !== true) return reply(NOT_A_MEMBER);
+    const gated = gateTokens(clusterVersionOf(member.layout));
+    if (gated !== undefined) return reply(gated);
+    if (request.type === 'fetch') return reply(this.#fetch(request));
+    store.update(
+      member,
+      (table) => authorize() ?? this.#edit(table, request, member),
+      (refused) => {
+        const { version, isEnforced, tokens } = copy.table;
+        // The encoder leaves the hashes out.
+        reply(refused ?? { type: 'access', version, isEnforced, tokens });
+      },
+    );
+  }
+
+  #edit(
+    table: TokenTable,
+    request: Exclude<AccessRequest, { type: 'fetch' }>,
+    member: HostedGroups,
+  ): TokenTable | Refused {
+    switch (request.type) {
+      case 'create':
+        return this.#create(table, request);
+      case 'list':
+        return table;
+      case 'revoke':
+        return withoutToken(table, request.name);
+      case 'enforce':
+        return table.isEnforced ? table : (this.#refuseEnforcement(member) ?? withEnforcement(table));
+    }
+  }
+
+  #create(table: TokenTable, request: RequestOf<'create'>): TokenTable | Refused {
+    const { name, role, prefixes, expiresAtMs, hash } = request;
+    const problem = isTokenHash(hash)
+      ? tokenProblem(request, this.#settings.limits.keyBytesMax)
+      : "the token's hash must be a SHA-256 in lowercase hex";
+    if (problem !== undefined) return refusal('bad-request', problem);
+    return withToken(table, { name, role, prefixes, expiresAtMs, hash, createdAtMs: Math.floor(this.#clock.wallMs()) });
+  }
+
+  /** Enforcement would cut off a member that has no certificates. */
+  #refuseEnforcement(member: HostedGroups): Refused | undefined {
+    const unready = member.layout.nodes
+      .filter(({ id }) => id !== member.self && !(member.answers(id) && this.#host.isSecure(id)))
+      .map(({ id }) => nodeName(id));
+    if (unready.length === 0) return undefined;
+    const names = `${unready.slice(0, NAMES_MAX).join(', ')}${unready.length > NAMES_MAX ? ' and others' : ''}`;
+    const remedy = 'start every member with --security-dir, then enforce again';
+    return refusal('unavailable', `${nodeName(member.self)} has no TLS link to ${names}; ${remedy}`);
+  }
+
+  #fetch({ clusterId, version }: RequestOf<'fetch'>): ReplyBody {
+    const { copy, local } = this.#host;
+    const { table, ageMs } = copy;
+    if (clusterId !== local.identity.clusterId) return refusal('bad-request', 'this node belongs to another cluster');
+    if (ageMs === undefined) return refusal('unavailable', 'this node has not read the token table yet');
+    return { type: 'token-table', ageMs, table: version === table.version ? new Uint8Array() : encodeTable(table) };
+  }
+}

@@ -1,0 +1,137 @@
+/**
+ * The token table of a cluster, its encoding and its edits. Stateless.
+ *
+ * Invariants: the table holds hashes, never tokens; names and hashes are unique; its encoding fits `TOKEN_TABLE_BYTES_MAX`. Edits are
+ * idempotent: one that has nothing to do returns the same object. The caller numbers the versions.
+ */
+import type { Reader, TokenInfo } from '@kvorum/common';
+import {
+  decodeAll,
+  DecodeError,
+  isTokenHash,
+  isTokenName,
+  OtherFormat,
+  readTokenInfo,
+  TOKEN_TABLE_BYTES_MAX,
+  TOKENS_MAX,
+  Writer,
+  writeTokenInfo,
+} from '@kvorum/common';
+import type { Refused } from '../replies.ts';
+import { refusal } from '../replies.ts';
+
+export interface Token extends TokenInfo {
+  readonly hash: string;
+}
+
+export interface TokenTable {
+  /** Grows with each edit; 0 before the first. */
+  readonly version: number;
+  readonly isEnforced: boolean;
+  readonly tokens: readonly Token[];
+  /** The fingerprints of the latest revoked tokens, so that a delayed `create` cannot bring one back. */
+  readonly revoked: readonly number[];
+  /** The fingerprints of all initial admin tokens. Nodes keep their hashes in files, so these are never forgotten. */
+  readonly seeded: readonly number[];
+}
+
+export const NO_TABLE: TokenTable = { version: 0, isEnforced: false, tokens: [], revoked: [], seeded: [] };
+
+const FORMAT = 1;
+const REVOKED_MAX = 1024;
+const SEEDED_MAX = 256;
+/** Kept free by `create`, so that revoking and seeding always fit. */
+const RESERVED_BYTES = 16 * 1024;
+/** Leaves room to count on. */
+const VERSION_MAX = 2 ** 52;
+
+/** The first 48 bits of a token's hash. It identifies a token, and never authenticates one. */
+export function fingerprintOf(hash: string): number {
+  return Number.parseInt(hash.slice(0, 12), 16);
+}
+
+export function initialAdmin(hash: string, createdAtMs: number): Token {
+  return { name: 'admin', role: 'admin', prefixes: [], createdAtMs, hash };
+}
+
+export function withToken(table: TokenTable, token: Token): TokenTable | Refused {
+  const { name, hash } = token;
+  const namesake = table.tokens.find((each) => each.name === name);
+  if (namesake?.hash === hash) return table;
+  if (namesake !== undefined) {
+    return refusal('bad-request', `a token named ${name} exists already; revoke it, or choose another name`);
+  }
+  if (hasSeen(table, hash)) return refusal('bad-request', 'this secret has been used before; create a new token');
+  if (token.expiresAtMs !== undefined && token.expiresAtMs <= token.createdAtMs) {
+    return refusal('bad-request', 'the expiry is in the past; choose a later time, or check the clocks');
+  }
+  const next = { ...table, tokens: [...table.tokens, token] };
+  // One place is kept for an initial admin token.
+  if (next.tokens.length < TOKENS_MAX && encodeTable(next).length <= TOKEN_TABLE_BYTES_MAX - RESERVED_BYTES)
+    return next;
+  return refusal(
+    'too-large',
+    `the token table is full with ${table.tokens.length} tokens; revoke expired or unused ones`,
+  );
+}
+
+export function withoutToken(table: TokenTable, name: string): TokenTable {
+  const token = table.tokens.find((each) => each.name === name);
+  if (token === undefined) return table;
+  const revoked = [...table.revoked, fingerprintOf(token.hash)].slice(-REVOKED_MAX);
+  return { ...table, tokens: table.tokens.filter((each) => each !== token), revoked };
+}
+
+/** Adds the initial admin token in place of its namesake, unless the table has had it before. */
+export function withSeed(table: TokenTable, admin: Token): TokenTable {
+  if (hasSeen(table, admin.hash) || table.seeded.length === SEEDED_MAX) return table;
+  const rest = withoutToken(table, admin.name);
+  if (rest.tokens.length === TOKENS_MAX) return table;
+  return { ...rest, tokens: [...rest.tokens, admin], seeded: [...rest.seeded, fingerprintOf(admin.hash)] };
+}
+
+export function withEnforcement(table: TokenTable): TokenTable {
+  return table.isEnforced ? table : { ...table, isEnforced: true };
+}
+
+function hasSeen({ tokens, revoked, seeded }: TokenTable, hash: string): boolean {
+  const fingerprint = fingerprintOf(hash);
+  return tokens.some((each) => each.hash === hash) || revoked.includes(fingerprint) || seeded.includes(fingerprint);
+}
+
+export function encodeTable({ version, isEnforced, tokens, revoked, seeded }: TokenTable): Uint8Array {
+  const writer = new Writer().u8(FORMAT).uint(version).bool(isEnforced);
+  writer.list(tokens, (w, token) => writeTokenInfo(w.text(token.hash), token));
+  for (const fingerprints of [revoked, seeded]) writer.list(fingerprints, (w, each) => w.uint(each));
+  return writer.finish();
+}
+
+/** Throws a DecodeError. */
+export function readTable(reader: Reader): TokenTable {
+  const format = reader.u8();
+  if (format !== FORMAT) throw new OtherFormat('a token table', format, FORMAT);
+  return {
+    version: reader.uint(VERSION_MAX),
+    isEnforced: reader.bool(),
+    tokens: reader.list(TOKENS_MAX, readToken),
+    revoked: reader.list(REVOKED_MAX, (r) => r.uint()),
+    seeded: reader.list(SEEDED_MAX, (r) => r.uint()),
+  };
+}
+
+/** Returns undefined unless the bytes are a valid table. */
+export function decodeTable(bytes: Uint8Array): TokenTable | undefined {
+  if (bytes.length > TOKEN_TABLE_BYTES_MAX) return undefined;
+  try {
+    return decodeAll(bytes, readTable);
+  } catch (error) {
+    if (error instanceof DecodeError) return undefined;
+    throw error;
+  }
+}
+
+function readToken(reader: Reader): Token {
+  const token = { hash: reader.text(64), ...readTokenInfo(reader) };
+  if (!isTokenHash(token.hash) || !isTokenName(token.name)) throw new DecodeError('a token is malformed');
+  return token;
+}
