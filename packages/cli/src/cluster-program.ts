@@ -1,35 +1,28 @@
 /**
  * The program `kvorum cluster`: the commands, flags and help for administering a running cluster.
  */
-import { Argument, Command, CommanderError, InvalidArgumentError } from 'commander';
+import type { Command } from 'commander';
+import { Argument, InvalidArgumentError } from 'commander';
 import type { ChangeRequest } from '@kvorum/client';
-import { createClient, DEFAULT_SERVER, DEFAULT_TIMEOUT_MS } from '@kvorum/client';
+import type { RunAction } from './admin-program.ts';
+import { runAdminProgram } from './admin-program.ts';
 import type { ChangeFlags, ClusterCommandContext } from './cluster/change-commands.ts';
 import { runChange, runRecover } from './cluster/change-commands.ts';
-import type { ClusterAction } from './cluster/run-command.ts';
-import { printerOf, runClusterCommand } from './cluster/run-command.ts';
+import { printerOf } from './cluster/run-command.ts';
 import { runStatus } from './cluster/status-command.ts';
-import { exitStatus } from './exit-status.ts';
-import { collectServers, parseTimeout } from './flag-values.ts';
-import { Output } from './output.ts';
-
-interface Flags {
-  readonly server?: string[];
-  readonly json?: boolean;
-  readonly timeout: number;
-}
+import { collectServers } from './flag-values.ts';
 
 const moreHelp = `
 A change prints its plan, asks for confirmation, shows its progress, and returns when it is complete. --yes skips the question,
 and --dry-run only prints the plan. Ctrl-C detaches: the change continues in the cluster. Repeating a command is safe, and
-resumes waiting.
+resumes waiting. --timeout does not limit moves.
 
 To upgrade a cluster, restart one node at a time with the new release, then finalize. Until then, any node can return to the
 previous release, and changes are refused. After finalizing, rollback is not possible.
 
 Exit status: 0 success; 1 usage error, the change is refused or not confirmed, or the output cannot be written; 2 a node or a
 quorum that the command needs does not answer, or runs an older release; 3 the change was cancelled or rolled back; 4 the outcome
-is unknown, so repeat the command; 130 interrupted or detached.
+is unknown, so repeat the command; 5 access denied; 130 interrupted or detached.
 
 Examples:
   kvorum cluster status -s 10.0.0.1:45678
@@ -39,39 +32,12 @@ Examples:
   kvorum cluster finalize -s 10.0.0.1:45678
 `;
 
-export async function clusterMain(argv: readonly string[]): Promise<number> {
-  let status: number = exitStatus.done;
-  const program = new Command('kvorum cluster')
-    .description('Administers a running Kvorum cluster.')
-    .option(
-      '-s, --server <HOST:PORT>',
-      `any node of the cluster; repeatable (default: ${DEFAULT_SERVER})`,
-      collectServers,
-    )
-    .option('--json', 'print the result or the error as one JSON object')
-    .option(
-      '--timeout <MS>',
-      'how long each request may take, in milliseconds; moves have no time limit',
-      parseTimeout,
-      DEFAULT_TIMEOUT_MS,
-    )
-    .addHelpText('afterAll', moreHelp)
-    .showHelpAfterError('"kvorum cluster --help" lists the commands and flags')
-    .configureHelp({ helpWidth: 120, showGlobalOptions: true })
-    .exitOverride();
-  addCommands(program, async (action) => {
-    status = await inProcess(program.opts<Flags>(), action);
-  });
-  try {
-    await program.parseAsync(argv, { from: 'user' });
-    return status;
-  } catch (error) {
-    if (error instanceof CommanderError) return error.exitCode === 0 ? exitStatus.done : exitStatus.usage;
-    throw error;
-  }
+export function clusterMain(argv: readonly string[]): Promise<number> {
+  const description = 'Administers a running Kvorum cluster.';
+  return runAdminProgram({ name: 'kvorum cluster', description, moreHelp, addCommands }, argv);
 }
 
-function addCommands(program: Command, run: (action: ClusterAction) => Promise<void>): void {
+function addCommands(program: Command, run: RunAction): void {
   const changeCommand = (name: string, description: string, yes = 'apply the plan without asking'): Command =>
     program
       .command(name)
@@ -83,7 +49,7 @@ function addCommands(program: Command, run: (action: ClusterAction) => Promise<v
 
   program
     .command('status')
-    .description('show health, versions, nodes, spares and the change in progress')
+    .description('show health, versions, security, nodes, spares and the change in progress')
     .action(() => run(runStatus));
   changeCommand('add', 'make members of waiting spares, and move replicas onto them')
     .argument('<HOST:PORT...>', 'the address of a spare: a server that was started with -s MEMBER', collectServers)
@@ -114,24 +80,6 @@ function addCommands(program: Command, run: (action: ClusterAction) => Promise<v
     .command('finalize')
     .description('finish an upgrade: raise the cluster version, which rules out a rollback')
     .action(() => run(finalize));
-}
-
-/** Runs the action on the standard streams. The first Ctrl-C aborts its signal. */
-async function inProcess({ server, json = false, timeout }: Flags, action: ClusterAction): Promise<number> {
-  const client = createClient({ servers: server ?? DEFAULT_SERVER, timeoutMs: timeout });
-  const output = new Output(process.stdout, process.stderr, process.env);
-  const interrupted = new AbortController();
-  const interrupt = (): void => interrupted.abort();
-  process.once('SIGINT', interrupt);
-  try {
-    const context = { client, json, timeoutMs: timeout, input: process.stdin, output, signal: interrupted.signal };
-    return await runClusterCommand(context, action);
-  } finally {
-    process.off('SIGINT', interrupt);
-    await client.close();
-    // An open pipe that was read from would keep the process alive.
-    process.stdin.destroy();
-  }
 }
 
 async function finalize(context: ClusterCommandContext): Promise<void> {

@@ -13,11 +13,18 @@ export const exitStatus = {
   mismatch: 3,
   /** A write that may or may not have taken effect. */
   unknown: 4,
+  /** The credentials are missing or refused, or do not allow the command. */
+  denied: 5,
   /** Stopped with Ctrl-C before anything took effect; what shells use for that. */
   interrupted: 130,
   /** The reader of the output went away; what shells report for SIGPIPE. */
   closedPipe: 141,
 } as const;
+
+/** Whether a command failed in a way that the next one would repeat, given that no server has accepted the client so far. */
+export function isCutOff(status: number): boolean {
+  return status === exitStatus.unreachable || status === exitStatus.denied;
+}
 
 export function statusOfError(error: KvorumError): number {
   if (error.outcome === 'unknown') return exitStatus.unknown;
@@ -30,6 +37,9 @@ export function statusOfError(error: KvorumError): number {
     case 'not-a-number':
     case 'out-of-range':
       return exitStatus.mismatch;
+    case 'unauthenticated':
+    case 'forbidden':
+      return exitStatus.denied;
     case 'cancelled':
       return exitStatus.interrupted;
     default:

@@ -46,6 +46,8 @@ function repeatAdvice(command: ParsedCommand | undefined): string {
 }
 
 function hintFor(error: KvorumError, message: string, servers: readonly Address[]): string | undefined {
+  if (error.code === 'unauthenticated')
+    return 'A secured cluster needs --ca-file and --token-file (or KVORUM_CA_FILE and KVORUM_TOKEN_FILE) with a valid token.';
   if (error.code !== 'unavailable' || error.outcome === 'unknown') return undefined;
   if (/has its limit of \d+ connections/.test(message))
     return 'Start the server with a higher --connections-max and enough open files (ulimit -n), or use fewer clients.';

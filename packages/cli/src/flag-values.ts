@@ -1,13 +1,13 @@
 /**
- * Parsers of the flags that `kvorum client` and `kvorum cluster` share.
+ * Parsers of the flags that all commands which connect to a cluster share.
  */
 import { InvalidArgumentError } from 'commander';
-import { parseAddress } from '@kvorum/common';
+import { parseSeed } from '@kvorum/client';
 
 export function collectServers(text: string, before: string[] = []): string[] {
   const servers = text.split(',').map((part) => part.trim());
   for (const server of servers) {
-    if (parseAddress(server) === undefined) {
+    if (parseSeed(server) === undefined) {
       throw new InvalidArgumentError(`"${server}" is not HOST:PORT with a port from 1 to 65535.`);
     }
   }

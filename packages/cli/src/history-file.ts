@@ -6,6 +6,7 @@
 import { appendFileSync, chmodSync, readFileSync, realpathSync, renameSync, statSync, writeFileSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
+import { hideTokens } from '@kvorum/client';
 import { expandHome } from './home-path.ts';
 import type { Environment } from './style.ts';
 
@@ -42,7 +43,7 @@ export class HistoryFile {
     if (line.trim() === '' || line.length > LINE_CHARS_MAX || line === this.#lines.at(-1)) return;
     this.#lines.push(line);
     if (this.#lines.length > HISTORY_LINES_MAX) this.#lines.shift();
-    this.#attempt((path) => appendFileSync(path, `${line}\n`, { mode: OWNER_ONLY }));
+    this.#attempt((path) => appendFileSync(path, `${hideTokens(line)}\n`, { mode: OWNER_ONLY }));
   }
 
   #load(): void {

@@ -13,6 +13,7 @@ import { restoreRows, viewRestore } from './restore-view.ts';
 import { showBytes } from './show-bytes.ts';
 import type { Paint } from './style.ts';
 import { alignColumns } from './table.ts';
+import { escapeControls } from './terminal-text.ts';
 import { versionRows } from './version-view.ts';
 
 export class HumanPrinter implements Printer {
@@ -31,9 +32,10 @@ export class HumanPrinter implements Printer {
     this.#output.printLine(value === undefined ? showBytes(key) : `${showBytes(key)}\t${showBytes(value)}`);
   }
 
-  error({ message, hint, line }: ShownError): void {
+  error({ code, message, hint, line }: ShownError): void {
     const place = line === undefined ? '' : `line ${line}: `;
-    this.#output.notice(this.#output.paintNotice('red', `${place}${message}`));
+    const text = code === 'usage' ? message : escapeControls(message);
+    this.#output.notice(this.#output.paintNotice('red', `${place}${text}`));
     if (hint !== undefined) this.#output.notice(hint);
   }
 

@@ -31,7 +31,7 @@ export class JsonPrinter implements Printer {
   }
 
   #print(object: Record<string, unknown>): void {
-    this.#output.printLine(JSON.stringify(object));
+    this.#output.printJson(object);
   }
 }
 

@@ -17,6 +17,8 @@ import { isTerminal } from './style.ts';
 import { ValueSource } from './value-source.ts';
 
 export { clusterMain } from './cluster-program.ts';
+export { enforceMain } from './access/enforce-program.ts';
+export { tokenMain } from './access/token-program.ts';
 
 /** With all servers refusing, waiting on is of little use; one that is being started still gets this long. */
 const GIVE_UP_REFUSED_MS = 2000;
@@ -47,11 +49,11 @@ export async function main(argv: readonly string[]): Promise<number> {
       stop.abort();
     });
   }
-  const { servers, localPort, timeoutMs, after } = invocation;
+  const { servers, localPort, timeoutMs, after, security } = invocation;
   const giveUpRefusedMs = Math.min(GIVE_UP_REFUSED_MS, timeoutMs);
   let client: Client;
   try {
-    client = createClient({ servers, localPort, timeoutMs, giveUpRefusedMs, after });
+    client = createClient({ servers, localPort, timeoutMs, giveUpRefusedMs, after, ...security });
   } catch (error) {
     process.stderr.write(`error: ${(error as Error).message}\n`);
     return exitStatus.usage;

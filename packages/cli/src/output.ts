@@ -8,7 +8,8 @@ import type { Writable } from 'node:stream';
 import { exitStatus } from './exit-status.ts';
 import { completeShortWrites, reportLostOutput } from './standard-streams.ts';
 import type { Environment, Paint } from './style.ts';
-import { painter } from './style.ts';
+import { hasColours, painter } from './style.ts';
+import { escapeOutput, toJsonLine } from './terminal-text.ts';
 
 const LINE_FEED = 0x0a;
 
@@ -18,6 +19,7 @@ export class Output {
   readonly env: Environment;
   readonly paintData: Paint;
   readonly paintNotice: Paint;
+  readonly #isDataPainted: boolean;
   #failure: Error | undefined;
   /** Resolves when the latest write of data has succeeded or failed. */
   #written: Promise<void> = Promise.resolve();
@@ -30,6 +32,7 @@ export class Output {
     this.env = env;
     this.paintData = painter(data, env);
     this.paintNotice = painter(notices, env);
+    this.#isDataPainted = hasColours(data, env);
     completeShortWrites(data);
     data.on('error', this.#onError);
     notices.on('error', ignore);
@@ -52,7 +55,11 @@ export class Output {
   }
 
   printLine(line: string): void {
-    this.writeData(`${line}\n`);
+    this.writeData(`${escapeOutput(line, this.#isDataPainted)}\n`);
+  }
+
+  printJson(value: object): void {
+    this.writeData(`${toJsonLine(value)}\n`);
   }
 
   /** Data may end anywhere; a prompt would be written over the rest of its last line. */
@@ -61,7 +68,7 @@ export class Output {
   }
 
   notice(line: string): void {
-    if (!this.notices.destroyed) this.notices.write(`${line}\n`);
+    if (!this.notices.destroyed) this.notices.write(`${escapeOutput(line, hasColours(this.notices, this.env))}\n`);
   }
 
   /** Waits until the data stream takes more. */

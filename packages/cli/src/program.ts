@@ -6,10 +6,13 @@ import type { ReadLevel } from '@kvorum/client';
 import { DEFAULT_SERVER, DEFAULT_TIMEOUT_MS, levelNames, parseLevel } from '@kvorum/client';
 import { escapeNotes } from './command-table.ts';
 import { collectServers, parseTimeout } from './flag-values.ts';
+import type { SecurityFlags, SecurityOptions } from './security-flags.ts';
+import { addSecurityFlags, securityOptions } from './security-flags.ts';
 import { version } from './version.ts';
 
 export interface Invocation {
   readonly servers: readonly string[];
+  readonly security: SecurityOptions;
   readonly localPort: number | undefined;
   readonly json: boolean;
   /** Of the session that this one goes on from. */
@@ -25,7 +28,7 @@ export interface Invocation {
   readonly words: readonly string[];
 }
 
-interface Flags {
+interface Flags extends SecurityFlags {
   readonly server?: string[];
   readonly localPort?: number;
   readonly json?: boolean;
@@ -59,17 +62,18 @@ A value that is not UTF-8 is base64 and marked "encoding":"base64" (a key: "keyE
 of the TypeScript client, and "usage"; the outcome "unknown" means that a write may still take effect.
 
 Exit status: 0 success; 1 usage error; 2 no server or no majority answers; 3 not found, cas found another value, add
-could not add, or verify found keys that differ; 4 the outcome of a write is unknown. A script continues after a
+could not add, or verify found keys that differ; 4 the outcome of a write is unknown; 5 access denied. A script continues after a
 failed line, and exits with the status of the first failure. If one command on a line cannot be parsed, no command on
 that line runs. Lost output stops a script: the status is 1 if the
 output cannot be written (a full disk), and 141 if the pipe was closed (| head).
 
-Environment: KVORUM_HISTFILE names the file of the prompt's history (default ~/.kvorum_history, empty for none); NO_COLOR
-turns colours off.
+Environment: KVORUM_CA_FILE and KVORUM_TOKEN_FILE stand for --ca-file and --token-file. KVORUM_HISTFILE names the file of
+the prompt's history (default ~/.kvorum_history, empty for none); NO_COLOR turns colours off.
 
 Examples (in a checkout: npx kvorum client ...):
   kvorum client put city Stockholm
   kvorum client -s 10.0.0.1:45678,10.0.0.2:45678 get city
+  kvorum client --ca-file certs/ca.crt --token-file app.token get city
   kvorum client -e "put a 1; cas a 1 2; get a"
   kvorum client --json get city < /dev/null
   kvorum client put logo @logo.png && kvorum client get logo --raw > copy.png
@@ -85,7 +89,7 @@ export function parseInvocation(argv: readonly string[]): Invocation {
     .option(
       '-s, --server <HOST:PORT>',
       help(
-        'address of any node of the cluster; repeat the flag or use commas to give several',
+        'address of any node of the cluster; repeat the flag or use commas to give several; wss://HOST:PORT requires TLS',
         DEFAULT_SERVER,
         '-s 10.0.0.1:45678',
       ),
@@ -130,7 +134,8 @@ export function parseInvocation(argv: readonly string[]): Invocation {
       '-e, --execute <COMMANDS>',
       help('run these commands, separated by ";"', 'none', '-e "put a 1; get a"'),
       collect,
-    )
+    );
+  addSecurityFlags(program)
     .version(version, '--version', 'show the version of this program')
     .helpOption('-h, --help', 'show this help')
     .addHelpText('after', moreHelp)
@@ -146,6 +151,7 @@ export function parseInvocation(argv: readonly string[]): Invocation {
   }
   return {
     servers: flags.server ?? [DEFAULT_SERVER],
+    security: securityOptions(flags),
     localPort: flags.localPort,
     json: flags.json ?? false,
     after: flags.after,

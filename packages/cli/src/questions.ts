@@ -10,6 +10,7 @@ import type { Client } from '@kvorum/client';
 import { levelNames } from '@kvorum/client';
 import type { CommandSpec } from './command-table.ts';
 import type { TerminalInput } from './terminal-input.ts';
+import { escapeControls } from './terminal-text.ts';
 import type { Word } from './words.ts';
 import { shellWord } from './words.ts';
 
@@ -202,7 +203,7 @@ function plainChoices(values: readonly string[]): Choice[] {
 
 function nodeChoices(client: Client): Choice[] {
   return (client.layout?.nodes ?? []).map(({ id, address }) => ({
-    name: `${nodeName(id)}  ${address.host}:${address.port}`,
+    name: escapeControls(`${nodeName(id)}  ${address.host}:${address.port}`),
     value: nodeName(id),
   }));
 }

@@ -23,6 +23,7 @@ import type { Session } from './session.ts';
 import { TerminalInput } from './terminal-input.ts';
 import { HealthWatch } from './watch-health.ts';
 import type { Word } from './words.ts';
+import { escapeControls } from './terminal-text.ts';
 import { UsageError } from './words.ts';
 
 const SHOW_CURSOR = '\x1b[?25h';
@@ -287,7 +288,7 @@ class Repl {
     const place = at ?? (first === undefined ? '' : formatAddress(first));
     const healthy = at !== undefined && troubles.length === 0;
     const level = session.level === 'linearizable' ? '' : ` ${session.level}`;
-    return `${output.paintData(healthy ? 'green' : 'red', `kvorum ${place}`)}${level}> `;
+    return `${output.paintData(healthy ? 'green' : 'red', `kvorum ${escapeControls(place)}`)}${level}> `;
   }
 
   /** The prompt shows how the cluster is. */

@@ -4,7 +4,7 @@
  */
 import { Readable } from 'node:stream';
 import type { Client } from '@kvorum/client';
-import { exitStatus } from './exit-status.ts';
+import { exitStatus, isCutOff } from './exit-status.ts';
 import type { Output } from './output.ts';
 import { Overlap } from './overlap.ts';
 import { linesOf, ScriptReader } from './script-reader.ts';
@@ -49,7 +49,7 @@ async function runScript(input: Readable, options: ScriptOptions, numbered: bool
   const note = (ran: Ran): void => {
     if (isOver) return;
     status ||= ran.status;
-    const cutOff = ran.status === exitStatus.unreachable && client.layout === undefined;
+    const cutOff = isCutOff(ran.status) && client.layout === undefined;
     isOver = ran.exit || cutOff;
   };
   const fail = async (error: unknown, line: number | undefined): Promise<void> => {

@@ -8,7 +8,7 @@ import type { Client, ReadLevel, ServedBy } from '@kvorum/client';
 import type { ClaimableOutput } from './claimable-output.ts';
 import type { ClusterCommand } from './execute.ts';
 import { execute } from './execute.ts';
-import { exitStatus, statusOfError } from './exit-status.ts';
+import { exitStatus, isCutOff, statusOfError } from './exit-status.ts';
 import { explainError } from './explain-error.ts';
 import { helpAbout, helpOverview } from './help.ts';
 import { curlyQuoteWarning, patternHint } from './hints.ts';
@@ -125,7 +125,7 @@ export class Session {
 
   /** No server could be reached at all: waiting for one again with each command helps nobody. */
   #isCutOff({ status }: Ran): boolean {
-    return status === exitStatus.unreachable && this.#context.client.layout === undefined;
+    return isCutOff(status) && this.#context.client.layout === undefined;
   }
 
   async #runOne(command: ParsedCommand, options: RunOptions): Promise<Ran> {

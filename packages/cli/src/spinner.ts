@@ -4,6 +4,7 @@
 import yoctoSpinner from 'yocto-spinner';
 import type { Output } from './output.ts';
 import { isCapable } from './style.ts';
+import { escapeControls } from './terminal-text.ts';
 
 const SPINNER_AFTER_MS = 500;
 
@@ -18,9 +19,9 @@ export async function withSpinner<T>(
   const timer = setTimeout(() => spinner.start(latest), SPINNER_AFTER_MS);
   try {
     return await work((told) => {
-      latest = told;
+      latest = escapeControls(told);
       // Setting the text draws it, and only a spinner that was started clears its line.
-      if (spinner.isSpinning) spinner.text = told;
+      if (spinner.isSpinning) spinner.text = latest;
     });
   } finally {
     clearTimeout(timer);

@@ -18,8 +18,13 @@ export function isCapable(stream: object, env: Environment): boolean {
   return isTerminal(stream) && env['TERM'] !== 'dumb';
 }
 
-/** Paints what goes to the stream; paints nothing where that makes no sense. See https://no-color.org. */
+/** See https://no-color.org. */
+export function hasColours(stream: Writable, env: Environment): boolean {
+  return isCapable(stream, env) && (env['NO_COLOR'] ?? '') === '';
+}
+
+/** Paints what goes to the stream; paints nothing where that makes no sense. */
 export function painter(stream: Writable, env: Environment): Paint {
-  if (!isCapable(stream, env) || (env['NO_COLOR'] ?? '') !== '') return (_style, text) => text;
+  if (!hasColours(stream, env)) return (_style, text) => text;
   return (style, text) => styleText(style, text, { validateStream: false });
 }

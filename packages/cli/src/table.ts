@@ -3,8 +3,9 @@
  */
 import { stripVTControlCharacters } from 'node:util';
 
-/** Rows of cells as lines; the last column is not padded. */
-export function alignColumns(rows: readonly (readonly string[])[]): string[] {
+/** Rows of cells as lines; the last column is not padded, and no cell begins a new line. */
+export function alignColumns(cells: readonly (readonly string[])[]): string[] {
+  const rows = cells.map((row) => row.map((cell) => cell.replaceAll('\n', '\\x0a')));
   const widths: number[] = [];
   for (const row of rows) {
     row.forEach((cell, column) => (widths[column] = Math.max(widths[column] ?? 0, displayWidth(cell))));

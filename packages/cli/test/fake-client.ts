@@ -41,12 +41,14 @@ export class FakeClient implements Client {
   readonly session = { token: () => undefined };
   readonly cluster: Client['cluster'] = {
     finalize: unscripted,
+    enforceSecurity: unscripted,
     plan: unscripted,
     change: unscripted,
     progress: unscripted,
     planRecovery: unscripted,
     recover: unscripted,
   };
+  readonly tokens: Client['tokens'] = { create: unscripted, list: unscripted, revoke: unscripted };
   readonly servers: readonly Address[] = [{ host: '127.0.0.1', port: 7001 }];
   layout: Layout | undefined = layout;
   connected: Address[] = [{ host: '127.0.0.1', port: 7001 }];

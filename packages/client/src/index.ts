@@ -15,8 +15,11 @@ export type {
   ScanOptions,
   ScanResult,
   ServedBy,
+  TlsOptions,
 } from './api/client.ts';
 export { connect, createClient } from './api/connect.ts';
+export type { CreatedToken, EnforceResult, RevokeResult, TokenRequest, Tokens } from './api/access/access.ts';
+export { hideTokens } from './api/secret.ts';
 export type { BackupOptions } from './api/backup.ts';
 export type {
   ChangeOptions,
@@ -33,7 +36,7 @@ export type {
 } from './api/cluster/cluster.ts';
 export type { Difference, Verification } from './api/verify.ts';
 export type { FinalizeResult } from './api/finalize.ts';
-export { DEFAULT_SERVER, DEFAULT_TIMEOUT_MS, keyBytes, valueBytes } from './api/arguments.ts';
+export { DEFAULT_SERVER, DEFAULT_TIMEOUT_MS, keyBytes, parseSeed, valueBytes } from './api/arguments.ts';
 export { EventStream } from './api/event-stream.ts';
 export type { ConnectionEvent, Fallback, ReadLevel } from './core/index.ts';
 export { fallbacks, levelNames, parseLevel } from './core/index.ts';
@@ -42,6 +45,6 @@ export { parseNodeStatus } from './api/node-status.ts';
 export { SystemClock } from './adapters/system-clock.ts';
 export { SystemRandom } from './adapters/system-random.ts';
 export { WsDialer } from './adapters/ws-dialer.ts';
-export type { WsDialerOptions } from './adapters/ws-dialer.ts';
-export type { Address, ErrorCode, Layout, Outcome, Version } from '@kvorum/common';
+export type { DialCredentials, WsDialerOptions } from './adapters/ws-dialer.ts';
+export type { Address, ErrorCode, Layout, Outcome, Role, SecurityStatus, TokenInfo, Version } from '@kvorum/common';
 export { KvorumError, limits } from '@kvorum/common';

@@ -2,7 +2,8 @@
  * A server that speaks the client protocol over a websocket: enough of one to see what the client does.
  */
 import { createServer } from 'node:http';
-import type { Server } from 'node:http';
+import type { RequestListener, Server } from 'node:http';
+import { createServer as createTlsServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import type { WebSocket } from 'ws';
 import { WebSocketServer } from 'ws';
@@ -37,6 +38,7 @@ export interface FakeServerOptions {
   readonly httpStatus?: string;
   /** The reason that goes with it. */
   readonly refusal?: string;
+  readonly tls?: { readonly cert: string; readonly key: string };
 }
 
 export class FakeServer {
@@ -44,6 +46,8 @@ export class FakeServer {
   readonly requests: Request[] = [];
   readonly frames: number[] = [];
   readonly remotePorts: number[] = [];
+  /** The Authorization header of each handshake. */
+  readonly authorizations: (string | undefined)[] = [];
   /** Requests of these kinds get no answer. */
   readonly silentFor = new Set<string>();
   readonly sockets = new Set<WebSocket>();
@@ -76,6 +80,7 @@ export class FakeServer {
     });
     upgrades.on('headers', (headers) => headers.push(`x-kvorum-cluster: ${this.clusterId}`, 'x-kvorum-node: 1'));
     http.on('upgrade', (request, socket, head) => {
+      this.authorizations.push(request.headers.authorization);
       if (options.httpStatus !== undefined) {
         socket.on('error', () => undefined);
         const body = `${options.refusal ?? 'because!'}\n`;
@@ -91,7 +96,8 @@ export class FakeServer {
   }
 
   static async start(options: FakeServerOptions = {}): Promise<FakeServer> {
-    const http = createServer((_request, response) => response.writeHead(404).end('nothing here\n'));
+    const notFound: RequestListener = (_request, response) => response.writeHead(404).end('nothing here\n');
+    const http = options.tls === undefined ? createServer(notFound) : createTlsServer(options.tls, notFound);
     await new Promise<void>((resolve) => http.listen(0, '127.0.0.1', resolve));
     return new FakeServer(http, options);
   }

@@ -48,6 +48,23 @@ test('frames go both ways', async () => {
   expect(decodeReplies(frames[0] as Uint8Array)).toMatchObject([{ id: 7, body: { type: 'status' } }]);
 });
 
+test('each frame has a fresh mask', async () => {
+  const server = await start();
+  const { connection, events, frames } = dial(new WsDialer(defaultClientTimings), server.address);
+  await until(() => events.includes('open'));
+  const chunks: Buffer[] = [];
+  for (const socket of server.sockets)
+    (socket as unknown as { _socket: Socket })._socket.prependListener('data', (chunk) =>
+      chunks.push(Buffer.from(chunk)),
+    );
+  for (const id of [1, 2]) {
+    connection.send(encodeRequests([{ id, body: { type: 'status' } }]));
+    await until(() => frames.length === id);
+  }
+  const bytes = Buffer.concat(chunks);
+  expect(bytes.readUInt32BE(2)).not.toBe(bytes.readUInt32BE(bytes.length / 2 + 2));
+});
+
 test('closing is told once, with the reason, and to the server', async () => {
   const server = await start();
   const dialer = new WsDialer(defaultClientTimings);

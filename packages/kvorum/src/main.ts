@@ -25,7 +25,16 @@ const programs: Readonly<Record<string, Run>> = {
     const { clusterMain } = await import('@kvorum/cli/main');
     process.exitCode = await clusterMain(argv);
   },
+  token: async (argv) => {
+    const { tokenMain } = await import('@kvorum/cli/main');
+    process.exitCode = await tokenMain(argv);
+  },
   security: async (argv) => {
+    if (argv[0] === 'enforce') {
+      const { enforceMain } = await import('@kvorum/cli/main');
+      process.exitCode = await enforceMain(argv.slice(1));
+      return;
+    }
     const { main } = await import('@kvorum/security/main');
     process.exitCode = await main(argv);
   },
@@ -55,6 +64,7 @@ Commands:
   kvorum client     reads and writes keys, or opens a prompt
   kvorum cluster    shows, grows, shrinks and recovers a cluster, and finalizes an upgrade
   kvorum security   creates and rotates certificates, and enforces security on a running cluster
+  kvorum token      creates, lists and revokes access tokens
   kvorum migrate    turns the data directories of release ffc11a1 into a backup
   kvorum lab        compares replication protocols, or runs a node of a cluster file with added latency
   kvorum levels     simulates the clients and servers in a file, and checks the consistency level of reads

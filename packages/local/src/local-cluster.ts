@@ -72,7 +72,7 @@ export class LocalCluster {
     const cluster = await LocalCluster.#launch(directory, 0);
     try {
       await cluster.ready();
-      const client = await connect({ servers: cluster.addresses, timeoutMs: MIGRATION_CALL_TIMEOUT_MS });
+      const client = await connect({ servers: cluster.addresses, tls: false, timeoutMs: MIGRATION_CALL_TIMEOUT_MS });
       return await use(client).finally(() => client.close());
     } finally {
       await cluster.stop();

@@ -14,6 +14,7 @@ const help = `Usage: kvorum local [-p PORT]
 Starts three servers on this machine and opens a prompt on them; leaving the prompt stops them. Their data and logs stay in
 .kvorum/local of the directory it is started in. A server that dies is restarted. Without a terminal, standard input is
 a script. Data of the first release, in the folders node-1..3, is migrated at the first start; those folders are kept.
+The servers listen on loopback without TLS, and ignore KVORUM_* variables.
 
   -p, --port PORT  the first of three ports (default: ${FIRST_PORT}, others if they are taken; 0 picks free ports)
   -h, --help       show this help
@@ -77,7 +78,7 @@ async function run(firstPort: number, directory: string, interactive: boolean): 
 }
 
 async function openSession(cluster: LocalCluster, interactive: boolean): Promise<number> {
-  const client = await connect({ servers: cluster.addresses });
+  const client = await connect({ servers: cluster.addresses, tls: false });
   try {
     // All three servers run this binary, so an upgrade is complete.
     await client.cluster.finalize({ timeoutMs: FINALIZE_TIMEOUT_MS });

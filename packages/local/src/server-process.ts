@@ -84,6 +84,7 @@ export class ServerProcess {
     // Detached from the terminal, so that Ctrl-C at the prompt is the prompt's; the channel ends it with this process.
     const child = spawn(process.execPath, args, {
       stdio: ['ignore', log, log, 'ipc'],
+      env: withoutKvorumVariables(process.env),
       detached: true,
       windowsHide: true,
     });
@@ -151,6 +152,11 @@ export class ServerProcess {
       return undefined;
     }
   }
+}
+
+/** They configure the user's other servers and clients. Windows ignores the case of names. */
+function withoutKvorumVariables(env: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
+  return Object.fromEntries(Object.entries(env).filter(([name]) => !/^KVORUM_/i.test(name)));
 }
 
 function messageOf(line: string): { readonly level: string; readonly message: string } {

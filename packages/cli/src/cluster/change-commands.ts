@@ -82,7 +82,8 @@ function showPlan({ output, json }: ClusterCommandContext, lines: readonly strin
 }
 
 function finish({ output, json }: ClusterCommandContext, result: object, text: string): void {
-  output.printLine(json ? JSON.stringify(result) : text);
+  if (json) output.printJson(result);
+  else output.printLine(text);
 }
 
 async function withProgress<T>(

@@ -6,6 +6,7 @@ import type { Readable } from 'node:stream';
 import { KvorumError } from '@kvorum/client';
 import type { Output } from '../output.ts';
 import { isTerminal } from '../style.ts';
+import { escapeControls } from '../terminal-text.ts';
 import { UsageError } from '../words.ts';
 
 export interface Dialog {
@@ -33,7 +34,7 @@ export async function confirmRecovery(dialog: Dialog, clusterId: string, given: 
 /** The next line of the input; empty at its end. */
 async function readAnswer({ input, output, signal }: Dialog, question: string): Promise<string> {
   await output.flushed();
-  output.notices.write(question);
+  output.notices.write(escapeControls(question));
   // The terminal keeps its own line editing, so Ctrl-C stays a signal.
   const lines = createInterface({ input, terminal: false, signal });
   const answer = await new Promise<string | undefined>((resolve) => {

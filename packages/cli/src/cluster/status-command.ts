@@ -14,6 +14,7 @@ import { alignColumns } from '../table.ts';
 import type { ClusterCommandContext } from './change-commands.ts';
 import { counted, progressTable } from './change-text.ts';
 import { printerOf } from './run-command.ts';
+import { securityRows, viewSecurity } from './security-view.ts';
 
 /** The fields that `cluster status --json` adds to those of `client status`. */
 interface Placement {
@@ -48,10 +49,11 @@ export async function runStatus(context: ClusterCommandContext): Promise<void> {
   const layout = await client.ready({ signal });
   const view = layout.epoch === first.view.epoch ? first.view : await viewCluster(client, layout, context);
   const placement = placementOf(layout, view, change);
-  if (json) return output.printLine(JSON.stringify({ ...resultToJson({ type: 'status', view }), ...placement }));
+  const security = viewSecurity(view.nodes);
+  if (json) return output.printJson({ ...resultToJson({ type: 'status', view }), ...placement, security });
   const paint = output.paintData;
   const lines = [
-    ...statusLines(view, paint, placementRows(placement, paint)),
+    ...statusLines(view, paint, [...securityRows(security, paint), ...placementRows(placement, paint)]),
     ...(view.groups.some(({ members, silent }) => 2 * silent.length >= members.length) ? [QUORUM_ADVICE] : []),
     '',
     ...nodesTable(placement, paint),

@@ -9,6 +9,10 @@ export interface DialTrouble {
   readonly refused: boolean;
   /** It is a server, and speaks another version of the protocol: trying again does not change that. */
   readonly otherVersion?: true;
+  /** The server refused the credentials, or their absence. */
+  readonly isDenied?: true;
+  /** Only one side speaks TLS, or the server's certificate is not acceptable. */
+  readonly isTlsFailure?: true;
   /** It was asked to relay, and cannot reach the target. */
   readonly targetIsDown?: true;
 }
@@ -50,9 +54,10 @@ export function explainDialError(error: Error, localPort: number | undefined): D
 
 /** `body` is what a server said that answered the handshake with an http status, if it is one of ours. */
 export function explainStatus(status: number, body: string): DialTrouble {
-  const said = /^[\x20-\x7e]{1,200}$/.test(body) && !body.startsWith('<') ? body : '';
-  if (status === 401 || status === 403) {
-    return { reason: `access denied${said && `: ${said}`}`, refused: true };
+  const said = /^[\x20-\x7e]{1,300}$/.test(body) && !body.startsWith('<') ? body : '';
+  const requiresTls = status >= 400 && status < 500 && /\bTLS\b/.test(said);
+  if (status === 401 || status === 403 || requiresTls) {
+    return { reason: `access denied${said && `: ${said}`}`, refused: true, isDenied: true };
   }
   if (status === 426) return explainOtherVersion(said);
   if (status === 421) return { reason: `the server rejected the host name${said && `: ${said}`}`, refused: true };

@@ -8,7 +8,8 @@ import dns from 'node:dns';
 import type { ClientRequest, IncomingMessage } from 'node:http';
 import type { LookupFunction } from 'node:net';
 import { isIP } from 'node:net';
-import type { Address, Connection, ConnectionHandlers, Dialer, NodeIdentity } from '@kvorum/common';
+import type { SecureContext } from 'node:tls';
+import type { Address, Connection, ConnectionHandlers, Dialer, ErrorCode, NodeIdentity } from '@kvorum/common';
 import {
   CLIENT_PATH,
   clientProtocols,
@@ -24,6 +25,13 @@ import { defaultClientTimings } from '../core/timings.ts';
 import type { DialTrouble } from './dial-trouble.ts';
 import { explainClose, explainDialError, explainStatus } from './dial-trouble.ts';
 import { SystemClock } from './system-clock.ts';
+import { explainTlsError } from './tls-trouble.ts';
+
+/** What a TLS connection trusts and presents. */
+export interface DialCredentials {
+  readonly context: SecureContext;
+  readonly token: string | undefined;
+}
 
 /** Options of {@link WsDialer}. */
 export interface WsDialerOptions {
@@ -35,6 +43,8 @@ export interface WsDialerOptions {
   readonly closeTimeoutMs: number;
   /** Called when a direct connection attempt fails; {@link WsDialer.trouble} has the reason. */
   readonly onTrouble?: () => void;
+  /** Called for each connection, which then uses TLS. Default: plaintext. */
+  readonly credentials?: (() => DialCredentials) | undefined;
 }
 
 /** Of an answer that is no websocket. */
@@ -103,7 +113,7 @@ export class WsDialer implements Dialer {
           onClose: (reason) => {
             this.#sockets.delete(connection.socket);
             if (connection.dialTrouble !== undefined) onOutcome(connection.dialTrouble);
-            handlers.onClose(reason, connection.dialTrouble?.targetIsDown && 'unavailable');
+            handlers.onClose(reason, codeOf(connection.dialTrouble));
           },
         },
       );
@@ -134,6 +144,20 @@ export class WsDialer implements Dialer {
   }
 }
 
+function codeOf(trouble: DialTrouble | undefined): ErrorCode | undefined {
+  if (trouble?.isDenied) return 'unauthenticated';
+  return trouble?.targetIsDown && 'unavailable';
+}
+
+function secureOptions({ context, token }: DialCredentials, headers: Record<string, string>) {
+  return {
+    secureContext: context,
+    // Overrides NODE_TLS_REJECT_UNAUTHORIZED.
+    rejectUnauthorized: true,
+    headers: token === undefined ? headers : { ...headers, authorization: `Bearer ${token}` },
+  };
+}
+
 function socketOptions({ localPort, closeTimeoutMs }: WsDialerOptions): ClientOptions {
   const options: ClientOptions & { closeTimeout: number } = {
     perMessageDeflate: false,
@@ -141,8 +165,6 @@ function socketOptions({ localPort, closeTimeoutMs }: WsDialerOptions): ClientOp
     skipUTF8Validation: true,
     followRedirects: false,
     closeTimeout: closeTimeoutMs,
-    // Masks protect proxies from what browsers send. A mask of zero lets ws skip the masking: a third of the cost.
-    generateMask: (mask) => mask.fill(0),
   };
   // ws hands its options on to net.connect; its types do not know.
   return localPort === undefined ? options : Object.assign(options, { localPort });
@@ -178,8 +200,10 @@ class WsConnection implements Connection {
     };
     this.remote = formatAddress(address);
     this.#handlers = handlers;
-    const all = { ...socketOptions(options), headers, lookup };
-    const socket = new WebSocket(`ws://${this.remote}${CLIENT_PATH}`, clientProtocols.subprotocols, all);
+    const credentials = options.credentials?.();
+    const all = { ...socketOptions(options), headers, lookup, ...(credentials && secureOptions(credentials, headers)) };
+    const url = `${credentials === undefined ? 'ws' : 'wss'}://${this.remote}${CLIENT_PATH}`;
+    const socket = new WebSocket(url, clientProtocols.subprotocols, all);
     this.socket = socket;
     if (isIP(address.host) !== 0) this.#limitHandshake(handshakeTimeoutMs);
     socket.on('upgrade', (response) => (this.identity = readIdentityHeaders(response.headers)));
@@ -196,7 +220,7 @@ class WsConnection implements Connection {
       });
     });
     // Also called after an open connection broke; `close` follows in any case.
-    socket.on('error', (error) => this.#giveUp(explainDialError(error, localPort)));
+    socket.on('error', (error) => this.#giveUp(explainTlsError(error) ?? explainDialError(error, localPort)));
     socket.on('close', (code, reason) => this.#onClose(code, reason.toString()));
   }
 

@@ -5,6 +5,7 @@ import type { Address, KeyRange } from '@kvorum/common';
 import type { Bytes, CallOptions, GetOptions, RangeOptions, ScanOptions } from './client.ts';
 import type { Freshness } from '../core/index.ts';
 import { fallbacks, levelNames, parseLevel } from '../core/index.ts';
+import { hideTokens } from './secret.ts';
 import {
   Arena,
   bytesToMapKey,
@@ -170,8 +171,22 @@ export function checkLocalPort(port: unknown): number | undefined {
   throw new KvorumError('bad-request', `localPort must be a port from 1 to 65535; got ${describe(port)}`);
 }
 
-/** A list of "HOST:PORT", or one text with commas between them. */
-export function serverAddresses(servers: unknown = DEFAULT_SERVER): Address[] {
+export type Scheme = 'ws' | 'wss';
+
+export interface Seed {
+  readonly address: Address;
+  readonly scheme: Scheme | undefined;
+}
+
+/** Parses "HOST:PORT", "ws://HOST:PORT" or "wss://HOST:PORT". @internal */
+export function parseSeed(text: string): Seed | undefined {
+  const [, scheme, rest = text] = /^(wss?):\/\/(.*?)\/?$/i.exec(text) ?? [];
+  const address = parseAddress(rest);
+  return address && { address, scheme: scheme?.toLowerCase() as Scheme | undefined };
+}
+
+/** A list of addresses, or one text with commas between them. */
+export function checkSeeds(servers: unknown = DEFAULT_SERVER): Seed[] {
   const names: unknown[] = Array.isArray(servers) ? servers : [servers];
   const texts = names.flatMap((name) => {
     if (typeof name === 'string') return name.split(',').map((part) => part.trim());
@@ -179,16 +194,17 @@ export function serverAddresses(servers: unknown = DEFAULT_SERVER): Address[] {
   });
   if (texts.length === 0) throw new KvorumError('bad-request', 'servers is empty; give at least one "HOST:PORT"');
   return texts.map((text) => {
-    const address = parseAddress(text);
-    if (address !== undefined) return address;
-    throw new KvorumError('bad-request', `"${text}" is not an address; write HOST:PORT, like ${DEFAULT_SERVER}`);
+    const seed = parseSeed(text);
+    if (seed !== undefined) return seed;
+    const remedy = `write HOST:PORT, like ${DEFAULT_SERVER}, or wss://HOST:PORT for TLS`;
+    throw new KvorumError('bad-request', `"${hideTokens(text)}" is not an address; ${remedy}`);
   });
 }
 
-function describe(value: unknown): string {
+export function describe(value: unknown): string {
   if (value === null || value === undefined) return String(value);
   if (typeof value === 'number') return `the number ${value}`;
-  if (typeof value === 'string') return `the string "${value.slice(0, 40)}"`;
+  if (typeof value === 'string') return `the string "${hideTokens(value).slice(0, 40)}"`;
   if (typeof value === 'object') return `an instance of ${value.constructor?.name ?? 'Object'}`;
   return `a ${typeof value}`;
 }

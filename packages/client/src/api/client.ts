@@ -3,8 +3,9 @@
  * The public interface of the client, with its options and results.
  */
 import type { Address, GroupId, Layout, NodeId, Served, Version } from '@kvorum/common';
+import type { EnforceResult, Tokens } from './access/access.ts';
 import type { BackupOptions } from './backup.ts';
-import type { ClusterChanges } from './cluster/cluster.ts';
+import type { ClusterChanges, ClusterOptions } from './cluster/cluster.ts';
 import type { Verification } from './verify.ts';
 import type { ConnectionEvent, Fallback, ReadLevel } from '../core/index.ts';
 import type { FinalizeResult } from './finalize.ts';
@@ -13,13 +14,42 @@ import type { NodeStatus } from './node-status.ts';
 /** A key or value. A string stands for its UTF-8 encoding. */
 export type Bytes = string | Uint8Array;
 
+/**
+ * Certificates and keys in PEM format, each given as content or as the name of a file. A file is read again for each new
+ * connection.
+ */
+export interface TlsOptions {
+  /** The CA certificates to trust. Default: the file in `KVORUM_CA_FILE`, or else the CAs that Node.js trusts. */
+  readonly ca?: string | Uint8Array | undefined;
+  readonly caFile?: string | undefined;
+  /** A node certificate, which has every right and needs no token. For recovery; applications use tokens. */
+  readonly cert?: string | Uint8Array | undefined;
+  readonly certFile?: string | undefined;
+  /** The private key of `cert`. */
+  readonly key?: string | Uint8Array | undefined;
+  readonly keyFile?: string | undefined;
+}
+
 /** Options of `connect` and `createClient`. */
 export interface ConnectOptions {
   /**
    * Seed addresses as "HOST:PORT", in an array or separated by commas. One reachable node is enough; the client
-   * discovers the others. Default: "127.0.0.1:45678".
+   * discovers the others. "wss://HOST:PORT" requires TLS, and "ws://HOST:PORT" plaintext. Default: "127.0.0.1:45678".
    */
   readonly servers?: string | readonly string[];
+  /**
+   * `true` or an object makes every connection use TLS and verify the server's certificate and host name; there is no
+   * fallback to plaintext. `false` means plaintext, and ignores `KVORUM_CA_FILE` and `KVORUM_TOKEN_FILE`. Default: TLS if
+   * there is a `wss://` address, a token or one of those variables.
+   */
+  readonly tls?: boolean | TlsOptions | undefined;
+  /** An access token. Implies TLS. */
+  readonly token?: string | undefined;
+  /**
+   * The name of a file that holds an access token. It is read again for each new connection, so the token can be
+   * rotated. Implies TLS. Default: `KVORUM_TOKEN_FILE`, unless `token` or a certificate is given.
+   */
+  readonly tokenFile?: string | undefined;
   /** The timeout of `connect`, and the default timeout of each operation, in milliseconds. Default: 5000. */
   readonly timeoutMs?: number;
   /** The local TCP port of outgoing connections. Default: chosen by the operating system. */
@@ -180,6 +210,8 @@ export interface DeleteResult {
  * - `unavailable`: the timeout expired, and the operation had no effect.
  * - `timeout`, `outcome-unknown`: a write was sent, and its outcome is unknown.
  * - `busy`: the client's queue is full; reduce concurrency or retry later.
+ * - `unauthenticated`: the token is missing, unknown, expired or revoked. `forbidden`: its role or prefixes do not allow
+ *   the operation.
  * - `cancelled`, `closed`: the signal was aborted, or the client was closed.
  * - `foreign-session`: the session belongs to another cluster, or has seen revisions that this cluster lacks.
  * - `unsupported`, `unsupported-version`: the group's protocol or the servers' release does not support the operation.
@@ -303,7 +335,15 @@ export interface Client extends AsyncDisposable {
      * @throws `unsupported-version` while a member runs an older release; `unavailable` while a member is down.
      */
     finalize(options?: CallOptions): Promise<FinalizeResult>;
+    /**
+     * Ends the transition to a secured cluster: every node permanently requires TLS and credentials. Needs the role
+     * `admin`. Idempotent. Refused unless every member is up and has certificates.
+     */
+    enforceSecurity(options?: ClusterOptions): Promise<EnforceResult>;
   };
+
+  /** Manages access tokens. */
+  readonly tokens: Tokens;
 
   /** The seed addresses. */
   readonly servers: readonly Address[];

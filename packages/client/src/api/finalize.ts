@@ -77,7 +77,7 @@ function isFinal(answer: Answer): boolean {
 function requireAllUp(nodes: readonly NodeLayout[], answers: readonly Answer[]): void {
   const cause = answers.find((answer) => answer instanceof KvorumError);
   if (cause === undefined) return;
-  if (cause.code === 'closed') throw cause;
+  if (cause.code === 'closed' || cause.code === 'unauthenticated') throw cause;
   const down = nodes.filter((_, index) => answers[index] instanceof KvorumError).map(({ id }) => nodeName(id));
   const message = `cannot reach ${down.join(', ')}; start every member with the new release, then finalize again (${cause.message})`;
   throw new KvorumError('unavailable', message, { cause });

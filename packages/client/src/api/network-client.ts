@@ -26,9 +26,13 @@ import {
   scanRange,
   valueBytes,
 } from './arguments.ts';
+import type { EnforceResult } from './access/access.ts';
+import { enforceSecurity, tokenManagement } from './access/token-management.ts';
 import type { BackupOptions } from './backup.ts';
 import { backupOf } from './backup.ts';
 import { clusterChanges } from './cluster/cluster-changes.ts';
+import type { ClusterOptions } from './cluster/cluster.ts';
+import type { ClusterContext } from './cluster/survey.ts';
 import { withCommands } from './command-scope.ts';
 import { restoreInto, verifyBackup } from './restore.ts';
 import type { Verification } from './verify.ts';
@@ -79,14 +83,17 @@ import {
 } from './results.ts';
 import type { AskForPage, Scanned } from './scan.ts';
 import { countGroups, scanGroups } from './scan.ts';
+import { lastingFailure } from './seed-failure.ts';
 import { formatToken } from './session-token.ts';
 import { warnOfUnknownOptions } from './unknown-options.ts';
 import { SystemClock } from '../adapters/system-clock.ts';
 import { SystemRandom } from '../adapters/system-random.ts';
+import type { WsDialerOptions } from '../adapters/ws-dialer.ts';
 import { WsDialer } from '../adapters/ws-dialer.ts';
 
 export interface NetworkClientOptions {
   readonly servers: readonly Address[];
+  readonly credentials: WsDialerOptions['credentials'];
   readonly timeoutMs: number;
   readonly localPort: number | undefined;
   readonly giveUpRefusedMs: number;
@@ -111,6 +118,7 @@ export class NetworkClient implements Client {
     this.#dialer = new WsDialer({
       ...defaultClientTimings,
       localPort: options.localPort,
+      credentials: options.credentials,
       onTrouble: () => {
         for (const check of this.#onTrouble) check();
       },
@@ -141,13 +149,11 @@ export class NetworkClient implements Client {
   };
 
   readonly cluster = {
-    ...clusterChanges(async (options) => {
-      const timeoutMs = checkTimeout(options.timeoutMs ?? this.#options.timeoutMs);
-      const signal = checkSignal(options);
-      // A survey has a request in flight for each node.
-      if (signal !== undefined) setMaxListeners(0, signal);
-      return { core: this.#core, seeds: this.servers, layout: await this.#ready(options), timeoutMs, signal };
-    }),
+    ...clusterChanges((options) => this.#clusterContext(options)),
+    enforceSecurity: async (options: ClusterOptions = {}): Promise<EnforceResult> => {
+      warnOfUnknownOptions.enforceSecurity(options);
+      return enforceSecurity(await this.#clusterContext(options));
+    },
     finalize: async (options: CallOptions = {}): Promise<FinalizeResult> => {
       warnOfUnknownOptions.finalize(options);
       const settings = {
@@ -157,6 +163,16 @@ export class NetworkClient implements Client {
       return finalizeUpgrade(this.#core, await this.#ready(options), settings);
     },
   };
+
+  readonly tokens = tokenManagement((options) => this.#clusterContext(options));
+
+  async #clusterContext(options: ClusterOptions): Promise<ClusterContext> {
+    const timeoutMs = checkTimeout(options.timeoutMs ?? this.#options.timeoutMs);
+    const signal = checkSignal(options);
+    // A survey has a request in flight for each node.
+    if (signal !== undefined) setMaxListeners(0, signal);
+    return { core: this.#core, seeds: this.servers, layout: await this.#ready(options), timeoutMs, signal };
+  }
 
   leaderOf(group: GroupId): NodeId {
     return this.#core.leaderOf(group);
@@ -299,7 +315,7 @@ export class NetworkClient implements Client {
       const cancelTimer = this.#clock.setTimer(Math.min(this.#options.giveUpRefusedMs, timeoutMs), () => {
         if (this.#everyServerRefuses()) settle(this.#explainUnavailable(new KvorumError('unavailable', '')));
       });
-      const unwatch = this.#watchVersion(settle);
+      const unwatch = this.#watchSeeds(settle);
       const release = (): void => {
         stop();
         cancelTimer();
@@ -316,10 +332,11 @@ export class NetworkClient implements Client {
     return settleOnce(options.signal, (settle) => {
       this.#core.ask(address, { type: 'status' }, timeoutMs, (reply) => {
         if (reply instanceof KvorumError) {
-          const code = this.#dialer.trouble(address)?.otherVersion ? 'unsupported-version' : 'unavailable';
+          const code = this.#dialer.trouble(address)?.otherVersion ? 'unsupported-version' : reply.code;
           settle(reply.code === 'closed' ? reply : new KvorumError(code, `${name}: ${this.#troubleAt(address)}`));
           return;
         }
+        if (reply.type === 'refused') return settle(new KvorumError(reply.code, `${name}: ${reply.message}`));
         const status = reply.type === 'status' ? parseNodeStatus(reply.json) : undefined;
         settle(status ?? new KvorumError('unavailable', `${name}: the server sent a malformed status`));
       });
@@ -363,10 +380,9 @@ export class NetworkClient implements Client {
         settle(this.layout === undefined ? this.#explainUnavailable(failed) : failed);
       };
       const call = this.#core.submit(operation, timeoutMs, onOutcome, freshness, group);
-      // Who gave a layout speaks this version.
       const unwatch =
         this.layout === undefined
-          ? this.#watchVersion((error) => {
+          ? this.#watchSeeds((error) => {
               settle(error);
               this.#core.cancel(call);
             })
@@ -445,13 +461,12 @@ export class NetworkClient implements Client {
     );
   }
 
-  /** Settles as soon as it is known that every server speaks another version, since that does not pass. Returns the end of it. */
-  #watchVersion(settle: (error: KvorumErrorType) => void): () => void {
+  /** Settles as soon as the seeds have failed in a way that waiting does not mend. Returns a function that stops watching. */
+  #watchSeeds(settle: (error: KvorumErrorType) => void): () => void {
     const check = (): void => {
-      const { servers } = this;
-      if (this.layout !== undefined || !servers.every((server) => this.#dialer.trouble(server)?.otherVersion)) return;
-      const each = servers.map((server) => `${formatAddress(server)}: ${this.#troubleAt(server)}`).join('; ');
-      settle(new KvorumError('unsupported-version', `${each}; use a client from the same release as the servers`));
+      if (this.layout !== undefined) return;
+      const error = lastingFailure(this.servers, (server) => this.#dialer.trouble(server));
+      if (error !== undefined) settle(error);
     };
     this.#onTrouble.add(check);
     return () => this.#onTrouble.delete(check);

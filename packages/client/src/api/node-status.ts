@@ -2,7 +2,7 @@
  * What a node answers when it is asked about itself. It comes as JSON and grows over time, so it is read tolerantly:
  * what is missing or of another type is left out, what is new is kept in `raw`.
  */
-import type { GroupId, NodeId } from '@kvorum/common';
+import type { GroupId, NodeId, SecurityStatus } from '@kvorum/common';
 
 /** A restore that is running or was interrupted. */
 export interface RestoreStatus {
@@ -81,6 +81,8 @@ export interface NodeStatus {
   readonly diskFull?: boolean;
   /** The spares that this member knows to be waiting. Absent before 0.2.0. */
   readonly spares?: readonly { readonly address: string; readonly zone: string | undefined }[];
+  /** Absent before 0.2.0. */
+  readonly security?: SecurityStatus;
   readonly groups: readonly GroupStatus[];
   /** The complete status as parsed from JSON, including fields that this client does not know. */
   readonly raw: Readonly<Record<string, unknown>>;
@@ -121,6 +123,7 @@ export function parseNodeStatus(json: string): NodeStatus | undefined {
         zone: text(spare['zone']) || undefined,
       })),
     }),
+    ...(isRecord(parsed['security']) && { security: securityStatus(parsed['security']) }),
     groups: records(parsed['groups']).map((group) => ({
       group: number(group['group']),
       members: Array.isArray(group['members']) ? group['members'].map(number) : [],
@@ -136,6 +139,16 @@ export function parseNodeStatus(json: string): NodeStatus | undefined {
       ...(isRecord(group['restore']) && { restore: restoreStatus(group['restore']) }),
     })),
     raw: parsed,
+  };
+}
+
+function securityStatus(security: Record<string, unknown>): SecurityStatus {
+  const { mode } = security;
+  return {
+    mode: mode === 'secured' || mode === 'transitional' ? mode : 'open',
+    enforced: security['enforced'] === true,
+    tokenTableVersion: number(security['tokenTableVersion']),
+    ...numbersAt(security, ['tokenTableAgeMs']),
   };
 }
 

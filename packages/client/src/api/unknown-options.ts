@@ -22,6 +22,9 @@ const connect: Names<ConnectOptions> = {
   giveUpRefusedMs: true,
   signal: true,
   after: true,
+  tls: true,
+  token: true,
+  tokenFile: true,
 };
 
 /** Bounds the warnings of one method, for a program that passes data as options. */
@@ -65,6 +68,10 @@ export const warnOfUnknownOptions = {
   ready: checkOf('ready', call),
   inspect: checkOf('inspect', call),
   finalize: checkOf('cluster.finalize', call),
+  enforceSecurity: checkOf('cluster.enforceSecurity', cluster),
+  createToken: checkOf('tokens.create', cluster),
+  listTokens: checkOf('tokens.list', cluster),
+  revokeToken: checkOf('tokens.revoke', cluster),
   plan: checkOf('cluster.plan', cluster),
   change: checkOf('cluster.change', change),
   progress: checkOf('cluster.progress', cluster),

@@ -10,6 +10,7 @@ import { commandBytes, getBytes, groupOfKey, isQuery, KvorumError } from '@kvoru
 import { Batcher } from './batcher.ts';
 import { Channels } from './channels.ts';
 import { Deadlines } from './deadlines.ts';
+import type { Denial } from './denial.ts';
 import { Hedges } from './hedges.ts';
 import type { Freshness, Seen } from './levels.ts';
 import type { Answer, OnPushed, ReplyStream } from './node-link.ts';
@@ -88,6 +89,11 @@ export class ClientCore {
 
   get layout(): Layout | undefined {
     return this.#routes.layout;
+  }
+
+  /** Set while the cluster refuses the client's credentials. */
+  get denial(): Denial | undefined {
+    return this.#routes.denial;
   }
 
   /** The group's last known leader; 0 if unknown. */

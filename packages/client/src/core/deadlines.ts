@@ -1,6 +1,6 @@
 /**
  * Enforces every time limit of a task with one periodic sweep, instead of a timer per task: the limit on queueing, the deadline, the
- * fallback to a weaker read, the attempt timeout and the hedging delay. The sweep also detects unresponsive nodes.
+ * fallback to a weaker read, the attempt timeout and the hedging delay. The sweep also detects unresponsive nodes and refused credentials.
  *
  * State: whether a sweep is scheduled. Invariant: at most one sweep is scheduled, and one always is while a task is in flight.
  */
@@ -51,6 +51,7 @@ export class Deadlines {
   #sweep(): void {
     this.#successors.seek();
     this.#routes.giveUpSilentNodes();
+    this.#failDenied();
     const now = this.#ports.clock.monotonicMs();
     const isDue = (task: Task): boolean =>
       now >=
@@ -64,6 +65,13 @@ export class Deadlines {
       else if (now >= task.attemptEndsMs) this.#retries.abandonAttempt(task, this.#channels.of(task.group));
       else if (task.hedge !== undefined && now >= task.hedge.atMs) this.#hedges.askAnother(task, task.hedge);
     }
+  }
+
+  #failDenied(): void {
+    const { denial } = this.#routes;
+    if (denial === undefined) return;
+    for (const task of this.#tasks.values(({ startMs }) => startMs <= denial.sinceMs))
+      this.#tasks.fail(task, 'unauthenticated', denial.message);
   }
 
   #timeOut(task: Task): void {

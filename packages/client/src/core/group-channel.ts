@@ -4,7 +4,7 @@
  * Invariants: a sequence is given to one command of the session and never again; the floor is the lowest sequence whose
  * command is not settled, so the group never forgets a reply that may still be asked for.
  */
-import type { GroupId, NodeId, Version } from '@kvorum/common';
+import type { GroupId, NodeId, Problem, Version } from '@kvorum/common';
 import type { OperationResult, Task } from './task.ts';
 import type { Window } from './window.ts';
 
@@ -22,8 +22,8 @@ export class GroupChannel {
   /** The latest revision that this client has written or read: what a read in its session must see. */
   seen: Version;
   session: SessionState = { type: 'none' };
-  /** Calls back commands that wait for the session to open. */
-  readonly waiting = new Set<() => void>();
+  /** Calls back commands that wait for the session to open, or to be refused. */
+  readonly waiting = new Set<(refusal?: Problem) => void>();
   /** Turns among the members while the leader is not known. */
   rotation: number;
   /** What of it is under way. */
@@ -93,10 +93,16 @@ export class GroupChannel {
     this.#wake();
   }
 
-  #wake(): void {
+  /** The client may not write. */
+  sessionRefused(refusal: Problem): void {
+    this.session = { type: 'none' };
+    this.#wake(refusal);
+  }
+
+  #wake(refusal?: Problem): void {
     const waiting = [...this.waiting];
     this.waiting.clear();
-    for (const callback of waiting) callback();
+    for (const callback of waiting) callback(refusal);
   }
 }
 

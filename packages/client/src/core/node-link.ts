@@ -9,6 +9,7 @@ import type {
   Clock,
   Connection,
   Dialer,
+  ErrorCode,
   GroupId,
   NodeId,
   ReplyBody,
@@ -33,6 +34,13 @@ import {
 export type Answer =
   | { readonly type: 'reply'; readonly body: ReplyBody }
   | { readonly type: 'lost'; readonly sent: boolean; readonly reason: string; readonly successor?: NodeId };
+
+/** An attempt to connect that failed. */
+export interface FailedDial {
+  readonly startMs: number;
+  /** The node's reason, if it refused the credentials. */
+  readonly denial: string | undefined;
+}
 
 export interface LinkHost {
   /** Calls back when nothing more is asked in this turn. */
@@ -96,6 +104,9 @@ export class NodeLink {
   #dialect = dialectOf(undefined);
   #cancelConnectTimer: CancelTimer = () => undefined;
   #trouble: string | undefined;
+  #failedDial: FailedDial | undefined;
+  /** The node has refused the token on an open connection. It still answers for the layout and its status. */
+  #avoided: { readonly reason: string; readonly untilMs: number } | undefined;
   #probeMs = 0;
   /** Since when requests that left, or the wish to connect, are without any answer; undefined while none is. */
   #unansweredSinceMs: number | undefined;
@@ -129,7 +140,13 @@ export class NodeLink {
 
   /** Why its last connection failed, or is no use now; undefined while there is no reason to doubt that it is in reach. */
   get trouble(): string | undefined {
-    return this.#trouble;
+    if (this.#avoided !== undefined && this.#clock.monotonicMs() >= this.#avoided.untilMs) this.#avoided = undefined;
+    return this.#trouble ?? this.#avoided?.reason;
+  }
+
+  /** The last attempt to connect that has ended, unless it succeeded. */
+  get failedDial(): FailedDial | undefined {
+    return this.#failedDial;
   }
 
   /** For how long it has been asked and has not sent anything; also when those who asked have given up. */
@@ -230,6 +247,12 @@ export class NodeLink {
     const ifCurrent = (act: () => void): void => {
       if (number === this.#connectionNumber && this.#connection !== undefined) act();
     };
+    const onClose = (reason: string, code?: ErrorCode): void => {
+      if (this.#open) return this.#fail(reason, 0);
+      const denial = code === 'unauthenticated' ? `${formatAddress(this.address)}: ${reason}` : undefined;
+      this.#failedDial = { startMs, denial };
+      this.#fail(reason);
+    };
     this.#connection = this.#dialer.dial(this.address, {
       onOpen: () =>
         ifCurrent(() => {
@@ -238,14 +261,16 @@ export class NodeLink {
           this.#dialect = dialectOf(this.#connection?.protocolVersion);
           this.#connectMs = this.#clock.monotonicMs() - startMs;
           this.#trouble = undefined;
+          this.#failedDial = undefined;
+          this.#avoided = undefined;
           this.#unansweredSinceMs = undefined;
           this.#host.onConnected(this.address);
           this.#scheduleFlush();
         }),
       onFrame: (frame) => ifCurrent(() => this.#onFrame(frame)),
-      onClose: (reason) => ifCurrent(() => this.#fail(reason, this.#open ? 0 : this.#timings.probeAfterMs)),
+      onClose: (reason, code) => ifCurrent(() => onClose(reason, code)),
     });
-    this.#cancelConnectTimer = this.#clock.setTimer(this.#timings.connectTimeoutMs, () => this.#fail('timed out'));
+    this.#cancelConnectTimer = this.#clock.setTimer(this.#timings.connectTimeoutMs, () => onClose('timed out'));
   }
 
   #onFrame(frame: Uint8Array): void {
@@ -267,11 +292,18 @@ export class NodeLink {
         continue;
       }
       this.#outstanding.delete(id);
-      if (body.type === 'refused') this.#host.onEpoch?.(body.epoch);
+      if (body.type === 'refused') this.#onRefused(body, outstanding?.body);
       outstanding?.done({ type: 'reply', body });
     }
     // The others have not left if the oldest has not.
     if (this.#findOldest()?.sent === true) this.#unansweredSinceMs = this.#clock.monotonicMs();
+  }
+
+  #onRefused({ code, message, epoch }: Extract<ReplyBody, { type: 'refused' }>, request?: RequestBody): void {
+    this.#host.onEpoch?.(epoch);
+    if (code !== 'unauthenticated' || (request?.type !== 'group' && request?.type !== 'export')) return;
+    const untilMs = this.#clock.monotonicMs() + this.#timings.avoidMs;
+    this.#avoided = { reason: `${formatAddress(this.address)}: ${message}`, untilMs };
   }
 
   /** Of the requests that wait for an answer, not for a stream of them. */

@@ -116,8 +116,8 @@ export class PathRace implements Connection {
   #onFailed(path: PathName, reason: string, code: ErrorCode | undefined): void {
     if (this.#chosen !== undefined) return;
     if (path === 'direct') this.#directFailure = { reason, code };
-    // A relay that works has found the node down.
-    else if (code === 'unavailable') this.#relayAttemptsLeft = 0;
+    // A relay that works has found the node down. A relay passes on the same credentials, so a denial stands too.
+    if (code === 'unauthenticated' || (path === 'relayed' && code === 'unavailable')) this.#relayAttemptsLeft = 0;
     this.#tryRelay();
     if (this.#dialling.size === 0 && this.#directFailure !== undefined)
       this.#handlers.onClose(this.#directFailure.reason, this.#directFailure.code);

@@ -87,6 +87,8 @@ export class Retries {
         this.#routes.refresh();
         this.retry(task, channel, refused.message);
         return;
+      // One node's word is not final: see denial.ts.
+      case 'unauthenticated':
       case 'unavailable':
         channel.lost(node);
         this.retry(task, channel, refused.message);

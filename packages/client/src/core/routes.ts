@@ -6,6 +6,8 @@
  */
 import type { Address, Clock, Dialer, GroupId, Layout, NodeId, Random, ReplyBody, RequestBody } from '@kvorum/common';
 import { formatAddress, hasLeader, KvorumError } from '@kvorum/common';
+import type { Denial } from './denial.ts';
+import { denialOf } from './denial.ts';
 import type { GroupChannel } from './group-channel.ts';
 import { Latencies } from './latencies.ts';
 import { mark } from './marks.ts';
@@ -101,12 +103,22 @@ export class Routes {
     return this.#layout;
   }
 
+  /** Set while the cluster refuses the client's credentials. Undefined before the first layout. */
+  get denial(): Denial | undefined {
+    if (this.#layout === undefined) return undefined;
+    const known = (address: Address) => this.#links.get(formatAddress(address)) ?? { failedDial: undefined };
+    return denialOf(
+      this.#layout.nodes.map(({ address }) => known(address)),
+      this.#seeds.map(known),
+    );
+  }
+
   close(): void {
     this.#closed = true;
     for (const link of [...this.#links.values(), ...this.#draining]) link.close();
   }
 
-  /** Asks one node directly; `done` gets its reply, or why there is none in time. */
+  /** Asks one node directly; `done` gets its reply, or why there is none in time. That error's outcome is unknown if the request was sent. */
   ask(address: Address, body: RequestBody, timeoutMs: number, done: OnReply): void {
     if (this.#closed) {
       done(new KvorumError('closed', 'the client is closed'));
@@ -137,11 +149,14 @@ export class Routes {
   #askOver(link: NodeLink, body: RequestBody, timeoutMs: number, done: OnReply): void {
     const pending = link.request(body, (answer) => {
       cancelTimer();
-      done(answer.type === 'reply' ? answer.body : new KvorumError('unavailable', answer.reason));
+      if (answer.type === 'reply') return done(answer.body);
+      const code = link.failedDial?.denial === undefined ? 'unavailable' : 'unauthenticated';
+      done(new KvorumError(code, answer.reason, { outcome: answer.sent ? 'unknown' : 'not-applied' }));
     });
     const cancelTimer = this.#ports.clock.setTimer(timeoutMs, () => {
       pending.cancel();
-      done(new KvorumError('unavailable', `${formatAddress(link.address)}: timed out`));
+      const outcome = pending.sent ? 'unknown' : 'not-applied';
+      done(new KvorumError('unavailable', `${formatAddress(link.address)}: timed out`, { outcome }));
     });
   }
 
@@ -386,7 +401,9 @@ export class Routes {
       return true;
     }
     this.#host.onTrouble(
-      reply instanceof KvorumError ? reply.message : `the cluster at ${formatAddress(from)} is still being formed`,
+      reply instanceof KvorumError || reply.type === 'refused'
+        ? reply.message
+        : `the cluster at ${formatAddress(from)} is still being formed`,
     );
     return false;
   }

@@ -54,6 +54,7 @@ export class SessionOpener {
         channel.sessionOpened(body.session);
         return;
       }
+      if (body?.type === 'refused' && body.code === 'forbidden') return channel.sessionRefused(body);
       if (body?.type === 'refused' && body.code === 'not-leader') {
         this.#routes.followHint(channel, target.node, body.leader);
         again(body.message, body.leader);

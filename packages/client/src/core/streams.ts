@@ -4,7 +4,7 @@
  * State: for each group, the link of its last unfinished export. Invariants: a stream reads from one member; after an export has failed,
  * the next one prefers another member; a completed export counts as a read of its revision.
  */
-import type { GroupId, NodeId } from '@kvorum/common';
+import type { ErrorCode, GroupId, NodeId } from '@kvorum/common';
 import { KvorumError } from '@kvorum/common';
 import type { Channels } from './channels.ts';
 import type { GroupChannel } from './group-channel.ts';
@@ -33,11 +33,15 @@ export class Streams {
     done: (answer: Answer) => void,
     member?: NodeId,
   ): ReplyStream {
-    if (this.#closed) {
-      const message = 'the client is closed';
-      done({ type: 'reply', body: { type: 'refused', code: 'closed', message, leader: 0, epoch: 0 } });
+    const refuse = (code: ErrorCode, message: string): ReplyStream => {
+      done({ type: 'reply', body: { type: 'refused', code, message, leader: 0, epoch: 0 } });
       return ENDED_STREAM;
-    }
+    };
+    if (this.#closed) return refuse('closed', 'the client is closed');
+    const { denial } = this.#routes;
+    const { clock, timings } = this.#ports;
+    if (denial !== undefined && clock.monotonicMs() - denial.sinceMs < timings.probeAfterMs)
+      return refuse('unauthenticated', denial.message);
     const channel = this.#channels.of(group);
     const target = member === undefined ? this.#chooseMember(channel) : this.#routes.reader(member);
     if (target instanceof KvorumError) {
@@ -51,7 +55,10 @@ export class Streams {
         channel.noteRevision(answer.body.served.revision);
         this.#channels.advanceTo(channel.seen);
       }
-      done(answer);
+      // One node's word is not final: see denial.ts.
+      if (answer.type === 'reply' && answer.body.type === 'refused' && answer.body.code === 'unauthenticated')
+        done({ type: 'lost', sent: true, reason: answer.body.message });
+      else done(answer);
     });
   }
 

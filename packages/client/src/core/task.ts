@@ -88,6 +88,7 @@ export interface Task {
   readonly block: Block | undefined;
   /** Who is asked: for a page as its caller says, else the group that has the keys. */
   group: GroupId;
+  readonly startMs: number;
   readonly deadlineMs: number;
   /** What a read asks of any member; undefined: the leader serves it. */
   freshness: Freshness | undefined;

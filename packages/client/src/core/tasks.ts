@@ -65,6 +65,7 @@ export class Tasks {
       open: calls.length,
       block,
       group,
+      startMs: now,
       deadlineMs: now + timeoutMs,
       freshness,
       minRevision: 0,

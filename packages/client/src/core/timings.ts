@@ -37,6 +37,8 @@ export const defaultClientTimings = {
   leaderlessMsMax: 500,
   /** So long after a failure a node that is out of reach is tried again. One that closed a standing connection is there: at once. */
   probeAfterMs: 500,
+  /** A node that cannot check the token, because its token table is stale, is avoided for so long. */
+  avoidMs: 500,
   /** Another member may answer reads faster than the one that does: so often that is looked at. */
   readerMsMax: 1000,
   /** What a node took to answer counts for so long: whoever was slow may be fast by then. */

@@ -6,7 +6,7 @@
  *
  * State: that group, until it is known; and why the token is refused.
  */
-import type { GroupId, GroupRequest, Version } from '@kvorum/common';
+import type { GroupId, GroupRequest, ScanQuery, Version } from '@kvorum/common';
 import { ANY_PAGE, KvorumError } from '@kvorum/common';
 import type { Seen } from './levels.ts';
 import type { Aim, ClientPorts, Routes } from './routes.ts';
@@ -15,6 +15,9 @@ import { backoffMs } from './routes.ts';
 /** What to do where a client has seen more than there is. */
 export const OLDER_STATE =
   'if the cluster was recreated or restored from an older state, reconnect without a session token';
+
+/** Reveals a member's revision and no key, so a token that is limited to prefixes may ask for it. */
+const EMPTY_PAGE: ScanQuery = { ...ANY_PAGE, key: Uint8Array.of(0), end: Uint8Array.of(0) };
 
 export class TokenCheck {
   readonly #ports: ClientPorts;
@@ -80,7 +83,7 @@ export class TokenCheck {
     const isOfLeader = attempt % 2 === 0;
     const request: GroupRequest = isOfLeader
       ? { type: 'revision', group, atLeast: 0 }
-      : { type: 'local-read', group, floor: undefined, ageMsMax: undefined, after: undefined, query: ANY_PAGE };
+      : { type: 'local-read', group, floor: undefined, ageMsMax: undefined, after: undefined, query: EMPTY_PAGE };
     target.link.request({ type: 'group', forward: isOfLeader, request }, (answer) => {
       const body = answer.type === 'reply' ? answer.body : undefined;
       if (body?.type === 'page') {
@@ -94,6 +97,8 @@ export class TokenCheck {
         this.#pass();
       } else if (body?.type === 'refused' && ['bad-request', 'unsupported'].includes(body.code)) {
         this.#refuse(`cannot verify the session token against group ${group}: ${body.message}`);
+      } else if (body?.type === 'refused' && body.code === 'forbidden' && isOfLeader) {
+        this.#forbid(body.message);
       } else {
         if (body?.type === 'refused') this.#routes.followHint(aim, target.node, body.leader);
         again();
@@ -109,6 +114,14 @@ export class TokenCheck {
   #refuse(why: string): void {
     this.#refused = new KvorumError('foreign-session', `${why}: ${OLDER_STATE}`);
     this.#wake();
+  }
+
+  /** Fails only the operations that wait: a later one may have an access token that allows reads. */
+  #forbid(message: string): void {
+    this.#refused = new KvorumError('forbidden', message);
+    this.#wake();
+    this.#refused = undefined;
+    this.#isAsking = false;
   }
 
   #wake(): void {

@@ -4,7 +4,7 @@
  * State: the sessions being opened; a batch's progress is in its task. Invariant: a command that may have been executed is resent only
  * with the same session and sequence. If that session has expired, the command fails with an unknown outcome.
  */
-import type { CommandResult, GroupReply, NodeId, Served } from '@kvorum/common';
+import type { CommandResult, GroupReply, NodeId, Problem, Served } from '@kvorum/common';
 import { failureText, nodeName } from '@kvorum/common';
 import { BlockRequest } from './block-request.ts';
 import type { Channels } from './channels.ts';
@@ -57,7 +57,8 @@ export class WritePath {
     if (channel.session.type !== 'open') {
       if (task.place !== undefined && task.maybeApplied) return this.#failOnExpiredSession(task);
       task.place = undefined;
-      const retry = (): void => this.#host.attempt(task);
+      const retry = (refusal?: Problem): void =>
+        refusal === undefined ? this.#host.attempt(task) : this.#tasks.fail(task, refusal.code, refusal.message);
       channel.waiting.add(retry);
       task.stopWaiting = () => channel.waiting.delete(retry);
       this.#sessions.open(channel);

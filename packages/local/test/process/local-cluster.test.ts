@@ -162,6 +162,23 @@ test.runIf(isPosix)('directories that were open to everybody are closed', async 
   expect(mode(path.join(directory, 'n1'))).toBe('700');
 });
 
+test('the variables of other servers and clients have no effect', () => {
+  const missing = {
+    KVORUM_CA_FILE: 'none',
+    KVORUM_TOKEN_FILE: 'none',
+    KVORUM_SECURITY_DIR: 'none',
+    KVORUM_CONFIG: 'none',
+  };
+  const { status, stdout } = spawnSync(process.execPath, [kvorum, 'local', '-p', '0'], {
+    cwd: newDirectory(),
+    env: { ...process.env, ...missing },
+    input: 'add a 7\n',
+    encoding: 'utf8',
+    timeout: 30_000,
+  });
+  expect({ status, stdout }).toEqual({ status: 0, stdout: '7\n' });
+});
+
 test('a server that cannot start is named, with what it said', async () => {
   const directory = newDirectory();
   mkdirSync(path.join(directory, 'n3'));

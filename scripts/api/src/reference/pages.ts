@@ -23,6 +23,9 @@ const COMMANDS = [
   'cluster',
   'cluster add',
   'cluster recover',
+  'token',
+  'token create',
+  'security enforce',
   'migrate',
 ];
 

@@ -2,7 +2,8 @@
  * Validates a caller's change request, and resolves its addresses and node names. Stateless.
  */
 import type { Address, ClusterChange, Layout, NodeId } from '@kvorum/common';
-import { formatAddress, isSameAddress, KvorumError, nodeName, NODES_MAX, parseAddress } from '@kvorum/common';
+import { formatAddress, isSameAddress, KvorumError, nodeName, NODES_MAX } from '@kvorum/common';
+import { parseSeed } from '../arguments.ts';
 import type { ChangeRequest } from './cluster.ts';
 import type { ClusterContext } from './survey.ts';
 import { statusAt } from './survey.ts';
@@ -38,7 +39,7 @@ function checkList(list: unknown, name: string): unknown[] {
 }
 
 function checkAddress(text: unknown): Address {
-  const address = parseAddress(String(text));
+  const address = parseSeed(String(text))?.address;
   if (address !== undefined) return address;
   throw invalid(`"${String(text)}" is not HOST:PORT with a port from 1 to 65535`);
 }
@@ -48,7 +49,7 @@ async function resolveNode(context: ClusterContext, layout: Layout, text: string
   const id = /^n?([1-9]\d{0,8})$/i.exec(text)?.[1];
   if (id !== undefined) return Number(id);
   const members = layout.nodes.map((node) => `${nodeName(node.id)} ${formatAddress(node.address)}`).join(', ');
-  const address = parseAddress(text);
+  const address = parseSeed(text)?.address;
   if (address === undefined)
     throw invalid(`"${text}" is neither a node name nor HOST:PORT; the members are ${members}`);
   // The layout may spell the host differently, or the node may have been removed already.

@@ -37,7 +37,8 @@ export async function submitChange(
       return reply.layout;
     } else error = new KvorumError('bad-request', `${formatAddress(address)} sent an unexpected ${reply.type} reply`);
 
-    mayBeProposed ||= !dryRun && (error !== refusal || error.outcome === 'unknown');
+    mayBeProposed ||=
+      !dryRun && ((error !== refusal && error.code !== 'unauthenticated') || error.outcome === 'unknown');
     const isFinal = !error.retryable || error.code === 'cancelled';
     if (isFinal || performance.now() >= deadlineMs) {
       // A refusal says more than a lost connection.

@@ -10,7 +10,7 @@ import type { NodeStatus } from '../node-status.ts';
 import { parseNodeStatus } from '../node-status.ts';
 
 export interface ClusterContext {
-  readonly core: Pick<ClientCore, 'ask' | 'layout' | 'adoptLayout'>;
+  readonly core: Pick<ClientCore, 'ask' | 'layout' | 'adoptLayout'> & Partial<Pick<ClientCore, 'denial'>>;
   readonly seeds: readonly Address[];
   /** The layout that was cached when the call began. */
   readonly layout: Layout;
@@ -35,6 +35,7 @@ export async function survey(context: ClusterContext, timeoutMs = STATUS_TIMEOUT
     const unasked = new Map(known.map((address) => [formatAddress(address), address]));
     for (const name of answers.keys()) unasked.delete(name);
     if (unasked.size === 0) {
+      if (core.denial !== undefined) throw new KvorumError('unauthenticated', core.denial.message);
       const members = layout.nodes.flatMap(({ id, address }) => {
         const status = answers.get(formatAddress(address))?.status;
         return status?.node === id ? [[id, status] as const] : [];

@@ -1,0 +1,53 @@
+/**
+ * How far a cluster is secured, and the next step.
+ */
+import type { SecurityStatus } from '@kvorum/client';
+import { nodeName } from '@kvorum/common';
+import type { NodeView } from '../cluster-view.ts';
+import type { Paint } from '../style.ts';
+
+export interface SecurityView {
+  /** `partial`: only some members have certificates. `unenforced`: all that answer do, and `enforce` is still to be run. */
+  readonly state: 'open' | 'partial' | 'unenforced' | 'enforced';
+  /** Of each member that answers, by node name. */
+  readonly nodes: Readonly<Record<string, SecurityStatus>>;
+}
+
+/** A node that reports nothing runs a release without security. */
+const OPEN: SecurityStatus = { mode: 'open', enforced: false, tokenTableVersion: 0 };
+/** Nodes confirm their token table several times a second. */
+const TABLE_AGE_MS_MAX = 10_000;
+
+export function viewSecurity(members: readonly Pick<NodeView, 'id' | 'status'>[]): SecurityView {
+  const entries = members.flatMap(({ id, status }) =>
+    status ? [[nodeName(id), status.security ?? OPEN] as const] : [],
+  );
+  return { state: stateOf(entries.map(([, security]) => security)), nodes: Object.fromEntries(entries) };
+}
+
+function stateOf(all: readonly SecurityStatus[]): SecurityView['state'] {
+  if (all.every(({ mode }) => mode === 'open')) return 'open';
+  if (all.some(({ mode }) => mode === 'open')) return 'partial';
+  return all.every(({ enforced }) => enforced) ? 'enforced' : 'unenforced';
+}
+
+/** The rows of `cluster status`; none for an open cluster. */
+export function securityRows({ state, nodes }: SecurityView, paint: Paint): string[][] {
+  if (state === 'open') return [];
+  const where = (test: (status: SecurityStatus) => boolean): string =>
+    Object.entries(nodes)
+      .flatMap(([name, status]) => (test(status) ? name : []))
+      .join(' ');
+  const transitional = where(({ mode }) => mode === 'transitional');
+  const summary = {
+    partial: paint('yellow', `not secured: no certificates on ${where(({ mode }) => mode === 'open')}`),
+    unenforced: paint(
+      'yellow',
+      `${transitional ? `anonymous clients are served by ${transitional}` : 'not enforced'}; run "kvorum security enforce" to finish`,
+    ),
+    enforced: paint('green', 'TLS and tokens, enforced'),
+  }[state];
+  const lagging = where(({ tokenTableAgeMs = 0 }) => tokenTableAgeMs > TABLE_AGE_MS_MAX);
+  const warning = `the token table is out of date on ${lagging}; revocations do not arrive there`;
+  return [['security', summary], ...(lagging === '' ? [] : [['tokens', paint('red', warning)]])];
+}

@@ -1,0 +1,51 @@
+/**
+ * The public types of token management.
+ */
+import type { Role, TokenInfo } from '@kvorum/common';
+import type { ClusterOptions } from '../cluster/cluster.ts';
+
+/** The argument of `tokens.create`. */
+export interface TokenRequest {
+  /** Unique in the cluster: 1 to 64 letters, digits, dots, hyphens and underscores. */
+  readonly name: string;
+  readonly role: Role;
+  /** Limits a reader or writer to the keys that start with one of these. Default: all keys. */
+  readonly prefixes?: readonly (string | Uint8Array)[] | undefined;
+  /** When the token expires, in milliseconds since the Unix epoch. Default: never. */
+  readonly expiresAtMs?: number | undefined;
+}
+
+/** The result of `tokens.create`. */
+export interface CreatedToken extends TokenInfo {
+  /** The secret. The cluster stores only its hash, so it cannot be retrieved later. */
+  readonly token: string;
+}
+
+/** The result of `tokens.revoke`. */
+export interface RevokeResult {
+  /** False if no token had this name. */
+  readonly existed: boolean;
+}
+
+/** The result of `cluster.enforceSecurity`. */
+export interface EnforceResult {
+  /** False if security was enforced already. */
+  readonly changed: boolean;
+}
+
+/**
+ * Token management. Every method needs the role `admin` or a node certificate, and a majority of the metadata group. A
+ * change resolves once the nodes that the client reaches have learned it.
+ */
+export interface Tokens {
+  /**
+   * Generates a token, and registers its hash.
+   *
+   * @throws `bad-request` if the name is taken. After the outcome `unknown`, revoke the name and create it again.
+   */
+  create(request: TokenRequest, options?: ClusterOptions): Promise<CreatedToken>;
+  /** Lists the tokens, including expired ones, without their secrets. */
+  list(options?: ClusterOptions): Promise<readonly TokenInfo[]>;
+  /** Deletes a token. Nodes close the connections that use it. */
+  revoke(name: string, options?: ClusterOptions): Promise<RevokeResult>;
+}

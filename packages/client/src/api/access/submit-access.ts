@@ -1,0 +1,70 @@
+/**
+ * Sends a request about the token table to one member after another, and waits for a change to spread. Stateless.
+ *
+ * Invariant: an error has the outcome `unknown` if any attempt may have been proposed.
+ */
+import { setTimeout as delay } from 'node:timers/promises';
+import type { AccessReply, AccessRequest, Address, NodeLayout, ReplyBody } from '@kvorum/common';
+import { formatAddress, KvorumError } from '@kvorum/common';
+import type { ClusterContext } from '../cluster/survey.ts';
+import { ask, statusAt } from '../cluster/survey.ts';
+
+const ATTEMPT_MS_MAX = 2000;
+const PAUSE_MS = 50;
+/** A node that takes longer to learn a change is cut off from the metadata group. */
+const SPREAD_MS_MAX = 2000;
+
+export async function submitAccess(context: ClusterContext, request: AccessRequest): Promise<AccessReply> {
+  const deadlineMs = performance.now() + context.timeoutMs;
+  const attemptMs = Math.min(context.timeoutMs, ATTEMPT_MS_MAX);
+  let mayBeProposed = false;
+  const failure = ({ code, message, cause }: KvorumError): KvorumError =>
+    new KvorumError(code, message, { cause, outcome: mayBeProposed ? 'unknown' : 'not-applied' });
+
+  for (;;) {
+    const refusals: KvorumError[] = [];
+    let lost: KvorumError | undefined;
+    for (const { address } of membersOf(context)) {
+      const reply = await ask(context, address, { type: 'access', request }, attemptMs).catch((error: unknown) => {
+        mayBeProposed ||= request.type !== 'list';
+        throw failure(error as KvorumError);
+      });
+      if (!(reply instanceof KvorumError) && reply.type === 'access') return reply;
+      const error = reply instanceof KvorumError ? reply : refusalOf(reply, address);
+      const isLost = error === reply && error.code === 'unavailable';
+      mayBeProposed ||= request.type !== 'list' && error.outcome === 'unknown';
+      if (isLost) lost = error;
+      else refusals.push(error);
+      // Another member may have a newer token table.
+      if (!error.retryable && error.code !== 'unauthenticated') throw failure(error);
+      if (performance.now() >= deadlineMs) break;
+    }
+    const transient = refusals.find(({ retryable }) => retryable);
+    const isDenied = refusals.length > 0 && transient === undefined;
+    // A refusal says more than a lost connection.
+    if (isDenied || performance.now() >= deadlineMs) throw failure((transient ?? refusals[0] ?? lost) as KvorumError);
+    await delay(PAUSE_MS);
+  }
+}
+
+/** Resolves when every node that answers has this version of the token table, or has had its time. Never rejects: the change is made. */
+export async function awaitSpread(context: ClusterContext, version: number): Promise<void> {
+  const deadlineMs = performance.now() + Math.min(context.timeoutMs, SPREAD_MS_MAX);
+  const awaitNode = async (address: Address): Promise<void> => {
+    while (performance.now() < deadlineMs) {
+      const status = await statusAt(context, address);
+      if ((status?.security?.tokenTableVersion ?? version) >= version) return;
+      await delay(PAUSE_MS);
+    }
+  };
+  await Promise.allSettled([...context.seeds, ...membersOf(context).map(({ address }) => address)].map(awaitNode));
+}
+
+function membersOf({ core, layout }: ClusterContext): readonly NodeLayout[] {
+  return (core.layout ?? layout).nodes;
+}
+
+function refusalOf(reply: ReplyBody, address: Address): KvorumError {
+  if (reply.type === 'refused') return new KvorumError(reply.code, reply.message);
+  return new KvorumError('bad-request', `${formatAddress(address)} sent an unexpected ${reply.type} reply`);
+}

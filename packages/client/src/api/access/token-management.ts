@@ -1,0 +1,90 @@
+/**
+ * Creates, lists and revokes tokens, and enforces security. Stateless.
+ *
+ * Invariant: a token's secret never leaves the process; only its hash is sent.
+ */
+import type { TokenInfo } from '@kvorum/common';
+import { isTokenName, KvorumError, limits, tokenProblem } from '@kvorum/common';
+import { describe, valueBytes } from '../arguments.ts';
+import type { ClusterOptions } from '../cluster/cluster.ts';
+import type { ClusterContext } from '../cluster/survey.ts';
+import { generateToken, hideTokens } from '../secret.ts';
+import { warnOfUnknownOptions } from '../unknown-options.ts';
+import type { EnforceResult, TokenRequest, Tokens } from './access.ts';
+import { awaitSpread, submitAccess } from './submit-access.ts';
+
+const FIELDS: readonly string[] = ['name', 'role', 'prefixes', 'expiresAtMs'] satisfies (keyof TokenRequest)[];
+
+export function tokenManagement(contextOf: (options: ClusterOptions) => Promise<ClusterContext>): Tokens {
+  return {
+    async create(request, options = {}) {
+      warnOfUnknownOptions.createToken(options);
+      const grant = checkGrant(request);
+      const context = await contextOf(options);
+      const { token, hash } = generateToken();
+      const { version, tokens } = await submitAccess(context, { type: 'create', hash, ...grant });
+      await awaitSpread(context, version);
+      const createdAtMs = tokens.find(({ name }) => name === grant.name)?.createdAtMs ?? Date.now();
+      return { ...grant, createdAtMs, token };
+    },
+
+    async list(options = {}) {
+      warnOfUnknownOptions.listTokens(options);
+      return (await submitAccess(await contextOf(options), { type: 'list' })).tokens;
+    },
+
+    async revoke(name, options = {}) {
+      warnOfUnknownOptions.revokeToken(options);
+      checkName(name);
+      const context = await contextOf(options);
+      // The reply to a revocation cannot tell, because the request may have been retried.
+      const { tokens } = await submitAccess(context, { type: 'list' });
+      if (!tokens.some((token) => token.name === name)) return { existed: false };
+      await awaitSpread(context, (await submitAccess(context, { type: 'revoke', name })).version);
+      return { existed: true };
+    },
+  };
+}
+
+export async function enforceSecurity(context: ClusterContext): Promise<EnforceResult> {
+  const { isEnforced } = await submitAccess(context, { type: 'list' });
+  await awaitSpread(context, (await submitAccess(context, { type: 'enforce' })).version);
+  return { changed: !isEnforced };
+}
+
+function checkGrant(request: unknown): Omit<TokenInfo, 'createdAtMs'> {
+  if (typeof request !== 'object' || request === null)
+    throw invalid(`tokens.create takes { name, role }; got ${describe(request)}`);
+  // Ignoring a misspelled restriction would grant more than the caller intends.
+  const unknown = Object.keys(request).find((field) => !FIELDS.includes(field));
+  if (unknown !== undefined) throw invalid(`a token has no field "${unknown}"; its fields are ${FIELDS.join(', ')}`);
+  const { name, role, prefixes = [], expiresAtMs } = request as TokenRequest;
+  checkName(name);
+  const isList: boolean = Array.isArray(prefixes);
+  if (!isList) throw invalid(`prefixes must be an array; got ${describe(prefixes)}`);
+  const grant = {
+    name,
+    role,
+    prefixes: prefixes.map((prefix) => valueBytes(prefix, 'a prefix').slice()),
+    ...(expiresAtMs !== undefined && { expiresAtMs }),
+  };
+  const problem = tokenProblem(grant, limits.keyBytesMax);
+  if (problem !== undefined) throw invalid(problem);
+  if (expiresAtMs !== undefined && expiresAtMs <= Date.now())
+    throw invalid(`the expiry ${new Date(expiresAtMs).toISOString()} is in the past`);
+  return grant;
+}
+
+/** Names are logged, so a secret must not be taken for one. */
+function checkName(name: unknown): void {
+  if (typeof name === 'string' && hideTokens(name) !== name)
+    throw invalid('give the name of the token, not its secret; "kvorum token list" shows the names');
+  if (typeof name !== 'string' || !isTokenName(name))
+    throw invalid(
+      `a token name must have 1 to 64 letters, digits, dots, underscores or hyphens; got ${describe(name)}`,
+    );
+}
+
+function invalid(message: string): KvorumError {
+  return new KvorumError('bad-request', message);
+}

@@ -1,0 +1,148 @@
+/**
+ * Decides from the options, the address schemes and the environment whether a client uses TLS, and what it presents.
+ *
+ * Invariants: a client uses TLS for all of its connections or for none; a token, a CA or one `wss://` address implies TLS; contradicting
+ * settings are an error, never plaintext; secrets live in closures, where `util.inspect` does not find them.
+ */
+import { createPrivateKey, X509Certificate } from 'node:crypto';
+import type { SecureContext } from 'node:tls';
+import { createSecureContext } from 'node:tls';
+import { KvorumError } from '@kvorum/common';
+import type { Parse } from '../adapters/credential-file.ts';
+import { watchCredentialFile } from '../adapters/credential-file.ts';
+import type { DialCredentials } from '../adapters/ws-dialer.ts';
+import type { Scheme } from './arguments.ts';
+import type { ConnectOptions, TlsOptions } from './client.ts';
+import { hideTokens } from './secret.ts';
+
+type Environment = Readonly<Record<string, string | undefined>>;
+type Source = () => string;
+
+interface Kind {
+  /** The option that holds the content; with the suffix "File", the one that names a file. */
+  readonly option: string;
+  readonly noun: string;
+  readonly parse: Parse;
+}
+
+const CA: Kind = { option: 'tls.ca', noun: 'CA', parse: parseCertificates };
+const CERT: Kind = { option: 'tls.cert', noun: 'certificate', parse: parseCertificates };
+const KEY: Kind = { option: 'tls.key', noun: 'key', parse: parseKey };
+const TOKEN: Kind = { option: 'token', noun: 'token', parse: parseAccessToken };
+
+const CA_VARIABLE = 'KVORUM_CA_FILE';
+const TOKEN_VARIABLE = 'KVORUM_TOKEN_FILE';
+const TLS_OPTIONS: readonly string[] = ['ca', 'caFile', 'cert', 'certFile', 'key', 'keyFile'];
+
+/** Returns undefined for plaintext. Throws `bad-request` for settings that are invalid or contradict each other. */
+export function resolveCredentials(
+  options: Pick<ConnectOptions, 'tls' | 'token' | 'tokenFile'>,
+  schemes: ReadonlySet<Scheme>,
+  environment: Environment,
+): (() => DialCredentials) | undefined {
+  const tls = checkTlsOptions(options.tls);
+  const env = options.tls === false ? {} : environment;
+  const ownCa = sourceOf(CA, tls.ca, tls.caFile);
+  const cert = sourceOf(CERT, tls.cert, tls.certFile);
+  const key = sourceOf(KEY, tls.key, tls.keyFile);
+  const ownToken = sourceOf(TOKEN, options.token, options.tokenFile);
+  if ((cert === undefined) !== (key === undefined)) throw invalid('a certificate and its key must be given together');
+  const ca = ownCa ?? fromVariable(CA, CA_VARIABLE, env);
+  // A node certificate is the way in when the usual token has been lost or revoked.
+  const token = ownToken ?? (cert === undefined ? fromVariable(TOKEN, TOKEN_VARIABLE, env) : undefined);
+
+  const reasonForTls = [
+    schemes.has('wss') && 'a wss:// address',
+    token && (ownToken ? 'a token' : TOKEN_VARIABLE),
+    ca && (ownCa ? 'a CA' : CA_VARIABLE),
+    Boolean(options.tls) && 'the option tls',
+  ].find((reason) => typeof reason === 'string');
+  if (reasonForTls === undefined) return undefined;
+  if (options.tls === false || schemes.has('ws')) {
+    const plaintext = options.tls === false ? 'tls: false' : 'a ws:// address';
+    throw invalid(`${plaintext} means plaintext, but ${reasonForTls} requires TLS; remove one of the two`);
+  }
+  const context = secureContextOf(ca, cert, key);
+  return () => ({ context: context(), token: token?.() });
+}
+
+/** Unlike other options, an unknown one is an error here: `rejectUnauthorized` or a misspelled `ca` must not seem to work. */
+function checkTlsOptions(tls: unknown): TlsOptions {
+  if (tls === undefined || typeof tls === 'boolean') return {};
+  if (typeof tls !== 'object' || tls === null) throw invalid('tls must be true, false or an object');
+  const [unknown] =
+    Object.entries(tls).find(([name, value]) => value !== undefined && !TLS_OPTIONS.includes(name)) ?? [];
+  if (unknown === undefined) return tls;
+  throw invalid(`tls has no option "${unknown}"; its options are ${TLS_OPTIONS.join(', ')}`);
+}
+
+function sourceOf({ option, noun, parse }: Kind, content: unknown, file: unknown): Source | undefined {
+  if (file !== undefined) {
+    if (content !== undefined) throw invalid(`give either ${option} or ${option}File, not both`);
+    if (typeof file !== 'string' || file === '')
+      throw invalid(`the name of the ${noun} file must be a non-empty string`);
+    return watchCredentialFile(file, `the ${noun} file ${hideTokens(file)}`, parse);
+  }
+  if (content === undefined) return undefined;
+  if (typeof content !== 'string' && !(content instanceof Uint8Array))
+    throw invalid(`${option} must be a string or a Uint8Array`);
+  try {
+    const parsed = parse(Buffer.from(content).toString().trim());
+    return () => parsed;
+  } catch (error) {
+    throw invalid(`cannot use ${option}: ${(error as Error).message}; to name a file, use ${option}File`);
+  }
+}
+
+/** An empty variable counts as unset. */
+function fromVariable({ noun, parse }: Kind, variable: string, env: Environment): Source | undefined {
+  const file = env[variable];
+  return file ? watchCredentialFile(file, `the ${noun} file ${hideTokens(file)} (${variable})`, parse) : undefined;
+}
+
+/** Builds a new context only when a file has changed. A certificate and a key are replaced one after the other, so a mismatch waits. */
+function secureContextOf(ca?: Source, cert?: Source, key?: Source): () => SecureContext {
+  let current: { readonly pems: string; readonly context: SecureContext } | undefined;
+  const refresh = (): SecureContext => {
+    const options = { ca: ca?.(), cert: cert?.(), key: key?.() };
+    const pems = Object.values(options).join();
+    try {
+      if (pems !== current?.pems) current = { pems, context: createSecureContext(options) };
+    } catch (error) {
+      if (current === undefined) throw invalid(`cannot use the certificate with its key: ${(error as Error).message}`);
+    }
+    return current.context;
+  };
+  refresh();
+  return refresh;
+}
+
+/** `createSecureContext` would silently ignore a CA that it cannot parse. */
+function parseCertificates(text: string): string {
+  const blocks = text.match(/-----BEGIN CERTIFICATE-----[^-]*(?:-----END CERTIFICATE-----)?/g) ?? [];
+  if (blocks.length === 0) throw new Error('it contains no certificate in PEM format');
+  try {
+    return blocks.map((block) => new X509Certificate(block).toString()).join('');
+  } catch {
+    throw new Error('it contains a damaged certificate');
+  }
+}
+
+function parseKey(text: string): string {
+  try {
+    createPrivateKey(text);
+    return text;
+  } catch {
+    throw new Error('it contains no unencrypted private key in PEM format');
+  }
+}
+
+/** The syntax of RFC 6750. */
+function parseAccessToken(text: string): string {
+  if (/^[\w.~+/-]{1,512}=*$/.test(text)) return text;
+  throw new Error(text === '' ? 'it is empty' : 'it is not a token, which is one word that begins with kvorum_');
+}
+
+function invalid(message: string): KvorumError {
+  return new KvorumError('bad-request', message);
+}
