@@ -18,19 +18,22 @@ import { watchProcess } from './adapters/process/process-metrics.ts';
 import { sha256Digest } from './adapters/process/sha256-digest.ts';
 import { systemRandom } from './adapters/process/system-random.ts';
 import { metricsText } from './adapters/http/metrics-text.ts';
+import type { HostNames } from './adapters/http/origin-check.ts';
 import { hostNames } from './adapters/http/origin-check.ts';
 import type { PageSources } from './adapters/http/pages.ts';
 import { healthChecks, livenessChecks, readinessChecks } from './adapters/http/probes.ts';
+import { RequestGuard } from './adapters/http/request-guard.ts';
 import { SocketBudget } from './adapters/http/socket-budget.ts';
 import type { WebServer } from './adapters/http/web-server.ts';
 import { checkIsFree, listen } from './adapters/http/web-server.ts';
 import type { ThrottledLogger } from './adapters/logs/throttled-logger.ts';
 import { throttledLogger } from './adapters/logs/throttled-logger.ts';
 import { createLogger } from './adapters/logs/winston-logger.ts';
+import { isValidFor } from './adapters/tls/certificate-names.ts';
 import { DelayedTransport } from './adapters/websocket/delayed-transport.ts';
 import { peerProtocolsAt, readPeerHeaders } from './adapters/websocket/peer-handshake.ts';
 import { attachClient } from './adapters/websocket/ws-client-gateway.ts';
-import { wsDialer } from './adapters/websocket/ws-dialer.ts';
+import { createWsDialer } from './adapters/websocket/ws-dialer.ts';
 import { WsPeerTransport } from './adapters/websocket/ws-peer-transport.ts';
 import { Node, protocols } from './core/index.ts';
 import { warnUnlessLinearizable } from './core/lab/consistency-warning.ts';
@@ -38,6 +41,8 @@ import type { ServerFlags } from './flags.ts';
 import { exposureWarning, packageVersion } from './flags.ts';
 import { flags } from './command-line.ts';
 import { NodeMetrics } from './node-metrics.ts';
+import type { NodeSecurity } from './node-security.ts';
+import { loadSecurity } from './node-security.ts';
 import { viewOf } from './node-view.ts';
 import type { Failure } from './start-failure.ts';
 import { describeFailure, describeStorageFailure } from './start-failure.ts';
@@ -56,7 +61,7 @@ const writer = createLogger({
 const logger = throttledLogger(writer, systemClock, settings.timings.logThrottleMs, settings.limits.loggedSubjectsMax);
 const metrics = new MetricsRegistry();
 /** Until they are there, a connection is told that the node is just starting. */
-const running: { node?: Node; transport?: WsPeerTransport; storages?: Storages; storageFailure?: string } = {};
+const running: { security?: NodeSecurity; node?: Node; transport?: WsPeerTransport; storages?: Storages; storageFailure?: string } = {};
 let stopping = false;
 
 // V8 would go through all objects several times a second: what the log and the state hold outside of its heap comes and goes fast, and is large
@@ -82,12 +87,17 @@ function fail({ message, fields }: Failure): void {
 // Whoever reads the log may go away, which is no reason to stop.
 for (const stream of [process.stdout, process.stderr]) stream.on('error', () => undefined);
 // A closed terminal or a log rotation must not take a node down.
-process.on('SIGHUP', () => logger.info('SIGHUP: ignored; SIGTERM stops the server', { event: 'signal.ignored' }));
+process.on('SIGHUP', () => {
+  if (running.security !== undefined) void running.security.certificates.reload();
+  else logger.info('SIGHUP: ignored; SIGTERM stops the server', { event: 'signal.ignored' });
+});
 process.on('uncaughtException', (error) => fail(describeFailure(error, flags)));
 
 startServer(flags, logger).catch((error: unknown) => fail(describeFailure(error, flags)));
 
 async function startServer(flags: ServerFlags, logger: ThrottledLogger): Promise<void> {
+  const security = flags.security && (await loadSecurity(flags.security, advertisedHost(flags), { logger, metrics }));
+  if (security !== undefined) running.security = security;
   // Before a data directory is made for nothing.
   await checkIsFree(flags);
   const directory = claimDirectory(path.resolve(flags.dataDir));
@@ -108,12 +118,12 @@ async function startServer(flags: ServerFlags, logger: ThrottledLogger): Promise
     ...settings,
   });
   const processMetrics = watchProcess(metrics, systemClock, settings.timings, directory.path);
-  const web = await startWeb(flags, processMetrics);
+  const web = await startWeb(flags, security, processMetrics);
   const address = advertisedAddress(flags, web.address);
   logger.info(`listens on ${formatAddress(web.address)}, data in ${directory.path}`);
-  const exposed = exposureWarning(flags.host);
+  const exposed = security === undefined ? exposureWarning(flags.host) : undefined;
   if (exposed !== undefined) logger.warn(exposed);
-  const transport = new WsPeerTransport(logger, address, metrics, settings);
+  const transport = new WsPeerTransport(logger, address, metrics, settings, security?.tls);
   const node = new Node(
     {
       clock: systemClock,
@@ -121,7 +131,7 @@ async function startServer(flags: ServerFlags, logger: ThrottledLogger): Promise
       digest: sha256Digest,
       logger,
       transport: flags.peerDelays.length === 0 ? transport : new DelayedTransport(transport, flags.peerDelays),
-      dialer: wsDialer,
+      dialer: createWsDialer(security?.tls),
       logStorage: storages.log,
       stateStorage: storages.state,
       nodeRecords: storages.records,
@@ -144,6 +154,15 @@ async function startServer(flags: ServerFlags, logger: ThrottledLogger): Promise
         raiseDataFormat(directory.path, version.dataFormat);
         transport.restrictTo(peerProtocolsAt(version));
       },
+      security: security && {
+        mode: security.mode,
+        initialAdminHash: security.initialAdminHash,
+        onEnforced: () => {
+          security.tls.forbidPlaintext();
+          web.closePlaintext();
+          transport.closePlaintext();
+        },
+      },
       onRejected: (reason) => fail({ message: reason }),
     },
   );
@@ -152,6 +171,7 @@ async function startServer(flags: ServerFlags, logger: ThrottledLogger): Promise
   running.node = node;
   node.start();
   warnOfIgnoredFlags(flags, node);
+  if (security !== undefined) logSecurity(security);
   const stop = (signal: NodeJS.Signals): void => void shutDown(signal, { node, transport, web, storages, directory });
   process.on('SIGINT', stop);
   process.on('SIGTERM', stop);
@@ -166,9 +186,25 @@ function fullDisk(directory: string): string {
   );
 }
 
-async function startWeb(flags: ServerFlags, processMetrics: ProcessMetrics): Promise<WebServer> {
+function logSecurity({ mode, tls }: NodeSecurity): void {
+  if (tls.allowsPlaintext) {
+    logger.warn(
+      'this node is not secured yet: with --security-transition, anyone who can reach the port can read and write all data; ' +
+        'once every node and client uses TLS, run "kvorum security enforce"',
+    );
+  } else if (mode === 'transitional') logger.info('--security-transition is ignored: this cluster enforces security');
+  else logger.info('TLS and authentication are required');
+}
+
+/** The names on the command line, and those in the current certificate. */
+function acceptedHostNames(flags: ServerFlags, security: NodeSecurity | undefined): HostNames {
   const seedNames = flags.seeds?.map(({ host }) => host) ?? [];
-  const names = [flags.host, advertisedHost(flags), ...flags.allowedHosts, ...seedNames];
+  const given = hostNames([flags.host, advertisedHost(flags), ...flags.allowedHosts, ...seedNames]);
+  if (security === undefined) return given;
+  return { has: (name) => given.has(name) || isValidFor(security.certificates.current.certificate, name) };
+}
+
+async function startWeb(flags: ServerFlags, security: NodeSecurity | undefined, processMetrics: ProcessMetrics): Promise<WebServer> {
   const nodeMetrics = new NodeMetrics(metrics, packageVersion(), flags.metricsDebug === true);
   const web: WebServer = await listen(
     { host: flags.host, port: flags.port },
@@ -177,7 +213,8 @@ async function startWeb(flags: ServerFlags, processMetrics: ProcessMetrics): Pro
       budget: socketBudget(flags),
       identity: () => running.node && { clusterId: running.node.clusterId, node: running.node.id },
       addressOf: (id) => running.node?.addressOf(id),
-      hostNames: hostNames(names),
+      hostNames: acceptedHostNames(flags, security),
+      guard: security && new RequestGuard(security.tls, { logger, metrics, node: () => running.node }),
       pages: pageSources(processMetrics, () => {
         processMetrics.collect();
         running.storages?.collect();
@@ -185,9 +222,9 @@ async function startWeb(flags: ServerFlags, processMetrics: ProcessMetrics): Pro
         running.node?.collectMetrics();
         nodeMetrics.collect(running.node && viewOf(running.node), web.clientConnections, stopping);
       }),
-      onClient: (socket, stream) => {
+      onClient: (socket, stream, credential) => {
         if (running.node === undefined) socket.terminate();
-        else attachClient(socket, stream, running.node, settings.timings);
+        else attachClient(socket, stream, running.node, settings.timings, credential);
       },
       peerProtocols: () => running.transport?.protocols ?? peerProtocolsAt(),
       checkPeer: (request) => {

@@ -10,6 +10,7 @@ import { mountAdvice } from './adapters/storage/data-parts.ts';
 import { isOutOfDescriptors } from './adapters/storage/descriptors.ts';
 import { NoRoom } from './adapters/storage/disk-room.ts';
 import { UnknownDirectoryFormat } from './adapters/storage/format-file.ts';
+import { UnusableSecurityFile } from './adapters/tls/security-file.ts';
 import { CorruptRecord, OtherProtocol, UnknownFormat, UnknownProtocol } from './core/index.ts';
 import type { ServerFlags } from './flags.ts';
 
@@ -22,7 +23,7 @@ type Where = Pick<ServerFlags, 'host' | 'port' | 'dataDir'>;
 
 export function describeFailure(error: unknown, where: Where): Failure {
   if (error instanceof DirectoryInUse || error instanceof DirectoryUnusable) return { message: error.message };
-  if (error instanceof UnknownDirectoryFormat) return { message: error.message };
+  if (error instanceof UnknownDirectoryFormat || error instanceof UnusableSecurityFile) return { message: error.message };
   if (error instanceof UnknownFormat || error instanceof UnknownProtocol) {
     return {
       message: `${error.message}; start the version of Kvorum that wrote ${where.dataDir}, or choose an empty --data-dir`,

@@ -287,6 +287,25 @@ export const metricFamilies = {
     help: 'Frames dropped because the send queue for the peer was full.',
     labels: { peer: OPEN },
   },
+  // TLS
+  tls_certificate_expiry_time_seconds: {
+    kind: 'gauge',
+    unit: 'seconds',
+    help: 'When the certificate of this node, or the first of its CA certificates, expires, in seconds since the epoch.',
+    labels: { certificate: ['node', 'ca'] },
+  },
+  tls_reloads_total: {
+    kind: 'counter',
+    unit: 'none',
+    help: 'Certificate reloads on SIGHUP. After a failed reload the previous certificates stay in use.',
+    labels: { outcome: ['ok', 'failed'] },
+  },
+  tls_refusals_total: {
+    kind: 'counter',
+    unit: 'none',
+    help: 'Connections refused for plaintext, a failed TLS handshake, a bad certificate or a malformed Authorization header.',
+    labels: { cause: ['plaintext', 'handshake', 'certificate', 'header'] },
+  },
   // storage
   log_sync_duration_seconds: {
     kind: 'histogram',

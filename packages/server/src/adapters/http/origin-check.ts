@@ -21,15 +21,18 @@ export interface Asked {
 }
 
 export interface Refusal {
-  readonly status: 400 | 403 | 404 | 421 | 426 | 502 | 503;
+  readonly status: 400 | 401 | 403 | 404 | 421 | 426 | 502 | 503;
   readonly reason: string;
 }
+
+/** Is asked for names in lower case. */
+export type HostNames = Pick<ReadonlySet<string>, 'has'>;
 
 /** A name or an address in brackets, and perhaps a port; no user, no path, nothing around it. */
 const HOST = /^(?<name>\[[0-9A-Fa-f:.]{2,45}\]|[0-9A-Za-z._-]{1,253})(?::(?<port>\d{1,5}))?$/;
 
-/** Why the request is refused; undefined: it is welcome. `names` are lower case. */
-export function refusalByOrigin(asked: Asked, names: ReadonlySet<string>): Refusal | undefined {
+/** Why the request is refused; undefined: it is welcome. */
+export function refusalByOrigin(asked: Asked, names: HostNames): Refusal | undefined {
   // A target with a host of its own would overrule the header that is checked here (RFC 9112, 3.2.2).
   if (!asked.target.startsWith('/'))
     return { status: 400, reason: 'the request target must be a path, such as /status' };

@@ -2,6 +2,7 @@
  * What a plain http request is answered: how the node is, for tools and for those who run it. Nothing here acts.
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
+import type { Refusal } from './origin-check.ts';
 import type { Check } from './probes.ts';
 import { answerProbe } from './probes.ts';
 
@@ -17,7 +18,9 @@ export interface PageSources {
 
 const JSON_TYPE = 'application/json';
 const METRICS_TYPE = 'text/plain; version=0.0.4; charset=utf-8';
-const paths = ['/livez', '/readyz', '/healthz', '/status', '/metrics'];
+/** Open to everyone. Every other page is for monitors. */
+const probes = ['/livez', '/readyz', '/healthz'];
+const paths = [...probes, '/status', '/metrics'];
 
 interface Page {
   readonly status: number;
@@ -25,7 +28,13 @@ interface Page {
   readonly body: string;
 }
 
-export function answerHttp(request: IncomingMessage, response: ServerResponse, sources: PageSources): void {
+/** `checkMonitor` tells why the caller may not monitor this node. */
+export function answerHttp(
+  request: IncomingMessage,
+  response: ServerResponse,
+  sources: PageSources,
+  checkMonitor: () => Refusal | undefined,
+): void {
   const [path = '/', query = ''] = (request.url ?? '/').split('?');
   if (!paths.includes(path)) {
     const known = `${paths.slice(0, -1).join(', ')} or ${paths.at(-1) ?? ''}`;
@@ -34,6 +43,8 @@ export function answerHttp(request: IncomingMessage, response: ServerResponse, s
     response.setHeader('allow', 'GET, HEAD');
     send(response, errorPage(405, `${path} answers GET only`));
   } else {
+    const refusal = probes.includes(path) ? undefined : checkMonitor();
+    if (refusal !== undefined) return sendError(response, refusal.status, refusal.reason);
     send(response, pageAt(path, new URLSearchParams(query).has('verbose'), sources));
   }
 }
@@ -75,6 +86,7 @@ function send(response: ServerResponse, { status, type, body }: Page): void {
     'content-type': type,
     'cache-control': 'no-store',
     'x-content-type-options': 'nosniff',
+    ...(status === 401 && { 'www-authenticate': 'Bearer' }),
   });
   response.end(body);
 }

@@ -2,19 +2,25 @@
  * Relays a client's WebSocket to another member, for a client that can reach only this node. The handshake is passed on and the bytes are
  * piped both ways, so the client verifies the identity of the target itself, and backpressure works end to end.
  *
- * The target comes from the layout, never from the request, and a relayed request is not relayed again.
+ * The target comes from the layout, never from the request, and a relayed request is not relayed again. A client that came over TLS is
+ * relayed over TLS, with its own token and without this node's certificate, so the relay lends it no rights.
  */
 import type { IncomingMessage } from 'node:http';
 import { connect } from 'node:net';
 import type { Duplex } from 'node:stream';
+import type { SecureContext } from 'node:tls';
 import type { Address } from '@kvorum/common';
 import { CLIENT_PATH, formatAddress } from '@kvorum/common';
+import { connectTls } from '../tls/connect-tls.ts';
+import { isNetworkError, reasonOf } from '../tls/tls-errors.ts';
 import { lookup } from '../websocket/open-websocket.ts';
 
 const PASSED_ON = ['connection', 'upgrade', 'sec-websocket-key', 'sec-websocket-version', 'sec-websocket-protocol'];
 
 interface RelayOptions {
   readonly target: Address;
+  /** Undefined for a plaintext client. */
+  readonly secureContext: SecureContext | undefined;
   /** How long the target may take to answer. */
   readonly timeoutMs: number;
   readonly keepAliveMs: number;
@@ -23,8 +29,9 @@ interface RelayOptions {
 }
 
 export function relay(request: IncomingMessage, client: Duplex, options: RelayOptions): void {
-  const { target, timeoutMs, keepAliveMs, onUnreachable } = options;
-  const upstream = connect({ ...target, lookup, noDelay: true, keepAlive: true, keepAliveInitialDelay: keepAliveMs });
+  const { target, secureContext, timeoutMs, keepAliveMs, onUnreachable } = options;
+  const upstream = secureContext ? connectTls(target, secureContext, lookup) : connect({ ...target, lookup, noDelay: true });
+  upstream.setKeepAlive(true, keepAliveMs);
   const timer = setTimeout(() => upstream.destroy(new Error('it does not answer')), timeoutMs).unref();
   let hasAnswered = false;
   let failure = 'it closed the connection';
@@ -32,7 +39,9 @@ export function relay(request: IncomingMessage, client: Duplex, options: RelayOp
     hasAnswered = true;
     clearTimeout(timer);
   });
-  upstream.on('error', (error: NodeJS.ErrnoException) => (failure = error.code ?? error.message));
+  upstream.on('error', (error: NodeJS.ErrnoException) => {
+    failure = isNetworkError(error) ? (error.code ?? error.message) : reasonOf(error);
+  });
   upstream.once('close', () => {
     clearTimeout(timer);
     client.unpipe(upstream);
@@ -45,6 +54,8 @@ export function relay(request: IncomingMessage, client: Duplex, options: RelayOp
   client.once('close', () => upstream.destroy());
 
   const headers = PASSED_ON.map((name) => `${name}: ${String(request.headers[name] ?? '')}`);
+  const { authorization } = request.headers;
+  if (secureContext !== undefined && authorization !== undefined) headers.push(`authorization: ${authorization}`);
   upstream.write([`GET ${CLIENT_PATH} HTTP/1.1`, `host: ${formatAddress(target)}`, ...headers, '', ''].join('\r\n'));
   client.pipe(upstream).pipe(client, { end: false });
 }

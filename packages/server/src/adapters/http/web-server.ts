@@ -1,12 +1,14 @@
 /**
  * One port for everything: http for tools, websockets for clients and peers. A connection says by path and subprotocol what
- * it is and which version it speaks; whatever does not fit is refused with a reason.
+ * it is and which version it speaks; whatever does not fit is refused with a reason. On a node with certificates the port
+ * takes TLS, and every request passes the guard first.
  */
 import type { IncomingMessage, Server } from 'node:http';
 import { createServer, STATUS_CODES } from 'node:http';
 import type { AddressInfo, Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
-import type { Address, NodeId, NodeIdentity, ProtocolRange, Settings } from '@kvorum/common';
+import { TLSSocket } from 'node:tls';
+import type { Address, Credential, NodeId, NodeIdentity, ProtocolRange, Settings } from '@kvorum/common';
 import {
   CLIENT_PATH,
   clientProtocols,
@@ -17,27 +19,30 @@ import {
 } from '@kvorum/common';
 import type { WebSocket } from 'ws';
 import { WebSocketServer } from 'ws';
+import { TlsAcceptor } from '../tls/tls-acceptor.ts';
 import { PEER_PATH } from '../websocket/peer-handshake.ts';
-import type { Asked, Refusal } from './origin-check.ts';
+import type { Asked, HostNames, Refusal } from './origin-check.ts';
 import { refusalByOrigin } from './origin-check.ts';
 import type { PageSources } from './pages.ts';
 import { answerHttp, sendError } from './pages.ts';
 import { relay } from './relay.ts';
+import type { RequestGuard } from './request-guard.ts';
 import type { SocketBudget } from './socket-budget.ts';
 
 export interface WebHandlers {
   readonly settings: Settings;
   /** The names, besides addresses and localhost, by which this server may be called. */
-  readonly hostNames: ReadonlySet<string>;
+  readonly hostNames: HostNames;
+  /** Undefined on an open node. */
+  readonly guard?: RequestGuard | undefined;
   readonly pages: PageSources;
   readonly budget: SocketBudget;
   /** Undefined while the node is starting. */
   identity(): NodeIdentity | undefined;
   /** Where the layout has a member that is not suspected. */
   addressOf(node: NodeId): Address | undefined;
-  /** A client connected. */
-  /** `stream` is what the websocket runs on. */
-  onClient(socket: WebSocket, stream: Socket): void;
+  /** A client connected. `stream` is what the websocket runs on. */
+  onClient(socket: WebSocket, stream: Socket, credential: Credential): void;
   /** The peer protocols that the cluster version allows now. */
   peerProtocols(): ProtocolRange;
   /** Why a peer's request is refused; undefined: it is welcome. */
@@ -51,8 +56,16 @@ export interface WebServer {
   readonly address: Address;
   /** Websockets of clients that are open. */
   readonly clientConnections: number;
+  /** Closes the websockets and relays that are not encrypted. */
+  closePlaintext(): void;
   close(): void;
 }
+
+const ANONYMOUS: Credential = { type: 'anonymous' };
+const NO_RELAY_FOR_CERTIFICATES: Refusal = {
+  status: 502,
+  reason: 'cannot relay a client certificate; connect to that node directly, or use a token',
+};
 
 /** Rejects when the port cannot be listened on. */
 export async function checkIsFree(at: Address): Promise<void> {
@@ -63,7 +76,7 @@ export async function checkIsFree(at: Address): Promise<void> {
 
 /** Rejects when the port cannot be listened on. */
 export async function listen(at: Address, handlers: WebHandlers): Promise<WebServer> {
-  const { budget } = handlers;
+  const { budget, guard } = handlers;
   const { headersTimeoutMs, keepAliveMs } = handlers.settings.timings;
   const options = {
     headersTimeout: headersTimeoutMs,
@@ -75,9 +88,12 @@ export async function listen(at: Address, handlers: WebHandlers): Promise<WebSer
     keepAliveInitialDelay: keepAliveMs,
   };
   const server = createServer(options, (request, response) => {
-    const refusal = refusalByOrigin(askedBy(request, false), handlers.hostNames);
-    if (refusal === undefined) answerHttp(request, response, handlers.pages);
-    else sendError(response, refusal.status, refusal.reason);
+    const refusal = guard?.checkTransport(request) ?? refusalByOrigin(askedBy(request, false), handlers.hostNames);
+    if (refusal !== undefined) return sendError(response, refusal.status, refusal.reason);
+    answerHttp(request, response, handlers.pages, () => {
+      const caller = guard?.admit(request, 'monitor') ?? ANONYMOUS;
+      return 'status' in caller ? caller : undefined;
+    });
   });
   let clientConnections = 0;
   const sockets = new WebSocketServer({
@@ -95,18 +111,26 @@ export async function listen(at: Address, handlers: WebHandlers): Promise<WebSer
     else if (identity !== undefined)
       headers.push(...Object.entries(identityHeaders(identity)).map((pair) => pair.join(': ')));
   });
-  server.on('connection', (socket) => budget.onAccepted(socket));
+  const acceptedUnder = guard && acceptTls(server, guard, headersTimeoutMs);
+  const plaintext = new Set<Duplex>();
+  server.prependListener('connection', (socket) => budget.onAccepted(socket));
   server.on('upgrade', (request, socket, head) => {
     // Until it is a websocket, an error is nobody else's.
     socket.on('error', () => socket.destroy());
+    const caller = callerOf(request, handlers);
+    if ('status' in caller) return refuse(socket, caller);
     const target = relayTargetOf(request, handlers);
     const refusal = refusalOf(request, handlers);
     if (refusal !== undefined) return refuse(socket, refusal);
     if (target !== undefined && 'status' in target) return refuse(socket, target);
-    budget.onUpgraded(socket, target === undefined ? 1 : 2);
+    if (target !== undefined && caller.type === 'node') return refuse(socket, NO_RELAY_FOR_CERTIFICATES);
+    budget.onUpgraded(acceptedUnder?.get(socket) ?? socket, target === undefined ? 1 : 2);
+    const isEncrypted = socket instanceof TLSSocket;
+    if (guard !== undefined && !isEncrypted) plaintext.add(socket.once('close', () => plaintext.delete(socket)));
     if (target !== undefined) {
       const onUnreachable = (reason: string): void => refuse(socket, { status: 502, reason });
-      return relay(request, socket, { target, timeoutMs: headersTimeoutMs, keepAliveMs, onUnreachable });
+      const secureContext = isEncrypted ? guard?.tls.certificates.current.relayContext : undefined;
+      return relay(request, socket, { target, secureContext, timeoutMs: headersTimeoutMs, keepAliveMs, onUnreachable });
     }
     sockets.handleUpgrade(request, socket, head, (websocket) => {
       if (pathOf(request) === PEER_PATH) {
@@ -115,7 +139,7 @@ export async function listen(at: Address, handlers: WebHandlers): Promise<WebSer
       }
       clientConnections += 1;
       websocket.once('close', () => (clientConnections -= 1));
-      handlers.onClient(websocket, request.socket);
+      handlers.onClient(websocket, request.socket, caller);
     });
   });
   await startListening(server, at);
@@ -125,12 +149,30 @@ export async function listen(at: Address, handlers: WebHandlers): Promise<WebSer
     get clientConnections() {
       return clientConnections;
     },
+    closePlaintext: () => {
+      for (const socket of plaintext) socket.destroy();
+    },
     close: () => {
       budget.closeUpgraded();
       server.close();
       server.closeAllConnections();
     },
   };
+}
+
+/** Puts TLS between the port and the HTTP parser. Returns the accepted socket under each stream, which is the one that the budget counts. */
+function acceptTls(server: Server, guard: RequestGuard, timeoutMs: number): WeakMap<Duplex, Socket> {
+  const onFailure = (remote: string, reason: string): void => guard.onHandshakeFailure(remote, reason);
+  const acceptor = new TlsAcceptor({ certificates: guard.tls.certificates, timeoutMs, onFailure });
+  const acceptedUnder = new WeakMap<Duplex, Socket>();
+  const parsers = server.listeners('connection') as ((stream: Socket) => void)[];
+  server.removeAllListeners('connection').on('connection', (socket) => {
+    acceptor.accept(socket, (stream) => {
+      acceptedUnder.set(stream, socket);
+      for (const parse of parsers) parse.call(server, stream);
+    });
+  });
+  return acceptedUnder;
 }
 
 function startListening(server: Server, at: Address): Promise<void> {
@@ -158,11 +200,18 @@ function relayTargetOf(request: IncomingMessage, handlers: WebHandlers): Address
   );
 }
 
+/** Who asks for a websocket. It comes first, so that a stranger learns nothing about the cluster. A peer needs no credential afterwards. */
+function callerOf(request: IncomingMessage, { guard, hostNames }: WebHandlers): Credential | Refusal {
+  const path = pathOf(request);
+  const unwelcome = guard?.checkTransport(request) ?? refusalByOrigin(askedBy(request, true), hostNames);
+  if (unwelcome !== undefined) return unwelcome;
+  if (path === CLIENT_PATH) return guard?.admit(request, 'connect') ?? ANONYMOUS;
+  if (path === PEER_PATH) return guard?.checkPeer(request) ?? ANONYMOUS;
+  return { status: 404, reason: `no websocket at ${path}` };
+}
+
 function refusalOf(request: IncomingMessage, handlers: WebHandlers): Refusal | undefined {
   const path = pathOf(request);
-  const unwelcome = refusalByOrigin(askedBy(request, true), handlers.hostNames);
-  if (unwelcome !== undefined) return unwelcome;
-  if (path !== CLIENT_PATH && path !== PEER_PATH) return { status: 404, reason: `no websocket at ${path}` };
   const offered = (request.headers['sec-websocket-protocol'] ?? '').split(',').map((name) => name.trim());
   const spoken = spokenAt(path, handlers);
   if (spoken.choose(offered) === undefined) return { status: 426, reason: describeMismatch(spoken, offered) };
@@ -201,6 +250,7 @@ function refuse(socket: Duplex, { status, reason }: Refusal): void {
     'Connection: close',
     'Content-Type: text/plain',
     'X-Content-Type-Options: nosniff',
+    ...(status === 401 ? ['WWW-Authenticate: Bearer'] : []),
     `Content-Length: ${Buffer.byteLength(body)}`,
   ];
   // Who keeps their half open would hold the connection for ever: http no longer has its timeouts on it.

@@ -3,6 +3,7 @@
  */
 import type { LogFields, Logger } from '@kvorum/common';
 import winston from 'winston';
+import { escapeControls } from './escape-controls.ts';
 import type { LogFormat, LogLevel } from './log-options.ts';
 import { logLevels } from './log-options.ts';
 
@@ -44,15 +45,20 @@ export function createLogger({ level, format, color }: LoggerOptions): ProcessLo
 }
 
 function jsonFormat(): winston.Logform.Format {
-  return winston.format.combine(winston.format.timestamp(), winston.format.json());
+  const { combine, timestamp, json, printf } = winston.format;
+  // JSON itself escapes only the ASCII control characters.
+  const escaped = printf((info) => escapeControls(info[Symbol.for('message')] as string));
+  return combine(timestamp(), json(), escaped);
 }
 
 /** The message says it all; fields are for programs, and a stack for whoever asks for everything. */
 function textFormat(level: LogLevel, color: boolean): winston.Logform.Format {
   const { combine, timestamp, printf, colorize } = winston.format;
   const line = printf(({ level: name, message, timestamp: time, stack }) => {
-    const text = `${String(time)} ${name} ${String(message)}`;
-    return level === 'debug' && typeof stack === 'string' ? `${text}\n${stack}` : text;
+    const text = `${String(time)} ${name} ${escapeControls(String(message))}`;
+    if (level !== 'debug' || typeof stack !== 'string') return text;
+    // A stack repeats the error's message, so only its frames may start a line.
+    return [text, ...stack.split(/\n(?= +at )/).map(escapeControls)].join('\n');
   });
   return combine(timestamp({ format: 'HH:mm:ss.SSS' }), ...(color ? [colorize()] : []), line);
 }

@@ -30,6 +30,10 @@ export class DelayedTransport implements PeerTransport {
     return this.#transport.linkedAddressOf(peer);
   }
 
+  isSecure(peer: NodeId): boolean {
+    return this.#transport.isSecure(peer);
+  }
+
   protocolVersionOf(peer: NodeId): number {
     return this.#transport.protocolVersionOf(peer);
   }

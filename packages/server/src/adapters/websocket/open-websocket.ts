@@ -2,12 +2,13 @@
  * Opens the server's outgoing WebSockets. The handshake timeout starts once the host name is resolved, so slow DNS cannot use it up.
  */
 import dns from 'node:dns';
-import type { LookupFunction } from 'node:net';
+import type { LookupFunction, Socket } from 'node:net';
 import { isIP } from 'node:net';
 import type { Address } from '@kvorum/common';
 import { formatAddress, FRAME_BYTES_MAX, HostResolver } from '@kvorum/common';
 import { WebSocket } from 'ws';
 import { systemClock } from '../process/system-clock.ts';
+import type { NodeTls } from '../tls/node-tls.ts';
 
 /** One for the process, like the threads that run the lookups. */
 const resolver = new HostResolver(systemClock, (host, options, done) => dns.lookup(host, options, done));
@@ -20,13 +21,16 @@ interface Handshake {
   readonly headers?: Record<string, string>;
   /** Default: none; the caller closes the socket. */
   readonly timeoutMs?: number;
+  /** Undefined on an open node. */
+  readonly tls: NodeTls | undefined;
 }
 
 /** Throws if the address cannot be part of a URL. */
-export function openWebSocket(address: Address, { path, subprotocols, headers = {}, timeoutMs }: Handshake): WebSocket {
+export function openWebSocket(address: Address, handshake: Handshake): WebSocket {
+  const { path, subprotocols, headers = {}, timeoutMs, tls } = handshake;
   let timer: NodeJS.Timeout | undefined;
   const startTimer = (): void => {
-    if (timeoutMs === undefined) return;
+    if (timeoutMs === undefined || timer !== undefined) return;
     // A response that arrived while this process was busy is read first.
     const expire = (): unknown => setImmediate(() => socket.readyState === WebSocket.CONNECTING && socket.terminate());
     timer = setTimeout(expire, timeoutMs).unref();
@@ -36,7 +40,13 @@ export function openWebSocket(address: Address, { path, subprotocols, headers = 
       startTimer();
       done(...result);
     });
+  let abortDial: (() => void) | undefined;
+  // The HTTP client waits for the stream, so the URL's scheme has no say in whether it is encrypted.
+  const createConnection = (_options: unknown, done: (error: Error | null, stream?: Socket) => void): void => {
+    abortDial = tls?.dial(address, { lookup: timedLookup, onOpen: (stream) => done(null, stream), onError: done });
+  };
   const options = {
+    ...(tls !== undefined && { createConnection: createConnection as never }),
     headers,
     lookup: timedLookup,
     perMessageDeflate: false,
@@ -48,5 +58,6 @@ export function openWebSocket(address: Address, { path, subprotocols, headers = 
   const socket = new WebSocket(`ws://${formatAddress(address)}${path}`, subprotocols, options);
   if (isIP(address.host) !== 0) startTimer();
   socket.once('open', () => clearTimeout(timer));
+  socket.once('close', () => abortDial?.());
   return socket;
 }

@@ -1,25 +1,30 @@
 /**
  * The Dialer port on websockets, for a node that checks in.
  */
+import { TLSSocket } from 'node:tls';
 import type { Dialer } from '@kvorum/common';
 import { CLIENT_PATH, clientProtocols, formatAddress } from '@kvorum/common';
 import { WebSocket } from 'ws';
+import type { NodeTls } from '../tls/node-tls.ts';
 import { openWebSocket } from './open-websocket.ts';
 import type { Refusal } from './read-refusal.ts';
 import { readRefusal } from './read-refusal.ts';
 
-export const wsDialer: Dialer = {
+/** `tls` is undefined on an open node. */
+export const createWsDialer = (tls: NodeTls | undefined): Dialer => ({
   dial(address, handlers) {
     const remote = formatAddress(address);
     let socket: WebSocket;
     try {
-      socket = openWebSocket(address, { path: CLIENT_PATH, subprotocols: clientProtocols.subprotocols });
+      socket = openWebSocket(address, { path: CLIENT_PATH, subprotocols: clientProtocols.subprotocols, tls });
     } catch (error) {
       setImmediate(() => handlers.onClose(`invalid address: ${(error as Error).message}`));
       return { remote, send: () => undefined, backlogBytes: () => 0, close: () => undefined };
     }
     /** The first one is the one that tells. */
     let trouble: Refusal | undefined;
+    let isEncrypted = false;
+    socket.on('upgrade', (response) => (isEncrypted = response.socket instanceof TLSSocket));
     socket.on('open', () => handlers.onOpen());
     socket.on('message', (data) => handlers.onFrame(data as Buffer));
     socket.on('error', (error: NodeJS.ErrnoException) => {
@@ -40,6 +45,9 @@ export const wsDialer: Dialer = {
       get protocolVersion() {
         return clientProtocols.versionOf(socket.protocol);
       },
+      get isEncrypted() {
+        return isEncrypted;
+      },
       send: (frame) => {
         if (socket.readyState === WebSocket.OPEN) socket.send(frame, { binary: true });
       },
@@ -47,4 +55,6 @@ export const wsDialer: Dialer = {
       close: () => socket.terminate(),
     };
   },
-};
+});
+
+export const wsDialer = createWsDialer(undefined);

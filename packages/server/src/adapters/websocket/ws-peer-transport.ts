@@ -5,6 +5,7 @@
 import { randomUUID } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
 import type { Duplex } from 'node:stream';
+import { TLSSocket } from 'node:tls';
 import type {
   Address,
   Counter,
@@ -23,6 +24,8 @@ import type {
 } from '@kvorum/common';
 import { formatAddress, nodeName } from '@kvorum/common';
 import { WebSocket } from 'ws';
+import type { NodeTls } from '../tls/node-tls.ts';
+import { HandshakeFailure } from '../tls/tls-errors.ts';
 import { openWebSocket } from './open-websocket.ts';
 import { DUPLICATE_NODE, PeerClaims, refuseDuplicate } from './peer-claims.ts';
 import type { PeerIdentity } from './peer-handshake.ts';
@@ -71,6 +74,7 @@ export class WsPeerTransport implements PeerTransport {
   /** Without a frame for so long the other end is gone, even if the connection does not know it. */
   readonly #silenceMsMax: number;
   readonly #metrics: Metrics;
+  readonly #tls: NodeTls | undefined;
   readonly #links = new Map<NodeId, Link>();
   readonly #run = randomUUID();
   #self: PeerIdentity | undefined;
@@ -82,7 +86,8 @@ export class WsPeerTransport implements PeerTransport {
   /** Frames that did not leave because a queue was full. */
   #dropped = 0;
 
-  constructor(logger: Logger, listening: Address, metrics: Metrics, { limits, timings }: Settings) {
+  constructor(logger: Logger, listening: Address, metrics: Metrics, { limits, timings }: Settings, tls?: NodeTls) {
+    this.#tls = tls;
     this.#backlogBytesMax = limits.peerBacklogBytesMax;
     this.#timings = timings;
     this.#silenceMsMax = timings.peerSilenceRoundsMax * timings.heartbeatRoundMs;
@@ -112,6 +117,15 @@ export class WsPeerTransport implements PeerTransport {
 
   protocolVersionOf(peer: NodeId): number {
     return this.#protocols.versionOf(this.#links.get(peer)?.socket?.protocol ?? '') ?? 0;
+  }
+
+  isSecure(peer: NodeId): boolean {
+    const link = this.#links.get(peer);
+    return link?.socket !== undefined && link.stream instanceof TLSSocket;
+  }
+
+  closePlaintext(): void {
+    for (const { id, socket } of this.#links.values()) if (!this.isSecure(id)) socket?.terminate();
   }
 
   linkedAddressOf(peer: NodeId): Address | undefined {
@@ -257,7 +271,10 @@ export class WsPeerTransport implements PeerTransport {
     socket.on('open', () => {
       link.dialling = undefined;
       const answer = readPeerHeaders(answered.headers);
-      const refusal = answer?.node === link.id ? this.#refusal(answer) : `it is not ${nodeName(link.id)}`;
+      const refusal =
+        answer?.node === link.id
+          ? (this.#refusal(answer) ?? this.#tls?.peerRefusal(answered.socket, answer.address.host))
+          : `it is not ${nodeName(link.id)}`;
       // The cluster version may have risen during the handshake.
       if (answer !== undefined && refusal === undefined && !this.#isOutdated(socket)) {
         this.#admit(link, answer, socket, () => this.#adopt(link, answer, socket, answered.socket, self.node));
@@ -283,6 +300,7 @@ export class WsPeerTransport implements PeerTransport {
         link.isInDoubt = false;
         this.#handlers?.onEnded(link.id);
       }
+      if (error instanceof HandshakeFailure) this.#reportHandshake(link, error.message);
       failed();
     });
   }
@@ -295,6 +313,7 @@ export class WsPeerTransport implements PeerTransport {
         subprotocols: this.#protocols.subprotocols,
         headers: peerHeaders(self),
         timeoutMs: this.#timings.handshakeTimeoutMs,
+        tls: this.#tls,
       });
     } catch (error) {
       this.#report(link, `invalid address: ${(error as Error).message}`);
@@ -368,6 +387,16 @@ export class WsPeerTransport implements PeerTransport {
       `${formatAddress(link.address)}, the address of ${nodeName(link.id)}, rejected this node: ${trouble}`,
       { event: 'peer.refused', peer: nodeName(link.id), ...(code && { code }) },
     );
+  }
+
+  #reportHandshake(link: Link, trouble: string): void {
+    if (link.lastTrouble === trouble) return;
+    link.lastTrouble = trouble;
+    const peer = nodeName(link.id);
+    this.#logger.warn(`cannot connect to ${peer} at ${formatAddress(link.address)}: ${trouble}`, {
+      event: 'peer.tls-failed',
+      peer,
+    });
   }
 
   #dropSilent(): void {

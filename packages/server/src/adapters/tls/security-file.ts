@@ -1,0 +1,37 @@
+/**
+ * Reads the small files that secure a node.
+ */
+import { readFileSync, statSync } from 'node:fs';
+
+const FILE_BYTES_MAX = 4 * 2 ** 20;
+const CAUSES: Readonly<Record<string, string>> = {
+  ENOENT: 'it does not exist; check the path',
+  EACCES: 'permission denied; give this user read access',
+};
+
+/** The message names the file, the cause and the remedy. */
+export class UnusableSecurityFile extends Error {}
+
+/** `role` names the file in errors, such as "CA bundle". */
+export function readSecurityFile(file: string, role: string): string {
+  try {
+    const stats = statSync(file);
+    // A pipe or a device could block the event loop, and cannot be read again on reload.
+    if (!stats.isFile()) throw new Error('it is not a regular file');
+    if (stats.size > FILE_BYTES_MAX) throw new Error(`it is larger than ${FILE_BYTES_MAX / 2 ** 20} MiB`);
+    return readFileSync(file, 'utf8');
+  } catch (error) {
+    const { code = '', message } = error as NodeJS.ErrnoException;
+    throw new UnusableSecurityFile(`cannot read the ${role} ${file}: ${CAUSES[code] ?? message}`);
+  }
+}
+
+/** The SHA-256 hash of the first admin token, in hex. */
+export function readAdminHash(file: string): string {
+  // sha256sum puts a file name after the hash.
+  const hash = /^\s*([\da-f]{64})(?:\s|$)/i.exec(readSecurityFile(file, 'admin token hash'))?.[1];
+  if (hash !== undefined) return hash.toLowerCase();
+  throw new UnusableSecurityFile(
+    `the admin token hash ${file} is not 64 hexadecimal digits; it must hold the SHA-256 hash of the token, not the token`,
+  );
+}

@@ -1,0 +1,21 @@
+/**
+ * OpenSSL's errors, in words for an operator.
+ */
+
+/** A TLS handshake with another node failed for a reason that retrying will not mend. */
+export class HandshakeFailure extends Error {}
+
+/** Without OpenSSL's error numbers and source locations. */
+export function reasonOf({ message }: Error): string {
+  return /:SSL routines:[^:]*:([^:\n]+)/.exec(message)?.[1] ?? message;
+}
+
+/** The other end answered the ClientHello in plaintext. The reason depends on the version of OpenSSL. */
+export function isPlaintextAnswer(error: Error): boolean {
+  return /^(?:wrong version number|packet length too long)$/.test(reasonOf(error));
+}
+
+/** The connection failed, rather than TLS on it. */
+export function isNetworkError(error: NodeJS.ErrnoException): boolean {
+  return error.code !== 'EPROTO' && (error.syscall !== undefined || /^E(?!RR_)[A-Z_]+$/.test(error.code ?? ''));
+}
