@@ -1,0 +1,139 @@
+/** A node's certificate files: which are accepted, how the others are reported, and what a reload does. */
+import { createPrivateKey, X509Certificate } from 'node:crypto';
+import { appendFileSync, cpSync, rmSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
+import { MetricsRegistry } from '@kvorum/common';
+import { createAuthority } from '@kvorum/security';
+import { ListLogger } from '@kvorum/testing';
+import fc from 'fast-check';
+import { describe, expect, it } from 'vitest';
+import { hasPeerName, isValidFor } from '../../../src/adapters/tls/certificate-names.ts';
+import { CertificateStore } from '../../../src/adapters/tls/certificate-store.ts';
+import type { CertificateFiles } from '../../../src/adapters/tls/load-certificates.ts';
+import { loadCertificates } from '../../../src/adapters/tls/load-certificates.ts';
+import { readAdminHash } from '../../../src/adapters/tls/security-file.ts';
+import { describeFailure } from '../../../src/start-failure.ts';
+import type { TestHost } from '../../support/certificates.ts';
+import { inDays } from '../../support/certificates.ts';
+import { HOST, sharedAuthority } from './secured-end.ts';
+
+const ca = await sharedAuthority();
+type File = 'certFile' | 'keyFile' | 'caFile';
+
+async function hostWith(file: File, text: (host: TestHost) => string | Buffer): Promise<TestHost> {
+  const host = await ca.host();
+  writeFileSync(host[file], text(host));
+  return host;
+}
+
+const encrypted = (type: 'pkcs8' | 'sec1') => (host: TestHost) =>
+  createPrivateKey(host.key).export({ type, format: 'pem', cipher: 'aes-128-cbc', passphrase: 'test' });
+
+async function underIntermediate(notAfter: Date): Promise<TestHost> {
+  const intermediate = await createAuthority({ issuer: ca.identity, notBefore: inDays(-5), notAfter });
+  const host = await ca.host({}, intermediate);
+  appendFileSync(host.certFile, intermediate.cert);
+  return host;
+}
+
+describe('at start', () => {
+  it.each<[string, File, () => Promise<CertificateFiles>]>([
+    ['expired at', 'certFile', () => ca.expiredHost()],
+    ['is not valid before', 'certFile', () => ca.host({ notBefore: inDays(1) })],
+    ['is valid for elsewhere.test, but this node advertises 127.0.0.1', 'certFile', () => ca.misnamedHost()],
+    ['cannot be verified', 'caFile', () => ca.foreignHost()],
+    ['certificate has expired', 'certFile', () => underIntermediate(inDays(-1))],
+    ['lacks the extended key usage clientAuth', 'certFile', () => ca.host({ usages: ['serverAuth'] })],
+    ['lacks the extended key usage serverAuth', 'certFile', () => ca.host({ usages: ['clientAuth'] })],
+    ['does not match', 'keyFile', () => hostWith('keyFile', () => ca.identity.key)],
+    ['is encrypted', 'keyFile', () => hostWith('keyFile', encrypted('pkcs8'))],
+    ['remove its passphrase', 'keyFile', () => hostWith('keyFile', encrypted('sec1'))],
+    ['holds no private key', 'keyFile', () => hostWith('keyFile', ({ cert }) => cert)],
+    ['holds no certificate', 'caFile', () => hostWith('caFile', () => '')],
+    ['in PEM format', 'certFile', () => hostWith('certFile', ({ cert }) => new X509Certificate(cert).raw)],
+    ['entry 2 of the CA bundle', 'caFile', () => hostWith('caFile', (host) => host.ca + host.ca.slice(0, 200))],
+    ['does not exist', 'caFile', () => ca.host().then((host) => ({ ...host, caFile: `${host.caFile}.gone` }))],
+    ['not a regular file', 'keyFile', () => ca.host().then((host) => ({ ...host, keyFile: host.directory }))],
+    ['--tls-peer-names', 'certFile', () => ca.host().then((host) => ({ ...host, peerNames: ['other.test'] }))],
+  ])('the error says "%s" and names the %s', async (cause, file, make) => {
+    const files = await make();
+    const error = await loadCertificates(files, HOST).catch((thrown: unknown) => thrown);
+    const { message, fields } = describeFailure(error, { host: HOST, port: 1, dataDir: 'data' });
+    expect(message).toContain(cause);
+    expect(message).toContain(files[file]);
+    expect(fields).toBeUndefined();
+  });
+
+  it('a chain and a bundle are accepted, and the first issuer to expire counts', async () => {
+    const notAfter = inDays(100);
+    const host = await underIntermediate(notAfter);
+    writeFileSync(host.caFile, `# Another CA\n${(await createAuthority()).cert}${host.ca}`.replaceAll('\n', '\r\n'));
+    const { expiresAtMs } = await loadCertificates(host, HOST);
+    expect(expiresAtMs.ca).toBe(notAfter.setMilliseconds(0));
+  });
+
+  it('the admin hash may come from sha256sum or Windows, and a token in its place is not echoed', async () => {
+    const file = path.join((await ca.host()).directory, 'hash');
+    const read = (text: string): string => {
+      writeFileSync(file, text);
+      return readAdminHash(file);
+    };
+    const hash = 'ab'.repeat(32);
+    for (const text of [hash, `${hash}  -\n`, `\ufeff${hash.toUpperCase()}\r\n`]) expect(read(text)).toBe(hash);
+    for (const text of ['', `${hash}0`, ca.adminToken]) expect(() => read(text)).toThrow(`${file} is not 64`);
+    expect(() => read(ca.adminToken)).not.toThrow(ca.adminToken);
+  });
+});
+
+describe('names', async () => {
+  const certificate = new X509Certificate((await ca.host({ names: ['db.test', '*.peers.db.test', '::1'] })).cert);
+
+  it('match by subject alternative name, with a wildcard for one label', () => {
+    const valid = ['db.test', 'DB.test', 'db.test.', 'a.peers.db.test', '::1', '0:0:0:0:0:0:0:1'];
+    const others = ['', '.test', 'test', 'peers.db.test', 'a.b.peers.db.test', '*.peers.db.test', 'db.test\0', HOST];
+    expect([...valid, ...others].filter((host) => isValidFor(certificate, host))).toEqual(valid);
+  });
+
+  it('match no arbitrary text', () => {
+    const property = fc.property(fc.string({ unit: 'binary' }), (host) => !isValidFor(certificate, host));
+    expect(fc.check(property, { seed: 41 }).failed).toBe(false);
+  });
+
+  it('of peers may have a wildcard too', () => {
+    const names = ['db.test', '*.test', '*.peers.db.test', 'a.peers.db.test'];
+    expect([...names, '*.db.test', 'app.test'].filter((name) => hasPeerName(certificate, [name]))).toEqual(names);
+  });
+});
+
+describe('the store', () => {
+  async function open(host: TestHost) {
+    const ports = { logger: new ListLogger(), metrics: new MetricsRegistry() };
+    return { ...ports, store: await CertificateStore.open(host, HOST, ports) };
+  }
+
+  it('warns of a near expiry, and reports the new expiry after a reload', async () => {
+    const [soon, late] = [inDays(3), inDays(90)];
+    const host = await ca.host({ notAfter: soon });
+    const { store, logger, metrics } = await open(host);
+    const expiry = () => metrics.value('tls_certificate_expiry_time_seconds', { certificate: 'node' });
+    expect(expiry()).toBe(Math.floor(soon.getTime() / 1000));
+    cpSync((await ca.host({ notAfter: late })).directory, host.directory, { recursive: true });
+    await store.reload();
+    expect(expiry()).toBe(Math.floor(late.getTime() / 1000));
+    expect(logger.lines).toEqual([
+      expect.stringContaining(`${host.certFile} expires at`),
+      expect.stringContaining('reloaded the certificates'),
+    ]);
+  });
+
+  it('keeps its certificates if a reload fails', async () => {
+    const host = await ca.host();
+    const { store, logger, metrics } = await open(host);
+    const before = store.current;
+    rmSync(host.keyFile);
+    await store.reload();
+    expect(store.current).toBe(before);
+    expect(logger.lines).toEqual([expect.stringContaining(`stay in use: cannot read the key ${host.keyFile}`)]);
+    expect(metrics.value('tls_reloads_total', { outcome: 'failed' })).toBe(1);
+  });
+});
