@@ -61,7 +61,13 @@ const writer = createLogger({
 const logger = throttledLogger(writer, systemClock, settings.timings.logThrottleMs, settings.limits.loggedSubjectsMax);
 const metrics = new MetricsRegistry();
 /** Until they are there, a connection is told that the node is just starting. */
-const running: { security?: NodeSecurity; node?: Node; transport?: WsPeerTransport; storages?: Storages; storageFailure?: string } = {};
+const running: {
+  security?: NodeSecurity;
+  node?: Node;
+  transport?: WsPeerTransport;
+  storages?: Storages;
+  storageFailure?: string;
+} = {};
 let stopping = false;
 
 // V8 would go through all objects several times a second: what the log and the state hold outside of its heap comes and goes fast, and is large
@@ -186,14 +192,13 @@ function fullDisk(directory: string): string {
   );
 }
 
-function logSecurity({ mode, tls }: NodeSecurity): void {
+function logSecurity({ tls }: NodeSecurity): void {
   if (tls.allowsPlaintext) {
     logger.warn(
       'this node is not secured yet: with --security-transition, anyone who can reach the port can read and write all data; ' +
         'once every node and client uses TLS, run "kvorum security enforce"',
     );
-  } else if (mode === 'transitional') logger.info('--security-transition is ignored: this cluster enforces security');
-  else logger.info('TLS and authentication are required');
+  } else logger.info('TLS and authentication are required');
 }
 
 /** The names on the command line, and those in the current certificate. */
@@ -204,7 +209,11 @@ function acceptedHostNames(flags: ServerFlags, security: NodeSecurity | undefine
   return { has: (name) => given.has(name) || isValidFor(security.certificates.current.certificate, name) };
 }
 
-async function startWeb(flags: ServerFlags, security: NodeSecurity | undefined, processMetrics: ProcessMetrics): Promise<WebServer> {
+async function startWeb(
+  flags: ServerFlags,
+  security: NodeSecurity | undefined,
+  processMetrics: ProcessMetrics,
+): Promise<WebServer> {
   const nodeMetrics = new NodeMetrics(metrics, packageVersion(), flags.metricsDebug === true);
   const web: WebServer = await listen(
     { host: flags.host, port: flags.port },

@@ -23,7 +23,8 @@ type Where = Pick<ServerFlags, 'host' | 'port' | 'dataDir'>;
 
 export function describeFailure(error: unknown, where: Where): Failure {
   if (error instanceof DirectoryInUse || error instanceof DirectoryUnusable) return { message: error.message };
-  if (error instanceof UnknownDirectoryFormat || error instanceof UnusableSecurityFile) return { message: error.message };
+  if (error instanceof UnknownDirectoryFormat || error instanceof UnusableSecurityFile)
+    return { message: error.message };
   if (error instanceof UnknownFormat || error instanceof UnknownProtocol) {
     return {
       message: `${error.message}; start the version of Kvorum that wrote ${where.dataDir}, or choose an empty --data-dir`,

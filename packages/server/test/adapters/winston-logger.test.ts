@@ -71,7 +71,9 @@ it('control characters in a message or field can neither forge a line nor drive 
   const message = 'é\n12:00:00.000 info forged\r\u001b[2J\u009b\u007f\u2028\u202e';
   const calls = `const m = ${JSON.stringify(message)}; logger.warn(m, { peer: m, stack: m + '\\n    at somewhere' });`;
   const escaped = String.raw`é\u000a12:00:00.000 info forged\u000d\u001b[2J\u009b\u007f\u2028\u202e`;
-  expect(written({ format: 'text', level: 'debug' }, calls)).toContain(`warn ${escaped}\n${escaped}\n    at somewhere\n`);
+  expect(written({ format: 'text', level: 'debug' }, calls)).toContain(
+    `warn ${escaped}\n${escaped}\n    at somewhere\n`,
+  );
   const line = written({ format: 'json' }, calls);
   expect(line).toMatch(/^[ -~é]+\n$/);
   expect(JSON.parse(line)).toMatchObject({ message, peer: message });

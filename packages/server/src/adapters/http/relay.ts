@@ -30,7 +30,9 @@ interface RelayOptions {
 
 export function relay(request: IncomingMessage, client: Duplex, options: RelayOptions): void {
   const { target, secureContext, timeoutMs, keepAliveMs, onUnreachable } = options;
-  const upstream = secureContext ? connectTls(target, secureContext, lookup) : connect({ ...target, lookup, noDelay: true });
+  const upstream = secureContext
+    ? connectTls(target, secureContext, lookup)
+    : connect({ ...target, lookup, noDelay: true });
   upstream.setKeepAlive(true, keepAliveMs);
   const timer = setTimeout(() => upstream.destroy(new Error('it does not answer')), timeoutMs).unref();
   let hasAnswered = false;

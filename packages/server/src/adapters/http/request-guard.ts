@@ -17,7 +17,11 @@ type Action = 'connect' | 'monitor';
 type Cause = 'plaintext' | 'handshake' | 'certificate' | 'header';
 
 export interface Authenticator {
-  authenticate(credential: Credential, action: Action): { readonly code: string; readonly message: string } | undefined;
+  authenticate(
+    credential: Credential,
+    action: Action,
+    remote?: string,
+  ): { readonly code: string; readonly message: string } | undefined;
 }
 
 interface GuardPorts {
@@ -58,7 +62,7 @@ export class RequestGuard {
     if ('status' in credential) return credential;
     const node = this.#ports.node();
     if (node === undefined) return { status: 503, reason: 'this node is just starting' };
-    const refusal = node.authenticate(credential, action);
+    const refusal = node.authenticate(credential, action, request.socket.remoteAddress);
     if (refusal === undefined) return credential;
     return { status: refusal.code === 'forbidden' ? 403 : 401, reason: refusal.message };
   }
@@ -94,6 +98,9 @@ export class RequestGuard {
 
   #report(remote: string, cause: Cause, reason: string): void {
     this.#ports.metrics.counter('tls_refusals_total', { cause }).add(1);
-    this.#ports.logger.warn(`refused a connection from ${remote}: ${reason}`, { event: `tls.refused-${cause}`, remote });
+    this.#ports.logger.warn(`refused a connection from ${remote}: ${reason}`, {
+      event: `tls.refused-${cause}`,
+      remote,
+    });
   }
 }

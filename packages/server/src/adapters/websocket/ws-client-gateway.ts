@@ -2,7 +2,8 @@
  * Client websockets as the Connections that the core's gateway knows.
  */
 import type { Socket } from 'node:net';
-import type { Connection, Timings } from '@kvorum/common';
+import { TLSSocket } from 'node:tls';
+import type { Connection, Credential, Timings } from '@kvorum/common';
 import { clientProtocols } from '@kvorum/common';
 import type { RawData, WebSocket } from 'ws';
 import type { ClientLink } from '../../core/index.ts';
@@ -25,6 +26,7 @@ export function attachClient(
   stream: Socket,
   handlers: ClientHandlers,
   { firstFrameTimeoutMs, closeTimeoutMs }: Timings,
+  credential: Credential,
 ): void {
   const close = (code: number, reason: string): void => {
     socket.close(code, Buffer.from(reason).subarray(0, REASON_BYTES_MAX));
@@ -33,6 +35,8 @@ export function attachClient(
   const link = handlers.openClient({
     remote: `${stream.remoteAddress ?? '?'}:${stream.remotePort ?? 0}`,
     protocolVersion: clientProtocols.versionOf(socket.protocol),
+    credential,
+    isEncrypted: stream instanceof TLSSocket,
     send: (frame) => sendWhole(socket, stream, frame, false),
     backlogBytes: () => socket.bufferedAmount,
     close: (reason) => close(POLICY_VIOLATION, reason),

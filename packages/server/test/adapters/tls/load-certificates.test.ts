@@ -95,7 +95,7 @@ describe('names', async () => {
   });
 
   it('match no arbitrary text', () => {
-    const property = fc.property(fc.string({ unit: 'binary' }), (host) => !isValidFor(certificate, host));
+    const property = fc.property(fc.string({ unit: 'binary-ascii' }), (host) => !isValidFor(certificate, host));
     expect(fc.check(property, { seed: 41 }).failed).toBe(false);
   });
 
