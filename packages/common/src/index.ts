@@ -11,6 +11,7 @@ export * from './client-protocol/negotiation.ts';
 export * from './client-protocol/reply-codec.ts';
 export * from './client-protocol/request-codec.ts';
 export * from './client-protocol/status-frame.ts';
+export { closestName } from './closest-name.ts';
 export * from './codec.ts';
 export * from './deprecated.ts';
 export * from './errors.ts';

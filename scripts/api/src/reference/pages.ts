@@ -2,6 +2,7 @@
  * Generates the reference pages for flags, limits, errors and metrics from the built product.
  */
 import { existsSync, readFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
 import path from 'node:path';
 import * as common from '@kvorum/common';
 import { run } from '../program.ts';
@@ -23,9 +24,14 @@ const COMMANDS = [
   'cluster',
   'cluster add',
   'cluster recover',
+  'security',
+  'security init',
+  'security issue',
+  'security renew',
+  'security rotate-ca',
+  'security enforce',
   'token',
   'token create',
-  'security enforce',
   'migrate',
 ];
 
@@ -49,7 +55,30 @@ function flags(root: string): string[] {
     '# Commands and flags',
     'These are the help texts of the commands that run and administer a cluster. `kvorum --help` also lists `lab`, `levels` and `simulate`.',
     ...COMMANDS.flatMap(section),
+    '## Server variables and keys',
+    '[Configuration](../operations/configuration.md) explains how the three sources combine.',
+    optionNames(root),
   ];
+}
+
+/** The part of packages/server/src/config/options.ts that the reference reads. */
+interface OptionTable {
+  readonly serverOptions: readonly { readonly name: string; readonly kind: string }[];
+  readonly configOption: object;
+  readonly variableOf: (option: object) => string;
+}
+
+function optionNames(root: string): string {
+  const file = path.resolve(root, 'packages/server/dist/config/options.js');
+  const { serverOptions, configOption, variableOf } = createRequire(import.meta.url)(file) as OptionTable;
+  const types: Readonly<Record<string, string>> = { text: 'string', switch: 'boolean', repeated: 'list' };
+  const rows = serverOptions.map((option) => [
+    `\`--${option.name}\``,
+    `\`${variableOf(option)}\``,
+    option === configOption ? '' : `\`${option.name}\``,
+    types[option.kind] ?? option.kind,
+  ]);
+  return table(['Flag', 'Variable', 'Key in the file', 'Type'], rows);
 }
 
 function limits(root: string): string[] {

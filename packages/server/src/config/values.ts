@@ -1,0 +1,130 @@
+/**
+ * Parses the values of the server's options. Each parser takes text, from whichever source, and throws an InvalidArgumentError
+ * that says what is expected.
+ */
+import { isIPv6 } from 'node:net';
+import { InvalidArgumentError } from 'commander';
+import type { Address, NodeId } from '@kvorum/common';
+import { isHost, isWildcard, isZone, NODES_MAX, parseAddress, ZONE_BYTES_MAX } from '@kvorum/common';
+import type { PeerDelay } from '../adapters/websocket/delayed-transport.ts';
+
+export interface Advertised {
+  readonly host: string;
+  readonly port?: number;
+}
+
+const TIME_MS_MIN = 10;
+const DEAD_AFTER_MS_MIN = 1000;
+const DEAD_AFTER_MS_MAX = 365 * 24 * 3_600_000;
+const UNIT_MS: Readonly<Record<string, number>> = { ms: 1, s: 1000, m: 60_000, h: 3_600_000, d: 24 * 3_600_000 };
+const ALLOWED_HOSTS_MAX = 100;
+const PEER_DELAY_MS_MAX = 60_000;
+
+export function port(text: string): number {
+  const value = Number(text);
+  if (!/^\d+$/.test(text) || value > 65535) throw new InvalidArgumentError('A port is a whole number from 0 to 65535.');
+  return value;
+}
+
+export function node(text: string): NodeId {
+  const [, digits = ''] = /^n?([1-9]\d{0,8})$/.exec(text) ?? [];
+  if (digits === '') throw new InvalidArgumentError('It must be a node ID, for example n3.');
+  return Number(digits);
+}
+
+export function zone(text: string): string {
+  if (isZone(text)) return text;
+  throw new InvalidArgumentError(
+    `It must be up to ${ZONE_BYTES_MAX} letters, digits and . _ : / = -, and start with a letter or digit, for example eu-west-1a.`,
+  );
+}
+
+/** In milliseconds; 0 for `off`. */
+export function deadAfter(text: string): number {
+  if (text === 'off') return 0;
+  const [, amount, unit = ''] = /^(\d+(?:\.\d+)?)(ms|s|m|h|d)$/.exec(text) ?? [];
+  const ms = Math.round(Number(amount) * (UNIT_MS[unit] ?? NaN));
+  if (ms >= DEAD_AFTER_MS_MIN && ms <= DEAD_AFTER_MS_MAX) return ms;
+  throw new InvalidArgumentError(
+    'It must be off, or a duration from 1s to 365d with its unit, for example 90s, 5m or 1h.',
+  );
+}
+
+export function address(text: string): Address {
+  const parsed = parseAddress(text);
+  if (parsed === undefined) throw new InvalidArgumentError('It must be HOST:PORT, for example 127.0.0.1:45678.');
+  return parsed;
+}
+
+export function advertised(text: string): Advertised {
+  const isHostAlone = isIPv6(text) || (isHost(text) && !text.includes(':'));
+  const parsed = parseAddress(text) ?? (isHostAlone ? { host: text } : undefined);
+  if (parsed === undefined)
+    throw new InvalidArgumentError('It must be HOST or HOST:PORT, for example db-1 or db-1.example:7000.');
+  if (isWildcard(parsed.host)) throw new InvalidArgumentError('A wildcard address cannot be advertised.');
+  return parsed;
+}
+
+export function addresses(text: string): readonly Address[] {
+  if (text === '') throw new InvalidArgumentError('It must name at least one node.');
+  const names = text.split(',');
+  if (names.length > NODES_MAX) throw new InvalidArgumentError(`No more than ${NODES_MAX} nodes.`);
+  const twice = names.find((name, place) => names.indexOf(name) !== place);
+  if (twice !== undefined) throw new InvalidArgumentError(`${twice} is listed twice.`);
+  return names.map((name) => {
+    const parsed = parseAddress(name);
+    if (parsed !== undefined) return parsed;
+    throw new InvalidArgumentError(`'${name}' must be HOST:PORT, for example db-1:45678,db-2:45678,db-3:45678.`);
+  });
+}
+
+/** Nothing would silently be everywhere, or here. */
+export function notEmpty(text: string): string {
+  if (text === '') throw new InvalidArgumentError('It must not be empty.');
+  return text;
+}
+
+/** Collects the names of a flag that may be repeated. */
+export function hostName(text: string, before: readonly string[] = []): readonly string[] {
+  if (!/^[0-9A-Za-z_](?:[0-9A-Za-z._-]{0,251}[0-9A-Za-z_])?$/.test(text)) {
+    throw new InvalidArgumentError('It must be a host name without scheme and port, for example db.example.');
+  }
+  if (before.length === ALLOWED_HOSTS_MAX) throw new InvalidArgumentError(`No more than ${ALLOWED_HOSTS_MAX} names.`);
+  return [...before, text];
+}
+
+/** Collects the delays of a flag that may be repeated. */
+export function peerDelay(text: string, before: readonly PeerDelay[] = []): readonly PeerDelay[] {
+  const [, name = '', digits = ''] = /^(.*)=(\d{1,5}(?:\.\d+)?)$/.exec(text) ?? [];
+  const [address, ms] = [parseAddress(name), Number(digits)];
+  if (address === undefined || ms > PEER_DELAY_MS_MAX) {
+    throw new InvalidArgumentError(
+      `It must be HOST:PORT=MS with up to ${PEER_DELAY_MS_MAX} ms, for example 127.0.0.1:45679=100.`,
+    );
+  }
+  if (before.length === NODES_MAX) throw new InvalidArgumentError(`No more than ${NODES_MAX} nodes.`);
+  return [...before, { address, ms }];
+}
+
+export function hostNames(text: string): readonly string[] {
+  const names = text.split(',');
+  if (names.length > ALLOWED_HOSTS_MAX) throw new InvalidArgumentError(`No more than ${ALLOWED_HOSTS_MAX} names.`);
+  if (names.every((name) => isHost(name.replace(/^\*\./, '')))) return names;
+  throw new InvalidArgumentError('It must be host names or IP addresses without ports, for example db-1,db-2,db-3.');
+}
+
+export function count(max: number): (text: string) => number {
+  return (text) => wholeNumber(text, 1, max);
+}
+
+export function milliseconds(max: number): (text: string) => number {
+  return (text) => wholeNumber(text, TIME_MS_MIN, max);
+}
+
+function wholeNumber(text: string, min: number, max: number): number {
+  const value = Number(text);
+  if (!/^\d+$/.test(text) || value < min || value > max) {
+    throw new InvalidArgumentError(`It must be a whole number from ${min} to ${max}.`);
+  }
+  return value;
+}

@@ -1,0 +1,198 @@
+/** Options from variables and from the configuration file, and the security options. flags.test.ts covers the other flags. */
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { homedir, tmpdir } from 'node:os';
+import path from 'node:path';
+import fc from 'fast-check';
+import { stringify } from 'smol-toml';
+import { afterAll, afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { configOption, serverOptions, variableOf } from '../src/config/options.ts';
+import { parseFlags } from '../src/flags.ts';
+
+const directory = mkdtempSync(path.join(tmpdir(), 'kvorum-config-'));
+const at = (...names: string[]): string => path.join(directory, ...names);
+let stderr = '';
+
+beforeEach(() => {
+  stderr = '';
+  vi.spyOn(process.stderr, 'write').mockImplementation((text) => {
+    stderr += text.toString();
+    return true;
+  });
+  vi.spyOn(process, 'exit').mockImplementation((status) => {
+    throw new Error(`status ${status}: ${stderr}`);
+  });
+});
+afterEach(() => vi.restoreAllMocks());
+afterAll(() => rmSync(directory, { recursive: true }));
+
+const parse = (flags: readonly string[], env: NodeJS.ProcessEnv = {}) => parseFlags(['node', 'server', ...flags], env);
+
+function config(content: string | Buffer): string[] {
+  writeFileSync(at('kvorum.toml'), content);
+  return ['--config', at('kvorum.toml')];
+}
+
+describe('the three sources', () => {
+  const samples: Record<string, string | number | true | string[]> = {
+    port: 7000,
+    server: 'db-9:7000',
+    seeds: ['db-1:7000', '[::1]:7001', 'db-3:7000'],
+    replace: 'n3',
+    zone: 'rack-1',
+    'dead-after': '90s',
+    host: '0.0.0.0',
+    advertise: 'db-1:7000',
+    'allowed-host': ['a.example', 'b.example'],
+    'tls-peer-names': ['db-1', 'db-2'],
+    'cluster-size': 5,
+    replication: 1,
+    protocol: 'raft',
+    'heartbeat-round': 321,
+    'election-timeout': 4321,
+    'peer-delay': ['a:1=5', 'b:2=7'],
+    'log-level': 'debug',
+    'log-format': 'json',
+  };
+  const sampleOfKind: Record<string, string | number | true> = { path: at('some file'), switch: true, integer: 77 };
+
+  it.each(serverOptions.filter((option) => option !== configOption))('agree on $name', (option) => {
+    const { name, kind } = option;
+    const value = samples[name] ?? sampleOfKind[kind];
+    const base = [...(name === 'security-dir' ? [] : ['--security-dir=a']), ...(name === 'replace' ? ['-s', 'a:1'] : [])];
+    const items = kind === 'repeated' ? (value as string[]) : [String(value)];
+    const expected = parse([...base, ...items.map((item) => (kind === 'switch' ? `--${name}` : `--${name}=${item}`))]);
+    expect(expected).not.toEqual(parse(base));
+    expect(parse(base, { [variableOf(option)]: String(value) })).toEqual(expected);
+    expect(parse([...base, ...config(stringify({ [name]: value }))])).toEqual(expected);
+  });
+
+  it('take each option from the first source that has it', () => {
+    const zone = fc.option(fc.stringMatching(/^[a-z]{1,8}$/), { nil: undefined });
+    const property = fc.property(zone, zone, zone, (flag, variable, key) => {
+      const flags = [...config(stringify({ zone: key })), ...(flag === undefined ? [] : ['--zone', flag])];
+      expect(parse(flags, { KVORUM_ZONE: variable }).zone).toBe(flag ?? variable ?? key);
+    });
+    fc.assert(property, { seed: 1, numRuns: 40 });
+  });
+
+  it('do not join lists, and let a variable turn a switch off', () => {
+    const file = config('allowed-host = ["file"]\nmetrics-debug = true');
+    const flags = parse([...file, '--allowed-host=flag'], { KVORUM_ALLOWED_HOST: 'env', KVORUM_METRICS_DEBUG: 'false' });
+    expect(flags).toMatchObject({ allowedHosts: ['flag'], metricsDebug: false });
+  });
+
+  it('name the origin of options that contradict each other', () => {
+    expect(() => parse(config('cluster-size = 5'), { KVORUM_SEEDS: 'a:1, b:2, c:3' })).toThrow(
+      /--cluster-size is 5, but --seeds names 3.*\n\(--seeds is set by KVORUM_SEEDS\)\n\(--cluster-size is set by .*kvorum.toml\)/,
+    );
+  });
+});
+
+describe('variables', () => {
+  it('of Kubernetes and of the client, and empty ones, change nothing', () => {
+    const injected = ['KVORUM', 'KVORUM_PEERS', 'KVORUM_TLS', 'KVORUM_SERVER'].flatMap((service): [string, string][] => [
+      [`${service}_PORT`, 'tcp://10.0.0.1:45678'],
+      [`${service}_SERVICE_HOST`, '10.0.0.1'],
+      [`${service}_SERVICE_PORT`, '45678'],
+      [`${service}_SERVICE_PORT_KVORUM`, '45678'],
+      [`${service}_PORT_45678_TCP`, 'tcp://10.0.0.1:45678'],
+      [`${service}_PORT_45678_TCP_ADDR`, '10.0.0.1'],
+    ]);
+    const client = { KVORUM_CA_FILE: 'a', KVORUM_TOKEN_FILE: 'b', KVORUM_HISTFILE: '', KVORUM_SERVERS: 'a:1,b:2' };
+    const file = config('port = 7000');
+    expect(parse(file, { ...Object.fromEntries(injected), ...client, KVORUM_ZONE: '' })).toEqual(parse(file));
+    expect(stderr).toBe('');
+  });
+
+  it('are not read where a flag is given', () => {
+    expect(parse(['-p', '1'], { KVORUM_PORT: 'http' }).port).toBe(1);
+  });
+
+  it('warn of an unknown name', () => {
+    parse([], { KVORUM_DATADIR: '/data' });
+    expect(stderr).toBe('warning: ignoring the unknown variable KVORUM_DATADIR; did you mean KVORUM_DATA_DIR?\n');
+  });
+
+  it.each([
+    [{ KVORUM_PORT: 'http' }, "KVORUM_PORT has the invalid value 'http'. A port is a whole number"],
+    [{ KVORUM_PORT: '7000\r' }, "KVORUM_PORT has the invalid value '7000\\u{d}'"],
+    [{ KVORUM_LOG_LEVEL: 'loud' }, "KVORUM_LOG_LEVEL has the invalid value 'loud'. Allowed choices are error,"],
+    [{ KVORUM_METRICS_DEBUG: 'maybe' }, "KVORUM_METRICS_DEBUG has the invalid value 'maybe'. It must be true or false"],
+    [{ KVORUM_SECURITY_DIR: '' }, "KVORUM_SECURITY_DIR has the invalid value ''. It must not be empty"],
+    [{ KVORUM_SECRUITY_DIR: 'a' }, 'unknown variable KVORUM_SECRUITY_DIR; did you mean KVORUM_SECURITY_DIR?'],
+    [{ KVORUM_TLS_CERT_FILE: 'a' }, 'unknown variable KVORUM_TLS_CERT_FILE'],
+    [{ KVORUM_CONFIG: at('absent.toml') }, `cannot read the configuration file ${at('absent.toml')}: ENOENT`],
+  ])('refuse %j', (env, message) => {
+    expect(() => parse([], env)).toThrow(`status 1: error: ${message}`);
+  });
+});
+
+describe('the file', () => {
+  it('has paths relative to itself', () => {
+    expect(parse(config('data-dir = "data"\nsecurity-dir = "~/db-1"'))).toMatchObject({
+      dataDir: at('data'),
+      security: { keyFile: path.join(homedir(), 'db-1', 'node.key') },
+    });
+  });
+
+  const text = 'port = 7000\r\ndata-dir = "dätä"\r\n';
+  it.each([
+    ['a byte order mark', Buffer.from(`\ufeff${text}`)],
+    ['UTF-16LE', Buffer.from(`\ufeff${text}`, 'utf16le')],
+    ['UTF-16BE without a mark', Buffer.from(text, 'utf16le').swap16()],
+    ['CR line endings', Buffer.from(text.replaceAll('\n', ''))],
+  ])('may have %s', (_name, bytes) => {
+    expect(parse(config(bytes))).toMatchObject({ port: 7000, dataDir: at('dätä') });
+  });
+
+  it.each([
+    ['data_dir = "a"', 'unknown key "data_dir" in FILE; did you mean "data-dir"?'],
+    ['config = "other.toml"', 'unknown key "config" in FILE; the keys are port, server,'],
+    ['[server]\nport = 1', 'FILE has the table [server]; write every option at the top level'],
+    ['port = "7000"', '"port" in FILE must be a whole number without quotes'],
+    ['port = 1.5', '"port" in FILE must be a whole number'],
+    ['port = 70000', `"port" in FILE has the invalid value '70000'. A port is`],
+    ['zone = 1', '"zone" in FILE must be a string in quotes'],
+    ['seeds = [1]', '"seeds" in FILE must be an array of strings'],
+    ['security-transition = "false"', '"security-transition" in FILE must be true or false'],
+    ['security-dir = ""', `"security-dir" in FILE has the invalid value ''`],
+    ['\nhost = db-1', 'FILE:2:8: invalid TOML'],
+    [Buffer.from('zone = "ä"', 'latin1'), 'FILE is not UTF-8 text'],
+    ['#'.repeat(300_000), 'FILE is larger than 256 KiB'],
+  ])('is refused, case %#', (content, message) => {
+    expect(() => parse([...config(content), '-p', '1'])).toThrow(
+      `status 1: error: ${message.replace('FILE', at('kvorum.toml'))}`,
+    );
+  });
+});
+
+describe('security options', () => {
+  mkdirSync(at('db-1'));
+  for (const file of ['ca.key', 'db-1/admin.token.sha256']) writeFileSync(at(file), '');
+
+  it('are absent by default', () => {
+    expect(parse([], { KVORUM_SECURITY_TRANSITION: 'false' })).not.toHaveProperty('security');
+  });
+
+  it('take from the directory what no flag names', () => {
+    expect(parse(['--security-dir', at('db-1'), '--tls-ca', 'bundle.pem']).security).toEqual({
+      certFile: at('db-1', 'node.crt'),
+      keyFile: at('db-1', 'node.key'),
+      caFile: 'bundle.pem',
+      adminHashFile: at('db-1', 'admin.token.sha256'),
+      isTransitional: false,
+    });
+  });
+
+  it.each([
+    [['--tls-cert=a'], '--tls-cert also needs --tls-key and --tls-ca, or else --security-dir'],
+    [['--tls-key=a', '--tls-ca=b'], '--tls-key also needs --tls-cert,'],
+    [['--security-transition'], '--security-transition also needs --tls-cert, --tls-key and --tls-ca'],
+    [['--admin-hash-file=a'], '--admin-hash-file also needs'],
+    [['--tls-peer-names=a'], '--tls-peer-names also needs'],
+    [['--security-dir=a', '--tls-peer-names=a:1'], 'host names or IP addresses without ports'],
+    [['--security-dir', directory], 'holds the CA; name the folder of this host inside it'],
+  ])('refuse %j', (flags, message) => {
+    expect(() => parse(flags)).toThrow(message);
+  });
+});
