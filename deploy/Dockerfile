@@ -1,5 +1,9 @@
 # From the top directory of the checkout:
 #   npm run pack && docker build -f deploy/Dockerfile -t kvorum .
+# The default command runs one secured node, and needs a host folder at /security:
+#   kvorum security init certs --hosts kvorum --alt-names localhost,127.0.0.1
+#   chmod -R a+rX certs/kvorum
+#   docker run --hostname kvorum -p 45678:45678 -v "$PWD/certs/kvorum:/security:ro" -v kvorum:/data kvorum
 FROM node:22-bookworm-slim
 
 COPY release/kvorum-[0-9]*.tgz /tmp/kvorum.tgz
@@ -14,10 +18,11 @@ WORKDIR /data
 VOLUME /data
 EXPOSE 45678
 
+# The probe sends no secret, so it need not verify the certificate. It falls back to HTTP for an unsecured node.
 HEALTHCHECK --interval=10s --timeout=5s --start-period=60s \
-  CMD ["node", "-e", "fetch('http://localhost:45678/readyz').then(({ ok }) => process.exit(ok ? 0 : 1))"]
+  CMD ["node", "-e", "const probe = (scheme) => require(scheme).get(scheme + '://localhost:45678/readyz', { rejectUnauthorized: false }, ({ statusCode }) => process.exit(statusCode === 200 ? 0 : 1)); probe('https').on('error', () => probe('http'))"]
 
 # No shell and no npx in between: node itself must receive the signal.
 STOPSIGNAL SIGTERM
 ENTRYPOINT ["kvorum"]
-CMD ["server", "--host=0.0.0.0", "--port=45678", "--data-dir=/data/node", "--cluster-size=1"]
+CMD ["server", "--host=0.0.0.0", "--port=45678", "--data-dir=/data/node", "--security-dir=/security", "--cluster-size=1"]

@@ -1,3 +1,6 @@
+# All pods share one wildcard certificate, so that scaling needs no new one. With $NAMESPACE set, create its Secret first:
+#   kvorum security init certs --hosts kvorum --alt-names "*.kvorum-peers.$NAMESPACE.svc,kvorum.$NAMESPACE,kvorum.$NAMESPACE.svc,kvorum.$NAMESPACE.svc.cluster.local,localhost,127.0.0.1"
+#   kubectl create secret generic kvorum-security --namespace "$NAMESPACE" --from-file=certs/kvorum
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -19,7 +22,6 @@ spec:
       labels:
         app.kubernetes.io/name: kvorum
     spec:
-      # Otherwise the Service "kvorum" injects KVORUM_PORT=tcp://... and more into Kvorum's own variable prefix.
       enableServiceLinks: false
       automountServiceAccountToken: false
       terminationGracePeriodSeconds: 60
@@ -63,6 +65,9 @@ spec:
             - --port=45678
             # A subdirectory, because the root of a volume belongs to root and may hold lost+found.
             - --data-dir=/data/node
+            - --security-dir=/security
+            # Only while you secure a cluster that already runs:
+            # - --security-transition
             - --advertise=$(POD).$(PEERS)
             - --seeds=kvorum-0.$(PEERS):45678,kvorum-1.$(PEERS):45678,kvorum-2.$(PEERS):45678
             # The server answers 421 to a Host header that it does not know.
@@ -82,17 +87,17 @@ spec:
               containerPort: 45678
           # No probe uses /healthz: it fails on every node while a majority is lost.
           startupProbe:
-            httpGet: { path: /livez, port: kvorum }
+            httpGet: { path: /livez, port: kvorum, scheme: HTTPS }
             periodSeconds: 2
             timeoutSeconds: 2
             failureThreshold: 300
           livenessProbe:
-            httpGet: { path: /livez, port: kvorum }
+            httpGet: { path: /livez, port: kvorum, scheme: HTTPS }
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
           readinessProbe:
-            httpGet: { path: /readyz, port: kvorum }
+            httpGet: { path: /readyz, port: kvorum, scheme: HTTPS }
             periodSeconds: 5
             timeoutSeconds: 5
           resources:
@@ -107,6 +112,15 @@ spec:
           volumeMounts:
             - name: data
               mountPath: /data
+            - name: security
+              mountPath: /security
+              readOnly: true
+      volumes:
+        - name: security
+          secret:
+            secretName: kvorum-security
+            # 0440: the files belong to root and to fsGroup.
+            defaultMode: 288
   volumeClaimTemplates:
     - metadata:
         name: data

@@ -22,7 +22,7 @@ const examples = `
 A secured three-node cluster on this machine; start a server for each of the three ports:
   kvorum security init certs --hosts 127.0.0.1
   kvorum server -p PORT --seeds 127.0.0.1:45678,127.0.0.1:45679,127.0.0.1:45680 --security-dir certs/127.0.0.1
-  kvorum client put city Stockholm --ca-file certs/ca.crt --token-file certs/admin.token
+  kvorum client --ca-file certs/ca.crt --token-file certs/admin.token put city Stockholm
 `;
 
 const rotationSteps = `

@@ -85,6 +85,13 @@ function testProgram(project: string, bin: string, migrateSays = 'keys to old.ba
     expect(await kvorum('local -p 0', 'put a 1\ncas a 1 2\nget a\n')).toMatch(/^(OK version \d+\n){2}2\n$/);
   });
 
+  test('security issues certificates, and the server reads a TOML file', async () => {
+    expect(await kvorum('security init certs --hosts db-1')).toContain('valid for db-1');
+    expect(await kvorum('security renew certs')).toContain('valid for db-1');
+    writeFileSync(path.join(project, 'kvorum.toml'), 'security_dir = "certs/db-1"');
+    await expect(kvorum('server --config kvorum.toml')).rejects.toThrow('did you mean "security-dir"?');
+  });
+
   test('cluster finalizes', async () => {
     expect(await kvorum(`cluster finalize -s ${address}`)).toContain('already');
   });

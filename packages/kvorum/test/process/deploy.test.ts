@@ -1,16 +1,16 @@
 /**
  * Runs the commands of the files in deploy/ as processes, each node on its own loopback address. Only the port number and the
- * parent of the data directory differ from the files.
+ * directories differ from the files.
  */
 import { execFile } from 'node:child_process';
-import { get } from 'node:http';
+import { get } from 'node:https';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
 import { freePort, testBench } from '../../../server/test/process/support/bench.ts';
 import { until } from '../../../server/test/process/support/deadline.ts';
-import type { DeployedNode } from './support/deployments.ts';
+import type { DeployedNode, Deployment } from './support/deployments.ts';
 import { compose, docker, kubernetes, systemd } from './support/deployments.ts';
 
 const BINS = fileURLToPath(new URL('../../../../node_modules/.bin', import.meta.url));
@@ -23,17 +23,17 @@ const environment = {
   KVORUM_SERVICE_PORT: '1',
 };
 
-async function deploy(deployment: readonly DeployedNode[]) {
+async function deploy(deployment: Deployment) {
   const bench = testBench();
   const port = await freePort();
-  const nodes = deployment.map((node, index) => ({ ...node, ip: `127.0.0.${index + 1}` }));
+  const nodes = deployment.nodes.map((node, index) => ({ ...node, ip: `127.0.0.${index + 1}` }));
   const dns = Object.fromEntries(nodes.flatMap(({ names, ip }) => names.map((name) => [name, ip])));
 
-  const run = (command: readonly string[], hostname: string, addresses: object) => {
+  const run = (command: readonly string[], hostname: string, addresses: object, variables = {}) => {
     const [program = '', ...args] = command.map((word) =>
       word.replaceAll('45678', `${port}`).replace('--data-dir=', `--data-dir=${bench.directory(hostname)}`),
     );
-    const env = { ...environment, VIRTUAL_HOST: JSON.stringify({ hostname, addresses }) };
+    const env = { ...environment, ...variables, VIRTUAL_HOST: JSON.stringify({ hostname, addresses }) };
     const running = promisify(execFile)(program, args, { env });
     const ended = Promise.allSettled([running]);
     bench.atEnd(async () => {
@@ -45,29 +45,40 @@ async function deploy(deployment: readonly DeployedNode[]) {
   const status = (ip: string, route: string, host = ip) =>
     new Promise((resolve, reject) => {
       const request = { host: ip, port, path: route, headers: { host: `${host}:${port}` }, agent: false };
-      get(request, (response) => resolve(response.resume().statusCode)).on('error', reject);
+      // Like the kubelet, this probe does not verify the certificate. The client does.
+      get({ ...request, rejectUnauthorized: false }, (response) => resolve(response.resume().statusCode)).on('error', reject);
     });
+
+  const certs = bench.directory('certs');
+  await run(deployment.init.map((word) => (word.endsWith('certs') ? certs : word)), 'operator', {});
+  const credentials = { KVORUM_CA_FILE: path.join(certs, 'ca.crt'), KVORUM_TOKEN_FILE: path.join(certs, 'admin.token') };
+  const startNode = ({ command, hostname, ip, security, variables = {} }: DeployedNode & { ip: string }) => {
+    const mount = (text = '') => text.replace(security.target, path.join(certs, security.folder));
+    const mounted = Object.fromEntries(Object.entries(variables).map(([name, value]) => [name, mount(value)]));
+    return run(command.map(mount), hostname, { ...dns, '0.0.0.0': ip }, mounted);
+  };
   const start = async () => {
-    const servers = nodes.map(({ command, hostname, ip }) => run(command, hostname, { ...dns, '0.0.0.0': ip }));
+    const servers = nodes.map(startNode);
     const healthy = nodes.map(({ ip }) =>
       until(`healthy node at ${ip}`, 60_000, async () => (await status(ip, '/healthz')) === 200),
     );
     await Promise.race([Promise.all(healthy), ...servers]);
     return servers;
   };
-  return { nodes, dns, run, status, start };
+  return { nodes, dns, credentials, run, status, start };
 }
 
 test.each(Object.entries({ docker, compose, systemd, kubernetes }))(
-  '%s: nodes form a cluster, answer probes and their names, stop on SIGTERM and keep their data',
+  '%s: nodes form a secured cluster, answer probes and their names, stop on SIGTERM and keep their data',
   async (_name, read) => {
-    const { nodes, dns, run, status, start } = await deploy(read());
+    const { nodes, dns, credentials, run, status, start } = await deploy(read());
     const servers = await start();
     for (const { ip, hostname, names, probePaths = [], healthCommand } of nodes) {
       for (const route of probePaths) expect(await status(ip, route), route).toBe(200);
       if (healthCommand !== undefined) await run(healthCommand, hostname, { localhost: ip });
       for (const name of names) expect(await status(ip, '/readyz', name), name).toBe(200);
       expect(await status(ip, '/readyz', 'other.example')).toBe(421);
+      expect(await status(ip, '/metrics')).toBe(401);
     }
 
     const keys = [...'abcdefghijkl'];
@@ -80,7 +91,7 @@ test.each(Object.entries({ docker, compose, systemd, kubernetes }))(
       script.join(';'),
     ];
     const puts = keys.map((key) => `put ${key} ${key}`);
-    await run(client(nodes[0]?.names.at(-1), puts), 'application', dns);
+    await run(client(nodes[0]?.names.at(-1), puts), 'application', dns, credentials);
 
     for (const { child } of servers) child.kill('SIGTERM');
     await Promise.all(servers);
@@ -88,7 +99,7 @@ test.each(Object.entries({ docker, compose, systemd, kubernetes }))(
 
     void (await start());
     const gets = keys.map((key) => `get ${key}`);
-    const { stdout } = await run(client(nodes[0]?.names.at(-1), gets), 'application', dns);
+    const { stdout } = await run(client(nodes[0]?.names.at(-1), gets), 'application', dns, credentials);
     expect(stdout.trim().split('\n')).toEqual(keys);
   },
 );

@@ -9,11 +9,21 @@ export interface DeployedNode {
   /** The DNS names that lead to this node, including those of Services. */
   readonly names: readonly string[];
   readonly command: readonly string[];
+  readonly variables?: NodeJS.Dict<string>;
+  /** The folder of the security directory that the node is given, and the path at which it sees it. */
+  readonly security: { readonly folder: string; readonly target: string };
   readonly probePaths?: readonly string[];
   readonly healthCommand?: readonly string[];
 }
 
-type Container = Record<`${'startup' | 'liveness' | 'readiness'}Probe`, { httpGet: { path: string } }> & {
+export interface Deployment {
+  /** The `kvorum security init` command in the file's comment. */
+  readonly init: readonly string[];
+  readonly nodes: readonly DeployedNode[];
+}
+
+type Container = Record<`${'startup' | 'liveness' | 'readiness'}Probe`, { httpGet: { path: string; scheme: string } }> & {
+  volumeMounts: { name: string; mountPath: string }[];
   args: string[];
   env: { name: string; value?: string; valueFrom: { fieldRef: { fieldPath: string } } }[];
 };
@@ -34,34 +44,46 @@ function expand(text: string, variables: NodeJS.Dict<string>): string {
   return text.replace(/\$[({]?(\w+)[)}]?/g, (_, name: string) => variables[name] ?? assert.fail(`${name} is not set`));
 }
 
-export function docker(): DeployedNode[] {
-  const command = [...entrypoint, ...execForm(/^CMD (.*)/m)];
-  return [{ hostname: 'kvorum', names: ['kvorum'], command, healthCommand }];
+function initCommand(file: string, variables: NodeJS.Dict<string> = {}): string[] {
+  return expand(find(file, /^# +(kvorum security init .*)/m), variables).replaceAll('"', '').split(' ');
 }
 
-export function compose(): DeployedNode[] {
+export function docker(): Deployment {
+  const command = [...entrypoint, ...execForm(/^CMD (.*)/m)];
+  const [folder = '', target = ''] = find('Dockerfile', /docker run .*certs\/(\S+):ro/).split(':');
+  const hostname = find('Dockerfile', /docker run --hostname (\S+)/);
+  const node = { hostname, names: [hostname], command, security: { folder, target }, healthCommand };
+  return { init: initCommand('Dockerfile'), nodes: [node] };
+}
+
+export function compose(): Deployment {
   const { services } = parse(read('compose.yaml'), { merge: true }) as {
-    services: Record<string, { hostname: string; command: string[] }>;
+    services: Record<string, { hostname: string; command: string[]; volumes: [string, { source: string; target: string }] }>;
   };
-  return Object.entries(services).map(([name, { hostname, command }]) => ({
+  const nodes = Object.entries(services).map(([name, { hostname, command, volumes }]) => ({
     hostname,
     names: [name],
     command: [...entrypoint, ...command],
+    security: { folder: volumes[1].source.replace('./certs/', ''), target: volumes[1].target },
     healthCommand,
   }));
+  return { init: initCommand('compose.yaml'), nodes };
 }
 
-export function systemd(): DeployedNode[] {
-  const settings = parseEnv(read('systemd/kvorum.env')) as { SEEDS: string };
+export function systemd(): Deployment {
+  const settings = parseEnv(read('systemd/kvorum.env')) as { SEEDS: string; KVORUM_SECURITY_DIR: string };
   const start = find('systemd/kvorum.service', /^ExecStart=(.*)/m).replace('%S', '/var/lib');
-  return settings.SEEDS.split(',').map((seed) => {
+  const nodes = settings.SEEDS.split(',').map((seed) => {
     const name = seed.replace(/:\d+$/, '');
-    const line = expand(start, { ...settings, ADVERTISE: name });
-    return { hostname: `machine-of-${name}`, names: [name], command: line.trim().split(' ') };
+    const variables = { ...settings, ADVERTISE: name };
+    const command = expand(start, variables).trim().split(' ');
+    const security = { folder: name, target: settings.KVORUM_SECURITY_DIR };
+    return { hostname: `machine-of-${name}`, names: [name], command, variables, security };
   });
+  return { init: initCommand('systemd/kvorum.env'), nodes };
 }
 
-export function kubernetes(): DeployedNode[] {
+export function kubernetes(): Deployment {
   const namespace = 'shop';
   const suffixes = ['', `.${namespace}`, `.${namespace}.svc`, `.${namespace}.svc.cluster.local`];
   const services = parseAllDocuments(read('kubernetes/services.yaml')).map((each) =>
@@ -69,8 +91,14 @@ export function kubernetes(): DeployedNode[] {
   );
   const { metadata, spec } = parse(read('kubernetes/statefulset.yaml')) as StatefulSet;
   assert(services.includes(spec.serviceName));
-  const [{ env, args, startupProbe, livenessProbe, readinessProbe }] = spec.template.spec.containers;
-  return Array.from({ length: spec.replicas }, (_, ordinal) => {
+  const [{ env, args, startupProbe, livenessProbe, readinessProbe, volumeMounts }] = spec.template.spec.containers;
+  const probes = [startupProbe, livenessProbe, readinessProbe].map(({ httpGet }) => httpGet);
+  assert(probes.every(({ scheme }) => scheme === 'HTTPS'));
+  const security = {
+    folder: find('kubernetes/statefulset.yaml', /--from-file=certs\/(\S+)/),
+    target: volumeMounts.find(({ name }) => name === 'security')?.mountPath ?? assert.fail('the Secret is not mounted'),
+  };
+  const nodes = Array.from({ length: spec.replicas }, (_, ordinal) => {
     const hostname = `${metadata.name}-${ordinal}`;
     const fields: NodeJS.Dict<string> = { 'metadata.name': hostname, 'metadata.namespace': namespace };
     const variables: NodeJS.Dict<string> = {};
@@ -82,7 +110,9 @@ export function kubernetes(): DeployedNode[] {
         suffixes.map((suffix) => name + suffix),
       ),
       command: [...entrypoint, ...args.map((word) => expand(word, variables))],
-      probePaths: [startupProbe, livenessProbe, readinessProbe].map(({ httpGet }) => httpGet.path),
+      security,
+      probePaths: probes.map(({ path }) => path),
     };
   });
+  return { init: initCommand('kubernetes/statefulset.yaml', { NAMESPACE: namespace }), nodes };
 }
