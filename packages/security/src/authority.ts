@@ -65,7 +65,8 @@ export function finishRotation(directory: string): void {
 }
 
 export function readCertificates(folder: string, name: string): [X509Certificate, ...X509Certificate[]] {
-  const [first = '', ...rest] = read(folder, name).match(/-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g) ?? [];
+  const [first = '', ...rest] =
+    read(folder, name).match(/-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g) ?? [];
   try {
     return [new X509Certificate(first), ...rest.map((pem) => new X509Certificate(pem))];
   } catch (cause) {

@@ -9,14 +9,15 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 
-export const FILES: Readonly<Record<'caCert' | 'caKey' | 'adminToken' | 'adminHash' | 'nodeCert' | 'nodeKey', string>> = {
-  caCert: 'ca.crt',
-  caKey: 'ca.key',
-  adminToken: 'admin.token',
-  adminHash: 'admin.token.sha256',
-  nodeCert: 'node.crt',
-  nodeKey: 'node.key',
-};
+export const FILES: Readonly<Record<'caCert' | 'caKey' | 'adminToken' | 'adminHash' | 'nodeCert' | 'nodeKey', string>> =
+  {
+    caCert: 'ca.crt',
+    caKey: 'ca.key',
+    adminToken: 'admin.token',
+    adminHash: 'admin.token.sha256',
+    nodeCert: 'node.crt',
+    nodeKey: 'node.key',
+  };
 
 /** Windows allows no colon in a file name, and an IPv6 address has some. */
 export function hostFolder(directory: string, host: string): string {

@@ -33,7 +33,9 @@ export function checkAltNames(names: readonly string[]): string[] {
 
 export function distinct(names: readonly string[]): string[] {
   if (names.length > NAMES_MAX) throw new SetupError(`no more than ${NAMES_MAX} names`);
-  return names.filter((name, index) => names.findIndex((other) => other.toLowerCase() === name.toLowerCase()) === index);
+  return names.filter(
+    (name, index) => names.findIndex((other) => other.toLowerCase() === name.toLowerCase()) === index,
+  );
 }
 
 function checkName(text: string): string {

@@ -11,7 +11,8 @@ let parent: string;
 const at = (file = ''): string => path.join(parent, 'certs', file);
 const read = (file: string): string => readFileSync(at(file), 'utf8');
 const certificate = (file: string): X509Certificate => new X509Certificate(read(file));
-const daysLeft = (file: string): number => Math.round((Date.parse(certificate(file).validTo) - Date.now()) / 86_400_000);
+const daysLeft = (file: string): number =>
+  Math.round((Date.parse(certificate(file).validTo) - Date.now()) / 86_400_000);
 const bundleSize = (file: string): number => read(file).split('BEGIN CERTIFICATE').length - 1;
 
 beforeEach(() => {

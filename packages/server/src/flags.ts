@@ -115,7 +115,8 @@ function combine(command: Command): ServerFlags {
   const raw = withSizeOfSeeds(command);
   const replication = raw.replication ?? Math.min(REPLICATION_DEFAULT, raw.clusterSize);
   if (replication > raw.clusterSize) {
-    throw new ConfigError(`--replication ${replication} needs at least as many nodes, but --cluster-size is ${raw.clusterSize}; ` +
+    throw new ConfigError(
+      `--replication ${replication} needs at least as many nodes, but --cluster-size is ${raw.clusterSize}; ` +
         'raise --cluster-size or lower --replication',
     );
   }
@@ -141,18 +142,18 @@ function combine(command: Command): ServerFlags {
   } = raw;
   const { heartbeatRound: heartbeatRoundMs, electionTimeout: electionTimeoutMs = heartbeatRoundMs, ...rest } = others;
   if (electionTimeoutMs < heartbeatRoundMs) {
-    throw new ConfigError(`--election-timeout ${electionTimeoutMs} is shorter than --heartbeat-round ${heartbeatRoundMs}: a leader would time out ` +
+    throw new ConfigError(
+      `--election-timeout ${electionTimeoutMs} is shorter than --heartbeat-round ${heartbeatRoundMs}: a leader would time out ` +
         'between heartbeats; raise --election-timeout or lower --heartbeat-round',
     );
   }
   if (deadAfterMs !== undefined && deadAfterMs > 0 && deadAfterMs < electionTimeoutMs) {
-    throw new ConfigError(`--dead-after is shorter than the election timeout of ${electionTimeoutMs} ms: a node would be dead as soon as it is ` +
+    throw new ConfigError(
+      `--dead-after is shorter than the election timeout of ${electionTimeoutMs} ms: a node would be dead as soon as it is ` +
         'suspected; raise --dead-after',
     );
   }
-  const formationGiven = ['clusterSize', 'replication', 'partitions'].some(
-    (name) => isGiven(command, name),
-  );
+  const formationGiven = ['clusterSize', 'replication', 'partitions'].some((name) => isGiven(command, name));
   const derived = {
     join,
     allowedHosts,
@@ -174,11 +175,13 @@ function withSizeOfSeeds(command: Command): RawFlags {
   const { seeds } = raw;
   if (seeds === undefined) return raw;
   if (raw.server !== undefined) {
-    throw new ConfigError('--seeds and -s cannot be combined: with --seeds every node starts with the same flags; omit -s',
+    throw new ConfigError(
+      '--seeds and -s cannot be combined: with --seeds every node starts with the same flags; omit -s',
     );
   }
   if (isGiven(command, 'clusterSize') && raw.clusterSize !== seeds.length) {
-    throw new ConfigError(`--cluster-size is ${raw.clusterSize}, but --seeds names ${seeds.length}: --seeds must list exactly the initial nodes ` +
+    throw new ConfigError(
+      `--cluster-size is ${raw.clusterSize}, but --seeds names ${seeds.length}: --seeds must list exactly the initial nodes ` +
         'of the cluster; omit --cluster-size',
     );
   }

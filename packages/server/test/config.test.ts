@@ -58,7 +58,10 @@ describe('the three sources', () => {
   it.each(serverOptions.filter((option) => option !== configOption))('agree on $name', (option) => {
     const { name, kind } = option;
     const value = samples[name] ?? sampleOfKind[kind];
-    const base = [...(name === 'security-dir' ? [] : ['--security-dir=a']), ...(name === 'replace' ? ['-s', 'a:1'] : [])];
+    const base = [
+      ...(name === 'security-dir' ? [] : ['--security-dir=a']),
+      ...(name === 'replace' ? ['-s', 'a:1'] : []),
+    ];
     const items = kind === 'repeated' ? (value as string[]) : [String(value)];
     const expected = parse([...base, ...items.map((item) => (kind === 'switch' ? `--${name}` : `--${name}=${item}`))]);
     expect(expected).not.toEqual(parse(base));
@@ -77,7 +80,10 @@ describe('the three sources', () => {
 
   it('do not join lists, and let a variable turn a switch off', () => {
     const file = config('allowed-host = ["file"]\nmetrics-debug = true');
-    const flags = parse([...file, '--allowed-host=flag'], { KVORUM_ALLOWED_HOST: 'env', KVORUM_METRICS_DEBUG: 'false' });
+    const flags = parse([...file, '--allowed-host=flag'], {
+      KVORUM_ALLOWED_HOST: 'env',
+      KVORUM_METRICS_DEBUG: 'false',
+    });
     expect(flags).toMatchObject({ allowedHosts: ['flag'], metricsDebug: false });
   });
 
@@ -90,14 +96,16 @@ describe('the three sources', () => {
 
 describe('variables', () => {
   it('of Kubernetes and of the client, and empty ones, change nothing', () => {
-    const injected = ['KVORUM', 'KVORUM_PEERS', 'KVORUM_TLS', 'KVORUM_SERVER'].flatMap((service): [string, string][] => [
-      [`${service}_PORT`, 'tcp://10.0.0.1:45678'],
-      [`${service}_SERVICE_HOST`, '10.0.0.1'],
-      [`${service}_SERVICE_PORT`, '45678'],
-      [`${service}_SERVICE_PORT_KVORUM`, '45678'],
-      [`${service}_PORT_45678_TCP`, 'tcp://10.0.0.1:45678'],
-      [`${service}_PORT_45678_TCP_ADDR`, '10.0.0.1'],
-    ]);
+    const injected = ['KVORUM', 'KVORUM_PEERS', 'KVORUM_TLS', 'KVORUM_SERVER'].flatMap(
+      (service): [string, string][] => [
+        [`${service}_PORT`, 'tcp://10.0.0.1:45678'],
+        [`${service}_SERVICE_HOST`, '10.0.0.1'],
+        [`${service}_SERVICE_PORT`, '45678'],
+        [`${service}_SERVICE_PORT_KVORUM`, '45678'],
+        [`${service}_PORT_45678_TCP`, 'tcp://10.0.0.1:45678'],
+        [`${service}_PORT_45678_TCP_ADDR`, '10.0.0.1'],
+      ],
+    );
     const client = { KVORUM_CA_FILE: 'a', KVORUM_TOKEN_FILE: 'b', KVORUM_HISTFILE: '', KVORUM_SERVERS: 'a:1,b:2' };
     const file = config('port = 7000');
     expect(parse(file, { ...Object.fromEntries(injected), ...client, KVORUM_ZONE: '' })).toEqual(parse(file));

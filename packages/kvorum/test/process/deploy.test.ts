@@ -46,12 +46,22 @@ async function deploy(deployment: Deployment) {
     new Promise((resolve, reject) => {
       const request = { host: ip, port, path: route, headers: { host: `${host}:${port}` }, agent: false };
       // Like the kubelet, this probe does not verify the certificate. The client does.
-      get({ ...request, rejectUnauthorized: false }, (response) => resolve(response.resume().statusCode)).on('error', reject);
+      get({ ...request, rejectUnauthorized: false }, (response) => resolve(response.resume().statusCode)).on(
+        'error',
+        reject,
+      );
     });
 
   const certs = bench.directory('certs');
-  await run(deployment.init.map((word) => (word.endsWith('certs') ? certs : word)), 'operator', {});
-  const credentials = { KVORUM_CA_FILE: path.join(certs, 'ca.crt'), KVORUM_TOKEN_FILE: path.join(certs, 'admin.token') };
+  await run(
+    deployment.init.map((word) => (word.endsWith('certs') ? certs : word)),
+    'operator',
+    {},
+  );
+  const credentials = {
+    KVORUM_CA_FILE: path.join(certs, 'ca.crt'),
+    KVORUM_TOKEN_FILE: path.join(certs, 'admin.token'),
+  };
   const startNode = ({ command, hostname, ip, security, variables = {} }: DeployedNode & { ip: string }) => {
     const mount = (text = '') => text.replace(security.target, path.join(certs, security.folder));
     const mounted = Object.fromEntries(Object.entries(variables).map(([name, value]) => [name, mount(value)]));

@@ -25,7 +25,9 @@ const EXPECTED: Readonly<Record<Kind, string>> = {
 export function readConfigFile(file: string): Setting[] {
   return Object.entries(parseToml(readText(file), file)).map(([key, value]) => {
     if (isTable(value)) {
-      throw new ConfigError(`${file} has the table [${key}]; write every option at the top level, such as port = 45678`);
+      throw new ConfigError(
+        `${file} has the table [${key}]; write every option at the top level, such as port = 45678`,
+      );
     }
     return toSetting(findOption(key, file), value, file);
   });

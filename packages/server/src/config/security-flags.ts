@@ -42,7 +42,14 @@ export function securityFlags(options: SecurityOptions): SecurityFlags | undefin
     throw new ConfigError(`--security-dir ${securityDir} holds the CA; name the folder of this host inside it`);
   }
   if (certFile !== undefined && keyFile !== undefined && caFile !== undefined) {
-    return { certFile, keyFile, caFile, isTransitional, ...(adminHashFile && { adminHashFile }), ...(peerNames && { peerNames }) };
+    return {
+      certFile,
+      keyFile,
+      caFile,
+      isTransitional,
+      ...(adminHashFile && { adminHashFile }),
+      ...(peerNames && { peerNames }),
+    };
   }
   const files = Object.entries({ '--tls-cert': certFile, '--tls-key': keyFile, '--tls-ca': caFile });
   const others = Object.entries({

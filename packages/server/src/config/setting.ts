@@ -21,7 +21,8 @@ export function parseSetting(option: ServerOption, items: readonly string[], ori
   let value: unknown;
   for (const text of kind === 'list' ? [items.join(',')] : items) {
     try {
-      if (choices?.includes(text) === false) throw new InvalidArgumentError(`Allowed choices are ${choices.join(', ')}.`);
+      if (choices?.includes(text) === false)
+        throw new InvalidArgumentError(`Allowed choices are ${choices.join(', ')}.`);
       value = parse(text, value as never);
     } catch (error) {
       if (!(error instanceof InvalidArgumentError)) throw error;

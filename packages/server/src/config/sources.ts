@@ -30,8 +30,17 @@ export function applyVariablesAndFile(command: Command, env: NodeJS.ProcessEnv):
     for (const { option, value } of settings) command.setOptionValueWithSource(attributeOf(option), value, source);
     return settings;
   };
-  const variables = apply(serverOptions.filter(isUnset).flatMap((option) => readVariable(option, env) ?? []), 'env');
+  const variables = apply(
+    serverOptions.filter(isUnset).flatMap((option) => readVariable(option, env) ?? []),
+    'env',
+  );
   const file = command.getOptionValue(attributeOf(configOption)) as string | undefined;
   if (file === undefined) return variables;
-  return [...variables, ...apply(readConfigFile(file).filter(({ option }) => isUnset(option)), 'config')];
+  return [
+    ...variables,
+    ...apply(
+      readConfigFile(file).filter(({ option }) => isUnset(option)),
+      'config',
+    ),
+  ];
 }

@@ -22,7 +22,10 @@ export interface Deployment {
   readonly nodes: readonly DeployedNode[];
 }
 
-type Container = Record<`${'startup' | 'liveness' | 'readiness'}Probe`, { httpGet: { path: string; scheme: string } }> & {
+type Container = Record<
+  `${'startup' | 'liveness' | 'readiness'}Probe`,
+  { httpGet: { path: string; scheme: string } }
+> & {
   volumeMounts: { name: string; mountPath: string }[];
   args: string[];
   env: { name: string; value?: string; valueFrom: { fieldRef: { fieldPath: string } } }[];
@@ -45,7 +48,9 @@ function expand(text: string, variables: NodeJS.Dict<string>): string {
 }
 
 function initCommand(file: string, variables: NodeJS.Dict<string> = {}): string[] {
-  return expand(find(file, /^# +(kvorum security init .*)/m), variables).replaceAll('"', '').split(' ');
+  return expand(find(file, /^# +(kvorum security init .*)/m), variables)
+    .replaceAll('"', '')
+    .split(' ');
 }
 
 export function docker(): Deployment {
@@ -58,7 +63,10 @@ export function docker(): Deployment {
 
 export function compose(): Deployment {
   const { services } = parse(read('compose.yaml'), { merge: true }) as {
-    services: Record<string, { hostname: string; command: string[]; volumes: [string, { source: string; target: string }] }>;
+    services: Record<
+      string,
+      { hostname: string; command: string[]; volumes: [string, { source: string; target: string }] }
+    >;
   };
   const nodes = Object.entries(services).map(([name, { hostname, command, volumes }]) => ({
     hostname,
