@@ -59,8 +59,14 @@ export function issueCertificate(
     new x509.BasicConstraintsExtension(false, undefined, true),
     new x509.KeyUsagesExtension(x509.KeyUsageFlags.digitalSignature, true),
     new x509.ExtendedKeyUsageExtension(usages.map((usage) => x509.ExtendedKeyUsage[usage])),
-    new x509.SubjectAlternativeNameExtension(names.map((value) => ({ type: isIP(value) === 0 ? 'dns' : 'ip', value }))),
+    new x509.SubjectAlternativeNameExtension(names.map(generalName)),
   ]);
+}
+
+function generalName(name: string): x509.JsonGeneralName {
+  if (isIP(name) === 0) return { type: 'dns', value: name };
+  // The library misreads the dotted part of ::ffff:10.0.0.1, which a URL rewrites in hexadecimal.
+  return { type: 'ip', value: isIP(name) === 4 ? name : new URL(`http://[${name}]`).hostname.slice(1, -1) };
 }
 
 /** The host names and IP addresses that a certificate is valid for. */

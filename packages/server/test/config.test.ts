@@ -59,6 +59,7 @@ describe('the three sources', () => {
     const { name, kind } = option;
     const value = samples[name] ?? sampleOfKind[kind];
     const base = [
+      ...config(''),
       ...(name === 'security-dir' ? [] : ['--security-dir=a']),
       ...(name === 'replace' ? ['-s', 'a:1'] : []),
     ];
@@ -66,7 +67,8 @@ describe('the three sources', () => {
     const expected = parse([...base, ...items.map((item) => (kind === 'switch' ? `--${name}` : `--${name}=${item}`))]);
     expect(expected).not.toEqual(parse(base));
     expect(parse(base, { [variableOf(option)]: String(value) })).toEqual(expected);
-    expect(parse([...base, ...config(stringify({ [name]: value }))])).toEqual(expected);
+    config(stringify({ [name]: value }));
+    expect(parse(base)).toEqual(expected);
   });
 
   it('take each option from the first source that has it', () => {

@@ -57,12 +57,15 @@ export function address(text: string): Address {
 }
 
 export function advertised(text: string): Advertised {
-  const isHostAlone = isIPv6(text) || (isHost(text) && !text.includes(':'));
-  const parsed = parseAddress(text) ?? (isHostAlone ? { host: text } : undefined);
+  const parsed = parseAddress(text) ?? (isHostAlone(text) ? { host: text } : undefined);
   if (parsed === undefined)
     throw new InvalidArgumentError('It must be HOST or HOST:PORT, for example db-1 or db-1.example:7000.');
   if (isWildcard(parsed.host)) throw new InvalidArgumentError('A wildcard address cannot be advertised.');
   return parsed;
+}
+
+function isHostAlone(text: string): boolean {
+  return isIPv6(text) || (isHost(text) && !text.includes(':'));
 }
 
 export function addresses(text: string): readonly Address[] {
@@ -109,7 +112,7 @@ export function peerDelay(text: string, before: readonly PeerDelay[] = []): read
 export function hostNames(text: string): readonly string[] {
   const names = text.split(',');
   if (names.length > ALLOWED_HOSTS_MAX) throw new InvalidArgumentError(`No more than ${ALLOWED_HOSTS_MAX} names.`);
-  if (names.every((name) => isHost(name.replace(/^\*\./, '')))) return names;
+  if (names.every((name) => isHostAlone(name.replace(/^\*\./, '')))) return names;
   throw new InvalidArgumentError('It must be host names or IP addresses without ports, for example db-1,db-2,db-3.');
 }
 
