@@ -123,11 +123,15 @@ export class NetworkClient implements Client {
         for (const check of this.#onTrouble) check();
       },
     });
+    const { connectTimeoutMs, tlsConnectTimeoutMs } = defaultClientTimings;
     const ports = {
       clock: this.#clock,
       random: new SystemRandom(),
       dialer: this.#dialer,
-      timings: defaultClientTimings,
+      timings: {
+        ...defaultClientTimings,
+        connectTimeoutMs: options.credentials ? tlsConnectTimeoutMs : connectTimeoutMs,
+      },
     };
     this.#core = new ClientCore(ports, options.servers, (event) => this.#onEvent(event), options.after);
   }

@@ -12,10 +12,7 @@ export function lastingFailure(
 ): KvorumError | undefined {
   const troubles = seeds.flatMap((seed) => troubleAt(seed) ?? []);
   if (troubles.length < seeds.length) return undefined;
-  const names = seeds.map(formatAddress);
-  const namesWith = (reason: string): string => names.filter((_, at) => troubles[at]?.reason === reason).join(', ');
-  const reasons = new Set(troubles.map(({ reason }) => reason));
-  const each = [...reasons].map((reason) => `${namesWith(reason)}: ${reason}`).join('; ');
+  const each = seeds.map((seed, at) => `${formatAddress(seed)}: ${troubles[at]?.reason}`).join('; ');
   if (troubles.every(({ otherVersion }) => otherVersion))
     return new KvorumError('unsupported-version', `${each}; use a client from the same release as the servers`);
   if (troubles.some(({ isDenied }) => isDenied)) return new KvorumError('unauthenticated', each);

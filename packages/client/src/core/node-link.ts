@@ -225,7 +225,8 @@ export class NodeLink {
 
   /** The node does not answer though its connection stands. */
   suspect(): void {
-    this.#fail('timed out');
+    // A dial has a timeout of its own.
+    if (this.#open) this.#fail('timed out');
   }
 
   /** Finds out whether a node out of reach is back, at the expense of no request; not soon again, unless it is urgent. */

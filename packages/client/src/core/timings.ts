@@ -29,6 +29,8 @@ export const defaultClientTimings = {
   backoffMsMin: 10,
   backoffMsMax: 60,
   connectTimeoutMs: 1000,
+  /** The same with TLS, which adds one round trip to the two of TCP and WebSocket. */
+  tlsConnectTimeoutMs: 1500,
   /** If a node's own address has not answered by then, the client also asks one of its servers to relay the connection. */
   relayAfterMs: 250,
   /** If only another cluster has answered for so long, it has replaced the client's own. */
