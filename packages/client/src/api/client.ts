@@ -337,7 +337,9 @@ export interface Client extends AsyncDisposable {
     finalize(options?: CallOptions): Promise<FinalizeResult>;
     /**
      * Ends the transition to a secured cluster: every node permanently requires TLS and credentials. Needs the role
-     * `admin`. Idempotent. Refused unless every member is up and has certificates.
+     * `admin`. Idempotent. Resolves once every member has persisted it.
+     *
+     * @throws `unavailable` unless every member is up and has certificates.
      */
     enforceSecurity(options?: ClusterOptions): Promise<EnforceResult>;
   };

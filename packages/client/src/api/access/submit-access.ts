@@ -5,9 +5,10 @@
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import type { AccessReply, AccessRequest, Address, NodeLayout, ReplyBody } from '@kvorum/common';
-import { formatAddress, KvorumError } from '@kvorum/common';
+import { formatAddress, KvorumError, nodeName } from '@kvorum/common';
 import type { ClusterContext } from '../cluster/survey.ts';
 import { ask, statusAt } from '../cluster/survey.ts';
+import type { NodeStatus } from '../node-status.ts';
 
 const ATTEMPT_MS_MAX = 2000;
 const PAUSE_MS = 50;
@@ -49,15 +50,39 @@ export async function submitAccess(context: ClusterContext, request: AccessReque
 
 /** Resolves when every node that answers has this version of the token table, or has had its time. Never rejects: the change is made. */
 export async function awaitSpread(context: ClusterContext, version: number): Promise<void> {
-  const deadlineMs = performance.now() + Math.min(context.timeoutMs, SPREAD_MS_MAX);
-  const awaitNode = async (address: Address): Promise<void> => {
-    while (performance.now() < deadlineMs) {
-      const status = await statusAt(context, address);
-      if ((status?.security?.tokenTableVersion ?? version) >= version) return;
-      await delay(PAUSE_MS);
-    }
-  };
-  await Promise.allSettled([...context.seeds, ...membersOf(context).map(({ address }) => address)].map(awaitNode));
+  const addresses = [...context.seeds, ...membersOf(context).map(({ address }) => address)];
+  const hasVersion = (status: NodeStatus | undefined): boolean =>
+    (status?.security?.tokenTableVersion ?? version) >= version;
+  const waitMs = Math.min(context.timeoutMs, SPREAD_MS_MAX);
+  await Promise.allSettled(addresses.map((address) => awaitStatus(context, address, hasVersion, waitMs)));
+}
+
+/** Rejects unless every member persists the enforcement in time. Until then a member could be restarted unsecured. */
+export async function awaitEnforced(context: ClusterContext): Promise<void> {
+  const isEnforced = (status: NodeStatus | undefined): boolean => status?.security?.enforced === true;
+  const members = membersOf(context);
+  const confirmed = await Promise.all(
+    members.map(({ address }) => awaitStatus(context, address, isEnforced, context.timeoutMs).catch(() => false)),
+  );
+  const others = members.filter((_, at) => !confirmed[at]).map(({ id }) => nodeName(id));
+  if (others.length === 0) return;
+  const message = `security is enforced, but ${others.join(', ')} did not confirm it; a member adopts it when it reaches the others`;
+  throw new KvorumError('unavailable', message, { outcome: 'unknown' });
+}
+
+/** Returns whether the node's status passed the test in time. The status is undefined while the node does not answer. */
+async function awaitStatus(
+  context: ClusterContext,
+  address: Address,
+  test: (status: NodeStatus | undefined) => boolean,
+  waitMs: number,
+): Promise<boolean> {
+  const deadlineMs = performance.now() + waitMs;
+  while (!test(await statusAt(context, address))) {
+    if (performance.now() >= deadlineMs) return false;
+    await delay(PAUSE_MS);
+  }
+  return true;
 }
 
 function membersOf({ core, layout }: ClusterContext): readonly NodeLayout[] {

@@ -11,7 +11,7 @@ import type { ClusterContext } from '../cluster/survey.ts';
 import { generateToken, hideTokens } from '../secret.ts';
 import { warnOfUnknownOptions } from '../unknown-options.ts';
 import type { EnforceResult, TokenRequest, Tokens } from './access.ts';
-import { awaitSpread, submitAccess } from './submit-access.ts';
+import { awaitEnforced, awaitSpread, submitAccess } from './submit-access.ts';
 
 const FIELDS: readonly string[] = ['name', 'role', 'prefixes', 'expiresAtMs'] satisfies (keyof TokenRequest)[];
 
@@ -48,7 +48,8 @@ export function tokenManagement(contextOf: (options: ClusterOptions) => Promise<
 
 export async function enforceSecurity(context: ClusterContext): Promise<EnforceResult> {
   const { isEnforced } = await submitAccess(context, { type: 'list' });
-  await awaitSpread(context, (await submitAccess(context, { type: 'enforce' })).version);
+  if (!isEnforced) await submitAccess(context, { type: 'enforce' });
+  await awaitEnforced(context);
   return { changed: !isEnforced };
 }
 
