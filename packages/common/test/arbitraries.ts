@@ -1,8 +1,8 @@
 /** Arbitrary values of the shared vocabulary, for properties. */
 import fc from 'fast-check';
 import type { CheckInState, Command, CommandResult, GroupReply, GroupRequest, Layout, Served } from '../src/index.ts';
-import type { Reply, ReplyBody, Request, RequestBody } from '../src/index.ts';
-import { AGE_MS_MAX, CREDIT_BYTES_MAX, EPOCH_MAX, errorCodes, PARTITIONS_MAX } from '../src/index.ts';
+import type { AccessRequest, Reply, ReplyBody, Request, RequestBody } from '../src/index.ts';
+import { AGE_MS_MAX, CREDIT_BYTES_MAX, EPOCH_MAX, errorCodes, PARTITIONS_MAX, roles } from '../src/index.ts';
 import { encodeCommands } from '../src/key-value/command-block.ts';
 import { encodeGets } from '../src/key-value/get-block.ts';
 
@@ -160,9 +160,24 @@ export const checkInState: fc.Arbitrary<CheckInState> = fc.oneof(
   fc.record({ type: fc.constant('not-yet' as const), reason: text }),
 );
 
+const grant = {
+  name: text,
+  role: fc.constantFrom(...roles),
+  prefixes: fc.array(bytes, { maxLength: 3 }),
+  expiresAtMs: fc.option(uint, { nil: undefined }),
+};
+
+const accessRequest: fc.Arbitrary<AccessRequest> = fc.oneof(
+  fc.record({ type: fc.constant('create' as const), hash: text, ...grant }),
+  fc.record({ type: fc.constantFrom('list' as const, 'enforce' as const) }),
+  fc.record({ type: fc.constant('revoke' as const), name: text }),
+  fc.record({ type: fc.constant('fetch' as const), clusterId: text, version: uint }),
+);
+
 const requestBody: fc.Arbitrary<RequestBody> = fc.oneof(
   fc.constant({ type: 'layout' as const }),
   fc.constant({ type: 'status' as const }),
+  fc.record({ type: fc.constant('access' as const), request: accessRequest }),
   fc.record({ type: fc.constant('credit' as const), of: uint, bytes: fc.nat(CREDIT_BYTES_MAX) }),
   fc.record({ type: fc.constant('cancel' as const), of: uint }),
   fc.record({ type: fc.constant('group' as const), forward: fc.boolean(), request: groupRequest }),
@@ -179,6 +194,16 @@ const requestBody: fc.Arbitrary<RequestBody> = fc.oneof(
 
 const replyBody: fc.Arbitrary<ReplyBody> = fc.oneof(
   { arbitrary: groupReply, weight: 4 },
+  {
+    arbitrary: fc.record({
+      type: fc.constant('access' as const),
+      version: uint,
+      isEnforced: fc.boolean(),
+      tokens: fc.array(fc.record({ ...grant, createdAtMs: uint }), { maxLength: 3 }),
+    }),
+    weight: 1,
+  },
+  { arbitrary: fc.record({ type: fc.constant('token-table' as const), ageMs: uint, table: bytes }), weight: 1 },
   {
     arbitrary: fc.record({ type: fc.constant('layout' as const), layout: fc.option(layout, { nil: undefined }) }),
     weight: 1,

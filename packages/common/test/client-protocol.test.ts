@@ -51,23 +51,29 @@ describe('requests', () => {
     });
     fc.assert(property, fixed);
     expect([...kinds.seen].sort()).toEqual([
+      'access',
       'add',
       'cancel',
       'cas',
       'cas-version',
       'check-in',
+      'create',
       'credit',
       'delete',
+      'enforce',
       'execute',
+      'fetch',
       'get',
       'gets',
       'group',
       'layout',
+      'list',
       'local-read',
       'open-session',
       'put',
       'read',
       'revision',
+      'revoke',
       'scan',
       'status',
     ]);
@@ -172,7 +178,7 @@ describe('replies', () => {
     fc.assert(property, fixed);
     expect(kinds.seen).toEqual(
       new Set(
-        'session results value values refused layout status checked-in written mismatch deleted added failed forming member spare elsewhere rejected not-yet revision page'.split(
+        'access token-table session results value values refused layout status checked-in written mismatch deleted added failed forming member spare elsewhere rejected not-yet revision page'.split(
           ' ',
         ),
       ),

@@ -12,7 +12,7 @@ import type { Refused } from '../replies.ts';
 import { refusal } from '../replies.ts';
 import { revisionRead, tableChange, tableRead } from './replicated-table.ts';
 import type { TokenTable } from './token-table.ts';
-import { decodeTable, NO_TABLE } from './token-table.ts';
+import { decodeTable, NO_TABLE, VERSION_MAX } from './token-table.ts';
 
 type Member = Pick<HostedGroups, 'router' | 'layout'>;
 type Edit = (table: TokenTable) => TokenTable | Refused;
@@ -125,5 +125,6 @@ export class TableStore {
  * on a node that was away, cannot undo an edit made after it.
  */
 function numbered(table: TokenTable, { layout }: Member): TokenTable {
-  return { ...table, version: Math.max(table.version + 1, layout.groups[METADATA_GROUP]?.configuration ?? 0) };
+  const version = Math.max(table.version + 1, layout.groups[METADATA_GROUP]?.configuration ?? 0);
+  return { ...table, version: Math.min(version, VERSION_MAX) };
 }

@@ -14,7 +14,7 @@ import { gateTokens } from '../versions/feature-gate.ts';
 import type { TableCopy } from './table-copy.ts';
 import type { TableStore } from './table-store.ts';
 import type { TokenTable } from './token-table.ts';
-import { encodeTable, withEnforcement, withoutToken, withToken } from './token-table.ts';
+import { encodeTable, VERSION_MAX, withEnforcement, withoutToken, withToken } from './token-table.ts';
 
 export interface TokenRequestHost {
   readonly local: LocalNode;
@@ -101,6 +101,7 @@ export class TokenRequests {
     const { table, ageMs } = copy;
     if (clusterId !== local.identity.clusterId) return refusal('bad-request', 'this node belongs to another cluster');
     if (ageMs === undefined) return refusal('unavailable', 'this node has not read the token table yet');
-    return { type: 'token-table', ageMs, table: version === table.version ? new Uint8Array() : encodeTable(table) };
+    const isKnown = version === table.version && version < VERSION_MAX;
+    return { type: 'token-table', ageMs, table: isKnown ? new Uint8Array() : encodeTable(table) };
   }
 }

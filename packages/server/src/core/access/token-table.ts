@@ -42,8 +42,8 @@ const REVOKED_MAX = 1024;
 const SEEDED_MAX = 256;
 /** Kept free by `create`, so that revoking and seeding always fit. */
 const RESERVED_BYTES = 16 * 1024;
-/** Leaves room to count on. */
-const VERSION_MAX = 2 ** 52;
+/** Versions stop growing here, which only a forged table can reach. */
+export const VERSION_MAX = 2 ** 52;
 
 /** The first 48 bits of a token's hash. It identifies a token, and never authenticates one. */
 export function fingerprintOf(hash: string): number {

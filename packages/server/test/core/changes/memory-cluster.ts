@@ -5,6 +5,7 @@ import type {
   ClusterChange,
   Connection,
   ConnectionHandlers,
+  Credential,
   Layout,
   ReplyBody,
   RequestBody,
@@ -26,6 +27,8 @@ import { Node } from '../../../src/core/index.ts';
 
 export const at = (port: number): Address => ({ host: 'h', port });
 
+export const NODE_CERTIFICATE: Credential = { type: 'node', mayClaim: (host) => host === 'h' };
+
 export const DEAD_AFTER_MS = 10_000;
 const STEP_MS = 10;
 const WAIT_MS_MAX = 60_000;
@@ -38,6 +41,8 @@ export class Server {
   readonly metrics = new MetricsRegistry();
   /** Undefined while the server is down. */
   running: Node | undefined;
+  /** Whether it was last started with certificates. Two such servers use TLS. */
+  hasTls = false;
 
   get node(): Node {
     if (this.running === undefined) throw new Error('the server is down');
@@ -108,6 +113,9 @@ export class MemoryCluster {
     };
     for (const commits of server.commits) commits.later = (finish) => clock.defer(finish);
     this.#starts += 1;
+    server.hasTls = { ...this.#defaults, ...options }.security !== undefined;
+    const isSecure = (peer: number): boolean =>
+      server.hasTls && [...this.#servers.values()].some(({ running, hasTls }) => running?.id === peer && hasTls);
     const node: Node = new Node(
       {
         logStorage,
@@ -118,8 +126,8 @@ export class MemoryCluster {
         clock,
         random: countingRandom(1000 * this.#starts),
         digest: murmurDigest,
-        transport: this.#network.transport(),
-        dialer: { dial: (address, handlers) => this.#dial(clock, address, handlers) },
+        transport: { ...this.#network.transport(), isSecure },
+        dialer: { dial: (address, handlers) => this.#dial(server, clock, address, handlers) },
       },
       {
         address: at(port),
@@ -155,6 +163,14 @@ export class MemoryCluster {
     }
   }
 
+  /** Cuts or restores the peer links of a member. */
+  isolate(node: number, isIsolated = true): void {
+    for (const peer of this.ids.filter((id) => id !== node)) {
+      this.#network.link(node, peer).silent = isIsolated;
+      this.#network.link(peer, node).silent = isIsolated;
+    }
+  }
+
   /** Gives a killed server an empty disk. */
   erase(port: number): void {
     this.#servers.delete(port);
@@ -174,10 +190,10 @@ export class MemoryCluster {
     }
   }
 
-  /** Sends the request at once, and returns the function that waits for its reply. */
+  /** Sends the request at once, and returns the function that waits for its reply. A server with certificates sees a node's. */
   send(port: number, body: RequestBody): () => ReplyBody | undefined {
-    const { node } = this.server(port);
-    const connection = new FakeConnection();
+    const { node, hasTls } = this.server(port);
+    const connection = Object.assign(new FakeConnection(), { isEncrypted: hasTls, credential: NODE_CERTIFICATE });
     node.onClientFrame(node.openClient(connection), encodeRequests([{ id: 1, body }]));
     return () => {
       this.until(() => connection.sent.length > 0);
@@ -212,11 +228,13 @@ export class MemoryCluster {
     });
   }
 
-  #dial(clock: Clock, { port }: Address, handlers: ConnectionHandlers): Connection {
+  #dial(from: Server, clock: Clock, { port }: Address, handlers: ConnectionHandlers): Connection {
     const server = this.server(port);
     const node = server.running;
     const end = (send: Connection['send']): Connection => ({
       remote: 'h',
+      isEncrypted: from.hasTls && server.hasTls,
+      credential: NODE_CERTIFICATE,
       send,
       backlogBytes: () => 0,
       close: () => undefined,

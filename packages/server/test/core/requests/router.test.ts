@@ -19,6 +19,8 @@ import {
   operationTypes,
 } from '@kvorum/common';
 import { describe, expect, it } from 'vitest';
+import { isTableRequest, revisionRead, tableChange, tableRead } from '../../../src/core/access/replicated-table.ts';
+import { NO_TABLE } from '../../../src/core/access/token-table.ts';
 import type { GroupReplica } from '../../../src/core/replication/group-replica.ts';
 import type { AppliedState } from '../../../src/core/replication/replication-protocol.ts';
 import type { PeerMessage } from '../../../src/core/index.ts';
@@ -76,7 +78,9 @@ class Rig {
     incarnationOf: (node) => 10 + node + this.restarts,
     layout: () => this.layout,
     replica: (group) => this.replicas.get(group)?.replica,
-    isLayoutChange: (request) => request.group === METADATA_GROUP && request.type === 'execute',
+    isLayoutChange: (request) =>
+      request.group === METADATA_GROUP && request.type === 'execute' && !isTableRequest(request),
+    isTrusted: (node) => node === 2,
     isAlive: (node) => !this.dead.has(node),
     send: (to, message) => this.sent.push({ to, message }),
   });
@@ -290,6 +294,19 @@ describe('passing on', () => {
     expect(rig.sent).toMatchObject([{ to: 3, message: { type: 'forwarded', id: 8, reply } }]);
     expect(rig.replicas.get(1)?.script.steps ?? []).toEqual([]);
   });
+
+  it.each([revisionRead, tableRead, tableChange(NO_TABLE, 0)])(
+    'of the token table needs a trusted peer: $type',
+    (request) => {
+      const refusals = [2, 3].map((from) => {
+        const rig = new Rig();
+        rig.layout = { ...layoutOf(2), clusterVersion: 2 };
+        rig.router.onForward(from, { type: 'forward', id: 8, incarnation: 3, hops: 1, request });
+        return rig.sent.filter(({ message }) => message.type === 'forwarded');
+      });
+      expect(refusals).toMatchObject([[], [{ message: { reply: { code: 'bad-request' } } }]]);
+    },
+  );
 
   it('ends at the limit of hops', () => {
     for (const [hops, passedOn] of [

@@ -23,6 +23,11 @@ const commands: readonly LoggedCommand[] = [
     commands: encodeCommands([{ sequence: 1, command: add('k', -(2n ** 63n)) }]),
   },
   { type: 'advance', after: 9 },
+  { type: 'open-session', principal: 2 ** 48 },
+  {
+    ...{ type: 'execute', session: 1, floor: 1, after: 4, principal: 1 },
+    commands: encodeCommands([{ sequence: 1, command: put('k', 'v') }]),
+  },
 ];
 
 describe('a batch', () => {

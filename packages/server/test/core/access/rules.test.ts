@@ -1,0 +1,246 @@
+/** Every type of request and operation against every kind of credential, at a follower that must forward. */
+import type { AccessRequest, ClusterChange, Command, Credential, GetBlock, Query, RequestBody } from '@kvorum/common';
+import { ANY_PAGE, encodeGets, keysWith } from '@kvorum/common';
+import fc from 'fast-check';
+import { beforeAll, describe, expect, it } from 'vitest';
+import { hasKey, hasRange } from '../../../src/core/access/prefixes.ts';
+import type { MemoryCluster } from '../changes/memory-cluster.ts';
+import { at, NODE_CERTIFICATE } from '../changes/memory-cluster.ts';
+import { add, b, cas, casVersion, put, remove } from '../values.ts';
+import {
+  access,
+  ANONYMOUS,
+  Caller,
+  create,
+  enforce,
+  execute,
+  formSecured,
+  get,
+  list,
+  manage,
+  outcome,
+  revoke,
+  status,
+  toGroup,
+  token,
+} from './secured-cluster.ts';
+
+const ADMINS = ['node', 'admin'];
+const ALL_WRITERS = [...ADMINS, 'writer'];
+const WRITERS = [...ALL_WRITERS, 'app-writer'];
+const ALL_READERS = [...ALL_WRITERS, 'reader'];
+const READERS = [...ALL_READERS, 'app-writer', 'app-reader'];
+const VALID = [...READERS, 'monitor'];
+const INVALID = ['none', 'unknown', 'expired', 'revoked'];
+
+const PREFIXES = [b('app/'), b('etc')];
+const INSIDE = ['app/', 'app/k', 'etcd'];
+const OUTSIDE = ['app', 'app.', 'app0', 'App/k', 'xapp/', 'et', ''];
+
+/** A name, the request, and who may send it. */
+type Row = readonly [string, RequestBody, readonly string[]];
+
+const commands: Record<Command['type'], (key: string) => Command> = {
+  put: (key) => put(key, '1'),
+  cas: (key) => cas(key, undefined, '1'),
+  'cas-version': (key) => casVersion(key, 0, ''),
+  delete: remove,
+  add: (key) => add(key, 1n),
+};
+
+const writes = Object.entries(commands).flatMap(([type, command]) =>
+  [...INSIDE, ...OUTSIDE].flatMap((key): Row[] => {
+    const allowed = INSIDE.includes(key) ? WRITERS : ALL_WRITERS;
+    return [
+      [`${type} "${key}"`, execute(1, [command(key)]), allowed],
+      [`${type} "${key}" in a batch`, execute(1, [put('app/a', ''), command(key), put('etc', '')]), allowed],
+    ];
+  }),
+);
+
+function scan(start: string, end: string | undefined, allowed: readonly string[]) {
+  const query = { ...ANY_PAGE, key: b(start), end: end === undefined ? undefined : b(end) };
+  return [false, true].map(
+    (reverse) => [`scan "${start}" to "${end}", reverse ${reverse}`, { ...query, reverse }, allowed] as const,
+  );
+}
+
+const queries: Record<(Query | GetBlock)['type'], (readonly [string, Query | GetBlock, readonly string[]])[]> = {
+  get: [...INSIDE, ...OUTSIDE].map((key) => [`get "${key}"`, get(key), INSIDE.includes(key) ? READERS : ALL_READERS]),
+  gets: [...INSIDE, ...OUTSIDE].map((key) => [
+    `get "${key}" in a batch`,
+    encodeGets([b('app/a'), b(key), b('etc')]),
+    INSIDE.includes(key) ? READERS : ALL_READERS,
+  ]),
+  scan: [
+    ...scan('app/', 'app0', READERS),
+    ...scan('app/a', 'app/b', READERS),
+    ...scan('', '', READERS),
+    ...scan('app', 'app0', ALL_READERS),
+    ...scan('app/', 'app0\0', ALL_READERS),
+    ...scan('app/', undefined, ALL_READERS),
+    ...scan('app/', 'etd', ALL_READERS),
+    ...scan('', undefined, ALL_READERS),
+  ],
+};
+
+const reads = Object.values(queries)
+  .flat()
+  .flatMap(([name, query, allowed]): Row[] => [
+    [name, toGroup({ type: 'read', group: 1, query }), allowed],
+    [
+      `local ${name}`,
+      toGroup({ type: 'local-read', group: 1, query, floor: 0, ageMsMax: 0, after: undefined }),
+      allowed,
+    ],
+  ]);
+
+const changes: { [Type in ClusterChange['type']]: Extract<ClusterChange, { type: Type }> } = {
+  add: { type: 'add', addresses: [at(9)] },
+  drain: { type: 'drain', nodes: [3] },
+  rebalance: { type: 'rebalance' },
+  replication: { type: 'replication', factor: 1 },
+  cancel: { type: 'cancel' },
+  recover: { type: 'recover', epoch: 1, lost: [], revision: 0, groups: [] },
+};
+
+const management: Record<AccessRequest['type'], Row> = {
+  create: ['create', create('new', 'reader'), ADMINS],
+  list: ['list', list, ADMINS],
+  revoke: ['revoke', revoke('new'), ADMINS],
+  enforce: ['enforce', enforce, ADMINS],
+  fetch: ['fetch', access({ type: 'fetch', clusterId: '', version: 0 }), ['node']],
+};
+
+const join = {
+  type: 'check-in',
+  instance: 'i',
+  clusterId: undefined,
+  protocol: undefined,
+  replaces: undefined,
+} as const;
+
+/** `credit` and `cancel` have no reply, and act only on a stream that was allowed. */
+const table: Record<Exclude<RequestBody['type'], 'credit' | 'cancel'>, readonly Row[]> = {
+  layout: [['layout', { type: 'layout' }, VALID]],
+  status: [['status', status, VALID]],
+  group: [
+    ['revision', toGroup({ type: 'revision', group: 1, atLeast: 0 }), READERS],
+    ['open-session', toGroup({ type: 'open-session', group: 1 }), WRITERS],
+    ...reads,
+    ...writes,
+  ],
+  export: [['export', { type: 'export', group: 1 }, ALL_READERS]],
+  finalize: [['finalize', { type: 'finalize' }, ADMINS]],
+  change: Object.values(changes).map((change) => [change.type, { type: 'change', change, dryRun: true }, ADMINS]),
+  access: Object.values(management),
+  'check-in': [
+    ['join', { ...join, address: at(9) }, ['node']],
+    ['replace', { ...join, address: at(9), replaces: 9 }, ['node']],
+    ['join as another host', { ...join, address: { host: 'other', port: 9 } }, []],
+  ],
+};
+const rows = Object.values(table).flat();
+
+function credentialOf(name: string): Credential {
+  return name === 'node' ? NODE_CERTIFICATE : name === 'none' ? ANONYMOUS : token(name);
+}
+
+function decisions(caller: Caller): Record<string, string> {
+  const pending = rows.map(([name, body]) => [name, caller.send(body)] as const);
+  return Object.fromEntries(
+    pending.map(([name, wait]) => {
+      const reply = wait();
+      // The gateway answers `busy` before the check.
+      const isDenied = reply.type === 'refused' && ['forbidden', 'unauthenticated', 'busy'].includes(reply.code);
+      return [name, isDenied ? reply.code : 'allowed'];
+    }),
+  );
+}
+
+describe('a secured node', () => {
+  let cluster: MemoryCluster;
+  let follower: number;
+
+  beforeAll(() => {
+    cluster = formSecured();
+    manage(
+      cluster,
+      1,
+      ...(['writer', 'reader', 'monitor'] as const).map((role) => create(role, role)),
+      create('app-writer', 'writer', { prefixes: PREFIXES }),
+      create('app-reader', 'reader', { prefixes: PREFIXES }),
+      create('expired', 'admin', { expiresAtMs: cluster.clock.wallMs() + 900 }),
+      create('revoked', 'admin'),
+      revoke('revoked'),
+    );
+    cluster.run(1000);
+    follower = (cluster.server(1).node.group(1)?.leader ?? 0) === 2 ? 3 : 2;
+  });
+
+  it.each([...VALID, ...INVALID])('decides every request of: %s', (name) => {
+    const denial = VALID.includes(name) ? 'forbidden' : 'unauthenticated';
+    const expected = rows.map(([row, , allowed]) => [row, allowed.includes(name) ? 'allowed' : denial] as const);
+    expect(decisions(new Caller(cluster, follower, credentialOf(name)))).toEqual(Object.fromEntries(expected));
+    for (const action of ['connect', 'monitor'] as const) {
+      const refused = cluster.server(follower).node.authenticate(credentialOf(name), action);
+      expect(refused?.code).toBe(VALID.includes(name) ? undefined : 'unauthenticated');
+    }
+  });
+
+  it('applies no part of a forbidden batch', () => {
+    const caller = new Caller(cluster, follower, token('app-writer'));
+    expect(caller.outcome(execute(caller.openSession(), [put('app/x', '1'), put('x', '1')]))).toBe('forbidden');
+    expect(caller.ask(toGroup({ type: 'read', group: 1, query: get('app/x') }))).toMatchObject({ found: undefined });
+  });
+
+  it('finds no key in a range that ends before it starts', () => {
+    const writer = new Caller(cluster, follower, token('writer'));
+    writer.ask(execute(writer.openSession(), [put('a', '1'), put('m', '1'), put('z', '1')]));
+    for (const reverse of [false, true]) {
+      const query = { ...ANY_PAGE, key: b('z'), end: b('a'), reverse };
+      const page = new Caller(cluster, follower, token('app-reader')).ask(toGroup({ type: 'read', group: 1, query }));
+      expect(page).toMatchObject({ type: 'page', entries: [], count: 0, next: undefined });
+    }
+  });
+
+  it('lets no client read the metadata group', () => {
+    const body = toGroup({ type: 'read', group: 0, query: get('tokens') });
+    expect(outcome(cluster, follower, token('admin'), body)).toBe('bad-request');
+  });
+
+  it('ignores a credential that arrives in plaintext', () => {
+    for (const credential of [token('admin'), NODE_CERTIFICATE]) {
+      expect(new Caller(cluster, 1, credential, { isEncrypted: false }).outcome(status)).toBe('unauthenticated');
+    }
+  });
+
+  it('refuses an anonymous client of protocol 10 with a code that it knows', () => {
+    expect(new Caller(cluster, 1, ANONYMOUS, { protocolVersion: 10 }).outcome(status)).toBe('unavailable');
+  });
+});
+
+it('a transitional node allows an anonymous client everything but token management', () => {
+  const expected = Object.entries(table).flatMap(([type, each]) =>
+    each.map(([name]) => [name, type === 'access' ? 'unauthenticated' : 'allowed'] as const),
+  );
+  expect(decisions(new Caller(formSecured(1, 'transitional'), 1, ANONYMOUS))).toEqual(Object.fromEntries(expected));
+});
+
+it('a range is allowed only if each of its keys is, and the range of a prefix is allowed', () => {
+  const bytes = fc.array(fc.constantFrom(0, 1, 254, 255), { maxLength: 3 }).map((each) => Uint8Array.from(each));
+  const property = fc.property(
+    bytes.filter(({ length }) => length > 0),
+    bytes,
+    fc.option(bytes, { nil: undefined }),
+    bytes,
+    (prefix, start, end, key) => {
+      const isInRange = Buffer.compare(start, key) <= 0 && (end === undefined || Buffer.compare(key, end) < 0);
+      const isAllowed = hasKey([prefix], key, 0, key.length);
+      expect(isAllowed).toBe(Buffer.compare(key.subarray(0, prefix.length), prefix) === 0);
+      expect(isInRange && hasRange([prefix], start, end) && !isAllowed).toBe(false);
+      expect(hasRange([prefix], prefix, keysWith(prefix).end)).toBe(true);
+    },
+  );
+  fc.assert(property, { seed: 41, numRuns: 1000 });
+});
