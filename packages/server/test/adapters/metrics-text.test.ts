@@ -33,6 +33,9 @@ function filled(): MetricsRegistry {
   sync.observe(100);
   metrics.histogram('log_commit_bytes').observe(4096);
   metrics.gauge('disk_free_bytes').set(Infinity);
+  metrics.gauge('tls_certificate_expiry_time_seconds', { certificate: 'node' }).set(1_826_811_595);
+  metrics.counter('tls_reloads_total', { outcome: 'ok' }).add(1);
+  metrics.counter('tls_refusals_total', { cause: 'plaintext' }).add(1);
   for (const operation of requestOperations) {
     for (const outcome of requestOutcomes) metrics.counter('requests_total', { operation, outcome }).add(1);
     metrics.histogram('request_duration_seconds', { operation }).observe(0.001);
