@@ -138,11 +138,12 @@ function gateway() {
     layout: () => layout,
     replica: () => ({ serves: true, submit }),
   });
-  const measures = { clock, requests: new RequestMetrics(new MetricsRegistry()) };
+  const metrics = new MetricsRegistry();
+  const measures = { clock, metrics, requests: new RequestMetrics(metrics) };
   const gateway = new Gateway(
     ({ request }, responder) => router.submit(request, false, responder),
     () => undefined,
-    settings.limits,
+    settings,
     measures,
   );
   const link = gateway.open({ send: () => undefined, backlogBytes: () => 0 });

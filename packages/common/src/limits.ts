@@ -38,6 +38,16 @@ export const defaultLimits = {
   clientConnectionsMax: 4096,
   /** Replies that a client has not read. Beyond this, the server closes the connection. */
   clientBacklogBytesMax: 16 * 1024 * 1024,
+  /** Unsent replies of one client connection at which its reads are deferred. Also what one peer's forwarded reads get in a turn. */
+  readBytesPerConnectionMax: 2 * 1024 * 1024,
+  /** Unsent replies of all client connections at which reads are deferred. Connections with a large backlog share a quarter of it. */
+  readBytesPerNodeMax: 128 * 1024 * 1024,
+  /** Deferred read requests of a node. Further ones are refused as `busy`, except the first of each connection. */
+  deferredReadsPerNodeMax: 32_768,
+  /** Partly received frames of all clients. Beyond this, the server closes the sender that has been silent for the longest. */
+  unfinishedFrameBytesMax: 64 * 1024 * 1024,
+  /** Connections that are not WebSockets: in a TCP, TLS or HTTP handshake, or plain HTTP. A further one evicts the oldest. */
+  pendingConnectionsMax: 1024,
   /** Frames queued for one peer. Further frames are dropped, and the protocol resends them. */
   peerBacklogBytesMax: 32 * 1024 * 1024,
   /** Replicas that are copied to one node at a time. Further moves wait. */
@@ -49,7 +59,7 @@ export const defaultLimits = {
   /** Reads waiting in one group. Further ones are refused as `busy`. */
   pendingReadsPerGroupMax: 65_536,
   /** Values that one group reads in one turn of the event loop. */
-  readBytesPerTurnMax: 4 * 1024 * 1024,
+  readBytesPerTurnMax: 2 * 1024 * 1024,
   /** The reply to a batch of gets ends with the value that reaches this size. */
   readBytesPerReplyMax: 256 * 1024,
   /** Log entries that all groups of a node apply in one turn. This bounds replay after a restart. */

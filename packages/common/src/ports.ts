@@ -75,6 +75,10 @@ export interface PeerTransport {
   setPeers(self: NodeId, clusterId: string, peers: readonly Peer[], handlers: PeerHandlers): void;
   /** Sends, or drops when the peer is unreachable or its queue is full. */
   send(to: NodeId, frame: Uint8Array): void;
+  /** Sends a small frame ahead of those that are queued for the peer. Without it, heartbeats share the frames of `send`. */
+  sendUrgent?(to: NodeId, frame: Uint8Array): void;
+  /** The bytes that are queued for the peer. */
+  backlogBytes?(peer: NodeId): number;
   /** The protocol version negotiated with the peer; 0 while there is no link. Omit it if all nodes always run the same binary. */
   protocolVersionOf?(peer: NodeId): number;
   /** The address that the connected process of the peer advertises; undefined while there is no link. */

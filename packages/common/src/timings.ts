@@ -75,6 +75,16 @@ export const defaultTimings = {
   headersTimeoutMs: 5000,
   /** A client that has not sent its first frame by then is closed. */
   firstFrameTimeoutMs: 10_000,
+  /** A client frame must be complete this long after its first byte. */
+  frameTimeoutMs: 10_000,
+  /** A deferred read is refused as `busy` after this time, well before its client gives up the attempt. */
+  readWaitMsMax: 500,
+  /** A client that has used up a read budget and reads nothing for this long is closed. */
+  clientStallMsMax: 5000,
+  /** The same while the whole read budget of the node is spent. */
+  congestedStallMsMax: 1000,
+  /** After this time, one turn of the event loop leaves further client frames, or further groups, to the next turn. */
+  turnSliceMs: 10,
   /** Of a client whose machine is gone the kernel asks after so long. */
   keepAliveMs: 30_000,
   /** A client that does not answer a close is cut off. */

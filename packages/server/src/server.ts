@@ -32,7 +32,7 @@ import { createLogger } from './adapters/logs/winston-logger.ts';
 import { isValidFor } from './adapters/tls/certificate-names.ts';
 import { DelayedTransport } from './adapters/websocket/delayed-transport.ts';
 import { peerProtocolsAt, readPeerHeaders } from './adapters/websocket/peer-handshake.ts';
-import { attachClient } from './adapters/websocket/ws-client-gateway.ts';
+import { WsClientGateway } from './adapters/websocket/ws-client-gateway.ts';
 import { createWsDialer } from './adapters/websocket/ws-dialer.ts';
 import { WsPeerTransport } from './adapters/websocket/ws-peer-transport.ts';
 import { Node, protocols } from './core/index.ts';
@@ -215,6 +215,7 @@ async function startWeb(
   processMetrics: ProcessMetrics,
 ): Promise<WebServer> {
   const nodeMetrics = new NodeMetrics(metrics, packageVersion(), flags.metricsDebug === true);
+  const clients = new WsClientGateway(systemClock, metrics, settings);
   const web: WebServer = await listen(
     { host: flags.host, port: flags.port },
     {
@@ -233,7 +234,7 @@ async function startWeb(
       }),
       onClient: (socket, stream, credential) => {
         if (running.node === undefined) socket.terminate();
-        else attachClient(socket, stream, running.node, settings.timings, credential);
+        else clients.attach(socket, stream, running.node, credential);
       },
       peerProtocols: () => running.transport?.protocols ?? peerProtocolsAt(),
       checkPeer: (request) => {
@@ -250,7 +251,7 @@ async function startWeb(
 
 function socketBudget({ connectionsMax }: ServerFlags): SocketBudget {
   const descriptors = descriptorLimit();
-  const budget = new SocketBudget(descriptors);
+  const budget = new SocketBudget(descriptors, systemClock, metrics, settings);
   if (budget.clientsMax < connectionsMax) {
     logger.warn(
       `the limit of ${descriptors} open files leaves room for ${budget.clientsMax} client connections, not ${connectionsMax}; ` +

@@ -39,13 +39,13 @@ export const limits: Scenario = {
 /** They must fit each other, so they are chosen together. */
 const related = new Set(['keyBytesMax', 'valueBytesMax', 'retainedBytesMax', 'retainedForSnapshotBytesMax']);
 
-/** Each is at its smallest in half of the seeds. That of connections is in the scenario half-open-connections. */
+/** Each is at its smallest in half of the seeds. That of connections is in the scenario half-open-connections; the simulator has no sockets. */
 function smallestLimits(random: RandomStream): Limits {
   const keyBytesMax = random.int(KEY_BYTES_MIN, 40);
   const valueBytesMax = random.int(KEY_BYTES_MIN, 300);
   const commandBytes = COMMAND_BYTES + keyBytesMax + 2 * valueBytesMax;
   const retainedBytesMax = random.int(1, 2000);
-  const smallest: Omit<Limits, 'clientConnectionsMax'> = {
+  const smallest: Omit<Limits, 'clientConnectionsMax' | 'pendingConnectionsMax' | 'unfinishedFrameBytesMax'> = {
     keyBytesMax,
     valueBytesMax,
     requestsPerConnectionMax: random.int(1, 4),
@@ -87,6 +87,9 @@ function smallestLimits(random: RandomStream): Limits {
     readBytesPerReplyMax: 1,
     recordCacheBytes: 400,
     movesPerNodeMax: 1,
+    readBytesPerConnectionMax: 20,
+    readBytesPerNodeMax: 400,
+    deferredReadsPerNodeMax: 2,
   };
   const chosen = Object.entries(smallest).filter(([name]) => related.has(name) || random.chance(0.5));
   return { ...defaultLimits, ...Object.fromEntries(chosen) };

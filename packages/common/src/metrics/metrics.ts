@@ -74,6 +74,12 @@ export const metricFamilies = {
     help: 'Duration of one turn, in which the node handles all pending input and steps each group once.',
     labels: {},
   },
+  turns_cut_total: {
+    kind: 'counter',
+    unit: 'none',
+    help: 'Turns that ran out of time and left some groups to the next turn.',
+    labels: {},
+  },
   // requests
   requests_total: {
     kind: 'counter',
@@ -275,6 +281,56 @@ export const metricFamilies = {
   spares: { kind: 'gauge', unit: 'none', help: 'Spares that self-healing can use.', labels: {} },
   // connections
   client_connections: { kind: 'gauge', unit: 'none', help: 'Open client connections.', labels: {} },
+  client_backlog_bytes: {
+    kind: 'gauge',
+    unit: 'bytes',
+    help: 'Replies that clients have not read yet, without small backlogs.',
+    labels: {},
+  },
+  deferred_reads: {
+    kind: 'gauge',
+    unit: 'none',
+    help: 'Read requests that wait for the read budget of their connection or of the node.',
+    labels: {},
+  },
+  reads_deferred_total: {
+    kind: 'counter',
+    unit: 'none',
+    help: 'Times a read request had to wait for a read budget.',
+    labels: {},
+  },
+  reads_dropped_total: {
+    kind: 'counter',
+    unit: 'none',
+    help: 'Deferred read requests that were refused as busy (expired, queue-full), or whose connection closed (abandoned).',
+    labels: { reason: ['expired', 'queue-full', 'abandoned'] },
+  },
+  unfinished_frame_bytes: {
+    kind: 'gauge',
+    unit: 'bytes',
+    help: 'Received bytes of client frames that are not complete yet.',
+    labels: {},
+  },
+  frames_deferred_total: {
+    kind: 'counter',
+    unit: 'none',
+    help: 'Client frames that waited for a later turn of the event loop.',
+    labels: {},
+  },
+  pending_connections: {
+    kind: 'gauge',
+    unit: 'none',
+    help: 'Connections that are not WebSockets: in a handshake, or plain HTTP.',
+    labels: {},
+  },
+  connections_evicted_total: {
+    kind: 'counter',
+    unit: 'none',
+    help: 'Connections that the server closed to enforce a limit or a deadline.',
+    labels: {
+      reason: ['slow-reader', 'frame-timeout', 'frame-budget', 'handshake-timeout', 'handshake-budget', 'silent'],
+    },
+  },
   peer_backlog_bytes: {
     kind: 'gauge',
     unit: 'bytes',

@@ -26,6 +26,7 @@ import { UnknownProtocol } from './replication/replication-protocol.ts';
 import { SnapshotReceiver } from './replication/snapshot-receiver.ts';
 import { SnapshotSender } from './replication/snapshot-sender.ts';
 import { Exports } from './requests/exports.ts';
+import { PeerReadBudgets } from './requests/peer-read-budgets.ts';
 import { Router } from './requests/router.ts';
 
 /** Each incarnation numbers its snapshot transfers within its own range of this size. */
@@ -49,6 +50,7 @@ export class HostedGroups {
   readonly #dispatcher: PeerDispatcher;
   readonly #set: ReplicaSet;
   readonly #learning: LearnerGroups;
+  readonly #readBudgets: PeerReadBudgets;
   #isDiskStalled = false;
   #lastRoundMs: number;
 
@@ -112,6 +114,7 @@ export class HostedGroups {
       incarnationOf: (node: NodeId) => heartbeats.incarnationOf(node),
       isAlive: (node: NodeId) => !this.suspects(node),
     };
+    this.#readBudgets = new PeerReadBudgets(ports.transport, settings.limits);
     this.router = new Router({
       ...peers,
       clock,
@@ -123,6 +126,7 @@ export class HostedGroups {
       replica: (group) => replicas.get(group),
       isLayoutChange: (request) => isLayoutChange(request, layout().clusterId),
       isTrusted: (peer) => options.access?.isTrusted(peer) === true,
+      readBudgetOf: (peer) => this.#readBudgets.of(peer),
       onForward: (reason, to) => {
         measures.forwards[reason].add(1);
         heartbeats.need(to);
@@ -258,8 +262,9 @@ export class HostedGroups {
     this.#balancer.handOver(done);
   }
 
-  /** Logs the group events of the turn. */
+  /** Logs the group events of the turn, and renews the read budgets of peers. */
   endTurn(): void {
+    this.#readBudgets.endTurn();
     this.#eventLog.flush();
   }
 

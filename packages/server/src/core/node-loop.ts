@@ -3,9 +3,10 @@
  * that has something to do into one storage commit and one frame per peer, and one reply frame per client connection.
  *
  * State: the batch that is being written and the one that forms meanwhile; outgoing messages by peer. Invariant: a message
- * that depends on a write leaves after the commit that holds the write, and so after every earlier one.
+ * that depends on a write leaves after the commit that holds the write, and so after every earlier one. Heartbeats go first: they
+ * wait neither for the end of the turn nor behind queued frames, and a long turn leaves its remaining groups to the next one.
  */
-import type { Clock, GroupId, Histogram, NodeId, PeerTransport } from '@kvorum/common';
+import type { Clock, Counter, GroupId, Histogram, NodeId, PeerTransport } from '@kvorum/common';
 import { Arena, FRAME_BYTES_MAX, Writer } from '@kvorum/common';
 import type { PeerCommits } from './membership/peer-commits.ts';
 import type { PeerMessage } from './peer-protocol.ts';
@@ -46,7 +47,10 @@ export interface LoopPorts {
   readonly endTurn: () => void;
   /** A commit that takes more heartbeat rounds makes the node unfit to lead. */
   readonly stalledCommitRoundsMax: number;
+  /** No further group is stepped in a turn that has taken this long. */
+  readonly turnSliceMs: number;
   readonly measures: {
+    readonly turnsCut: Counter;
     readonly turnDuration: Histogram;
     /** How long what is to be written waits for the commit before. */
     readonly queueing: Histogram;
@@ -112,7 +116,14 @@ export class NodeLoop {
   }
 
   send(to: NodeId, message: PeerMessage): void {
-    writePeerMessage(this.#writerTo(to), message);
+    const { transport } = this.#ports;
+    if (transport.sendUrgent === undefined || !isHeartbeat(message)) {
+      writePeerMessage(this.#writerTo(to), message);
+    } else if (!this.#stopped) {
+      const writer = new Writer();
+      writePeerMessage(writer, message);
+      transport.sendUrgent(to, this.#finishFrame(to, writer));
+    }
   }
 
   #writerTo(to: NodeId): Writer {
@@ -164,7 +175,14 @@ export class NodeLoop {
       replicas.push(replica);
       if (isUrgent(replica)) urgent += 1;
     }
-    for (const replica of replicas) {
+    const { clock, turnSliceMs, measures } = this.#ports;
+    for (let index = 0; index < replicas.length; index += 1) {
+      if (index > 0 && clock.monotonicMs() - nowMs >= turnSliceMs) {
+        measures.turnsCut.add(1);
+        this.#awake = new Set([...replicas.slice(index).map(({ group }) => group), ...this.#awake]);
+        return;
+      }
+      const replica = replicas[index] as GroupReplica;
       const share = urgent === 0 ? 1 / replicas.length : isUrgent(replica) ? 1 / urgent : 0;
       this.#collect(replica, nowMs, share);
     }
@@ -229,10 +247,19 @@ export class NodeLoop {
   }
 
   #sendFrame(to: NodeId, writer: Writer): void {
-    const { storage, peerCommits, transport } = this.#ports;
-    writePeerMessage(writer, { type: 'commits', own: peerCommits.own(storage.commitCount), yours: peerCommits.of(to) });
-    transport.send(to, writer.finish(this.#arena));
+    this.#ports.transport.send(to, this.#finishFrame(to, writer));
   }
+
+  #finishFrame(to: NodeId, writer: Writer): Uint8Array {
+    const { storage, peerCommits } = this.#ports;
+    writePeerMessage(writer, { type: 'commits', own: peerCommits.own(storage.commitCount), yours: peerCommits.of(to) });
+    return writer.finish(this.#arena);
+  }
+}
+
+/** The failure detector's messages. Unsolicited heartbeats (round 0) are not timed, and a turn may have one for each group. */
+function isHeartbeat(message: PeerMessage): boolean {
+  return message.type === 'heartbeat-request' || (message.type === 'heartbeat-reply' && message.round !== 0);
 }
 
 /** Clients wait until a leader has applied what is decided, after a restart all of its log. The others apply one entry a turn meanwhile. */

@@ -32,6 +32,7 @@ export class NodeMeasures {
   readonly redirects: Readonly<Record<ElsewhereReason, Counter>>;
   readonly badFrames: Counter;
   readonly turnDuration: Histogram;
+  readonly turnsCut: Counter;
   readonly queueing: Histogram;
   readonly syncing: Histogram;
   readonly checkpointDuration: Histogram;
@@ -63,6 +64,7 @@ export class NodeMeasures {
     this.redirects = byReason('redirects_total');
     this.badFrames = metrics.counter('bad_frames_total');
     this.turnDuration = metrics.histogram('turn_duration_seconds');
+    this.turnsCut = metrics.counter('turns_cut_total');
     this.queueing = metrics.histogram('stage_duration_seconds', { stage: 'queue' });
     this.syncing = metrics.histogram('stage_duration_seconds', { stage: 'sync' });
     this.checkpointDuration = metrics.histogram('checkpoint_duration_seconds');

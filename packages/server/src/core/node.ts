@@ -97,6 +97,7 @@ export class NodeCore {
         this.#gateway.flush();
       },
       stalledCommitRoundsMax: timings.stalledCommitRoundsMax,
+      turnSliceMs: timings.turnSliceMs,
       measures: this.#measures,
     });
 
@@ -141,8 +142,8 @@ export class NodeCore {
     this.#gateway = new Gateway(
       (body, responder, link) => this.#requests.dispatch(body, responder, link),
       () => this.#loop.schedule(),
-      limits,
-      { clock: ports.clock, requests: this.#measures.requests },
+      settings,
+      { clock: ports.clock, requests: this.#measures.requests, metrics: this.#measures.metrics },
     );
   }
 

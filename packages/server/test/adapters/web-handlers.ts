@@ -1,10 +1,11 @@
 /** A web server whose node says what a test wants it to say. */
-import { settingsWith } from '@kvorum/common';
+import { defaultSettings, MetricsRegistry, settingsWith } from '@kvorum/common';
 import type { WebSocket } from 'ws';
 import { hostNames } from '../../src/adapters/http/origin-check.ts';
 import type { PageSources } from '../../src/adapters/http/pages.ts';
 import { SocketBudget } from '../../src/adapters/http/socket-budget.ts';
 import type { WebHandlers } from '../../src/adapters/http/web-server.ts';
+import { systemClock } from '../../src/adapters/process/system-clock.ts';
 import { peerProtocolsAt } from '../../src/adapters/websocket/peer-handshake.ts';
 
 export const quietPages: PageSources = {
@@ -27,7 +28,7 @@ export function fakeNode(pages: Partial<PageSources> = {}, names: readonly strin
     settings: settingsWith({ limits: { clientConnectionsMax: 100 } }),
     hostNames: hostNames(names),
     pages: { ...quietPages, ...pages },
-    budget: new SocketBudget(Infinity),
+    budget: new SocketBudget(Infinity, systemClock, new MetricsRegistry(), defaultSettings),
     identity: () => undefined,
     addressOf: () => undefined,
     onClient: (socket) => clients.push(socket),

@@ -72,6 +72,7 @@ class Rig {
       peerCommits: this.peerCommits,
       endTurn: () => this.groups.endTurn(),
       measures,
+      turnSliceMs: 10,
       stalledCommitRoundsMax: defaultSettings.timings.stalledCommitRoundsMax,
     });
     this.groups = new HostedGroups(this, loop, {

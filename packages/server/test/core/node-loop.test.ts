@@ -8,7 +8,7 @@ import {
   MemoryNodeRecords,
   murmurDigest,
 } from '@kvorum/testing';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import type { LogWrite, Outgoing, ReplicaEffects } from '../../src/core/index.ts';
 import { decodePeerFrame } from '../../src/core/index.ts';
 import { PeerCommits } from '../../src/core/membership/peer-commits.ts';
@@ -35,6 +35,7 @@ class Rig {
     peerCommits: new PeerCommits(new MemoryNodeRecords(), countingRandom(), murmurDigest),
     endTurn: () => (this.flushes += 1),
     measures: new NodeMeasures(this.metrics, defaultLimits),
+    turnSliceMs: 10,
     stalledCommitRoundsMax: STALLED_COMMIT_ROUNDS_MAX,
   });
 
@@ -296,4 +297,27 @@ it('a commit that ends and what comes in with it are one turn', () => {
   rig.loop.wake(2);
   rig.clock.settle();
   expect(rig.flushes).toBe(2);
+});
+
+it('a heartbeat leaves at once, ahead of the messages of its turn', () => {
+  const rig = new Rig();
+  Object.assign(rig.transport, { sendUrgent: rig.transport.send.bind(rig.transport) });
+  rig.loop.send(2, { type: 'layout-request' });
+  rig.loop.send(2, { type: 'heartbeat-request', round: 1 });
+  expect(rig.sent).toEqual(['2: heartbeat-request']);
+  rig.clock.settle();
+  expect(rig.sent).toEqual(['2: heartbeat-request', '2: layout-request']);
+});
+
+it('a turn that has spent its time leaves the remaining groups to the next one, where they go first', () => {
+  const rig = new Rig([1, 2]);
+  const slow = () => {
+    vi.spyOn(rig.clock, 'monotonicMs').mockReturnValue(10);
+    return { send: [to(2, 'a')], again: true };
+  };
+  rig.groups.get(1)?.script.answers.push(slow, () => ({ send: [to(2, 'c')] }));
+  rig.loop.wake(1);
+  rig.turn(2, { send: [to(2, 'b')] });
+  expect(rig.sent).toEqual(['2: 1.a', '2: 2.b 1.c']);
+  expect(rig.metrics.value('turns_cut_total')).toBe(1);
 });

@@ -40,12 +40,14 @@ it('clients above the limit are refused with 503 and the limit; the others are s
   own.atEnd(() => sockets.forEach((socket) => socket.terminate()));
   const reasons: string[] = [];
   const url = `ws://${formatAddress(cluster.address(0))}${CLIENT_PATH}`;
-  await openAll(defaultLimits.clientConnectionsMax + 20, 200, () => {
+  const open = (): Promise<void> => {
     const socket = new WebSocket(url, CLIENT_SUBPROTOCOL, { perMessageDeflate: false });
     sockets.push(socket);
     socket.on('error', () => undefined);
     return new Promise<void>((resolve) => {
-      socket.on('open', resolve);
+      // A silent client would be evicted for a new one.
+      socket.on('open', () => socket.send(encodeRequests([{ id: 1, body: { type: 'layout' } }])));
+      socket.on('message', () => resolve());
       socket.on('close', () => resolve());
       socket.on('unexpected-response', (_request, response) => {
         let body = '';
@@ -56,7 +58,9 @@ it('clients above the limit are refused with 503 and the limit; the others are s
         });
       });
     });
-  });
+  };
+  await openAll(defaultLimits.clientConnectionsMax, 200, open);
+  await openAll(20, 1, open);
   print(`${defaultLimits.clientConnectionsMax + 20} websocket clients at once: ${reasons.length} were refused`);
   printRss(cluster.server(0), 'with them');
   expect(reasons.length).toBeGreaterThan(0);
@@ -66,7 +70,7 @@ it('clients above the limit are refused with 503 and the limit; the others are s
   await expectServing(cluster, normal);
 });
 
-it('a server is found by its peers though it has as many clients as it takes', async () => {
+it('a server whose table is full of silent clients admits its peers and new clients', async () => {
   const own = testBench();
   const sockets: WebSocket[] = [];
   own.atEnd(() => sockets.forEach((socket) => socket.terminate()));
@@ -79,6 +83,8 @@ it('a server is found by its peers though it has as many clients as it takes', a
   await cluster.server(1).end('SIGKILL');
   cluster.start(1);
   await cluster.healthy();
+  const late = await RawClient.open(own, cluster.address(0));
+  expect((await late.request({ type: 'layout' })).type).toBe('layout');
 });
 
 it('a client that floods a server with questions about its status does not stop the cluster', async () => {

@@ -5,7 +5,7 @@ import { once } from 'node:events';
 import type { Socket } from 'node:net';
 import { beforeAll, expect, it } from 'vitest';
 import type { Layout } from '@kvorum/common';
-import { encodeRequests, encodeUtf8, defaultLimits, FRAME_BYTES_MAX, groupOfKey } from '@kvorum/common';
+import { encodeRequests, encodeUtf8, defaultLimits, defaultTimings, FRAME_BYTES_MAX, groupOfKey } from '@kvorum/common';
 import { sharedBench, testBench } from './support/bench.ts';
 import { Cluster, expectServing } from './support/cluster.ts';
 import { until, within } from './support/deadline.ts';
@@ -53,6 +53,9 @@ it.runIf(isLinux)('is closed with a reason once its replies pile up', async () =
   );
   expect(piled).toBeLessThan(RSS_BYTES_MAX);
 
+  await until('its eviction', 2 * defaultTimings.clientStallMsMax, async () =>
+    /^kvorum_connections_evicted_total\{reason="slow-reader"\} 1$/m.test(await (await server.http('/metrics')).text()),
+  );
   tcp.resume();
   expect(await slow.closing()).toEqual({ code: 1008, reason: 'replies are not being read' });
   expect(received).toBeLessThan(3 * defaultLimits.clientBacklogBytesMax);

@@ -402,7 +402,7 @@ export const boundBugs = [
     scenario: 'slow-reader',
     edits: [
       {
-        at: 'ClientLink.flush',
+        at: 'ClientLink.#send',
         find: 'this.#pushedBacklogBytes > this.#backlogBytesMax',
         replace: 'this.#pushedBacklogBytes > 1e6 * this.#backlogBytesMax',
       },

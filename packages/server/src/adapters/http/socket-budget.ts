@@ -1,32 +1,53 @@
 /**
- * Bounds the sockets that the server accepts, so that storage and peers always have file descriptors left.
+ * Bounds the sockets that the server accepts, so that storage and peers always have file descriptors left, and so that idle connections
+ * cannot keep a new one out.
  *
- * Clients get less than the whole budget. The remainder is for peers, probes and handshakes. When it runs out, the oldest connection that
- * is not a WebSocket is closed, so idle connections cannot keep a new one out.
+ * A connection is pending until it is a WebSocket. Pending connections have a small budget, in which a new one evicts the oldest, and one
+ * deadline for TCP, TLS and the head of the first request together. Clients get less than the whole budget of descriptors; the remainder
+ * is for peers and pending connections. When the clients' part is full, a new client evicts the oldest WebSocket that has sent nothing.
  */
+import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
+import type { CancelTimer, Clock, Counter, Gauge, Metrics, Settings } from '@kvorum/common';
 
 /** Not accepted at all: tables, journals, log segments, outgoing peer links and Node.js itself. */
 const RESERVED = { min: 64, share: 1 / 4, max: 1024 };
 const NOT_FOR_CLIENTS = { share: 1 / 4, max: 256 };
 const SOCKETS_MIN = 8;
 
+type EvictionReason = 'handshake-timeout' | 'handshake-budget' | 'silent';
+
 export class SocketBudget {
   /** How many descriptors clients may hold. A relayed client holds two. */
   readonly clientsMax: number;
   readonly #socketsMax: number;
-  /** Plain HTTP or still in the handshake, oldest first. */
-  readonly #evictable = new Set<Duplex>();
+  readonly #clock: Pick<Clock, 'setTimer'>;
+  readonly #settings: Settings;
+  /** With their deadlines, oldest first. */
+  readonly #pending = new Map<Duplex, CancelTimer>();
   /** The descriptors that each upgraded connection holds. */
   readonly #upgraded = new Map<Duplex, number>();
+  /** The upgraded connections that may have sent nothing since, with the bytes that they had sent by then. Oldest first. */
+  readonly #silent = new Map<Duplex, number>();
   #held = 0;
+  readonly #pendingGauge: Gauge;
+  readonly #evicted: Readonly<Record<EvictionReason, Counter>>;
 
-  constructor(descriptorsMax: number) {
+  constructor(descriptorsMax: number, clock: Pick<Clock, 'setTimer'>, metrics: Metrics, settings: Settings) {
     const reserved = Math.min(Math.max(descriptorsMax * RESERVED.share, RESERVED.min), RESERVED.max);
     this.#socketsMax = Math.max(Math.floor(descriptorsMax - reserved), SOCKETS_MIN);
     this.clientsMax = Math.floor(
       this.#socketsMax - Math.min(this.#socketsMax * NOT_FOR_CLIENTS.share, NOT_FOR_CLIENTS.max),
     );
+    this.#clock = clock;
+    this.#settings = settings;
+    this.#pendingGauge = metrics.gauge('pending_connections');
+    const evicted = (reason: EvictionReason): Counter => metrics.counter('connections_evicted_total', { reason });
+    this.#evicted = {
+      'handshake-timeout': evicted('handshake-timeout'),
+      'handshake-budget': evicted('handshake-budget'),
+      silent: evicted('silent'),
+    };
   }
 
   /** The descriptors of upgraded connections. */
@@ -35,26 +56,68 @@ export class SocketBudget {
   }
 
   onAccepted(socket: Duplex): void {
-    const [oldest] = this.#evictable;
-    if (oldest !== undefined && this.#held + this.#evictable.size >= this.#socketsMax) {
-      this.#evictable.delete(oldest);
-      oldest.destroy();
+    const { limits, timings } = this.#settings;
+    const [oldest] = this.#pending.keys();
+    const pendingMax = Math.min(limits.pendingConnectionsMax, this.#socketsMax - this.#held);
+    if (oldest !== undefined && this.#pending.size >= pendingMax) this.#evict(oldest, 'handshake-budget');
+    const cancel = this.#clock.setTimer(timings.headersTimeoutMs, () => this.#evict(socket, 'handshake-timeout'));
+    this.#pending.set(socket, cancel);
+    this.#pendingGauge.set(this.#pending.size);
+    socket.once('close', () => this.#release(socket));
+  }
+
+  /** An HTTP request has arrived. The HTTP server's timeouts apply from now on, and the connection is the last to be evicted. */
+  onRequest(socket: Duplex): void {
+    const cancel = this.#pending.get(socket);
+    if (cancel === undefined) return;
+    this.#endPending(socket);
+    this.#pending.set(socket, cancel);
+    this.#pendingGauge.set(this.#pending.size);
+  }
+
+  /** Returns whether fewer than `limit` descriptors are held, after evicting silent WebSockets if necessary. */
+  makeRoomForClient(limit: number): boolean {
+    for (const [socket, bytesRead] of this.#silent) {
+      if (this.#held < limit) break;
+      if (bytesReadBy(socket) === bytesRead) this.#evict(socket, 'silent');
+      else this.#silent.delete(socket);
     }
-    this.#evictable.add(socket);
-    socket.once('close', () => {
-      this.#evictable.delete(socket);
-      this.#held -= this.#upgraded.get(socket) ?? 0;
-      this.#upgraded.delete(socket);
-    });
+    return this.#held < limit;
   }
 
   onUpgraded(socket: Duplex, descriptors: number): void {
-    if (!this.#evictable.delete(socket)) return;
+    if (!this.#endPending(socket)) return;
     this.#upgraded.set(socket, descriptors);
+    this.#silent.set(socket, bytesReadBy(socket));
     this.#held += descriptors;
   }
 
-  closeUpgraded(): void {
-    for (const socket of this.#upgraded.keys()) socket.destroy();
+  /** Closes every connection. */
+  close(): void {
+    for (const socket of [...this.#upgraded.keys(), ...this.#pending.keys()]) socket.destroy();
   }
+
+  #endPending(socket: Duplex): boolean {
+    this.#pending.get(socket)?.();
+    const wasPending = this.#pending.delete(socket);
+    this.#pendingGauge.set(this.#pending.size);
+    return wasPending;
+  }
+
+  #release(socket: Duplex): void {
+    this.#endPending(socket);
+    this.#held -= this.#upgraded.get(socket) ?? 0;
+    this.#upgraded.delete(socket);
+    this.#silent.delete(socket);
+  }
+
+  #evict(socket: Duplex, reason: EvictionReason): void {
+    this.#release(socket);
+    this.#evicted[reason].add(1);
+    socket.destroy();
+  }
+}
+
+function bytesReadBy(socket: Duplex): number {
+  return (socket as Socket).bytesRead;
 }

@@ -80,6 +80,8 @@ export async function listen(at: Address, handlers: WebHandlers): Promise<WebSer
   const { headersTimeoutMs, keepAliveMs } = handlers.settings.timings;
   const options = {
     headersTimeout: headersTimeoutMs,
+    // No route takes a body.
+    requestTimeout: headersTimeoutMs,
     // `refusalByOrigin` looks at the Host of upgrades too, and says what is wrong.
     requireHostHeader: false,
     connectionsCheckingInterval: headersTimeoutMs / 5,
@@ -88,6 +90,7 @@ export async function listen(at: Address, handlers: WebHandlers): Promise<WebSer
     keepAliveInitialDelay: keepAliveMs,
   };
   const server = createServer(options, (request, response) => {
+    budget.onRequest(acceptedUnder?.get(request.socket) ?? request.socket);
     const refusal = guard?.checkTransport(request) ?? refusalByOrigin(askedBy(request, false), handlers.hostNames);
     if (refusal !== undefined) return sendError(response, refusal.status, refusal.reason);
     answerHttp(request, response, handlers.pages, () => {
@@ -111,7 +114,7 @@ export async function listen(at: Address, handlers: WebHandlers): Promise<WebSer
     else if (identity !== undefined)
       headers.push(...Object.entries(identityHeaders(identity)).map((pair) => pair.join(': ')));
   });
-  const acceptedUnder = guard && acceptTls(server, guard, headersTimeoutMs);
+  const acceptedUnder: WeakMap<Duplex, Socket> | undefined = guard && acceptTls(server, guard, headersTimeoutMs);
   const plaintext = new Set<Duplex>();
   server.prependListener('connection', (socket) => budget.onAccepted(socket));
   server.on('upgrade', (request, socket, head) => {
@@ -153,7 +156,7 @@ export async function listen(at: Address, handlers: WebHandlers): Promise<WebSer
       for (const socket of plaintext) socket.destroy();
     },
     close: () => {
-      budget.closeUpgraded();
+      budget.close();
       server.close();
       server.closeAllConnections();
     },
@@ -217,7 +220,7 @@ function refusalOf(request: IncomingMessage, handlers: WebHandlers): Refusal | u
   if (spoken.choose(offered) === undefined) return { status: 426, reason: describeMismatch(spoken, offered) };
   if (path === CLIENT_PATH) {
     const limit = Math.min(handlers.settings.limits.clientConnectionsMax, handlers.budget.clientsMax);
-    if (handlers.budget.held < limit) return undefined;
+    if (handlers.budget.makeRoomForClient(limit)) return undefined;
     return { status: 503, reason: `this server has its limit of ${limit} connections` };
   }
   const reason = handlers.checkPeer(request);

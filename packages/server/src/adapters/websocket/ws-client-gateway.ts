@@ -1,12 +1,18 @@
 /**
- * Client websockets as the Connections that the core's gateway knows.
+ * Client WebSockets as the Connections that the core's gateway knows, with the limits on what they send: see unfinished-frames.ts and
+ * frame-scheduler.ts.
  */
 import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
-import type { Connection, Credential, Timings } from '@kvorum/common';
+import type { Clock, Connection, Counter, Credential, Metrics, Settings, Timings } from '@kvorum/common';
 import { clientProtocols } from '@kvorum/common';
 import type { RawData, WebSocket } from 'ws';
 import type { ClientLink } from '../../core/index.ts';
+import { FrameMeter } from './frame-meter.ts';
+import type { FrameSource } from './frame-scheduler.ts';
+import { FrameScheduler } from './frame-scheduler.ts';
+import type { FrameSender } from './unfinished-frames.ts';
+import { UnfinishedFrames } from './unfinished-frames.ts';
 import { sendWhole } from './whole-frame.ts';
 
 /** The core's side. */
@@ -20,39 +26,91 @@ export interface ClientHandlers {
 const REASON_BYTES_MAX = 123;
 const POLICY_VIOLATION = 1008;
 const UNSUPPORTED_DATA = 1003;
+/** ws queues a pong for every ping, also for a client that does not read. */
+const UNREAD_PONGS_MAX = 1000;
 
-export function attachClient(
-  socket: WebSocket,
-  stream: Socket,
-  handlers: ClientHandlers,
-  { firstFrameTimeoutMs, closeTimeoutMs }: Timings,
-  credential: Credential,
-): void {
-  const close = (code: number, reason: string): void => {
+export class WsClientGateway {
+  readonly #timings: Timings;
+  readonly #scheduler: FrameScheduler;
+  readonly #unfinished: UnfinishedFrames;
+  readonly #silent: Counter;
+  readonly #slowReaders: Counter;
+
+  constructor(clock: Clock, metrics: Metrics, settings: Settings) {
+    this.#timings = settings.timings;
+    this.#scheduler = new FrameScheduler(clock, metrics, settings);
+    this.#unfinished = new UnfinishedFrames(clock, metrics, settings);
+    this.#silent = metrics.counter('connections_evicted_total', { reason: 'silent' });
+    this.#slowReaders = metrics.counter('connections_evicted_total', { reason: 'slow-reader' });
+  }
+
+  /** `stream` is what the WebSocket runs on. */
+  attach(socket: WebSocket, stream: Socket, handlers: ClientHandlers, credential: Credential): void {
+    const { firstFrameTimeoutMs } = this.#timings;
+    const link = handlers.openClient({
+      remote: `${stream.remoteAddress ?? '?'}:${stream.remotePort ?? 0}`,
+      protocolVersion: clientProtocols.versionOf(socket.protocol),
+      credential,
+      isEncrypted: stream instanceof TLSSocket,
+      send: (frame) => sendWhole(socket, stream, frame, false),
+      backlogBytes: () => socket.bufferedAmount,
+      close: (reason) => this.#close(socket, POLICY_VIOLATION, reason),
+    });
+    const source: FrameSource = {
+      handle: (frame) => handlers.onClientFrame(link, frame),
+      pause: () => socket.pause(),
+      resume: () => socket.resume(),
+    };
+    const silent = setTimeout(() => {
+      this.#silent.add(1);
+      this.#close(socket, POLICY_VIOLATION, `no request was received within ${firstFrameTimeoutMs / 1000} s`);
+    }, firstFrameTimeoutMs);
+    socket.once('message', () => clearTimeout(silent));
+    socket.on('message', (data: RawData, isBinary) => {
+      if (isBinary) this.#scheduler.onFrame(source, data as Buffer);
+      else this.#close(socket, UNSUPPORTED_DATA, 'binary frames only');
+    });
+    // An oversized or malformed frame: ws has answered with the reason and closes.
+    socket.on('error', () => undefined);
+    socket.on('close', () => {
+      clearTimeout(silent);
+      this.#scheduler.onClose(source);
+      handlers.onClientClose(link);
+    });
+    this.#limitUnfinishedFrames(socket, stream);
+    this.#limitPongs(socket);
+  }
+
+  #limitUnfinishedFrames(socket: WebSocket, stream: Socket): void {
+    const meter = new FrameMeter();
+    // The memory must be released now, so the client gets no time to answer.
+    const sender: FrameSender = {
+      evict: (reason) => {
+        stream.off('data', onData);
+        socket.pause();
+        this.#close(socket, POLICY_VIOLATION, reason, 0);
+      },
+    };
+    const onData = (chunk: Buffer): void => {
+      if (meter.feed(chunk) || meter.unfinishedBytes === 0) this.#unfinished.end(sender);
+      if (meter.unfinishedBytes > 0) this.#unfinished.grow(sender, meter.unfinishedBytes);
+    };
+    stream.on('data', onData);
+    socket.on('close', () => this.#unfinished.end(sender));
+  }
+
+  #limitPongs(socket: WebSocket): void {
+    let unread = 0;
+    socket.on('ping', () => {
+      unread = socket.bufferedAmount === 0 ? 0 : unread + 1;
+      if (unread !== UNREAD_PONGS_MAX) return;
+      this.#slowReaders.add(1);
+      socket.terminate();
+    });
+  }
+
+  #close(socket: WebSocket, code: number, reason: string, timeoutMs = this.#timings.closeTimeoutMs): void {
     socket.close(code, Buffer.from(reason).subarray(0, REASON_BYTES_MAX));
-    setTimeout(() => socket.terminate(), closeTimeoutMs).unref();
-  };
-  const link = handlers.openClient({
-    remote: `${stream.remoteAddress ?? '?'}:${stream.remotePort ?? 0}`,
-    protocolVersion: clientProtocols.versionOf(socket.protocol),
-    credential,
-    isEncrypted: stream instanceof TLSSocket,
-    send: (frame) => sendWhole(socket, stream, frame, false),
-    backlogBytes: () => socket.bufferedAmount,
-    close: (reason) => close(POLICY_VIOLATION, reason),
-  });
-  const silent = setTimeout(() => {
-    close(POLICY_VIOLATION, `no request was received within ${firstFrameTimeoutMs / 1000} s`);
-  }, firstFrameTimeoutMs);
-  socket.on('message', (data: RawData, isBinary) => {
-    clearTimeout(silent);
-    if (isBinary) handlers.onClientFrame(link, data as Buffer);
-    else close(UNSUPPORTED_DATA, 'binary frames only');
-  });
-  // An oversized or malformed frame: ws has answered with the reason and closes.
-  socket.on('error', () => undefined);
-  socket.on('close', () => {
-    clearTimeout(silent);
-    handlers.onClientClose(link);
-  });
+    setTimeout(() => socket.terminate(), timeoutMs).unref();
+  }
 }

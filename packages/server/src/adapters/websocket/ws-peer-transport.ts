@@ -22,7 +22,7 @@ import type {
   Settings,
   Timings,
 } from '@kvorum/common';
-import { formatAddress, nodeName } from '@kvorum/common';
+import { formatAddress, FRAME_BYTES_MAX, nodeName } from '@kvorum/common';
 import { WebSocket } from 'ws';
 import type { NodeTls } from '../tls/node-tls.ts';
 import { HandshakeFailure } from '../tls/tls-errors.ts';
@@ -30,6 +30,7 @@ import { openWebSocket } from './open-websocket.ts';
 import { DUPLICATE_NODE, PeerClaims, refuseDuplicate } from './peer-claims.ts';
 import type { PeerIdentity } from './peer-handshake.ts';
 import { PEER_PATH, peerHeaders, peerProtocolsAt, readPeerHeaders } from './peer-handshake.ts';
+import { PeerOutbox } from './peer-outbox.ts';
 import { readRefusal } from './read-refusal.ts';
 import { sendWhole } from './whole-frame.ts';
 
@@ -43,6 +44,7 @@ interface Link {
   socket: WebSocket | undefined;
   /** What the socket runs on. */
   stream: Duplex | undefined;
+  outbox: PeerOutbox | undefined;
   /** Who dialled the socket. */
   dialler: NodeId;
   dialling: WebSocket | undefined;
@@ -149,6 +151,7 @@ export class WsPeerTransport implements PeerTransport {
         address,
         socket: undefined,
         stream: undefined,
+        outbox: undefined,
         dialler: 0,
         dialling: undefined,
         redialMs: this.#timings.redialMsMin,
@@ -174,20 +177,32 @@ export class WsPeerTransport implements PeerTransport {
   }
 
   send(to: NodeId, frame: Uint8Array): void {
+    this.#outboxFor(to, this.#backlogBytesMax)?.send(frame);
+  }
+
+  sendUrgent(to: NodeId, frame: Uint8Array): void {
+    // Heartbeats must pass a queue that is full.
+    this.#outboxFor(to, this.#backlogBytesMax + 2 * FRAME_BYTES_MAX)?.sendUrgent(frame);
+  }
+
+  /** Undefined if the frame must be dropped. */
+  #outboxFor(to: NodeId, backlogBytesMax: number): PeerOutbox | undefined {
     const link = this.#links.get(to);
-    if (link?.socket?.readyState !== WebSocket.OPEN || link.stream === undefined) return;
+    if (link?.socket?.readyState !== WebSocket.OPEN || link.outbox === undefined) return undefined;
     link.isInUse = true;
-    if (link.socket.bufferedAmount > this.#backlogBytesMax) {
-      this.#dropped += 1;
-      link.dropped.add(1);
-      return;
-    }
-    sendWhole(link.socket, link.stream, frame, link.dialler === this.#self?.node);
+    if (link.outbox.backlogBytes <= backlogBytesMax) return link.outbox;
+    this.#dropped += 1;
+    link.dropped.add(1);
+    return undefined;
+  }
+
+  backlogBytes(peer: NodeId): number {
+    return this.#links.get(peer)?.outbox?.backlogBytes ?? 0;
   }
 
   /** Takes down what is only worth looking at when somebody asks. */
   collect(): void {
-    for (const { socket, backlog } of this.#links.values()) backlog.set(socket?.bufferedAmount ?? 0);
+    for (const { id, backlog } of this.#links.values()) backlog.set(this.backlogBytes(id));
   }
 
   close(): void {
@@ -333,6 +348,7 @@ export class WsPeerTransport implements PeerTransport {
     link.claims.hold(peer, socket);
     link.socket = socket;
     link.stream = stream;
+    link.outbox = new PeerOutbox(stream, (frame) => sendWhole(socket, stream, frame, dialler !== link.id));
     link.dialler = dialler;
     link.redialMs = this.#timings.redialMsMin;
     link.silentLooks = 0;
@@ -344,6 +360,7 @@ export class WsPeerTransport implements PeerTransport {
       if (code === DUPLICATE_NODE && !this.#closed) this.#handlers?.onDuplicate?.(link.id, reason.toString());
       if (link.socket !== socket) return;
       link.socket = undefined;
+      link.outbox = undefined;
       if (this.#closed || this.#links.get(link.id) !== link) return;
       this.#logger.info(...connectionLost(link));
       link.isInDoubt = true;

@@ -8,6 +8,7 @@
 import type { GroupId, GroupLayout, GroupReply, GroupRequest, LogFields, NodeId, Writer } from '@kvorum/common';
 import { hostsOf, isRead, NumberMap, operationsIn } from '@kvorum/common';
 import type { Term } from '@kvorum/consensus';
+import type { ReadBudget } from '../read-budget.ts';
 import { noAnswer } from '../replies.ts';
 import { DeprecatedGroupView } from './deprecated-group-view.ts';
 import type {
@@ -26,6 +27,8 @@ export interface Waiter {
   reply(reply: GroupReply): void;
   /** Whether nobody would take the reply any more. */
   readonly isAbandoned?: () => boolean;
+  /** Bounds the replies of reads. */
+  readonly budget?: ReadBudget | undefined;
 }
 
 /** What a replica asks of its node. */
@@ -64,7 +67,11 @@ export class GroupReplica extends DeprecatedGroupView {
     this.hosts = seat.members;
     this.protocol = protocol;
     this.#host = host;
-    this.#replica = protocol.open({ ...seat, awaited: (ticket) => this.#awaited(ticket) });
+    this.#replica = protocol.open({
+      ...seat,
+      awaited: (ticket) => this.#awaited(ticket),
+      budgetOf: (ticket) => this.#waiting.get(ticket)?.waiter.budget,
+    });
     // What it found on disk may leave something to do.
     host.wake(this.group);
   }

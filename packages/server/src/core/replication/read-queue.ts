@@ -4,7 +4,8 @@
  *
  * State: the open batch, batches that await their read index, confirmed batches, and local reads. Invariants: a read is never served
  * from a state older than its read index or minimum revision; an admitted read counts against `pendingReadsPerGroupMax` until it
- * finishes, which it does once; a turn stops serving once it has read more than `readBytesPerTurnMax`.
+ * finishes, which it does once; a turn stops serving once it has read more than `readBytesPerTurnMax`; a read whose destination
+ * is over budget is refused without being read, so it holds up no read behind it.
  */
 import type {
   Answer,
@@ -20,6 +21,7 @@ import type {
 import { GetCursor, NumberMap, PAGE_BYTES_MAX } from '@kvorum/common';
 import { invariant } from '@kvorum/consensus';
 import { mark } from '../marks.ts';
+import { OVER_BUDGET, payloadBytes } from '../read-budget.ts';
 import type { ReplySink } from '../replies.ts';
 import { refusal } from '../replies.ts';
 import type { GroupState } from '../state/group-state.ts';
@@ -147,8 +149,7 @@ export class ReadQueue {
     if (batch.readIndex > this.#state.applied.index) return false;
     const served = this.#sink.served();
     for (; batch.next < batch.reads.length; batch.next += 1) {
-      if (this.#mustYield()) return false;
-      this.#serveRead(batch.reads[batch.next] as Read, served);
+      if (!this.#serveRead(batch.reads[batch.next] as Read, served)) return false;
     }
     return true;
   }
@@ -157,11 +158,9 @@ export class ReadQueue {
     // While a snapshot is being installed, the storage may already hold the new state.
     if (this.#localReads.length === 0 || this.#state.isBeingReplaced) return;
     const served = this.#sink.served();
-    this.#localReads = this.#localReads.filter((read) => {
-      if (read.minRevision > served.revision || this.#mustYield()) return true;
-      this.#serveRead(read, served);
-      return false;
-    });
+    this.#localReads = this.#localReads.filter(
+      (read) => read.minRevision > served.revision || !this.#serveRead(read, served),
+    );
   }
 
   /** Called before serving a read that is ready: if the turn's budget is spent, records that the read is left over. */
@@ -170,10 +169,19 @@ export class ReadQueue {
     return this.#isBehind;
   }
 
-  #serveRead(read: Read, served: Served): void {
+  /** Returns false if the read must wait for the next turn. */
+  #serveRead(read: Read, served: Served): boolean {
     const request = this.#seat.awaited(read.ticket);
+    const budget = this.#seat.budgetOf?.(read.ticket);
     if (request === undefined) this.#finish(read);
-    else this.#finish(read, 'query' in request ? this.#replyTo(request.query, served) : { type: 'revision', served });
+    else if (!('query' in request)) this.#finish(read, { type: 'revision', served });
+    else if (budget?.hasRoom() === false) this.#finish(read, OVER_BUDGET);
+    else if (this.#mustYield()) return false;
+    else {
+      const reply = this.#replyTo(request.query, served);
+      this.#finish(read, budget?.take(payloadBytes(reply)) === false ? OVER_BUDGET : reply);
+    }
+    return true;
   }
 
   #replyTo(query: Query | GetBlock, served: Served): ReadReply {
@@ -193,7 +201,9 @@ export class ReadQueue {
 
   #query(query: Query): Answer {
     const answer = this.#state.query(query);
-    this.#bytesThisTurn += answer.type === 'value' ? (answer.found?.value.length ?? 0) : PAGE_BYTES_MAX;
+    // Even a short page may have read much.
+    const bytes = payloadBytes(answer);
+    this.#bytesThisTurn += answer.type === 'value' ? bytes : Math.max(bytes, PAGE_BYTES_MAX);
     return answer;
   }
 

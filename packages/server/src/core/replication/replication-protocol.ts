@@ -26,6 +26,7 @@ import type {
 } from '@kvorum/common';
 import { METADATA_GROUP, METADATA_PROTOCOL } from '@kvorum/common';
 import type { Ballot, Configuration, Entry, Term } from '@kvorum/consensus';
+import type { ReadBudget } from '../read-budget.ts';
 import type { StateMachineFactory } from '../state/state-machine.ts';
 import type { Flush } from '../storage/record-span.ts';
 import type { AppliedStateStorage, LogWrite, ReplicatedLogStorage, StateRecord } from '../storage/storage-ports.ts';
@@ -118,6 +119,8 @@ export interface ReplicaSeat {
   readonly clock: Pick<Clock, 'monotonicMs'>;
   /** The request of the ticket; undefined when nobody waits for its outcome any more. */
   awaited(ticket: number): GroupRequest | undefined;
+  /** The budget that the reply to a read is charged to; undefined if there is none. @internal */
+  budgetOf?(ticket: number): ReadBudget | undefined;
 }
 
 export type ReplicaInput =

@@ -119,7 +119,7 @@ export class FollowerReads {
       const isKnown = isReadReply(answer) && answer.served.revision >= known.revision;
       waiter.reply(isKnown ? { ...answer, served: { ...answer.served, ageMs } } : answer);
     };
-    return { reply, isAbandoned: () => waiter.isAbandoned?.() === true };
+    return { reply, isAbandoned: () => waiter.isAbandoned?.() === true, budget: waiter.budget };
   }
 
   get #now(): Instant {

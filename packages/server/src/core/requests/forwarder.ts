@@ -85,7 +85,7 @@ export class Forwarder {
       }
       this.#received.add(name);
     }
-    return { reply };
+    return { reply, budget: this.#host.readBudgetOf?.(from) };
   }
 
   onReply(from: NodeId, message: Extract<PeerMessage, { type: 'forwarded' }>): void {

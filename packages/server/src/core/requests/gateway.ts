@@ -4,144 +4,31 @@
  *
  * A request has one reply, or a stream of them that lives on credit: what is pushed counts against what the client granted
  * and, up to the most that can be granted, not against the connection's backlog: who reads a stream slowly costs that stream.
+ * The replies of reads are paced by the connection's backlog: see read-pacer.ts.
  */
 import type {
   Clock,
   Connection,
-  Credential,
-  Dialect,
   GroupReply,
   Limits,
+  Metrics,
   Reply,
   ReplyBody,
   Request,
   RequestBody,
+  Settings,
 } from '@kvorum/common';
-import {
-  Arena,
-  CREDIT_BYTES_MAX,
-  DecodeError,
-  decodeRequests,
-  dialectOf,
-  FRAME_BYTES_MAX,
-  operationsIn,
-  RETRY_AFTER_MS_MAX,
-  Writer,
-  writeReply,
-} from '@kvorum/common';
-import { principalOf } from '../access/principal.ts';
-import { mark } from '../marks.ts';
+import { Arena, CREDIT_BYTES_MAX, DecodeError, decodeRequests, operationsIn, RETRY_AFTER_MS_MAX } from '@kvorum/common';
 import { refusal } from '../replies.ts';
+import type { LinkHost, Stream } from './client-link.ts';
+import { ClientLink } from './client-link.ts';
+import type { ReadHost } from './paced-read.ts';
+import { PacedRead } from './paced-read.ts';
+import { ReadPacer } from './read-pacer.ts';
 import type { RequestMetrics } from './request-metrics.ts';
+import type { RequestHandler, Responder } from './responder.ts';
 
-/** Where the replies to a request go. */
-export interface Responder {
-  /** The one reply, or the last of a stream. */
-  reply(body: ReplyBody): void;
-  /** One more reply of a stream; the client's credit shrinks by its size. */
-  push(body: ReplyBody): void;
-  /** Bytes that may be pushed now; 0 for a request that wants one reply. */
-  readonly credit: number;
-  /** Whether nobody takes more: the client has gone meanwhile or has cancelled the stream, or it had its last reply. */
-  isAbandoned(): boolean;
-  /** Calls back when a stream without credit got some, and when it is abandoned. */
-  onCredit(callback: () => void): void;
-}
-
-/** Answers a request, at once or later. */
-export type RequestHandler = (body: RequestBody, responder: Responder, link: ClientLink) => void;
-
-/** A stream of replies that was not ended. */
-interface Stream {
-  credit: number;
-  onCredit: () => void;
-  /** It had its last reply, or was cancelled. */
-  ended: boolean;
-}
-
-/** A client connection as the node sees it. */
-export class ClientLink {
-  readonly dialect: Dialect;
-  /** What the client presented. A credential that arrived in plaintext does not count. */
-  readonly credential: Credential;
-  readonly principal: number;
-  readonly #connection: Connection;
-  readonly #backlogBytesMax: number;
-  readonly #arena: Arena;
-  /** Requests that were not answered yet; a block counts as its operations. */
-  unanswered = 0;
-  /** What their commands weigh. */
-  pendingBytes = 0;
-  /** Ids grow on a connection: one that does not is a repetition, and must not be served again. */
-  lastRequestId = -1;
-  /** By request id. */
-  readonly streams = new Map<number, Stream>();
-  #replies: Writer | undefined;
-  /** Pushed bytes among the replies, and among what the connection was given since it had no backlog. */
-  #pushedBytes = 0;
-  #pushedBacklogBytes = 0;
-  #closed = false;
-
-  constructor(connection: Connection, backlogBytesMax: number, arena: Arena) {
-    this.dialect = dialectOf(connection.protocolVersion);
-    this.credential = (connection.isEncrypted === true ? connection.credential : undefined) ?? { type: 'anonymous' };
-    this.principal = principalOf(this.credential);
-    this.#arena = arena;
-    this.#connection = connection;
-    this.#backlogBytesMax = backlogBytesMax;
-  }
-
-  get remote(): string {
-    return this.#connection.remote;
-  }
-
-  /** Returns the bytes that it takes. */
-  add(reply: Reply): number {
-    if (this.#closed) return 0;
-    if (this.#replies !== undefined && this.#replies.length > FRAME_BYTES_MAX / 2) this.flush();
-    this.#replies ??= new Writer();
-    const before = this.#replies.length;
-    const body = this.dialect.downgradeReply(reply.body);
-    writeReply(this.#replies, body === reply.body ? reply : { ...reply, body });
-    const bytes = this.#replies.length - before;
-    if (reply.more === true) this.#pushedBytes += bytes;
-    return bytes;
-  }
-
-  flush(): void {
-    if (this.#replies === undefined || this.#closed) return;
-    if (this.#pushedBacklogBytes > 0 && this.#connection.backlogBytes() === 0) this.#pushedBacklogBytes = 0;
-    // A client that grants credit and reads nothing is not served without bound.
-    this.#pushedBacklogBytes = Math.min(this.#pushedBacklogBytes + this.#pushedBytes, CREDIT_BYTES_MAX);
-    this.#pushedBytes = 0;
-    this.#connection.send(this.#replies.finish(this.#arena));
-    this.#replies = undefined;
-    if (this.#connection.backlogBytes() - this.#pushedBacklogBytes > this.#backlogBytesMax) {
-      mark('slow-reader-closed');
-      this.close('replies are not being read');
-    }
-  }
-
-  /** Whether it was closed by either side; nothing more is taken from it. */
-  get isClosed(): boolean {
-    return this.#closed;
-  }
-
-  close(reason: string): void {
-    this.closed();
-    this.#connection.close(reason);
-  }
-
-  closed(): void {
-    if (this.#closed) return;
-    this.#closed = true;
-    for (const stream of this.streams.values()) {
-      stream.ended = true;
-      stream.onCredit();
-    }
-    this.streams.clear();
-  }
-}
+export type { ClientLink, RequestHandler, Responder };
 
 /** The responder of a request that wants one reply: one object for each, as there are many. */
 class OneReply implements Responder {
@@ -181,7 +68,8 @@ class OneReply implements Responder {
 }
 
 export interface GatewayMeasures {
-  readonly clock: Pick<Clock, 'monotonicMs'>;
+  readonly clock: Pick<Clock, 'monotonicMs' | 'setTimer'>;
+  readonly metrics: Metrics;
   readonly requests: RequestMetrics;
 }
 
@@ -197,19 +85,30 @@ export class Gateway {
   /** Links with replies of this turn. */
   #dirty = new Set<ClientLink>();
   #badFrames = 0;
-  /** Of the frames that leave. */
-  readonly #arena = new Arena();
+  readonly #pacer: ReadPacer;
+  readonly #linkHost: LinkHost;
+  readonly #readHost: ReadHost;
   /** Of all links, closed ones too: their commands are still under way. */
   #pendingBytes = 0;
   /** How long the last request took that was served: in about that time those before a new one have made room. */
   #servedInMs = 0;
 
   /** `schedule` has `flush` called at the end of the turn. */
-  constructor(handler: RequestHandler, schedule: () => void, limits: Limits, measures: GatewayMeasures) {
+  constructor(handler: RequestHandler, schedule: () => void, settings: Settings, measures: GatewayMeasures) {
+    const { clock, metrics } = measures;
+    const pacer = new ReadPacer({ clock, metrics, schedule }, settings);
     this.#handler = handler;
     this.#schedule = schedule;
-    this.#limits = limits;
+    this.#limits = settings.limits;
     this.#measures = measures;
+    this.#pacer = pacer;
+    this.#linkHost = {
+      backlogBytesMax: settings.limits.clientBacklogBytesMax,
+      arena: new Arena(),
+      pacer,
+      slowReaders: metrics.counter('connections_evicted_total', { reason: 'slow-reader' }),
+    };
+    this.#readHost = { pacer, handler, answer: this.answer.bind(this) };
   }
 
   get connections(): number {
@@ -228,7 +127,7 @@ export class Gateway {
   }
 
   open(connection: Connection): ClientLink {
-    const link = new ClientLink(connection, this.#limits.clientBacklogBytesMax, this.#arena);
+    const link = new ClientLink(connection, this.#linkHost);
     this.#links.add(link);
     return link;
   }
@@ -269,12 +168,19 @@ export class Gateway {
 
   onClose(link: ClientLink): void {
     link.closed();
+    this.#pacer.forget(link.account);
     this.#links.delete(link);
     this.#dirty.delete(link);
   }
 
   flush(): void {
+    this.#sendReplies();
+    this.#pacer.endTurn();
+    this.#sendReplies();
     this.#repliesMs = undefined;
+  }
+
+  #sendReplies(): void {
     if (this.#dirty.size === 0) return;
     const dirty = this.#dirty;
     this.#dirty = new Set();
@@ -295,6 +201,10 @@ export class Gateway {
     link.unanswered += countOf(body);
     link.pendingBytes += bytes;
     this.#pendingBytes += bytes;
+    if (body.type === 'group' && 'query' in body.request) {
+      new PacedRead(this.#readHost, link, id, body, this.#cameInMs).start();
+      return;
+    }
     // A block has one reply, whatever is granted.
     const responder =
       credit === undefined || bytes > 0 || countOf(body) > 1
@@ -308,6 +218,7 @@ export class Gateway {
     const { requestsPerConnectionMax, pendingBytesPerConnectionMax, pendingBytesPerNodeMax } = this.#limits;
     if (link.unanswered >= requestsPerConnectionMax)
       return `the connection has reached its limit of ${requestsPerConnectionMax} requests in flight`;
+    if (this.#pacer.isCongesting(link.account)) return 'the connection has too many replies that it has not read';
     if (bytes === 0) return undefined;
     if (link.pendingBytes >= pendingBytesPerConnectionMax)
       return `the connection has reached its limit of ${pendingBytesPerConnectionMax} bytes of commands in flight`;
@@ -317,7 +228,7 @@ export class Gateway {
   }
 
   #withHint(body: ReplyBody): ReplyBody {
-    if (body.type !== 'refused' || body.code !== 'busy') return body;
+    if (body.type !== 'refused' || body.code !== 'busy' || body.retryAfterMs !== undefined) return body;
     return { ...body, retryAfterMs: Math.min(Math.floor(this.#servedInMs) + 1, RETRY_AFTER_MS_MAX) };
   }
 

@@ -3,6 +3,7 @@
  */
 import type { Clock, GroupId, GroupRequest, Layout, NodeId, Settings } from '@kvorum/common';
 import type { PeerMessage } from '../peer-protocol.ts';
+import type { ReadBudget } from '../read-budget.ts';
 import type { GroupReplica } from '../replication/group-replica.ts';
 import type { ProtocolTable } from '../replication/replication-protocol.ts';
 
@@ -24,6 +25,8 @@ export interface RouterHost {
   isLayoutChange(request: GroupRequest): boolean;
   /** Whether the peer may forward reads and changes of the token table. Default: no peer may. */
   isTrusted?(peer: NodeId): boolean;
+  /** Bounds the replies to the reads that a peer forwards. */
+  readBudgetOf?(peer: NodeId): ReadBudget;
   /** For metrics, and so that the failure detector monitors the target. */
   onForward?(reason: ElsewhereReason, to: NodeId): void;
   onRedirect?(reason: ElsewhereReason): void;

@@ -7,10 +7,11 @@ import https from 'node:https';
 import { connect } from 'node:net';
 import { text } from 'node:stream/consumers';
 import tls from 'node:tls';
-import { CLIENT_PATH, CLIENT_SUBPROTOCOL, identityHeaders, settingsWith } from '@kvorum/common';
+import { CLIENT_PATH, CLIENT_SUBPROTOCOL, identityHeaders, MetricsRegistry, settingsWith } from '@kvorum/common';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { WebSocket } from 'ws';
 import { SocketBudget } from '../../../src/adapters/http/socket-budget.ts';
+import { systemClock } from '../../../src/adapters/process/system-clock.ts';
 import { PEER_PATH, PEER_SUBPROTOCOL, peerHeaders } from '../../../src/adapters/websocket/peer-handshake.ts';
 import { CLUSTER, End, HOST, sharedAuthority, TOKEN, TOKEN_HASH } from './secured-end.ts';
 
@@ -166,7 +167,7 @@ describe('a connection that has not finished its handshake', () => {
   });
 
   it('gives way to a client, which the budget then counts until it closes', async () => {
-    const budget = new SocketBudget(0);
+    const budget = new SocketBudget(0, systemClock, new MetricsRegistry(), settingsWith());
     const end = await End.start(host, { handlers: { budget } });
     const idle = Array.from({ length: 20 }, () => closedAfterSending(end, '\x16'));
     await Promise.race(idle);

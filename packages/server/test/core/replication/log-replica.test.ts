@@ -7,6 +7,8 @@ import { describe, expect, it } from 'vitest';
 import type { ReplicaEffects, ReplicaInput } from '../../../src/core/index.ts';
 import { CorruptRecord, decodeBatch, encodeBatch, UnknownFormat } from '../../../src/core/index.ts';
 import type { LogProtocol } from '../../../src/core/replication/log-protocol.ts';
+import type { ReadBudget } from '../../../src/core/read-budget.ts';
+import { OVER_BUDGET } from '../../../src/core/read-budget.ts';
 import { LogReplica } from '../../../src/core/replication/log-replica.ts';
 import { b, put, seatOf, text } from '../values.ts';
 
@@ -95,6 +97,7 @@ class Rig {
   readonly settings: Settings;
   replica: LogReplica<TextTypes>;
   readonly metrics = new MetricsRegistry();
+  readonly budgets = new Map<number, ReadBudget>();
   nowMs = 0;
   /** What each look at the clock takes. */
   lookMs = 0;
@@ -112,7 +115,11 @@ class Rig {
     const clock = { monotonicMs: () => (this.nowMs += this.lookMs) };
     const awaited = (ticket: number): GroupRequest | undefined =>
       this.abandoned.has(ticket) ? undefined : this.requests.get(ticket);
-    this.replica = new LogReplica(protocol, seatOf(1, { logStorage, stateStorage, settings, metrics, clock, awaited }));
+    const budgetOf = (ticket: number): ReadBudget | undefined => this.budgets.get(ticket);
+    this.replica = new LogReplica(
+      protocol,
+      seatOf(1, { logStorage, stateStorage, settings, metrics, clock, awaited, budgetOf }),
+    );
     return this.replica;
   }
 
@@ -368,6 +375,24 @@ describe('reads', () => {
     expect([second.outcomes.length, second.again]).toEqual([2, true]);
     const third = rig.step();
     expect([third.outcomes.length, third.again]).toEqual([1, false]);
+  });
+
+  it('are charged to their budget; without one they are refused, and hold up no other read', () => {
+    const rig = new Rig({ readBytesPerTurnMax: 150 }).lead();
+    rig.decide();
+    rig.step(rig.put('x'.repeat(100)));
+    confirm(rig, 1);
+    const charged: number[] = [];
+    const budget = { hasRoom: () => charged.length === 0, take: (bytes: number) => charged.push(bytes) > 0 };
+    for (const ticket of [2, 3, 4]) rig.budgets.set(ticket, budget);
+    const { outcomes } = rig.step(rig.read(), rig.read(), rig.read(), rig.read());
+    expect(outcomes.map(({ reply }) => (reply === OVER_BUDGET ? 'over' : reply.type))).toEqual([
+      'value',
+      'over',
+      'over',
+      'value',
+    ]);
+    expect(charged).toEqual([100]);
   });
 
   const gets = (rig: Rig, ...keys: string[]): ReplicaInput =>

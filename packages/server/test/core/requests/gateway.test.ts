@@ -3,6 +3,7 @@ import {
   CREDIT_BYTES_MAX,
   decodeReplies,
   defaultLimits,
+  defaultTimings,
   encodeCommands,
   encodeRequests,
   FRAME_BYTES_MAX,
@@ -31,10 +32,16 @@ class Rig {
       this.answers.push((reply) => responder.reply(reply));
       this.responders.push(responder);
     };
-    this.gateway = new Gateway(handler, () => (this.scheduled += 1), limits, {
-      clock: this.clock,
-      requests: new RequestMetrics(new MetricsRegistry()),
-    });
+    this.gateway = new Gateway(
+      handler,
+      () => (this.scheduled += 1),
+      { limits, timings: defaultTimings },
+      {
+        metrics: new MetricsRegistry(),
+        clock: this.clock,
+        requests: new RequestMetrics(new MetricsRegistry()),
+      },
+    );
   }
 
   open(): { connection: FakeConnection; link: ClientLink } {

@@ -1,0 +1,30 @@
+/**
+ * Bounds the replies that reads produce for one destination: a client connection, or a peer that forwards reads. The size of a reply
+ * is unknown until the values are read, so the budget is checked when the read is served, not when it arrives.
+ */
+import type { Answer, ReadReply, ReplyBody } from '@kvorum/common';
+import { refusal } from './replies.ts';
+
+export interface ReadBudget {
+  /** Whether to read at all. */
+  hasRoom(): boolean;
+  /** Charges a reply of this size. Returns false if the reply must be discarded instead. */
+  take(bytes: number): boolean;
+}
+
+/** The reply to a read that has no budget. The node of the client's connection retries such a read when there is room. */
+export const OVER_BUDGET = refusal('busy', 'too many bytes of read replies are in flight; retry later');
+
+/** Also recognizes the refusal after it has come from a peer. */
+export function isOverBudget(body: ReplyBody): boolean {
+  return body.type === 'refused' && body.message === OVER_BUDGET.message;
+}
+
+/** The size of the keys and values in a reply. */
+export function payloadBytes(reply: Answer | ReadReply): number {
+  if (reply.type === 'value') return reply.found?.value.length ?? 0;
+  let bytes = 0;
+  if (reply.type === 'values') for (const found of reply.found) bytes += found?.value.length ?? 0;
+  else for (const { key, value } of reply.entries) bytes += key.length + (value?.length ?? 0);
+  return bytes;
+}

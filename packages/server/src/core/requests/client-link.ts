@@ -1,0 +1,142 @@
+/**
+ * One client connection: its requests in flight, and the replies of the current turn, which leave in one frame.
+ *
+ * Invariants: nothing is sent after the link has closed; a backlog beyond `clientBacklogBytesMax` closes it, apart from pushed replies.
+ */
+import type { Arena, Connection, Counter, Credential, Dialect, Reply } from '@kvorum/common';
+import { CREDIT_BYTES_MAX, dialectOf, FRAME_BYTES_MAX, Writer, writeReply } from '@kvorum/common';
+import { principalOf } from '../access/principal.ts';
+import { mark } from '../marks.ts';
+import type { ReadPacer } from './read-pacer.ts';
+import { ReadAccount } from './read-pacer.ts';
+
+/** A value of this size gets a frame of its own, which is allocated once and never copied. */
+const OWN_FRAME_BYTES = 128 * 1024;
+/** What a reply has besides its value, at most. */
+const REPLY_HEAD_BYTES = 128;
+
+/** What all links of a gateway share. */
+export interface LinkHost {
+  readonly backlogBytesMax: number;
+  /** Of the frames that leave. */
+  readonly arena: Arena;
+  readonly pacer: ReadPacer;
+  readonly slowReaders: Counter;
+}
+
+/** A stream of replies that was not ended. */
+export interface Stream {
+  credit: number;
+  onCredit: () => void;
+  /** It had its last reply, or was cancelled. */
+  ended: boolean;
+}
+
+/** A client connection as the node sees it. */
+export class ClientLink {
+  readonly dialect: Dialect;
+  /** What the client presented. A credential that arrived in plaintext does not count. */
+  readonly credential: Credential;
+  readonly principal: number;
+  readonly account = new ReadAccount(this);
+  readonly #connection: Connection;
+  readonly #backlogBytesMax: number;
+  readonly #host: LinkHost;
+  /** Requests that were not answered yet; a block counts as its operations. */
+  unanswered = 0;
+  /** What their commands weigh. */
+  pendingBytes = 0;
+  /** Ids grow on a connection: one that does not is a repetition, and must not be served again. */
+  lastRequestId = -1;
+  /** By request id. */
+  readonly streams = new Map<number, Stream>();
+  #replies: Writer | undefined;
+  /** Pushed bytes among the replies, and among what the connection was given since it had no backlog. */
+  #pushedBytes = 0;
+  #pushedBacklogBytes = 0;
+  #closed = false;
+
+  constructor(connection: Connection, host: LinkHost) {
+    this.dialect = dialectOf(connection.protocolVersion);
+    this.credential = (connection.isEncrypted === true ? connection.credential : undefined) ?? { type: 'anonymous' };
+    this.principal = principalOf(this.credential);
+    this.#host = host;
+    this.#connection = connection;
+    this.#backlogBytesMax = host.backlogBytesMax;
+  }
+
+  get remote(): string {
+    return this.#connection.remote;
+  }
+
+  /** Returns the bytes that it takes. */
+  add(reply: Reply): number {
+    if (this.#closed) return 0;
+    const valueBytes = reply.body.type === 'value' ? (reply.body.found?.value.length ?? 0) : 0;
+    if (valueBytes >= OWN_FRAME_BYTES) return this.#sendAlone(reply, valueBytes);
+    if (this.#replies !== undefined && this.#replies.length > FRAME_BYTES_MAX / 2) this.flush();
+    this.#replies ??= new Writer();
+    const before = this.#replies.length;
+    const body = this.dialect.downgradeReply(reply.body);
+    writeReply(this.#replies, body === reply.body ? reply : { ...reply, body });
+    const bytes = this.#replies.length - before;
+    if (reply.more === true) this.#pushedBytes += bytes;
+    return bytes;
+  }
+
+  #sendAlone(reply: Reply, valueBytes: number): number {
+    const writer = new Writer(new Uint8Array(valueBytes + REPLY_HEAD_BYTES));
+    writeReply(writer, { ...reply, body: this.dialect.downgradeReply(reply.body) });
+    this.flush();
+    if (!this.#closed) this.#send(writer.written);
+    return writer.length;
+  }
+
+  flush(): void {
+    if (this.#replies === undefined || this.#closed) return;
+    const frame = this.#replies.finish(this.#host.arena);
+    this.#replies = undefined;
+    this.#send(frame);
+  }
+
+  #send(frame: Uint8Array): void {
+    if (this.#pushedBacklogBytes > 0 && this.#connection.backlogBytes() === 0) this.#pushedBacklogBytes = 0;
+    // A client that grants credit and reads nothing is not served without bound.
+    this.#pushedBacklogBytes = Math.min(this.#pushedBacklogBytes + this.#pushedBytes, CREDIT_BYTES_MAX);
+    this.#pushedBytes = 0;
+    this.#connection.send(frame);
+    const backlogBytes = this.backlogBytes();
+    this.#host.pacer.onSent(this.account, frame.length, backlogBytes);
+    if (backlogBytes - this.#pushedBacklogBytes > this.#backlogBytesMax) this.closeAsSlow();
+  }
+
+  backlogBytes(): number {
+    return this.#connection.backlogBytes();
+  }
+
+  closeAsSlow(): void {
+    mark('slow-reader-closed');
+    this.#host.slowReaders.add(1);
+    this.close('replies are not being read');
+  }
+
+  /** Whether it was closed by either side; nothing more is taken from it. */
+  get isClosed(): boolean {
+    return this.#closed;
+  }
+
+  close(reason: string): void {
+    this.closed();
+    this.#connection.close(reason);
+  }
+
+  closed(): void {
+    if (this.#closed) return;
+    this.#closed = true;
+    for (const stream of this.streams.values()) {
+      stream.ended = true;
+      stream.onCredit();
+    }
+    this.streams.clear();
+  }
+}

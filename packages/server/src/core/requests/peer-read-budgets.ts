@@ -1,0 +1,47 @@
+/**
+ * The budgets of reads that peers forward to this node. A peer gets as much per turn as one client connection, and nothing while its
+ * link is congested, which leaves most of the link's queue to replication.
+ *
+ * State: the bytes read for each peer in this turn.
+ */
+import type { Limits, NodeId, PeerTransport } from '@kvorum/common';
+import type { ReadBudget } from '../read-budget.ts';
+
+/** Of `peerBacklogBytesMax`. */
+const BACKLOG_SHARE = 1 / 4;
+
+export class PeerReadBudgets {
+  readonly #transport: Pick<PeerTransport, 'backlogBytes'>;
+  readonly #limits: Limits;
+  readonly #budgets = new Map<NodeId, ReadBudget>();
+  readonly #turnBytes = new Map<NodeId, number>();
+
+  constructor(transport: Pick<PeerTransport, 'backlogBytes'>, limits: Limits) {
+    this.#transport = transport;
+    this.#limits = limits;
+  }
+
+  of(peer: NodeId): ReadBudget {
+    let budget = this.#budgets.get(peer);
+    if (budget === undefined) this.#budgets.set(peer, (budget = this.#create(peer)));
+    return budget;
+  }
+
+  endTurn(): void {
+    if (this.#turnBytes.size > 0) this.#turnBytes.clear();
+  }
+
+  #create(peer: NodeId): ReadBudget {
+    const { readBytesPerConnectionMax, peerBacklogBytesMax } = this.#limits;
+    const turnBytes = (): number => this.#turnBytes.get(peer) ?? 0;
+    return {
+      hasRoom: () =>
+        turnBytes() < readBytesPerConnectionMax &&
+        (this.#transport.backlogBytes?.(peer) ?? 0) < peerBacklogBytesMax * BACKLOG_SHARE,
+      take: (bytes) => {
+        this.#turnBytes.set(peer, turnBytes() + bytes);
+        return true;
+      },
+    };
+  }
+}

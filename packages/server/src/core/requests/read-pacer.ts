@@ -1,0 +1,262 @@
+/**
+ * Backpressure for reads. A connection holds the replies that it has not sent yet. A read that finds its connection or the node over
+ * budget is deferred: it waits here, where it holds no values, and starts again when there is room. Connections take turns.
+ *
+ * State: an account per connection, and the node's totals. Invariants: the reply that reaches a budget is the last to be admitted, so a
+ * large value has the same chance as a small one; a connection that reads its replies can always get a small one; a read waits at most
+ * `readWaitMsMax`, and not after its connection has closed; a connection counts against the node until its memory is released.
+ */
+import type { CancelTimer, Clock, Counter, Gauge, Limits, Metrics, Settings, Timings } from '@kvorum/common';
+
+/** Of the connection's budget: replies up to this total bypass the node's budget. */
+const SMALL_SHARE = 1 / 128;
+/** A connection that holds more than this share of its budget is heavy. Heavy ones leave the rest of the node's budget to the others. */
+const HEAVY_SHARE = 1 / 4;
+/** Of the node's budget: the expected replies of restarted reads. Other reads queue behind these in the groups. */
+const RESTARTED_SHARE = 1 / 8;
+/** What a restarted read is expected to return at least. */
+const REPLY_BYTES_MIN = 64;
+/** How often backlogs are sampled, with and without deferred reads. A connection does not report when it drains. */
+const POLL_MS = { deferred: 2, idle: 100 };
+
+export interface PacedLink {
+  readonly isClosed: boolean;
+  backlogBytes(): number;
+  closeAsSlow(): void;
+}
+
+export interface DeferredRead {
+  /** Ids give the order of arrival on a connection. */
+  readonly id: number;
+  readonly cameInMs: number;
+  /** The bytes reserved for its reply since it was restarted. */
+  expectedBytes: number;
+  restart(): void;
+  /** Answers `busy`. */
+  refuse(): void;
+}
+
+/** The pacer's state of one connection. */
+export class ReadAccount {
+  readonly link: PacedLink;
+  /** Oldest first. */
+  deferred: DeferredRead[] = [];
+  /** The last sample of the unsent bytes; 0 if they are few. */
+  backlogBytes = 0;
+  /** Read in turn number `turn`, and not yet part of the backlog. */
+  turnBytes = 0;
+  turn = 0;
+  /** The estimated size of its next reply. */
+  replyBytes = 0;
+  /** The sum over its restarted reads. */
+  expectedBytes = 0;
+  /** When the backlog last shrank, or began. */
+  progressMs = 0;
+
+  constructor(link: PacedLink) {
+    this.link = link;
+  }
+}
+
+export interface PacerPorts {
+  readonly clock: Pick<Clock, 'monotonicMs' | 'setTimer'>;
+  readonly metrics: Metrics;
+  /** Has `endTurn` called. */
+  readonly schedule: () => void;
+}
+
+export class ReadPacer {
+  readonly #ports: PacerPorts;
+  readonly #limits: Limits;
+  readonly #timings: Timings;
+  readonly #smallBytes: number;
+  readonly #backlogged = new Set<ReadAccount>();
+  /** The accounts with deferred reads, in the order of their turns. */
+  readonly #waiting = new Set<ReadAccount>();
+  #backlogBytes = 0;
+  #turnBytes = 0;
+  #turn = 0;
+  #expectedBytes = 0;
+  #deferredReads = 0;
+  #poll: { readonly delayMs: number; readonly cancel: CancelTimer } | undefined;
+  readonly #gauges: Readonly<Record<'backlog' | 'deferred', Gauge>>;
+  readonly #counters: Readonly<Record<'deferred' | 'expired' | 'full' | 'abandoned', Counter>>;
+
+  constructor(ports: PacerPorts, { limits, timings }: Settings) {
+    const { metrics } = ports;
+    this.#ports = ports;
+    this.#limits = limits;
+    this.#timings = timings;
+    this.#smallBytes = limits.readBytesPerConnectionMax * SMALL_SHARE;
+    this.#gauges = { backlog: metrics.gauge('client_backlog_bytes'), deferred: metrics.gauge('deferred_reads') };
+    this.#counters = {
+      deferred: metrics.counter('reads_deferred_total'),
+      expired: metrics.counter('reads_dropped_total', { reason: 'expired' }),
+      full: metrics.counter('reads_dropped_total', { reason: 'queue-full' }),
+      abandoned: metrics.counter('reads_dropped_total', { reason: 'abandoned' }),
+    };
+  }
+
+  /** Whether the node's budget is spent and this connection holds a part of it. */
+  isCongesting(account: ReadAccount): boolean {
+    return account.backlogBytes > 0 && this.#backlogBytes >= this.#limits.readBytesPerNodeMax;
+  }
+
+  /** Whether a reply of the usual size would be admitted. */
+  hasRoom(account: ReadAccount): boolean {
+    return this.#admits(this.#heldBy(account), account.replyBytes);
+  }
+
+  /** Charges a reply, or returns false if it is not admitted. */
+  take(account: ReadAccount, bytes: number): boolean {
+    account.replyBytes = Math.max(bytes, account.replyBytes >>> 1);
+    if (!this.#admits(this.#heldBy(account), bytes)) return false;
+    account.turnBytes = (account.turn === this.#turn ? account.turnBytes : 0) + bytes;
+    account.turn = this.#turn;
+    this.#turnBytes += bytes;
+    return true;
+  }
+
+  /** A peer had no budget for a forwarded read: halves the number of reads that restart at a time. */
+  slowDown(account: ReadAccount): void {
+    const doubled = Math.max(2 * account.replyBytes, Math.ceil(this.#smallBytes));
+    account.replyBytes = Math.min(doubled, this.#limits.readBytesPerConnectionMax);
+  }
+
+  defer(account: ReadAccount, read: DeferredRead): void {
+    const { deferred } = account;
+    if (account.link.isClosed) return this.#counters.abandoned.add(1);
+    if (deferred.length > 0 && this.#deferredReads >= this.#limits.deferredReadsPerNodeMax) {
+      this.#counters.full.add(1);
+      return read.refuse();
+    }
+    deferred.splice(deferred.findLastIndex(({ id }) => id < read.id) + 1, 0, read);
+    this.#deferredReads += 1;
+    this.#counters.deferred.add(1);
+    this.#waiting.add(account);
+    this.#ports.schedule();
+  }
+
+  /** Releases the reservation of a read that has its reply, or is deferred again. */
+  settle(account: ReadAccount, read: DeferredRead): void {
+    // `forget` has released all reservations of a closed connection.
+    const bytes = Math.min(read.expectedBytes, account.expectedBytes);
+    account.expectedBytes -= bytes;
+    this.#expectedBytes -= bytes;
+    read.expectedBytes = 0;
+  }
+
+  /** The connection was given a frame of `frameBytes`, after which it has this backlog. */
+  onSent(account: ReadAccount, frameBytes: number, backlogBytes: number): void {
+    if (account.backlogBytes === 0 && backlogBytes <= this.#smallBytes) return;
+    if (account.backlogBytes === 0 || backlogBytes < account.backlogBytes + frameBytes)
+      account.progressMs = this.#ports.clock.monotonicMs();
+    this.#setBacklog(account, backlogBytes);
+  }
+
+  /** The connection is gone. */
+  forget(account: ReadAccount): void {
+    this.#abandon(account);
+    this.#setBacklog(account, 0);
+    this.#expectedBytes -= account.expectedBytes;
+    account.expectedBytes = 0;
+  }
+
+  /** To be called after the turn's replies were sent. It may produce further replies, which are refusals. */
+  endTurn(): void {
+    this.#turn += 1;
+    this.#turnBytes = 0;
+    if (this.#backlogged.size === 0 && this.#waiting.size === 0) return;
+    const nowMs = this.#ports.clock.monotonicMs();
+    for (const account of this.#backlogged) this.onSent(account, 0, account.link.backlogBytes());
+    for (const account of this.#backlogged) if (this.#isStalled(account, nowMs)) account.link.closeAsSlow();
+    for (const account of this.#waiting) this.#expire(account, nowMs);
+    this.#restartInTurns();
+    this.#gauges.deferred.set(this.#deferredReads);
+    this.#pollLater();
+  }
+
+  #heldBy(account: ReadAccount): number {
+    return account.backlogBytes + (account.turn === this.#turn ? account.turnBytes : 0);
+  }
+
+  #admits(heldBytes: number, replyBytes: number): boolean {
+    if (heldBytes + replyBytes <= this.#smallBytes) return true;
+    const { readBytesPerConnectionMax, readBytesPerNodeMax } = this.#limits;
+    const nodeShare = heldBytes > readBytesPerConnectionMax * HEAVY_SHARE ? HEAVY_SHARE : 1;
+    return (
+      heldBytes < readBytesPerConnectionMax && this.#backlogBytes + this.#turnBytes < readBytesPerNodeMax * nodeShare
+    );
+  }
+
+  #setBacklog(account: ReadAccount, sampledBytes: number): void {
+    const bytes = sampledBytes > this.#smallBytes ? sampledBytes : 0;
+    this.#backlogBytes += bytes - account.backlogBytes;
+    account.backlogBytes = bytes;
+    if (bytes > 0) this.#backlogged.add(account);
+    else this.#backlogged.delete(account);
+    this.#gauges.backlog.set(this.#backlogBytes);
+  }
+
+  /** A connection that is within its budget on a node with room may pause for any time. */
+  #isStalled(account: ReadAccount, nowMs: number): boolean {
+    const { readBytesPerConnectionMax, readBytesPerNodeMax } = this.#limits;
+    const stalledMs = nowMs - account.progressMs;
+    if (account.link.isClosed) return false;
+    if (this.isCongesting(account)) return stalledMs >= this.#timings.congestedStallMsMax;
+    const isInTheWay =
+      account.backlogBytes >= readBytesPerConnectionMax || this.#backlogBytes >= readBytesPerNodeMax * HEAVY_SHARE;
+    return isInTheWay && stalledMs >= this.#timings.clientStallMsMax;
+  }
+
+  /** Refuses the reads that their client is about to give up and send again. */
+  #expire(account: ReadAccount, nowMs: number): void {
+    if (account.link.isClosed) return this.#abandon(account);
+    const { deferred } = account;
+    const firstKept = deferred.findIndex(({ cameInMs }) => nowMs - cameInMs < this.#timings.readWaitMsMax);
+    if (firstKept === 0) return;
+    const expired = deferred.splice(0, firstKept < 0 ? deferred.length : firstKept);
+    if (deferred.length === 0) this.#waiting.delete(account);
+    this.#deferredReads -= expired.length;
+    this.#counters.expired.add(expired.length);
+    for (const read of expired) read.refuse();
+  }
+
+  #abandon(account: ReadAccount): void {
+    if (!this.#waiting.delete(account)) return;
+    this.#deferredReads -= account.deferred.length;
+    this.#counters.abandoned.add(account.deferred.length);
+    this.#gauges.deferred.set(this.#deferredReads);
+    account.deferred = [];
+  }
+
+  /** Restarts one read per connection and round. An account that is added again is visited again, after the others. */
+  #restartInTurns(): void {
+    for (const account of this.#waiting) {
+      const bytes = Math.max(account.replyBytes, REPLY_BYTES_MIN);
+      const isNodeBusy = this.#expectedBytes >= this.#limits.readBytesPerNodeMax * RESTARTED_SHARE;
+      if (isNodeBusy && account.expectedBytes + bytes > this.#smallBytes) continue;
+      if (!this.#admits(account.backlogBytes + account.expectedBytes, account.replyBytes)) continue;
+      const read = account.deferred.shift() as DeferredRead;
+      this.#waiting.delete(account);
+      if (account.deferred.length > 0) this.#waiting.add(account);
+      this.#deferredReads -= 1;
+      read.expectedBytes = bytes;
+      account.expectedBytes += bytes;
+      this.#expectedBytes += bytes;
+      read.restart();
+    }
+  }
+
+  #pollLater(): void {
+    if (this.#backlogged.size === 0 && this.#waiting.size === 0) return;
+    const delayMs = this.#waiting.size > 0 ? POLL_MS.deferred : POLL_MS.idle;
+    if (this.#poll !== undefined && this.#poll.delayMs <= delayMs) return;
+    this.#poll?.cancel();
+    const cancel = this.#ports.clock.setTimer(delayMs, () => {
+      this.#poll = undefined;
+      this.#ports.schedule();
+    });
+    this.#poll = { delayMs, cancel };
+  }
+}
