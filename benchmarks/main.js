@@ -12,6 +12,7 @@ const benchmarks = new Map([
   ['compare', { file: 'compare.js', summary: 'this checkout against another built one, in alternating turns' }],
   ['micro', { file: 'micro.js', summary: 'time and allocations of each stage of a put', node: COUNT_ALLOCATIONS }],
   ['steady', { file: 'steady.js', summary: 'memory, disk and write amplification under sustained load' }],
+  ['overload', { file: 'overload.js', summary: 'errors, elections and memory beside a misbehaving client' }],
   ['start', { file: 'start.js', summary: 'restart time with much data' }],
   ['catch-up', { file: 'catch-up.js', summary: 'latency while a server receives snapshots' }],
   ['move', { file: 'move.js', summary: 'write pauses, bytes and memory while a node is added under load' }],
