@@ -134,7 +134,7 @@ function splitOnce(text: string, separator: string): [string, string | undefined
   return at === -1 ? [text, undefined] : [text.slice(0, at), text.slice(at + 1)];
 }
 
-const programFlags = ['--server', '--local-port', '--execute'];
+const programFlags = ['--server', '--local-port', '--execute', '--ca-file', '--token-file', '--security-dir'];
 
 function unknownFlag(spec: CommandSpec, name: string, known: readonly FlagSpec[]): string {
   if (programFlags.includes(name))
