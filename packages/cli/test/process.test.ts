@@ -83,7 +83,7 @@ test('the version is that of the package', async () => {
 test('no help speaks of what does not exist', async () => {
   const { out } = await run(['--help']);
   expect(out).not.toMatch(/credential/i);
-  expect(out.replaceAll(/\s+/g, ' ')).toContain('4 the outcome of a write is unknown. A script');
+  expect(out.replaceAll(/\s+/g, ' ')).toContain('4 the outcome of a write is unknown; 5 access denied. A script');
   expect(out).not.toMatch(/^ {2}client/m);
 });
 

@@ -1,6 +1,7 @@
+import dns from 'node:dns';
 import { createServer } from 'node:net';
 import type { AddressInfo, Socket } from 'node:net';
-import { afterEach, expect, test } from 'vitest';
+import { afterEach, expect, test, vi } from 'vitest';
 import type { Address, Connection } from '@kvorum/common';
 import { decodeReplies, encodeRequests, CLIENT_PROTOCOL_VERSION, CLIENT_SUBPROTOCOL } from '@kvorum/common';
 import { defaultClientTimings } from '../src/core/index.ts';
@@ -48,9 +49,15 @@ test('frames go both ways', async () => {
   expect(decodeReplies(frames[0] as Uint8Array)).toMatchObject([{ id: 7, body: { type: 'status' } }]);
 });
 
-test('each frame has a fresh mask', async () => {
+test.each([
+  { host: 'db.test', isMasked: true },
+  { host: '127.0.0.1', isMasked: false },
+])('each plaintext frame to $host has a fresh mask: $isMasked', async ({ host, isMasked }) => {
   const server = await start();
-  const { connection, events, frames } = dial(new WsDialer(defaultClientTimings), server.address);
+  const { lookup } = dns;
+  const spy = vi.spyOn(dns, 'lookup').mockImplementation((_host, ...rest) => lookup('127.0.0.1', ...rest));
+  cleanups.push(() => spy.mockRestore());
+  const { connection, events, frames } = dial(new WsDialer(defaultClientTimings), { ...server.address, host });
   await until(() => events.includes('open'));
   const chunks: Buffer[] = [];
   for (const socket of server.sockets)
@@ -62,7 +69,7 @@ test('each frame has a fresh mask', async () => {
     await until(() => frames.length === id);
   }
   const bytes = Buffer.concat(chunks);
-  expect(bytes.readUInt32BE(2)).not.toBe(bytes.readUInt32BE(bytes.length / 2 + 2));
+  expect(bytes.readUInt32BE(2) !== bytes.readUInt32BE(bytes.length / 2 + 2)).toBe(isMasked);
 });
 
 test('closing is told once, with the reason, and to the server', async () => {

@@ -158,6 +158,15 @@ function secureOptions({ context, token }: DialCredentials, headers: Record<stri
   };
 }
 
+/**
+ * RFC 6455 masks frames so that a proxy cannot mistake their content for HTTP. No proxy reads them under TLS or on loopback, and there a
+ * mask of zero lets both ends skip a pass over every byte. docs/reference/wire-protocol.md has the measurements.
+ */
+function maskOptions({ host }: Address, isEncrypted: boolean): ClientOptions {
+  const isLoopback = host === 'localhost' || host === '::1' || (isIP(host) === 4 && host.startsWith('127.'));
+  return isEncrypted || isLoopback ? { generateMask: (mask) => mask.fill(0) } : {};
+}
+
 function socketOptions({ localPort, closeTimeoutMs }: WsDialerOptions): ClientOptions {
   const options: ClientOptions & { closeTimeout: number } = {
     perMessageDeflate: false,
@@ -201,7 +210,13 @@ class WsConnection implements Connection {
     this.remote = formatAddress(address);
     this.#handlers = handlers;
     const credentials = options.credentials?.();
-    const all = { ...socketOptions(options), headers, lookup, ...(credentials && secureOptions(credentials, headers)) };
+    const all = {
+      ...socketOptions(options),
+      ...maskOptions(address, credentials !== undefined),
+      headers,
+      lookup,
+      ...(credentials && secureOptions(credentials, headers)),
+    };
     const url = `${credentials === undefined ? 'ws' : 'wss'}://${this.remote}${CLIENT_PATH}`;
     const socket = new WebSocket(url, clientProtocols.subprotocols, all);
     this.socket = socket;
