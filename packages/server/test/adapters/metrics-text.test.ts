@@ -32,6 +32,15 @@ function filled(): MetricsRegistry {
   for (let n = 0; n < 1000; n += 1) sync.observe(n / 1000);
   sync.observe(100);
   metrics.histogram('log_commit_bytes').observe(4096);
+  metrics.gauge('unfinished_frame_bytes').set(100);
+  metrics.gauge('pending_connections').set(2);
+  metrics.gauge('client_backlog_bytes').set(100);
+  metrics.gauge('deferred_reads').set(2);
+  metrics.counter('reads_deferred_total').add(1);
+  metrics.counter('turns_cut_total').add(1);
+  metrics.counter('frames_deferred_total').add(1);
+  metrics.counter('connections_evicted_total', { reason: 'silent' }).add(1);
+  metrics.counter('reads_dropped_total', { reason: 'expired' }).add(1);
   metrics.gauge('disk_free_bytes').set(Infinity);
   metrics.gauge('tls_certificate_expiry_time_seconds', { certificate: 'node' }).set(1_826_811_595);
   metrics.counter('tls_reloads_total', { outcome: 'ok' }).add(1);
