@@ -114,7 +114,7 @@ export async function listen(at: Address, handlers: WebHandlers): Promise<WebSer
     else if (identity !== undefined)
       headers.push(...Object.entries(identityHeaders(identity)).map((pair) => pair.join(': ')));
   });
-  const acceptedUnder: WeakMap<Duplex, Socket> | undefined = guard && acceptTls(server, guard, headersTimeoutMs);
+  const acceptedUnder: WeakMap<Duplex, Socket> | undefined = guard && acceptTls(server, guard);
   const plaintext = new Set<Duplex>();
   server.prependListener('connection', (socket) => budget.onAccepted(socket));
   server.on('upgrade', (request, socket, head) => {
@@ -164,9 +164,9 @@ export async function listen(at: Address, handlers: WebHandlers): Promise<WebSer
 }
 
 /** Puts TLS between the port and the HTTP parser. Returns the accepted socket under each stream, which is the one that the budget counts. */
-function acceptTls(server: Server, guard: RequestGuard, timeoutMs: number): WeakMap<Duplex, Socket> {
+function acceptTls(server: Server, guard: RequestGuard): WeakMap<Duplex, Socket> {
   const onFailure = (remote: string, reason: string): void => guard.onHandshakeFailure(remote, reason);
-  const acceptor = new TlsAcceptor({ certificates: guard.tls.certificates, timeoutMs, onFailure });
+  const acceptor = new TlsAcceptor({ certificates: guard.tls.certificates, onFailure });
   const acceptedUnder = new WeakMap<Duplex, Socket>();
   const parsers = server.listeners('connection') as ((stream: Socket) => void)[];
   server.removeAllListeners('connection').on('connection', (socket) => {

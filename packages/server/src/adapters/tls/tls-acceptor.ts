@@ -2,7 +2,7 @@
  * Tells TLS from plaintext by the first byte of an accepted connection, and runs the TLS handshake.
  *
  * The bytes that were peeked at are put back, and TLS then reads the socket natively, so the data path is that of a plain TLS server.
- * A connection that has not finished both steps by the deadline is closed. A client certificate is requested but not required.
+ * The socket budget closes a connection that takes too long. A client certificate is requested but not required.
  */
 import type { Socket } from 'node:net';
 import type { Server, TLSSocket } from 'node:tls';
@@ -15,7 +15,6 @@ const HANDSHAKE_RECORD = 0x16;
 
 interface AcceptorOptions {
   readonly certificates: { readonly current: Certificates };
-  readonly timeoutMs: number;
   readonly onFailure: (remote: string, reason: string) => void;
 }
 
@@ -33,15 +32,12 @@ export class TlsAcceptor {
   accept(socket: Socket, onReady: (stream: Socket) => void): void {
     const endpoints = endpointsOf(socket);
     const close = (): void => void socket.destroy();
-    const deadline = setTimeout(close, this.#options.timeoutMs).unref();
     const finish = (stream: Socket): void => {
-      clearTimeout(deadline);
       this.#handshakes.delete(endpoints);
       onReady(stream);
     };
     socket.on('error', close).once('end', close);
     socket.once('close', () => {
-      clearTimeout(deadline);
       if (this.#handshakes.get(endpoints) === finish) this.#handshakes.delete(endpoints);
     });
     socket.once('data', (head: Buffer) => {

@@ -43,7 +43,12 @@ export function openWebSocket(address: Address, handshake: Handshake): WebSocket
   let abortDial: (() => void) | undefined;
   // The HTTP client waits for the stream, so the URL's scheme has no say in whether it is encrypted.
   const createConnection = (_options: unknown, done: (error: Error | null, stream?: Socket) => void): void => {
-    abortDial = tls?.dial(address, { lookup: timedLookup, onOpen: (stream) => done(null, stream), onError: done });
+    const onOpen = (stream: Socket): void => {
+      // The TLS handshake must not use up the time of the WebSocket handshake.
+      timer?.refresh();
+      done(null, stream);
+    };
+    abortDial = tls?.dial(address, { lookup: timedLookup, onOpen, onError: done });
   };
   const options = {
     ...(tls !== undefined && { createConnection: createConnection as never }),

@@ -147,16 +147,18 @@ describe('a secured port', () => {
 });
 
 describe('a connection that has not finished its handshake', () => {
-  async function closedAfterSending({ address }: End, bytes: string): Promise<boolean> {
+  async function closedAfterSending({ address }: End, bytes: string): Promise<void> {
     const socket = connect(address).on('error', () => undefined);
     socket.resume().write(bytes, 'latin1');
     await new Promise((closed) => socket.on('close', closed));
-    return socket.destroyed;
   }
 
   it.each(['', '\x16', '\x16\x03\x01\x02\x00', 'GET / HT'])('is closed at the deadline after %j', async (bytes) => {
     const settings = settingsWith({ timings: { headersTimeoutMs: 50 } });
-    expect(await closedAfterSending(await End.start(host, { handlers: { settings } }), bytes)).toBe(true);
+    const metrics = new MetricsRegistry();
+    const budget = new SocketBudget(Infinity, systemClock, metrics, settings);
+    await closedAfterSending(await End.start(host, { handlers: { budget } }), bytes);
+    expect(metrics.value('connections_evicted_total', { reason: 'handshake-timeout' })).toBe(1);
   });
 
   it('is closed and counted if it sends garbage', async () => {
