@@ -107,5 +107,5 @@ export function isWithin(body: RequestBody, prefixes: readonly Uint8Array[]): bo
 
 /** The compiler cannot follow that a request and the rule under its type belong together. */
 function ruleOf<Request extends { type: string }>(rules: Rules<Request>, request: Request): Rule<Request> {
-  return rules[request.type as Request['type']] as Rule<Request>;
+  return rules[request.type as Request['type']];
 }
