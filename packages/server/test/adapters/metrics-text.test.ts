@@ -22,6 +22,9 @@ function filled(): MetricsRegistry {
   metrics.counter('log_retention_exceeded_total').add(1);
   metrics.gauge('moves', { state: 'copying' }).set(2);
   metrics.gauge('spares').set(1);
+  metrics.counter('access_denied_total', { reason: 'forbidden' }).add(1);
+  metrics.counter('admin_actions_total').add(1);
+  metrics.gauge('token_table_age_seconds').set(0.5);
   metrics.gauge('pending_commands').set(2);
   metrics.gauge('client_connections').set(3);
   for (const peer of ['n2', 'n3']) {
