@@ -2,7 +2,7 @@
 import { once } from 'node:events';
 import { connect as connectTcp } from 'node:net';
 import { setTimeout as delay } from 'node:timers/promises';
-import { connect as connectTls } from 'node:tls';
+import { connect as connectTls, createSecureContext } from 'node:tls';
 import { WebSocket } from 'ws';
 import { connect } from '@kvorum/client';
 import {
@@ -22,7 +22,8 @@ const GETS = 2000;
 /** 2 GiB may take longer than the default timeout. */
 const GETS_TIMEOUT_MS = 60_000;
 const CLIENTS = 100;
-const OPENED_AT_ONCE = 100;
+/** So few that a busy machine finishes their handshakes before the deadline. */
+const OPENED_AT_ONCE = 20;
 
 export const loads = { gets, unread, idle, unfinished };
 
@@ -58,11 +59,12 @@ async function unread(access, seconds) {
 
 /** Fills the connection table of every server with connections that present no token and send no request. */
 async function idle(access, seconds) {
-  const count = defaultLimits.clientConnectionsMax + OPENED_AT_ONCE;
+  const count = defaultLimits.clientConnectionsMax + CLIENTS;
+  const tls = access.tls && { secureContext: createSecureContext(access.tls) };
   const openOne = (server, n) => {
     // Only an open server lets them become WebSockets.
-    if (access.tls === undefined) return openWebSocket(server, access).catch(() => undefined);
-    return openSocket(server, n % 8 === 0 ? access.tls : undefined);
+    if (tls === undefined) return openWebSocket(server, access).catch(() => undefined);
+    return openSocket(server, n % 8 === 0 ? tls : undefined);
   };
   const endMs = performance.now() + seconds * 1000;
   const opened = [];
