@@ -53,8 +53,7 @@ export const chainCodec: LogCodec<ChainTypes> = {
   writeMessage: writeChainMessage,
   readMessage(reader) {
     const message = readChainMessage(reader);
-    // A stop-sign that nobody can read must never be decided.
-    for (const entry of entriesIn(message)) if (entry.kind === 'stop-sign') decodeStopSign(entry);
+    checkConsistent(message);
     return message;
   },
   entriesIn,
@@ -77,6 +76,19 @@ export const chainCodec: LogCodec<ChainTypes> = {
   },
   readProof: (reader) => withConfiguration(plain.readProof(reader), reader),
 };
+
+/** Throws a DecodeError if the fields of the message contradict each other. */
+function checkConsistent(message: ChainMessage): void {
+  const inner = message.type === 'configured' ? message.message : message;
+  if (inner.type === 'promise' && inner.suffix.length > inner.logLength - inner.suffixFrom)
+    throw new DecodeError('a promise whose suffix ends behind its log');
+  // A stop-sign that nobody can read or follow must never be decided.
+  const configuration = message.type === 'configured' ? message.configuration : 0;
+  for (const entry of entriesIn(message)) {
+    if (entry.kind === 'stop-sign' && decodeStopSign(entry).number <= configuration)
+      throw new DecodeError('a stop-sign that starts no later configuration');
+  }
+}
 
 function entriesIn(message: ChainMessage): readonly Entry[] {
   if (message.type === 'configured') return plain.entriesIn(message.message);

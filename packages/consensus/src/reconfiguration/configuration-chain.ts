@@ -173,8 +173,11 @@ export class ConfigurationChain implements ReplicatedLog<ChainTypes>, Reconfigur
     return { ...this.#instance.snapshotProof(), ...(configuration && { configuration }) };
   }
 
-  isPlausible(proof: Ballot): boolean {
-    return this.#instance.isPlausible(proof);
+  /** A snapshot beyond the decided prefix is of this configuration or a later one, and covers that configuration's stop-sign. */
+  isPlausible(proof: ChainTypes['proof'], index = Infinity): boolean {
+    const { number, startIndex } = proof.configuration ?? this.#first;
+    const coversStart = proof.configuration === undefined || (startIndex > 0 && startIndex <= index);
+    return number >= this.configuration.number && coversStart && this.#instance.isPlausible(proof);
   }
 
   step(inputs: readonly Input<ChainTypes>[]): Effects<ChainTypes> {

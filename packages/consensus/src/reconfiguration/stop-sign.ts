@@ -5,7 +5,7 @@ import type { NodeId, Reader } from '@kvorum/common';
 import { decodeAll, DecodeError, EPOCH_MAX, NODES_MAX, Writer } from '@kvorum/common';
 import type { Entry } from '../entry.ts';
 import type { Ballot } from '../sequence-paxos/ballot.ts';
-import { readBallot, writeBallot } from '../sequence-paxos/ballot.ts';
+import { BALLOT_NUMBER_MAX, readBallot, writeBallot } from '../sequence-paxos/ballot.ts';
 
 export interface StopSign {
   /** The number of the next configuration. */
@@ -34,6 +34,7 @@ export function decodeStopSign({ kind, payload }: Entry): StopSign {
     ballot: readBallot(reader),
   }));
   if (!sign.members.includes(sign.leader)) throw new DecodeError('a stop-sign whose leader is not a member');
+  if (sign.ballot.number >= BALLOT_NUMBER_MAX) throw new DecodeError('a stop-sign that leaves no ballot to start with');
   return sign;
 }
 
@@ -42,5 +43,7 @@ export function writeMembers(writer: Writer, members: readonly NodeId[]): void {
 }
 
 export function readMembers(reader: Reader): NodeId[] {
-  return reader.list(NODES_MAX, (r) => r.uint());
+  const members = reader.list(NODES_MAX, (r) => r.uint());
+  if (new Set(members).size < members.length) throw new DecodeError('a configuration that lists a member twice');
+  return members;
 }

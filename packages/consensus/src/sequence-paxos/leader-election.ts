@@ -59,7 +59,7 @@ export class LeaderElection {
 
   /** This node won: it is to lead with its own ballot. */
   get elected(): boolean {
-    return sameBallot(this.#leaderBallot, this.#ownBallot);
+    return this.#ownBallot.number > 0 && sameBallot(this.#leaderBallot, this.#ownBallot);
   }
 
   /** A member says that it leads now: known before the round ends, so that fewer stand against it. */

@@ -163,11 +163,17 @@ export class Leader {
     const complete = [...this.#phase.promises].filter(([, promise]) => isComplete(promise));
     if (complete.length + 1 < this.#majority) return;
     const adoptedBallot = this.#adopt(complete.map(([, promise]) => promise));
-    this.#becomeAccepting(adoptedBallot, complete);
+    if (adoptedBallot !== undefined) return this.#becomeAccepting(adoptedBallot, complete);
+    const [from] = complete.reduce((a, b) => (b[1].decidedIndex > a[1].decidedIndex ? b : a));
+    this.#phase.promises.delete(from);
+    this.#outbox.emit({ type: 'other-log', from, follows: false });
   }
 
-  /** Makes the highest log among the promises its own, in its ballot. Returns the ballot that log was accepted in. */
-  #adopt(promises: readonly Promised[]): Ballot {
+  /**
+   * Makes the highest log among the promises its own, in its ballot. Returns the ballot that log was accepted in. Returns undefined and
+   * changes nothing if a member has decided beyond the end of that log, which proves that the logs diverge.
+   */
+  #adopt(promises: readonly Promised[]): Ballot | undefined {
     const state = this.#state;
     let highest: { acceptedBallot: Ballot; logLength: number; suffixFrom: number; suffix: readonly Entry[] } = {
       acceptedBallot: state.acceptedBallot,
@@ -184,9 +190,9 @@ export class Leader {
     if (highest.suffix.length > 0) mark('adopted-other-log');
     // A snapshot may have brought this replica's decided prefix beyond the end of the highest log.
     const cut = Math.max(highest.suffixFrom, state.decidedIndex);
+    if (decidedIndex > Math.max(highest.logLength, cut)) return undefined;
     state.acceptRound(this.ballot, cut, highest.suffix.slice(cut - highest.suffixFrom));
     invariant(state.log.length === Math.max(highest.logLength, cut), 'the adopted log is whole');
-    invariant(decidedIndex <= state.log.length, 'the adopted log holds every decided entry');
     state.decide(decidedIndex);
     return highest.acceptedBallot;
   }
@@ -274,6 +280,8 @@ export class Leader {
   onAccepted(from: NodeId, message: MessageOf<'accepted'>): void {
     const member = this.#member(from);
     if (!sameBallot(message.ballot, this.ballot) || member?.stage !== 'accepting') return;
+    // The log only grows within a ballot, so no member can have accepted more.
+    if (message.acceptedIndex > this.#state.log.length) return;
     member.acceptedIndex = Math.max(member.acceptedIndex, message.acceptedIndex);
     member.sentIndex = Math.max(member.sentIndex, member.acceptedIndex);
     while ((member.inFlight[0] ?? Infinity) <= member.acceptedIndex) member.inFlight.shift();

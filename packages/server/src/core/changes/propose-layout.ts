@@ -4,9 +4,8 @@
  * Invariant: when the callback runs, the member has adopted the layout that the compare-and-swap stored or found.
  */
 import type { GroupReply, Layout } from '@kvorum/common';
-import { decodeAll, readLayout } from '@kvorum/common';
 import type { HostedGroups } from '../hosted-groups.ts';
-import { layoutChange } from '../membership/replicated-layout.ts';
+import { layoutChange, tryDecodeLayout } from '../membership/replicated-layout.ts';
 
 /** `conflict`: another layout was stored first. `unknown`: the group did not answer, and may still store the proposal. */
 export type ProposalOutcome = 'stored' | 'conflict' | 'unknown';
@@ -19,7 +18,8 @@ export function proposeLayout(groups: HostedGroups, next: Layout, done: (outcome
       groups.adoptLayout(next);
       done('stored');
     } else if (result?.type === 'mismatch') {
-      if (result.value !== undefined) groups.adoptLayout(decodeAll(result.value, readLayout));
+      const found = result.value && tryDecodeLayout(result.value);
+      if (found !== undefined) groups.adoptLayout(found);
       done('conflict');
     } else done('unknown');
   };

@@ -151,8 +151,15 @@ export class LayoutManager {
   }
 
   #whyInvalid(layout: Layout): string | undefined {
-    const { self, protocols } = this.#options;
+    const { self, instance, protocols } = this.#options;
     if (layout.epoch > this.#layout.epoch + EPOCH_LEAP_MAX) return 'its epoch is implausibly high';
+    if (highestNumberIn(layout) > highestNumberIn(this.#layout) + EPOCH_LEAP_MAX)
+      return 'a node ID or configuration number is implausibly high';
+    if (layout.nodes.some(({ id }) => id > (layout.nodeIds?.last ?? id))) return 'it would assign a node ID twice';
+    if (layout.routing !== this.#layout.routing || layout.groups.length !== this.#layout.groups.length)
+      return 'it changes the partitioning of the keys';
+    if (layout.nodes.some((node) => node.id === self && node.instance !== instance))
+      return "it gives this node's ID to another data directory";
     if (clusterVersionOf(layout) < clusterVersionOf(this.#layout)) return 'it lowers the cluster version';
     const unsupported = whyTooOld(clusterVersionOf(layout)) ?? unknownProtocol(layout, self, protocols)?.message;
     if (unsupported !== undefined) return unsupported;
@@ -167,4 +174,9 @@ export class LayoutManager {
   #replicatedLayout(): Layout | undefined {
     return storedLayout(this.#host.replicas.get(METADATA_GROUP)?.applied);
   }
+}
+
+/** The highest of the node IDs and configuration numbers, from which later layouts count on. */
+function highestNumberIn({ nodes, groups, nodeIds }: Layout): number {
+  return Math.max(nodeIds?.last ?? 0, ...nodes.map(({ id }) => id), ...groups.map((group) => group.configuration ?? 0));
 }

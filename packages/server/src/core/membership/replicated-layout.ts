@@ -2,7 +2,7 @@
  * The layout as the metadata group holds it: one key of its state, changed by compare-and-swap, so that of two changes made at
  * the same time one is made again from the other's outcome.
  */
-import type { Answer, GroupReply, GroupRequest, Layout } from '@kvorum/common';
+import type { Command, GroupReply, GroupRequest, Layout } from '@kvorum/common';
 import {
   decodeAll,
   decodeCommands,
@@ -19,9 +19,16 @@ import { encodeLayout } from './identity.ts';
 
 const LAYOUT_KEY = encodeUtf8('layout');
 
-/** As it was applied here so far; undefined where nobody has put it there yet. */
-export function storedLayout(state: AppliedState | undefined): Layout | undefined {
-  return layoutIn(state?.query({ type: 'get', key: LAYOUT_KEY }));
+/** As it was applied here so far; undefined where nobody has put it there yet. Throws CorruptRecord. */
+export function storedLayout(state: Pick<AppliedState, 'query'> | undefined): Layout | undefined {
+  const answer = state?.query({ type: 'get', key: LAYOUT_KEY });
+  if (answer?.type !== 'value' || answer.found === undefined) return undefined;
+  try {
+    return decodeAll(answer.found.value, readLayout);
+  } catch (error) {
+    if (!(error instanceof DecodeError)) throw error;
+    throw new CorruptRecord(`the layout in the state of the metadata group cannot be used: ${error.message}`);
+  }
 }
 
 /** A linearizable read of the layout. */
@@ -31,15 +38,9 @@ export const layoutRead: GroupRequest = {
   query: { type: 'get', key: LAYOUT_KEY },
 };
 
-/** The layout in the answer to a read of it; undefined for a refusal. */
-export function layoutIn(answer: Answer | GroupReply | undefined): Layout | undefined {
-  if (answer?.type !== 'value' || answer.found === undefined) return undefined;
-  try {
-    return decodeAll(answer.found.value, readLayout);
-  } catch (error) {
-    if (!(error instanceof DecodeError)) throw error;
-    throw new CorruptRecord(`the layout in the state of the metadata group cannot be used: ${error.message}`);
-  }
+/** The layout in the answer to a read of it; undefined for a refusal, or if a peer has sent something else. */
+export function layoutIn(answer: GroupReply): Layout | undefined {
+  return answer.type === 'value' ? answer.found && tryDecodeLayout(answer.found.value) : undefined;
 }
 
 /** Replaces the layout if it still is `current`; undefined: if there is none yet. Of the node's own session. */
@@ -64,10 +65,22 @@ export function isLayoutChange(request: GroupRequest, clusterId: string): boolea
   if (request.group !== METADATA_GROUP || request.type !== 'execute' || request.session !== 0) return false;
   const [command, ...others] = decodeCommands(request.commands).map((numbered) => numbered.command);
   if (command?.type !== 'cas' || others.length > 0 || !equalBytes(command.key, LAYOUT_KEY)) return false;
+  return tryDecodeLayout(command.next)?.clusterId === clusterId;
+}
+
+/** Whether a command of the metadata group leaves the layout alone, or swaps it for one that decodes. */
+export function keepsLayoutReadable(command: Command): boolean {
+  return (
+    !equalBytes(command.key, LAYOUT_KEY) || (command.type === 'cas' && tryDecodeLayout(command.next) !== undefined)
+  );
+}
+
+/** For bytes from a peer; undefined if they are no layout. */
+export function tryDecodeLayout(bytes: Uint8Array): Layout | undefined {
   try {
-    return decodeAll(command.next, readLayout).clusterId === clusterId;
+    return decodeAll(bytes, readLayout);
   } catch (error) {
-    if (error instanceof DecodeError) return false;
+    if (error instanceof DecodeError) return undefined;
     throw error;
   }
 }

@@ -36,7 +36,6 @@ import { mark } from '../marks.ts';
 import type { ReplySink } from '../replies.ts';
 import { notLeader, refusal } from '../replies.ts';
 import type { LoggedCommand } from '../state/batch.ts';
-import { checkBatch } from '../state/batch.ts';
 import { GroupState, storedApplied } from '../state/group-state.ts';
 import type { LogWrite, StateRecord } from '../storage/storage-ports.ts';
 import { Applier } from './applier.ts';
@@ -45,6 +44,7 @@ import { LogClock } from './log-clock.ts';
 import type { LogProtocol } from './log-protocol.ts';
 import { encodeOpaque, recoverLog, writeHardState } from './log-protocol.ts';
 import { compactionIndex } from './log-retention.ts';
+import { canLoad, checkEntry } from './peer-input.ts';
 import type { Proposal } from './proposals.ts';
 import { Proposals } from './proposals.ts';
 import { ReadQueue } from './read-queue.ts';
@@ -267,15 +267,22 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
     return this.#state.query(query);
   }
 
+  canInstall(index: number, proof: Uint8Array, records: readonly StateRecord[]): boolean {
+    return this.#isPlausible(proof, index) && canLoad(this.#seat, index, records);
+  }
+
   beginReplacement(index: number, proof: Uint8Array): boolean {
     if (this.#log.decidedIndex >= index || !this.#isPlausible(proof)) return false;
     this.#state.beginReplacement();
     return true;
   }
 
-  #isPlausible(proof: Uint8Array): boolean {
+  #isPlausible(proof: Uint8Array, index?: number): boolean {
     try {
-      return this.#log.isPlausible(decodeAll(proof, (reader) => this.#codec.readProof(reader)));
+      return this.#log.isPlausible(
+        decodeAll(proof, (reader) => this.#codec.readProof(reader)),
+        index,
+      );
     } catch (error) {
       if (error instanceof DecodeError) return false;
       throw error;
@@ -418,7 +425,8 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
   #onMessage(from: NodeId, body: Uint8Array): void {
     this.#tryDecode(from, () => {
       const message = decodeAll(body, this.#codec.readMessage, 0, this.#arena);
-      for (const { kind, payload } of this.#codec.entriesIn(message)) if (kind === 'command') checkBatch(payload);
+      for (const { kind, payload } of this.#codec.entriesIn(message))
+        if (kind === 'command') checkEntry(this.#seat.group, payload);
       this.#inputs.push({ type: 'message', from, message });
     });
   }

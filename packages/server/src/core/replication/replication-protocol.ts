@@ -246,6 +246,8 @@ export interface AppliedState {
   checkSnapshotRecord(record: StateRecord): void;
   /** What a stored record of the state machine says. Throws CorruptRecord. */
   entryOf(record: StateRecord): PageEntry;
+  /** Whether a fetched snapshot at `index` would load. `records` are those that a replica reads when it opens. @internal */
+  canInstall?(index: number, proof: Uint8Array, records: readonly StateRecord[]): boolean;
   /**
    * Whether a fetched state with at least `index` entries applied is of use, and what its sender says of it can be true; then
    * nothing more is written to this one.

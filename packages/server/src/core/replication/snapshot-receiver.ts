@@ -7,12 +7,14 @@
  * the old state stays in force until the last part was checked and is on disk.
  */
 import type { Clock, Counter, GroupId, Metrics, NodeId, Settings } from '@kvorum/common';
-import { copyBytes } from '@kvorum/common';
+import { copyBytes, METADATA_GROUP } from '@kvorum/common';
 import { mark } from '../marks.ts';
 import type { PeerMessageOf, SnapshotProgress } from '../peer-protocol.ts';
 import { SNAPSHOT_WINDOW } from '../peer-protocol.ts';
 import { installedRecord } from '../state/group-state.ts';
-import type { AppliedStateStorage, StateInstall } from '../storage/storage-ports.ts';
+import { MACHINE_RECORD } from '../state/state-machine.ts';
+import type { AppliedStateStorage, StateInstall, StateRecord } from '../storage/storage-ports.ts';
+import { areStorable } from './peer-input.ts';
 import type { SenderHost } from './snapshot-sender.ts';
 import { checksumAfter, recordBytes } from './snapshot-sender.ts';
 
@@ -45,6 +47,8 @@ interface Fetch {
   install: StateInstall;
   /** What that has; undefined for nothing. */
   progress: SnapshotProgress | undefined;
+  /** Its records that a replica reads when it opens: all but the users' keys. */
+  loaded: StateRecord[];
   transfer: Transfer;
   receivedBytes: number;
   /** A part is being written, or the next one is not due yet. */
@@ -115,7 +119,7 @@ export class SnapshotReceiver {
     const wanted = { group, atLeast, offeredBy, offered: atLeast, failed: [] };
     const transfer = this.#transferFrom(this.#senderFor(wanted) ?? offeredBy);
     const install = this.#ports.stateStorage.install(group);
-    const fetch = { ...wanted, install, progress: undefined, receivedBytes: 0, transfer, isWriting: false };
+    const fetch = { ...wanted, install, progress: undefined, loaded: [], receivedBytes: 0, transfer, isWriting: false };
     this.#fetches.set(group, fetch);
     this.#retainLogs(fetch);
     this.#ask(fetch);
@@ -169,7 +173,8 @@ export class SnapshotReceiver {
     transfer.waiting.delete(part.part);
     if (part.part === 0) this.#resumeAt(fetch, part.index);
     const isOfPosition = part.index >= fetch.atLeast && part.index === (fetch.progress?.index ?? part.index);
-    if (!isOfPosition || part.checksum !== checksumAfter(transfer.checksum, part.records)) {
+    const isIntact = part.checksum === checksumAfter(transfer.checksum, part.records) && this.#isStorable(part);
+    if (!isOfPosition || !isIntact) {
       this.#askAnother(fetch);
       return;
     }
@@ -180,11 +185,16 @@ export class SnapshotReceiver {
     fetch.isWriting = true;
     const last = part.records.at(-1);
     if (last === undefined) {
-      this.#finish(fetch, part.proof);
+      this.#finish(fetch, part);
       return;
     }
     fetch.progress = { index: part.index, lastKey: copyBytes(last.key) };
     this.#write(fetch, part);
+  }
+
+  #isStorable({ group, records }: Part): boolean {
+    const applied = this.#host.applied(group);
+    return areStorable(records, (record) => applied?.checkSnapshotRecord(record));
   }
 
   /** What an earlier sender gave stays if this one has the same position. */
@@ -193,6 +203,7 @@ export class SnapshotReceiver {
     this.#discard(fetch);
     fetch.install = this.#ports.stateStorage.install(fetch.group);
     fetch.progress = undefined;
+    fetch.loaded = [];
     fetch.receivedBytes = 0;
   }
 
@@ -201,6 +212,8 @@ export class SnapshotReceiver {
     const bytes = recordBytes(records);
     this.#receivedBytes.add(bytes);
     fetch.receivedBytes += bytes;
+    for (const record of records)
+      if (record.key[0] !== MACHINE_RECORD || fetch.group === METADATA_GROUP) fetch.loaded.push(record);
     const refillMs = (1000 * bytes) / this.#settings.limits.snapshotBytesPerSecond;
     const goOn = (): void => {
       if (this.#fetches.get(fetch.group) !== fetch) return;
@@ -216,9 +229,10 @@ export class SnapshotReceiver {
     });
   }
 
-  #finish(fetch: Fetch, proof: Uint8Array): void {
-    const { group, atLeast, install } = fetch;
-    if (this.#host.applied(group)?.beginReplacement(atLeast, proof) !== true) {
+  #finish(fetch: Fetch, { index, proof }: Part): void {
+    const { group, atLeast, install, loaded } = fetch;
+    const applied = this.#host.applied(group);
+    if (applied?.canInstall?.(index, proof, loaded) === false || applied?.beginReplacement(atLeast, proof) !== true) {
       mark('snapshot-cancelled');
       this.#giveUp(fetch);
       return;

@@ -127,6 +127,8 @@ export function decodeBatch(payload: Uint8Array): Batch {
 /**
  * Throws DecodeError for an entry that no version writes: it must not be decided, for then no member could ever go on. What a newer version
  * writes is let in.
+ *
+ * @deprecated Nodes no longer use it. They reject every entry that `decodeBatch` cannot read.
  */
 export function checkBatch(payload: Uint8Array): void {
   try {

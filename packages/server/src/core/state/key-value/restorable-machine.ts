@@ -80,7 +80,9 @@ export class RestorableMachine extends KeyValueMachine {
       return { type: 'mismatch', version: found?.version ?? 0, value: undefined };
     }
     this.set(key, version, value);
-    restore.marker = { ...restore.marker, restored: restore.marker.restored + 1 };
+    // The client chooses the initial count, and a larger one could not be stored.
+    const restored = Math.min(restore.marker.restored + 1, Number.MAX_SAFE_INTEGER);
+    restore.marker = { ...restore.marker, restored };
     this.#hasChanged = true;
     return { type: 'written', version };
   }
