@@ -7,6 +7,7 @@ import type {
   ConnectionHandlers,
   Credential,
   Layout,
+  NodeId,
   ReplyBody,
   RequestBody,
 } from '@kvorum/common';
@@ -69,6 +70,8 @@ export class MemoryCluster {
   readonly #servers = new Map<number, Server>();
   readonly #defaults: Partial<NodeOptions>;
   #starts = 0;
+  /** Replaces each frame between two nodes. */
+  tamper: ((from: NodeId, to: NodeId, frame: Uint8Array) => Uint8Array) | undefined;
 
   constructor(defaults: Partial<NodeOptions> = {}) {
     this.#defaults = defaults;
@@ -116,6 +119,8 @@ export class MemoryCluster {
     server.hasTls = { ...this.#defaults, ...options }.security !== undefined;
     const isSecure = (peer: number): boolean =>
       server.hasTls && [...this.#servers.values()].some(({ running, hasTls }) => running?.id === peer && hasTls);
+    const transport = this.#network.transport();
+    const send: typeof transport.send = (to, frame) => transport.send(to, this.tamper?.(node.id, to, frame) ?? frame);
     const node: Node = new Node(
       {
         logStorage,
@@ -126,7 +131,7 @@ export class MemoryCluster {
         clock,
         random: countingRandom(1000 * this.#starts),
         digest: murmurDigest,
-        transport: { ...this.#network.transport(), isSecure },
+        transport: { ...transport, send, isSecure },
         dialer: { dial: (address, handlers) => this.#dial(server, clock, address, handlers) },
       },
       {

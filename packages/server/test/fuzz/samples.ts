@@ -1,0 +1,267 @@
+/**
+ * One plausible message of every type, built from a node's present state so that it passes the checks of ballot, position and epoch.
+ * Stateless. The tables are keyed by type, so a new type of message does not compile without a sample.
+ */
+import type {
+  AccessRequest,
+  ClusterChange,
+  Command,
+  GroupId,
+  GroupRequest,
+  Layout,
+  NodeId,
+  RequestBody,
+} from '@kvorum/common';
+import { ANY_PAGE, encodeCommands, encodeGets, encodeRestoreMarker, encodeUtf8, groupOfKey } from '@kvorum/common';
+import type { Ballot, ChainMessage, Entry } from '@kvorum/consensus';
+import { chainCodec, ZERO_BALLOT } from '@kvorum/consensus';
+import { encodeStopSign } from '../../../consensus/src/reconfiguration/stop-sign.ts';
+import { tableChange } from '../../src/core/access/replicated-table.ts';
+import { initialAdmin, NO_TABLE } from '../../src/core/access/token-table.ts';
+import type { Node, PeerMessage } from '../../src/core/index.ts';
+import { encodeBatch } from '../../src/core/index.ts';
+import { layoutChange } from '../../src/core/membership/replicated-layout.ts';
+import { at } from '../core/changes/memory-cluster.ts';
+import type { Mutator } from './mutator.ts';
+import { codecOf } from './mutator.ts';
+
+type Samples<Message extends { type: string }> = {
+  readonly [Type in Message['type']]: () => Omit<Message & { type: Type }, 'type'>;
+};
+
+export const messageCodec = codecOf(chainCodec.readMessage, chainCodec.writeMessage);
+export const heartbeatCodec = codecOf(chainCodec.readHeartbeat, chainCodec.writeHeartbeat);
+export const proofCodec = codecOf(chainCodec.readProof, chainCodec.writeProof);
+
+/** The receiver of a sample, and the group that the sample is about. */
+export interface Target {
+  readonly mutator: Mutator;
+  readonly node: Node;
+  readonly layout: Layout;
+  readonly group: GroupId;
+  /** An open session of the group, its next sequence number, and the version of the group's restore marker. */
+  readonly session: number;
+  readonly sequence: number;
+  readonly markerVersion: number;
+}
+
+function oneOf<Message extends { type: string }>({ mutator }: Target, samples: Samples<Message>): Message {
+  const type = mutator.pick(Object.keys(samples) as Message['type'][]);
+  return { type, ...samples[type]() } as unknown as Message;
+}
+
+function keyOf({ mutator, layout, group }: Target): Uint8Array {
+  const keys = Array.from({ length: 8 }, (_, place) => encodeUtf8(`key-${place}`));
+  const own = keys.filter((key) => groupOfKey(layout, key) === group);
+  return own.length === 0 ? encodeUtf8(mutator.pick(['layout', 'tokens'])) : mutator.pick(own);
+}
+
+function command(target: Target): Command {
+  const { mutator, markerVersion: expectedVersion } = target;
+  const [key, value] = [keyOf(target), encodeUtf8('7')];
+  if (mutator.oneIn(4)) {
+    const restored = mutator.pick([0, Number.MAX_SAFE_INTEGER]);
+    const next = encodeRestoreMarker({ digest: 'd', clusterId: 'c', madeMs: 1, keys: 1, restored, resumable: true });
+    return { type: 'cas-version', key: new Uint8Array(), expectedVersion, next };
+  }
+  return oneOf<Command>(target, {
+    put: () => ({ key, value }),
+    cas: () => ({ key, expected: value, next: value }),
+    'cas-version': () => ({ key, expectedVersion, next: value }),
+    delete: () => ({ key }),
+    add: () => ({ key, delta: 1n }),
+  });
+}
+
+function execution(target: Target) {
+  const { session, sequence } = target;
+  return { session, floor: 0, after: 0, commands: encodeCommands([{ sequence, command: command(target) }]) };
+}
+
+export function write(target: Target): GroupRequest {
+  return { type: 'execute', group: target.group, ...execution(target) };
+}
+
+function groupRequest(target: Target): GroupRequest {
+  const { mutator, group } = target;
+  const key = keyOf(target);
+  const query = mutator.pick([{ type: 'get', key } as const, encodeGets([key, key]), { ...ANY_PAGE, end: key }]);
+  return oneOf<GroupRequest>(target, {
+    'open-session': () => ({ group }),
+    execute: () => ({ group, ...execution(target) }),
+    read: () => ({ group, query }),
+    'local-read': () => ({ group, query, floor: 1, ageMsMax: 100, after: { revision: 1, inOneOrder: true } }),
+    revision: () => ({ group, atLeast: 1 }),
+  });
+}
+
+function change(target: Target): ClusterChange {
+  const { mutator, layout, group } = target;
+  const [node, other] = [mutator.pick(layout.nodes).id, mutator.pick(layout.nodes).id];
+  const lost = layout.nodes.map(({ id }) => id).filter((id) => id !== target.node.id);
+  const groups = [{ group, members: [target.node.id], learners: [other] }];
+  return oneOf<ClusterChange>(target, {
+    add: () => ({ addresses: [at(4)] }),
+    drain: () => ({ nodes: [node] }),
+    rebalance: () => ({}),
+    replication: () => ({ factor: 2 }),
+    cancel: () => ({}),
+    recover: () => ({ epoch: layout.epoch, lost: mutator.pick([[], lost]), revision: 1, groups }),
+  });
+}
+
+export const hashOf = (number: number): string => `${number}`.padEnd(64, 'f');
+
+export function accessRequest(target: Target): AccessRequest {
+  const { mutator, layout, sequence } = target;
+  const name = mutator.pick(['a', 'b', 'c']);
+  const grant = { name, role: 'writer', prefixes: [encodeUtf8('key-')], expiresAtMs: 2 ** 42 } as const;
+  return oneOf<AccessRequest>(target, {
+    create: () => ({ ...grant, hash: hashOf(sequence) }),
+    list: () => ({}),
+    revoke: () => ({ name }),
+    enforce: () => ({}),
+    fetch: () => ({ clusterId: layout.clusterId, version: 0 }),
+  });
+}
+
+export function clientRequest(target: Target): RequestBody {
+  const { mutator, layout, group } = target;
+  const member = mutator.pick(layout.nodes);
+  return oneOf<RequestBody>(target, {
+    layout: () => ({}),
+    status: () => ({}),
+    finalize: () => ({}),
+    credit: () => ({ of: 1, bytes: 1000 }),
+    cancel: () => ({ of: 1 }),
+    access: () => ({ request: accessRequest(target) }),
+    export: () => ({ group }),
+    group: () => ({ forward: true, request: groupRequest(target) }),
+    change: () => ({ change: change(target), dryRun: false }),
+    'check-in': () => ({
+      instance: mutator.pick([member.instance, 'other']),
+      clusterId: layout.clusterId,
+      address: member.address,
+      protocol: 'sequence-paxos',
+      replaces: mutator.pick([undefined, member.id]),
+      zone: 'a',
+      volunteers: true,
+    }),
+  });
+}
+
+/** A layout of the next epoch that uses every optional field. */
+function nextLayout({ mutator, layout, group }: Target): Layout {
+  const members = layout.nodes.map(({ id }) => id).filter((_, place) => place === 0 || !mutator.oneIn(3));
+  const { configuration = 0 } = layout.groups[group] ?? {};
+  const fields = mutator.pick([
+    { members },
+    { members, configuration: configuration + 1 },
+    { members, configuration: configuration + 1, recovery: { revision: 1, source: members[0] } },
+    { move: { members, state: 'copying' } as const },
+  ]);
+  return {
+    ...layout,
+    epoch: layout.epoch + 1,
+    nodes: layout.nodes.map((node) => (mutator.oneIn(8) ? { ...node, zone: 'a', leaving: 'drained' } : node)),
+    groups: layout.groups.map((each) => (each.id === group ? { ...each, ...fields } : each)),
+    nodeIds: layout.nodeIds ?? { founders: 3, last: 3 },
+    goal: { rebalance: true, replication: 3 },
+  };
+}
+
+function replicaState({ node, group, mutator }: Target, from: NodeId) {
+  const replica = node.group(group);
+  const current = (replica?.term ?? ZERO_BALLOT) as Ballot;
+  return {
+    ballot: mutator.oneIn(4) ? { number: current.number + 1, priority: 1, node: from } : current,
+    acceptedBallot: replica?.log?.acceptedBallot ?? ZERO_BALLOT,
+    length: replica?.log?.logLength ?? 0,
+    decidedIndex: replica?.log?.decidedIndex ?? 0,
+    configuration: replica?.log?.configuration?.number ?? 0,
+  };
+}
+
+function consensusMessage(target: Target, from: NodeId): ChainMessage {
+  const { mutator, layout } = target;
+  const { ballot, acceptedBallot, length, decidedIndex, configuration } = replicaState(target, from);
+  const members = layout.nodes.map(({ id }) => id);
+  const stopSign = encodeStopSign({ number: configuration + 1, members, leader: mutator.pick(members), ballot });
+  const logged = mutator.pick([
+    { type: 'execute', ...execution(target), session: 0 },
+    { type: 'open-session' },
+    { type: 'open-session', principal: 1 },
+    { type: 'advance', after: 1 },
+    { type: 'recover', after: 1 },
+  ] as const);
+  const payload = encodeBatch({ elapsedMs: 1, outageMs: 0, commands: [logged] });
+  const entries: Entry[] = [mutator.oneIn(6) ? stopSign : { kind: 'command', payload }];
+  const end = length + 1;
+  const message = oneOf<ChainMessage>(target, {
+    prepare: () => ({ ballot, acceptedBallot, logLength: length, suffixFrom: decidedIndex }),
+    promise: () => ({ ballot, acceptedBallot, logLength: end, decidedIndex, suffixFrom: length, suffix: entries }),
+    'prepare-request': () => ({}),
+    'accept-sync': () => ({ ballot, from: length, to: end, at: length, entries, decidedIndex: end }),
+    accept: () => ({ ballot, from: length, entries, decidedIndex: end }),
+    accepted: () => ({ ballot, acceptedIndex: length }),
+    decide: () => ({ ballot, decidedIndex: length }),
+    'snapshot-offer': () => ({ ballot, index: end }),
+    'read-check': () => ({ ballot, round: 1 }),
+    'read-checked': () => ({ ballot, round: 1 }),
+    'timeout-now': () => ({ ballot }),
+    recall: () => ({ run: 1 }),
+    recalled: () => ({ run: 2, isWhole: true, ballot, sentLength: length }),
+    configured: () => ({ configuration: configuration + 1, message: { type: 'prepare-request' } }),
+    'catch-up': () => ({ from: decidedIndex }),
+    decided: () => ({ from: decidedIndex, before: undefined, entries: [...entries, stopSign], isLast: true }),
+    compacted: () => ({ configuration: configuration + 1, index: end }),
+  });
+  switch (message.type) {
+    case 'configured':
+    case 'catch-up':
+    case 'decided':
+    case 'compacted':
+      return message;
+    default:
+      return configuration === 0 ? message : { type: 'configured', configuration, message };
+  }
+}
+
+export function peerMessage(target: Target, from: NodeId, incarnation: number): PeerMessage {
+  const { mutator, layout, group, sequence } = target;
+  const { ballot, length, decidedIndex } = replicaState(target, from);
+  const replica = () => ({ group, body: messageCodec.encode(consensusMessage(target, from)) });
+  if (mutator.oneIn(2)) return { type: 'replica', ...replica() };
+  const heartbeat = { ballot, leaderBallot: ballot, happy: true, leadingDecidedIndex: decidedIndex };
+  const table = { ...NO_TABLE, version: sequence, tokens: [initialAdmin(hashOf(0), 1)] };
+  const metadataChange = mutator.pick([layoutChange(nextLayout(target), layout), tableChange(table, 0)]);
+  const transfer = { group, transfer: sequence, part: 0 };
+  return oneOf<PeerMessage>(target, {
+    replica,
+    'heartbeat-request': () => ({ round: 1 }),
+    'heartbeat-reply': () => ({
+      round: 0,
+      incarnation: 1,
+      number: sequence,
+      epoch: layout.epoch,
+      reaches: [from],
+      groups: [{ group, body: heartbeatCodec.encode(heartbeat) }],
+    }),
+    commits: () => ({ own: { count: 1, proof: 1 }, yours: { count: 1, proof: 1 } }),
+    forward: () => ({
+      id: sequence,
+      incarnation,
+      hops: 0,
+      request: group === 0 ? metadataChange : groupRequest(target),
+    }),
+    forwarded: () => ({ id: 1, reply: { type: 'revision', served: { node: from, ballot: 1, revision: 1 } } }),
+    'layout-request': () => ({}),
+    layout: () => ({ layout: nextLayout(target) }),
+    'snapshot-request': () => ({ ...transfer, atLeast: 0, resume: { index: decidedIndex, lastKey: keyOf(target) } }),
+    'snapshot-part': () => ({ ...transfer, index: length, proof: proofCodec.encode(ballot), checksum: 0, records: [] }),
+    'snapshot-lost': () => ({ group, transfer: 1 }),
+    'snapshot-retain': () => ({ group, index: 0 }),
+    spare: () => ({ spare: { instance: 'other', address: at(5), zone: 'a' } }),
+    'disk-full': () => ({}),
+  });
+}
