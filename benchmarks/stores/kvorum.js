@@ -1,4 +1,5 @@
 /** Servers of this checkout. */
+import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { connect as connectClient } from '@kvorum/client';
@@ -11,11 +12,12 @@ const PROGRAM = fileURLToPath(new URL('../../packages/kvorum/bin/kvorum.js', imp
 const HOST = '127.0.0.1';
 const operations = ['put', 'get', 'mixed', 'cas', 'scan'];
 
-/** `environmentOf`: variables that a server gets besides those of this process, by its place. */
-export async function start(directory, { nodes, partitions, connected = 1 }, environmentOf = () => ({})) {
+/** `securityDir`: a host folder that secures the servers. `environmentOf`: variables that a server gets besides those of this process, by its place. */
+export async function start(directory, { nodes, partitions, connected = 1, securityDir }, environmentOf = () => ({})) {
   const ports = await freePorts(nodes);
   const shape = ['--cluster-size', `${nodes}`, '--partitions', `${partitions}`, '--log-level', 'error'];
   if (connected > defaultLimits.clientConnectionsMax) shape.push('--connections-max', `${2 * connected}`);
+  if (securityDir !== undefined) shape.push('--security-dir', securityDir);
   const processes = ports.map((port, place) => {
     const args = ['server', '-p', `${port}`, '--data-dir', path.join(directory, `n${place + 1}`), ...shape];
     if (place > 0) args.push('-s', `${HOST}:${ports[0]}`);
@@ -24,7 +26,8 @@ export async function start(directory, { nodes, partitions, connected = 1 }, env
       env: { ...process.env, ...environmentOf(place) },
     });
   });
-  for (const port of ports) await untilHealthy(`http://${HOST}:${port}/healthz`);
+  const ca = securityDir && readFileSync(path.join(securityDir, 'ca.crt'));
+  for (const port of ports) await untilHealthy(`${ca ? 'https' : 'http'}://${HOST}:${port}/healthz`, ca);
   return {
     pids: processes.map(({ pid }) => pid),
     clients: [{ name: 'Kvorum', module: 'kvorum', servers: ports.map((port) => `${HOST}:${port}`), operations }],
