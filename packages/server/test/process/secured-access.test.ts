@@ -1,0 +1,183 @@
+/**
+ * Who may reach what on the port of a secured server: every HTTP route and WebSocket path against every kind of caller, and standard tools.
+ */
+import { execFile } from 'node:child_process';
+import type { Client } from '@kvorum/client';
+import { CLIENT_PATH, CLIENT_SUBPROTOCOL, identityHeaders } from '@kvorum/common';
+import { createAuthority, issueCertificate } from '@kvorum/security';
+import { beforeAll, describe, expect, it } from 'vitest';
+import { PEER_PATH, PEER_SUBPROTOCOL } from '../../src/adapters/websocket/peer-handshake.ts';
+import { sharedBench } from './support/bench.ts';
+import { until } from './support/deadline.ts';
+import { WAIT_MS_MAX } from './support/elastic-cluster.ts';
+import { isPosix } from './support/platform.ts';
+import { peerHandshake, refusedUpgrade } from './support/raw.ts';
+import type { Caller } from './support/secured-cluster.ts';
+import { bearer, HOST, SecuredCluster } from './support/secured-cluster.ts';
+
+const ROLES = ['admin', 'writer', 'reader', 'monitor'] as const;
+const PROBES = ['/livez', '/readyz', '/healthz'];
+const DAY_MS = 24 * 60 * 60 * 1000;
+
+/** The status of `/status` and `/metrics`, of the client WebSocket, of the same relayed to another node, and of the peer WebSocket. */
+const EXPECTED = {
+  admin: [200, 101, 101, 403],
+  writer: [200, 101, 101, 403],
+  reader: [200, 101, 101, 403],
+  monitor: [200, 101, 101, 403],
+  'no token': [401, 401, 401, 403],
+  'an unknown token': [401, 401, 401, 403],
+  'an expired token': [401, 401, 401, 403],
+  'a revoked token': [401, 401, 401, 403],
+  'a node certificate': [200, 101, 502, 101],
+  "another host's certificate": [200, 101, 502, 403],
+  'an expired certificate': [401, 401, 401, 403],
+  'a foreign certificate': [401, 401, 401, 403],
+} as const;
+
+const cluster = new SecuredCluster(sharedBench());
+const tokens = new Map<string, string>();
+let callers: Record<keyof typeof EXPECTED, Caller>;
+let admin: Client;
+let port: number;
+
+beforeAll(async () => {
+  await cluster.form(3, 'secured');
+  [port = 0] = cluster.ports;
+  admin = await cluster.connect(cluster.adminToken);
+  const expiresAtMs = Date.now() + 5000;
+  tokens.set('expired', (await admin.tokens.create({ name: 'expired', role: 'admin', expiresAtMs })).token);
+  tokens.set('revoked', (await admin.tokens.create({ name: 'revoked', role: 'admin' })).token);
+  await admin.tokens.revoke('revoked');
+  for (const role of ROLES) tokens.set(role, (await admin.tokens.create({ name: `${role}-1`, role })).token);
+  const token = (name: string): Caller => bearer(tokens.get(name) ?? '');
+  const authority = { cert: cluster.read('ca.crt'), key: cluster.read('ca.key') };
+  const past = { notBefore: new Date(Date.now() - 2 * DAY_MS), notAfter: new Date(Date.now() - DAY_MS) };
+  callers = {
+    admin: token('admin'),
+    writer: token('writer'),
+    reader: token('reader'),
+    monitor: token('monitor'),
+    'no token': {},
+    'an unknown token': bearer(`kvorum_${'A'.repeat(43)}`),
+    'an expired token': token('expired'),
+    'a revoked token': token('revoked'),
+    'a node certificate': cluster.nodeCertificate,
+    "another host's certificate": await issueCertificate(authority, { names: ['other.example'] }),
+    'an expired certificate': await issueCertificate(authority, { names: [HOST], ...past }),
+    'a foreign certificate': await issueCertificate(await createAuthority(), { names: [HOST] }),
+  };
+  await until('expiry of the token', WAIT_MS_MAX, () => Date.now() > expiresAtMs);
+}, 2 * WAIT_MS_MAX);
+
+function upgrade(path: string, protocol: string, caller: Caller, headers: Record<string, string> = {}) {
+  const handshake = {
+    connection: 'upgrade',
+    upgrade: 'websocket',
+    'sec-websocket-version': '13',
+    'sec-websocket-key': Buffer.alloc(16).toString('base64'),
+    'sec-websocket-protocol': protocol,
+  };
+  return cluster.https(port, path, { ...caller, headers: { ...handshake, ...headers, ...caller.headers } });
+}
+
+it('has no route that the table lacks', async () => {
+  const { status, body } = await cluster.https(port, '/other', callers.admin);
+  expect(status).toBe(404);
+  expect(body.match(/\/\w+/g)).toEqual(['/other', ...PROBES, '/status', '/metrics']);
+});
+
+it.each(Object.keys(EXPECTED) as (keyof typeof EXPECTED)[])(
+  'answers every route for a caller with %s',
+  async (name) => {
+    const caller = callers[name];
+    const [page, client, relayed, peer] = EXPECTED[name];
+    const { clusterId, node, address } = await cluster.status(cluster.ports[1] ?? 0);
+    for (const probe of PROBES) expect(await cluster.https(port, probe, caller), probe).toMatchObject({ status: 200 });
+    const answers = [
+      await cluster.https(port, '/status', caller),
+      await cluster.https(port, '/metrics', caller),
+      await upgrade(CLIENT_PATH, CLIENT_SUBPROTOCOL, caller),
+      await upgrade(CLIENT_PATH, CLIENT_SUBPROTOCOL, caller, identityHeaders({ clusterId, node })),
+      await upgrade(PEER_PATH, PEER_SUBPROTOCOL, caller, peerHandshake(clusterId, node, address).headers),
+    ];
+    expect(answers.map(({ status }) => status)).toEqual([page, page, client, relayed, peer]);
+    for (const { status, headers, body } of answers) {
+      if (status === 401) expect(headers['www-authenticate']).toBe('Bearer');
+      if (status === 401 || status === 403) expect(JSON.stringify(headers) + body).not.toContain(clusterId);
+    }
+    await cluster.healthy();
+  },
+);
+
+it('takes no token from the URL', async () => {
+  for (const parameter of ['token', 'access_token']) {
+    expect(await cluster.https(port, `/status?${parameter}=${cluster.adminToken}`)).toMatchObject({ status: 401 });
+  }
+});
+
+it('refuses plaintext on every route, and names the cause', async () => {
+  for (const route of [...PROBES, '/status', '/metrics']) {
+    const response = await fetch(`http://${HOST}:${port}${route}`, { headers: { ...callers.admin.headers } });
+    expect([response.status, await response.text()], route).toEqual([403, expect.stringContaining('requires TLS')]);
+  }
+  const { clusterId, node, address } = await cluster.status(cluster.ports[1] ?? 0);
+  for (const handshake of [{}, peerHandshake(clusterId, node, address)]) {
+    const { status, body } = await refusedUpgrade({ host: HOST, port }, handshake);
+    expect([status, body]).toEqual([403, expect.stringContaining('requires TLS')]);
+  }
+});
+
+it('ends the access of an open connection when its token is revoked', async () => {
+  const { token } = await admin.tokens.create({ name: 'leaked', role: 'writer' });
+  tokens.set('leaked', token);
+  const client = await cluster.connect(token);
+  await client.put('key', 'before');
+  const connections = async () => {
+    const statuses = await Promise.all(cluster.ports.map((each) => cluster.status(each)));
+    return statuses.reduce((sum, { clients }) => sum + clients, 0);
+  };
+  const before = await connections();
+  await cluster.admin('token', 'revoke', 'leaked');
+  await until('close of an idle connection', WAIT_MS_MAX, async () => (await connections()) < before);
+  await expect(client.put('key', 'after')).rejects.toMatchObject({ code: 'unauthenticated' });
+  await expect(client.get('key')).rejects.toMatchObject({ code: 'unauthenticated' });
+  expect(await admin.get('key')).toMatchObject({ text: 'before' });
+});
+
+describe.runIf(isPosix)('standard tools', () => {
+  function run(program: string, args: readonly string[], input = ''): Promise<{ status: unknown; output: string }> {
+    return new Promise((resolve) => {
+      execFile(program, args, { timeout: WAIT_MS_MAX }, (error, output) =>
+        resolve({ status: error === null ? 0 : error.code, output }),
+      ).stdin?.end(input);
+    });
+  }
+
+  it('curl reads the metrics with the CA and a token', async () => {
+    const curl = (...args: string[]) =>
+      run('curl', ['-sS', '--fail', '--noproxy', '*', ...args, `https://${HOST}:${port}/metrics`]);
+    const trust = ['--cacert', cluster.file('ca.crt')];
+    const { status, output } = await curl(...trust, '-H', `Authorization: Bearer ${tokens.get('monitor')}`);
+    expect([status, output]).toEqual([0, expect.stringContaining('kvorum_tls_certificate_expiry_time_seconds')]);
+    // The exit statuses for an HTTP error, and for a certificate that does not verify.
+    expect(await curl(...trust)).toMatchObject({ status: 22 });
+    expect(await curl()).toMatchObject({ status: 60 });
+  });
+
+  it.each(['-tls1_2', '-tls1_3'])('openssl s_client %s verifies the server and presents a certificate', async (tls) => {
+    const server = ['-connect', `${HOST}:${port}`, '-CAfile', cluster.file('ca.crt'), '-verify_ip', HOST];
+    const identity = ['-cert', cluster.file(HOST, 'node.crt'), '-key', cluster.file(HOST, 'node.key')];
+    const strict = ['-verify_return_error', '-x509_strict', '-ign_eof'];
+    const request = `GET /status HTTP/1.1\r\nHost: ${HOST}\r\nConnection: close\r\n\r\n`;
+    const { output } = await run('openssl', ['s_client', tls, ...server, ...identity, ...strict], request);
+    expect(output).toContain('Verification: OK');
+    expect(output).toContain('HTTP/1.1 200 OK');
+  });
+});
+
+it('has logged no token', () => {
+  const log = cluster.ports.flatMap((each) => cluster.server(each).raw).join('\n');
+  expect(log).toContain('leaked');
+  for (const token of [cluster.adminToken, ...tokens.values()]) expect(log).not.toContain(token);
+});

@@ -1,0 +1,16 @@
+/**
+ * A client of the previous release, which knows neither TLS nor tokens, while its cluster is being secured.
+ */
+import { expect, it } from 'vitest';
+import { testBench } from '../process/support/bench.ts';
+import { Release } from '../process/support/release.ts';
+import { secureLiveCluster } from '../process/support/secure-live-cluster.ts';
+import { SecuredCluster } from '../process/support/secured-cluster.ts';
+
+it('serves the client throughout the transition, and tells it the cause after enforcement', async () => {
+  const previous = await Release.build('b16603c');
+  const cluster = new SecuredCluster(testBench());
+  await cluster.form(1, 'open');
+  await secureLiveCluster(cluster, await cluster.connectPlain(previous));
+  await expect(cluster.connectPlain(previous)).rejects.toThrow('requires TLS');
+});
