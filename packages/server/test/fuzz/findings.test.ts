@@ -108,6 +108,10 @@ it('stores a restore marker whose count a client has set to the largest number',
   ]);
   const reply = ask({ type: 'execute', group, session, floor: 0, after: 0, commands });
   expect(reply).toMatchObject({ results: [{ type: 'written' }, { type: 'written' }] });
-  const found = ask({ type: 'read', group, query: { type: 'get', key: empty } });
-  expect(found).toMatchObject({ found: { value: encodeRestoreMarker(marker) } });
+  // A mismatch returns the marker.
+  const probe = encodeCommands([
+    { sequence: 2, command: { type: 'cas-version', key: empty, expectedVersion: 0, next: empty } },
+  ]);
+  const found = ask({ type: 'execute', group, session, floor: 0, after: 0, commands: probe });
+  expect(found).toMatchObject({ results: [{ type: 'mismatch', value: encodeRestoreMarker(marker) }] });
 });

@@ -6,7 +6,14 @@
  * have stopped themselves.
  */
 import type { Credential, GroupId, Layout, NodeId, ReplyBody, RequestBody } from '@kvorum/common';
-import { ANY_PAGE, decodeReplies, encodeRequests, RESTORE_MARKER_KEY, settingsWith } from '@kvorum/common';
+import {
+  ANY_PAGE,
+  decodeReplies,
+  encodeCommands,
+  encodeRequests,
+  RESTORE_MARKER_KEY,
+  settingsWith,
+} from '@kvorum/common';
 import { FakeConnection, Noise } from '@kvorum/testing';
 import type { Node } from '../../src/core/index.ts';
 import { decodeBatch, examineState, isTombstone } from '../../src/core/index.ts';
@@ -122,8 +129,7 @@ export class FuzzedCluster {
     });
   }
 
-  #target(node: Node): Target {
-    const group = this.#mutator.pick(GROUPS);
+  #target(node: Node, group = this.#mutator.pick(GROUPS)): Target {
     this.#sequence += 1;
     return {
       mutator: this.#mutator,
@@ -153,16 +159,25 @@ export class FuzzedCluster {
     if (frame !== undefined) this.#sendFrame(node, mutator.oneIn(8) ? mutator.noise.mutate(frame) : frame);
   }
 
-  /** Sends a valid write. Now and then it also manages tokens, and reads the version of the restore marker. */
+  /** Sends a valid write. Now and then it also manages tokens, and learns the restore marker's version from a mismatch. */
   #write(node: Node): void {
     const target = this.#target(node);
     const { group } = target;
     this.#send(node, { type: 'group', forward: true, request: write(target) });
     if (this.#mutator.oneIn(20)) this.#send(node, { type: 'access', request: accessRequest(target) });
     if (!this.#mutator.oneIn(4)) return;
-    const request = { type: 'read', group, query: { type: 'get', key: RESTORE_MARKER_KEY } } as const;
+    const { session, sequence } = this.#target(node, group);
+    const command = {
+      type: 'cas-version',
+      key: RESTORE_MARKER_KEY,
+      expectedVersion: 1,
+      next: RESTORE_MARKER_KEY,
+    } as const;
+    const commands = encodeCommands([{ sequence, command }]);
+    const request = { type: 'execute', group, session, floor: 0, after: 0, commands } as const;
     this.#send(node, { type: 'group', forward: true, request }, (reply) => {
-      if (reply.type === 'value') this.#markerVersions.set(group, reply.found?.version ?? 0);
+      const result = reply.type === 'results' ? reply.results[0] : undefined;
+      if (result?.type === 'mismatch') this.#markerVersions.set(group, result.version);
     });
   }
 
