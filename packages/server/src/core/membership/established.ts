@@ -24,7 +24,9 @@ export function establish(layout: Layout, replicas: Replicas): GroupRequest | un
 function established(group: GroupLayout, replicas: Replicas): GroupLayout {
   const { move, recovery, configuration = 0 } = group;
   const replica = replicas.get(group.id);
-  const led = replica?.serves === true ? replica.log?.configuration : undefined;
+  // A lone member leads before its own promise is on disk.
+  const led =
+    replica?.serves === true && replica.log?.isConfigurationDurable === true ? replica.log.configuration : undefined;
   if (move !== undefined && move.state !== 'planned' && led?.number === configuration + 1) {
     return { ...group, members: led.members, configuration: led.number, move: undefined };
   }

@@ -209,6 +209,10 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
     return this.#log.reconfiguration?.configuration;
   }
 
+  get isConfigurationDurable(): boolean {
+    return this.#log.applicableIndex >= (this.configuration?.startIndex ?? 0);
+  }
+
   get acceptedBallot(): Ballot | undefined {
     return this.#log.reconfiguration?.acceptedBallot;
   }

@@ -261,6 +261,8 @@ export interface LogView {
   readonly logLength: number;
   /** Undefined if the protocol's members are fixed. */
   readonly configuration?: Configuration | undefined;
+  /** Whether this replica's disk has the start of that configuration. */
+  readonly isConfigurationDurable?: boolean;
   readonly acceptedBallot?: Ballot | undefined;
   /** Of [from, to), not compacted. */
   entries(from: number, to: number): readonly Entry[];
