@@ -203,7 +203,7 @@ export class RegisterReplica<T extends RegisterTypes> implements Replica {
     if (!this.#hasQuorum) {
       this.#reply(ticket, refusal('unavailable', this.#tooFew('this node reaches')));
     } else if (request.type === 'open-session') {
-      this.#reply(ticket, this.#openSession(nowMs));
+      this.#reply(ticket, this.#openSession(request.principal, nowMs));
     } else if (this.#running.size >= settings.limits.pendingCommandsPerGroupMax) {
       this.#reply(ticket, refusal('busy', `group ${group} has too many pending operations; retry later`));
     } else if (request.type === 'revision') {
@@ -223,25 +223,25 @@ export class RegisterReplica<T extends RegisterTypes> implements Replica {
     } else this.#execute(ticket, request, nowMs);
   }
 
-  #openSession(nowMs: number): GroupReply {
+  #openSession(principal: number | undefined, nowMs: number): GroupReply {
     this.#lastSession += 1;
     const session = this.#lastSession * NODES + this.#seat.self;
     invariant(Number.isSafeInteger(session), 'there is a number for each session');
-    this.#sessions.open(session, nowMs);
+    this.#sessions.open(session, nowMs, principal);
     return { type: 'session', session, served: this.#served };
   }
 
   /** The router lets one command in a request pass. */
-  #execute(ticket: number, { session, floor, commands }: ExecuteRequest, nowMs: number): void {
+  #execute(ticket: number, { session, floor, commands, principal }: ExecuteRequest, nowMs: number): void {
     const [{ sequence, command }] = decodeCommands(commands) as [NumberedCommand];
-    const name = `${session}/${sequence}`;
+    const name = `${principal ?? 0}/${session}/${sequence}`;
     const running = this.#commands.get(name);
     if (running !== undefined) {
       running.tickets.push(ticket);
       running.roundsLeft = this.#seat.settings.timings.forwardRoundsMax;
       return;
     }
-    const admission = this.#sessions.admit(session, sequence, floor, this.#lastSession, nowMs);
+    const admission = this.#sessions.admit(session, sequence, floor, this.#lastSession, nowMs, principal);
     if (admission.type === 'done') {
       this.#reply(ticket, this.#result(admission.result));
     } else if (admission.type !== 'execute') {

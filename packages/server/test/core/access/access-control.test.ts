@@ -267,6 +267,15 @@ describe('a session', () => {
     check();
   });
 
+  it('belongs to its principal under a register protocol', () => {
+    const cluster = MemoryCluster.form(1, { ...withTls('secured'), protocol: 'paxos-register' });
+    cluster.run(1000);
+    const owner = new Caller(cluster, 1, admin);
+    const increment = execute(owner.openSession(), [add('n', 1n)]);
+    expect(owner.ask(increment)).toMatchObject({ results: [{ value: 1n }] });
+    expect(new Caller(cluster, 1, NODE_CERTIFICATE).ask(increment)).toMatchObject({ code: 'session-expired' });
+  });
+
   it('does not pass to a new token of the same name', () => {
     const cluster = withApp();
     const write = execute(new Caller(cluster, 1, app).openSession(), [put('a', '1')]);
