@@ -159,6 +159,12 @@ function restore(run: Run): void {
   for (const process of world.up) if (world.disk(process).damaged) world.retire(process);
   // Duplicates of the operator's requests may still arrive.
   world.runFor(REPETITION_US[1] / 1000);
+  // A server whose -s node was lost before it ever answered knows no member, until the operator names another one.
+  for (const process of world.up.filter((up) => world.node(up)?.clusterId === '')) {
+    const member = roster.members.find((each) => world.up.includes(each));
+    world.wipe(process, member);
+    world.start(process);
+  }
   const lost = lostNodes(run);
   const staying = (): number => roster.layout.nodes.filter(({ id, leaving }) => !leaving && !lost.includes(id)).length;
   const { groups, goal } = roster.layout;
