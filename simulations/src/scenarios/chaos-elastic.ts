@@ -40,6 +40,7 @@ const PROCESSES = 6;
 /** The replication factor at the end of a run. */
 const REPLICATION = 3;
 const LEARNT_MS_MAX = 15_000;
+const FULL_DISK_REPORT_MS = 2000;
 const losses = ['permanent-loss', 'permanent-loss', 'wiped-disk', 'torn-write', 'bit-flip', 'stale-data'] as const;
 
 export const chaosElastic: Scenario = {
@@ -157,8 +158,8 @@ function restartStale(run: Run, victim: ProcessId): void {
 function restore(run: Run): void {
   const { world, roster } = run;
   for (const process of world.up) if (world.disk(process).damaged) world.retire(process);
-  // Duplicates of the operator's requests may still arrive.
-  world.runFor(REPETITION_US[1] / 1000);
+  // Duplicates of the operator's requests may still arrive, and so may reports of a full disk, which count for a while.
+  world.runFor(REPETITION_US[1] / 1000 + FULL_DISK_REPORT_MS);
   // A server whose -s node was lost before it ever answered knows no member, until the operator names another one.
   for (const process of world.up.filter((up) => world.node(up)?.clusterId === '')) {
     const member = roster.members.find((each) => world.up.includes(each));
