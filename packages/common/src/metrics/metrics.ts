@@ -328,7 +328,15 @@ export const metricFamilies = {
     unit: 'none',
     help: 'Connections that the server closed to enforce a limit or a deadline.',
     labels: {
-      reason: ['slow-reader', 'frame-timeout', 'frame-budget', 'handshake-timeout', 'handshake-budget', 'silent'],
+      reason: [
+        'slow-reader',
+        'frame-timeout',
+        'frame-budget',
+        'handshake-timeout',
+        'handshake-budget',
+        'pipelining',
+        'silent',
+      ],
     },
   },
   peer_backlog_bytes: {

@@ -39,7 +39,7 @@ describe('the socket budget', () => {
   it('closes a connection that has not sent a request by the deadline', () => {
     const { clock, budget, accept, upgrade } = rig();
     const [upgraded, plain, idle] = [upgrade(), accept(), accept()];
-    budget.onRequest(plain);
+    budget.admitRequest(plain);
     clock.advance(defaultTimings.headersTimeoutMs - 1);
     expect(idle.destroyed).toBe(false);
     clock.advance(1);

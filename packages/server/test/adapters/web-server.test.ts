@@ -4,7 +4,7 @@ import type { IncomingHttpHeaders } from 'node:http';
 import { connect } from 'node:net';
 import type { Address } from '@kvorum/common';
 import { CLIENT_PATH, CLIENT_PROTOCOL_VERSION, CLIENT_SUBPROTOCOL } from '@kvorum/common';
-import { afterEach, describe, expect, it, onTestFinished } from 'vitest';
+import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { WebSocket } from 'ws';
 import type { PageSources } from '../../src/adapters/http/pages.ts';
 import { healthChecks, livenessChecks, readinessChecks } from '../../src/adapters/http/probes.ts';
@@ -75,6 +75,30 @@ function upgrade(
     });
   });
 }
+
+describe('pipelined requests', () => {
+  const REQUEST = 'GET /status HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n';
+
+  it('close their connection when more than 16 are unanswered', async () => {
+    const status = vi.fn(() => ({}));
+    const at = await serve(fakeNode({ status }));
+    await say(at, REQUEST.repeat(100));
+    expect(status).toHaveBeenCalledTimes(16);
+  });
+
+  it('do not count once they are answered', async () => {
+    const { host, port } = await serve(fakeNode());
+    const socket = connect(port, host, () => socket.write(REQUEST));
+    let answers = 0;
+    for await (const chunk of socket) {
+      if (!String(chunk).includes('member')) continue;
+      answers += 1;
+      if (answers === 40) break;
+      socket.write(REQUEST);
+    }
+    expect(answers).toBe(40);
+  });
+});
 
 describe('Host and Origin', () => {
   it.each(['/status', '/healthz', '/livez', '/readyz', '/metrics', '/nothing'])(

@@ -5,6 +5,7 @@
  * A connection is pending until it is a WebSocket. Pending connections have a small budget, in which a new one evicts the oldest, and one
  * deadline for TCP, TLS and the head of the first request together. Clients get less than the whole budget of descriptors; the remainder
  * is for peers and pending connections. When the clients' part is full, a new client evicts the oldest WebSocket that has sent nothing.
+ * A connection that pipelines too many HTTP requests is evicted, because Node.js would answer them all in one turn of the event loop.
  */
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
@@ -14,8 +15,9 @@ import type { CancelTimer, Clock, Counter, Gauge, Metrics, Settings } from '@kvo
 const RESERVED = { min: 64, share: 1 / 4, max: 1024 };
 const NOT_FOR_CLIENTS = { share: 1 / 4, max: 256 };
 const SOCKETS_MIN = 8;
+const UNANSWERED_REQUESTS_MAX = 16;
 
-type EvictionReason = 'handshake-timeout' | 'handshake-budget' | 'silent';
+type EvictionReason = 'handshake-timeout' | 'handshake-budget' | 'pipelining' | 'silent';
 
 export class SocketBudget {
   /** How many descriptors clients may hold. A relayed client holds two. */
@@ -29,6 +31,8 @@ export class SocketBudget {
   readonly #upgraded = new Map<Duplex, number>();
   /** The upgraded connections that may have sent nothing since, with the bytes that they had sent by then. Oldest first. */
   readonly #silent = new Map<Duplex, number>();
+  /** The HTTP requests of each connection whose responses have not been sent yet. */
+  readonly #unanswered = new WeakMap<Duplex, number>();
   #held = 0;
   readonly #pendingGauge: Gauge;
   readonly #evicted: Readonly<Record<EvictionReason, Counter>>;
@@ -46,6 +50,7 @@ export class SocketBudget {
     this.#evicted = {
       'handshake-timeout': evicted('handshake-timeout'),
       'handshake-budget': evicted('handshake-budget'),
+      pipelining: evicted('pipelining'),
       silent: evicted('silent'),
     };
   }
@@ -66,13 +71,27 @@ export class SocketBudget {
     socket.once('close', () => this.#release(socket));
   }
 
-  /** An HTTP request has arrived. The HTTP server's timeouts apply from now on, and the connection is the last to be evicted. */
-  onRequest(socket: Duplex): void {
+  /**
+   * Returns whether to answer an HTTP request; if so, `onAnswered` must follow. The HTTP server's timeouts apply from now on, and the
+   * connection is the last to be evicted.
+   */
+  admitRequest(socket: Duplex): boolean {
     const cancel = this.#pending.get(socket);
-    if (cancel === undefined) return;
+    if (cancel === undefined) return false;
+    const unanswered = this.#unanswered.get(socket) ?? 0;
+    if (unanswered >= UNANSWERED_REQUESTS_MAX) {
+      this.#evict(socket, 'pipelining');
+      return false;
+    }
+    this.#unanswered.set(socket, unanswered + 1);
     this.#endPending(socket);
     this.#pending.set(socket, cancel);
     this.#pendingGauge.set(this.#pending.size);
+    return true;
+  }
+
+  onAnswered(socket: Duplex): void {
+    this.#unanswered.set(socket, (this.#unanswered.get(socket) ?? 1) - 1);
   }
 
   /** Returns whether fewer than `limit` descriptors are held, after evicting silent WebSockets if necessary. */

@@ -90,7 +90,9 @@ export async function listen(at: Address, handlers: WebHandlers): Promise<WebSer
     keepAliveInitialDelay: keepAliveMs,
   };
   const server = createServer(options, (request, response) => {
-    budget.onRequest(acceptedUnder?.get(request.socket) ?? request.socket);
+    const accepted = acceptedUnder?.get(request.socket) ?? request.socket;
+    if (!budget.admitRequest(accepted)) return;
+    response.once('close', () => budget.onAnswered(accepted));
     const refusal = guard?.checkTransport(request) ?? refusalByOrigin(askedBy(request, false), handlers.hostNames);
     if (refusal !== undefined) return sendError(response, refusal.status, refusal.reason);
     answerHttp(request, response, handlers.pages, () => {
