@@ -11,7 +11,7 @@ export interface PeerDelay {
   readonly ms: number;
 }
 
-export class DelayedTransport implements PeerTransport {
+export class DelayedTransport implements Required<PeerTransport> {
   readonly #transport: Required<PeerTransport>;
   readonly #byAddress: ReadonlyMap<string, number>;
   readonly #byNode = new Map<NodeId, number>();
@@ -38,10 +38,23 @@ export class DelayedTransport implements PeerTransport {
     return this.#transport.protocolVersionOf(peer);
   }
 
-  /** Timers of one length end in the order in which they began, so frames stay in order. */
+  /** Frames that wait for their delay count as in flight, not as queued. */
+  backlogBytes(peer: NodeId): number {
+    return this.#transport.backlogBytes(peer);
+  }
+
   send(to: NodeId, frame: Uint8Array): void {
+    this.#delay(to, () => this.#transport.send(to, frame));
+  }
+
+  sendUrgent(to: NodeId, frame: Uint8Array): void {
+    this.#delay(to, () => this.#transport.sendUrgent(to, frame));
+  }
+
+  /** Timers of one length end in the order in which they began, so frames stay in order. */
+  #delay(to: NodeId, send: () => void): void {
     const ms = this.#byNode.get(to) ?? 0;
-    if (ms === 0) this.#transport.send(to, frame);
-    else setTimeout(() => this.#transport.send(to, frame), ms);
+    if (ms === 0) send();
+    else setTimeout(send, ms);
   }
 }
