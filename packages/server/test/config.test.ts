@@ -129,6 +129,7 @@ describe('variables', () => {
     [{ KVORUM_LOG_LEVEL: 'loud' }, "KVORUM_LOG_LEVEL has the invalid value 'loud'. Allowed choices are error,"],
     [{ KVORUM_METRICS_DEBUG: 'maybe' }, "KVORUM_METRICS_DEBUG has the invalid value 'maybe'. It must be true or false"],
     [{ KVORUM_SECURITY_DIR: '' }, "KVORUM_SECURITY_DIR has the invalid value ''. It must not be empty"],
+    [{ KVORUM_TLS_PEER_NAMES: '' }, 'KVORUM_TLS_PEER_NAMES is empty'],
     [{ KVORUM_SECRUITY_DIR: 'a' }, 'unknown variable KVORUM_SECRUITY_DIR; did you mean KVORUM_SECURITY_DIR?'],
     [{ KVORUM_TLS_CERT_FILE: 'a' }, 'unknown variable KVORUM_TLS_CERT_FILE'],
     [{ KVORUM_CONFIG: at('absent.toml') }, `cannot read the configuration file ${at('absent.toml')}: ENOENT`],

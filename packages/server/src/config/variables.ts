@@ -23,6 +23,11 @@ export function readVariable(option: ServerOption, env: NodeJS.ProcessEnv): Sett
   if (text === undefined || isInjected(name, text)) return undefined;
   // An empty path must fail: ignoring it would start the node unsecured, or on an empty data directory.
   if (option.kind === 'path') return parseSetting(option, [expandHome(text)], name);
+  if (text === '' && option.name === 'tls-peer-names') {
+    throw new ConfigError(
+      `${name} is empty. List the names of the nodes, or unset it to accept every certificate of the CA.`,
+    );
+  }
   if (text === '') return undefined;
   if (option.kind !== 'switch') return parseSetting(option, splitItems(option, text), name);
   const value = SWITCH_VALUES.get(text.toLowerCase());
