@@ -35,6 +35,7 @@ import { peerProtocolsAt, readPeerHeaders } from './adapters/websocket/peer-hand
 import { WsClientGateway } from './adapters/websocket/ws-client-gateway.ts';
 import { createWsDialer } from './adapters/websocket/ws-dialer.ts';
 import { WsPeerTransport } from './adapters/websocket/ws-peer-transport.ts';
+import { checkMayRunOpen } from './core/access/access-control.ts';
 import { Node, protocols } from './core/index.ts';
 import { warnUnlessLinearizable } from './core/lab/consistency-warning.ts';
 import type { ServerFlags } from './flags.ts';
@@ -123,6 +124,8 @@ async function startServer(flags: ServerFlags, logger: ThrottledLogger): Promise
     metrics,
     ...settings,
   });
+  // The node checks this too, but by then the port is open.
+  if (security === undefined) checkMayRunOpen(storages.records);
   const processMetrics = watchProcess(metrics, systemClock, settings.timings, directory.path);
   const web = await startWeb(flags, security, processMetrics);
   const address = advertisedAddress(flags, web.address);

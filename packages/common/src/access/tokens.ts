@@ -25,8 +25,8 @@ export interface TokenInfo {
 export type Credential =
   | { readonly type: 'anonymous' }
   | { readonly type: 'token'; readonly hash: string }
-  /** A verified node certificate. `mayClaim` tells whether it is valid for a host. */
-  | { readonly type: 'node'; mayClaim(host: string): boolean };
+  /** A verified node certificate. `mayClaim` tells whether it is valid for a host. `host` is its first name, for logs. */
+  | { readonly type: 'node'; readonly host?: string | undefined; mayClaim(host: string): boolean };
 
 /** The `security` field of a node's status. */
 export interface SecurityStatus {

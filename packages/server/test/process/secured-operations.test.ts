@@ -52,6 +52,7 @@ it('secures a live cluster, whose nodes then refuse to start open', { timeout: T
   const open = cluster.start(port, 'open');
   expect(await open.exit(WAIT_MS_MAX)).toMatchObject({ code: 1 });
   expect(open.output).toContain('--security-dir');
+  expect(open.output).not.toContain('listens on');
 
   // The transition flag cannot reopen the node either.
   cluster.start(port, 'transitional');

@@ -8,7 +8,7 @@ import { createHash } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
 import { TLSSocket } from 'node:tls';
 import type { Credential, Logger, Metrics } from '@kvorum/common';
-import { isValidFor } from '../tls/certificate-names.ts';
+import { isValidFor, namesOf } from '../tls/certificate-names.ts';
 import type { NodeTls } from '../tls/node-tls.ts';
 import { readPeerHeaders } from '../websocket/peer-handshake.ts';
 import type { Refusal } from './origin-check.ts';
@@ -85,7 +85,11 @@ export class RequestGuard {
       case 'none':
         return { type: 'anonymous' };
       case 'node':
-        return { type: 'node', mayClaim: (host) => isValidFor(presented.certificate, host) };
+        return {
+          type: 'node',
+          host: namesOf(presented.certificate)[0],
+          mayClaim: (host) => isValidFor(presented.certificate, host),
+        };
       case 'rejected':
         return this.#refuse(request, 'certificate', { status: 401, reason: presented.reason });
     }

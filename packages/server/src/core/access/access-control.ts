@@ -19,14 +19,16 @@ import type {
 } from '@kvorum/common';
 import { clusterVersionOf, InvalidSettings, METADATA_GROUP } from '@kvorum/common';
 import { NodeCaller } from '../changes/node-caller.ts';
+import { readIdentity } from '../membership/identity.ts';
 import type { LocalNode } from '../membership/local-node.ts';
 import type { NodePorts, SecurityOptions } from '../node-options.ts';
 import type { Refused } from '../replies.ts';
 import type { ClientLink } from '../requests/gateway.ts';
+import type { NodeRecords } from '../storage/storage-ports.ts';
 import { adminAction, AuditLog } from './audit-log.ts';
 import { Authorizer } from './authorizer.ts';
 import { appliedTable } from './replicated-table.ts';
-import { TableCopy } from './table-copy.ts';
+import { isEnforcedIn, TableCopy } from './table-copy.ts';
 import { TableFetcher } from './table-fetcher.ts';
 import { TableStore } from './table-store.ts';
 import { TokenRequests } from './token-requests.ts';
@@ -44,6 +46,9 @@ export interface AccessHost {
 const MUST_BE_SECURED =
   "this node's cluster enforces security, so the node cannot run without certificates; " +
   'start it with --security-dir, or with the --tls-* flags';
+const FIRST_STARTED_SECURED =
+  'this data directory was first started secured, so it needs --security-dir or the --tls-* flags, and ignores --security-transition; ' +
+  'it belongs to no cluster yet, so to join a cluster that is not secured, start again with an empty --data-dir';
 
 /** Each stands for the requests of its kind. */
 const MANAGING: RequestBody = { type: 'access', request: { type: 'list' } };
@@ -52,6 +57,16 @@ const STREAMING: RequestBody = { type: 'export', group: 1 };
 
 /** The node that bootstraps a cluster gives itself this id. */
 const BOOTSTRAP_NODE = 1;
+
+/** Throws InvalidSettings if the data directory is enforced, and CorruptRecord or UnknownFormat for its records. */
+export function checkMayRunOpen(records: NodeRecords): void {
+  if (!isEnforcedIn(records)) return;
+  throw new InvalidSettings(['security'], hasCluster(records) ? MUST_BE_SECURED : FIRST_STARTED_SECURED);
+}
+
+function hasCluster(records: NodeRecords): boolean {
+  return (readIdentity(records)?.clusterId ?? '') !== '';
+}
 
 export class AccessControl {
   readonly #ports: NodePorts;
@@ -75,8 +90,8 @@ export class AccessControl {
     const { clock } = ports;
     const { local, settings } = host;
     const { timings } = settings;
+    if (security === undefined) checkMayRunOpen(ports.nodeRecords);
     const copy = new TableCopy(ports, timings, local);
-    if (copy.isEnforced && security === undefined) throw new InvalidSettings(['security'], MUST_BE_SECURED);
     this.#ports = ports;
     this.#security = security;
     this.#host = host;
@@ -113,9 +128,9 @@ export class AccessControl {
     if (this.#security === undefined) return;
     const { mode } = this.#security;
     if (mode === 'transitional' && this.isEnforced) {
-      this.#ports.logger.info(
-        '--security-transition is ignored, because the cluster enforces security; remove the flag',
-      );
+      const { logger, nodeRecords } = this.#ports;
+      if (!hasCluster(nodeRecords)) logger.warn(FIRST_STARTED_SECURED);
+      else logger.info('--security-transition is ignored, because the cluster enforces security; remove the flag');
     }
     // Node records are written in order, so no crash leaves an identity without this one.
     if (mode === 'secured' && this.#host.local.identity.incarnation === 1) this.#copy.enforce(() => undefined);

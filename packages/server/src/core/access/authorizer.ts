@@ -69,7 +69,8 @@ export class Authorizer {
 
   /** Names the credential for the log. */
   describe(credential: Credential): string {
-    if (credential.type !== 'token') return credential.type === 'node' ? 'node certificate' : 'anonymous client';
+    if (credential.type === 'anonymous') return 'anonymous client';
+    if (credential.type === 'node') return `node certificate of ${credential.host ?? 'an unnamed host'}`;
     const token = this.#find(credential.hash);
     return token === undefined ? 'invalid token' : `token ${token.name}`;
   }

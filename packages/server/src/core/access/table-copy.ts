@@ -29,6 +29,8 @@ export class TableCopy {
   /** On the monotonic clock, as are all times here. */
   #confirmedMs = -Infinity;
   #savedConfirmedMs = -Infinity;
+  /** When the node was first seen without a table in a cluster that may have one. */
+  #missingSinceMs: number | undefined;
   #isEnforced = false;
   #isEnforcedOnDisk = false;
 
@@ -71,7 +73,10 @@ export class TableCopy {
     // A node that joined later must assume that the cluster has a table, and has revoked its initial admin token.
     const { knownLayout: layout, identity } = this.#local;
     if (layout === undefined || clusterVersionOf(layout) < 2) return false;
-    return identity.node === 0 || isReplacement(layout, identity.node);
+    if (identity.node === 0 || isReplacement(layout, identity.node)) return true;
+    // A founder accepts the initial admin token while it waits for its first table, but not for ever.
+    this.#missingSinceMs ??= this.#clock.monotonicMs();
+    return this.#clock.monotonicMs() - this.#missingSinceMs > this.#timings.tokenStalenessMs;
   }
 
   find(hash: string): Token | undefined {
@@ -116,6 +121,11 @@ export class TableCopy {
       done();
     });
   }
+}
+
+/** Throws CorruptRecord or UnknownFormat if the record is unusable. */
+export function isEnforcedIn(records: NodeRecords): boolean {
+  return readRecord(records)?.isEnforced === true;
 }
 
 interface AccessRecord {

@@ -102,6 +102,7 @@ describe('a secured port', () => {
     await opened(end, misnamed);
     const [token, node] = end.credentials;
     expect(token).toEqual({ type: 'token', hash: TOKEN_HASH });
+    expect(node).toMatchObject({ host: 'elsewhere.test' });
     expect([HOST, 'elsewhere.test'].map((name) => node?.type === 'node' && node.mayClaim(name))).toEqual([false, true]);
   });
 

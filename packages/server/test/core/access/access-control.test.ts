@@ -183,6 +183,16 @@ describe('the initial admin token', () => {
     expect(outcome(cluster, 3, admin, read)).toBe('unauthenticated');
   });
 
+  it('expires on a founder that cannot read the table', () => {
+    const cluster = MemoryCluster.form(3, OPEN);
+    cluster.kill(...PORTS);
+    cluster.start(3, withTls('secured'));
+    cluster.run(STALENESS_MS - 1000);
+    expect(outcome(cluster, 3, admin, localRead)).toBe('value');
+    cluster.run(2000);
+    expect([localRead, status].map((body) => outcome(cluster, 3, admin, body))).toEqual(['unauthenticated', 'status']);
+  });
+
   it('is the only token at cluster version 1, where nothing new is stored', () => {
     const cluster = new MemoryCluster(withTls('transitional'));
     const layout = without(MemoryCluster.form(1, OPEN).layout, 'clusterVersion');
@@ -354,6 +364,9 @@ describe('enforcement', () => {
     cluster.start(2);
     cluster.kill(2);
     expect(() => cluster.start(2, OPEN)).toThrow(InvalidSettings);
+    const remedy = /first started secured.*no cluster yet.*empty --data-dir/;
+    expect(() => cluster.start(2, OPEN)).toThrow(remedy);
+    expect(cluster.start(2, withTls('transitional')).log).toMatch(remedy);
   });
 
   it('is not caused by a secured node that joins, nor by restarting as secured', () => {
@@ -436,6 +449,12 @@ describe('changes of a secured cluster', () => {
 });
 
 describe('the audit log', () => {
+  it('names the host of a node certificate', () => {
+    const cluster = formSecured(1);
+    new Caller(cluster, 1, { type: 'node', host: 'db-1', mayClaim: () => true }).ask(revoke('admin'));
+    expect(cluster.server(1).log).toContain('node certificate of db-1 requests: token revoke admin');
+  });
+
   it('names who did what, and a flood of denials hides no action', () => {
     const cluster = withApp();
     const server = cluster.server(2);
