@@ -28,7 +28,7 @@ x-security: &security
   read_only: true
   bind: { create_host_path: false }
 
-# To publish the ports beyond loopback, add this machine's name to --alt-names above and to --allowed-host.
+# To publish the ports beyond loopback, add this machine's name to --alt-names above.
 services:
   db-1:
     <<: *node

@@ -194,7 +194,7 @@ export function exposureWarning(host: string): string | undefined {
   return loopback
     ? undefined
     : `listens on ${host} without authentication or encryption: anyone who can reach the port can read and write all data; ` +
-        'restrict access with a firewall, or listen on 127.0.0.1';
+        'secure it with "kvorum security init" and --security-dir, or listen on 127.0.0.1';
 }
 
 function createCommand(): Command {

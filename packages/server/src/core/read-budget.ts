@@ -15,7 +15,7 @@ export interface ReadBudget {
 /** The reply to a read that has no budget. The node of the client's connection retries such a read when there is room. */
 export const OVER_BUDGET = refusal('busy', 'too many bytes of read replies are in flight; retry later');
 
-/** Also recognizes the refusal after it has come from a peer. */
+/** Also recognizes the refusal after it has come from a peer. Its message is therefore part of the peer protocol: do not reword it. */
 export function isOverBudget(body: ReplyBody): boolean {
   return body.type === 'refused' && body.message === OVER_BUDGET.message;
 }

@@ -81,7 +81,7 @@ describe('listening beyond loopback', () => {
     expect([level, message]).toEqual([
       'warn',
       `listens on ${host} without authentication or encryption: anyone who can reach the port can read and write all data; ` +
-        'restrict access with a firewall, or listen on 127.0.0.1',
+        'secure it with "kvorum security init" and --security-dir, or listen on 127.0.0.1',
     ]);
     const { port } = await server.address();
     expect(
