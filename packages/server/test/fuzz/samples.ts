@@ -29,9 +29,17 @@ type Samples<Message extends { type: string }> = {
   readonly [Type in Message['type']]: () => Omit<Message & { type: Type }, 'type'>;
 };
 
-export const messageCodec = codecOf(chainCodec.readMessage, chainCodec.writeMessage);
-export const heartbeatCodec = codecOf(chainCodec.readHeartbeat, chainCodec.writeHeartbeat);
-export const proofCodec = codecOf(chainCodec.readProof, chainCodec.writeProof);
+export const messageCodec = codecOf<ChainMessage>(chainCodec.readMessage, (writer, message) =>
+  chainCodec.writeMessage(writer, message),
+);
+export const heartbeatCodec = codecOf(
+  (reader) => chainCodec.readHeartbeat(reader),
+  (writer, heartbeat) => chainCodec.writeHeartbeat(writer, heartbeat),
+);
+export const proofCodec = codecOf(
+  (reader) => chainCodec.readProof(reader),
+  (writer, proof) => chainCodec.writeProof(writer, proof),
+);
 
 /** The receiver of a sample, and the group that the sample is about. */
 export interface Target {
@@ -46,7 +54,7 @@ export interface Target {
 }
 
 function oneOf<Message extends { type: string }>({ mutator }: Target, samples: Samples<Message>): Message {
-  const type = mutator.pick(Object.keys(samples) as Message['type'][]);
+  const type: Message['type'] = mutator.pick(Object.keys(samples));
   return { type, ...samples[type]() } as unknown as Message;
 }
 

@@ -6,6 +6,7 @@ import { expect, it } from 'vitest';
 import type { Contents } from '../../../migrate/test/fixture.ts';
 import { hex, unpack } from '../../../migrate/test/fixture.ts';
 import { freePort, testBench } from './support/bench.ts';
+import { until } from './support/deadline.ts';
 import { WAIT_MS_MAX } from './support/elastic-cluster.ts';
 import { HOST, SecuredCluster } from './support/secured-cluster.ts';
 
@@ -22,7 +23,7 @@ it('keeps the tokens, the enforcement, the sessions and the keys', async () => {
     cluster.ports.push(port);
     renameSync(bench.directory(`fixture/${name}`), bench.directory(`node-${port}`));
   }
-  const [first = 0] = cluster.ports;
+  const [first = 0, second = 0, third = 0] = cluster.ports;
   expect(await cluster.start(first, 'open').exit(WAIT_MS_MAX)).toMatchObject({ code: 1 });
   expect(cluster.server(first).output).toContain('--security-dir');
 
@@ -30,7 +31,10 @@ it('keeps the tokens, the enforcement, the sessions and the keys', async () => {
   // Only the stored table can admit the token.
   rmSync(cluster.file(HOST, 'admin.token.sha256'));
   writeFileSync(cluster.file('admin.token'), TOKEN);
-  for (const port of cluster.ports) cluster.start(port, 'secured');
+  // Every node has a new address. A quorum records its own first.
+  for (const port of [first, second]) cluster.start(port, 'secured');
+  await until('quorum', WAIT_MS_MAX, async () => (await cluster.https(first, '/healthz')).status === 200);
+  cluster.start(third, 'secured');
   await cluster.healthy();
   const client = await cluster.connect(TOKEN);
   const tokens = (await client.tokens.list()).map((token) => ({ ...token, prefixes: token.prefixes.map(hex) }));
