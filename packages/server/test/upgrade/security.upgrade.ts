@@ -12,5 +12,7 @@ it('serves the client throughout the transition, and tells it the cause after en
   const cluster = new SecuredCluster(testBench());
   await cluster.form(1, 'open');
   await secureLiveCluster(cluster, await cluster.connectPlain(previous));
-  await expect(cluster.connectPlain(previous)).rejects.toThrow('requires TLS');
+  // That release retries until its deadline.
+  const refused = previous.library.connect({ servers: cluster.addresses, timeoutMs: 3000 });
+  await expect(refused).rejects.toThrow('requires TLS');
 });
