@@ -60,7 +60,11 @@ async function startSecured() {
   const [client] = store.clients;
   const tls = { caFile: path.join(certs, 'ca.crt') };
   const admin = await connect({ servers: client.servers, tls, tokenFile: path.join(certs, 'admin.token') });
-  const { token } = await admin.tokens.create({ name: 'load', role: 'writer', prefixes: flags.prefix ? ['key-'] : [] });
+  const { token } = await admin.tokens.create({
+    name: 'load',
+    role: 'writer',
+    prefixes: flags.prefix ? ['key-'] : undefined,
+  });
   await admin.close();
   const tokenFile = path.join(certs, 'load.token');
   await writeFile(tokenFile, token, { mode: 0o600 });

@@ -38,6 +38,7 @@ describe('kvorum token', () => {
     expect(await createInto()).toBe(0);
     expect(streams.out).toBe('secret\n');
     expect(streams.err).not.toContain('secret');
+    expect(streams.err).toContain('for keys that start with "a');
   });
 
   it('writes the secret to a private file, and creates no token if the file exists', async () => {

@@ -132,6 +132,7 @@ it.each<[ConnectOptions, string]>([
 it.each<[object, string]>([
   [{ prefix: 'a/' }, 'a token has no field "prefix"'],
   [{ prefixes: 'a/' }, 'prefixes must be an array'],
+  [{ prefixes: [] }, 'the list of prefixes is empty'],
   [{ prefixes: [''] }, 'a prefix is empty'],
   [{ role: 'root' }, 'the role must be one of'],
   [{ expiresAtMs: 1000 }, 'is in the past'],

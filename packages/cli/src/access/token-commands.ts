@@ -41,14 +41,14 @@ export async function createToken(context: ClusterCommandContext, name: string, 
       withdraw(`cannot write ${file}: ${fileFault(error as NodeJS.ErrnoException)}`),
     );
     if (json) output.printJson({ ...result, file });
-    else output.printLine(`${output.paintData('green', 'OK')} ${created} in ${file}`);
+    else output.printLine(`${output.paintData('green', 'OK')} ${created} in ${file}${limitsOf(info)}`);
     return;
   }
   if (json) output.printJson({ ...result, token });
   else output.printLine(token);
   await output.flushed();
   if (output.broken.aborted) await withdraw('cannot print the token');
-  if (!json) output.notice(`${created}; store it now, because it cannot be shown again`);
+  if (!json) output.notice(`${created}${limitsOf(info)}; store it now, because it cannot be shown again`);
 }
 
 export async function listTokens({ client, output, json, signal }: ClusterCommandContext): Promise<void> {
@@ -89,9 +89,19 @@ function tokenTable(tokens: readonly TokenInfo[], paint: Paint): string[] {
       role,
       showTime(createdAtMs),
       expiry(expiresAtMs),
-      prefixes.map((prefix) => `"${showBytes(prefix).replaceAll('"', '\\x22')}"`).join(' ') || '-',
+      showPrefixes(prefixes) || '-',
     ]),
   ]);
+}
+
+/** Repeats the restrictions, so that a mistake such as a comma between two prefixes shows at once. */
+function limitsOf({ prefixes, expiresAtMs }: TokenInfo): string {
+  const keys = prefixes.length === 0 ? '' : `, for keys that start with ${showPrefixes(prefixes, ' or ')}`;
+  return expiresAtMs === undefined ? keys : `${keys}, until ${showTime(expiresAtMs)}`;
+}
+
+function showPrefixes(prefixes: readonly Uint8Array[], separator = ' '): string {
+  return prefixes.map((prefix) => `"${showBytes(prefix).replaceAll('"', '\\x22')}"`).join(separator);
 }
 
 function showTime(atMs: number): string {

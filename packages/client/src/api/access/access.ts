@@ -9,7 +9,7 @@ export interface TokenRequest {
   /** Unique in the cluster: 1 to 64 letters, digits, dots, hyphens and underscores. */
   readonly name: string;
   readonly role: Role;
-  /** Limits a reader or writer to the keys that start with one of these. Default: all keys. */
+  /** Limits a reader or writer to the keys that start with one of these. An empty list is an error. Default: all keys. */
   readonly prefixes?: readonly (string | Uint8Array)[] | undefined;
   /** When the token expires, in milliseconds since the Unix epoch. Default: never. */
   readonly expiresAtMs?: number | undefined;

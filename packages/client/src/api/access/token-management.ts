@@ -59,14 +59,17 @@ function checkGrant(request: unknown): Omit<TokenInfo, 'createdAtMs'> {
   // Ignoring a misspelled restriction would grant more than the caller intends.
   const unknown = Object.keys(request).find((field) => !FIELDS.includes(field));
   if (unknown !== undefined) throw invalid(`a token has no field "${unknown}"; its fields are ${FIELDS.join(', ')}`);
-  const { name, role, prefixes = [], expiresAtMs } = request as TokenRequest;
+  const { name, role, prefixes, expiresAtMs } = request as TokenRequest;
   checkName(name);
-  const isList: boolean = Array.isArray(prefixes);
+  const isList: boolean = prefixes === undefined || Array.isArray(prefixes);
   if (!isList) throw invalid(`prefixes must be an array; got ${describe(prefixes)}`);
+  // A computed list that happens to be empty must not grant every key.
+  if (prefixes?.length === 0 && (role === 'reader' || role === 'writer'))
+    throw invalid('the list of prefixes is empty; omit the prefixes to allow all keys');
   const grant = {
     name,
     role,
-    prefixes: prefixes.map((prefix) => valueBytes(prefix, 'a prefix').slice()),
+    prefixes: (prefixes ?? []).map((prefix) => valueBytes(prefix, 'a prefix').slice()),
     ...(expiresAtMs !== undefined && { expiresAtMs }),
   };
   const problem = tokenProblem(grant, limits.keyBytesMax);
