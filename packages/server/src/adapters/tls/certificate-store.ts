@@ -56,11 +56,11 @@ export class CertificateStore {
       logger.error(`certificate reload failed, and the previous certificates stay in use: ${(error as Error).message}`);
       return;
     }
-    const { certificate, expiresAtMs } = this.#current;
+    const { certificate, authorities, expiresAtMs } = this.#current;
     metrics.counter('tls_reloads_total', { outcome: 'ok' }).add(1);
     logger.info(
       `reloaded the certificates: ${this.files.certFile} has serial number ${certificate.serialNumber} ` +
-        `and is valid until ${new Date(expiresAtMs.node).toISOString()}`,
+        `and is valid until ${new Date(expiresAtMs.node).toISOString()}; trusted CAs: ${authorities.length}`,
     );
     this.#reportExpiry();
   }

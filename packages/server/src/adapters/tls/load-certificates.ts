@@ -19,6 +19,7 @@ export interface CertificateFiles {
 
 export interface Certificates {
   readonly certificate: X509Certificate;
+  readonly authorities: readonly X509Certificate[];
   readonly options: SecureContextOptions;
   /** For dialling as a node. */
   readonly nodeContext: SecureContext;
@@ -64,6 +65,7 @@ export async function loadCertificates(files: CertificateFiles, host: string): P
   const ca = issuers.length === 0 ? node : Math.min(...issuers.map((issuer) => Date.parse(issuer.valid_to)));
   return {
     certificate,
+    authorities,
     options,
     nodeContext: createSecureContext(options),
     relayContext: createSecureContext(trust),

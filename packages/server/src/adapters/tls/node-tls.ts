@@ -13,7 +13,7 @@ import type { Address } from '@kvorum/common';
 import { describeNames, hasPeerName, isValidFor } from './certificate-names.ts';
 import type { CertificateStore } from './certificate-store.ts';
 import { connectTls } from './connect-tls.ts';
-import { HandshakeFailure, isNetworkError, isPlaintextAnswer, reasonOf } from './tls-errors.ts';
+import { HandshakeFailure, isNetworkError, isPlaintextAnswer, isUntrusted, reasonOf } from './tls-errors.ts';
 
 /** The certificate that the other end of a connection presented. */
 export type Presented =
@@ -52,6 +52,7 @@ export class NodeTls {
     const socket = connectTls(address, this.certificates.current.nodeContext, lookup);
     const onFailure = (error: Error): void => {
       if (isNetworkError(error)) onError(error);
+      else if (isUntrusted(error)) onError(this.#untrusted());
       else if (!isPlaintextAnswer(error)) onError(new HandshakeFailure(`TLS handshake failed: ${reasonOf(error)}`));
       else if (this.#allowsPlaintext) onOpen(connect({ ...address, lookup }));
       else onError(new HandshakeFailure('it does not speak TLS; start it with --security-dir'));
@@ -59,6 +60,13 @@ export class NodeTls {
     socket.once('error', onFailure).on('error', () => undefined);
     socket.once('secureConnect', () => onOpen(socket.off('error', onFailure)));
     return () => void socket.destroy();
+  }
+
+  #untrusted(): HandshakeFailure {
+    return new HandshakeFailure(
+      `TLS handshake failed: its certificate is not signed by a CA in ${this.certificates.files.caFile}; ` +
+        'give both nodes certificates of one CA ("kvorum security issue")',
+    );
   }
 
   presentedOn(stream: Duplex): Presented {

@@ -15,6 +15,11 @@ export function isPlaintextAnswer(error: Error): boolean {
   return /^(?:wrong version number|packet length too long)$/.test(reasonOf(error));
 }
 
+/** The other end's certificate does not lead to a trusted CA. */
+export function isUntrusted({ code = '' }: NodeJS.ErrnoException): boolean {
+  return /SELF_SIGNED_CERT|^UNABLE_TO_(?:GET_ISSUER|VERIFY_LEAF)|^CERT_SIGNATURE_FAILURE$/.test(code);
+}
+
 /** The connection failed, rather than TLS on it. */
 export function isNetworkError(error: NodeJS.ErrnoException): boolean {
   return error.code !== 'EPROTO' && (error.syscall !== undefined || /^E(?!RR_)[A-Z_]+$/.test(error.code ?? ''));

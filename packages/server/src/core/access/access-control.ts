@@ -82,6 +82,7 @@ export class AccessControl {
   #cancelTimer: CancelTimer | undefined;
   #isRefreshing = false;
   #wasStale = false;
+  #hasWarnedOfNoAdmin = false;
   /** The revision of the metadata group at which an open node last looked for enforcement. */
   #watchedRevision: Version = 0;
 
@@ -208,6 +209,7 @@ export class AccessControl {
       });
       this.#audit.flush();
       this.#noteStaleness();
+      this.#noteMissingAdmin();
       this.#refresh();
     });
   }
@@ -252,6 +254,16 @@ export class AccessControl {
     if (!isStale) return this.#ports.logger.info('the token table is fresh again');
     this.#ports.logger.warn(
       'the token table is stale; tokens may only monitor until this node reaches the metadata leader',
+    );
+  }
+
+  #noteMissingAdmin(): void {
+    if (this.#hasWarnedOfNoAdmin || this.#security?.initialAdminHash !== undefined) return;
+    if (this.#copy.ageMs === undefined || this.#copy.table.tokens.some(({ role }) => role === 'admin')) return;
+    this.#hasWarnedOfNoAdmin = true;
+    this.#ports.logger.warn(
+      'the cluster has no admin token; create one with "kvorum security admin-token DIR", ' +
+        'and restart a node with --admin-hash-file DIR/admin.token.sha256',
     );
   }
 

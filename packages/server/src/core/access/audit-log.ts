@@ -41,7 +41,9 @@ export class AuditLog {
 
   onDenial(caller: Caller, what: string, { code, message }: Refused): void {
     this.#metrics.counter('access_denied_total', { reason: code === 'forbidden' ? code : 'unauthenticated' }).add(1);
-    if (this.#admit('denial')) this.#logger.warn(`denied ${what}: ${message}`, { audit: 'denial', ...caller, code });
+    if (!this.#admit('denial')) return;
+    const who = caller.remote === undefined ? caller.principal : `${caller.principal} at ${caller.remote}`;
+    this.#logger.warn(`denied ${what} to ${who}: ${message}`, { audit: 'denial', ...caller, code });
   }
 
   /** Reports the dropped lines of a period that has ended. */

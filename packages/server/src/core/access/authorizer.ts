@@ -72,7 +72,9 @@ export class Authorizer {
     if (credential.type === 'anonymous') return 'anonymous client';
     if (credential.type === 'node') return `node certificate of ${credential.host ?? 'an unnamed host'}`;
     const token = this.#find(credential.hash);
-    return token === undefined ? 'invalid token' : `token ${token.name}`;
+    if (token !== undefined) return `token ${token.name}`;
+    const revoked = this.#copy.revokedNameOf(credential.hash);
+    return revoked === undefined ? 'invalid token' : `revoked token ${revoked}`;
   }
 
   #find(hash: string): Token | undefined {

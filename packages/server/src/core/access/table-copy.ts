@@ -12,7 +12,7 @@ import type { NodePorts } from '../node-options.ts';
 import { readSealed, seal } from '../storage/sealed-record.ts';
 import type { NodeRecord, NodeRecords } from '../storage/storage-ports.ts';
 import type { Token, TokenTable } from './token-table.ts';
-import { encodeTable, NO_TABLE, readTable } from './token-table.ts';
+import { encodeTable, fingerprintOf, NO_TABLE, readTable } from './token-table.ts';
 
 const RECORD = 'access';
 const FORMAT = 1;
@@ -26,6 +26,8 @@ export class TableCopy {
   #clusterId = '';
   #table = NO_TABLE;
   #byHash = new Map<string, Token>();
+  /** The names of the tokens whose revocation this process has seen, by fingerprint. Only for the log. */
+  #revokedNames = new Map<number, string>();
   /** On the monotonic clock, as are all times here. */
   #confirmedMs = -Infinity;
   #savedConfirmedMs = -Infinity;
@@ -83,6 +85,10 @@ export class TableCopy {
     return this.#isOfThisCluster ? this.#byHash.get(hash) : undefined;
   }
 
+  revokedNameOf(hash: string): string | undefined {
+    return this.#revokedNames.get(fingerprintOf(hash));
+  }
+
   /** Adopts the table, which was the latest at `confirmedMs` or later. */
   adopt(table: TokenTable, confirmedMs: number): void {
     if (!this.#isOfThisCluster) this.#confirmedMs = -Infinity;
@@ -106,6 +112,9 @@ export class TableCopy {
   }
 
   #set(clusterId: string, table: TokenTable): void {
+    const revoked = new Set(table.revoked);
+    const names = this.#table.tokens.map(({ hash, name }) => [fingerprintOf(hash), name] as const);
+    this.#revokedNames = new Map([...this.#revokedNames, ...names].filter(([each]) => revoked.has(each)));
     this.#clusterId = clusterId;
     this.#table = table;
     this.#byHash = new Map(table.tokens.map((token) => [token.hash, token]));

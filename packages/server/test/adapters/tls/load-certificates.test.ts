@@ -122,7 +122,7 @@ describe('the store', () => {
     expect(expiry()).toBe(Math.floor(late.getTime() / 1000));
     expect(logger.lines).toEqual([
       expect.stringContaining(`${host.certFile} expires at`),
-      expect.stringContaining('reloaded the certificates'),
+      expect.stringMatching(/reloaded the certificates.*trusted CAs: 1/),
     ]);
   });
 

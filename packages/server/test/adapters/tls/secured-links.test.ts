@@ -52,7 +52,9 @@ describe('a joining node', () => {
   it('does not fall back after a certificate error', async () => {
     const from = await End.start(host, transitional);
     const [foreign, misnamed] = [await End.start(stranger, transitional), await End.start(addressOnly, transitional)];
-    expect(await join(from, foreign.address)).toMatch(/^TLS handshake failed: .*certificate/);
+    expect(await join(from, foreign.address)).toContain(
+      `TLS handshake failed: its certificate is not signed by a CA in ${host.caFile}`,
+    );
     expect(await join(from, { ...misnamed.address, host: 'localhost' })).toContain('127.0.0.1, not for localhost');
   });
 

@@ -159,6 +159,12 @@ describe('the initial admin token', () => {
     expect(codes).toEqual([undefined, 'unauthenticated', 'unauthenticated']);
   });
 
+  it.each(['secured', 'transitional'] as const)('is asked for once if a %s cluster has no admin', (mode) => {
+    const cluster = MemoryCluster.form(1, withTls(mode, { initialAdminHash: undefined }));
+    cluster.run(2000);
+    expect(cluster.server(1).log.match(/no admin token.*--admin-hash-file/g)).toHaveLength(1);
+  });
+
   it('stays revoked after restarts, and a new hash replaces it', () => {
     const cluster = formSecured(1);
     manage(cluster, 1, revoke('admin'));
@@ -449,6 +455,13 @@ describe('changes of a secured cluster', () => {
 });
 
 describe('the audit log', () => {
+  it('names a revoked token that is still in use, and its address', () => {
+    const cluster = formSecured(1);
+    manage(cluster, 1, create('app', 'reader'), revoke('app'), create('other', 'reader'));
+    cluster.server(1).node.authenticate(app, 'connect', '10.0.0.7');
+    expect(cluster.server(1).log).toContain('denied connect to revoked token app at 10.0.0.7');
+  });
+
   it('names the host of a node certificate', () => {
     const cluster = formSecured(1);
     new Caller(cluster, 1, { type: 'node', host: 'db-1', mayClaim: () => true }).ask(revoke('admin'));
