@@ -112,7 +112,11 @@ function randomChange(run: Run, factors: readonly number[]): RoutineChange {
 /** The nodes in the layout that will never serve again. */
 function lostNodes({ world, roster }: Run): NodeId[] {
   const sound = world.sound.map((process) => roster.idOf(process));
-  return roster.layout.nodes.map(({ id }) => id).filter((id) => !sound.includes(id));
+  // A spare that has just been added does not know its id yet.
+  const running = world.sound.map((process) => world.node(process)?.status()['instance']);
+  return roster.layout.nodes
+    .filter(({ id, instance }) => !sound.includes(id) && !running.includes(instance))
+    .map(({ id }) => id);
 }
 
 /** Makes a member lose data, unless the cluster has not got over the last loss yet. Returns the victim. */
