@@ -13,6 +13,7 @@ import {
   takeMarks,
 } from '@kvorum/common';
 import type { ClientCore } from '@kvorum/client/core';
+import { defaultClientTimings } from '@kvorum/client/core';
 import type { ProtocolTable, ReplicationProtocol, Traits } from '@kvorum/server/core';
 import { protocols as knownProtocols, UnknownProtocol } from '@kvorum/server/core';
 import { Agreement } from './agreement.ts';
@@ -372,7 +373,13 @@ export class Run {
   /** A client that is there from the first time on, and a key in every group. */
   #openProbe(): Probe {
     if (this.#probe !== undefined) return this.#probe;
-    const { core } = this.world.client();
+    const { core, clock } = this.world.client();
+    // As the library does for an idle client, whose nodes may all be replaced meanwhile.
+    const poll = (): void => {
+      core.pollLayout();
+      clock.setTimer(defaultClientTimings.layoutPollMs, poll);
+    };
+    if ((this.world.options.spares ?? 0) > 0) clock.setTimer(defaultClientTimings.layoutPollMs, poll);
     let layout: Layout | undefined;
     core.whenReady(RECOVERY_MS_MAX, (outcome) => {
       if (!(outcome instanceof Error)) layout = outcome;
