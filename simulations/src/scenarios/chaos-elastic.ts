@@ -90,6 +90,8 @@ export const chaosElastic: Scenario = {
 
     run.heal();
     restore(run);
+    // Faults may have kept the first burst from being answered.
+    run.load.burst(BURST_OPERATIONS);
     if (levels !== undefined) judgeLevels(run, levels);
     expectBalanced(run, REPLICATION);
     run.finish({ okShareMin: 0.2, faultyShareMin: 0.05, okRateMin: 0.35 });
