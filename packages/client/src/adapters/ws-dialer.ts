@@ -8,7 +8,6 @@ import dns from 'node:dns';
 import type { ClientRequest, IncomingMessage } from 'node:http';
 import type { LookupFunction } from 'node:net';
 import { isIP } from 'node:net';
-import type { SecureContext } from 'node:tls';
 import type { Address, Connection, ConnectionHandlers, Dialer, ErrorCode, NodeIdentity } from '@kvorum/common';
 import {
   CLIENT_PATH,
@@ -29,7 +28,8 @@ import { explainTlsError } from './tls-trouble.ts';
 
 /** What a TLS connection trusts and presents. */
 export interface DialCredentials {
-  readonly context: SecureContext;
+  /** A result of `tls.createSecureContext`. Its shape is spelled out, so that users need no type definitions of Node.js. */
+  readonly context: { readonly context: unknown };
   readonly token: string | undefined;
 }
 

@@ -41,7 +41,7 @@ describe('frames that do not decode', () => {
     { id: 1, body: { type: 'group', forward: true, request: putTo(1, 'key', 'value') } },
   ]);
   it.each([
-    ['an unknown request kind', Uint8Array.of(1, 0, 9), 'unknown kind 9'],
+    ['an unknown request kind', Uint8Array.of(1, 0, 99), 'unknown kind 99'],
     ['an unknown group request', Uint8Array.of(1, 0, 2, 1, 9), 'unknown kind 9'],
     ['an unknown command', Uint8Array.of(1, 0, 2, 1, 1, 1, 1, 1, 1, 1, 1, 9), 'an operation of format 9'],
     ['a boolean that is none', Uint8Array.of(1, 0, 2, 7), '7 is not a boolean'],

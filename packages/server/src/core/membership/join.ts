@@ -81,8 +81,8 @@ export class Joiner {
   announce(layout: Layout): void {
     const { identity, contacts } = this.#local;
     const hasMoved = moveNode(layout, identity.node, this.#options.address) !== undefined;
-    // The nodes on the command line of a sole member have been removed.
-    const isSole = layout.nodes.every(({ id }) => id === identity.node);
+    // If the cluster has shrunk to this member, the nodes on its command line have been removed.
+    const isSole = layout.nodeIds !== undefined && layout.nodes.every(({ id }) => id === identity.node);
     if (hasMoved || (contacts.others.length > 0 && !isSole)) this.startIfIdle();
   }
 
