@@ -76,7 +76,7 @@ export function readLayout(reader: Reader): Layout {
   return layout;
 }
 
-/** What is wrong with a layout, whoever made it; undefined for nothing. */
+/** Returns the reason why a decoded layout is invalid, or undefined if it is valid. */
 function layoutProblem({ clusterVersion, nodes, groups }: Layout): string | undefined {
   if (clusterVersion !== undefined && clusterVersion < 2)
     return `a layout of format 2 with cluster version ${clusterVersion}`;
