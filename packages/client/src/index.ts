@@ -48,3 +48,23 @@ export { WsDialer } from './adapters/ws-dialer.ts';
 export type { DialCredentials, WsDialerOptions } from './adapters/ws-dialer.ts';
 export type { Address, ErrorCode, Layout, Outcome, Role, SecurityStatus, TokenInfo, Version } from '@kvorum/common';
 export { KvorumError, limits } from '@kvorum/common';
+export type {
+  Lease,
+  LeaseClient,
+  LeaseDetails,
+  LeaseInfo,
+  LeaseOptions,
+  Leases,
+  RequestOptions,
+} from './api/leases/leases.ts';
+export type {
+  AcquireOptions,
+  Election,
+  HeldLock,
+  Leadership,
+  Lock,
+  LockClient,
+  LockHolder,
+  LockOptions,
+  LockState,
+} from './api/locks/locks.ts';

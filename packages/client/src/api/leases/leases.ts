@@ -1,0 +1,97 @@
+/// <reference lib="esnext.disposable" preserve="true" />
+/**
+ * The public interface of leases.
+ */
+
+/** Options of a request about a lease or a lock. */
+export interface RequestOptions {
+  /** Cancels the request. It rejects with the code `cancelled` and the signal's reason as `cause`. */
+  readonly signal?: AbortSignal | undefined;
+  /** The timeout in milliseconds, including retries; `Infinity` for none. Default: the client's `timeoutMs`. */
+  readonly timeoutMs?: number | undefined;
+}
+
+/** Options of `client.lease`. `signal` and `timeoutMs` apply to the grant, not to the lease. */
+export interface LeaseOptions extends RequestOptions {
+  /** The time that the lease lives after each renewal, in milliseconds: from one second to one day. */
+  readonly ttlMs: number;
+  /**
+   * With `false` the client neither renews the lease nor revokes it on `close`, so another process can take it over by
+   * its id. Default: true.
+   */
+  readonly renew?: boolean | undefined;
+}
+
+/**
+ * A lease that this client holds. Keys that are written with it are deleted when it expires or is revoked. Leaving an
+ * `await using` block revokes it, and never throws.
+ */
+export interface Lease extends AsyncDisposable {
+  /** Identifies the lease to any client of the same principal. */
+  readonly id: string;
+  readonly ttlMs: number;
+  /**
+   * Aborts when the lease can no longer be relied on, with a `KvorumError` as its reason: `lease-expired` if the lease
+   * was lost or `heldUntil` has passed, even if no server answers; `closed` if the client was closed; `cancelled` after
+   * {@link revoke}. `signal.aborted` consults the clock, so it is correct right after the process was paused.
+   */
+  readonly signal: AbortSignal;
+  /**
+   * The time until which the lease cannot expire, on the clock of `performance.now()`. Each renewal moves it. It is in
+   * the past once `signal` has aborted.
+   */
+  readonly heldUntil: number;
+  /** Ends the lease and deletes its keys. Idempotent, and no error if the lease has already expired. */
+  revoke(options?: RequestOptions): Promise<void>;
+}
+
+/** The state of a lease in the cluster. */
+export interface LeaseInfo {
+  readonly id: string;
+  readonly ttlMs: number;
+  /** The time until the lease expires, unless it is renewed. */
+  readonly remainingMs: number;
+}
+
+/** The result of `leases.get`. */
+export interface LeaseDetails extends LeaseInfo {
+  /** The number of keys that are attached to the lease. */
+  readonly keyCount: number;
+}
+
+/** Leases by id, for processes that hold no {@link Lease}. A lease of another principal gives `forbidden`. */
+export interface Leases {
+  /** Returns the state of a lease, or `undefined` if it has expired or was revoked. */
+  get(id: string, options?: RequestOptions): Promise<LeaseDetails | undefined>;
+  /** Returns this principal's leases, including those of its locks. Not a snapshot. */
+  list(options?: RequestOptions): Promise<LeaseInfo[]>;
+  /**
+   * Renews a lease once.
+   *
+   * @throws `lease-expired` if the lease has expired or was revoked.
+   */
+  renew(id: string, options?: RequestOptions): Promise<LeaseInfo>;
+  /**
+   * Renews a lease now and from now on, as if this client had granted it.
+   *
+   * @throws `lease-expired` if the lease has expired or was revoked.
+   */
+  keep(id: string, options?: RequestOptions): Promise<Lease>;
+  /** Ends a lease and deletes its keys. `existed` is false if it had already ended. */
+  revoke(id: string, options?: RequestOptions): Promise<{ readonly existed: boolean }>;
+}
+
+/** The part of `Client` that manages leases. */
+export interface LeaseClient {
+  /**
+   * Grants a lease, and renews it until it is revoked or lost, or the client is closed.
+   *
+   * @example
+   * ```ts
+   * await using lease = await client.lease({ ttlMs: 10_000 });
+   * await client.put('services/api/1', '10.0.0.7:8080', { lease });
+   * ```
+   */
+  lease(options: LeaseOptions): Promise<Lease>;
+  readonly leases: Leases;
+}
