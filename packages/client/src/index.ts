@@ -36,6 +36,7 @@ export type {
 } from './api/cluster/cluster.ts';
 export type { Difference, Verification } from './api/verify.ts';
 export type { FinalizeResult } from './api/finalize.ts';
+export type * from './api/watch/watch.ts';
 export { DEFAULT_SERVER, DEFAULT_TIMEOUT_MS, keyBytes, parseSeed, valueBytes } from './api/arguments.ts';
 export { EventStream } from './api/event-stream.ts';
 export type { ConnectionEvent, Fallback, ReadLevel } from './core/index.ts';
