@@ -12,6 +12,7 @@ import type { CommandBlock } from '../key-value/command-block.ts';
 import type { Answer, CommandResult, Problem, Query, Version, Versioned } from '../key-value/commands.ts';
 import type { GetBlock } from '../key-value/get-block.ts';
 import type { Layout } from '../layout/layout.ts';
+import type { WatchReply, WatchRequest } from '../watch/watch-protocol.ts';
 import type { ClusterChange } from './cluster-change.ts';
 
 /** Path and WebSocket subprotocol of the newest version; negotiation.ts has the supported range. */
@@ -103,6 +104,8 @@ export type RequestBody =
   | { readonly type: 'finalize' }
   /** Starts a change of the cluster. The reply is the layout with the change's moves; with `dryRun`, that layout is not proposed. */
   | { readonly type: 'change'; readonly change: ClusterChange; readonly dryRun: boolean }
+  /** Streams the changes of a key, a range or a lock. */
+  | WatchRequest
   /** Manages tokens. */
   | { readonly type: 'access'; readonly request: AccessRequest }
   /** A join request. `instance` permanently identifies the node's data directory. */
@@ -193,6 +196,7 @@ export type ReplyBody =
   | GroupReply
   | AccessReply
   | TokenTableReply
+  | WatchReply
   /** `layout` is undefined until the cluster is bootstrapped. */
   | { readonly type: 'layout'; readonly layout: Layout | undefined }
   | { readonly type: 'status'; readonly json: string }

@@ -8,7 +8,11 @@ import { isExtendedJoin } from './join-protocol.ts';
 
 export const protocol10 = {
   supports: (request: RequestBody): boolean =>
-    request.type !== 'finalize' && request.type !== 'change' && request.type !== 'access' && !isExtendedJoin(request),
+    request.type !== 'finalize' &&
+    request.type !== 'change' &&
+    request.type !== 'access' &&
+    request.type !== 'watch' &&
+    !isExtendedJoin(request),
 
   upgradeRequest: (request: RequestBody): RequestBody =>
     request.type === 'check-in' ? { ...request, clusterVersionMax: 1 } : request,

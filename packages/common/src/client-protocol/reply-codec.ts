@@ -24,6 +24,7 @@ import {
 } from '../key-value/commands.ts';
 import { readLayout, writeLayout } from '../layout/layout-codec.ts';
 import { COMMANDS_PER_REQUEST_MAX, FRAME_BYTES_MAX } from '../limits.ts';
+import { readWatchReply, writeWatchReply } from '../watch/watch-codec.ts';
 import type { CommandOutcome, GroupReply, Reply, ReplyBody, Served } from './client-protocol.ts';
 import { RETRY_AFTER_MS_MAX } from './client-protocol.ts';
 import { readJoinReply, writeJoinReply } from './join-protocol.ts';
@@ -41,6 +42,7 @@ const replyKinds = [
   'values',
   'access',
   'token-table',
+  'watched',
 ] as const;
 
 export function encodeReplies(replies: readonly Reply[]): Uint8Array {
@@ -68,6 +70,9 @@ export function writeReply(writer: Writer, reply: Reply): void {
       return;
     case 'token-table':
       writeTokenTableReply(writer.u8(replyKinds.indexOf(body.type)), body);
+      return;
+    case 'watched':
+      writeWatchReply(writer.u8(replyKinds.indexOf(body.type)), body);
       return;
     default:
       writeGroupReply(writer, body);
@@ -128,6 +133,7 @@ export function readGroupReply(reader: Reader): GroupReply {
     case 'checked-in':
     case 'access':
     case 'token-table':
+    case 'watched':
       throw new DecodeError(`${body.type} is not a group's reply`);
     default:
       return body;
@@ -170,6 +176,8 @@ function readReplyBody(reader: Reader): ReplyBody {
       return readAccessReply(reader);
     case 'token-table':
       return readTokenTableReply(reader);
+    case 'watched':
+      return readWatchReply(reader);
   }
 }
 

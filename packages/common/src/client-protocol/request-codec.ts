@@ -11,6 +11,7 @@ import { readCommandBlock, writeCommandBlock } from '../key-value/command-block.
 import { readKind } from '../key-value/commands.ts';
 import { readQueries, writeQueries } from '../key-value/get-block.ts';
 import { OPERATIONS_PER_FRAME_MAX, PARTITIONS_MAX, REQUESTS_PER_FRAME_MAX } from '../limits.ts';
+import { readWatchRequest, writeWatchRequest } from '../watch/watch-codec.ts';
 import type { GroupRequest, Request, RequestBody } from './client-protocol.ts';
 import { AGE_MS_MAX, CREDIT_BYTES_MAX, operationsIn } from './client-protocol.ts';
 import { readChange, writeChange } from './cluster-change.ts';
@@ -28,6 +29,7 @@ const requestKinds = [
   'change',
   'extended-check-in',
   'access',
+  'watch',
 ] as const;
 const groupRequestKinds = ['open-session', 'execute', 'read', 'local-read', 'revision'] as const;
 
@@ -53,6 +55,7 @@ export function decodeRequests(frame: Uint8Array): Request[] {
     const credit = reader.uint(CREDIT_BYTES_MAX);
     const body = readRequestBody(reader);
     if (body.type === 'group') operations += operationsIn(body.request);
+    else if (body.type === 'watch') operations += body.groups.length;
     if (operations > OPERATIONS_PER_FRAME_MAX)
       throw new DecodeError(`more than ${OPERATIONS_PER_FRAME_MAX} operations in a frame`);
     requests.push(credit === 0 ? { id, body } : { id, body, credit });
@@ -79,6 +82,9 @@ function writeRequestBody(writer: Writer, body: RequestBody): void {
       return;
     case 'access':
       writeAccessRequest(writer, body.request);
+      return;
+    case 'watch':
+      writeWatchRequest(writer, body);
       return;
     case 'check-in':
       writeJoinRequest(writer, body);
@@ -107,6 +113,8 @@ function readRequestBody(reader: Reader): RequestBody {
       return { type, dryRun: reader.bool(), change: readChange(reader) };
     case 'access':
       return { type, request: readAccessRequest(reader) };
+    case 'watch':
+      return readWatchRequest(reader);
     case 'check-in':
       return readJoinRequest(reader);
     case 'extended-check-in':

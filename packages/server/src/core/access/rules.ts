@@ -91,6 +91,14 @@ const requestRules: Rules<RequestBody> = {
     isWithin: ({ request }, prefixes) => ruleOf(groupRules, request).isWithin(request, prefixes),
   },
   export: { rank: () => 'reader', isWithin: () => false },
+  watch: {
+    rank: () => 'reader',
+    isWithin: ({ target }, prefixes) => {
+      if (target.type === 'range') return hasRange(prefixes, target.start, target.end);
+      const key = target.type === 'key' ? target.key : target.name;
+      return hasKey(prefixes, key, 0, key.length);
+    },
+  },
   finalize: keyless('admin'),
   change: keyless('admin'),
   access: { rank: ({ request }) => accessRanks[request.type], isWithin: () => false },

@@ -30,6 +30,7 @@ import type { ReadBudget } from '../read-budget.ts';
 import type { StateMachineFactory } from '../state/state-machine.ts';
 import type { Flush } from '../storage/record-span.ts';
 import type { AppliedStateStorage, LogWrite, ReplicatedLogStorage, StateRecord } from '../storage/storage-ports.ts';
+import type { ChangeSink } from '../watch/change-sink.ts';
 
 /**
  * What a read promises about how fresh it is. `bounded`: it sees what was acknowledged so long before; `sequential`: all operations
@@ -116,6 +117,8 @@ export interface ReplicaSeat {
   readonly logStorage: Pick<ReplicatedLogStorage, 'readLog' | 'readRecords'>;
   readonly stateStorage: AppliedStateStorage;
   readonly createMachine: StateMachineFactory;
+  /** Takes the changes of the applied state. Default: `unwatched`. @internal */
+  readonly changes?: ChangeSink | undefined;
   readonly clock: Pick<Clock, 'monotonicMs'>;
   /** The request of the ticket; undefined when nobody waits for its outcome any more. */
   awaited(ticket: number): GroupRequest | undefined;

@@ -58,6 +58,9 @@ export class RequestDispatcher {
         else if (!groups.isNamed) responder.reply(wrongGroup(groups.layout, REMOVED));
         else groups.exports.start(body.group, responder);
         return;
+      case 'watch':
+        responder.reply(refusal('unsupported', 'this node does not serve watches'));
+        return;
       case 'finalize':
         responder.reply(groups === undefined ? NOT_A_MEMBER : finalize(groups, transport));
         return;

@@ -1,0 +1,117 @@
+/**
+ * Encodes and decodes the messages of a watch. Stateless.
+ *
+ * Invariants: the decoders throw only DecodeError, whatever the input. A kind's index in its table is its tag on the wire.
+ */
+import type { Reader, Writer } from '../codec.ts';
+import { DecodeError } from '../codec.ts';
+import { readKind } from '../key-value/commands.ts';
+import { FRAME_BYTES_MAX, PARTITIONS_MAX } from '../limits.ts';
+import { checkChanges } from './changes.ts';
+import type { WatchEnd, WatchPart, WatchReply, WatchRequest, WatchTarget } from './watch-protocol.ts';
+import { floorReasons } from './watch-protocol.ts';
+
+const targetKinds = ['key', 'range', 'lock'] as const;
+const partKinds = ['progress', 'ended'] as const;
+const endKinds = ['compacted', 'future', 'moved', 'unavailable'] as const;
+
+export function writeWatchRequest(writer: Writer, { target, groups }: WatchRequest): void {
+  writeTarget(writer, target);
+  writer.list(groups, (_, { group, from }) => writeOptional(writer.uint(group), from));
+}
+
+export function readWatchRequest(reader: Reader): WatchRequest {
+  const target = readTarget(reader);
+  const groups = reader.list(PARTITIONS_MAX, () => ({
+    group: reader.uint(PARTITIONS_MAX),
+    from: readOptional(reader),
+  }));
+  return { type: 'watch', target, groups };
+}
+
+export function writeWatchReply(writer: Writer, { parts }: WatchReply): void {
+  writer.list(parts, writePart);
+}
+
+export function readWatchReply(reader: Reader): WatchReply {
+  return { type: 'watched', parts: reader.list(PARTITIONS_MAX, readPart) };
+}
+
+function writeTarget(writer: Writer, target: WatchTarget): void {
+  writer.u8(targetKinds.indexOf(target.type));
+  switch (target.type) {
+    case 'key':
+      writer.bytes(target.key);
+      return;
+    case 'range':
+      writer.bytes(target.start).bool(target.end !== undefined);
+      if (target.end !== undefined) writer.bytes(target.end);
+      return;
+    case 'lock':
+      writeOptional(writer.bytes(target.name), target.token);
+      return;
+  }
+}
+
+/** Copies the keys: a watch lasts long, and must not keep its frame in memory. */
+function readTarget(reader: Reader): WatchTarget {
+  const type = readKind(reader, targetKinds);
+  const key = reader.keptBytes(FRAME_BYTES_MAX);
+  switch (type) {
+    case 'key':
+      return { type, key };
+    case 'range':
+      return { type, start: key, end: reader.bool() ? reader.keptBytes(FRAME_BYTES_MAX) : undefined };
+    case 'lock':
+      return { type, name: key, token: readOptional(reader) };
+  }
+}
+
+function writePart(writer: Writer, part: WatchPart): void {
+  writer.u8(partKinds.indexOf(part.type)).uint(part.group);
+  if (part.type === 'ended') return writeEnd(writer, part.end);
+  writer.uint(part.from).uint(part.to - part.from);
+  writeOptional(writer.bytes(part.changes), part.ageMs);
+}
+
+function readPart(reader: Reader): WatchPart {
+  const type = readKind(reader, partKinds);
+  const group = reader.uint(PARTITIONS_MAX);
+  if (type === 'ended') return { type, group, end: readEnd(reader) };
+  const from = reader.uint();
+  const to = from + reader.uint();
+  if (!Number.isSafeInteger(to)) throw new DecodeError('revision longer than 53 bits');
+  const changes = reader.bytes(FRAME_BYTES_MAX);
+  checkChanges(changes, from, to);
+  return { type, group, from, to, changes, ageMs: readOptional(reader) };
+}
+
+function writeEnd(writer: Writer, end: WatchEnd): void {
+  writer.u8(endKinds.indexOf(end.type));
+  if (end.type === 'compacted') writer.uint(end.floor).u8(floorReasons.indexOf(end.reason));
+  else if (end.type === 'future') writer.uint(end.revision);
+  else if (end.type === 'moved') writer.uint(end.epoch);
+}
+
+function readEnd(reader: Reader): WatchEnd {
+  const type = readKind(reader, endKinds);
+  switch (type) {
+    case 'compacted':
+      return { type, floor: reader.uint(), reason: readKind(reader, floorReasons) };
+    case 'future':
+      return { type, revision: reader.uint() };
+    case 'moved':
+      return { type, epoch: reader.uint() };
+    case 'unavailable':
+      return { type };
+  }
+}
+
+function writeOptional(writer: Writer, value: number | undefined): void {
+  writer.bool(value !== undefined);
+  if (value !== undefined) writer.uint(value);
+}
+
+function readOptional(reader: Reader): number | undefined {
+  return reader.bool() ? reader.uint() : undefined;
+}

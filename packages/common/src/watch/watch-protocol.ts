@@ -1,0 +1,93 @@
+/**
+ * The messages of a watch. A client opens one stream per watch and node, and names the groups that the node is to serve. The node
+ * pushes `watched` replies while the stream has credit. Encodings are in watch-codec.ts.
+ *
+ * Invariants, for each group of a stream:
+ * 1. The first part is sent as soon as the subscription is live, with or without changes. Its `from` is the request's, if that had one.
+ * 2. The `from` of each further part is the `to` of the one before, and a revision is never split between parts.
+ * 3. While the stream has credit, a part arrives about every `WATCH_PROGRESS_MS`, even if nothing changes.
+ * 4. `ended` is the group's last part, and may be its first. The reply that ends the last group ends the stream.
+ *
+ * A `refused` reply ends the stream for all groups, at its start or later (a revoked token).
+ */
+import type { GroupId } from '../ids.ts';
+import type { KeyRange, Version } from '../key-value/commands.ts';
+
+/** The interval of progress reports. @internal */
+export const WATCH_PROGRESS_MS = 500;
+
+/** @internal */
+export type WatchTarget =
+  | { readonly type: 'key'; readonly key: Uint8Array }
+  | ({ readonly type: 'range' } & KeyRange)
+  /** The claims of a lock; with a token, only that claim, so that a handover wakes one waiter. */
+  | { readonly type: 'lock'; readonly name: Uint8Array; readonly token: Version | undefined };
+
+/** @internal */
+export interface WatchStart {
+  readonly group: GroupId;
+  /**
+   * The watch delivers the changes above this revision. If undefined, it starts at the revision that the leader confirms after the
+   * request has arrived, like a linearizable read.
+   */
+  readonly from: Version | undefined;
+}
+
+/** Needs initial credit, and at least one group; no group may be named twice. @internal */
+export interface WatchRequest {
+  readonly type: 'watch';
+  readonly target: WatchTarget;
+  readonly groups: readonly WatchStart[];
+}
+
+/** Why a member has no changes at or below its floor. A reason's index is its tag on the wire. @internal */
+export const floorReasons = [
+  /** The member's history is bounded, and has moved on. */
+  'overtaken',
+  /** The member was restarted, or is new to the group. */
+  'restarted',
+  /** The member installed a snapshot. */
+  'snapshot',
+  /** A restore or a recovery fenced the group. No member has the earlier changes. */
+  'fenced',
+  /** The group itself was recovered from a minority. No member has the earlier changes. */
+  'recovered',
+] as const;
+
+/** @internal */
+export type FloorReason = (typeof floorReasons)[number];
+
+/** @internal */
+export type WatchEnd =
+  /** This member serves only cursors from `floor` on. Another member may reach further back. */
+  | { readonly type: 'compacted'; readonly floor: Version; readonly reason: FloorReason }
+  /** The cursor is above `revision`, which the leader confirmed after the request had arrived: the group never issued it. */
+  | { readonly type: 'future'; readonly revision: Version }
+  /** This node is not, or no longer, a member of the group in its layout of that epoch. */
+  | { readonly type: 'moved'; readonly epoch: number }
+  /** This member could not confirm or reach the starting revision in time. Try another member. */
+  | { readonly type: 'unavailable' };
+
+/** All changes of the target in (from, to]; a progress report if there are none. @internal */
+export interface WatchProgress {
+  readonly type: 'progress';
+  readonly group: GroupId;
+  readonly from: Version;
+  readonly to: Version;
+  /** Encoded; see `decodeChanges`. In a decoded reply, a view of the frame. */
+  readonly changes: Uint8Array;
+  /**
+   * Every write that was acknowledged this many milliseconds before the part was sent has a revision up to `to`. Undefined if the
+   * member has no such proof, as while the watcher catches up. The age grows while the member is cut off from its leader.
+   */
+  readonly ageMs: number | undefined;
+}
+
+/** @internal */
+export type WatchPart = WatchProgress | { readonly type: 'ended'; readonly group: GroupId; readonly end: WatchEnd };
+
+/** @internal */
+export interface WatchReply {
+  readonly type: 'watched';
+  readonly parts: readonly WatchPart[];
+}
