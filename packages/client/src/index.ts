@@ -17,7 +17,11 @@ export type {
   ServedBy,
   TlsOptions,
 } from './api/client.ts';
-export { connect, createClient } from './api/connect.ts';
+export { connect, createClient, createClientOver } from './api/connect.ts';
+export type { ExpiryOptions, Guard, GuardOptions, WriteOptions } from './api/key-value.ts';
+export type { KeyExpiry, TouchResult, TtlResult } from './api/writes/key-expiry.ts';
+export type { DeletePrefixOptions, DeletePrefixResult, PrefixDeletion } from './api/writes/prefix-deletion.ts';
+export type * from './api/transactions/transactions.ts';
 export type { CreatedToken, EnforceResult, RevokeResult, TokenRequest, Tokens } from './api/access/access.ts';
 export { hideTokens } from './api/secret.ts';
 export type { BackupOptions } from './api/backup.ts';

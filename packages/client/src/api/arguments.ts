@@ -2,7 +2,7 @@
  * What callers hand in, checked at the edge: the engine behind it only sees bytes within the limits.
  */
 import type { Address, KeyRange } from '@kvorum/common';
-import type { Bytes, CallOptions, GetOptions, RangeOptions, ScanOptions } from './client.ts';
+import type { Bytes, CallOptions, GetOptions, RangeOptions, ScanOptions } from './key-value.ts';
 import type { Freshness } from '../core/index.ts';
 import { fallbacks, levelNames, parseLevel } from '../core/index.ts';
 import { hideTokens } from './secret.ts';

@@ -1,18 +1,37 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 /**
- * The public interface of the client, with its options and results.
+ * The public interface of the client, and the options of `connect`.
  */
-import type { Address, GroupId, Layout, NodeId, Served, Version } from '@kvorum/common';
+import type { Address, GroupId, Layout, NodeId } from '@kvorum/common';
 import type { EnforceResult, Tokens } from './access/access.ts';
 import type { BackupOptions } from './backup.ts';
 import type { ClusterChanges, ClusterOptions } from './cluster/cluster.ts';
 import type { Verification } from './verify.ts';
-import type { ConnectionEvent, Fallback, ReadLevel } from '../core/index.ts';
+import type { ConnectionEvent } from '../core/index.ts';
 import type { FinalizeResult } from './finalize.ts';
+import type {
+  AddResult,
+  Bytes,
+  CallOptions,
+  CasResult,
+  DeleteResult,
+  Expectation,
+  GetOptions,
+  GetResult,
+  GuardOptions,
+  KeyResult,
+  PutResult,
+  RangeOptions,
+  ScanOptions,
+  ScanResult,
+  WriteOptions,
+} from './key-value.ts';
 import type { NodeStatus } from './node-status.ts';
+import type { Transactions } from './transactions/transactions.ts';
+import type { KeyExpiry } from './writes/key-expiry.ts';
+import type { PrefixDeletion } from './writes/prefix-deletion.ts';
 
-/** A key or value. A string stands for its UTF-8 encoding. */
-export type Bytes = string | Uint8Array;
+export type * from './key-value.ts';
 
 /**
  * Certificates and keys in PEM format, each given as content or as the name of a file. A file is read again for each new
@@ -68,136 +87,6 @@ export interface ConnectOptions {
   readonly after?: string | undefined;
 }
 
-/** Options of a single operation. */
-export interface CallOptions {
-  /**
-   * Cancels the operation. It rejects with the code `cancelled` and the signal's reason as `cause`. A write that was
-   * already sent has the outcome `unknown`.
-   */
-  readonly signal?: AbortSignal | undefined;
-  /** The timeout in milliseconds, including retries; `Infinity` for none. Default: the client's `timeoutMs`. */
-  readonly timeoutMs?: number | undefined;
-  /** Called with the serving node and revision of each reply, including a read of an absent key. */
-  readonly onServed?: ((served: ServedBy) => void) | undefined;
-}
-
-/** Options of a read. */
-export interface GetOptions extends CallOptions {
-  /**
-   * The consistency level. The leader serves `linearizable`; any member of the key's group serves the other levels.
-   * Weaker levels have lower latency and usually remain available without a leader. Default: `linearizable`.
-   */
-  readonly level?: ReadLevel | undefined;
-  /**
-   * The action to take when the member lags too far behind to serve `level` in time. Not allowed with `linearizable`.
-   *
-   * - `leader` (default): read from the leader.
-   * - `refuse`: reject with the code `behind`.
-   * - `weaker`: try the leader; if that fails, return a member's current state, after about 500 ms and at the latest
-   *   after half of `timeoutMs`. `served.level` is then `eventual`.
-   */
-  readonly fallback?: Fallback | undefined;
-}
-
-/** A range of keys in byte order. The conditions combine; without any, the range covers all keys. */
-export interface RangeOptions extends GetOptions {
-  /** Selects the keys that start with this prefix. */
-  readonly prefix?: Bytes | undefined;
-  /** The lower bound, inclusive. */
-  readonly from?: Bytes | undefined;
-  /** The upper bound, exclusive. */
-  readonly to?: Bytes | undefined;
-}
-
-/** Options of `scan` and `keys`. */
-export interface ScanOptions extends RangeOptions {
-  /** Returns keys in descending order. Default: false. */
-  readonly reverse?: boolean | undefined;
-  /** The maximum number of keys to return. Default: no limit. */
-  readonly limit?: number | undefined;
-  /** The last key of a previous scan. The scan resumes after it, in the direction of the scan. */
-  readonly cursor?: Bytes | undefined;
-}
-
-/** The node that served an operation, the operation's position in the group's order, and its consistency level. */
-export interface ServedBy extends Served {
-  /** @deprecated Use `revision`, which has the same value. */
-  readonly index: number;
-  /** The replication group that served the operation. */
-  readonly group: GroupId;
-  /**
-   * The consistency level that the result has. After a fallback it differs from the requested one: `linearizable` if
-   * the leader answered, `eventual` if a lagging member did.
-   */
-  readonly level: Exclude<ReadLevel, 'linearizable:any'>;
-}
-
-/** The value of an existing key. */
-export interface GetResult {
-  readonly value: Uint8Array;
-  /** The value decoded as UTF-8 on access. Invalid sequences become U+FFFD; use `value` for binary data. */
-  readonly text: string;
-  /** The version of the key's last write. */
-  readonly version: Version;
-  readonly served: ServedBy;
-}
-
-/** A key returned by `keys`. */
-export interface KeyResult {
-  readonly key: Uint8Array;
-  /** The key decoded as UTF-8 on access. Invalid sequences become U+FFFD. */
-  readonly keyText: string;
-  /** The version of the key's last write. */
-  readonly version: Version;
-  readonly served: ServedBy;
-}
-
-/** A key and its value, returned by `scan`. */
-export interface ScanResult extends GetResult, KeyResult {}
-
-/** The result of `put`. */
-export interface PutResult {
-  /** The key's new version. */
-  readonly version: Version;
-  readonly served: ServedBy;
-}
-
-/**
- * The condition of a `cas`: the current value, or the current version. To require an absent key, pass `undefined` or
- * `null` as `expected`, or 0 as `expectedVersion`.
- */
-export type Expectation = { readonly expected: Bytes | undefined | null } | { readonly expectedVersion: Version };
-
-/** The result of `cas`. If `applied` is true, `version` is the key's new version. */
-export type CasResult =
-  | { readonly applied: true; readonly version: Version; readonly served: ServedBy }
-  /** Nothing was written. Carries the key's current state; an absent key has version 0 and no value. */
-  | {
-      readonly applied: false;
-      readonly version: Version;
-      readonly value: Uint8Array | undefined;
-      /** The value as UTF-8, as in {@link GetResult}. */
-      readonly text: string | undefined;
-      readonly served: ServedBy;
-    };
-
-/** The result of `add`. */
-export interface AddResult {
-  /** The counter after the addition. `JSON.stringify` writes it as a string. */
-  readonly value: bigint;
-  /** The key's new version. */
-  readonly version: Version;
-  readonly served: ServedBy;
-}
-
-/** The result of `delete`. */
-export interface DeleteResult {
-  /** False if the key was already absent. */
-  readonly existed: boolean;
-  readonly version: Version;
-  readonly served: ServedBy;
-}
-
 /**
  * A client of one cluster. Operations are linearizable unless a read asks for a weaker level. The client routes each
  * operation to the right node and retries it until its timeout; a write executes at most once, however often it is
@@ -218,7 +107,7 @@ export interface DeleteResult {
  *
  * An unknown option is ignored, with one process warning (code `KVORUM_UNKNOWN_OPTION`).
  */
-export interface Client extends AsyncDisposable {
+export interface Client extends AsyncDisposable, KeyExpiry, PrefixDeletion, Transactions {
   /**
    * Reads a key.
    *
@@ -249,13 +138,13 @@ export interface Client extends AsyncDisposable {
   /** Counts the keys in a range. Like {@link scan}, it reads page by page and is not a snapshot. */
   count(options?: RangeOptions): Promise<number>;
   /**
-   * Sets the value of a key.
+   * Sets the value of a key. Without `ttlMs`, `keepTtl` or `lease` the key no longer expires.
    *
    * @param key - A non-empty key of at most `limits.keyBytesMax` bytes.
    * @param value - At most `limits.valueBytesMax` bytes.
    * @returns The key's new version.
    */
-  put(key: Bytes, value: Bytes, options?: CallOptions): Promise<PutResult>;
+  put(key: Bytes, value: Bytes, options?: WriteOptions): Promise<PutResult>;
   /**
    * Compare-and-swap: atomically writes `next` if the key matches `expectation`. A mismatch is not an error.
    *
@@ -263,13 +152,13 @@ export interface Client extends AsyncDisposable {
    * @param next - The new value.
    * @returns `applied: true` with the new version, or `applied: false` with the key's current value and version.
    */
-  cas(key: Bytes, expectation: Expectation, next: Bytes, options?: CallOptions): Promise<CasResult>;
+  cas(key: Bytes, expectation: Expectation, next: Bytes, options?: WriteOptions): Promise<CasResult>;
   /**
    * Deletes a key. Deleting an absent key is not an error.
    *
    * @returns Whether the key existed.
    */
-  delete(key: Bytes, options?: CallOptions): Promise<DeleteResult>;
+  delete(key: Bytes, options?: GuardOptions): Promise<DeleteResult>;
   /**
    * Atomically adds to a counter: a value that holds a signed 64-bit integer as decimal text. An absent key counts as
    * 0.
@@ -279,7 +168,7 @@ export interface Client extends AsyncDisposable {
    * @throws `not-a-number` if the value is not such an integer, `out-of-range` if the sum overflows. The value is then
    *   unchanged.
    */
-  add(key: Bytes, delta: number | bigint, options?: CallOptions): Promise<AddResult>;
+  add(key: Bytes, delta: number | bigint, options?: WriteOptions): Promise<AddResult>;
   /**
    * Streams a backup of all keys while the cluster keeps serving. Each group is a point-in-time snapshot, taken one
    * after another, that includes every write acknowledged before the call.

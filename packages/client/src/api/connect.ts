@@ -1,11 +1,15 @@
 /**
  * Creates clients: validates the options and constructs the network client.
  */
+import type { Address, Dialer } from '@kvorum/common';
 import { checkLocalPort, checkSeeds, checkTimeout, DEFAULT_TIMEOUT_MS } from './arguments.ts';
 import type { Client, ConnectOptions } from './client.ts';
+import { ClientContext } from './context.ts';
 import { resolveCredentials } from './credentials.ts';
 import { NetworkClient } from './network-client.ts';
 import { parseToken } from './session-token.ts';
+import type { OpenTransport } from './transport.ts';
+import { dialerTransport, webSocketTransport } from './transport.ts';
 import { warnOfUnknownOptions } from './unknown-options.ts';
 
 /**
@@ -38,16 +42,31 @@ export function createClient(options: ConnectOptions = {}): Client {
   return newClient(options);
 }
 
+/**
+ * Like {@link createClient}, but connects through `dialer`, for a host that runs in the same process as the servers.
+ *
+ * @internal
+ */
+export function createClientOver(
+  dialer: Dialer,
+  servers: readonly Address[],
+  options: Pick<ConnectOptions, 'timeoutMs' | 'after'> = {},
+): Client {
+  return clientOf(servers, dialerTransport(dialer), options);
+}
+
 function newClient(options: ConnectOptions): Client {
-  const timeoutMs = checkTimeout(options.timeoutMs ?? DEFAULT_TIMEOUT_MS);
   const seeds = checkSeeds(options.servers);
   const schemes = new Set(seeds.flatMap(({ scheme }) => scheme ?? []));
-  return new NetworkClient({
-    servers: seeds.map(({ address }) => address),
-    credentials: resolveCredentials(options, schemes, process.env),
-    timeoutMs,
-    localPort: checkLocalPort(options.localPort),
-    after: options.after === undefined ? undefined : parseToken(options.after),
-    giveUpRefusedMs: checkTimeout(options.giveUpRefusedMs ?? timeoutMs),
-  });
+  const credentials = resolveCredentials(options, schemes, process.env);
+  const transport = webSocketTransport({ credentials, localPort: checkLocalPort(options.localPort) });
+  const servers = seeds.map(({ address }) => address);
+  return clientOf(servers, transport, options);
+}
+
+function clientOf(servers: readonly Address[], transport: OpenTransport, options: ConnectOptions): Client {
+  const timeoutMs = checkTimeout(options.timeoutMs ?? DEFAULT_TIMEOUT_MS);
+  const after = options.after === undefined ? undefined : parseToken(options.after);
+  const giveUpRefusedMs = checkTimeout(options.giveUpRefusedMs ?? timeoutMs);
+  return new NetworkClient(new ClientContext({ servers, transport, timeoutMs, giveUpRefusedMs, after }));
 }

@@ -2,7 +2,7 @@
 import type { CommandResult, GroupId } from '@kvorum/common';
 import { hasLeader, KvorumError, plainLevel } from '@kvorum/common';
 import type { OperationResult } from '../core/index.ts';
-import type { AddResult, CasResult, DeleteResult, GetOptions, GetResult, PutResult, ServedBy } from './client.ts';
+import type { AddResult, CasResult, DeleteResult, GetOptions, GetResult, PutResult, ServedBy } from './key-value.ts';
 
 /** Throws for a reply of another kind. */
 export type Convert<Result> = (reply: OperationResult, served: ServedBy) => Result;

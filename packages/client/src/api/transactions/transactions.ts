@@ -1,0 +1,122 @@
+/**
+ * The public interface of transactions.
+ */
+import type { Version } from '@kvorum/common';
+import type { Bytes, ExpiryOptions, GetResult, Guard, GuardOptions, ServedBy } from '../key-value.ts';
+
+/** A condition on a key. `{ version: 0 }` and `{ absent: true }` mean the same. */
+export type Check<Value = Bytes> =
+  { readonly version: Version } | { readonly exists: true } | { readonly absent: true } | { readonly value: Value };
+
+/** Options of `add` within a transaction. */
+export interface CounterOptions extends ExpiryOptions {
+  /** The transaction rejects with `out-of-range`, and applies nothing, if the sum is below this bound. */
+  readonly min?: number | bigint | undefined;
+  /** The transaction rejects with `out-of-range`, and applies nothing, if the sum is above this bound. */
+  readonly max?: number | bigint | undefined;
+}
+
+/** The state of a key within a transaction. An absent key has version 0 and no value. */
+export interface KeyState {
+  readonly key: Uint8Array;
+  /** The key decoded as UTF-8 on access. */
+  readonly keyText: string;
+  readonly version: Version;
+  readonly value: Uint8Array | undefined;
+  /** The value decoded as UTF-8 on access. */
+  readonly text: string | undefined;
+}
+
+/** The result of one operation of an atomic commit. */
+export type AtomicOperationResult =
+  | { readonly type: 'put'; readonly version: Version }
+  | { readonly type: 'delete'; readonly existed: boolean }
+  /** `JSON.stringify` writes the counter as a string. */
+  | { readonly type: 'add'; readonly value: bigint; readonly version: Version }
+  | ({ readonly type: 'get' } & KeyState);
+
+/** The result of an atomic commit. */
+export type AtomicResult =
+  | {
+      readonly applied: true;
+      /** The new version of every written key. */
+      readonly version: Version;
+      /** One result per operation, in order. Checks and guards have none. */
+      readonly results: readonly AtomicOperationResult[];
+      readonly served: ServedBy;
+    }
+  /** Nothing was written. `failed` has the current state of the key of each failed check. */
+  | { readonly applied: false; readonly failed: readonly KeyState[]; readonly served: ServedBy };
+
+/**
+ * Collects checks and operations, and commits them all or nothing. Each method validates and copies its arguments, and
+ * throws a `KvorumError` for an invalid one.
+ */
+export interface Atomic {
+  /** Requires a condition. All checks are evaluated before the first operation. */
+  check(key: Bytes, check: Check): this;
+  /** Requires that a fencing token still holds its lock; otherwise `commit` rejects with `lock-lost`. */
+  guard(guard: Guard): this;
+  put(key: Bytes, value: Bytes, options?: ExpiryOptions): this;
+  /** Adds to a counter, like `Client.add`. */
+  add(key: Bytes, delta: number | bigint, options?: CounterOptions): this;
+  delete(key: Bytes): this;
+  /** Reads a key as the preceding operations have left it. */
+  get(key: Bytes): this;
+  /**
+   * Executes the transaction exactly once. A failed check is not an error. A builder can be committed only once.
+   *
+   * @throws `cross-partition` if the keys do not share a `{tag}`; `lock-lost`, `lease-expired`, `not-a-number`,
+   *   `out-of-range`, `too-large` or `limit-exceeded`. Nothing was applied in these cases.
+   */
+  commit(options?: GuardOptions): Promise<AtomicResult>;
+}
+
+/** A value that a transaction has read. After the transaction's own write, `version` is 0: the commit assigns it. */
+export type TransactionRead = Omit<GetResult, 'served'>;
+
+/** The reads and buffered writes of one attempt of `Client.transaction`. */
+export interface Transaction {
+  /** Counts the attempts, from 1. */
+  readonly attempt: number;
+  /** Reads a key, including this transaction's earlier writes. The commit checks that the key has not changed. */
+  get(key: Bytes): Promise<TransactionRead | undefined>;
+  put(key: Bytes, value: Bytes, options?: ExpiryOptions): void;
+  /** Adds to a counter at commit. It does not read the key, so concurrent additions do not conflict. */
+  add(key: Bytes, delta: number | bigint, options?: CounterOptions): void;
+  delete(key: Bytes): void;
+}
+
+/** Options of `Client.transaction`. `timeoutMs` applies to each read and each commit. */
+export interface TransactionOptions extends GuardOptions {
+  /** How often the body may run before the call rejects with `conflict`; `Infinity` for no limit. Default: 32. */
+  readonly attempts?: number | undefined;
+}
+
+/**
+ * The transactions of a client. They are strictly serializable. All keys and lock names of one transaction must share a
+ * `{tag}`, as in `{cart:7}/items` and `{cart:7}/total`, unless the cluster has one partition.
+ */
+export interface Transactions {
+  /**
+   * Starts a transaction that is sent in one request.
+   *
+   * @example
+   * ```ts
+   * const result = await client.atomic().check('{a}/x', { absent: true }).put('{a}/x', '1').add('{a}/n', 1).commit();
+   * ```
+   */
+  atomic(): Atomic;
+  /**
+   * Runs `body`, and commits its writes if no key that it read has changed. Otherwise it runs `body` again after a
+   * random pause, so `body` should have no other side effects. If `body` throws, nothing is written.
+   *
+   * @returns The return value of the attempt that committed.
+   * @throws `conflict` after the last attempt; the errors of {@link Atomic.commit}; or what `body` threw. A commit with
+   *   an unknown outcome is never retried.
+   */
+  transaction<Result>(
+    body: (tx: Transaction) => Result | Promise<Result>,
+    options?: TransactionOptions,
+  ): Promise<Result>;
+}

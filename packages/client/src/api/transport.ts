@@ -1,0 +1,38 @@
+/**
+ * How a client reaches the servers: over WebSockets, or through a dialer that its host provides.
+ */
+import type { Address, Dialer } from '@kvorum/common';
+import type { DialTrouble } from '../adapters/dial-trouble.ts';
+import type { WsDialerOptions } from '../adapters/ws-dialer.ts';
+import { WsDialer } from '../adapters/ws-dialer.ts';
+import { defaultClientTimings } from '../core/index.ts';
+
+export interface Transport {
+  readonly dialer: Dialer;
+  readonly connectTimeoutMs: number;
+  /** Why the last connection to the address failed, if that is known. */
+  trouble(address: Address): DialTrouble | undefined;
+  /** Resolves once every connection has closed. */
+  closed(): Promise<void>;
+}
+
+/** The transport calls `onTrouble` whenever a connection attempt has failed. */
+export type OpenTransport = (onTrouble: () => void) => Transport;
+
+export function webSocketTransport(options: Pick<WsDialerOptions, 'credentials' | 'localPort'>): OpenTransport {
+  const { connectTimeoutMs, tlsConnectTimeoutMs } = defaultClientTimings;
+  return (onTrouble) => {
+    const dialer = new WsDialer({ ...defaultClientTimings, ...options, onTrouble });
+    return {
+      dialer,
+      connectTimeoutMs: options.credentials ? tlsConnectTimeoutMs : connectTimeoutMs,
+      trouble: (address) => dialer.trouble(address),
+      closed: () => dialer.closed(),
+    };
+  };
+}
+
+export function dialerTransport(dialer: Dialer): OpenTransport {
+  const { connectTimeoutMs } = defaultClientTimings;
+  return () => ({ dialer, connectTimeoutMs, trouble: () => undefined, closed: () => Promise.resolve() });
+}
