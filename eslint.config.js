@@ -132,6 +132,7 @@ export default tseslint.config(
   },
   {
     files: ['packages/testing/src/**/*.ts'],
+    ignores: ['packages/testing/src/cluster/**'],
     rules: {
       'no-restricted-imports': [
         'error',

@@ -13,7 +13,7 @@ import { fromRoot } from './bundle/write-bundle.js';
 const common = fromRoot('packages/common/dist/bundle');
 const client = fromRoot('packages/client/dist/bundle');
 const kvorum = fromRoot('packages/kvorum/bundle');
-const KVORUM_EXPORTS = ['index', 'cluster-file', 'file-source'];
+const KVORUM_EXPORTS = ['index', 'cluster-file', 'file-source', 'testing'];
 
 for (const directory of [common, client, kvorum]) rmSync(directory, { recursive: true, force: true });
 

@@ -5,6 +5,7 @@ export * from './acceptance/node-records.ts';
 export * from './acceptance/peer-transport.ts';
 export * from './acceptance/random.ts';
 export * from './acceptance/replicated-log-storage.ts';
+export * from './cluster/index.ts';
 export * from './fakes/counting-random.ts';
 export * from './fakes/fake-dialer.ts';
 export * from './fakes/fake-transport.ts';

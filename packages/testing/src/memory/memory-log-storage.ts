@@ -89,6 +89,7 @@ export class MemoryLogStorage implements ReplicatedLogStorage {
       for (const from of log.segments.keys()) if (from >= append.from) log.segments.delete(from);
       log.segments.set(append.from, encodeEntries(append.entries));
     }
+    if (compactedIndex !== undefined) dropCompacted(log.segments, compactedIndex);
     if (hardState === undefined && compactedIndex === undefined && append === undefined) return;
     const before = log.head && decodeLogHead(log.head, `the log of group ${group}`);
     log.head = encodeLogHead({
@@ -96,4 +97,10 @@ export class MemoryLogStorage implements ReplicatedLogStorage {
       compactedIndex: compactedIndex ?? before?.compactedIndex ?? 0,
     });
   }
+}
+
+/** A segment ends where the next one begins. */
+function dropCompacted(segments: MemoryLog['segments'], compactedIndex: number): void {
+  const starts = [...segments.keys()].filter((from) => from <= compactedIndex).sort((a, b) => a - b);
+  for (const from of starts.slice(0, -1)) segments.delete(from);
 }

@@ -22,7 +22,7 @@ export class MemoryStateStorage implements AppliedStateStorage {
     const start = bytesToMapKey(range?.start ?? new Uint8Array());
     const end = range?.end && bytesToMapKey(range.end);
     const isWithin = (name: string): boolean => name >= start && (end === undefined || name < end);
-    const records = this.dump(group).filter(({ key }) => isWithin(bytesToMapKey(key)));
+    const records = inKeyOrder([...(this.#states.get(group) ?? [])].filter(([name]) => isWithin(name)));
     if (reverse) records.reverse();
     let place = 0;
     this.openViews += 1;
@@ -76,9 +76,12 @@ export class MemoryStateStorage implements AppliedStateStorage {
 
   /** In key order. */
   dump(group: GroupId): StateRecord[] {
-    const state = [...(this.#states.get(group) ?? [])].sort(([a], [b]) => (a < b ? -1 : 1));
-    return state.map(([name, value]) => ({ key: mapKeyToBytes(name), value }));
+    return inKeyOrder([...(this.#states.get(group) ?? [])]);
   }
+}
+
+function inKeyOrder(state: [string, Uint8Array][]): StateRecord[] {
+  return state.sort(([a], [b]) => (a < b ? -1 : 1)).map(([name, value]) => ({ key: mapKeyToBytes(name), value }));
 }
 
 function writeAll(state: Map<string, Uint8Array>, records: Iterable<StateRecord>): void {

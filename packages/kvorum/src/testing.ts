@@ -1,0 +1,2 @@
+/** A cluster in the process of an application's tests. */
+export * from '@kvorum/testing/cluster';

@@ -1,0 +1,2 @@
+export { startTestCluster } from './test-cluster.ts';
+export type { TestClientOptions, TestCluster, TestClusterOptions } from './types.ts';
