@@ -33,7 +33,7 @@ export type ErrorCode =
   | 'unsupported'
   /** `add` found a value that is not a 64-bit decimal integer. */
   | 'not-a-number'
-  /** The result of `add` would not fit into 64 bits. */
+  /** The result of `add` would not fit into 64 bits, or into the given `min` and `max`. */
   | 'out-of-range'
   /** A client, a server or the cluster version is too old. The message names what to upgrade. */
   | 'unsupported-version'
@@ -43,8 +43,24 @@ export type ErrorCode =
   | 'foreign-session'
   /** The cluster needs a token, and it is missing, unknown, expired or revoked. */
   | 'unauthenticated'
-  /** The token's role or key prefixes do not allow the request. */
-  | 'forbidden';
+  /** The token's role or key prefixes do not allow the request, or the lease belongs to another token. */
+  | 'forbidden'
+  /** The keys and lock names of a transaction do not share a `{tag}`. */
+  | 'cross-partition'
+  /** Concurrent writes invalidated every attempt of a transaction. */
+  | 'conflict'
+  /** The lease has expired, was revoked or never existed. */
+  | 'lease-expired'
+  /** The lock is not held with the given fencing token. */
+  | 'lock-lost'
+  /** The lock is in use with another number of permits. */
+  | 'permits-mismatch'
+  /** A limit on leases, lock claims or the keys of a lease is reached. */
+  | 'limit-exceeded'
+  /** A value does not fit the codec or schema of its bucket. */
+  | 'invalid-value'
+  /** A watch cursor is malformed, belongs to another cluster, or is ahead of this cluster. */
+  | 'bad-cursor';
 
 interface CodeFacts {
   readonly retryable: boolean;
@@ -71,6 +87,14 @@ const facts: Record<ErrorCode, CodeFacts> = {
   'foreign-session': { retryable: false, outcome: 'not-applied' },
   unauthenticated: { retryable: false, outcome: 'not-applied' },
   forbidden: { retryable: false, outcome: 'not-applied' },
+  'cross-partition': { retryable: false, outcome: 'not-applied' },
+  conflict: { retryable: true, outcome: 'not-applied' },
+  'lease-expired': { retryable: false, outcome: 'not-applied' },
+  'lock-lost': { retryable: false, outcome: 'not-applied' },
+  'permits-mismatch': { retryable: false, outcome: 'not-applied' },
+  'limit-exceeded': { retryable: false, outcome: 'not-applied' },
+  'invalid-value': { retryable: false, outcome: 'not-applied' },
+  'bad-cursor': { retryable: false, outcome: 'not-applied' },
 };
 
 /** In wire order: a code's place is its number in a frame, so new codes go to the end. */

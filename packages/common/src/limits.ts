@@ -22,6 +22,38 @@ export const PARTITIONS_MAX = 1024;
 export const NODES_MAX = 256;
 /** Size of a zone label. @internal */
 export const ZONE_BYTES_MAX = 64;
+/** Checks in one transaction. @internal */
+export const TRANSACTION_CHECKS_MAX = 1000;
+/** Operations in one transaction. @internal */
+export const TRANSACTION_OPERATIONS_MAX = 1000;
+/** Keys and values in one transaction, and in its reply. @internal */
+export const TRANSACTION_BYTES_MAX = 1024 * 1024 + 64 * 1024;
+/** Keys that one batch of a prefix delete removes. @internal */
+export const DELETE_RANGE_KEYS_MAX = 1000;
+/** A batch of a prefix delete ends with the key and value that reach this size. @internal */
+export const DELETE_RANGE_BYTES_MAX = 1024 * 1024;
+/** Shortest TTL of a key. @internal */
+export const KEY_TTL_MS_MIN = 100;
+/** Longest TTL of a key: 365 days. @internal */
+export const KEY_TTL_MS_MAX = 365 * 24 * 60 * 60 * 1000;
+/** Shortest TTL of a lease or lock. @internal */
+export const LEASE_TTL_MS_MIN = 1000;
+/** Longest TTL of a lease or lock: one day. @internal */
+export const LEASE_TTL_MS_MAX = 24 * 60 * 60 * 1000;
+/** Leases and lock claims in one partition. A lease counts in each partition where it has keys. @internal */
+export const LEASES_PER_GROUP_MAX = 20_000;
+/** Keys of one lease in one partition. @internal */
+export const LEASE_KEYS_MAX = 1000;
+/** Partitions, besides its home, in which one lease has keys. @internal */
+export const LEASE_PARTS_MAX = 256;
+/** Leases in one renewal command, or in one page of a list. @internal */
+export const LEASES_PER_COMMAND_MAX = 1000;
+/** Permits of a semaphore. @internal */
+export const LOCK_PERMITS_MAX = 1000;
+/** Size of the value of a lock claim, such as that of an election's candidate. @internal */
+export const LOCK_VALUE_BYTES_MAX = 1024;
+/** Highest revision that a restore or recovery jumps from. @internal */
+export const FENCE_REVISION_MAX = 2 ** 52;
 
 export const defaultLimits = {
   /** Size of a key. */

@@ -147,6 +147,9 @@ function replyText(reply: GroupReply): string {
       return `values of ${reply.found.length} keys`;
     case 'page':
       return `page of ${reply.count}`;
+    case 'ttl':
+    case 'lock-state':
+      return reply.type;
     case 'revision':
       return `revision ${reply.served.revision}`;
     case 'refused':

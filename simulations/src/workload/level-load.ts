@@ -133,7 +133,7 @@ export class LevelLoad {
     const group = groupOf(client, key);
     const invokedMs = this.#nowMs;
     const done = (outcome: OperationResult | Error): void => {
-      if (!(outcome instanceof Error) && outcome.type !== 'result') {
+      if (!(outcome instanceof Error) && (outcome.type === 'value' || outcome.type === 'page')) {
         const { node, revision, ageMs: toldAgeMs } = outcome.served;
         const level = outcome.fellBack === 'weaker' ? 'eventual' : promised;
         if (![0, node].includes(client.core.leaderOf(group))) this.byFollowers += 1;
@@ -230,7 +230,7 @@ export function freshnessOf(level: AskedLevel, ageMsMax: number): Freshness | un
 }
 
 function foundIn(
-  outcome: Exclude<OperationResult, { type: 'result' }>,
+  outcome: Extract<OperationResult, { type: 'value' | 'page' }>,
   name: string,
 ): Pick<PageEntry, 'version' | 'value'> | undefined {
   return outcome.type === 'value' ? outcome.found : outcome.entries.find(({ key }) => decodeUtf8(key) === name);

@@ -443,7 +443,8 @@ function toCall(fields: CallFields, operation: Operation, outcome: Outcome): Cal
   const failure = isUnknown(outcome) ? 'unknown' : 'failed';
   const result = outcome instanceof KvorumError ? undefined : outcome;
   const applied = result?.type === 'result' ? result.result : undefined;
-  const written = applied?.type === 'failed' || applied?.type === 'added' ? undefined : applied;
+  const written =
+    applied?.type === 'written' || applied?.type === 'mismatch' || applied?.type === 'deleted' ? applied : undefined;
   switch (operation.type) {
     case 'get':
       return { kind: 'get', result: result?.type === 'value' ? observed(result.found) : failure, ...fields };

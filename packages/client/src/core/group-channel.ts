@@ -108,7 +108,7 @@ export class GroupChannel {
 
 /** Of the key that it is about; 0 for an absent one, and where it is about many. */
 function versionIn(reply: OperationResult): Version {
-  if (reply.type === 'page') return 0;
-  if (reply.type === 'value') return reply.found?.version ?? 0;
-  return reply.result.type === 'failed' ? 0 : reply.result.version;
+  if (reply.type === 'page' || reply.type === 'lock-state') return 0;
+  if (reply.type === 'value' || reply.type === 'ttl') return reply.found?.version ?? 0;
+  return reply.result.version ?? 0;
 }

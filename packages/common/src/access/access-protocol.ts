@@ -4,7 +4,7 @@
  * Invariants: each request is safe to retry; a request's index in `accessKinds` is its tag on the wire, so new ones are appended.
  */
 import type { Reader, Writer } from '../codec.ts';
-import { readKind } from '../key-value/commands.ts';
+import { readKind } from '../key-value/fields.ts';
 import type { TokenInfo } from './tokens.ts';
 import { roles, TOKEN_PREFIXES_MAX, TOKEN_TABLE_BYTES_MAX, TOKENS_MAX } from './tokens.ts';
 

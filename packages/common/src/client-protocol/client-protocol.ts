@@ -9,7 +9,10 @@ import type { AccessReply, AccessRequest, TokenTableReply } from '../access/acce
 import type { ErrorCode } from '../errors.ts';
 import type { Address, GroupId, NodeId } from '../ids.ts';
 import type { CommandBlock } from '../key-value/command-block.ts';
-import type { Answer, CommandResult, Problem, Query, Version, Versioned } from '../key-value/commands.ts';
+import type { Problem } from '../key-value/definitions.ts';
+import type { Answer, Query } from '../key-value/queries.ts';
+import type { Version, Versioned } from '../key-value/records.ts';
+import type { CommandResult } from '../key-value/results.ts';
 import type { GetBlock } from '../key-value/get-block.ts';
 import type { Layout } from '../layout/layout.ts';
 import type { WatchReply, WatchRequest } from '../watch/watch-protocol.ts';
@@ -154,7 +157,8 @@ export interface Values {
 export type ReadReply = (Answer | Values) & { readonly served: Served };
 
 export function isReadReply(body: ReplyBody): body is ReadReply {
-  return body.type === 'value' || body.type === 'values' || body.type === 'page';
+  const { type } = body;
+  return type === 'value' || type === 'values' || type === 'page' || type === 'ttl' || type === 'lock-state';
 }
 
 export type GroupReply =

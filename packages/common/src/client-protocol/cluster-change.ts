@@ -5,7 +5,7 @@
  */
 import type { Reader, Writer } from '../codec.ts';
 import type { Address, GroupId, NodeId } from '../ids.ts';
-import { readKind } from '../key-value/commands.ts';
+import { readKind } from '../key-value/fields.ts';
 import { readAddress, writeAddress } from '../layout/layout-codec.ts';
 import { NODES_MAX, PARTITIONS_MAX } from '../limits.ts';
 

@@ -5,7 +5,7 @@
  * Invariant: a state's index in `joinStateKinds` is its tag on the wire, so new states are appended.
  */
 import type { Reader, Writer } from '../codec.ts';
-import { readKind } from '../key-value/commands.ts';
+import { readKind } from '../key-value/fields.ts';
 import { readAddress, readLayout, writeAddress, writeLayout } from '../layout/layout-codec.ts';
 import { readZone } from '../layout/zone.ts';
 import type { CheckInState, ReplyBody, RequestBody } from './client-protocol.ts';

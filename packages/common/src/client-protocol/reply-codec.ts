@@ -12,16 +12,12 @@ import {
 } from '../access/access-protocol.ts';
 import { DecodeError, Reader, Writer } from '../codec.ts';
 import { errorCodes } from '../errors.ts';
-import type { CommandResult } from '../key-value/commands.ts';
-import {
-  readCommandResult,
-  readFound,
-  readKind,
-  readPage,
-  writeCommandResult,
-  writeFound,
-  writePage,
-} from '../key-value/commands.ts';
+import { readTtlAnswer, writeTtlAnswer } from '../key-value/expiry.ts';
+import { readLockState, writeLockState } from '../key-value/locks.ts';
+import type { CommandResult } from '../key-value/results.ts';
+import { readFound, readKind, writeFound } from '../key-value/fields.ts';
+import { readCommandResult, writeCommandResult } from '../key-value/results.ts';
+import { readPage, writePage } from '../key-value/scan.ts';
 import { readLayout, writeLayout } from '../layout/layout-codec.ts';
 import { COMMANDS_PER_REQUEST_MAX, FRAME_BYTES_MAX } from '../limits.ts';
 import { readWatchReply, writeWatchReply } from '../watch/watch-codec.ts';
@@ -42,6 +38,8 @@ const replyKinds = [
   'values',
   'access',
   'token-table',
+  'ttl',
+  'lock-state',
   'watched',
 ] as const;
 
@@ -115,6 +113,14 @@ export function writeGroupReply(writer: Writer, reply: GroupReply): void {
       writePage(writer, reply);
       writeServed(writer, reply.served);
       return;
+    case 'ttl':
+      writeTtlAnswer(writer, reply);
+      writeServed(writer, reply.served);
+      return;
+    case 'lock-state':
+      writeLockState(writer, reply);
+      writeServed(writer, reply.served);
+      return;
     case 'revision':
       writeServed(writer, reply.served);
       return;
@@ -153,6 +159,10 @@ function readReplyBody(reader: Reader): ReplyBody {
       return { type, found: reader.list(COMMANDS_PER_REQUEST_MAX, readFound), served: readServed(reader) };
     case 'page':
       return { type, ...readPage(reader), served: readServed(reader) };
+    case 'ttl':
+      return { ...readTtlAnswer(reader), served: readServed(reader) };
+    case 'lock-state':
+      return { ...readLockState(reader), served: readServed(reader) };
     case 'revision':
       return { type, served: readServed(reader) };
     case 'refused': {

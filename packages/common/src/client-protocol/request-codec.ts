@@ -8,7 +8,7 @@ import { readAccessRequest, writeAccessRequest } from '../access/access-protocol
 import type { Arena } from '../arena.ts';
 import { DecodeError, Reader, Writer } from '../codec.ts';
 import { readCommandBlock, writeCommandBlock } from '../key-value/command-block.ts';
-import { readKind } from '../key-value/commands.ts';
+import { readKind } from '../key-value/fields.ts';
 import { readQueries, writeQueries } from '../key-value/get-block.ts';
 import { OPERATIONS_PER_FRAME_MAX, PARTITIONS_MAX, REQUESTS_PER_FRAME_MAX } from '../limits.ts';
 import { readWatchRequest, writeWatchRequest } from '../watch/watch-codec.ts';

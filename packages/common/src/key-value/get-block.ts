@@ -2,8 +2,8 @@
 import type { Arena } from '../arena.ts';
 import { Reader, Writer } from '../codec.ts';
 import { COMMANDS_PER_REQUEST_MAX, FRAME_BYTES_MAX } from '../limits.ts';
-import type { Query } from './commands.ts';
-import { readQuery, writeQuery } from './commands.ts';
+import type { Query } from './queries.ts';
+import { readQuery, writeQuery } from './queries.ts';
 
 /** Made by {@link encodeGets} or {@link readQueries}, and so known to decode. */
 export interface GetBlock {

@@ -8,7 +8,8 @@
  */
 import type { Reader } from '../codec.ts';
 import { decodeAll, DecodeError, Writer } from '../codec.ts';
-import type { Command, Query } from './commands.ts';
+import type { Command } from './commands.ts';
+import type { Query } from './queries.ts';
 
 /** @internal */
 export interface RestoreMarker {

@@ -4,7 +4,7 @@
  * Invariant: an absent field is encoded as zero or as empty text and is absent again after decoding, so equal layouts have equal bytes.
  */
 import type { Reader, Writer } from '../codec.ts';
-import { readKind } from '../key-value/commands.ts';
+import { readKind } from '../key-value/fields.ts';
 import { NODES_MAX, ZONE_BYTES_MAX } from '../limits.ts';
 import type { GroupLayout, Layout, NodeLayout } from './layout.ts';
 import { EPOCH_MAX } from './layout.ts';

@@ -9,8 +9,8 @@
  * - A row comes with the code that feeds it. A family of which no handle was bound is not exposed: no data is not zero.
  */
 
-import type { OperationType } from '../key-value/commands.ts';
-import { operationTypes } from '../key-value/commands.ts';
+import type { OperationType } from '../key-value/operations.ts';
+import { allOperationTypes } from '../key-value/operations.ts';
 
 /** A label whose values are bounded by the layout rather than by a list. */
 const OPEN = 'open';
@@ -24,7 +24,7 @@ export interface MetricFamily {
 
 /** What a group is asked. */
 export type RequestOperation = OperationType | 'open-session' | 'revision';
-export const requestOperations: readonly RequestOperation[] = [...operationTypes, 'open-session', 'revision'];
+export const requestOperations: readonly RequestOperation[] = [...allOperationTypes, 'open-session', 'revision'];
 export const requestOutcomes = ['ok', 'not_found', 'mismatch', 'refused', 'unknown', 'busy'] as const;
 
 export const metricFamilies = {

@@ -5,8 +5,8 @@
  * index in `changeKinds` is its tag on the wire.
  */
 import { DecodeError, Reader, Writer } from '../codec.ts';
-import type { Version } from '../key-value/commands.ts';
-import { readKind } from '../key-value/commands.ts';
+import type { Version } from '../key-value/records.ts';
+import { readKind } from '../key-value/fields.ts';
 import { FRAME_BYTES_MAX } from '../limits.ts';
 
 /** The changes of one transaction, range deletion or lease share a revision. `key` is the lock's name for a claim. @internal */

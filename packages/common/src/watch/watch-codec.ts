@@ -5,7 +5,7 @@
  */
 import type { Reader, Writer } from '../codec.ts';
 import { DecodeError } from '../codec.ts';
-import { readKind } from '../key-value/commands.ts';
+import { readKind } from '../key-value/fields.ts';
 import { FRAME_BYTES_MAX, PARTITIONS_MAX } from '../limits.ts';
 import { checkChanges } from './changes.ts';
 import type { WatchEnd, WatchPart, WatchReply, WatchRequest, WatchTarget } from './watch-protocol.ts';

@@ -25,6 +25,7 @@ export function payloadBytes(reply: Answer | ReadReply): number {
   if (reply.type === 'value') return reply.found?.value.length ?? 0;
   let bytes = 0;
   if (reply.type === 'values') for (const found of reply.found) bytes += found?.value.length ?? 0;
-  else for (const { key, value } of reply.entries) bytes += key.length + (value?.length ?? 0);
+  if (reply.type === 'lock-state') for (const { value } of reply.holders) bytes += value.length;
+  if (reply.type === 'page') for (const { key, value } of reply.entries) bytes += key.length + (value?.length ?? 0);
   return bytes;
 }

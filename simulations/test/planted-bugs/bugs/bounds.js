@@ -357,7 +357,7 @@ export const boundBugs = [
     scenario: 'chaos-3',
     edits: [
       {
-        at: 'commands',
+        at: 'basicCommands',
         find: "return { type: 'added', version, value };",
         replace: "return { type: 'added', version, value: before };",
       },

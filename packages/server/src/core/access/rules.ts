@@ -34,6 +34,8 @@ type Read = Extract<GroupRequest, { type: 'read' | 'local-read' }>;
 
 const queryRules: Rules<Read['query']> = {
   get: { rank: () => 'reader', isWithin: ({ key }, prefixes) => hasKey(prefixes, key, 0, key.length) },
+  ttl: { rank: () => 'reader', isWithin: ({ key }, prefixes) => hasKey(prefixes, key, 0, key.length) },
+  'lock-state': { rank: () => 'reader', isWithin: ({ key }, prefixes) => hasKey(prefixes, key, 0, key.length) },
   gets: { rank: () => 'reader', isWithin: (gets, prefixes) => hasKeys(prefixes, gets) },
   scan: { rank: () => 'reader', isWithin: ({ key, end }, prefixes) => hasRange(prefixes, key, end) },
 };
@@ -53,6 +55,15 @@ const isSingleKey: Readonly<Record<Exclude<OperationType, Read['query']['type']>
   'cas-version': true,
   delete: true,
   add: true,
+  atomic: false,
+  'delete-range': false,
+  'lease-grant': false,
+  'lease-link': false,
+  'lease-renew': false,
+  'lease-revoke': false,
+  'lease-list': false,
+  lock: false,
+  fence: false,
 };
 
 const groupRules: Rules<GroupRequest> = {

@@ -20,7 +20,7 @@ import type {
   Version,
   Writer,
 } from '@kvorum/common';
-import { Arena, decodeAll, DecodeError, operationsIn, operationTypes } from '@kvorum/common';
+import { Arena, decodeAll, DecodeError, operationsIn, allOperationTypes } from '@kvorum/common';
 import type {
   Ballot,
   Configuration,
@@ -61,7 +61,7 @@ import type {
 } from './replication-protocol.ts';
 
 export const logTraits: Traits = {
-  operations: operationTypes,
+  operations: allOperationTypes,
   order: 'log',
   leader: 'one',
   sessions: true,

@@ -98,8 +98,10 @@ function outcomeOf(reply: GroupReply): RequestOutcome {
     case 'page':
     case 'values':
     case 'results':
+    case 'lock-state':
       return 'ok';
     case 'value':
+    case 'ttl':
       return reply.found === undefined ? 'not_found' : 'ok';
     case 'refused':
       return refusalOutcome(reply.code);
@@ -111,10 +113,14 @@ function commandOutcome(outcome: CommandOutcome): RequestOutcome {
     case 'refused':
       return refusalOutcome(outcome.code);
     case 'mismatch':
+    case 'rejected':
       return 'mismatch';
     case 'failed':
       return 'refused';
+    case 'claim':
+      return outcome.token === 0 ? 'mismatch' : 'ok';
     case 'deleted':
+    case 'revoked':
       return outcome.existed ? 'ok' : 'not_found';
     default:
       return 'ok';

@@ -13,6 +13,17 @@ const introducedIn: Readonly<Record<OperationType, number>> = {
   'cas-version': 1,
   delete: 1,
   add: 1,
+  atomic: 2,
+  'delete-range': 2,
+  'lease-grant': 2,
+  'lease-link': 2,
+  'lease-renew': 2,
+  'lease-revoke': 2,
+  'lease-list': 2,
+  lock: 2,
+  fence: 2,
+  ttl: 2,
+  'lock-state': 2,
 };
 
 /** Returns the refusal of an operation that the cluster does not support yet. */

@@ -1,0 +1,152 @@
+/** The commands on one key. They need nothing but {@link Records}, so their effects are defined here, for logs and registers alike. */
+import { DecodeError, decodeUtf8, encodeUtf8, equalBytes } from '../codec.ts';
+import type { CommandDefinition } from './definitions.ts';
+import { sizeProblem } from './definitions.ts';
+import { anyBytes, readOptionalBytes, writeOptionalBytes } from './fields.ts';
+import type { Records, Version, Versioned } from './records.ts';
+import type { CommandResult } from './results.ts';
+
+/** What each command has besides its type and key. */
+interface CommandFields {
+  put: { readonly value: Uint8Array };
+  /** Writes `next` if the value is `expected`; undefined expects the key to be absent. */
+  cas: { readonly expected: Uint8Array | undefined; readonly next: Uint8Array };
+  /** Writes `next` if the key has this version; 0 expects it to be absent. */
+  'cas-version': { readonly expectedVersion: Version; readonly next: Uint8Array };
+  delete: Readonly<Record<never, never>>;
+  /** Adds to a counter: a value that is a signed 64-bit decimal number as text; an absent key counts as 0. */
+  add: { readonly delta: bigint };
+}
+
+type CommandOf<T extends keyof CommandFields> = { readonly type: T; readonly key: Uint8Array } & CommandFields[T];
+export type BasicCommand = { [T in keyof CommandFields]: CommandOf<T> }[keyof CommandFields];
+
+export interface BasicDefinition<Command> extends CommandDefinition<Command> {
+  apply(records: Records, command: Command, version: Version): CommandResult;
+}
+
+export const basicCommands: { readonly [T in keyof CommandFields]: BasicDefinition<CommandOf<T>> } = {
+  put: {
+    tag: 0,
+    write: (writer, { value }) => void writer.bytes(value),
+    read: (reader, key) => ({ type: 'put', key, value: reader.bytes(anyBytes) }),
+    skip: (reader) => reader.skipBytes(anyBytes),
+    payloadBytes: ({ value }) => value.length,
+    problem: ({ key, value }, limits) => sizeProblem(key.length, value.length, limits),
+    apply: (records, { key, value }, version) => written(records, key, version, value),
+  },
+  cas: {
+    tag: 1,
+    write: (writer, { expected, next }) => {
+      writeOptionalBytes(writer, expected);
+      writer.bytes(next);
+    },
+    read: (reader, key) => ({ type: 'cas', key, expected: readOptionalBytes(reader), next: reader.bytes(anyBytes) }),
+    skip: (reader) => (reader.bool() ? reader.skipBytes(anyBytes) : 0) + reader.skipBytes(anyBytes),
+    payloadBytes: ({ expected, next }) => (expected?.length ?? 0) + next.length,
+    problem: ({ key, expected, next }, limits) =>
+      sizeProblem(key.length, Math.max(expected?.length ?? 0, next.length), limits),
+    apply: (records, { key, expected, next }, version) => {
+      const found = records.get(key);
+      return hasValue(found, expected) ? written(records, key, version, next) : mismatch(found);
+    },
+  },
+  'cas-version': {
+    tag: 2,
+    write: (writer, { expectedVersion, next }) => void writer.uint(expectedVersion).bytes(next),
+    read: (reader, key) => {
+      return { type: 'cas-version', key, expectedVersion: reader.uint(), next: reader.bytes(anyBytes) };
+    },
+    skip: (reader) => {
+      reader.uint();
+      return reader.skipBytes(anyBytes);
+    },
+    payloadBytes: ({ next }) => next.length,
+    problem: ({ key, next }, limits) => sizeProblem(key.length, next.length, limits),
+    apply: (records, { key, expectedVersion, next }, version) => {
+      const found = records.get(key);
+      return (found?.version ?? 0) === expectedVersion ? written(records, key, version, next) : mismatch(found);
+    },
+  },
+  delete: {
+    tag: 3,
+    write: () => undefined,
+    read: (_, key) => ({ type: 'delete', key }),
+    skip: () => 0,
+    payloadBytes: () => 0,
+    problem: ({ key }, limits) => sizeProblem(key.length, 0, limits),
+    apply: (records, { key }, version) => {
+      if (records.get(key) === undefined) return { type: 'deleted', existed: false, version: 0 };
+      records.remove(key);
+      return { type: 'deleted', existed: true, version };
+    },
+  },
+  add: {
+    tag: 4,
+    write: (writer, { delta }) => void writer.i64(delta),
+    read: (reader, key) => ({ type: 'add', key, delta: reader.i64() }),
+    skip: (reader) => {
+      reader.i64();
+      return 0;
+    },
+    payloadBytes: () => 0,
+    problem: ({ key }, limits) => sizeProblem(key.length, 0, limits),
+    apply: (records, { key, delta }, version) => {
+      const found = records.get(key);
+      const before = found === undefined ? 0n : parseCounter(found.value);
+      if (before === undefined) return { type: 'failed', code: 'not-a-number' };
+      const value = before + delta;
+      if (BigInt.asIntN(64, value) !== value) return { type: 'failed', code: 'out-of-range' };
+      records.set(key, version, encodeUtf8(value.toString()));
+      return { type: 'added', version, value };
+    },
+  },
+};
+
+/** The number that a counter's value stands for; undefined when it stands for none. No zeros in front, no plus, no space. */
+export function parseCounter(value: Uint8Array): bigint | undefined {
+  // A sign and 19 digits.
+  if (value.length > 20) return undefined;
+  try {
+    const text = decodeUtf8(value);
+    if (!/^(0|-?[1-9]\d*)$/.test(text)) return undefined;
+    const number = BigInt(text);
+    return BigInt.asIntN(64, number) === number ? number : undefined;
+  } catch (error) {
+    if (error instanceof DecodeError) return undefined;
+    throw error;
+  }
+}
+
+function hasValue(found: Versioned | undefined, expected: Uint8Array | undefined): boolean {
+  if (found === undefined || expected === undefined) return found === undefined && expected === undefined;
+  return equalBytes(found.value, expected);
+}
+
+/** The definition of put, which decoded puts, encoded puts and successful compare-and-swaps share. */
+export function put(
+  records: Records,
+  key: Uint8Array,
+  keyStart: number,
+  keyEnd: number,
+  version: Version,
+  value: Uint8Array,
+  valueStart: number,
+  valueEnd: number,
+): CommandResult {
+  if (records.setSlice !== undefined) records.setSlice(key, keyStart, keyEnd, version, value, valueStart, valueEnd);
+  else records.set(slice(key, keyStart, keyEnd), version, slice(value, valueStart, valueEnd));
+  return { type: 'written', version };
+}
+
+function written(records: Records, key: Uint8Array, version: Version, value: Uint8Array): CommandResult {
+  return put(records, key, 0, key.length, version, value, 0, value.length);
+}
+
+function slice(bytes: Uint8Array, start: number, end: number): Uint8Array {
+  return end - start === bytes.length ? bytes : bytes.subarray(start, end);
+}
+
+function mismatch(found: Versioned | undefined): CommandResult {
+  return { type: 'mismatch', version: found?.version ?? 0, value: found?.value };
+}

@@ -1,0 +1,87 @@
+/** When a key expires: the option of a write that sets it, and the query that reads it. A key has a TTL or a lease, never both. */
+import type { Reader, Writer } from '../codec.ts';
+import { KEY_TTL_MS_MAX, KEY_TTL_MS_MIN } from '../limits.ts';
+import type { Definition, Problem } from './definitions.ts';
+import { integerProblem, sizeProblem } from './definitions.ts';
+import { readKind, readOptionalUint, writeOptionalUint } from './fields.ts';
+import type { LeaseId } from './lease-id.ts';
+import { leaseIdProblem } from './lease-id.ts';
+import type { Version } from './records.ts';
+
+/** @internal */
+export type Expiry =
+  /** The key never expires. */
+  | { readonly type: 'none' }
+  /** The key keeps the TTL or lease that it has. */
+  | { readonly type: 'keep' }
+  | { readonly type: 'ttl'; readonly ttlMs: number }
+  /** The key is deleted when the lease ends. The lease must have a part in the key's group. */
+  | { readonly type: 'lease'; readonly lease: LeaseId };
+
+/** @internal */
+export const NO_EXPIRY: Expiry = { type: 'none' };
+/** @internal */
+export const KEEP_EXPIRY: Expiry = { type: 'keep' };
+
+const expiryTypes = ['none', 'keep', 'ttl', 'lease'] as const;
+
+export function writeExpiry(writer: Writer, expiry: Expiry): void {
+  writer.u8(expiryTypes.indexOf(expiry.type));
+  if (expiry.type === 'ttl') writer.uint(expiry.ttlMs);
+  if (expiry.type === 'lease') writer.uint(expiry.lease);
+}
+
+export function readExpiry(reader: Reader): Expiry {
+  const type = readKind(reader, expiryTypes);
+  if (type === 'ttl') return { type, ttlMs: reader.uint() };
+  if (type === 'lease') return { type, lease: reader.uint() };
+  return type === 'none' ? NO_EXPIRY : KEEP_EXPIRY;
+}
+
+export function expiryProblem(expiry: Expiry): Problem | undefined {
+  if (expiry.type === 'ttl')
+    return integerProblem('a TTL in milliseconds', expiry.ttlMs, KEY_TTL_MS_MIN, KEY_TTL_MS_MAX);
+  return expiry.type === 'lease' ? leaseIdProblem(expiry.lease) : undefined;
+}
+
+/** @internal */
+export interface TtlQuery {
+  readonly type: 'ttl';
+  readonly key: Uint8Array;
+}
+
+/** @internal */
+export interface KeyLifetime {
+  readonly version: Version;
+  /** A whole number, at least 0. Undefined for a key that never expires. */
+  readonly expiresInMs: number | undefined;
+  readonly lease: LeaseId | undefined;
+}
+
+/** @internal */
+export interface TtlAnswer {
+  readonly type: 'ttl';
+  /** Undefined for an absent key. */
+  readonly found: KeyLifetime | undefined;
+}
+
+export const ttlQuery: Definition<TtlQuery> = {
+  tag: 2,
+  write: () => undefined,
+  read: (_, key) => ({ type: 'ttl', key }),
+  problem: ({ key }, limits) => sizeProblem(key.length, 0, limits),
+};
+
+export function writeTtlAnswer(writer: Writer, { found }: TtlAnswer): void {
+  writer.bool(found !== undefined);
+  if (found === undefined) return;
+  writeOptionalUint(writer.uint(found.version), found.expiresInMs);
+  writeOptionalUint(writer, found.lease);
+}
+
+export function readTtlAnswer(reader: Reader): TtlAnswer {
+  const found = reader.bool()
+    ? { version: reader.uint(), expiresInMs: readOptionalUint(reader), lease: readOptionalUint(reader) }
+    : undefined;
+  return { type: 'ttl', found };
+}

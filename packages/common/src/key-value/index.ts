@@ -1,0 +1,40 @@
+/** What other packages may use of this folder. The tables and most codecs stay inside this package. */
+export type { BasicCommand } from './basic-commands.ts';
+export { parseCounter } from './basic-commands.ts';
+export * from './command-block.ts';
+export type { Command } from './commands.ts';
+export {
+  applyCommand,
+  applyEncodedCommand,
+  commandBytes,
+  CommandSpan,
+  isBasicType,
+  NO_KEY,
+  readCommand,
+  writeCommand,
+} from './commands.ts';
+export type { Problem } from './definitions.ts';
+export { rangeEndBytesMax, sizeProblem } from './definitions.ts';
+export type { DeleteRangeCommand, RangeDeleted } from './delete-range.ts';
+export type { Expiry, KeyLifetime, TtlAnswer, TtlQuery } from './expiry.ts';
+export { KEEP_EXPIRY, NO_EXPIRY } from './expiry.ts';
+export type { FenceCommand } from './fence.ts';
+export { FENCE_REVISION_JUMP } from './fence.ts';
+export { readFound, readKind, writeFound } from './fields.ts';
+export * from './get-block.ts';
+export type { LeaseId } from './lease-id.ts';
+export { drawLeaseId, formatLeaseId, homeOfLease, parseLeaseId } from './lease-id.ts';
+export type { LeasePart, LeaseResult, LeaseStatus, RenewedLease } from './lease-results.ts';
+export type { LeaseCommand } from './leases.ts';
+export type { ClaimResult, LockCommand, LockStateAnswer, LockStateQuery } from './locks.ts';
+export * from './operations.ts';
+export type { Answer, BasicAnswer, Query } from './queries.ts';
+export { answerQuery, readQuery, writeQuery } from './queries.ts';
+export * from './records.ts';
+export * from './restore-marker.ts';
+export * from './results.ts';
+export type { Page, ScanDetail, ScanQuery } from './scan.ts';
+export { ANY_PAGE, PAGE_BYTES_MAX, PAGE_BYTES_READ_MAX, PAGE_KEYS_MAX, readPage, writePage } from './scan.ts';
+export * from './tag-rule.ts';
+export type { Committed, FailedCheck, Rejected, StepResult } from './transaction-results.ts';
+export type { AtomicCommand, TransactionCheck, TransactionOperation } from './transactions.ts';

@@ -1,0 +1,64 @@
+/**
+ * Which keys are certain to share a group. The answer depends on the keys and the routing mode, never on a hash, so a transaction that
+ * works in one cluster with several partitions works in every other.
+ */
+import { DecodeError, decodeUtf8, equalBytes } from '../codec.ts';
+import type { GroupId } from '../ids.ts';
+import type { Layout } from '../layout/layout.ts';
+import { groupOfKey, routingTag } from '../layout/layout.ts';
+import type { Problem } from './definitions.ts';
+import type { AtomicCommand } from './transactions.ts';
+
+type Partitioning = Pick<Layout, 'routing' | 'groups'>;
+
+/** Refuses a transaction whose keys and lock names are not certain to share a group. @internal */
+export function tagProblem(layout: Partitioning, { key, checks, operations }: AtomicCommand): Problem | undefined {
+  const isStray = (step: { readonly key: Uint8Array }): boolean => !sharePartition(layout, key, step.key);
+  const stray = checks.find(isStray) ?? operations.find(isStray);
+  return stray && crossPartition(layout, key, stray.key);
+}
+
+/** Whether one transaction may name both keys. @internal */
+export function sharePartition({ routing, groups }: Partitioning, a: Uint8Array, b: Uint8Array): boolean {
+  if (groups.length <= 2 || equalBytes(a, b)) return true;
+  return routing === 'tag' && equalBytes(routingTag(a), routingTag(b));
+}
+
+/** The refusal of a transaction that names both keys, although they fail {@link sharePartition}. @internal */
+export function crossPartition({ routing }: Partitioning, a: Uint8Array, b: Uint8Array): Problem {
+  const remedy =
+    routing === 'tag'
+      ? 'Give its keys and lock names the same tag, which is the text between the first "{" and the next "}", as in "{order:7}/items" and ' +
+        '"{order:7}/total". A name without a tag is its own tag, so "job" goes with "{job}/state"'
+      : 'This cluster routes by whole keys and ignores tags such as "{order:7}", so a transaction can name only one key. ' +
+        'Restore a backup into a new cluster to use tags';
+  const cause = `a transaction must stay within one partition, but ${quoted(a)} and ${quoted(b)} may be in different ones`;
+  return { code: 'cross-partition', message: `${cause}. ${remedy}` };
+}
+
+/** The groups that may hold keys with this prefix: one if the prefix contains a whole tag, otherwise all. @internal */
+export function groupsOfPrefix(layout: Partitioning, prefix: Uint8Array): GroupId[] {
+  if (layout.routing === 'tag' && routingTag(prefix).length < prefix.length) return [groupOfKey(layout, prefix)];
+  return layout.groups.slice(1).map(({ id }) => id);
+}
+
+/** A refusal's message has at most 1,024 bytes, and a byte of a key takes up to four characters here. */
+const QUOTED_BYTES_MAX = 64;
+
+function quoted(key: Uint8Array): string {
+  const shown = key.subarray(0, QUOTED_BYTES_MAX);
+  return `"${printable(shown)}${shown.length < key.length ? '...' : ''}"`;
+}
+
+/** UTF-8 text without control characters is shown as it is. In anything else, the bytes outside printable ASCII are escaped. */
+function printable(bytes: Uint8Array): string {
+  try {
+    const text = decodeUtf8(bytes);
+    if (!/\p{Cc}/u.test(text)) return text;
+  } catch (error) {
+    if (!(error instanceof DecodeError)) throw error;
+  }
+  const escape = (byte: number): string =>
+    byte >= 0x20 && byte < 0x7f ? String.fromCharCode(byte) : `\\x${byte.toString(16).padStart(2, '0')}`;
+  return Array.from(bytes, escape).join('');
+}

@@ -1,0 +1,199 @@
+/**
+ * The `atomic` command: checks and operations on the keys of one group, executed all or nothing at one revision. The checks come
+ * first. The operations follow in order, and each sees the effects of the earlier ones.
+ */
+import type { Reader, Writer } from '../codec.ts';
+import { TRANSACTION_BYTES_MAX, TRANSACTION_CHECKS_MAX, TRANSACTION_OPERATIONS_MAX } from '../limits.ts';
+import type { CommandDefinition, KeyLimits, Problem } from './definitions.ts';
+import { badRequest, countProblem, integerProblem, sizeProblem, tooLarge } from './definitions.ts';
+import type { Expiry } from './expiry.ts';
+import { expiryProblem, readExpiry, writeExpiry } from './expiry.ts';
+import { anyBytes, readKind } from './fields.ts';
+import type { Version } from './records.ts';
+
+/** @internal */
+export type TransactionCheck =
+  /** Version 0 expects the key to be absent. */
+  | { readonly type: 'version'; readonly key: Uint8Array; readonly version: Version }
+  | { readonly type: 'exists'; readonly key: Uint8Array }
+  | { readonly type: 'value'; readonly key: Uint8Array; readonly value: Uint8Array }
+  /** The claim with this fencing token holds the lock named `key`. Otherwise the command fails with `lock-lost`. */
+  | { readonly type: 'lock'; readonly key: Uint8Array; readonly token: Version };
+
+/** @internal */
+export type TransactionOperation =
+  | { readonly type: 'put'; readonly key: Uint8Array; readonly value: Uint8Array; readonly expiry: Expiry }
+  | { readonly type: 'delete'; readonly key: Uint8Array }
+  /** A sum outside `min` and `max`, which are inclusive, fails the command with `out-of-range`. */
+  | {
+      readonly type: 'add';
+      readonly key: Uint8Array;
+      readonly delta: bigint;
+      readonly min?: bigint | undefined;
+      readonly max?: bigint | undefined;
+      readonly expiry: Expiry;
+    }
+  | { readonly type: 'get'; readonly key: Uint8Array }
+  /** Changes the expiry of a key, if it exists. The key keeps its version, and watchers get no event. */
+  | { readonly type: 'touch'; readonly key: Uint8Array; readonly expiry: Expiry };
+
+/** @internal */
+export interface AtomicCommand {
+  readonly type: 'atomic';
+  /** The first key that the checks and operations name. It routes the command. */
+  readonly key: Uint8Array;
+  readonly checks: readonly TransactionCheck[];
+  readonly operations: readonly TransactionOperation[];
+}
+
+// A type's index is its tag on the wire.
+const checkTypes = ['version', 'exists', 'value', 'lock'] as const;
+const operationTypes = ['put', 'delete', 'add', 'get', 'touch'] as const;
+
+/** The largest encoding of a check or an operation, without its key and value. */
+const STEP_BYTES = 40;
+
+export const atomicCommand: CommandDefinition<AtomicCommand> = {
+  tag: 5,
+  write: (writer, { checks, operations }) => void writer.list(checks, writeCheck).list(operations, writeOperation),
+  read: (reader, key) => ({
+    type: 'atomic',
+    key,
+    checks: reader.list(TRANSACTION_CHECKS_MAX, readCheck),
+    operations: reader.list(TRANSACTION_OPERATIONS_MAX, readOperation),
+  }),
+  skip: (reader) =>
+    skipSteps(reader, TRANSACTION_CHECKS_MAX, skipCheck) + skipSteps(reader, TRANSACTION_OPERATIONS_MAX, skipOperation),
+  payloadBytes: (command) => dataBytes(command) + STEP_BYTES * (command.checks.length + command.operations.length),
+  problem: transactionProblem,
+};
+
+function writeCheck(writer: Writer, check: TransactionCheck): void {
+  writer.u8(checkTypes.indexOf(check.type)).bytes(check.key);
+  if (check.type === 'version') writer.uint(check.version);
+  if (check.type === 'value') writer.bytes(check.value);
+  if (check.type === 'lock') writer.uint(check.token);
+}
+
+function readCheck(reader: Reader): TransactionCheck {
+  const type = readKind(reader, checkTypes);
+  const key = reader.bytes(anyBytes);
+  switch (type) {
+    case 'version':
+      return { type, key, version: reader.uint() };
+    case 'exists':
+      return { type, key };
+    case 'value':
+      return { type, key, value: reader.bytes(anyBytes) };
+    case 'lock':
+      return { type, key, token: reader.uint() };
+  }
+}
+
+function skipCheck(reader: Reader): number {
+  const type = readKind(reader, checkTypes);
+  const keyBytes = reader.skipBytes(anyBytes);
+  if (type === 'version' || type === 'lock') reader.uint();
+  return keyBytes + (type === 'value' ? reader.skipBytes(anyBytes) : 0);
+}
+
+function writeOperation(writer: Writer, operation: TransactionOperation): void {
+  writer.u8(operationTypes.indexOf(operation.type)).bytes(operation.key);
+  if (operation.type === 'put') writer.bytes(operation.value);
+  if (operation.type === 'add') {
+    writeBound(writer.i64(operation.delta), operation.min);
+    writeBound(writer, operation.max);
+  }
+  if ('expiry' in operation) writeExpiry(writer, operation.expiry);
+}
+
+function readOperation(reader: Reader): TransactionOperation {
+  const type = readKind(reader, operationTypes);
+  const key = reader.bytes(anyBytes);
+  switch (type) {
+    case 'put':
+      return { type, key, value: reader.bytes(anyBytes), expiry: readExpiry(reader) };
+    case 'add':
+      return {
+        type,
+        key,
+        delta: reader.i64(),
+        min: readBound(reader),
+        max: readBound(reader),
+        expiry: readExpiry(reader),
+      };
+    case 'touch':
+      return { type, key, expiry: readExpiry(reader) };
+    case 'delete':
+    case 'get':
+      return { type, key };
+  }
+}
+
+function skipOperation(reader: Reader): number {
+  const type = readKind(reader, operationTypes);
+  const bytes = reader.skipBytes(anyBytes) + (type === 'put' ? reader.skipBytes(anyBytes) : 0);
+  if (type === 'add') {
+    reader.i64();
+    readBound(reader);
+    readBound(reader);
+  }
+  if (type !== 'delete' && type !== 'get') readExpiry(reader);
+  return bytes;
+}
+
+function skipSteps(reader: Reader, countMax: number, skip: (reader: Reader) => number): number {
+  let bytes = 0;
+  for (let left = reader.uint(countMax); left > 0; left -= 1) bytes += STEP_BYTES + skip(reader);
+  return bytes;
+}
+
+function writeBound(writer: Writer, bound: bigint | undefined): void {
+  writer.bool(bound !== undefined);
+  if (bound !== undefined) writer.i64(bound);
+}
+
+function readBound(reader: Reader): bigint | undefined {
+  return reader.bool() ? reader.i64() : undefined;
+}
+
+/** The size of all keys and values. */
+function dataBytes({ checks, operations }: AtomicCommand): number {
+  let bytes = 0;
+  for (const check of checks) bytes += check.key.length + (check.type === 'value' ? check.value.length : 0);
+  for (const step of operations) bytes += step.key.length + (step.type === 'put' ? step.value.length : 0);
+  return bytes;
+}
+
+function transactionProblem(command: AtomicCommand, limits: KeyLimits): Problem | undefined {
+  const { key, checks, operations } = command;
+  let problem =
+    countProblem('checks in the transaction', checks.length, TRANSACTION_CHECKS_MAX) ??
+    countProblem('operations in the transaction', operations.length, TRANSACTION_OPERATIONS_MAX) ??
+    sizeProblem(key.length, 0, limits);
+  for (const check of checks) problem ??= checkProblem(check, limits);
+  for (const operation of operations) problem ??= stepProblem(operation, limits);
+  const bytes = dataBytes(command);
+  return problem ?? (bytes > TRANSACTION_BYTES_MAX ? tooLarge('transaction', bytes, TRANSACTION_BYTES_MAX) : undefined);
+}
+
+function checkProblem(check: TransactionCheck, limits: KeyLimits): Problem | undefined {
+  const problem = sizeProblem(check.key.length, check.type === 'value' ? check.value.length : 0, limits);
+  if (problem !== undefined) return problem;
+  if (check.type === 'lock') return integerProblem('a fencing token', check.token, 1, Number.MAX_SAFE_INTEGER);
+  return check.type === 'version' ? integerProblem('a version', check.version, 0, Number.MAX_SAFE_INTEGER) : undefined;
+}
+
+function stepProblem(operation: TransactionOperation, limits: KeyLimits): Problem | undefined {
+  return (
+    sizeProblem(operation.key.length, operation.type === 'put' ? operation.value.length : 0, limits) ??
+    (operation.type === 'add' ? addProblem(operation) : undefined) ??
+    ('expiry' in operation ? expiryProblem(operation.expiry) : undefined)
+  );
+}
+
+function addProblem({ delta, min, max }: Extract<TransactionOperation, { type: 'add' }>): Problem | undefined {
+  const tooWide = [delta, min, max].find((number) => number !== undefined && BigInt.asIntN(64, number) !== number);
+  if (tooWide !== undefined) return badRequest(`${tooWide} does not fit into a signed 64-bit number`);
+  return min !== undefined && max !== undefined && min > max ? badRequest(`min ${min} is above max ${max}`) : undefined;
+}
