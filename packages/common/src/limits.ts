@@ -28,6 +28,8 @@ export const TRANSACTION_CHECKS_MAX = 1000;
 export const TRANSACTION_OPERATIONS_MAX = 1000;
 /** Keys and values in one transaction, and in its reply. @internal */
 export const TRANSACTION_BYTES_MAX = 1024 * 1024 + 64 * 1024;
+/** Values that the checks and operations of one transaction look at. @internal */
+export const TRANSACTION_READ_BYTES_MAX = 32 * 1024 * 1024;
 /** Keys that one batch of a prefix delete removes. @internal */
 export const DELETE_RANGE_KEYS_MAX = 1000;
 /** A batch of a prefix delete ends with the key and value that reach this size. @internal */
@@ -46,6 +48,8 @@ export const LEASES_PER_GROUP_MAX = 20_000;
 export const LEASE_KEYS_MAX = 1000;
 /** Partitions, besides its home, in which one lease has keys. @internal */
 export const LEASE_PARTS_MAX = 256;
+/** Keys with a lease in one partition, each counted as its name plus 128 bytes. @internal */
+export const LEASED_BYTES_PER_GROUP_MAX = 64 * 1024 * 1024;
 /** Leases in one renewal command, or in one page of a list. @internal */
 export const LEASES_PER_COMMAND_MAX = 1000;
 /** Permits of a semaphore. @internal */

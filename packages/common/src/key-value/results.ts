@@ -1,7 +1,14 @@
 /** The results of commands, and their encoding in replies and in stored sessions. A type's or code's index is its tag, so new ones are appended. */
 import type { Reader, Writer } from '../codec.ts';
 import type { ErrorCode } from '../errors.ts';
-import { LEASE_KEYS_MAX, LEASE_PARTS_MAX, LEASES_PER_GROUP_MAX, TRANSACTION_BYTES_MAX } from '../limits.ts';
+import {
+  LEASE_KEYS_MAX,
+  LEASE_PARTS_MAX,
+  LEASED_BYTES_PER_GROUP_MAX,
+  LEASES_PER_GROUP_MAX,
+  TRANSACTION_BYTES_MAX,
+  TRANSACTION_READ_BYTES_MAX,
+} from '../limits.ts';
 import type { RangeDeleted } from './delete-range.ts';
 import { readKind, readOptionalBytes, writeOptionalBytes } from './fields.ts';
 import type { LeaseResult } from './lease-results.ts';
@@ -52,10 +59,12 @@ const failureTexts = {
   'lease-expired': 'the lease has expired, was revoked or never existed; nothing was changed',
   forbidden: 'the lease belongs to another token; nothing was changed',
   'lock-lost': 'the lock is not held with this fencing token; nothing was changed',
-  'too-large': `the values that the transaction reads exceed ${TRANSACTION_BYTES_MAX} bytes; nothing was changed; read fewer keys`,
+  'too-large':
+    `the transaction returns more than ${TRANSACTION_BYTES_MAX} bytes of values, or looks at more than ${TRANSACTION_READ_BYTES_MAX}; ` +
+    'nothing was changed; read fewer keys',
   'limit-exceeded':
-    `a partition has at most ${LEASES_PER_GROUP_MAX} leases and lock claims, and a lease at most ${LEASE_KEYS_MAX} keys per partition ` +
-    `and keys in ${LEASE_PARTS_MAX} partitions besides its home; nothing was changed`,
+    `a partition has at most ${LEASES_PER_GROUP_MAX} leases and lock claims and ${LEASED_BYTES_PER_GROUP_MAX} bytes of leased key names, ` +
+    `and a lease at most ${LEASE_KEYS_MAX} keys per partition and keys in ${LEASE_PARTS_MAX} partitions besides its home; nothing was changed`,
   'permits-mismatch': 'the lock is in use with another number of permits; all contenders must use the same number',
 } satisfies Partial<Record<ErrorCode, string>>;
 

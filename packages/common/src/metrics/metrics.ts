@@ -154,6 +154,25 @@ export const metricFamilies = {
     help: 'Idle sessions that expired, across all groups on this node.',
     labels: {},
   },
+  expirations_total: {
+    kind: 'counter',
+    unit: 'none',
+    help: 'Keys whose TTL ran out and leases that were not renewed in time, across all replicas on this node.',
+    labels: { kind: ['key', 'lease'] },
+  },
+  timers: { kind: 'gauge', unit: 'none', help: 'Pending TTLs of keys, across all replicas on this node.', labels: {} },
+  leases: {
+    kind: 'gauge',
+    unit: 'none',
+    help: 'Leases, lock claims included, across all replicas on this node.',
+    labels: {},
+  },
+  lock_claims: {
+    kind: 'gauge',
+    unit: 'none',
+    help: 'Holders of and waiters for locks, across all replicas on this node.',
+    labels: {},
+  },
   // groups
   group_leader: {
     kind: 'gauge',

@@ -5,7 +5,7 @@
  * State: how much was asked of each group lately, and the series there are. A counter that begins anew counts from 0, as it would after a
  * restart, so that what is added up over time is right whoever was among the hottest when.
  */
-import type { Counter, Gauge, GroupId, Metrics, NodeId } from '@kvorum/common';
+import type { Counter, Gauge, GroupId, LogFields, Metrics, NodeId } from '@kvorum/common';
 import type { GroupReplica } from './replication/group-replica.ts';
 
 const sum = (one: number, other: number): number => one + other;
@@ -23,12 +23,19 @@ const gaugesTogether = {
 type GaugeName = keyof typeof gaugesTogether;
 const gaugeNames = Object.keys(gaugesTogether) as GaugeName[];
 
+/** Gauges of the whole node, and the field of a replica's description that each adds up. */
+const totals = [
+  ['sessions', 'sessions'],
+  ['pending_bytes', 'pendingBytes'],
+  ['timers', 'timers'],
+  ['leases', 'leases'],
+  ['lock_claims', 'lockClaims'],
+] as const;
+
 interface Figures {
   readonly gauges: Readonly<Record<GaugeName, number>>;
   /** Since the last time. */
   readonly operations: number;
-  readonly sessions: number;
-  readonly pendingBytes: number;
 }
 
 interface GroupSeries {
@@ -39,8 +46,7 @@ interface GroupSeries {
 export class GroupMeasures {
   readonly #metrics: Metrics;
   readonly #groupsMax: number;
-  readonly #sessions: Gauge;
-  readonly #pendingBytes: Gauge;
+  readonly #totals: readonly { readonly gauge: Gauge; readonly field: string }[];
   /** Operations; those of earlier times count half as much each time. */
   #heats = new Map<GroupId, number>();
   /** By the label `group`. */
@@ -50,16 +56,15 @@ export class GroupMeasures {
   constructor(metrics: Metrics, groupsMax: number) {
     this.#metrics = metrics;
     this.#groupsMax = groupsMax;
-    this.#sessions = metrics.gauge('sessions');
-    this.#pendingBytes = metrics.gauge('pending_bytes');
+    this.#totals = totals.map(([name, field]) => ({ gauge: metrics.gauge(name), field }));
   }
 
   /** Takes down how the groups are now. */
   collect(replicas: Iterable<GroupReplica>, self: NodeId, suspects: (node: NodeId) => boolean): void {
-    const hosted = [...replicas].map((replica) => ({
-      group: replica.group,
-      figures: figuresOf(replica, self, suspects),
-    }));
+    const hosted = [...replicas].map((replica) => {
+      const said = replica.describe();
+      return { group: replica.group, said, figures: figuresOf(replica, said, self, suspects) };
+    });
     this.#heats = new Map(
       hosted.map(({ group, figures }) => [group, (this.#heats.get(group) ?? 0) / 2 + figures.operations]),
     );
@@ -71,16 +76,13 @@ export class GroupMeasures {
       byLabel.set(label, others === undefined ? figures : together(others, figures));
     }
     for (const label of this.#series.keys()) if (!byLabel.has(label)) this.#forget(label);
-    let [sessions, pendingBytes] = [0, 0];
-    for (const [label, { gauges, operations, ...others }] of byLabel) {
-      sessions += others.sessions;
-      pendingBytes += others.pendingBytes;
+    for (const [label, { gauges, operations }] of byLabel) {
       const series = this.#seriesOf(label);
       for (const { name, gauge } of series.gauges) gauge.set(gauges[name]);
       series.operations.add(operations);
     }
-    this.#sessions.set(sessions);
-    this.#pendingBytes.set(pendingBytes);
+    for (const { gauge, field } of this.#totals)
+      gauge.set(hosted.reduce((total, { said }) => total + Number(said[field] ?? 0), 0));
   }
 
   /** The groups that have series of their own. */
@@ -108,8 +110,7 @@ export class GroupMeasures {
   }
 }
 
-function figuresOf(replica: GroupReplica, self: NodeId, suspects: (node: NodeId) => boolean): Figures {
-  const said = replica.describe();
+function figuresOf(replica: GroupReplica, said: LogFields, self: NodeId, suspects: (node: NodeId) => boolean): Figures {
   const numberOf = (name: string): number => Number(said[name] ?? 0);
   return {
     gauges: {
@@ -121,18 +122,11 @@ function figuresOf(replica: GroupReplica, self: NodeId, suspects: (node: NodeId)
       group_members_live: replica.members.filter((member) => !suspects(member)).length,
     },
     operations: replica.takeOperations(),
-    sessions: numberOf('sessions'),
-    pendingBytes: numberOf('pendingBytes'),
   };
 }
 
 function together(one: Figures, other: Figures): Figures {
   const gauges = { ...one.gauges };
   for (const name of gaugeNames) gauges[name] = gaugesTogether[name](one.gauges[name], other.gauges[name]);
-  return {
-    gauges,
-    operations: one.operations + other.operations,
-    sessions: one.sessions + other.sessions,
-    pendingBytes: one.pendingBytes + other.pendingBytes,
-  };
+  return { gauges, operations: one.operations + other.operations };
 }

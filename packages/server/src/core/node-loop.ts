@@ -14,6 +14,7 @@ import { beginReplicaMessage, writePeerMessage } from './peer-protocol.ts';
 import type { GroupReplica } from './replication/group-replica.ts';
 import type { Outgoing, ReplicaEffects } from './replication/replication-protocol.ts';
 import type { LogWrite, ReplicatedLogStorage } from './storage/storage-ports.ts';
+import { WakeUps } from './wake-ups.ts';
 
 /** What one commit writes, in the order it was asked for, and what waits for it. */
 class CommitBatch {
@@ -60,6 +61,7 @@ export interface LoopPorts {
 
 export class NodeLoop {
   readonly #ports: LoopPorts;
+  readonly #wakeUps: WakeUps;
   #awake = new Set<GroupId>();
   #outbox = new Map<NodeId, Writer>();
   /** Of the frames that leave. */
@@ -74,6 +76,7 @@ export class NodeLoop {
 
   constructor(ports: LoopPorts) {
     this.#ports = ports;
+    this.#wakeUps = new WakeUps(ports.clock, (group) => this.wake(group));
   }
 
   /** Has the group's turn taken at the end of this turn of the event loop. */
@@ -113,6 +116,7 @@ export class NodeLoop {
 
   stop(): void {
     this.#stopped = true;
+    this.#wakeUps.stop();
   }
 
   send(to: NodeId, message: PeerMessage): void {
@@ -192,6 +196,7 @@ export class NodeLoop {
     const effects = replica.turn(nowMs, share);
     for (const outgoing of effects.send) this.#sendOf(replica, outgoing);
     this.#next.add(replica, effects, nowMs);
+    this.#wakeUps.request(replica.group, effects.wakeAtMs ?? Infinity);
     for (const outgoing of effects.sendAfterPersist) this.#next.messages.push({ replica, outgoing });
   }
 

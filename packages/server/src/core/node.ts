@@ -32,8 +32,8 @@ import type { Refused } from './replies.ts';
 import { RequestDispatcher } from './requests/dispatch.ts';
 import type { ClientLink } from './requests/gateway.ts';
 import { Gateway } from './requests/gateway.ts';
+import { CoordinationMachine } from './state/coordination-machine.ts';
 import { RecordCache } from './state/key-value/record-cache.ts';
-import { RestorableMachine } from './state/key-value/restorable-machine.ts';
 import { nodeStatus } from './status.ts';
 import { versionOf } from './versions/cluster-version.ts';
 
@@ -327,6 +327,7 @@ export class NodeCore {
     const { node: self, incarnation, instance } = local.identity;
     const { address, protocols, createMachine } = this.#options;
     const cache = new RecordCache(this.#settings.limits.recordCacheBytes);
+    const { metrics } = this.#measures;
     const groups: HostedGroups = new HostedGroups(this.#ports, this.#loop, {
       self,
       incarnation,
@@ -340,7 +341,9 @@ export class NodeCore {
       control: this.#control,
       access: this.#access,
       learning: this.#recovery.learning,
-      createMachine: createMachine ?? ((group, storage) => new RestorableMachine(group, storage, cache)),
+      createMachine:
+        createMachine ??
+        ((group, storage, changes) => new CoordinationMachine(group, storage, { cache, metrics, changes })),
       onLayout: (newer, done, former) => {
         this.#useVersionOf(newer);
         this.#claim.check(newer, self, () => this.#joiner.reclaimAddress());

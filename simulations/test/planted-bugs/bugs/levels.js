@@ -205,7 +205,7 @@ export const levelBugs = [
     wrong: 'The group does not go beyond the revisions of other groups that the client of a command has seen.',
     edits: [
       {
-        at: 'GroupState.#nextRevision',
+        at: 'EntryContext.nextRevision',
         find: 'Math.max(this.#revision, after)',
         replace: 'this.#revision',
       },

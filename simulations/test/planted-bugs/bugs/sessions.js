@@ -56,8 +56,8 @@ export const sessionBugs = [
     edits: [
       {
         at: 'GroupState.#applyLogged',
-        find: 'const session = this.#nextRevision(0);',
-        replace: 'this.#nextRevision(0); const session = this.#sessions.size + 1;',
+        find: 'const session = this.#context.nextRevision();',
+        replace: 'this.#context.nextRevision(); const session = this.#sessions.size + 1;',
       },
     ],
   },

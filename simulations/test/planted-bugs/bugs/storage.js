@@ -267,9 +267,14 @@ export const storageBugs = [
     scenario: 'chaos-3',
     edits: [
       {
-        at: 'GroupState.#nextRevision',
+        at: 'EntryContext.nextRevision',
         find: 'Math.max(this.#revision, after) + 1',
-        replace: 'this.#applied.revision + 1',
+        replace: 'this.beforeEntry + 1',
+      },
+      {
+        at: 'EntryContext.begin',
+        find: 'this.#revision = revision;',
+        replace: 'this.beforeEntry = this.#revision = revision;',
       },
     ],
   },

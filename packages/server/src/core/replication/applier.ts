@@ -2,7 +2,7 @@
  * Applies the decided entries of a log to the group's state, and answers the requests that this replica proposed in them.
  *
  * State: whether the last turn left decided entries unapplied. Invariants: entries are applied in order, exactly once, and only after
- * they are decided; a turn applies at most one entry beyond its byte budget.
+ * they are decided; a turn applies at most one entry beyond its byte budget; nothing is applied while a snapshot replaces the stored state.
  */
 import type { Histogram } from '@kvorum/common';
 import type { LogTypes, ReplicatedLog } from '@kvorum/consensus';
@@ -43,7 +43,7 @@ export class Applier<T extends LogTypes> {
     const to = this.#log.applicableIndex;
     invariant(from <= this.#log.decidedIndex, 'a state is not ahead of its log');
     this.#isBehind = false;
-    if (from >= to) return false;
+    if (from >= to || this.#state.isBeingReplaced) return false;
     const { clock, settings } = this.#seat;
     const startedMs = clock.monotonicMs();
     let bytes = 0;
@@ -56,7 +56,10 @@ export class Applier<T extends LogTypes> {
       }
       bytes += entryBytes(entry);
       if (entry.kind === 'stop-sign') this.#state.skip(this.#state.applied.index);
-      else this.#applyEntry(entry.payload, nowMs);
+      else {
+        this.#applyEntry(entry.payload, nowMs);
+        bytes += this.#state.workBytes;
+      }
     }
     this.#duration.observe((clock.monotonicMs() - startedMs) / 1000);
     return true;

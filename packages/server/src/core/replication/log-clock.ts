@@ -4,7 +4,8 @@
  *
  * A replica measures from when it made or received the last entry it holds; received is later than made, so the sum of all
  * never runs ahead of real time, whoever leads. After a restart it measures from then on. What passed while nobody could be
- * served counts as outage: without a leader that reaches a majority, or while the leader was not scheduled.
+ * served counts as outage: without a leader that reaches a majority, or while this node was not scheduled. A follower keeps the same
+ * account, so that an election extends leases by the real outage only.
  */
 import type { Timings } from '@kvorum/common';
 import type { Elapsed } from '../state/batch.ts';
@@ -31,23 +32,28 @@ export class LogClock {
     this.#lastTurnMs = nowMs;
   }
 
-  /** A turn ends; `serves`: this replica leads and reaches a majority. */
+  /** A turn ends; `serves`: the group has a leader that reaches a majority, as far as this replica can tell. */
   onTurnEnd(serves: boolean): void {
     this.#served = serves;
   }
 
-  /** Entries of another proposer came in. */
+  /** Entries of another proposer came in, or a snapshot. */
   onReceived(nowMs: number): void {
     this.#lastEntryMs = nowMs;
     this.#outageMs = 0;
   }
 
-  /** What passed since the last entry, for one that is proposed now. A fraction of a millisecond is kept for the next one. */
-  take(nowMs: number): Elapsed {
+  /** What passed since the last entry. */
+  peek(nowMs: number): Elapsed {
     const elapsedMs = Math.max(0, Math.floor(nowMs - this.#lastEntryMs));
-    this.#lastEntryMs += elapsedMs;
-    const outageMs = Math.min(elapsedMs, Math.floor(this.#outageMs));
+    return { elapsedMs, outageMs: Math.min(elapsedMs, Math.floor(this.#outageMs)) };
+  }
+
+  /** The same, for an entry that is appended now. A fraction of a millisecond is kept for the next one. */
+  take(nowMs: number): Elapsed {
+    const elapsed = this.peek(nowMs);
+    this.#lastEntryMs += elapsed.elapsedMs;
     this.#outageMs = 0;
-    return { elapsedMs, outageMs };
+    return elapsed;
   }
 }

@@ -1,6 +1,7 @@
 /**
  * A replica of a group whose protocol is a replicated log. Each step decodes the turn's inputs, proposes the queued writes, steps the
- * `ReplicatedLog`, applies the decided entries and serves reads. `Proposals`, `Applier` and `ReadQueue` hold the requests meanwhile.
+ * `ReplicatedLog`, applies the decided entries and serves reads. A leader with nothing to propose may tick (ticker.ts).
+ * `Proposals`, `Applier` and `ReadQueue` hold the requests meanwhile.
  *
  * State: the inputs and effects of the current step, and an election or leadership transfer in progress. Invariant: each proposal is
  * answered once. It gets its result if this replica led without interruption until the proposal was decided, or transferred leadership
@@ -25,6 +26,7 @@ import type {
   Ballot,
   Configuration,
   Effects,
+  Entry,
   Input,
   LogCodec,
   LogEvent,
@@ -36,6 +38,7 @@ import { mark } from '../marks.ts';
 import type { ReplySink } from '../replies.ts';
 import { notLeader, refusal } from '../replies.ts';
 import type { LoggedCommand } from '../state/batch.ts';
+import { isBlank } from '../state/batch.ts';
 import { GroupState, storedApplied } from '../state/group-state.ts';
 import type { LogWrite, StateRecord } from '../storage/storage-ports.ts';
 import { Applier } from './applier.ts';
@@ -45,8 +48,7 @@ import type { LogProtocol } from './log-protocol.ts';
 import { encodeOpaque, recoverLog, writeHardState } from './log-protocol.ts';
 import { compactionIndex } from './log-retention.ts';
 import { canLoad, checkEntry } from './peer-input.ts';
-import type { Proposal } from './proposals.ts';
-import { Proposals } from './proposals.ts';
+import { noTime, Proposals } from './proposals.ts';
 import { ReadQueue } from './read-queue.ts';
 import type {
   AppliedState,
@@ -59,6 +61,8 @@ import type {
   ReplicaSeat,
   Traits,
 } from './replication-protocol.ts';
+import { silenceMsMax, tickInMs } from './ticker.ts';
+import { TimeEstimate } from './time-estimate.ts';
 
 export const logTraits: Traits = {
   operations: allOperationTypes,
@@ -79,6 +83,7 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
   readonly #log: ReplicatedLog<T>;
   readonly #state: GroupState;
   readonly #clock: LogClock;
+  readonly #now = new TimeEstimate();
   readonly #proposals: Proposals;
   readonly #applier: Applier<T>;
   readonly #reads: ReadQueue;
@@ -105,7 +110,7 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
     this.#proposals = new Proposals(settings.limits, metrics, this.#arena);
     this.#protocol = protocol;
     this.#codec = protocol.codec;
-    this.#state = new GroupState(group, stateStorage, seat.createMachine(group, stateStorage), seat);
+    this.#state = new GroupState(group, stateStorage, seat.createMachine(group, stateStorage, seat.changes), seat);
     const recovered = recoverLog(protocol, seat, this.#state);
     const { messageEntryBytesMax, acceptsInFlightMax } = settings.limits;
     const { stalledAcceptRoundsMax, quorumLostRoundsMax } = settings.timings;
@@ -116,7 +121,7 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
     this.#clock = new LogClock(settings.timings, seat.clock.monotonicMs());
     const sink: ReplySink = { served: () => this.#served(), reply: (ticket, reply) => this.#reply(ticket, reply) };
     this.#applier = new Applier(seat, this.#log, this.#state, this.#proposals, sink);
-    this.#reads = new ReadQueue(seat, this.#state, sink);
+    this.#reads = new ReadQueue(seat, this.#state, sink, this.#now);
     // The node may have crashed after installing a snapshot and before the log recorded it.
     if (this.#state.installedProof !== undefined) mark('installed-record-at-start');
     this.#reportInstalledSnapshot();
@@ -179,6 +184,7 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
       revision: this.revision,
       sessions: this.#state.sessions.size,
       pendingBytes: this.#proposals.pendingBytes,
+      ...this.#state.machine.describe?.(),
       ...(this.#isLearner && { learner: true }),
     };
   }
@@ -267,8 +273,12 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
     return this.#state.applied.revision;
   }
 
+  get logMs(): number {
+    return this.#now.logMs;
+  }
+
   query(query: Query): Answer {
-    return this.#state.query(query);
+    return this.#state.query(query, this.#now);
   }
 
   canInstall(index: number, proof: Uint8Array, records: readonly StateRecord[]): boolean {
@@ -298,31 +308,60 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
   step(inputs: readonly ReplicaInput[], nowMs: number, share = 1): ReplicaEffects {
     this.#clock.onTurn(nowMs);
     for (const input of inputs) this.#onInput(input);
-    const proposals = this.#isParking ? [] : this.#propose(nowMs);
+    if (!this.#isParking) this.#propose(nowMs);
     const effects = this.#log.step(this.#inputs);
     this.#inputs = [];
-    // Entries that were appended without a proposal came from another member.
-    if (effects.persist?.append !== undefined && proposals.length === 0) this.#clock.onReceived(nowMs);
-    this.#clock.onTurnEnd(this.#log.hasQuorum);
+    this.#accountTime(effects, nowMs);
     this.#onProposalOutcomes(effects);
     for (const event of effects.events) this.#onEvent(event);
     if (this.#applier.apply(nowMs, share)) this.#events.push({ type: 'applied' });
+    this.#clock.onTurnEnd(this.#log.hasQuorum || this.#followsServingLeader(nowMs));
+    this.#now.update(this.#state.applied, nowMs);
     this.#onReadOutcomes(effects);
     this.#reads.serve();
     if (this.#state.installedProof !== undefined && this.#log.applicableIndex >= this.#state.applied.index) {
       this.#state.noteInstalled();
     }
-    return this.#takeEffects(effects);
+    return this.#takeEffects(effects, nowMs);
   }
 
   /** Hands the queued reads and writes to the log. */
-  #propose(nowMs: number): readonly Proposal[] {
+  #propose(nowMs: number): void {
     if (this.#reads.hasQueued) this.#inputs.push({ type: 'read', ticket: this.#reads.closeBatch() });
-    const proposals = this.#proposals.propose(this.#clock, nowMs, this.#state.applied.revision);
+    // A replica that becomes leader in this step may adopt entries that have told the same time already.
+    const passed = this.#log.leading ? this.#clock.peek(nowMs) : noTime;
+    const proposals =
+      !this.#proposals.hasQueued && this.#tickInMs(nowMs) <= 0
+        ? [this.#proposals.tick(passed, nowMs)]
+        : this.#proposals.propose(passed, nowMs, this.#state.applied.revision);
     for (const { ticket, payload } of proposals) {
       this.#inputs.push({ type: 'propose', ticket, entry: { kind: 'command', payload } });
     }
-    return proposals;
+  }
+
+  /** Only a leader that has applied its whole log knows what is due. That also keeps a second tick from following an undecided one. */
+  #tickInMs(nowMs: number): number {
+    const { machine, applied, isBeingReplaced } = this.#state;
+    const mayTick = this.serves && this.#log.hasQuorum && !this.#isParking && !isBeingReplaced;
+    if (!mayTick || applied.index < this.#log.logLength) return Infinity;
+    return tickInMs(machine, applied, this.#clock.peek(nowMs));
+  }
+
+  /** Restarts the clock if the log got an entry that tells the time. A refused proposal leaves its time to the next one. */
+  #accountTime({ proposals, persist }: Effects<T>, nowMs: number): void {
+    if (proposals.some((outcome) => 'index' in outcome)) this.#clock.take(nowMs);
+    else if (persist?.append?.entries.some((entry) => this.#tellsTime(entry)) === true) this.#clock.onReceived(nowMs);
+  }
+
+  /** Neither a stop-sign does, nor the blank entry with which the leaders of some protocols begin their term. */
+  #tellsTime({ kind, payload }: Entry): boolean {
+    return kind === 'command' && !(this.#log.leading && isBlank(payload));
+  }
+
+  #followsServingLeader(nowMs: number): boolean {
+    const { machine, applied, isBeingReplaced } = this.#state;
+    if (this.leader === 0 || this.leader === this.#seat.self || isBeingReplaced) return false;
+    return this.#clock.peek(nowMs).elapsedMs < silenceMsMax(machine, applied);
   }
 
   #onEvent(event: LogEvent): void {
@@ -403,6 +442,7 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
         return;
       case 'snapshot-installed':
         this.#state.reload();
+        this.#clock.onReceived(this.#seat.clock.monotonicMs());
         this.#reportInstalledSnapshot();
         return;
     }
@@ -526,7 +566,7 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
     for (const ticket of tickets) this.#reply(ticket, reply);
   }
 
-  #takeEffects(effects: Effects<T>): ReplicaEffects {
+  #takeEffects(effects: Effects<T>, nowMs: number): ReplicaEffects {
     const outcomes = this.#outcomes;
     const events = this.#events;
     const canPropose = !this.#isParking && (this.#proposals.hasQueued || this.#reads.hasQueued);
@@ -535,7 +575,8 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
     this.#outcomes = [];
     this.#events = [];
     const persist = effects.persist && { write: this.#logWrite(effects.persist), receipt: effects.persist.receipt };
-    return { persist, send: effects.send, sendAfterPersist: effects.sendAfterPersist, outcomes, events, again };
+    const { send, sendAfterPersist } = effects;
+    return { persist, send, sendAfterPersist, outcomes, events, again, wakeAtMs: nowMs + this.#tickInMs(nowMs) };
   }
 
   writeMessage(writer: Writer, message: unknown): void {

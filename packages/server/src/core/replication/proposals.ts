@@ -8,7 +8,6 @@ import type { Arena, Histogram, Limits, Metrics, Version } from '@kvorum/common'
 import { NumberMap } from '@kvorum/common';
 import type { Elapsed, LoggedCommand } from '../state/batch.ts';
 import { encodeBatch, loggedBytes, loggedCount } from '../state/batch.ts';
-import type { LogClock } from './log-clock.ts';
 
 /** An entry to be ordered. */
 export interface Proposal {
@@ -32,7 +31,7 @@ interface Proposed {
 }
 
 const none: readonly never[] = [];
-const noTime: Elapsed = { elapsedMs: 0, outageMs: 0 };
+export const noTime: Elapsed = { elapsedMs: 0, outageMs: 0 };
 
 export class Proposals {
   readonly #limits: Limits;
@@ -79,11 +78,11 @@ export class Proposals {
   }
 
   /** What was taken, as few entries, for a group that has reached this revision. */
-  propose(clock: LogClock, nowMs: number, revision: Version): readonly Proposal[] {
+  propose(passed: Elapsed, nowMs: number, revision: Version): readonly Proposal[] {
     if (this.#queue.length === 0) return none;
     const proposals: Proposal[] = [];
     // All that passed belongs to the first of them.
-    let elapsed = clock.take(nowMs);
+    let elapsed = passed;
     for (let next = 0; next < this.#queue.length;) {
       const logged: LoggedCommand[] = [];
       let bytes = 0;
@@ -108,6 +107,20 @@ export class Proposals {
     this.#queueBytes = 0;
     this.#queueCommands = 0;
     return proposals;
+  }
+
+  /** An entry without commands, which only advances log time. */
+  tick(passed: Elapsed, nowMs: number): Proposal {
+    const payload = encodeBatch({ ...passed, commands: none }, 0, this.#arena);
+    this.#lastProposal += 1;
+    this.#proposed.set(this.#lastProposal, {
+      proposedMs: nowMs,
+      payload,
+      commands: 0,
+      tickets: none,
+      index: undefined,
+    });
+    return { ticket: this.#lastProposal, payload };
   }
 
   /** The proposal has this position in the log. */

@@ -25,6 +25,7 @@ import { OVER_BUDGET, payloadBytes } from '../read-budget.ts';
 import type { ReplySink } from '../replies.ts';
 import { refusal } from '../replies.ts';
 import type { GroupState } from '../state/group-state.ts';
+import type { LogTime } from '../state/state-machine.ts';
 import type { ReplicaSeat } from './replication-protocol.ts';
 
 interface Read {
@@ -51,6 +52,7 @@ export class ReadQueue {
   readonly #limits: Limits;
   readonly #state: GroupState;
   readonly #sink: ReplySink;
+  readonly #now: LogTime;
 
   #pendingOperations = 0;
   #openBatch: Read[] = [];
@@ -63,11 +65,12 @@ export class ReadQueue {
   #bytesThisTurn = 0;
   #isBehind = false;
 
-  constructor(seat: ReplicaSeat, state: GroupState, sink: ReplySink) {
+  constructor(seat: ReplicaSeat, state: GroupState, sink: ReplySink, now: LogTime) {
     this.#seat = seat;
     this.#limits = seat.settings.limits;
     this.#state = state;
     this.#sink = sink;
+    this.#now = now;
   }
 
   /** Whether the open batch has reads. */
@@ -200,7 +203,7 @@ export class ReadQueue {
   }
 
   #query(query: Query): Answer {
-    const answer = this.#state.query(query);
+    const answer = this.#state.query(query, this.#now);
     // Even a short page may have read much.
     const bytes = payloadBytes(answer);
     this.#bytesThisTurn += answer.type === 'value' ? bytes : Math.max(bytes, PAGE_BYTES_MAX);

@@ -196,6 +196,8 @@ export interface ReplicaEffects {
   readonly events: readonly ReplicaEvent[];
   /** More is to be done in the next turn, though nothing new comes in. */
   readonly again: boolean;
+  /** When the replica needs its next step at the latest, by the monotonic clock. Default: Infinity. */
+  readonly wakeAtMs?: number;
 }
 
 export interface Replica {
@@ -230,6 +232,8 @@ export interface Replica {
 export interface AppliedState {
   /** What was applied here so far, which others may be ahead of. */
   readonly revision: Version;
+  /** The replica's estimate of the present log time, in which the deadlines of keys count. @internal */
+  readonly logMs?: number;
   query(query: Query): Answer;
   /** There are decided entries that it has not come to yet. */
   readonly isBehind: boolean;

@@ -11,6 +11,7 @@ import { copyBytes, METADATA_GROUP } from '@kvorum/common';
 import { mark } from '../marks.ts';
 import type { PeerMessageOf, SnapshotProgress } from '../peer-protocol.ts';
 import { SNAPSHOT_WINDOW } from '../peer-protocol.ts';
+import { isTimerRecord } from '../state/expiry/timer-records.ts';
 import { installedRecord } from '../state/group-state.ts';
 import { MACHINE_RECORD } from '../state/state-machine.ts';
 import type { AppliedStateStorage, StateInstall, StateRecord } from '../storage/storage-ports.ts';
@@ -47,7 +48,7 @@ interface Fetch {
   install: StateInstall;
   /** What that has; undefined for nothing. */
   progress: SnapshotProgress | undefined;
-  /** Its records that a replica reads when it opens: all but the users' keys. */
+  /** Its records that a replica reads when it opens: all but the users' keys and their timers. */
   loaded: StateRecord[];
   transfer: Transfer;
   receivedBytes: number;
@@ -213,7 +214,8 @@ export class SnapshotReceiver {
     this.#receivedBytes.add(bytes);
     fetch.receivedBytes += bytes;
     for (const record of records)
-      if (record.key[0] !== MACHINE_RECORD || fetch.group === METADATA_GROUP) fetch.loaded.push(record);
+      if ((record.key[0] !== MACHINE_RECORD && !isTimerRecord(record)) || fetch.group === METADATA_GROUP)
+        fetch.loaded.push(record);
     const refillMs = (1000 * bytes) / this.#settings.limits.snapshotBytesPerSecond;
     const goOn = (): void => {
       if (this.#fetches.get(fetch.group) !== fetch) return;

@@ -92,6 +92,11 @@ export function encodeBatch(
   return writer.finish(arena);
 }
 
+/** Whether the entry has neither commands nor time. @internal */
+export function isBlank(payload: Uint8Array): boolean {
+  return payload.every((byte) => byte === 0);
+}
+
 export function decodeBatch(payload: Uint8Array): Batch {
   return decodeAll(payload, (reader) => {
     const elapsedMs = reader.uint(ELAPSED_MS_MAX);

@@ -12,10 +12,13 @@ import type { Flush } from '../storage/record-span.ts';
 import { inOneOrder, spansOf } from '../storage/record-span.ts';
 import type { AppliedStateStorage, StateRecord } from '../storage/storage-ports.ts';
 import { UnknownFormat } from '../storage/storage-ports.ts';
+import type { ChangeSink } from '../watch/change-sink.ts';
+import { unwatched } from '../watch/change-sink.ts';
 import type { Batch, LoggedCommand } from './batch.ts';
 import { decodeBatch } from './batch.ts';
+import { EntryContext } from './entry-context.ts';
 import { notAdmitted, Sessions } from './sessions.ts';
-import type { StateMachine } from './state-machine.ts';
+import type { LogTime, StateMachine } from './state-machine.ts';
 import { MACHINE_RECORD } from './state-machine.ts';
 
 /** How far a state has come. */
@@ -55,9 +58,6 @@ const POSITION_MAX = 2 ** 48;
 /** Of the storage, how much is looked at in one go. */
 const SCAN_BYTES = 1 << 20;
 
-/** More revisions than an unsafe recovery can lose, so that no version or session id is issued twice. */
-const RECOVERY_REVISION_JUMP = 2 ** 32;
-
 const nothingApplied: Applied = { index: 0, revision: 0, logMs: 0, leaseMs: 0 };
 
 /**
@@ -79,15 +79,22 @@ export function storedApplied(group: GroupId, storage: Pick<AppliedStateStorage,
   return record === undefined ? nothingApplied : decodeApplied(record, group);
 }
 
+interface StateOptions {
+  readonly settings: Settings;
+  readonly metrics: Metrics;
+  /** Told when the state jumps. The machine reports its changes itself. */
+  readonly changes?: ChangeSink | undefined;
+}
+
 export class GroupState {
   readonly group: GroupId;
   readonly machine: StateMachine;
   readonly #storage: AppliedStateStorage;
   readonly #settings: Settings;
   readonly #metrics: Metrics;
+  readonly #changes: ChangeSink;
+  readonly #context = new EntryContext();
   #applied: Applied;
-  /** Of the command that is being applied. */
-  #revision: Version = 0;
   #sessions: Sessions;
   /** Entries whose effects are on disk. */
   #durableIndex: number;
@@ -101,13 +108,14 @@ export class GroupState {
     group: GroupId,
     storage: AppliedStateStorage,
     machine: StateMachine,
-    { settings, metrics }: { readonly settings: Settings; readonly metrics: Metrics },
+    { settings, metrics, changes = unwatched }: StateOptions,
   ) {
     this.group = group;
     this.machine = machine;
     this.#storage = storage;
     this.#settings = settings;
     this.#metrics = metrics;
+    this.#changes = changes;
     this.#applied = storedApplied(group, storage);
     this.#sessions = this.#loadSessions();
     this.#durableIndex = this.#applied.index;
@@ -142,14 +150,20 @@ export class GroupState {
     return !this.#beingReplaced && this.#applied.index > this.#durableIndex;
   }
 
+  /** The work that the last entry caused beyond its size. */
+  get workBytes(): number {
+    return this.#context.workBytes;
+  }
+
   /** Applies the entry at `index`; the replies are in the order of its commands. */
   apply(index: number, payload: Uint8Array): AppliedReply[] {
     const batch = this.#decode(payload);
     const { logMs, leaseMs } = this.#timeAfter(batch);
-    this.#revision = this.#applied.revision;
+    this.#context.begin(this.#applied.revision, logMs, leaseMs);
     this.#sessions.expire(leaseMs);
+    this.machine.expire?.(this.#context);
     const replies = batch.commands.map((command) => this.#applyLogged(command, leaseMs));
-    this.#applied = { index: index + 1, revision: this.#revision, logMs, leaseMs };
+    this.#applied = { index: index + 1, revision: this.#context.revision, logMs, leaseMs };
     return replies;
   }
 
@@ -168,36 +182,32 @@ export class GroupState {
     }
   }
 
-  /** The next one, above what the command's client had seen. */
-  #nextRevision(after: Version): Version {
-    this.#revision = Math.max(this.#revision, after) + 1;
-    return this.#revision;
-  }
-
-  #timeAfter({ elapsedMs, outageMs }: Batch): { readonly logMs: number; readonly leaseMs: number } {
+  #timeAfter({ elapsedMs, outageMs }: Batch): LogTime {
     return { logMs: this.#applied.logMs + elapsedMs, leaseMs: this.#applied.leaseMs + elapsedMs - outageMs };
   }
 
   #applyLogged(logged: LoggedCommand, leaseMs: number): AppliedReply {
     switch (logged.type) {
       case 'open-session': {
-        const session = this.#nextRevision(0);
+        const session = this.#context.nextRevision();
         this.#sessions.open(session, leaseMs, logged.principal);
         return { type: 'session', session };
       }
       case 'advance':
-        this.#nextRevision(logged.after);
+        this.#context.nextRevision(logged.after);
         return { type: 'revision' };
       case 'recover':
-        this.#revision = Math.max(this.#revision, logged.after) + RECOVERY_REVISION_JUMP;
         this.#sessions.dropAll();
+        this.machine.endLeases?.();
+        this.#changes.reset(this.#context.jump(logged.after), 'recovered');
         return { type: 'revision' };
       case 'execute': {
         const { after, commands } = logged;
+        this.#context.principal = logged.principal ?? 0;
         const results = new Array<CommandOutcome>(commands.length);
         const command = new CommandCursor(commands);
         for (let place = 0; command.next(); place += 1)
-          results[place] = this.#applyCommand(command, logged, this.#nextRevision(after), leaseMs);
+          results[place] = this.#applyCommand(command, logged, this.#context.nextRevision(after), leaseMs);
         return { type: 'results', results };
       }
     }
@@ -209,12 +219,12 @@ export class GroupState {
     revision: Version,
     leaseMs: number,
   ): CommandOutcome {
-    if (session === 0) return outcomeOf(this.machine.apply(command, revision));
+    if (session === 0) return outcomeOf(this.machine.apply(command, revision, this.#context));
     const { sequence } = command;
     const admission = this.#sessions.admit(session, sequence, floor, revision, leaseMs, principal);
     switch (admission.type) {
       case 'execute': {
-        const execution = this.machine.apply(command, revision);
+        const execution = this.machine.apply(command, revision, this.#context);
         if (execution.type !== 'not-executed') this.#sessions.remember(session, sequence, execution);
         return outcomeOf(execution);
       }
@@ -225,8 +235,8 @@ export class GroupState {
     }
   }
 
-  query(query: Query): Answer {
-    return this.machine.query(query);
+  query(query: Query, now: LogTime = this.#applied): Answer {
+    return this.machine.query(query, now);
   }
 
   /** Takes what is to be written, or undefined when nothing was applied. Call `flushed` when it is on disk. */
@@ -258,6 +268,7 @@ export class GroupState {
   checkSnapshotRecord(record: StateRecord): void {
     if (record.key[0] === MACHINE_RECORD) this.machine.entryOf(record);
     else if (record.value !== undefined) checkSeal(record.value, `a record of the state of group ${this.group}`);
+    this.machine.checkRecord?.(record);
   }
 
   /** What the storage holds may be another state than this one. */
@@ -279,6 +290,7 @@ export class GroupState {
     this.#sessions = this.#loadSessions();
     this.#durableIndex = this.#applied.index;
     this.#installedProof = this.#loadInstalledProof();
+    this.#changes.reset(this.#applied.revision, 'snapshot');
   }
 
   #loadInstalledProof(): Uint8Array | undefined {

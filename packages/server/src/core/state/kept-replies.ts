@@ -5,14 +5,17 @@
  * Invariant: the ranges are in the order of their sequences, and apart.
  */
 import type { CommandResult } from '@kvorum/common';
-import { copyBytes } from '@kvorum/common';
+import { copyBytes, decodeAll, readCommandResult, writeCommandResult, Writer } from '@kvorum/common';
 import { countBefore } from '../storage/key-order.ts';
+
+/** A result with lists is kept encoded, which makes it compact, gives it a size and detaches it from the memory that it was read from. */
+type Kept = CommandResult | { readonly type: 'encoded'; readonly bytes: Uint8Array };
 
 interface Range {
   first: number;
   last: number;
   /** Of the first. Each of the others was written with the next version. */
-  result: CommandResult;
+  result: Kept;
 }
 
 /** What a reply counts for besides its value, also in a range: members agree on whom they evict, however their replies are kept. */
@@ -37,9 +40,10 @@ export class KeptReplies {
   add(sequence: number, result: CommandResult): void {
     const place = this.#placeOf(sequence);
     const before = place > 0 ? this.#ranges[place - 1] : undefined;
+    const kept = copyOf(result);
     if (before !== undefined && continues(before, sequence, result)) before.last = sequence;
-    else this.#ranges.splice(place, 0, { first: sequence, last: sequence, result: copyOf(result) });
-    this.#bytes += bytesOf(result);
+    else this.#ranges.splice(place, 0, { first: sequence, last: sequence, result: kept });
+    this.#bytes += bytesOf(kept);
   }
 
   forgetBelow(floor: number): void {
@@ -76,14 +80,29 @@ function continues({ first, last, result }: Range, sequence: number, next: Comma
 }
 
 function resultAt({ first, result }: Range, sequence: number): CommandResult {
+  if (result.type === 'encoded') return decodeAll(result.bytes, readCommandResult);
   return result.type === 'written' ? { type: 'written', version: result.version + (sequence - first) } : result;
 }
 
-function bytesOf(result: CommandResult): number {
+function bytesOf(result: Kept): number {
+  if (result.type === 'encoded') return REPLY_BYTES + result.bytes.length;
   return REPLY_BYTES + (result.type === 'mismatch' ? (result.value?.length ?? 0) : 0);
 }
 
-/** The value would otherwise keep the log entry it came with in memory. */
-function copyOf(result: CommandResult): CommandResult {
-  return result.type === 'mismatch' && result.value ? { ...result, value: copyBytes(result.value) } : result;
+/** A value would otherwise keep the log entry it came with in memory. */
+function copyOf(result: CommandResult): Kept {
+  switch (result.type) {
+    case 'written':
+    case 'deleted':
+    case 'added':
+    case 'failed':
+      return result;
+    case 'mismatch':
+      return result.value ? { ...result, value: copyBytes(result.value) } : result;
+    default: {
+      const writer = new Writer();
+      writeCommandResult(writer, result);
+      return { type: 'encoded', bytes: writer.finish() };
+    }
+  }
 }

@@ -6,9 +6,21 @@
  * the first implementation. A snapshot is the records that it has flushed: the node reads them from the storage, and the machine need
  * do nothing for it.
  */
-import type { Answer, CommandCursor, CommandResult, GroupId, PageEntry, Problem, Query, Version } from '@kvorum/common';
+import type {
+  Answer,
+  CommandCursor,
+  CommandResult,
+  FailureCode,
+  GroupId,
+  LogFields,
+  PageEntry,
+  Problem,
+  Query,
+  Version,
+} from '@kvorum/common';
 import type { Flush } from '../storage/record-span.ts';
 import type { AppliedStateStorage, StateRecord } from '../storage/storage-ports.ts';
+import type { ChangeSink } from '../watch/change-sink.ts';
 
 export type Execution =
   /** Remembered by the session, so that a retry gets the same. */
@@ -16,17 +28,57 @@ export type Execution =
   /** It was not executed, and leaves no trace: the session may try the same sequence again. */
   | ({ readonly type: 'not-executed' } & Problem);
 
+export function failed(code: FailureCode): CommandResult {
+  return { type: 'failed', code };
+}
+
+/** The time of a group, which only its log entries advance. */
+export interface LogTime {
+  /** The sum of the time that the entries say has passed. TTLs count in it. */
+  readonly logMs: number;
+  /** The same without outages, in which no client could reach the group. Leases and sessions count in it. */
+  readonly leaseMs: number;
+}
+
+/** The entry and the command that are being applied. The object is reused, so a machine must not keep it. */
+export interface ApplyContext extends LogTime {
+  /** The authenticated sender of the command; 0 for an anonymous client. */
+  readonly principal: number;
+  /**
+   * The work that this entry has caused beyond its size, in bytes of log that take as long to apply. The machine adds to it, by
+   * amounts that are the same on every replica.
+   */
+  workBytes: number;
+  /** Takes a revision for a change that no command asked for. */
+  nextRevision(): Version;
+  /** Raises the revision far above its own value and `after`. Returns the new one, or undefined if no such revision is left. */
+  fence(after: Version): Version | undefined;
+}
+
+/** The work of removing one key that no command names. */
+export const KEY_WORK_BYTES = 1024;
+
 export interface StateMachine {
   /** Executes the command that the cursor is at, whose bytes never change; `version` is its place in the order of the group's commands. */
-  apply(command: CommandCursor, version: Version): Execution;
-  /** Reads what all commands so far led to. */
-  query(query: Query): Answer;
+  apply(command: CommandCursor, version: Version, context?: ApplyContext): Execution;
+  /** Reads what all commands so far led to. `now` is the replica's estimate of the present time. */
+  query(query: Query, now?: LogTime): Answer;
+  /** Called before the commands of every entry: removes what is due at the entry's time, or a bounded part of it. */
+  expire?(context: ApplyContext): void;
+  /** No deadline is sooner than this, counted from `now`. Infinity if there is none. */
+  dueInMs?(now: LogTime): number;
+  /** The group was recovered and may have lost commands: ends every lease, and reports no change. */
+  endLeases?(): void;
+  /** Figures for the status of the replica. */
+  describe?(): LogFields;
   /** About how many bytes were changed since the last flush began. */
   readonly unflushedBytes: number;
   /** Takes what changed since the last flush, in the order of the keys. Call `flushed` when it is on disk; reads see it all the while. */
   startFlush(): Flush;
   /** What a stored record of this machine says, as clients know it. Throws CorruptRecord when it cannot be read. */
   entryOf(record: StateRecord): PageEntry;
+  /** Throws CorruptRecord for a record outside the range of keys that this machine could not use, and does not read when it opens. */
+  checkRecord?(record: StateRecord): void;
   /** Forgets what is in memory: the storage holds another state now. */
   restore(): void;
 }
@@ -35,4 +87,4 @@ export interface StateMachine {
 export const MACHINE_RECORD = 0x6b;
 
 /** Makes the machine of a group. Its records have keys that begin with {@link MACHINE_RECORD}. */
-export type StateMachineFactory = (group: GroupId, storage: AppliedStateStorage) => StateMachine;
+export type StateMachineFactory = (group: GroupId, storage: AppliedStateStorage, changes?: ChangeSink) => StateMachine;

@@ -1,18 +1,22 @@
 /**
  * The stored record of a key: flags that tell what it has, its version, a deadline in log time and the lease it hangs on, and
- * its value. Deadline and lease are part of the format so that it need not change when there are commands that set them.
+ * its value.
  */
 import type { Reader, Version, Writer } from '@kvorum/common';
 import { DecodeError } from '@kvorum/common';
 import { beginUnsealed, readSealed } from '../../storage/sealed-record.ts';
 
-export interface KeyRecord {
-  readonly version: Version;
-  readonly value: Uint8Array;
+/** What ends a key: a deadline, a lease, or neither. */
+export interface Lifetime {
   /** The log time at which the key is gone. */
   readonly deadlineMs?: number;
   /** The lease that the key is gone with. */
   readonly lease?: number;
+}
+
+export interface KeyRecord extends Lifetime {
+  readonly version: Version;
+  readonly value: Uint8Array;
 }
 
 const FORMAT = 1;

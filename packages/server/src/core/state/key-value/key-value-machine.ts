@@ -26,6 +26,7 @@ import { CorruptRecord } from '../../storage/storage-ports.ts';
 import type { StateMachine } from '../state-machine.ts';
 import { MACHINE_RECORD } from '../state-machine.ts';
 import { EmptyRanges, keyAfter } from './empty-ranges.ts';
+import type { KeyRecord } from './key-record.ts';
 import { decodeKeyRecord } from './key-record.ts';
 import type { Change } from './overlay.ts';
 import { Overlay } from './overlay.ts';
@@ -76,9 +77,14 @@ export class KeyValueMachine implements StateMachine, Records {
     return this.#overlayBytes;
   }
 
-  get(key: Uint8Array): Versioned | undefined {
+  get(key: Uint8Array): KeyRecord | undefined {
     const change = this.#changeOf(key);
     return change === undefined ? this.#stored(key) : change.found;
+  }
+
+  /** The live keys of the range. Unlike a scan it never pauses, so the result does not depend on what is flushed or compacted. */
+  inOrder(range: KeyRange): Iterable<{ readonly key: Uint8Array } & Versioned> {
+    return this.#scan(range, false);
   }
 
   #changeOf(key: Uint8Array): ReturnType<Overlay['get']> {
@@ -94,7 +100,7 @@ export class KeyValueMachine implements StateMachine, Records {
     return stored;
   }
 
-  #stored(key: Uint8Array): Versioned | undefined {
+  #stored(key: Uint8Array): KeyRecord | undefined {
     const record = this.#storage.get(this.#group, recordKey(key));
     return record && decodeKeyRecord(record);
   }
@@ -161,7 +167,7 @@ export class KeyValueMachine implements StateMachine, Records {
     this.setSlice(key, 0, key.length, version, value, 0, value.length);
   }
 
-  /** Every write ends here. The overlay refers to the value instead of copying it. */
+  /** Writes a key without a lifetime. The overlay refers to the value instead of copying it. */
   setSlice(
     key: Uint8Array,
     keyStart: number,
@@ -174,6 +180,12 @@ export class KeyValueMachine implements StateMachine, Records {
     this.#overlay.append(key, keyStart, keyEnd, version, value, valueStart, valueEnd);
     this.#emptyRanges.onWrite(key, keyStart, keyEnd);
     this.#overlayBytes += keyEnd - keyStart + valueEnd - valueStart + CHANGE_BYTES;
+  }
+
+  protected setRecord(key: Uint8Array, record: KeyRecord): void {
+    this.#overlay.set(key, record);
+    this.#emptyRanges.onWrite(key, 0, key.length);
+    this.#overlayBytes += key.length + record.value.length + CHANGE_BYTES;
   }
 
   remove(key: Uint8Array): void {

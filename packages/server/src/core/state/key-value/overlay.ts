@@ -6,16 +6,17 @@
  * they are looked at again and again: together they stay in the processor's cache. A change is only appended, and comes into the table when somebody
  * asks for a key: thousands in one go find it in that cache, where each by itself would wait for memory three times.
  */
-import type { Version, Versioned } from '@kvorum/common';
+import type { Version } from '@kvorum/common';
 import { bytesToMapKey, fnv1a, Writer } from '@kvorum/common';
 import { compareKey, countBefore } from '../../storage/key-order.ts';
 import { RecordSpan } from '../../storage/record-span.ts';
 import { sealAt } from '../../storage/sealed-record.ts';
 import { MACHINE_RECORD } from '../state-machine.ts';
+import type { KeyRecord, Lifetime } from './key-record.ts';
 import { beginKeyRecord } from './key-record.ts';
 
 /** A key by its name, and what it has now; undefined: it was removed. */
-export type Change = readonly [name: string, found: Versioned | undefined];
+export type Change = readonly [name: string, found: KeyRecord | undefined];
 
 /** What is known of a change: where the key begins and ends, in which piece its value is, where that begins and ends, and the hash of the key. */
 const KEY_START = 0;
@@ -35,7 +36,7 @@ const REMOVED = -1;
 /** A key that is so far from its place is among others that were chosen to collide: by another function they do not. */
 const DISTANCE_MAX = 100;
 
-const removal: Versioned = { version: REMOVED, value: new Uint8Array() };
+const removal: KeyRecord = { version: REMOVED, value: new Uint8Array() };
 
 export class Overlay {
   readonly #keys = new Writer(new Uint8Array(KEY_BYTES_MIN));
@@ -44,6 +45,8 @@ export class Overlay {
   /** By number: the latest of each key in the table, in the order in which the keys were first changed; behind them those that were appended since. */
   #changes = new Int32Array((SLOTS_MIN / 2) * FIELDS);
   #versions = new Float64Array(SLOTS_MIN / 2);
+  /** Of the changes that have one, by number. */
+  readonly #lifetimes = new Map<number, Lifetime>();
   #count = 0;
   #appended = 0;
   /** One more than the number of a change; 0: free, as half of them are at least. */
@@ -53,7 +56,7 @@ export class Overlay {
   readonly #inOrder: number[] = [];
 
   /** What the key has now; undefined: it was not changed. */
-  get(key: Uint8Array): { readonly found: Versioned | undefined } | undefined {
+  get(key: Uint8Array): { readonly found: KeyRecord | undefined } | undefined {
     this.#index();
     if (this.#count === 0) return undefined;
     const taken = this.#slots[this.#slotOf(key, 0, key.length, this.#hashOf(key, 0, key.length))] as number;
@@ -61,12 +64,14 @@ export class Overlay {
   }
 
   /** `found`: what the key has from now on, whose bytes never change; undefined: it is removed. */
-  set(key: Uint8Array, found: Versioned | undefined): void {
-    const { version, value } = found ?? removal;
+  set(key: Uint8Array, found: KeyRecord | undefined): void {
+    const { version, value, deadlineMs, lease } = found ?? removal;
+    if (deadlineMs !== undefined) this.#lifetimes.set(this.#count + this.#appended, { deadlineMs });
+    else if (lease !== undefined) this.#lifetimes.set(this.#count + this.#appended, { lease });
     this.append(key, 0, key.length, version, value, 0, value.length);
   }
 
-  /** The same for a key and a value that stand between these places. */
+  /** The same for a key and a value that stand between these places, and have no lifetime. */
   append(
     key: Uint8Array,
     keyStart: number,
@@ -115,12 +120,21 @@ export class Overlay {
       const latest = (this.#slots[slot] as number) - 1;
       const at = latest * FIELDS;
       this.#versions[latest] = this.#versions[change] as number;
+      if (this.#lifetimes.size > 0) this.#moveLifetime(change, latest);
       for (let field = isNew ? KEY_START : PIECE; field <= END; field += 1)
         changes[at + field] = this.#of(change, field);
       changes[at + HASH] = hash;
       const distance = (slot - hash) & (this.#slots.length - 1);
       if (distance > DISTANCE_MAX) this.#rehash(slots);
     }
+  }
+
+  #moveLifetime(from: number, to: number): void {
+    if (from === to) return;
+    const lifetime = this.#lifetimes.get(from);
+    this.#lifetimes.delete(from);
+    if (lifetime === undefined) this.#lifetimes.delete(to);
+    else this.#lifetimes.set(to, lifetime);
   }
 
   /** From this key on and before `end`, which undefined does not bound; `reverse`: the last one first. */
@@ -153,7 +167,9 @@ export class Overlay {
       const valueStart = record.length;
       const isRemoved = this.#isRemoved(change);
       if (!isRemoved) {
-        beginKeyRecord(record, { version: this.#versions[change] as number });
+        const version = this.#versions[change] as number;
+        const lifetime = this.#lifetimeOf(change);
+        beginKeyRecord(record, lifetime === undefined ? { version } : { version, ...lifetime });
         record.part(this.#memoryOf(change), this.#of(change, START), this.#of(change, END));
         sealAt(record.memory, valueStart, record.length);
       }
@@ -178,10 +194,16 @@ export class Overlay {
     return this.#versions[change] === REMOVED;
   }
 
-  #found(change: number): Versioned | undefined {
+  #lifetimeOf(change: number): Lifetime | undefined {
+    return this.#lifetimes.size === 0 ? undefined : this.#lifetimes.get(change);
+  }
+
+  #found(change: number): KeyRecord | undefined {
     if (this.#isRemoved(change)) return undefined;
     const value = this.#memoryOf(change).subarray(this.#of(change, START), this.#of(change, END));
-    return { version: this.#versions[change] as number, value };
+    const version = this.#versions[change] as number;
+    const lifetime = this.#lifetimeOf(change);
+    return lifetime === undefined ? { version, value } : { version, value, ...lifetime };
   }
 
   /** Negative if the key comes before that of the change. */

@@ -59,7 +59,7 @@ export class RestorableMachine extends KeyValueMachine {
     if (command?.type !== 'cas-version') return super.apply(cursor, version);
     const { key, expectedVersion, next } = command;
     if (key.length === 0) return this.#replaceMarker(expectedVersion, next, version);
-    if (expectedVersion === this.#unfinished?.version) return this.#restoreKey(this.#unfinished, key, next, version);
+    if (expectedVersion === this.restoreToken) return this.#restoreKey(key, next, version);
     return super.apply(cursor, version);
   }
 
@@ -73,18 +73,35 @@ export class RestorableMachine extends KeyValueMachine {
     return { type: 'written', version };
   }
 
-  #restoreKey(restore: Restore, key: Uint8Array, value: Uint8Array, version: Version): CommandResult {
+  #restoreKey(key: Uint8Array, value: Uint8Array, version: Version): CommandResult {
     const found = this.get(key);
-    if (found !== undefined || !restore.marker.resumable || restore.deleted.has(bytesToMapKey(key))) {
+    if (found !== undefined || !this.mayRestore(key)) {
       // A rerun skips many keys, and has no use for their values.
       return { type: 'mismatch', version: found?.version ?? 0, value: undefined };
     }
     this.set(key, version, value);
+    this.countRestored(1);
+    return { type: 'written', version };
+  }
+
+  /** The version that the writes of the unfinished restore expect, if there is one. */
+  get restoreToken(): Version | undefined {
+    return this.#unfinished?.version;
+  }
+
+  /** Whether the unfinished restore may write this absent key. */
+  mayRestore(key: Uint8Array): boolean {
+    const restore = this.#unfinished;
+    return restore?.marker.resumable === true && !restore.deleted.has(bytesToMapKey(key));
+  }
+
+  countRestored(keys: number): void {
+    const restore = this.#unfinished;
+    if (restore === undefined) return;
     // The client chooses the initial count, and a larger one could not be stored.
-    const restored = Math.min(restore.marker.restored + 1, Number.MAX_SAFE_INTEGER);
+    const restored = Math.min(restore.marker.restored + keys, Number.MAX_SAFE_INTEGER);
     restore.marker = { ...restore.marker, restored };
     this.#hasChanged = true;
-    return { type: 'written', version };
   }
 
   override remove(key: Uint8Array): void {

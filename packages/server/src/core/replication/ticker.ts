@@ -1,0 +1,35 @@
+/**
+ * Decides when a leader proposes a tick: an entry without commands, which only advances log time. Expiry happens when an entry is
+ * applied, so without ticks nothing would expire in an idle group. Stateless.
+ *
+ * 1. A group without deadlines never ticks.
+ * 2. The leader ticks when a deadline has passed, and at once if the last entry left overdue ones behind.
+ * 3. It also ticks at an interval, which bounds the log time that a restart or an election can lose.
+ */
+import type { Elapsed } from '../state/batch.ts';
+import type { LogTime, StateMachine } from '../state/state-machine.ts';
+
+/** Deadlines that follow each other closely share a tick. */
+const PAUSE_MS_MIN = 25;
+const NEAR_MS = 60_000;
+const NEAR_INTERVAL_MS = 1000;
+const FAR_INTERVAL_MS = 10_000;
+
+/** The time until the next tick, at most 0 if it is due, or Infinity. `applied` is the time of the log's last entry. */
+export function tickInMs(machine: StateMachine, applied: LogTime, { elapsedMs, outageMs }: Elapsed): number {
+  const dueAfterEntryMs = machine.dueInMs?.(applied) ?? Infinity;
+  if (dueAfterEntryMs === Infinity || dueAfterEntryMs <= 0) return dueAfterEntryMs;
+  const now = { logMs: applied.logMs + elapsedMs, leaseMs: applied.leaseMs + elapsedMs - outageMs };
+  const dueInMs = machine.dueInMs?.(now) ?? Infinity;
+  return Math.min(Math.max(dueInMs, PAUSE_MS_MIN - elapsedMs), intervalMs(dueInMs) - elapsedMs);
+}
+
+/** For how long after an entry a follower believes that its leader serves. A leader that did would have ticked by then. */
+export function silenceMsMax(machine: StateMachine, applied: LogTime): number {
+  const dueInMs = machine.dueInMs?.(applied) ?? Infinity;
+  return dueInMs === Infinity ? 0 : intervalMs(dueInMs);
+}
+
+function intervalMs(dueInMs: number): number {
+  return dueInMs <= NEAR_MS ? NEAR_INTERVAL_MS : FAR_INTERVAL_MS;
+}

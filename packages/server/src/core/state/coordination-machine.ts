@@ -1,0 +1,195 @@
+/**
+ * The state machine of a group with a log: keys with TTLs, transactions, leases and locks. It dispatches each command and query to the
+ * part that implements it. docs/internals/time.md and docs/internals/transactions.md describe the rules.
+ *
+ * Invariant: results, events and flushed records depend on the log alone, never on what a replica has flushed, cached or compacted.
+ */
+import type {
+  Answer,
+  Command,
+  CommandCursor,
+  CommandResult,
+  FenceCommand,
+  GroupId,
+  KeyLifetime,
+  LogFields,
+  Metrics,
+  PageEntry,
+  Query,
+  Version,
+} from '@kvorum/common';
+import { isBasicType, NO_KEY } from '@kvorum/common';
+import type { Flush } from '../storage/record-span.ts';
+import type { AppliedStateStorage, StateRecord } from '../storage/storage-ports.ts';
+import type { ChangeSink } from '../watch/change-sink.ts';
+import { unwatched } from '../watch/change-sink.ts';
+import { Expirer } from './expiry/expirer.ts';
+import { checkTimerRecord } from './expiry/timer-records.ts';
+import { addToKey, deleteKey, deleteRange } from './key-value/key-commands.ts';
+import { Keyspace } from './key-value/keyspace.ts';
+import type { RecordCache } from './key-value/record-cache.ts';
+import { Transaction } from './key-value/transaction.ts';
+import { grant, link, list, renew, revoke } from './leases/lease-commands.ts';
+import { Leases } from './leases/leases.ts';
+import { claimLock, lockState } from './leases/lock-commands.ts';
+import { joinFlushes } from './side-records.ts';
+import type { ApplyContext, Execution, LogTime, StateMachine } from './state-machine.ts';
+import { failed } from './state-machine.ts';
+
+export interface MachineOptions {
+  readonly cache: RecordCache;
+  readonly metrics: Metrics;
+  readonly changes?: ChangeSink | undefined;
+}
+
+interface Parts {
+  readonly keys: Keyspace;
+  readonly leases: Leases;
+  readonly expirer: Expirer;
+}
+
+/** A short command can cause much work. Beyond this, the rest of an entry's coordination commands are left to be sent again. */
+export const ENTRY_WORK_BYTES_MAX = 8 * 1024 * 1024;
+const tooMuchWork: Execution = {
+  type: 'not-executed',
+  code: 'busy',
+  message: 'the group is busy with large commands; retry later',
+};
+
+export class CoordinationMachine implements StateMachine {
+  readonly #group: GroupId;
+  readonly #changes: ChangeSink;
+  readonly #load: () => Parts;
+  #parts: Parts;
+
+  /** Throws CorruptRecord or UnknownFormat. */
+  constructor(group: GroupId, storage: AppliedStateStorage, { cache, metrics, changes = unwatched }: MachineOptions) {
+    this.#group = group;
+    this.#changes = changes;
+    this.#load = () => {
+      const keys = new Keyspace(group, storage, cache, changes);
+      const leases = new Leases({ group, storage }, keys, changes);
+      return { keys, leases, expirer: new Expirer(keys, leases, metrics) };
+    };
+    this.#parts = this.#load();
+  }
+
+  apply(cursor: CommandCursor, version: Version, context: ApplyContext): Execution {
+    const { type } = cursor;
+    if (type === 'put' || type === 'cas' || type === 'cas-version') return this.#parts.keys.apply(cursor, version);
+    if (context.workBytes > ENTRY_WORK_BYTES_MAX && !isBasicType(type)) return tooMuchWork;
+    return this.#execute(
+      cursor.decode() as Exclude<Command, { type: 'put' | 'cas' | 'cas-version' }>,
+      version,
+      context,
+    );
+  }
+
+  #execute(
+    command: Exclude<Command, { type: 'put' | 'cas' | 'cas-version' }>,
+    revision: Version,
+    context: ApplyContext,
+  ): CommandResult {
+    const { keys, leases } = this.#parts;
+    switch (command.type) {
+      case 'delete':
+        return deleteKey(keys, command.key, revision);
+      case 'add':
+        return addToKey(keys, command.key, command.delta, revision);
+      case 'atomic':
+        return new Transaction(keys, leases, revision, context).run(command);
+      case 'delete-range':
+        return deleteRange(keys, command, revision, context);
+      case 'lease-grant':
+        return grant(leases, command, revision, context);
+      case 'lease-link':
+        return link(leases, command, revision, context);
+      case 'lease-renew':
+        return renew(leases, command, context);
+      case 'lease-revoke':
+        return revoke(leases, command, revision, context);
+      case 'lease-list':
+        return list(leases, command, this.#group, context);
+      case 'lock':
+        return claimLock(leases, command, revision, context);
+      case 'fence':
+        return this.#fence(command, context);
+    }
+  }
+
+  #fence({ after, force }: FenceCommand, context: ApplyContext): CommandResult {
+    if (!force && this.#isInUse(context.principal)) return failed('forbidden');
+    const version = context.fence(after);
+    if (version === undefined) return failed('out-of-range');
+    this.endLeases();
+    this.#changes.reset(version, 'fenced');
+    return { type: 'fenced', version };
+  }
+
+  /** Whether the group has keys, or claims of other principals. */
+  #isInUse(sender: number): boolean {
+    const { keys, leases } = this.#parts;
+    const [key] = keys.inOrder({ start: NO_KEY, end: undefined });
+    const claims = leases.table.inOrder(({ claim, principal }) => claim !== undefined && principal !== sender);
+    return key !== undefined || claims.length > 0;
+  }
+
+  query(query: Query, now: LogTime): Answer {
+    if (query.type === 'ttl') return { type: 'ttl', found: this.#lifetimeOf(query.key, now) };
+    return query.type === 'lock-state' ? lockState(this.#parts.leases, query) : this.#parts.keys.query(query);
+  }
+
+  #lifetimeOf(key: Uint8Array, { logMs, leaseMs }: LogTime): KeyLifetime | undefined {
+    const found = this.#parts.keys.get(key);
+    if (found === undefined) return undefined;
+    const { version, deadlineMs, lease } = found;
+    const part = lease === undefined ? undefined : this.#parts.leases.table.get(lease);
+    const leftMs = deadlineMs === undefined ? part && part.deadlineMs - leaseMs : deadlineMs - logMs;
+    return { version, expiresInMs: leftMs && Math.max(0, leftMs), lease };
+  }
+
+  expire(context: ApplyContext): void {
+    this.#parts.expirer.expire(context);
+  }
+
+  dueInMs(now: LogTime): number {
+    return this.#parts.expirer.dueInMs(now);
+  }
+
+  endLeases(): void {
+    this.#parts.leases.endAll();
+  }
+
+  describe(): LogFields {
+    const { keys, leases } = this.#parts;
+    const { size, locks } = leases.table;
+    return keys.timers.size + size === 0 ? {} : { timers: keys.timers.size, leases: size, lockClaims: locks.claims };
+  }
+
+  get unflushedBytes(): number {
+    const { keys, leases } = this.#parts;
+    return keys.unflushedBytes + keys.leased.unflushedBytes + leases.table.unflushedBytes + keys.timers.unflushedBytes;
+  }
+
+  startFlush(): Flush {
+    const { keys, leases } = this.#parts;
+    return joinFlushes(
+      keys.startFlush(),
+      keys.leased.startFlush(),
+      leases.table.startFlush(),
+      keys.timers.startFlush(),
+    );
+  }
+
+  entryOf(record: StateRecord): PageEntry {
+    return this.#parts.keys.entryOf(record);
+  }
+
+  checkRecord(record: StateRecord): void {
+    checkTimerRecord(record);
+  }
+
+  restore(): void {
+    this.#parts = this.#load();
+  }
+}

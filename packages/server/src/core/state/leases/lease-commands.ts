@@ -1,0 +1,112 @@
+/** The commands on leases, which leases.ts in @kvorum/common describes. Stateless. Invariant: no command moves a deadline closer. */
+import type { CommandResult, GroupId, LeaseCommand, LeaseStatus, Version } from '@kvorum/common';
+import { homeOfLease, LEASE_PARTS_MAX, LEASES_PER_COMMAND_MAX, LEASES_PER_GROUP_MAX } from '@kvorum/common';
+import type { ApplyContext } from '../state-machine.ts';
+import { failed, KEY_WORK_BYTES } from '../state-machine.ts';
+import type { Lease } from './lease-record.ts';
+import type { Leases } from './leases.ts';
+import { LINK_BYTES } from './leases.ts';
+
+type Of<Type extends LeaseCommand['type']> = Extract<LeaseCommand, { type: Type }>;
+
+/** The work of looking at one lease. */
+const LEASE_WORK_BYTES = 128;
+
+export function grant(
+  leases: Leases,
+  command: Of<'lease-grant'>,
+  revision: Version,
+  context: ApplyContext,
+): CommandResult {
+  const lease = granted(leases, command, command.remainingMs, revision, context);
+  if (typeof lease === 'string') return failed(lease);
+  leases.table.set(lease);
+  return { type: 'lease', ...statusOf(leases, lease, context) };
+}
+
+/** The part as a grant would leave it, with at least `remainingMs` to live; or the reason for a refusal. Changes nothing. */
+export function granted(
+  leases: Leases,
+  { lease: id, ttlMs }: { readonly lease: number; readonly ttlMs: number },
+  remainingMs: number,
+  revision: Version,
+  { principal, leaseMs }: ApplyContext,
+): Lease | 'forbidden' | 'limit-exceeded' {
+  const lease = leases.ownedBy(principal, id);
+  if (lease === 'forbidden') return lease;
+  if (lease !== 'lease-expired') return extended(lease, leaseMs + Math.min(remainingMs, lease.ttlMs));
+  if (leases.table.size >= LEASES_PER_GROUP_MAX) return 'limit-exceeded';
+  return { id, principal, ttlMs, grantedAt: revision, deadlineMs: leaseMs + remainingMs, links: [], claim: undefined };
+}
+
+export function link(
+  leases: Leases,
+  { lease: id, part }: Of<'lease-link'>,
+  revision: Version,
+  context: ApplyContext,
+): CommandResult {
+  let lease = leases.ownedBy(context.principal, id);
+  if (typeof lease === 'string') return failed(lease);
+  const listed = lease.links.find(({ group }) => group === part?.group);
+  if (listed !== undefined && listed.grantedAt !== part?.grantedAt) {
+    // The listed part has expired with its keys, and a lease must not outlive any of them.
+    context.workBytes += KEY_WORK_BYTES * leases.end(lease, revision, 'expired');
+    return failed('lease-expired');
+  }
+  if (part !== undefined && listed === undefined) {
+    if (lease.links.length >= LEASE_PARTS_MAX || !leases.haveRoomFor({ bytes: LINK_BYTES }))
+      return failed('limit-exceeded');
+    lease = { ...lease, links: [...lease.links, part] };
+    leases.table.set(lease);
+  }
+  return { type: 'lease', ...statusOf(leases, lease, context) };
+}
+
+export function renew(leases: Leases, command: Of<'lease-renew'>, context: ApplyContext): CommandResult {
+  context.workBytes += LEASE_WORK_BYTES * command.leases.length;
+  const renewed = command.leases.map((id) => {
+    const lease = leases.ownedBy(context.principal, id);
+    if (typeof lease === 'string') return undefined;
+    leases.table.set(extended(lease, context.leaseMs + lease.ttlMs));
+    return { grantedAt: lease.grantedAt, parts: lease.links };
+  });
+  return { type: 'renewed', leases: renewed };
+}
+
+export function revoke(
+  leases: Leases,
+  command: Of<'lease-revoke'>,
+  revision: Version,
+  context: ApplyContext,
+): CommandResult {
+  const lease = leases.ownedBy(context.principal, command.lease);
+  if (lease === 'forbidden') return failed(lease);
+  if (lease === 'lease-expired') return { type: 'revoked', existed: false, parts: [] };
+  context.workBytes += KEY_WORK_BYTES * leases.end(lease, revision, 'delete');
+  return { type: 'revoked', existed: true, parts: lease.links };
+}
+
+export function list(
+  leases: Leases,
+  { after }: Of<'lease-list'>,
+  group: GroupId,
+  context: ApplyContext,
+): CommandResult {
+  context.workBytes += LEASE_WORK_BYTES * leases.table.size;
+  const own = leases.table.inOrder(
+    ({ id, principal }) => id > after && principal === context.principal && homeOfLease(id) === group,
+  );
+  const page = own.slice(0, LEASES_PER_COMMAND_MAX);
+  const next = page.length < own.length ? page.at(-1)?.id : undefined;
+  return { type: 'leases', leases: page.map((lease) => statusOf(leases, lease, context)), next };
+}
+
+function extended(lease: Lease, deadlineMs: number): Lease {
+  return deadlineMs > lease.deadlineMs ? { ...lease, deadlineMs } : lease;
+}
+
+function statusOf(leases: Leases, lease: Lease, { leaseMs }: ApplyContext): LeaseStatus {
+  const { id, ttlMs, grantedAt, links, deadlineMs } = lease;
+  const remainingMs = Math.max(0, deadlineMs - leaseMs);
+  return { lease: id, ttlMs, remainingMs, grantedAt, parts: links, keyCount: leases.keyCountOf(lease) };
+}

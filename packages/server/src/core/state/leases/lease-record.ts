@@ -1,0 +1,75 @@
+/** The part of a lease that one group holds, and its stored records. */
+import type { LeasePart, Version } from '@kvorum/common';
+import {
+  bytesToMapKey,
+  LEASE_PARTS_MAX,
+  LEASE_TTL_MS_MAX,
+  LOCK_PERMITS_MAX,
+  LOCK_VALUE_BYTES_MAX,
+  mapKeyToBytes,
+  PARTITIONS_MAX,
+} from '@kvorum/common';
+import type { RecordKind } from '../side-records.ts';
+import { sideKinds } from '../side-records.ts';
+
+/** A place in the queue of a lock. */
+export interface Claim {
+  /** The name of the lock, as a map key. */
+  readonly name: string;
+  /** The revision that made the claim. */
+  readonly token: Version;
+  readonly permits: number;
+  readonly value: Uint8Array;
+}
+
+export interface Lease {
+  readonly id: number;
+  readonly principal: number;
+  readonly ttlMs: number;
+  /** The revision that created this part. */
+  readonly grantedAt: Version;
+  /** In lease time. */
+  readonly deadlineMs: number;
+  /** The parts in other groups, which only the home part lists. */
+  readonly links: readonly LeasePart[];
+  readonly claim: Claim | undefined;
+}
+
+/** No key of the storage is longer. */
+const NAME_BYTES_MAX = 2 ** 15;
+
+/** Named by the id. */
+export const leaseRecords: RecordKind<Lease> = {
+  tag: sideKinds.lease,
+  what: 'a lease',
+  write: (writer, { id, principal, ttlMs, grantedAt, deadlineMs, links, claim }) => {
+    writer.uint(id).uint(principal).uint(ttlMs).uint(grantedAt).uint(deadlineMs);
+    writer.list(links, (w, link) => w.uint(link.group).uint(link.grantedAt)).bool(claim !== undefined);
+    if (claim !== undefined)
+      writer.bytes(mapKeyToBytes(claim.name)).uint(claim.token).uint(claim.permits).bytes(claim.value);
+  },
+  read: (reader) => ({
+    id: reader.uint(),
+    principal: reader.uint(),
+    ttlMs: reader.uint(LEASE_TTL_MS_MAX),
+    grantedAt: reader.uint(),
+    deadlineMs: reader.uint(),
+    links: reader.list(LEASE_PARTS_MAX, (r) => ({ group: r.uint(PARTITIONS_MAX), grantedAt: r.uint() })),
+    claim: reader.bool()
+      ? {
+          name: bytesToMapKey(reader.bytes(NAME_BYTES_MAX)),
+          token: reader.uint(),
+          permits: reader.uint(LOCK_PERMITS_MAX),
+          value: reader.keptBytes(LOCK_VALUE_BYTES_MAX),
+        }
+      : undefined,
+  }),
+};
+
+/** Named by the key: the id of its lease. */
+export const leasedKeyRecords: RecordKind<number> = {
+  tag: sideKinds.leasedKey,
+  what: 'the lease of a key',
+  write: (writer, id) => void writer.uint(id),
+  read: (reader) => reader.uint(),
+};

@@ -1,0 +1,54 @@
+/**
+ * The queue of each lock that has claims. The claims are stored with their leases, so this table is rebuilt when a replica opens.
+ *
+ * Invariants: a queue is in the order of its tokens and never empty; all its claims have the same number of permits; the first
+ * `permits` claims hold the lock, so a claim that holds it does so until it is removed.
+ */
+import type { Version } from '@kvorum/common';
+import { countBefore } from '../../storage/key-order.ts';
+import type { Claim } from './lease-record.ts';
+
+export type ClaimState = 'held' | 'waiting' | 'gone';
+
+export class LockTable {
+  readonly #queues = new Map<string, Claim[]>();
+  #claims = 0;
+
+  /** The number of claims of all locks. */
+  get claims(): number {
+    return this.#claims;
+  }
+
+  queueOf(name: string): readonly Claim[] {
+    return this.#queues.get(name) ?? [];
+  }
+
+  stateOf(name: string, token: Version): ClaimState {
+    const queue = this.queueOf(name);
+    const place = placeOf(queue, token);
+    const claim = queue[place];
+    if (claim?.token !== token) return 'gone';
+    return place < claim.permits ? 'held' : 'waiting';
+  }
+
+  /** The claim's token must be the highest of its queue. */
+  append(claim: Claim): void {
+    const queue = this.#queues.get(claim.name);
+    if (queue === undefined) this.#queues.set(claim.name, [claim]);
+    else queue.push(claim);
+    this.#claims += 1;
+  }
+
+  /** Returns the claim that holds the lock in its place, if any. */
+  remove({ name, token, permits }: Claim): Claim | undefined {
+    const queue = this.#queues.get(name) ?? [];
+    const place = placeOf(queue, token);
+    this.#claims -= queue.splice(place, 1).length;
+    if (queue.length === 0) this.#queues.delete(name);
+    return place < permits ? queue[permits - 1] : undefined;
+  }
+}
+
+function placeOf(queue: readonly Claim[], token: Version): number {
+  return countBefore(queue.length, (place) => (queue[place] as Claim).token < token);
+}
