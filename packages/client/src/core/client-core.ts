@@ -7,6 +7,7 @@
  */
 import type { Address, GroupId, Layout, NodeId, ReplyBody, RequestBody, Version } from '@kvorum/common';
 import { commandBytes, getBytes, groupOfKey, isQuery, KvorumError } from '@kvorum/common';
+import { admissionProblem } from './admission.ts';
 import { Batcher } from './batcher.ts';
 import { Channels } from './channels.ts';
 import { Deadlines } from './deadlines.ts';
@@ -28,6 +29,11 @@ import { Backlog } from './window.ts';
 import { WritePath } from './write-path.ts';
 
 const doNothing = (): void => undefined;
+
+/** A request holds either commands, or gets, or one other query. */
+function isBatched(operation: Operation): boolean {
+  return operation.type === 'get' || !isQuery(operation);
+}
 
 export class ClientCore {
   readonly #ports: ClientPorts;
@@ -106,15 +112,21 @@ export class ClientCore {
     return this.#channels.seen;
   }
 
-  /** Starts an operation and calls `done` once. `group` addresses an operation without a key: a scan page or a restore marker. */
+  /**
+   * Starts an operation and calls `done` once, possibly before it returns. `group` addresses an operation that no key routes, such as
+   * a scan page, a lease command or a restore marker. A `failed` result arrives as an error with its code.
+   */
   submit(operation: Operation, timeoutMs: number, done: Done, wanted?: Freshness, group: GroupId = 0): Call {
     const weight = isQuery(operation) ? getBytes(operation.key) : commandBytes(operation);
-    const call: Call = { operation, weight, done, task: undefined, sequence: 0 };
+    const call: Call = { operation, group, weight, done, task: undefined, sequence: 0 };
     const { layout } = this;
-    if (this.isBusy) this.#rejectAsBusy(call);
-    else if (operation.type === 'scan' || group !== 0 || layout === undefined || this.#closed)
-      this.#start([call], timeoutMs, undefined, wanted, group);
-    else this.#addToBatch(call, layout, this.#ports.clock.monotonicMs() + timeoutMs, wanted);
+    // Overload must not cost the client its leases.
+    if (this.isBusy && operation.type !== 'lease-renew') this.#rejectAsBusy(call);
+    else if (layout === undefined || this.#closed) this.#start([call], timeoutMs, undefined, wanted);
+    else if (this.#admit(call, layout)) {
+      if (isBatched(operation)) this.#addToBatch(call, layout, this.#ports.clock.monotonicMs() + timeoutMs, wanted);
+      else this.#start([call], timeoutMs, undefined, wanted);
+    }
     return call;
   }
 
@@ -209,8 +221,16 @@ export class ClientCore {
     this.sayBusy((error) => this.#tasks.end(call, error));
   }
 
+  /** Returns false if the call is invalid, and has failed. */
+  #admit(call: Call, layout: Layout): boolean {
+    const problem = admissionProblem(call, layout);
+    if (problem !== undefined) this.#tasks.end(call, failure(problem.code, problem.message, false));
+    return problem === undefined;
+  }
+
   #addToBatch(call: Call, layout: Layout, deadlineMs: number, wanted?: Freshness): void {
-    this.#batcher.add(call, this.#channels.of(groupOfKey(layout, call.operation.key)), deadlineMs, wanted);
+    const group = call.group === 0 ? groupOfKey(layout, call.operation.key) : call.group;
+    this.#batcher.add(call, this.#channels.of(group), deadlineMs, wanted);
   }
 
   #startBatch(block: Block): void {
@@ -219,8 +239,8 @@ export class ClientCore {
     else this.#start(calls, block.deadlineMs - block.leftMs, block, block.freshness);
   }
 
-  #start(calls: readonly Call[], timeoutMs: number, block?: Block, wanted?: Freshness, group: GroupId = 0): void {
-    const task = this.#tasks.add(calls, timeoutMs, block, wanted, group);
+  #start(calls: readonly Call[], timeoutMs: number, block?: Block, wanted?: Freshness): void {
+    const task = this.#tasks.add(calls, timeoutMs, block, wanted, (calls[0] as Call).group);
     if (this.#closed) this.#tasks.fail(task, 'closed', 'the client is closed');
     else if (this.#clusterMismatch !== undefined) {
       // The original cluster may be back for the next operation.
@@ -273,6 +293,7 @@ export class ClientCore {
     this.#waitingForLayout.clear();
     for (const task of waiting) {
       const call = task.calls[0] as Call;
+      if (!this.#admit(call, layout)) continue;
       if (isQuery(call.operation)) this.#attempt(task);
       else {
         this.#tasks.forget(task);

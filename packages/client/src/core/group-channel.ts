@@ -106,9 +106,8 @@ export class GroupChannel {
   }
 }
 
-/** Of the key that it is about; 0 for an absent one, and where it is about many. */
+/** The revision at which the reply's data last changed; 0 if the reply does not tell. A key's TTL changes without its version. */
 function versionIn(reply: OperationResult): Version {
-  if (reply.type === 'page' || reply.type === 'lock-state') return 0;
-  if (reply.type === 'value' || reply.type === 'ttl') return reply.found?.version ?? 0;
-  return reply.result.version ?? 0;
+  if (reply.type === 'value') return reply.found?.version ?? 0;
+  return reply.type === 'result' ? (reply.result.version ?? 0) : 0;
 }

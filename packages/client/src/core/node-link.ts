@@ -347,7 +347,9 @@ export class NodeLink {
     const outstanding = this.#outstanding.get(id);
     if (outstanding === undefined) return;
     this.#outstanding.delete(id);
-    const message = `${formatAddress(this.address)} runs an older release that does not support ${outstanding.body.type}; upgrade every member first`;
+    const { type } = outstanding.body;
+    const feature = type === 'group' ? 'transactions, TTLs, prefix deletes, leases or locks' : type;
+    const message = `${formatAddress(this.address)} runs an older release that does not support ${feature}; upgrade every member first`;
     outstanding.done({
       type: 'reply',
       body: { type: 'refused', code: 'unsupported-version', message, leader: 0, epoch: 0 },

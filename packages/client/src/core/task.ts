@@ -38,6 +38,8 @@ export type Done = (outcome: OperationResult | KvorumError, group: GroupId) => v
 
 export interface Call {
   readonly operation: Operation;
+  /** The group that the caller has named; 0 if the operation's key routes it. */
+  readonly group: GroupId;
   /** What it counts against limits. */
   readonly weight: number;
   /** Undefined once it was called. */

@@ -5,7 +5,7 @@
  * with the same session and sequence. If that session has expired, the command fails with an unknown outcome.
  */
 import type { CommandResult, GroupReply, NodeId, Problem, Served } from '@kvorum/common';
-import { failureText, nodeName } from '@kvorum/common';
+import { failureText, nodeName, operationTypes } from '@kvorum/common';
 import { BlockRequest } from './block-request.ts';
 import type { Channels } from './channels.ts';
 import type { GroupChannel } from './group-channel.ts';
@@ -117,8 +117,9 @@ export class WritePath {
     const reply = { type: 'result', result, served } as const;
     // A failed command was executed too, and its error reveals the state at that revision.
     this.#channels.observe(channel, reply);
-    if (result.type === 'failed')
-      this.#tasks.end(call, failure(result.code, failureText(result.code), task.maybeApplied));
-    else this.#tasks.end(call, reply);
+    if (result.type !== 'failed') return this.#tasks.end(call, reply);
+    // Only protocols with a log run the other commands, and there a retry gets the result of the first execution.
+    const isUnknown = task.maybeApplied && operationTypes.has(call.operation.type);
+    this.#tasks.end(call, failure(result.code, failureText(result.code), isUnknown));
   }
 }

@@ -13,7 +13,7 @@ class Rig {
     const operation = { type: 'delete', key: new Uint8Array(1) } as const;
     for (let n = 0; n < count; n += 1)
       this.batcher.add(
-        { operation, weight, done: undefined, task: undefined, sequence: 0 },
+        { operation, group: 0, weight, done: undefined, task: undefined, sequence: 0 },
         { group, blockBytesMax: bytesMax },
         deadlineMs,
       );
