@@ -25,6 +25,8 @@ import type { Block, Call, Done, Operation, Task } from './task.ts';
 import { groupOf, isUnderWay, mayBeApplied, openOf, operationOf } from './task.ts';
 import { failure, QUEUE_FULL, Tasks } from './tasks.ts';
 import { TokenCheck } from './token-check.ts';
+import { routedHost } from './watch/routed-host.ts';
+import { Watches } from './watch/watches.ts';
 import { Backlog } from './window.ts';
 import { WritePath } from './write-path.ts';
 
@@ -36,6 +38,7 @@ function isBatched(operation: Operation): boolean {
 }
 
 export class ClientCore {
+  readonly watches: Watches;
   readonly #ports: ClientPorts;
   readonly #backlog: Backlog;
   readonly #batcher: Batcher;
@@ -77,7 +80,7 @@ export class ClientCore {
       onTrouble: (error) => tasks.noteTrouble(error),
       onLayout: (layout) => this.#onLayout(layout),
       onForeign: (mismatch) => this.#onClusterMismatch(mismatch),
-      isAwaited: () => this.#waitingForLayout.size > 0,
+      isAwaited: () => this.#waitingForLayout.size > 0 || this.watches.isAwaitingLayout,
     });
     const channels = new Channels(ports, routes, this.#backlog, after);
     const hedges = new Hedges(ports, routes);
@@ -90,6 +93,7 @@ export class ClientCore {
     this.#reads = new ReadPath(context, hedges);
     this.#writes = new WritePath(context);
     this.#streams = new Streams(ports, routes, channels);
+    this.watches = new Watches(routedHost(ports, routes, channels, this), () => routes.denial);
     this.#deadlines = new Deadlines(context, hedges);
   }
 
@@ -213,6 +217,7 @@ export class ClientCore {
     this.#streams.close();
     this.#batcher.release();
     for (const task of this.#tasks.values()) this.#tasks.fail(task, 'closed', 'the client was closed');
+    this.watches.close();
     this.#routes.close();
   }
 
@@ -270,7 +275,17 @@ export class ClientCore {
     const channel = this.#channels.of(task.group);
     if (!this.#tasks.isLetIn(task, channel)) return;
     if (isQuery(operationOf(task))) this.#reads.attempt(task, channel);
-    else this.#writes.attempt(task, channel);
+    else if (this.watches.gate.isOpen || !this.#waitsForWatch(task)) this.#writes.attempt(task, channel);
+  }
+
+  /** See watch/write-gate.ts. A renewal causes no event, and must not be late. */
+  #waitsForWatch(task: Task): boolean {
+    if (task.calls.every(({ operation }) => operation.type === 'lease-renew')) return false;
+    const stopWaiting = this.watches.gate.wait(task.group, task.startMs, () => this.#attempt(task));
+    if (stopWaiting === undefined) return false;
+    task.stopWaiting = stopWaiting;
+    task.lastError = `no member of group ${task.group} has accepted this client's new watch`;
+    return true;
   }
 
   #requireVerifiedToken(task: Task): boolean {
@@ -289,6 +304,7 @@ export class ClientCore {
   /** Resumes the waiting tasks. Commands return to the batcher, because their groups are known now. */
   #onLayout(layout: Layout): void {
     this.#clusterMismatch = undefined;
+    this.watches.onLayout(layout);
     const waiting = [...this.#waitingForLayout];
     this.#waitingForLayout.clear();
     for (const task of waiting) {
@@ -308,5 +324,6 @@ export class ClientCore {
     this.#clusterMismatch = mismatch;
     for (const task of this.#tasks.values())
       this.#tasks.fail(task, 'foreign-session', `${mismatch}; create a new client`);
+    this.watches.failAll(new KvorumError('foreign-session', `${mismatch}; create a new client`));
   }
 }

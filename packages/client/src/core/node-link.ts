@@ -89,6 +89,8 @@ export interface ReplyStream {
 /** Requests are encoded up to here before a frame is cut. */
 const FRAME_BYTES_TARGET = 1024 * 1024;
 
+const NEEDS_TOKEN: ReadonlySet<RequestBody['type'] | undefined> = new Set(['group', 'export', 'watch'] as const);
+
 /** Of the frames that leave. */
 const arena = new Arena();
 
@@ -218,9 +220,9 @@ export class NodeLink {
     };
   }
 
-  /** Whether no request waits for an answer. */
+  /** Whether no request, other than a watch, waits for an answer. */
   get isIdle(): boolean {
-    return this.#outstanding.size === 0;
+    return this.#outstanding.values(({ body }) => body.type !== 'watch').length === 0;
   }
 
   /** The node does not answer though its connection stands. */
@@ -302,7 +304,7 @@ export class NodeLink {
 
   #onRefused({ code, message, epoch }: Extract<ReplyBody, { type: 'refused' }>, request?: RequestBody): void {
     this.#host.onEpoch?.(epoch);
-    if (code !== 'unauthenticated' || (request?.type !== 'group' && request?.type !== 'export')) return;
+    if (code !== 'unauthenticated' || !NEEDS_TOKEN.has(request?.type)) return;
     const untilMs = this.#clock.monotonicMs() + this.#timings.avoidMs;
     this.#avoided = { reason: `${formatAddress(this.address)}: ${message}`, untilMs };
   }
@@ -403,6 +405,8 @@ function groupLed(body: RequestBody): GroupId | undefined {
 
 /** About how long a request is. */
 function requestBytes(body: RequestBody): number {
+  // Overstated, so that a frame also stays within its limit of operations, against which each group counts.
+  if (body.type === 'watch') return 4096 + 64 * body.groups.length;
   if (body.type !== 'group') return 64;
   const { request } = body;
   if (request.type === 'execute') return 64 + request.commands.weight;

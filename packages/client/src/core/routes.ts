@@ -71,6 +71,8 @@ export class Routes {
   readonly #links = new Map<string, NodeLink>();
   /** Links that take no new requests, and are closed once they are idle. */
   readonly #draining = new Set<NodeLink>();
+  /** Links on which `checkConnection` waits for an answer. */
+  readonly #checking = new Set<NodeLink>();
   /** Addresses that were last reported as connected. */
   readonly #connected = new Set<string>();
   /** The links of the layout's nodes by id. */
@@ -172,6 +174,25 @@ export class Routes {
       mark('silent-connection');
       link.suspect();
     }
+  }
+
+  /** Asks a node whose streams are silent for the layout, and closes the connection if nothing at all comes back. */
+  checkConnection(node: NodeId): void {
+    const link = this.#nodeLink(node);
+    if (!link.connected || this.#checking.has(link)) return;
+    this.#checking.add(link);
+    // The margin covers the wait for the end of the turn, when the request leaves.
+    this.#askOver(link, { type: 'layout' }, link.patienceMs + this.#ports.timings.sweepMs, (reply) => {
+      this.#checking.delete(link);
+      if (reply instanceof KvorumError) this.#ports.clock.defer(() => this.giveUpSilentNodes());
+      else this.adopt(link.address, reply);
+    });
+  }
+
+  /** False after a failure, until a probe has found the node again. */
+  isReachable(node: NodeId): boolean {
+    this.#nodeLink(node).probe();
+    return !this.#nodeUnreachable(node);
   }
 
   /** Which member a client begins with: the preferred leader; without leaders any of them, so that clients spread. */
@@ -309,6 +330,7 @@ export class Routes {
   #drain(link: NodeLink): void {
     this.#draining.add(link);
     this.#ports.clock.setTimer(this.#ports.timings.sweepMs, () => {
+      // A watch never ends by itself; it moves to another link when this one closes.
       if (!link.isIdle) return this.#drain(link);
       this.#draining.delete(link);
       link.close();

@@ -63,6 +63,23 @@ export const defaultClientTimings = {
   backupAttemptsMax: 10,
   backupPauseMsMin: 50,
   backupPauseMsMax: 2000,
+  /** A watch leaves a member that has neither advanced it nor proven its freshness for this long. */
+  watchMoveMs: 1500,
+  /** A watch reports `stale` after this long without a proof of freshness. */
+  watchStaleMs: 2000,
+  /** The interval at which watches are checked against those two limits. */
+  watchCheckMs: 100,
+  /** The longest back-off before a watch subscribes again. */
+  watchBackoffMsMax: 500,
+  /** After one member lacks a watch's history, members that do not answer are tried for this long before the watch resets. */
+  watchSearchMs: 1000,
+  /** The bytes that servers may push to one watch before it grants more. */
+  watchCreditBytes: 512 * 1024,
+  /** A watch stops granting credit while its buffered events take this much memory. */
+  watchBufferBytes: 4 * 1024 * 1024,
+  /** The concurrent page reads of a watch that loads its state, and the timeout of each. */
+  watchReadsMax: 12,
+  watchReadTimeoutMs: 5000,
 };
 
 export type ClientTimings = { readonly [Name in keyof typeof defaultClientTimings]: number };

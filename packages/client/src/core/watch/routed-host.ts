@@ -1,0 +1,50 @@
+/**
+ * The `WatchHost` of a real client: its routes, its channels and its read path.
+ */
+import type { GroupId, ScanQuery } from '@kvorum/common';
+import { KvorumError } from '@kvorum/common';
+import type { Channels } from '../channels.ts';
+import type { ClientPorts, Routes } from '../routes.ts';
+import type { Call, Done } from '../task.ts';
+import type { WatchHost } from './watch-host.ts';
+
+export interface PageReader {
+  submit(query: ScanQuery, timeoutMs: number, done: Done, wanted: undefined, group: GroupId): Call;
+  cancel(call: Call): void;
+}
+
+export function routedHost(ports: ClientPorts, routes: Routes, channels: Channels, reader: PageReader): WatchHost {
+  const { clock, random, timings } = ports;
+  return {
+    clock,
+    random,
+    timings,
+    layout: () => routes.layout,
+    refreshLayout: () => routes.refresh(),
+    leaderOf: (group) => channels.leaderOf(group),
+    isReachable: (node) => routes.isReachable(node),
+    attemptTimeoutMs: (node) => routes.reader(node).link.patienceMs,
+    checkConnection: (node) => routes.checkConnection(node),
+    open: (node, request, credit, onPushed, done) =>
+      routes.reader(node).link.openStream(request, credit, onPushed, done),
+    read: (group, query, done) => {
+      let isCancelled = false;
+      const onOutcome: Done = (outcome) =>
+        clock.defer(() => {
+          if (isCancelled) return;
+          if (outcome instanceof KvorumError) done(outcome);
+          else if (outcome.type === 'page') done({ ...outcome, revision: outcome.served.revision });
+          else done(new KvorumError('bad-request', `unexpected reply type from the server: ${outcome.type}`));
+        });
+      const call = reader.submit(query, timings.watchReadTimeoutMs, onOutcome, undefined, group);
+      return () => {
+        isCancelled = true;
+        reader.cancel(call);
+      };
+    },
+    observe: (group, revision) => {
+      channels.of(group).noteRevision(revision);
+      channels.advanceTo(revision);
+    },
+  };
+}

@@ -1,0 +1,307 @@
+/**
+ * Follows one target in some groups, across failures of members and changes of the layout.
+ *
+ * State: each group is served by a stream, waits for its retry, or is parked while the subscription is paused. A stream serves the
+ * groups that were placed on one node at the same time, and has their share of the credit.
+ *
+ * Invariants:
+ * 1. The listener gets each group's changes once and in order: a part that does not start where the last one ended is dropped.
+ * 2. If no member has a group's next changes, the listener gets `onReset`, and all groups start again at the present.
+ * 3. While paused, no credit is granted and no stream is opened, except to find a starting point. So the bytes that still arrive are
+ *    bounded, and a stream's silence proves nothing.
+ * 4. Nothing is called back after `close` or `onError`.
+ */
+import type {
+  CancelTimer,
+  Change,
+  GroupId,
+  NodeId,
+  ReplyBody,
+  Version,
+  WatchEnd,
+  WatchProgress,
+  WatchStart,
+  WatchTarget,
+} from '@kvorum/common';
+import { clusterVersionOf, copyBytes, decodeChanges, KvorumError } from '@kvorum/common';
+import type { Answer, ReplyStream } from '../node-link.ts';
+import type { ResetReason } from './followed-group.ts';
+import { FollowedGroup } from './followed-group.ts';
+import type { WatchHost } from './watch-host.ts';
+import { retryDelayMs } from './watch-host.ts';
+
+export interface SubscriptionListener {
+  /** All changes in (from, to], often none. A group's first call, also after a reset, says that the group is live. */
+  onProgress(group: GroupId, from: Version, to: Version, changes: readonly Change[]): void;
+  /** Changes of `group` are lost. Every group starts again at the present. */
+  onReset(group: GroupId, reason: ResetReason): void;
+  /** Called when a group that was not among the stale ones has had no proof of freshness for `watchStaleMs`. */
+  onStale?(groups: readonly GroupId[], ageMs: number): void;
+  /** No group is stale any more. */
+  onResumed?(): void;
+  /** The subscription has ended. */
+  onError(error: KvorumError): void;
+}
+
+interface Stream {
+  readonly node: NodeId;
+  readonly groups: Map<GroupId, FollowedGroup>;
+  readonly credit: number;
+  readonly replies: ReplyStream;
+  /** Received, and not granted again yet. */
+  usedBytes: number;
+  heardMs: number;
+}
+
+const NO_CHANGES: readonly Change[] = [];
+
+export class Subscription {
+  readonly #host: WatchHost;
+  readonly #target: WatchTarget;
+  readonly #listener: SubscriptionListener;
+  readonly #onClosed: () => void;
+  readonly #groups: readonly FollowedGroup[];
+  readonly #streams = new Set<Stream>();
+  readonly #retries = new Set<CancelTimer>();
+  readonly #stale = new Set<FollowedGroup>();
+  #parked: FollowedGroup[] = [];
+  #isPaused = false;
+  /** When the last pause ended. */
+  #resumedMs = -Infinity;
+  #resets = 0;
+  #isClosed = false;
+
+  /** The layout must be known. The owner calls `check` periodically. */
+  constructor(
+    host: WatchHost,
+    target: WatchTarget,
+    starts: readonly WatchStart[],
+    listener: SubscriptionListener,
+    onClosed: () => void,
+  ) {
+    this.#host = host;
+    this.#target = target;
+    this.#listener = listener;
+    this.#onClosed = onClosed;
+    this.#groups = starts.map(({ group, from }) => new FollowedGroup(host, group, from));
+    this.#place(this.#groups);
+  }
+
+  pause(): void {
+    this.#isPaused = true;
+  }
+
+  resume(): void {
+    if (!this.#isPaused || this.#isClosed) return;
+    this.#isPaused = false;
+    this.#resumedMs = this.#host.clock.monotonicMs();
+    for (const stream of this.#streams) this.#grant(stream);
+    const parked = this.#parked;
+    this.#parked = [];
+    this.#place(parked);
+  }
+
+  /** Counts every group as stale, so that `onResumed` follows once all are fresh. */
+  markStale(): void {
+    for (const each of this.#groups) this.#stale.add(each);
+  }
+
+  /** Reopens the streams of these groups, because a new stream reports its progress at once. */
+  requestProgress(groups: ReadonlySet<GroupId>): void {
+    const streams = [...this.#streams].filter((stream) => [...stream.groups.keys()].some((id) => groups.has(id)));
+    this.#place(streams.flatMap((stream) => this.#cancel(stream)));
+  }
+
+  /** Reports stale groups, and moves groups away from members that are of no use. */
+  check(): void {
+    const host = this.#host;
+    const nowMs = host.clock.monotonicMs();
+    for (const stream of [...this.#streams]) {
+      const limitMs = Math.max(host.timings.watchMoveMs, host.attemptTimeoutMs(stream.node));
+      const stuck = [...stream.groups.values()].filter((each) => this.#waitedMs(each, each.usefulMs, nowMs) >= limitMs);
+      if (stuck.length === 0) continue;
+      if (nowMs - stream.heardMs >= limitMs) host.checkConnection(stream.node);
+      for (const { group } of stuck) stream.groups.delete(group);
+      this.#retry(stuck, stream.node);
+      this.#place(this.#cancel(stream));
+    }
+    const before = this.#stale.size;
+    for (const each of this.#groups)
+      if (this.#waitedMs(each, each.freshMs, nowMs) >= host.timings.watchStaleMs) this.#stale.add(each);
+    if (this.#stale.size === before || this.#isClosed) return;
+    const stale = this.#groups.filter((each) => this.#stale.has(each));
+    const ageMs = Math.round(nowMs - Math.min(...stale.map(({ freshMs }) => freshMs)));
+    this.#listener.onStale?.(
+      stale.map(({ group }) => group),
+      ageMs,
+    );
+  }
+
+  fail(error: KvorumError): void {
+    if (this.#isClosed) return;
+    this.close();
+    this.#listener.onError(error);
+  }
+
+  close(): void {
+    if (this.#isClosed) return;
+    this.#isClosed = true;
+    this.#stopAll();
+    this.#onClosed();
+  }
+
+  /** The time since `sinceMs` in which a member could have sent something. */
+  #waitedMs({ revision }: FollowedGroup, sinceMs: number, nowMs: number): number {
+    if (revision === undefined) return nowMs - sinceMs;
+    return this.#isPaused ? 0 : nowMs - Math.max(sinceMs, this.#resumedMs);
+  }
+
+  #place(groups: readonly FollowedGroup[]): void {
+    const byNode = new Map<NodeId, FollowedGroup[]>();
+    for (const each of groups) {
+      if (this.#isPaused && each.revision !== undefined) {
+        this.#parked.push(each);
+        continue;
+      }
+      const { loss } = each;
+      if (loss !== undefined) return this.#reset(each.group, loss);
+      const node = each.chooseMember();
+      if (byNode.get(node)?.push(each) === undefined) byNode.set(node, [each]);
+    }
+    for (const [node, placed] of byNode) this.#open(node, placed);
+  }
+
+  #open(node: NodeId, groups: readonly FollowedGroup[]): void {
+    const host = this.#host;
+    const nowMs = host.clock.monotonicMs();
+    for (const each of groups) each.usefulMs = nowMs;
+    const credit = Math.ceil((host.timings.watchCreditBytes * groups.length) / this.#groups.length);
+    const starts = groups.map(({ group, revision }) => ({ group, from: revision }));
+    const stream: Stream = {
+      node,
+      groups: new Map(groups.map((each) => [each.group, each])),
+      credit,
+      usedBytes: 0,
+      heardMs: nowMs,
+      replies: host.open(
+        node,
+        { type: 'watch', target: this.#target, groups: starts },
+        credit,
+        (body, bytes) => this.#onPushed(stream, body, bytes),
+        (answer) => this.#onEnded(stream, answer),
+      ),
+    };
+    this.#streams.add(stream);
+  }
+
+  #onPushed(stream: Stream, body: ReplyBody, bytes: number): void {
+    if (body.type !== 'watched') return;
+    stream.heardMs = this.#host.clock.monotonicMs();
+    const resets = this.#resets;
+    const ended: FollowedGroup[] = [];
+    for (const part of body.parts) {
+      const followed = stream.groups.get(part.group);
+      if (followed === undefined) continue;
+      if (part.type === 'ended') {
+        stream.groups.delete(part.group);
+        ended.push(followed);
+        if (!this.#onGroupEnded(followed, stream.node, part.end)) return;
+      } else if (part.from === (followed.revision ?? part.from)) this.#onProgress(followed, part, stream.heardMs);
+      else ended.push(...this.#cancel(stream));
+    }
+    // The listener may have closed the subscription, or resumed it and so caused a reset, which has placed every group.
+    if (this.#isClosed || this.#resets !== resets) return;
+    this.#retry(ended, stream.node);
+    stream.usedBytes += bytes;
+    this.#grant(stream);
+  }
+
+  #onProgress(followed: FollowedGroup, part: WatchProgress, nowMs: number): void {
+    const { group, from, to } = part;
+    followed.onProgress(part, nowMs);
+    let changes = NO_CHANGES;
+    if (part.changes.length > 0) {
+      // Copied, because a buffered view would retain the whole frame, which other streams share.
+      changes = decodeChanges(copyBytes(part.changes));
+      this.#host.observe(group, to);
+    }
+    this.#listener.onProgress(group, from, to, changes);
+    if (this.#stale.size === 0 || nowMs - followed.freshMs >= this.#host.timings.watchMoveMs) return;
+    if (this.#stale.delete(followed) && this.#stale.size === 0 && !this.#isClosed) this.#listener.onResumed?.();
+  }
+
+  /** Returns false if the subscription has failed. */
+  #onGroupEnded(followed: FollowedGroup, node: NodeId, end: WatchEnd): boolean {
+    if (end.type === 'future' && !followed.isAccepted) {
+      const facts = `the cursor is at revision ${followed.revision} of group ${followed.group}, which has only reached revision ${end.revision}`;
+      this.fail(new KvorumError('bad-cursor', `${facts}; start a new watch without a cursor`));
+      return false;
+    }
+    // A group that lacks a revision which it once served has lost state.
+    if (end.type === 'future') followed.onCompacted(node, 'recovered');
+    if (end.type === 'compacted') followed.onCompacted(node, end.reason);
+    if (end.type === 'moved') this.#host.refreshLayout();
+    return true;
+  }
+
+  #onEnded(stream: Stream, answer: Answer): void {
+    if (!this.#streams.has(stream)) return;
+    if (answer.type === 'reply') {
+      const { body } = answer;
+      const refusal = body.type === 'refused' ? new KvorumError(body.code, body.message) : undefined;
+      if (refusal !== undefined && this.#isPermanent(refusal)) return this.fail(refusal);
+      this.#onPushed(stream, body, 0);
+    }
+    this.#retry(this.#cancel(stream), stream.node);
+  }
+
+  #isPermanent({ code, retryable }: KvorumError): boolean {
+    // One node's word is not final: see denial.ts.
+    if (code === 'unauthenticated') return false;
+    const layout = this.#host.layout();
+    // The node has not learned yet that the upgrade was finalized.
+    if (code === 'unsupported-version' && layout !== undefined && clusterVersionOf(layout) > 1) return false;
+    return !retryable;
+  }
+
+  #grant(stream: Stream): void {
+    if (this.#isPaused || stream.usedBytes < stream.credit / 2 || stream.groups.size === 0) return;
+    stream.replies.grant(stream.usedBytes);
+    stream.usedBytes = 0;
+  }
+
+  /** Places the groups again after a back-off, because `node` has failed them. */
+  #retry(groups: readonly FollowedGroup[], node: NodeId): void {
+    if (groups.length === 0 || this.#isClosed) return;
+    const delayMs = retryDelayMs(this.#host, Math.min(...groups.map(({ failures }) => failures)));
+    for (const each of groups) each.onFailure(node);
+    const cancel = this.#host.clock.setTimer(delayMs, () => {
+      this.#retries.delete(cancel);
+      this.#place(groups);
+    });
+    this.#retries.add(cancel);
+  }
+
+  #reset(group: GroupId, reason: ResetReason): void {
+    this.#resets += 1;
+    this.#stopAll();
+    for (const each of this.#groups) each.restart();
+    this.#listener.onReset(group, reason);
+    if (!this.#isClosed) this.#place(this.#groups);
+  }
+
+  /** Ends a stream, and returns the groups that it served. */
+  #cancel(stream: Stream): FollowedGroup[] {
+    const groups = [...stream.groups.values()];
+    stream.groups.clear();
+    if (this.#streams.delete(stream)) stream.replies.cancel();
+    return groups;
+  }
+
+  #stopAll(): void {
+    for (const stream of this.#streams) this.#cancel(stream);
+    for (const cancel of this.#retries) cancel();
+    this.#retries.clear();
+    this.#parked = [];
+  }
+}

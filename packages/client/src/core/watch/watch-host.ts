@@ -1,0 +1,54 @@
+/**
+ * What subscriptions and watchers need from the client core. watches.ts implements it; tests replace it with a model of the servers.
+ */
+import type {
+  Clock,
+  GroupId,
+  KvorumError,
+  Layout,
+  NodeId,
+  Page,
+  Random,
+  ScanQuery,
+  Version,
+  WatchRequest,
+} from '@kvorum/common';
+import type { Answer, OnPushed, ReplyStream } from '../node-link.ts';
+import type { ClientTimings } from '../timings.ts';
+
+export interface PageAt extends Page {
+  readonly revision: Version;
+}
+
+export interface WatchHost {
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly timings: ClientTimings;
+  layout(): Layout | undefined;
+  refreshLayout(): void;
+  /** The group's last known leader; 0 if unknown. */
+  leaderOf(group: GroupId): NodeId;
+  isReachable(node: NodeId): boolean;
+  /** How long an answer of the node may take. */
+  attemptTimeoutMs(node: NodeId): number;
+  /** A stream of the node has fallen silent, so its connection may be dead. */
+  checkConnection(node: NodeId): void;
+  /** Never calls back before it has returned. */
+  open(
+    node: NodeId,
+    request: WatchRequest,
+    credit: number,
+    onPushed: OnPushed,
+    done: (answer: Answer) => void,
+  ): ReplyStream;
+  /** A linearizable read. Never calls back before it has returned. Returns a function that cancels the read. */
+  read(group: GroupId, query: ScanQuery, done: (page: PageAt | KvorumError) => void): () => void;
+  /** Makes the client's session include a revision. */
+  observe(group: GroupId, revision: Version): void;
+}
+
+/** Doubles with each failure and varies by half, so that the watchers of a failed node do not return together. */
+export function retryDelayMs({ random, timings }: WatchHost, failures: number): number {
+  const ceiling = Math.min(timings.watchBackoffMsMax, timings.backoffMsMin * 2 ** failures);
+  return (ceiling / 2) * (1 + random.nextUint32() / 2 ** 32);
+}

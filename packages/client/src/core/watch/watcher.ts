@@ -1,0 +1,297 @@
+/**
+ * The engine of one watch. It merges a subscription's changes and the loaded state into one queue, which the consumer drains at its
+ * own pace.
+ *
+ * State: the buffer; each group's position after the last buffered item; the trail after the last item taken.
+ *
+ * Invariants:
+ * 1. A watch that resumes from an item's cursor delivers exactly what would have followed that item, also within a revision or a state.
+ * 2. The changes of a revision are adjacent in the buffer.
+ * 3. A reset concerns all groups, and is followed by their whole state and `synced`.
+ * 4. A full buffer pauses the subscription and the loader.
+ * 5. A cursor that lacks a group's starting point resumes with a reset. To make that rare, items are withheld until every group has
+ *    started, or the buffer is full, or the watch is stale.
+ */
+import type { Change, GroupId, Layout, PageEntry, Version, WatchStart, WatchTarget } from '@kvorum/common';
+import { KvorumError } from '@kvorum/common';
+import type { Cursor, GroupPosition, Load, Origin } from './cursor.ts';
+import { Trail } from './cursor.ts';
+import type { ResetReason } from './followed-group.ts';
+import type { KeySelection } from './key-selection.ts';
+import { groupsOf, keyAfter, rangeOf, targetOf } from './key-selection.ts';
+import { StateLoader } from './state-loader.ts';
+import type { Subscription, SubscriptionListener } from './subscription.ts';
+import type { WatchItem, WatchStatus } from './watch-buffer.ts';
+import { WatchBuffer } from './watch-buffer.ts';
+import type { WatchHost } from './watch-host.ts';
+
+export interface WatchSpec {
+  readonly keys: KeySelection;
+  readonly start: 'now' | 'state' | Cursor;
+}
+
+export interface WatcherListener {
+  /** Every group has a starting point, and has accepted it or waits for the consumer. Called at most once. */
+  onReady(): void;
+  /** `take` has items. */
+  onItems(): void;
+  /** The watch has ended. The items that were buffered before can still be taken. */
+  onError(error: KvorumError): void;
+}
+
+export interface WatcherOwner {
+  subscribe(target: WatchTarget, starts: readonly WatchStart[], listener: SubscriptionListener): Subscription;
+  /** Delays the client's writes to a group until the returned function is called. */
+  holdWrites(group: GroupId): () => void;
+  onClosed(): void;
+}
+
+const EMPTY = new Uint8Array(0);
+
+export class Watcher {
+  readonly #owner: WatcherOwner;
+  readonly #spec: WatchSpec;
+  readonly #listener: WatcherListener;
+  readonly #buffer: WatchBuffer;
+  readonly #loader: StateLoader;
+  readonly #positions = new Map<GroupId, GroupPosition>();
+  /** The groups without a starting point, with the function that releases their writes. */
+  readonly #unstarted = new Map<GroupId, (() => void) | undefined>();
+  /** The groups that have not reported progress yet; undefined once the watch is ready. */
+  #unaccepted: Set<GroupId> | undefined = new Set();
+  /** The groups whose state is not exact yet. */
+  readonly #loading = new Set<GroupId>();
+  #subscription: Subscription | undefined;
+  #origin: Origin = { clusterId: '', isLoading: false, groups: new Map() };
+  #head = new Trail(this.#origin);
+  #taken = this.#head;
+  #isWithholding: boolean;
+  #isStale = false;
+  #isClosed = false;
+
+  constructor(host: WatchHost, owner: WatcherOwner, spec: WatchSpec, listener: WatcherListener) {
+    this.#owner = owner;
+    this.#spec = spec;
+    this.#listener = listener;
+    this.#isWithholding = spec.start === 'now';
+    this.#buffer = new WatchBuffer(host.timings.watchBufferBytes);
+    this.#loader = new StateLoader(host, rangeOf(spec.keys), {
+      isFull: () => this.#buffer.isFull,
+      onPage: (group, entries, load) => this.#onPage(group, entries, load),
+      onError: (error) => this.fail(error),
+    });
+  }
+
+  /** The position after the last item taken. Undefined while no starting point is known. */
+  get cursor(): Cursor | undefined {
+    const { cursor } = this.#taken;
+    if (cursor.groups.length === 0) return typeof this.#spec.start === 'string' ? undefined : this.#spec.start;
+    return cursor.isLoading || cursor.groups.some(({ revision }) => revision !== undefined) ? cursor : undefined;
+  }
+
+  /** Called once, when the layout is known. */
+  begin(layout: Layout): void {
+    const { keys, start } = this.#spec;
+    const groups = groupsOf(keys, layout);
+    const problem = typeof start === 'string' ? undefined : problemWith(start, layout, groups);
+    if (problem !== undefined)
+      return this.fail(new KvorumError('bad-cursor', `${problem}; start a new watch without a cursor`));
+    this.#unaccepted = new Set(groups);
+    if (typeof start === 'string') this.#startFrom(unstarted(layout.clusterId, groups, start === 'state'));
+    else this.#startFrom(start);
+    this.#taken = this.#head;
+    const [missed] = this.#unstarted.keys();
+    if (typeof start !== 'string' && !start.isLoading && missed !== undefined) this.#reset(missed, 'compacted');
+    for (const group of this.#unstarted.keys()) this.#unstarted.set(group, this.#owner.holdWrites(group));
+    const starts = [...this.#positions.values()].map(({ group, revision }) => ({ group, from: revision }));
+    this.#subscription = this.#owner.subscribe(targetOf(keys), starts, {
+      onProgress: (group, from, to, changes) => this.#onProgress(group, from, to, changes),
+      onReset: (group, reason) => {
+        this.#reset(group, reason);
+        this.#publish();
+      },
+      onStale: (stale, ageMs) => this.onStale(stale, ageMs),
+      onResumed: () => this.#onResumed(),
+      onError: (error) => this.fail(error),
+    });
+    // A new subscription knows nothing of the wait for the layout.
+    if (this.#isStale) this.#subscription.markStale();
+    this.#publish();
+  }
+
+  take(): WatchItem | undefined {
+    if (this.#isWithholding) return undefined;
+    const wasFull = this.#buffer.isFull;
+    const item = this.#buffer.take();
+    if (item !== undefined) this.#taken = this.#buffer.isEmpty ? this.#head : item.trail;
+    if (wasFull && !this.#buffer.isFull) {
+      this.#subscription?.resume();
+      this.#loader.proceed();
+    }
+    return item;
+  }
+
+  /** Without groups, the layout itself is overdue. */
+  onStale(groups: readonly GroupId[], ageMs: number): void {
+    if (this.#isStale && groups.length === 0) return;
+    this.#isStale = true;
+    this.#pushStatus({ type: 'stale', groups, ageMs });
+    this.#publish();
+  }
+
+  fail(error: KvorumError): void {
+    if (this.#isClosed) return;
+    this.#stop();
+    this.#listener.onError(error);
+  }
+
+  close(): void {
+    this.#buffer.clear();
+    if (!this.#isClosed) this.#stop();
+  }
+
+  #stop(): void {
+    this.#isClosed = true;
+    this.#isWithholding = false;
+    this.#subscription?.close();
+    this.#loader.clear();
+    for (const releaseWrites of this.#unstarted.values()) releaseWrites?.();
+    this.#owner.onClosed();
+  }
+
+  #startFrom({ clusterId, isLoading, groups }: Cursor): void {
+    this.#origin = { clusterId, isLoading, groups: new Map(groups.map((position) => [position.group, position])) };
+    this.#head = new Trail(this.#origin);
+    for (const position of groups) {
+      const { group, revision } = position;
+      this.#positions.set(group, position);
+      if (revision === undefined && !this.#unstarted.has(group)) this.#unstarted.set(group, undefined);
+      if (isLoading) this.#loading.add(group);
+    }
+  }
+
+  #reset(group: GroupId, reason: ResetReason): void {
+    this.#loader.clear();
+    this.#startFrom(unstarted(this.#origin.clusterId, [...this.#positions.keys()], true));
+    this.#pushStatus({ type: 'reset', group, reason });
+  }
+
+  #onResumed(): void {
+    this.#isStale = false;
+    this.#pushStatus({ type: 'resumed' });
+    this.#publish();
+  }
+
+  #onProgress(group: GroupId, from: Version, to: Version, changes: readonly Change[]): void {
+    const position = this.#unstarted.has(group) ? this.#start(group, from) : this.#positionOf(group);
+    const { load } = position;
+    this.#unaccepted?.delete(group);
+    if (to > from) this.#pushChanges(position, to, changes);
+    if (this.#loading.has(group)) {
+      this.#loader.onChanges(group, changes);
+      if (load !== undefined) this.#loader.start(group, load);
+      this.#checkSynced(group);
+    }
+    this.#publish();
+  }
+
+  #start(group: GroupId, revision: Version): GroupPosition {
+    const load = this.#origin.isLoading ? { base: revision, next: EMPTY, until: revision } : undefined;
+    const position = { group, revision, skip: 0, load };
+    this.#origin.groups.set(group, position);
+    this.#positions.set(group, position);
+    const releaseWrites = this.#unstarted.get(group);
+    this.#unstarted.delete(group);
+    releaseWrites?.();
+    return position;
+  }
+
+  #pushChanges(before: GroupPosition, to: Version, changes: readonly Change[]): void {
+    const { group, load } = before;
+    const resumedRevision = (before.revision ?? 0) + 1;
+    let delivered = 0;
+    for (let index = 0; index < changes.length; index += 1) {
+      const change = changes[index] as Change;
+      const { revision } = change;
+      const hasMore = changes[index + 1]?.revision === revision;
+      delivered += 1;
+      if (revision !== resumedRevision || delivered > before.skip) {
+        const reached = index === changes.length - 1 ? to : revision;
+        this.#advance(
+          hasMore
+            ? { group, revision: revision - 1, skip: delivered, load }
+            : { group, revision: reached, skip: 0, load },
+        );
+        this.#buffer.push({ type: 'change', group, change, isState: false, hasMore, trail: this.#head });
+      }
+      if (!hasMore) delivered = 0;
+    }
+    if (this.#positionOf(group).revision !== to) this.#advance({ group, revision: to, skip: 0, load });
+  }
+
+  #onPage(group: GroupId, entries: readonly PageEntry[], load: Load): void {
+    const position = this.#positionOf(group);
+    for (const { key, version, value = EMPTY } of entries) {
+      this.#advance({ ...position, load: { ...load, next: keyAfter(key) } });
+      const change = { type: 'put', revision: version, key, value } as const;
+      this.#buffer.push({ type: 'change', group, change, isState: true, hasMore: false, trail: this.#head });
+    }
+    this.#advance({ ...position, load });
+    this.#checkSynced(group);
+    // The remaining groups would otherwise wait for their next periodic progress report.
+    if (this.#loader.isIdle && this.#unstarted.size === 0) this.#subscription?.requestProgress(this.#loading);
+    this.#publish();
+  }
+
+  #checkSynced(group: GroupId): void {
+    const { revision = 0, skip, load } = this.#positionOf(group);
+    if (skip > 0 || (load !== undefined && (load.next !== undefined || revision < load.until))) return;
+    if (!this.#loading.delete(group) || this.#loading.size > 0) return;
+    const groups = [...this.#positions.values()].map((position) => ({ ...position, load: undefined }));
+    this.#startFrom({ clusterId: this.#origin.clusterId, isLoading: false, groups });
+    this.#pushStatus({ type: 'synced' });
+  }
+
+  #positionOf(group: GroupId): GroupPosition {
+    return this.#positions.get(group) as GroupPosition;
+  }
+
+  #advance(position: GroupPosition): void {
+    this.#positions.set(position.group, position);
+    this.#head = this.#head.to(position);
+  }
+
+  #pushStatus(status: WatchStatus): void {
+    this.#buffer.push({ ...status, trail: this.#head });
+  }
+
+  /** Ends each step: applies flow control, then calls the listener, which may take items or close the watch. */
+  #publish(): void {
+    if (this.#isClosed) return;
+    const { isEmpty, isFull } = this.#buffer;
+    if (isEmpty) this.#taken = this.#head;
+    if (isFull) this.#subscription?.pause();
+    const hasStarted = this.#unstarted.size === 0 && this.#subscription !== undefined;
+    this.#isWithholding &&= !hasStarted && !isFull && !this.#isStale;
+    if (this.#unaccepted !== undefined && hasStarted && (this.#unaccepted.size === 0 || isFull)) {
+      this.#unaccepted = undefined;
+      this.#listener.onReady();
+    }
+    if (!isEmpty && !this.#isWithholding) this.#listener.onItems();
+  }
+}
+
+function unstarted(clusterId: string, groups: readonly GroupId[], isLoading: boolean): Cursor {
+  return {
+    clusterId,
+    isLoading,
+    groups: groups.map((group) => ({ group, revision: undefined, skip: 0, load: undefined })),
+  };
+}
+
+function problemWith(cursor: Cursor, { clusterId }: Layout, groups: readonly GroupId[]): string | undefined {
+  if (cursor.clusterId !== clusterId)
+    return `the cursor belongs to cluster ${cursor.clusterId}, but this is cluster ${clusterId}`;
+  const isSame = cursor.groups.length === groups.length && cursor.groups.every(({ group }, at) => group === groups[at]);
+  return isSame ? undefined : 'the cursor names other partitions than those of the watched keys';
+}

@@ -1,0 +1,116 @@
+/**
+ * The open watches and subscriptions of a client. One timer checks them all, and keeps the process alive while any is open.
+ *
+ * State: the watchers, of which some wait for the first layout; the subscriptions; the write gate. Invariant: the timer is set exactly
+ * while a watcher or subscription is open.
+ */
+import type { CancelTimer, Layout, WatchStart, WatchTarget } from '@kvorum/common';
+import { KvorumError } from '@kvorum/common';
+import type { Denial } from '../denial.ts';
+import type { SubscriptionListener } from './subscription.ts';
+import { Subscription } from './subscription.ts';
+import type { WatchHost } from './watch-host.ts';
+import type { WatcherListener, WatcherOwner, WatchSpec } from './watcher.ts';
+import { Watcher } from './watcher.ts';
+import { WriteGate } from './write-gate.ts';
+
+export class Watches {
+  readonly gate = new WriteGate();
+  readonly #host: WatchHost;
+  readonly #denial: () => Denial | undefined;
+  /** Both with their start times. */
+  readonly #awaitingLayout = new Map<Watcher, number>();
+  readonly #subscriptions = new Map<Subscription, number>();
+  #cancelTimer: CancelTimer | undefined;
+  #isClosed = false;
+
+  constructor(host: WatchHost, denial: () => Denial | undefined) {
+    this.#host = host;
+    this.#denial = denial;
+  }
+
+  get isAwaitingLayout(): boolean {
+    return this.#awaitingLayout.size > 0;
+  }
+
+  /** Opens a watch. For a cursor that does not fit the cluster, `onError` may be called before this returns. */
+  watch(spec: WatchSpec, listener: WatcherListener): Watcher {
+    const startMs = this.#host.clock.monotonicMs();
+    const owner: WatcherOwner = {
+      subscribe: (target, starts, onChanges) => this.subscribe(target, starts, onChanges),
+      holdWrites: (group) => this.gate.hold(group, startMs),
+      onClosed: () => {
+        this.#awaitingLayout.delete(watcher);
+        this.#updateTimer();
+      },
+    };
+    const watcher = new Watcher(this.#host, owner, spec, listener);
+    const layout = this.#host.layout();
+    if (this.#isClosed) watcher.fail(closed());
+    else if (layout !== undefined) watcher.begin(layout);
+    else {
+      this.#awaitingLayout.set(watcher, startMs);
+      this.#host.refreshLayout();
+      this.#updateTimer();
+    }
+    return watcher;
+  }
+
+  /** Follows a target without buffering or state. The layout must be known. Never calls back before it has returned. */
+  subscribe(target: WatchTarget, starts: readonly WatchStart[], listener: SubscriptionListener): Subscription {
+    const subscription = new Subscription(this.#host, target, this.#isClosed ? [] : starts, listener, () => {
+      this.#subscriptions.delete(subscription);
+      this.#updateTimer();
+    });
+    this.#subscriptions.set(subscription, this.#host.clock.monotonicMs());
+    if (this.#isClosed) this.#host.clock.defer(() => subscription.fail(closed()));
+    this.#updateTimer();
+    return subscription;
+  }
+
+  onLayout(layout: Layout): void {
+    for (const watcher of this.#awaitingLayout.keys()) {
+      this.#awaitingLayout.delete(watcher);
+      watcher.begin(layout);
+    }
+  }
+
+  failAll(error: KvorumError): void {
+    for (const each of [...this.#awaitingLayout.keys(), ...this.#subscriptions.keys()]) each.fail(error);
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.failAll(closed());
+  }
+
+  #updateTimer(): void {
+    const { clock, timings } = this.#host;
+    if (this.#awaitingLayout.size + this.#subscriptions.size === 0) {
+      this.#cancelTimer?.();
+      this.#cancelTimer = undefined;
+      return;
+    }
+    this.#cancelTimer ??= clock.setTimer(timings.watchCheckMs, () => {
+      this.#cancelTimer = undefined;
+      this.#updateTimer();
+      // Deferred until pending input is read: a process that was paused must not mistake unread frames for silence.
+      clock.defer(() => this.#check());
+    });
+  }
+
+  #check(): void {
+    const nowMs = this.#host.clock.monotonicMs();
+    for (const [watcher, startMs] of this.#awaitingLayout)
+      if (nowMs - startMs >= this.#host.timings.watchStaleMs) watcher.onStale([], Math.round(nowMs - startMs));
+    const denial = this.#denial();
+    for (const [subscription, startMs] of this.#subscriptions) {
+      if (denial === undefined || denial.sinceMs < startMs) subscription.check();
+      else subscription.fail(new KvorumError('unauthenticated', denial.message));
+    }
+  }
+}
+
+function closed(): KvorumError {
+  return new KvorumError('closed', 'the client is closed');
+}
