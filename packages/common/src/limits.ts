@@ -138,6 +138,20 @@ export const defaultLimits = {
   exportsMax: 16,
   /** Size of one page of such a stream. */
   exportPageBytes: 64 * 1024,
+  /** Watches of one client connection. Further ones are refused as `limit-exceeded`. */
+  watchesPerConnectionMax: 10_000,
+  /** Watches of one node. Further ones are refused as `busy`. */
+  watchesPerNodeMax: 100_000,
+  /** The groups of all watches of one node, added up. Further watches are refused as `busy`. */
+  subscriptionsPerNodeMax: 500_000,
+  /** Memory for the recent changes of one replica. A watch whose cursor is older than these at every member is reset. */
+  watchHistoryBytesPerGroupMax: 16 * 1024 * 1024,
+  /** Memory for the recent changes of all replicas of a node. The largest histories are trimmed first. */
+  watchHistoryBytesPerNodeMax: 64 * 1024 * 1024,
+  /** Unsent watch events of one client connection at which its watches wait. */
+  watchBacklogBytesMax: 256 * 1024,
+  /** Watch events that a node sends in one turn of the event loop. Matching and each reply count as some bytes too. */
+  watchBytesPerTurnMax: 1024 * 1024,
   /** Log kept for a replica that is receiving a snapshot, so that it can catch up afterwards. */
   retainedForSnapshotBytesMax: 256 * 1024 * 1024,
   /** Client sessions of one group. The least recently used one is evicted. */

@@ -60,6 +60,8 @@ export const defaultTimings = {
   snapshotIdleRoundsMax: 50,
   /** For so long a client may not read an export. */
   exportIdleRoundsMax: 600,
+  /** How long a watch waits for a member to confirm and reach its starting revision, before it must try another member. */
+  watchStartMsMax: 1000,
   /**
    * A group to which nothing was applied for so long is written to the state storage. An election takes less: all groups that lost their leader
    * would be written at the moment when their new one needs the disk.

@@ -324,6 +324,20 @@ export const metricFamilies = {
     help: 'Deferred read requests that were refused as busy (expired, queue-full), or whose connection closed (abandoned).',
     labels: { reason: ['expired', 'queue-full', 'abandoned'] },
   },
+  watches: { kind: 'gauge', unit: 'none', help: 'Open watches that this node serves.', labels: {} },
+  watch_history_bytes: {
+    kind: 'gauge',
+    unit: 'bytes',
+    help: 'Memory held by the recent changes from which watches resume, across all groups on this node.',
+    labels: {},
+  },
+  watch_changes_sent_total: { kind: 'counter', unit: 'none', help: 'Changes sent to watchers.', labels: {} },
+  watch_subscriptions_ended_total: {
+    kind: 'counter',
+    unit: 'none',
+    help: 'Times this node stopped or refused to serve one group of a watch. The client then tries another member, or resets.',
+    labels: { reason: ['compacted', 'future', 'moved', 'unavailable'] },
+  },
   unfinished_frame_bytes: {
     kind: 'gauge',
     unit: 'bytes',

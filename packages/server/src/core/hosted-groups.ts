@@ -19,6 +19,7 @@ import { PeerDispatcher } from './peers/dispatch.ts';
 import type { HeartbeatReplies } from './peers/liveness.ts';
 import { PeerLiveness } from './peers/liveness.ts';
 import { Flusher } from './replication/flusher.ts';
+import type { ReplicaHost } from './replication/group-replica.ts';
 import { GroupReplica } from './replication/group-replica.ts';
 import { ReplicaSet } from './replication/replica-set.ts';
 import type { ReplicaEvent } from './replication/replication-protocol.ts';
@@ -28,6 +29,7 @@ import { SnapshotSender } from './replication/snapshot-sender.ts';
 import { Exports } from './requests/exports.ts';
 import { PeerReadBudgets } from './requests/peer-read-budgets.ts';
 import { Router } from './requests/router.ts';
+import { WatchHub } from './watch/watch-hub.ts';
 
 /** Each incarnation numbers its snapshot transfers within its own range of this size. */
 const TRANSFERS_PER_INCARNATION = 2 ** 20;
@@ -36,6 +38,7 @@ export class HostedGroups {
   readonly self: NodeId;
   readonly router: Router;
   readonly exports: Exports;
+  readonly watches: WatchHub;
   readonly #ports: HostPorts;
   readonly #options: HostOptions;
   readonly #loop: NodeLoop;
@@ -156,6 +159,17 @@ export class HostedGroups {
       settings,
     );
 
+    this.watches = new WatchHub({
+      self,
+      clock,
+      settings,
+      protocols,
+      layout,
+      metrics: measures.metrics,
+      sendToLeader: (request, waiter) => this.router.submitInternal(request, waiter),
+      schedule: () => loop.schedule(),
+    });
+
     this.#dispatcher = new PeerDispatcher(ports, options, {
       replicas,
       heartbeats,
@@ -242,6 +256,7 @@ export class HostedGroups {
     this.#sender.close();
     this.#receiver.close();
     this.exports.close();
+    this.watches.stop();
   }
 
   /** Stops and closes the replicas, so that another instance can use the ports. */
@@ -262,8 +277,9 @@ export class HostedGroups {
     this.#balancer.handOver(done);
   }
 
-  /** Logs the group events of the turn, and renews the read budgets of peers. */
+  /** Serves the watches, logs the group events of the turn, and renews the read budgets of peers. */
   endTurn(): void {
+    this.watches.endTurn();
     this.#readBudgets.endTurn();
     this.#eventLog.flush();
   }
@@ -325,10 +341,11 @@ export class HostedGroups {
       stateStorage,
       createMachine,
     };
-    const replica = new GroupReplica(protocol, context, {
-      wake: (id) => this.#loop.wake(id),
-      onEvent: (id, event) => this.#onEvent(id, event),
-    });
+    const host: ReplicaHost = { wake: (id) => this.#loop.wake(id), onEvent: (id, event) => this.#onEvent(id, event) };
+    const replica =
+      group === METADATA_GROUP
+        ? new GroupReplica(protocol, context, host)
+        : this.watches.openGroup(group, (changes) => new GroupReplica(protocol, { ...context, changes }, host));
     this.#balancer.onOpened(replica);
     return replica;
   }
@@ -337,6 +354,7 @@ export class HostedGroups {
     this.#sender.forget(group);
     this.#receiver.forget(group);
     this.#eventLog.forget(group);
+    this.watches.closeGroup(group);
   }
 
   #connect(layout: Layout): void {
@@ -388,6 +406,7 @@ export class HostedGroups {
     switch (event.type) {
       case 'applied':
         this.#flusher.onApplied(group);
+        this.watches.onApplied(group);
         if (group === METADATA_GROUP) this.#layouts.onMetadataApplied();
         return;
       case 'leading':

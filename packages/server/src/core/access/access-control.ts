@@ -50,10 +50,13 @@ const FIRST_STARTED_SECURED =
   'this data directory was first started secured, so it needs --security-dir or the --tls-* flags, and ignores --security-transition; ' +
   'it belongs to no cluster yet, so to join a cluster that is not secured, start again with an empty --data-dir';
 
+/** Lies within every prefix. */
+const EMPTY_RANGE = { type: 'range', start: new Uint8Array(0), end: new Uint8Array(0) } as const;
+
 /** Each stands for the requests of its kind. */
 const MANAGING: RequestBody = { type: 'access', request: { type: 'list' } };
 const MONITORING: RequestBody = { type: 'status' };
-const STREAMING: RequestBody = { type: 'export', group: 1 };
+const STREAMING: RequestBody = { type: 'watch', target: EMPTY_RANGE, groups: [] };
 
 /** The node that bootstraps a cluster gives itself this id. */
 const BOOTSTRAP_NODE = 1;
@@ -203,15 +206,17 @@ export class AccessControl {
   #scheduleTick(): void {
     this.#cancelTimer = this.#ports.clock.setTimer(this.#host.settings.timings.tokenRefreshMs, () => {
       this.#scheduleTick();
-      this.#host.closeWhere(({ credential, streams }) => {
-        return this.#authorizer.authorize(credential, streams.size > 0 && this.#copy.isStale ? STREAMING : MONITORING)
-          ?.message;
-      });
+      this.#host.closeWhere((link) => this.#reasonToClose(link));
       this.#audit.flush();
       this.#noteStaleness();
       this.#noteMissingAdmin();
       this.#refresh();
     });
+  }
+
+  #reasonToClose({ credential, streams }: ClientLink): string | undefined {
+    return this.#authorizer.authorize(credential, streams.size > 0 && this.#copy.isStale ? STREAMING : MONITORING)
+      ?.message;
   }
 
   #refresh(): void {
@@ -241,6 +246,8 @@ export class AccessControl {
         event: 'access.table',
         tokens: table.tokens.length,
       });
+      // A stream sends without further requests, so it must end as soon as reads are refused.
+      this.#host.closeWhere((link) => (link.streams.size > 0 ? this.#reasonToClose(link) : undefined));
     }
     if (wasEnforced || !this.isEnforced) return;
     logger.info('the cluster enforces security now; this node serves only TLS connections with credentials');

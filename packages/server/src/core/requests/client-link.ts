@@ -18,6 +18,8 @@ const REPLY_HEAD_BYTES = 128;
 /** What all links of a gateway share. */
 export interface LinkHost {
   readonly backlogBytesMax: number;
+  /** Unsent pushed replies at which watches wait. */
+  readonly pushBacklogBytesMax: number;
   /** Of the frames that leave. */
   readonly arena: Arena;
   readonly pacer: ReadPacer;
@@ -27,6 +29,8 @@ export interface LinkHost {
 /** A stream of replies that was not ended. */
 export interface Stream {
   credit: number;
+  /** Its share of `unanswered`. */
+  readonly count: number;
   onCredit: () => void;
   /** It had its last reply, or was cancelled. */
   ended: boolean;
@@ -51,9 +55,11 @@ export class ClientLink {
   /** By request id. */
   readonly streams = new Map<number, Stream>();
   #replies: Writer | undefined;
-  /** Pushed bytes among the replies, and among what the connection was given since it had no backlog. */
+  /** Pushed bytes among the replies, and among what the connection was given since all pushed bytes last left it. */
   #pushedBytes = 0;
   #pushedBacklogBytes = 0;
+  /** What the connection was given after the last frame with pushed bytes. */
+  #bytesSincePush = 0;
   #closed = false;
 
   constructor(connection: Connection, host: LinkHost) {
@@ -100,14 +106,26 @@ export class ClientLink {
   }
 
   #send(frame: Uint8Array): void {
-    if (this.#pushedBacklogBytes > 0 && this.#connection.backlogBytes() === 0) this.#pushedBacklogBytes = 0;
+    this.#noteDrained();
     // A client that grants credit and reads nothing is not served without bound.
     this.#pushedBacklogBytes = Math.min(this.#pushedBacklogBytes + this.#pushedBytes, CREDIT_BYTES_MAX);
+    this.#bytesSincePush = this.#pushedBytes > 0 ? 0 : this.#bytesSincePush + frame.length;
     this.#pushedBytes = 0;
     this.#connection.send(frame);
     const backlogBytes = this.backlogBytes();
     this.#host.pacer.onSent(this.account, frame.length, backlogBytes);
     if (backlogBytes - this.#pushedBacklogBytes > this.#backlogBytesMax) this.closeAsSlow();
+  }
+
+  /** Whether a watch may push now. Pushes that the client has not read delay its other replies, so they are kept few. */
+  get hasRoomToPush(): boolean {
+    if (this.#closed || this.#host.pacer.isCongesting(this.account)) return false;
+    this.#noteDrained();
+    return this.#pushedBacklogBytes + this.#pushedBytes < this.#host.pushBacklogBytesMax;
+  }
+
+  #noteDrained(): void {
+    if (this.#pushedBacklogBytes > 0 && this.backlogBytes() <= this.#bytesSincePush) this.#pushedBacklogBytes = 0;
   }
 
   backlogBytes(): number {

@@ -59,7 +59,8 @@ export class RequestDispatcher {
         else groups.exports.start(body.group, responder);
         return;
       case 'watch':
-        responder.reply(refusal('unsupported', 'this node does not serve watches'));
+        if (groups === undefined) responder.reply(NOT_A_MEMBER);
+        else groups.watches.start(body, responder, link);
         return;
       case 'finalize':
         responder.reply(groups === undefined ? NOT_A_MEMBER : finalize(groups, transport));

@@ -7,14 +7,11 @@
  */
 import type { GroupId, GroupReply, GroupRequest, LocalRead, Version } from '@kvorum/common';
 import { isReadReply } from '@kvorum/common';
+import type { Instant } from '../instant.ts';
+import { elapsedMsAtMost, instantOf } from '../instant.ts';
 import { noAnswer } from '../replies.ts';
 import type { Waiter } from '../replication/group-replica.ts';
 import type { RouterHost } from './router-host.ts';
-
-interface Instant {
-  readonly monotonicMs: number;
-  readonly wallMs: number;
-}
 
 type OnRevision = (revision: Version) => void;
 
@@ -25,9 +22,6 @@ interface RevisionQuery {
   /** If all its reads are abandoned, the query may never be answered. */
   readonly isAbandoned: () => boolean;
 }
-
-/** The local clock may advance only 19 seconds while 20 pass. */
-const CLOCK_DRIFT = 20 / 19;
 
 export class FollowerReads {
   readonly #host: RouterHost;
@@ -123,13 +117,10 @@ export class FollowerReads {
   }
 
   get #now(): Instant {
-    const { clock } = this.#host;
-    return { monotonicMs: clock.monotonicMs(), wallMs: clock.wallMs() };
+    return instantOf(this.#host.clock);
   }
 
-  /** Uses both clocks: the monotonic one may stop while the machine is suspended, and a wall clock jump can only raise the result. */
   #ageMs(since: Instant): number {
-    const { monotonicMs, wallMs } = this.#now;
-    return Math.max(monotonicMs - since.monotonicMs, wallMs - since.wallMs) * CLOCK_DRIFT;
+    return elapsedMsAtMost(since, this.#now);
   }
 }

@@ -104,6 +104,7 @@ export class Gateway {
     this.#pacer = pacer;
     this.#linkHost = {
       backlogBytesMax: settings.limits.clientBacklogBytesMax,
+      pushBacklogBytesMax: settings.limits.watchBacklogBytesMax,
       arena: new Arena(),
       pacer,
       slowReaders: metrics.counter('connections_evicted_total', { reason: 'slow-reader' }),
@@ -209,7 +210,7 @@ export class Gateway {
     const responder =
       credit === undefined || bytes > 0 || countOf(body) > 1
         ? new OneReply(this, link, id, body, this.#cameInMs)
-        : this.#stream(link, id, credit);
+        : this.#stream(link, id, credit, countOf(body));
     this.#handler(link.dialect.upgradeRequest(body), responder, link);
   }
 
@@ -245,15 +246,15 @@ export class Gateway {
     this.#reply(link, { id, body: this.#withHint(body) });
   }
 
-  #stream(link: ClientLink, id: number, credit: number): Responder {
-    const stream: Stream = { credit, onCredit: () => undefined, ended: false };
+  #stream(link: ClientLink, id: number, credit: number, count: number): Responder {
+    const stream: Stream = { credit, count, onCredit: () => undefined, ended: false };
     link.streams.set(id, stream);
     const isAbandoned = (): boolean => link.isClosed || stream.ended;
     return {
       reply: (body) => {
         if (isAbandoned()) return;
         stream.ended = true;
-        link.unanswered -= 1;
+        link.unanswered -= count;
         link.streams.delete(id);
         this.#reply(link, { id, body });
       },
@@ -280,7 +281,7 @@ export class Gateway {
     }
     stream.ended = true;
     link.streams.delete(body.of);
-    link.unanswered -= 1;
+    link.unanswered -= stream.count;
     stream.onCredit();
   }
 
@@ -296,7 +297,8 @@ function bytesOf(body: RequestBody): number {
   return body.type === 'group' && body.request.type === 'execute' ? body.request.commands.weight : 0;
 }
 
-/** How many requests it counts as. */
+/** How many requests it counts as. Watches have limits of their own, so that they never keep other requests out. */
 function countOf(body: RequestBody): number {
+  if (body.type === 'watch') return 0;
   return body.type === 'group' ? operationsIn(body.request) : 1;
 }

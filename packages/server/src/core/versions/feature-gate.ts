@@ -40,6 +40,10 @@ export function gateTokens(clusterVersion: number): GroupReply | undefined {
   return gateFeature('token management', 2, clusterVersion);
 }
 
+export function gateWatch(clusterVersion: number): GroupReply | undefined {
+  return gateFeature('watch', 2, clusterVersion);
+}
+
 function gateFeature(feature: string, needed: number, clusterVersion: number): GroupReply | undefined {
   if (needed <= clusterVersion) return undefined;
   return refusal(

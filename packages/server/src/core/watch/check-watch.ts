@@ -1,0 +1,43 @@
+/**
+ * Validates a watch request against the layout, the protocol and the cluster version. Stateless.
+ */
+import type { GroupReply, Layout, Limits, WatchRequest, WatchTarget } from '@kvorum/common';
+import { clusterVersionOf, groupOfKey, METADATA_GROUP, sizeProblem } from '@kvorum/common';
+import type { ProtocolTable } from '../replication/replication-protocol.ts';
+import { protocolOf } from '../replication/replication-protocol.ts';
+import { refusal, wrongGroup } from '../replies.ts';
+import { gateWatch } from '../versions/feature-gate.ts';
+
+/** Returns the refusal of an invalid request, or undefined for a valid one. */
+export function checkWatch(
+  { target, groups }: WatchRequest,
+  layout: Layout,
+  protocols: ProtocolTable,
+  limits: Limits,
+): GroupReply | undefined {
+  const protocol = protocolOf(layout);
+  if (protocols.get(protocol)?.traits.order !== 'log') {
+    return refusal('unsupported', `the cluster runs ${protocol}, which has no log and does not support watches`);
+  }
+  const gated = gateWatch(clusterVersionOf(layout));
+  if (gated !== undefined) return gated;
+  const problem = sizeProblem(keyBytesOf(target), 0, limits);
+  if (problem !== undefined) return refusal(problem.code, problem.message);
+  if (groups.length === 0 || new Set(groups.map(({ group }) => group)).size < groups.length) {
+    return refusal('bad-request', 'a watch must name at least one group, and no group twice');
+  }
+  const key = target.type === 'range' ? undefined : target.type === 'key' ? target.key : target.name;
+  for (const { group } of groups) {
+    if (group === METADATA_GROUP) return refusal('bad-request', 'group 0 holds the layout, not keys');
+    if (group >= layout.groups.length) return wrongGroup(layout, `there is no group ${group}`);
+    if (key !== undefined && groupOfKey(layout, key) !== group)
+      return wrongGroup(layout, `the key is not in group ${group}`);
+  }
+  return undefined;
+}
+
+/** The bounds of a range may be empty. */
+function keyBytesOf(target: WatchTarget): number {
+  if (target.type === 'range') return Math.max(1, target.start.length, target.end?.length ?? 0);
+  return (target.type === 'key' ? target.key : target.name).length;
+}

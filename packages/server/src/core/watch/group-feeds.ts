@@ -1,0 +1,112 @@
+/**
+ * The feeds of one group. Looks up each new change of the ring once, and tells the feeds whose targets it matches, so a watch on a
+ * quiet target costs a write nothing.
+ *
+ * State: the feeds by target, and the position of the next change to look up. Invariant: while there are feeds, each has been told of
+ * its matches up to `matchedThrough`, or of a gap.
+ */
+import type { KeyRange, Version, WatchTarget } from '@kvorum/common';
+import { bytesToMapKey } from '@kvorum/common';
+import { keyAfter } from '../state/key-value/empty-ranges.ts';
+import type { ChangeRing, KeyVisitor } from './change-ring.ts';
+import type { FeedReader, FeedSource } from './feed.ts';
+import { Feed } from './feed.ts';
+import { RangeTree } from './range-tree.ts';
+import { CHANGE_COST, LOOKUP_COST } from './work.ts';
+
+type KeyTarget = Exclude<WatchTarget, { type: 'lock' }>;
+
+export class GroupFeeds implements FeedSource, KeyVisitor {
+  readonly ring: ChangeRing;
+  readonly #applied: { readonly revision: Version };
+  readonly #feeds = new Map<string, Feed>();
+  readonly #ranges = new RangeTree<Feed>();
+  #position = 0;
+  #matchedThrough: Version = 0;
+  /** Of the change that is being looked up. */
+  #revision: Version = 0;
+  #cost = 0;
+
+  constructor(ring: ChangeRing, applied: { readonly revision: Version }) {
+    this.ring = ring;
+    this.#applied = applied;
+  }
+
+  get isEmpty(): boolean {
+    return this.#feeds.size === 0;
+  }
+
+  get matchedThrough(): Version {
+    return this.#matchedThrough;
+  }
+
+  get isBehind(): boolean {
+    return !this.isEmpty && this.#matchedThrough < this.#applied.revision;
+  }
+
+  join(target: WatchTarget): Feed {
+    if (this.isEmpty) {
+      this.#position = this.ring.end;
+      this.#matchedThrough = this.#applied.revision;
+    }
+    const name = nameOf(target);
+    let feed = this.#feeds.get(name);
+    if (feed === undefined) {
+      feed = new Feed(target, this, this.#applied.revision);
+      this.#feeds.set(name, feed);
+      if (target.type !== 'lock') this.#ranges.add(rangeOf(target), feed);
+    }
+    feed.join();
+    return feed;
+  }
+
+  leave(feed: Feed, reader: FeedReader): void {
+    feed.leave(reader);
+    if (feed.hasReaders) return;
+    this.#feeds.delete(nameOf(feed.target));
+    if (feed.target.type !== 'lock') this.#ranges.delete(rangeOf(feed.target));
+  }
+
+  /** Looks up new changes until that has cost `costMax`. Returns the cost. */
+  match(costMax: number): number {
+    if (!this.isBehind) return 0;
+    const { ring } = this;
+    this.#cost = 0;
+    if (ring.floor > this.#matchedThrough) {
+      for (const feed of this.#feeds.values()) feed.onGap();
+      this.#position = ring.positionAfter(ring.floor);
+    }
+    for (; this.#position < ring.end && this.#cost < costMax; this.#position += 1) {
+      this.#cost += LOOKUP_COST;
+      ring.visit(this.#position, this);
+    }
+    this.#matchedThrough = this.#position < ring.end ? ring.revisionAt(this.#position) - 1 : this.#applied.revision;
+    return this.#cost;
+  }
+
+  onKey(bytes: Uint8Array, start: number, end: number, revision: Version): void {
+    this.#revision = revision;
+    this.#ranges.eachContaining(bytes, start, end, this.#onMatch);
+  }
+
+  onClaim(name: Uint8Array, token: Version, revision: Version): void {
+    this.#feeds.get(nameOf({ type: 'lock', name, token }))?.onMatch(revision);
+    this.#feeds.get(nameOf({ type: 'lock', name, token: undefined }))?.onMatch(revision);
+  }
+
+  readonly #onMatch = (feed: Feed): void => {
+    this.#cost += CHANGE_COST;
+    feed.onMatch(this.#revision);
+  };
+}
+
+function rangeOf(target: KeyTarget): KeyRange {
+  return target.type === 'key' ? { start: target.key, end: keyAfter(target.key) } : target;
+}
+
+/** Targets with the same changes have the same name. A key has no character above U+00FF. */
+function nameOf(target: WatchTarget): string {
+  if (target.type === 'lock') return `lock ${target.token ?? ''} ${bytesToMapKey(target.name)}`;
+  const { start, end } = rangeOf(target);
+  return `keys ${bytesToMapKey(start)}${end === undefined ? '' : `…${bytesToMapKey(end)}`}`;
+}

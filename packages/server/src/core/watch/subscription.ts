@@ -1,0 +1,106 @@
+/**
+ * One group of one watch: a cursor into a feed. It holds no changes, so a watcher that reads nothing costs only this object.
+ *
+ * State: `#sent`, the `to` of its last part, and `#scanned`, up to which nothing is left to send. Invariant: it either rests at its
+ * feed, or its owner knows that it is due.
+ */
+import type { Arena, GroupId, Version, WatchEnd, WatchProgress, WatchTarget } from '@kvorum/common';
+import type { Instant } from '../instant.ts';
+import type { Confirmations } from './confirmations.ts';
+import type { Batch, Feed, FeedReader } from './feed.ts';
+import type { GroupFeeds } from './group-feeds.ts';
+import { PART_COST } from './work.ts';
+
+/** What the subscriptions share in one turn of the node. */
+export interface Turn {
+  readonly now: Instant;
+  readonly arena: Arena;
+  /** The last batch of each feed. Subscriptions at the same revision send the same bytes. */
+  readonly batches: Map<Feed, Batch>;
+  cost: number;
+  sentChanges: number;
+}
+
+/** The group as its subscriptions see it. */
+export interface SubscribedGroup {
+  readonly id: GroupId;
+  readonly feeds: GroupFeeds;
+  readonly confirmations: Confirmations;
+}
+
+const NO_CHANGES = new Uint8Array(0);
+
+export class Subscription implements FeedReader {
+  readonly #group: SubscribedGroup;
+  readonly #feed: Feed;
+  readonly #onDue: (subscription: Subscription) => void;
+  #sent: Version;
+  #scanned: Version;
+  #hasSent = false;
+
+  /** It is due at once. The member must have applied `from`. */
+  constructor(group: SubscribedGroup, target: WatchTarget, from: Version, onDue: (subscription: Subscription) => void) {
+    this.#group = group;
+    this.#feed = group.feeds.join(target);
+    this.#onDue = onDue;
+    this.#sent = from;
+    this.#scanned = from;
+  }
+
+  get group(): GroupId {
+    return this.#group.id;
+  }
+
+  get isBehind(): boolean {
+    return this.#scanned < this.#feed.lastMatch;
+  }
+
+  wake(quietThrough: Version): void {
+    this.#scanned = Math.max(this.#scanned, quietThrough);
+    this.#onDue(this);
+  }
+
+  /** The next changes, undefined if there is nothing to report yet, or the end. It rests unless it is still behind. */
+  read(turn: Turn, bytesMax: number): WatchProgress | WatchEnd | undefined {
+    const batch = this.#batch(turn, bytesMax);
+    if (batch === undefined) {
+      const { floor, floorReason } = this.#group.feeds.ring;
+      return { type: 'compacted', floor, reason: floorReason };
+    }
+    this.#scanned = batch.to;
+    if (!this.isBehind) this.#feed.rest(this);
+    turn.sentChanges += batch.count;
+    return batch.count > 0 || !this.#hasSent ? this.#part(turn, batch.changes) : undefined;
+  }
+
+  /** Undefined before the first part, which tells the client that this member can serve its cursor. */
+  progress(turn: Turn): WatchProgress | undefined {
+    if (!this.#hasSent) return undefined;
+    if (!this.isBehind) this.#scanned = Math.max(this.#scanned, this.#group.feeds.matchedThrough);
+    return this.#part(turn, NO_CHANGES);
+  }
+
+  close(): void {
+    this.#group.feeds.leave(this.#feed, this);
+  }
+
+  #batch(turn: Turn, bytesMax: number): Batch | undefined {
+    const shared = turn.batches.get(this.#feed);
+    if (shared?.from === this.#scanned && shared.changes.length <= bytesMax) return shared;
+    const batch = this.#feed.read(this.#scanned, bytesMax, turn.arena);
+    if (batch === undefined) return undefined;
+    turn.batches.set(this.#feed, batch);
+    turn.cost += batch.cost;
+    return batch;
+  }
+
+  #part(turn: Turn, changes: Uint8Array): WatchProgress {
+    const { id: group, confirmations } = this.#group;
+    const from = this.#sent;
+    const to = this.#scanned;
+    this.#sent = to;
+    this.#hasSent = true;
+    turn.cost += PART_COST + changes.length;
+    return { type: 'progress', group, from, to, changes, ageMs: confirmations.ageMsOf(to, turn.now) };
+  }
+}

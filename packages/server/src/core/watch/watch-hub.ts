@@ -1,0 +1,286 @@
+/**
+ * Serves the watches of a node. At the end of a turn it matches the new changes, sends them, reports progress, and trims the rings.
+ * docs/internals/watch.md describes the parts.
+ *
+ * State: the groups, the watches, and the work that is left for the next turn. Invariants: nothing is matched or sent while a replica
+ * applies entries; each of the three stages spends about `watchBytesPerTurnMax` in a turn at most; without watches no timer runs.
+ */
+import type {
+  CancelTimer,
+  Clock,
+  Counter,
+  Gauge,
+  GroupId,
+  GroupRequest,
+  Layout,
+  Metrics,
+  NodeId,
+  Settings,
+  Version,
+  WatchEnd,
+  WatchRequest,
+} from '@kvorum/common';
+import { Arena, WATCH_PROGRESS_MS } from '@kvorum/common';
+import { instantOf } from '../instant.ts';
+import type { Waiter } from '../replication/group-replica.ts';
+import type { ProtocolTable } from '../replication/replication-protocol.ts';
+import type { Refused } from '../replies.ts';
+import { refusal } from '../replies.ts';
+import type { Responder } from '../requests/responder.ts';
+import { ChangeRing } from './change-ring.ts';
+import type { ChangeSink } from './change-sink.ts';
+import { checkWatch } from './check-watch.ts';
+import { RingBudget } from './ring-budget.ts';
+import { SendQueue } from './send-queue.ts';
+import type { Turn } from './subscription.ts';
+import type { WatchLink, WatchOwner } from './watch.ts';
+import { Watch } from './watch.ts';
+import { WatchedGroup } from './watched-group.ts';
+
+/** A connection does not report when it drains, so congested ones are polled: soon at first, then less often. */
+const POLL_MS = { min: 1, max: 64 };
+
+export interface WatchHost {
+  readonly self: NodeId;
+  readonly clock: Clock;
+  readonly settings: Settings;
+  readonly metrics: Metrics;
+  readonly protocols: ProtocolTable;
+  layout(): Layout;
+  sendToLeader(request: GroupRequest, waiter: Waiter): void;
+  /** Has `endTurn` called, unless a turn is running. */
+  schedule(): void;
+}
+
+export class WatchHub implements WatchOwner {
+  readonly #host: WatchHost;
+  readonly #groups = new Map<GroupId, WatchedGroup>();
+  readonly #watches = new Set<Watch>();
+  readonly #watchesByLink = new Map<WatchLink, number>();
+  #subscriptions = 0;
+  readonly #queue = new SendQueue();
+  readonly #budget: RingBudget;
+  readonly #arena = new Arena();
+  /** The watched groups that have something to do, and all groups whose ring has changed. */
+  readonly #awake = new Set<WatchedGroup>();
+  readonly #unchargedRings = new Set<ChangeRing>();
+  /** The watches that the current round of progress reports has not reached. */
+  #unreported: Iterator<Watch> | undefined;
+  #cancelTick: CancelTimer | undefined;
+  #cancelPoll: CancelTimer | undefined;
+  #pollMs = POLL_MS.min;
+  #isStopped = false;
+  readonly #open: Gauge;
+  readonly #sentChanges: Counter;
+
+  constructor(host: WatchHost) {
+    const { metrics, settings } = host;
+    this.#host = host;
+    this.#budget = new RingBudget(settings.limits, metrics.gauge('watch_history_bytes'));
+    this.#open = metrics.gauge('watches');
+    this.#sentChanges = metrics.counter('watch_changes_sent_total');
+  }
+
+  /** Has `create` open the group's replica with a sink for its changes. A replica without applied state cannot be watched. */
+  openGroup<Replica extends { readonly applied: { readonly revision: Version } | undefined }>(
+    id: GroupId,
+    create: (changes: ChangeSink) => Replica,
+  ): Replica {
+    const ring = new ChangeRing(() => this.onApplied(id));
+    const replica = create(ring);
+    if (replica.applied === undefined) return replica;
+    ring.reset(replica.applied.revision, 'restarted');
+    this.#groups.set(id, new WatchedGroup(id, ring, replica.applied, (done) => this.#queryRevision(id, done)));
+    return replica;
+  }
+
+  closeGroup(id: GroupId): void {
+    const group = this.#groups.get(id);
+    if (group === undefined) return;
+    this.#groups.delete(id);
+    this.#awake.delete(group);
+    this.#unchargedRings.delete(group.feeds.ring);
+    this.#budget.forget(group.feeds.ring);
+    group.endAll(this.#whyNotServed(id));
+  }
+
+  /** The group has applied entries in this turn. */
+  onApplied(id: GroupId): void {
+    const group = this.#groups.get(id);
+    if (group === undefined) return;
+    this.#unchargedRings.add(group.feeds.ring);
+    if (group.isWatched) this.#awake.add(group);
+  }
+
+  start(request: WatchRequest, responder: Responder, link: WatchLink): void {
+    const { clock, settings, protocols } = this.#host;
+    const refused =
+      checkWatch(request, this.#host.layout(), protocols, settings.limits) ?? this.#admit(request, responder, link);
+    if (refused !== undefined) return responder.reply(refused);
+    const watch = new Watch(request, responder, link, this);
+    this.#watches.add(watch);
+    this.#watchesByLink.set(link, (this.#watchesByLink.get(link) ?? 0) + 1);
+    this.#subscriptions += request.groups.length;
+    this.#open.set(this.#watches.size);
+    if (this.#cancelTick === undefined) this.#scheduleTick(true);
+    const now = instantOf(clock);
+    for (const { group: id, from } of request.groups) {
+      // A reply may find that the connection is not being read, and close it.
+      if (responder.isAbandoned()) return;
+      const group = this.#isMember(id) ? this.#groups.get(id) : undefined;
+      if (group === undefined) watch.end(id, this.#whyNotServed(id));
+      else {
+        group.add(watch, from, now, settings.timings.watchStartMsMax);
+        this.#wake(group);
+      }
+    }
+  }
+
+  /** To be called after the replicas' steps, and before the turn's replies are sent. */
+  endTurn(): void {
+    if (this.#queue.hasCongested) this.#queue.retryCongested();
+    if (this.#hasWork) this.#work();
+    if (this.#queue.hasCongested) this.#pollLater();
+    if (this.#unchargedRings.size === 0) return;
+    for (const ring of this.#unchargedRings) {
+      this.#unchargedRings.delete(ring);
+      this.#budget.charge(ring);
+    }
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#cancelTick?.();
+    this.#cancelPoll?.();
+  }
+
+  // ---- WatchOwner ----
+
+  onReady(watch: Watch): void {
+    this.#queue.add(watch);
+    this.#host.schedule();
+  }
+
+  onGroupEnded(watch: Watch, group: GroupId, end: WatchEnd | undefined): void {
+    this.#groups.get(group)?.delete(watch);
+    this.#subscriptions -= 1;
+    if (end !== undefined) this.#host.metrics.counter('watch_subscriptions_ended_total', { reason: end.type }).add(1);
+  }
+
+  onClosed(watch: Watch): void {
+    const left = (this.#watchesByLink.get(watch.link) as number) - 1;
+    if (left === 0) this.#watchesByLink.delete(watch.link);
+    else this.#watchesByLink.set(watch.link, left);
+    this.#watches.delete(watch);
+    this.#queue.delete(watch);
+    this.#open.set(this.#watches.size);
+  }
+
+  #admit({ groups }: WatchRequest, responder: Responder, link: WatchLink): Refused | undefined {
+    const { watchesPerConnectionMax, watchesPerNodeMax, subscriptionsPerNodeMax } = this.#host.settings.limits;
+    if (responder.credit === 0) return refusal('bad-request', 'a watch is a stream and needs initial credit');
+    const remedy = 'close some, or watch a common prefix';
+    if ((this.#watchesByLink.get(link) ?? 0) >= watchesPerConnectionMax) {
+      const message = `the connection has reached its limit of ${watchesPerConnectionMax} watches; ${remedy}`;
+      return refusal('limit-exceeded', message);
+    }
+    if (this.#watches.size >= watchesPerNodeMax)
+      return refusal('busy', `the node has reached its limit of ${watchesPerNodeMax} watches; ${remedy}`);
+    if (this.#subscriptions + groups.length > subscriptionsPerNodeMax)
+      return refusal('busy', `the node has reached its limit of ${subscriptionsPerNodeMax} watched groups; ${remedy}`);
+    return undefined;
+  }
+
+  #isMember(group: GroupId): boolean {
+    return this.#host.layout().groups[group]?.members.includes(this.#host.self) === true;
+  }
+
+  #whyNotServed(group: GroupId): WatchEnd {
+    return this.#isMember(group) ? { type: 'unavailable' } : { type: 'moved', epoch: this.#host.layout().epoch };
+  }
+
+  #queryRevision(id: GroupId, done: (revision: Version) => void): void {
+    const reply: Waiter['reply'] = (answer) => {
+      // The next tick repeats a query that was refused.
+      if (answer.type !== 'revision') return;
+      done(answer.served.revision);
+      const group = this.#groups.get(id);
+      if (group?.hasStarts === true) this.#wake(group);
+    };
+    this.#host.sendToLeader({ type: 'revision', group: id, atLeast: 0 }, { reply });
+  }
+
+  #wake(group: WatchedGroup): void {
+    this.#awake.add(group);
+    this.#host.schedule();
+  }
+
+  get #hasWork(): boolean {
+    return this.#awake.size > 0 || this.#queue.hasWork || this.#unreported !== undefined;
+  }
+
+  #work(): void {
+    const { clock, settings } = this.#host;
+    const costMax = settings.limits.watchBytesPerTurnMax;
+    const turn: Turn = { now: instantOf(clock), arena: this.#arena, batches: new Map(), cost: 0, sentChanges: 0 };
+    this.#match(turn, costMax);
+    turn.cost = 0;
+    const hasFilledLink = this.#queue.serve(turn, costMax);
+    turn.cost = 0;
+    this.#reportProgress(turn, costMax);
+    this.#sentChanges.add(turn.sentChanges);
+    if (hasFilledLink) this.#restartPolling();
+    // A connection often takes a whole frame at once, and has room again in the next turn.
+    if (hasFilledLink || this.#hasWork) clock.defer(() => this.#host.schedule());
+  }
+
+  /** A group that is not done goes to the back, so that a busy one starves no other. */
+  #match(turn: Turn, costMax: number): void {
+    for (const group of this.#awake) {
+      if (turn.cost >= costMax) return;
+      this.#awake.delete(group);
+      group.step(turn.now);
+      turn.cost += group.feeds.match(costMax - turn.cost);
+      if (group.feeds.isBehind) this.#awake.add(group);
+    }
+  }
+
+  #reportProgress(turn: Turn, costMax: number): void {
+    while (this.#unreported !== undefined && turn.cost < costMax) {
+      const next = this.#unreported.next();
+      if (next.done === true) this.#unreported = undefined;
+      else next.value.reportProgress(turn);
+    }
+  }
+
+  /** Ticks alternate: one asks the leaders, and the next reports progress with their answers. */
+  #scheduleTick(reports: boolean): void {
+    if (this.#isStopped) return;
+    this.#cancelTick = this.#host.clock.setTimer(WATCH_PROGRESS_MS / 2, () => {
+      this.#cancelTick = undefined;
+      if (this.#watches.size === 0) return;
+      this.#scheduleTick(!reports);
+      if (reports) this.#unreported ??= this.#watches.values();
+      for (const group of this.#groups.values()) {
+        if (reports ? !group.hasStarts : !group.isWatched) continue;
+        group.refresh();
+        this.#awake.add(group);
+      }
+      this.#host.schedule();
+    });
+  }
+
+  #restartPolling(): void {
+    this.#cancelPoll?.();
+    this.#cancelPoll = undefined;
+    this.#pollMs = POLL_MS.min;
+  }
+
+  #pollLater(): void {
+    this.#cancelPoll ??= this.#host.clock.setTimer(this.#pollMs, () => {
+      this.#cancelPoll = undefined;
+      this.#pollMs = Math.min(2 * this.#pollMs, POLL_MS.max);
+      this.#host.schedule();
+    });
+  }
+}
