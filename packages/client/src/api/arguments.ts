@@ -72,7 +72,7 @@ export function scanRange({ cursor, reverse, ...options }: ScanOptions): KeyRang
   return { start: isBelow(range.start, next) ? next : range.start, end: range.end };
 }
 
-function rangeBytes(value: Bytes, what: string): Uint8Array {
+export function rangeBytes(value: Bytes, what: string): Uint8Array {
   const bytes = toBytes(value, what);
   const limit = rangeEndBytesMax(limits);
   if (bytes.length <= limit) return bytes;

@@ -28,6 +28,7 @@ import type {
 } from './key-value.ts';
 import type { NodeStatus } from './node-status.ts';
 import type { Transactions } from './transactions/transactions.ts';
+import type { Watching } from './watch/watch.ts';
 import type { KeyExpiry } from './writes/key-expiry.ts';
 import type { PrefixDeletion } from './writes/prefix-deletion.ts';
 
@@ -107,7 +108,7 @@ export interface ConnectOptions {
  *
  * An unknown option is ignored, with one process warning (code `KVORUM_UNKNOWN_OPTION`).
  */
-export interface Client extends AsyncDisposable, KeyExpiry, PrefixDeletion, Transactions {
+export interface Client extends AsyncDisposable, KeyExpiry, PrefixDeletion, Transactions, Watching {
   /**
    * Reads a key.
    *

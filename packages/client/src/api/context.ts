@@ -90,7 +90,7 @@ export class ClientContext {
         if (core.layout === undefined && connections.doAllSeedsRefuse)
           settle(connections.explain(new KvorumError('unavailable', '')));
       });
-      const unwatch = this.#watchSeeds(settle);
+      const unwatch = this.watchSeeds(settle);
       const release = (): void => {
         stop();
         cancelTimer();
@@ -119,7 +119,7 @@ export class ClientContext {
         settle(core.layout === undefined ? this.connections.explain(failed) : failed);
       };
       const call = core.submit(operation, timeoutMs, onOutcome, freshness, group);
-      const unwatch = this.#watchSeeds((error) => {
+      const unwatch = this.watchSeeds((error) => {
         settle(error);
         core.cancel(call);
       });
@@ -196,7 +196,7 @@ export class ClientContext {
   }
 
   /** A failure of the seeds matters only until the first layout has arrived. */
-  #watchSeeds(onFailure: (error: KvorumError) => void): () => void {
+  watchSeeds(onFailure: (error: KvorumError) => void): () => void {
     if (this.core.layout !== undefined) return doNothing;
     return this.connections.watchSeeds((error) => {
       if (this.core.layout === undefined) onFailure(error);

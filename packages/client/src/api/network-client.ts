@@ -34,6 +34,10 @@ import { addResult, casResult, deleteResult, getResult, putResult } from './resu
 import { formatToken } from './session-token.ts';
 import { warnOfUnknownOptions } from './unknown-options.ts';
 import type { Verification } from './verify.ts';
+import { openMirror } from './watch/open-mirror.ts';
+import { OpenWatch } from './watch/open-watch.ts';
+import { waitFor } from './watch/wait-for.ts';
+import type { Mirror, MirrorOptions, Watch, Watching, WatchOptions } from './watch/watch.ts';
 import { casCommand } from './writes/key-writes.ts';
 
 const NO_OPTIONS = {};
@@ -133,6 +137,21 @@ export class NetworkClient implements Client {
   }
 
   // ---- coordination ----
+
+  watch(options: WatchOptions): Watch {
+    warnOfUnknownOptions.watch(options);
+    return new OpenWatch(this.#context, options);
+  }
+
+  mirror(prefix: Bytes, options: MirrorOptions = {}): Promise<Mirror> {
+    warnOfUnknownOptions.mirror(options);
+    return openMirror(this.#context, prefix, options);
+  }
+
+  waitFor(...[key, predicate, options = {}]: Parameters<Watching['waitFor']>): ReturnType<Watching['waitFor']> {
+    warnOfUnknownOptions.waitFor(options);
+    return waitFor(this.#context, key, predicate, options);
+  }
 
   // ---- administration ----
 

@@ -4,6 +4,7 @@
 import type { BackupOptions } from './backup.ts';
 import type { CallOptions, ConnectOptions, GetOptions, RangeOptions, ScanOptions } from './client.ts';
 import type { ChangeOptions, ClusterOptions } from './cluster/cluster.ts';
+import type { WaitForOptions, WatchOptions } from './watch/watch.ts';
 
 /** An option that is added to an interface does not compile without its entry. */
 type Names<Options> = Readonly<Record<keyof Options, true>>;
@@ -15,6 +16,8 @@ const scan: Names<ScanOptions> = { ...range, reverse: true, limit: true, cursor:
 const backup: Names<BackupOptions> = { signal: true, timeoutMs: true, onProgress: true };
 const cluster: Names<ClusterOptions> = { signal: true, timeoutMs: true };
 const change: Names<ChangeOptions> = { ...cluster, onProgress: true };
+const watch: Names<WatchOptions> = { key: true, prefix: true, from: true, start: true, signal: true };
+const wait: Names<WaitForOptions> = { signal: true, timeoutMs: true };
 const connect: Names<ConnectOptions> = {
   servers: true,
   timeoutMs: true,
@@ -66,6 +69,9 @@ export const warnOfUnknownOptions = {
   restore: checkOf('restore', backup),
   verify: checkOf('verify', backup),
   ready: checkOf('ready', call),
+  watch: checkOf('watch', watch),
+  mirror: checkOf('mirror', wait),
+  waitFor: checkOf('waitFor', wait),
   inspect: checkOf('inspect', call),
   finalize: checkOf('cluster.finalize', call),
   enforceSecurity: checkOf('cluster.enforceSecurity', cluster),

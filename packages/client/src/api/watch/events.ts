@@ -1,0 +1,90 @@
+/**
+ * Turns the engine's items into the events that users see.
+ *
+ * The cost per event bounds the throughput of a watch, so an event of a key only wraps its item: copies, text and the cursor are made
+ * on access, by getters of the prototype.
+ */
+import { inspect } from 'node:util';
+import type { GroupId, Version } from '@kvorum/common';
+import type { ChangeItem, Trail, WatchItem } from '../../core/index.ts';
+import type { WatchEvent, WatchKeyEvent, WatchPutEvent, WatchRemoveEvent } from './watch.ts';
+
+export type FormatTrail = (trail: Trail) => string;
+
+const textDecoder = new TextDecoder('utf-8', { ignoreBOM: true });
+
+export function eventOf(item: WatchItem, format: FormatTrail): WatchEvent {
+  if (item.type !== 'change') {
+    const { trail, ...status } = item;
+    return { ...status, cursor: format(trail) };
+  }
+  const { change } = item;
+  if (change.type === 'put') return new PutEvent(item, format, change.value);
+  return new KeyEvent<WatchRemoveEvent['type']>(change.type === 'expired' ? 'expired' : 'delete', item, format);
+}
+
+class KeyEvent<Type extends string> implements WatchKeyEvent {
+  readonly type: Type;
+  readonly version: Version;
+  readonly revision: Version;
+  readonly group: GroupId;
+  readonly hasMore: boolean;
+  readonly #item: ChangeItem;
+  readonly #format: FormatTrail;
+  #key: Uint8Array | undefined;
+
+  constructor(type: Type, item: ChangeItem, format: FormatTrail) {
+    this.type = type;
+    this.version = this.revision = item.change.revision;
+    this.group = item.group;
+    this.hasMore = item.hasMore;
+    this.#item = item;
+    this.#format = format;
+  }
+
+  get key(): Uint8Array {
+    return (this.#key ??= new Uint8Array(this.#item.change.key));
+  }
+
+  get keyText(): string {
+    return textDecoder.decode(this.#item.change.key);
+  }
+
+  get cursor(): string {
+    return this.#format(this.#item.trail);
+  }
+
+  toJSON(): object {
+    const { type, key, keyText, version, revision, group, hasMore, cursor } = this;
+    return { type, key, keyText, version, revision, group, hasMore, cursor };
+  }
+
+  [inspect.custom](): object {
+    return this.toJSON();
+  }
+}
+
+class PutEvent extends KeyEvent<'put'> implements WatchPutEvent {
+  readonly isState: boolean;
+  readonly #view: Uint8Array;
+  #value: Uint8Array | undefined;
+
+  constructor(item: ChangeItem, format: FormatTrail, value: Uint8Array) {
+    super('put', item, format);
+    this.isState = item.isState;
+    this.#view = value;
+  }
+
+  get value(): Uint8Array {
+    return (this.#value ??= new Uint8Array(this.#view));
+  }
+
+  get text(): string {
+    return textDecoder.decode(this.#view);
+  }
+
+  override toJSON(): object {
+    const { value, text, isState } = this;
+    return { ...super.toJSON(), value, text, isState };
+  }
+}

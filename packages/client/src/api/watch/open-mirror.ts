@@ -1,0 +1,131 @@
+/**
+ * A mirror: drains a watch into `MirroredKeys`, and tells its listeners.
+ *
+ * State: the keys, the listeners, and whether the watch has ended.
+ */
+import { bytesToMapKey, KvorumError } from '@kvorum/common';
+import { checkSignal, describe, keyBytes } from '../arguments.ts';
+import type { ClientContext } from '../context.ts';
+import type { Bytes } from '../key-value.ts';
+import { MirroredKeys } from './mirrored-keys.ts';
+import { OpenWatch } from './open-watch.ts';
+import type { Mirror, MirrorChange, MirrorEntry, MirrorOptions, Watch } from './watch.ts';
+
+type Listener = (change: MirrorChange) => void;
+
+export async function openMirror(context: ClientContext, prefix: Bytes, options: MirrorOptions): Promise<Mirror> {
+  const signal = checkSignal(options);
+  const timeoutMs = context.timeoutOf(options);
+  const given: unknown = prefix;
+  if (given === undefined) throw new KvorumError('bad-request', "mirror takes a prefix; use '' for all keys");
+  const watch = new OpenWatch(context, { prefix, start: 'state', signal });
+  return new OpenMirror(watch, await load(context, watch, timeoutMs));
+}
+
+/** Reads the watch up to its first `synced`, and leaves it open. */
+async function load({ clock }: ClientContext, watch: Watch, timeoutMs: number): Promise<MirroredKeys> {
+  const keys = new MirroredKeys();
+  let failure = new KvorumError('closed', 'the client was closed');
+  let progressMs = clock.monotonicMs();
+  const checkProgress = (): void => {
+    const leftMs = progressMs + timeoutMs - clock.monotonicMs();
+    if (leftMs > 0) cancelTimer = clock.setTimer(leftMs, checkProgress);
+    else {
+      const remedy = 'check that every partition has a quorum';
+      failure = new KvorumError('unavailable', `loading the mirror made no progress for ${timeoutMs} ms; ${remedy}`);
+      void watch.close();
+    }
+  };
+  let cancelTimer = clock.setTimer(timeoutMs, checkProgress);
+  try {
+    for (let next = await watch.next(); next.done !== true; next = await watch.next()) {
+      const event = next.value;
+      keys.apply(event);
+      if (event.type === 'synced') return keys;
+      if (event.type === 'put' && event.isState) progressMs = clock.monotonicMs();
+    }
+    throw failure;
+  } finally {
+    cancelTimer();
+  }
+}
+
+class OpenMirror implements Mirror {
+  readonly closed: Promise<KvorumError | undefined>;
+  readonly #watch: Watch;
+  readonly #keys: MirroredKeys;
+  readonly #listeners = new Set<Listener>();
+  #isEnded = false;
+
+  constructor(watch: Watch, keys: MirroredKeys) {
+    this.#watch = watch;
+    this.#keys = keys;
+    this.closed = this.#follow();
+  }
+
+  get size(): number {
+    return this.#keys.entries.size;
+  }
+
+  get isStale(): boolean {
+    return this.#isEnded || !this.#keys.isCurrent;
+  }
+
+  get(key: Bytes): MirrorEntry | undefined {
+    return this.#keys.entries.get(bytesToMapKey(keyBytes(key)));
+  }
+
+  has(key: Bytes): boolean {
+    return this.get(key) !== undefined;
+  }
+
+  entries(): IterableIterator<[string, MirrorEntry]> {
+    const sorted = [...this.#keys.entries].sort(([a], [b]) => (a < b ? -1 : 1));
+    return sorted.map(([, entry]): [string, MirrorEntry] => [entry.keyText, entry]).values();
+  }
+
+  onChange(listener: Listener): () => void {
+    if (typeof listener !== 'function')
+      throw new KvorumError('bad-request', `the listener must be a function; got ${describe(listener)}`);
+    // A wrapper, so that a function that is added twice is also removed twice.
+    const added: Listener = (change) => listener(change);
+    this.#listeners.add(added);
+    return () => void this.#listeners.delete(added);
+  }
+
+  async close(): Promise<void> {
+    this.#listeners.clear();
+    await this.#watch.close();
+    await this.closed;
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  async #follow(): Promise<KvorumError | undefined> {
+    try {
+      for await (const event of this.#watch) for (const change of this.#keys.apply(event)) this.#notify(change);
+      return undefined;
+    } catch (error) {
+      if (!(error instanceof KvorumError)) throw error;
+      return error.code === 'cancelled' ? undefined : error;
+    } finally {
+      this.#isEnded = true;
+      this.#listeners.clear();
+    }
+  }
+
+  #notify(change: MirrorChange): void {
+    for (const listener of [...this.#listeners]) {
+      try {
+        if (this.#listeners.has(listener)) listener(change);
+      } catch (error) {
+        // As with an EventTarget, the exception is reported and the other listeners still run.
+        queueMicrotask(() => {
+          throw error;
+        });
+      }
+    }
+  }
+}

@@ -1,0 +1,56 @@
+/**
+ * Waits until a key satisfies a predicate, by watching the key from its current state.
+ */
+import { KvorumError } from '@kvorum/common';
+import { checkSignal, checkTimeout, describe, keyBytes } from '../arguments.ts';
+import type { ClientContext } from '../context.ts';
+import type { Bytes } from '../key-value.ts';
+import { settleOnce } from '../settle-once.ts';
+import { entryOf } from './mirror-entry.ts';
+import { OpenWatch } from './open-watch.ts';
+import type { MirrorEntry, WaitForOptions, Watch, Watching } from './watch.ts';
+
+type Predicate = Parameters<Watching['waitFor']>[1];
+
+export async function waitFor(
+  context: ClientContext,
+  key: Bytes,
+  predicate: Predicate,
+  options: WaitForOptions,
+): Promise<MirrorEntry | undefined> {
+  const signal = checkSignal(options);
+  const timeoutMs = checkTimeout(options.timeoutMs ?? Infinity);
+  if (typeof predicate !== 'function')
+    throw new KvorumError('bad-request', `the predicate must be a function; got ${describe(predicate)}`);
+  const watch = new OpenWatch(context, { key: keyBytes(key), start: 'state' });
+  const match = firstMatch(watch, predicate);
+  try {
+    // The timer and the signal also end the wait while an asynchronous predicate is running.
+    await settleOnce<undefined>(signal, (settle) => {
+      const finish = (): void => settle(undefined);
+      match.then(finish, finish);
+      const release = context.clock.setTimer(timeoutMs, () => {
+        const message = `the key did not satisfy the predicate within ${timeoutMs} ms`;
+        settle(new KvorumError('timeout', message, { outcome: 'not-applied' }));
+      });
+      return { cancel: () => new KvorumError('cancelled', 'the wait was cancelled'), release };
+    });
+    return await match;
+  } finally {
+    match.catch(() => undefined);
+    await watch.close();
+  }
+}
+
+async function firstMatch(watch: Watch, predicate: Predicate): Promise<MirrorEntry | undefined> {
+  /** False until an event has shown the key's state. If `synced` comes first, the key is absent. */
+  let isKnown = false;
+  for await (const event of watch) {
+    if (event.type === 'reset') isKnown = false;
+    if (!('key' in event) && (event.type !== 'synced' || isKnown)) continue;
+    isKnown = true;
+    const entry = event.type === 'put' ? entryOf(event) : undefined;
+    if (await predicate(entry)) return entry;
+  }
+  throw new KvorumError('closed', 'the client was closed');
+}

@@ -1,0 +1,29 @@
+/**
+ * Validates the options of a watch.
+ */
+import { KvorumError } from '@kvorum/common';
+import type { KeySelection, WatchSpec } from '../../core/index.ts';
+import { describe, keyBytes, rangeBytes } from '../arguments.ts';
+import { parseCursor } from './cursor-text.ts';
+import type { WatchOptions } from './watch.ts';
+
+export function specOf(options: WatchOptions): WatchSpec {
+  const keys = selectionOf(options);
+  const start: unknown = options.start ?? 'now';
+  if (start !== 'now' && start !== 'state')
+    throw new KvorumError('bad-request', `start must be "now" or "state"; got ${describe(start)}`);
+  // Null is what a program gets from storage that has no cursor yet.
+  const from = options.from ?? undefined;
+  return { keys, start: from === undefined ? start : parseCursor(from, keys) };
+}
+
+/** The bytes are copied out of the arena, because a watch lives long. */
+function selectionOf({
+  key,
+  prefix,
+}: Partial<Record<'key' | 'prefix', string | Uint8Array | undefined>>): KeySelection {
+  if (key !== undefined && prefix === undefined) return { type: 'key', bytes: new Uint8Array(keyBytes(key)) };
+  if (prefix !== undefined && key === undefined)
+    return { type: 'prefix', bytes: new Uint8Array(rangeBytes(prefix, 'the prefix')) };
+  throw new KvorumError('bad-request', "watch takes either { key } or { prefix }; use { prefix: '' } for all keys");
+}
