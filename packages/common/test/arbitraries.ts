@@ -1,7 +1,7 @@
 /** Arbitrary values of the shared vocabulary, for properties. */
 import fc from 'fast-check';
 import type { CheckInState, Command, CommandResult, GroupReply, GroupRequest, Layout, Served } from '../src/index.ts';
-import type { AccessRequest, Reply, ReplyBody, Request, RequestBody } from '../src/index.ts';
+import type { AccessRequest, FailureCode, Reply, ReplyBody, Request, RequestBody } from '../src/index.ts';
 import { AGE_MS_MAX, CREDIT_BYTES_MAX, EPOCH_MAX, errorCodes, PARTITIONS_MAX, roles } from '../src/index.ts';
 import { encodeCommands } from '../src/key-value/command-block.ts';
 import { encodeGets } from '../src/key-value/get-block.ts';
@@ -44,7 +44,45 @@ export const layout: fc.Arbitrary<Layout> = fc
   }));
 
 const int64 = fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n });
-const expected = fc.option(bytes, { nil: undefined });
+const optional = <T>(arbitrary: fc.Arbitrary<T>) => fc.option(arbitrary, { nil: undefined });
+const few = <T>(arbitrary: fc.Arbitrary<T>) => fc.array(arbitrary, { maxLength: 3 });
+const expected = optional(bytes);
+
+function tagged<const Type extends string, Fields>(
+  type: Type,
+  fields: { [Name in keyof Fields]: fc.Arbitrary<Fields[Name]> },
+) {
+  return fc.record(fields).map((values) => ({ type, ...(values as Fields) }));
+}
+
+const expiry = fc.oneof(
+  tagged('none', {}),
+  tagged('keep', {}),
+  tagged('ttl', { ttlMs: uint }),
+  tagged('lease', { lease: uint }),
+);
+const check = fc.oneof(
+  tagged('version', { key: bytes, version: uint }),
+  tagged('exists', { key: bytes }),
+  tagged('value', { key: bytes, value: bytes }),
+  tagged('lock', { key: bytes, token: uint }),
+);
+const step = fc.oneof(
+  tagged('put', { key: bytes, value: bytes, expiry }),
+  tagged('delete', { key: bytes }),
+  tagged('add', { key: bytes, delta: int64, min: optional(int64), max: optional(int64), expiry }),
+  tagged('get', { key: bytes }),
+  tagged('touch', { key: bytes, expiry }),
+);
+const stepResult = fc.oneof(
+  tagged('written', { version: uint }),
+  tagged('deleted', { version: uint, existed: fc.boolean() }),
+  tagged('added', { version: uint, value: int64 }),
+  tagged('value', { found: optional(fc.record({ version: uint, value: bytes })) }),
+  tagged('touched', { existed: fc.boolean() }),
+);
+const part = fc.record({ group, grantedAt: uint });
+const leaseStatus = { lease: uint, ttlMs: uint, remainingMs: uint, grantedAt: uint, parts: few(part), keyCount: uint };
 
 export const command: fc.Arbitrary<Command> = fc.oneof(
   fc.record({ type: fc.constant('put' as const), key: bytes, value: bytes }),
@@ -52,6 +90,15 @@ export const command: fc.Arbitrary<Command> = fc.oneof(
   fc.record({ type: fc.constant('cas-version' as const), key: bytes, expectedVersion: uint, next: bytes }),
   fc.record({ type: fc.constant('delete' as const), key: bytes }),
   fc.record({ type: fc.constant('add' as const), key: bytes, delta: int64 }),
+  { arbitrary: tagged('atomic', { key: bytes, checks: few(check), operations: few(step) }), weight: 3 },
+  tagged('delete-range', { key: bytes, end: expected }),
+  tagged('lease-grant', { key: bytes, lease: uint, ttlMs: uint, remainingMs: uint }),
+  tagged('lease-link', { key: bytes, lease: uint, part: optional(part) }),
+  tagged('lease-renew', { key: bytes, leases: few(uint) }),
+  tagged('lease-revoke', { key: bytes, lease: uint }),
+  tagged('lease-list', { key: bytes, after: uint }),
+  tagged('lock', { key: bytes, lease: uint, ttlMs: uint, permits: uint, value: bytes, waits: fc.boolean() }),
+  tagged('fence', { key: bytes, after: uint, force: fc.boolean() }),
 );
 
 export const commandResult: fc.Arbitrary<CommandResult> = fc.oneof(
@@ -61,13 +108,33 @@ export const commandResult: fc.Arbitrary<CommandResult> = fc.oneof(
   fc.record({ type: fc.constant('added' as const), version: uint, value: int64 }),
   fc.record({
     type: fc.constant('failed' as const),
-    code: fc.constantFrom('not-a-number' as const, 'out-of-range' as const),
+    code: fc.constantFrom<FailureCode>(
+      'not-a-number',
+      'out-of-range',
+      'lease-expired',
+      'forbidden',
+      'lock-lost',
+      'too-large',
+      'limit-exceeded',
+      'permits-mismatch',
+    ),
   }),
+  tagged('committed', { version: uint, results: few(stepResult) }),
+  tagged('rejected', { failed: few(fc.record({ index: fc.nat(999), version: uint, value: expected })) }),
+  tagged('range-deleted', { count: uint, next: expected }),
+  tagged('lease', leaseStatus),
+  tagged('renewed', { leases: few(optional(fc.record({ grantedAt: uint, parts: few(part) }))) }),
+  tagged('revoked', { existed: fc.boolean(), parts: few(part) }),
+  tagged('leases', { leases: few(fc.record(leaseStatus)), next: optional(uint) }),
+  tagged('claim', { token: uint, isHeld: fc.boolean() }),
+  tagged('fenced', { version: uint }),
 );
 
 const query = fc.oneof(
   fc.array(bytes, { minLength: 1, maxLength: 5 }).map((keys) => encodeGets(keys)),
   fc.record({ type: fc.constant('get' as const), key: bytes }),
+  tagged('ttl', { key: bytes }),
+  tagged('lock-state', { key: bytes, token: uint }),
   fc.record({
     type: fc.constant('scan' as const),
     key: bytes,
@@ -114,6 +181,25 @@ const served: fc.Arbitrary<Served> = fc.record(
 export const groupReply: fc.Arbitrary<GroupReply> = fc.oneof(
   fc.record({ type: fc.constant('revision' as const), served }),
   fc.record({ type: fc.constant('session' as const), session: uint, served }),
+  tagged('ttl', {
+    found: optional(fc.record({ version: uint, expiresInMs: optional(uint), lease: optional(uint) })),
+    served,
+  }),
+  tagged('lock-state', {
+    permits: uint,
+    holders: few(fc.record({ token: uint, value: bytes })),
+    waiting: uint,
+    claim: fc.constantFrom('held', 'waiting', 'gone'),
+    served,
+  }),
+  tagged('page', {
+    entries: few(
+      fc.record({ key: bytes, version: uint, value: bytes, expiresInMs: optional(uint), lease: optional(uint) }),
+    ),
+    count: uint,
+    next: expected,
+    served,
+  }),
   fc.record({
     type: fc.constant('results' as const),
     results: fc.array(

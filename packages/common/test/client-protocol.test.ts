@@ -42,6 +42,9 @@ class Kinds {
   }
 }
 
+/** Enough runs to generate the rarest kind. */
+const everyKind = { ...fixed, numRuns: 1500 };
+
 describe('requests', () => {
   it('of every kind survive a frame', () => {
     const kinds = new Kinds();
@@ -49,34 +52,14 @@ describe('requests', () => {
       kinds.note(sent);
       expect(decodeRequests(encodeRequests(sent))).toEqual(sent);
     });
-    fc.assert(property, fixed);
-    expect([...kinds.seen].sort()).toEqual([
-      'access',
-      'add',
-      'cancel',
-      'cas',
-      'cas-version',
-      'check-in',
-      'create',
-      'credit',
-      'delete',
-      'enforce',
-      'execute',
-      'fetch',
-      'get',
-      'gets',
-      'group',
-      'layout',
-      'list',
-      'local-read',
-      'open-session',
-      'put',
-      'read',
-      'revision',
-      'revoke',
-      'scan',
-      'status',
-    ]);
+    fc.assert(property, everyKind);
+    const expected = [
+      'access cancel check-in credit group layout status create enforce fetch list revoke',
+      'execute local-read open-session read revision get gets scan ttl lock-state',
+      'add cas cas-version delete put atomic delete-range lock fence lease-grant lease-link lease-list lease-renew lease-revoke',
+      'version exists value touch none keep lease',
+    ];
+    expect(kinds.seen).toEqual(new Set(expected.join(' ').split(' ')));
   });
 
   it('of one frame have a limit of operations together', () => {
@@ -175,14 +158,13 @@ describe('replies', () => {
       kinds.note(sent);
       expect(decodeReplies(encodeReplies(sent))).toEqual(sent);
     });
-    fc.assert(property, fixed);
-    expect(kinds.seen).toEqual(
-      new Set(
-        'access token-table session results value values refused layout status checked-in written mismatch deleted added failed forming member spare elsewhere rejected not-yet revision page'.split(
-          ' ',
-        ),
-      ),
-    );
+    fc.assert(property, everyKind);
+    const expected = [
+      'access token-table session results value values refused layout status checked-in revision page ttl lock-state',
+      'forming member spare elsewhere rejected not-yet',
+      'written mismatch deleted added failed committed touched range-deleted lease renewed revoked leases claim fenced',
+    ];
+    expect(kinds.seen).toEqual(new Set(expected.join(' ').split(' ')));
   });
 
   it('that are not a group’s are not taken for one', () => {

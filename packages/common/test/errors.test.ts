@@ -23,6 +23,14 @@ const table: readonly (readonly [ErrorCode, retryable: boolean, Outcome])[] = [
   ['foreign-session', false, 'not-applied'],
   ['unauthenticated', false, 'not-applied'],
   ['forbidden', false, 'not-applied'],
+  ['cross-partition', false, 'not-applied'],
+  ['conflict', true, 'not-applied'],
+  ['lease-expired', false, 'not-applied'],
+  ['lock-lost', false, 'not-applied'],
+  ['permits-mismatch', false, 'not-applied'],
+  ['limit-exceeded', false, 'not-applied'],
+  ['invalid-value', false, 'not-applied'],
+  ['bad-cursor', false, 'not-applied'],
 ];
 
 describe('errors', () => {

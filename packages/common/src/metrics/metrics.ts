@@ -22,9 +22,19 @@ export interface MetricFamily {
   readonly labels: Readonly<Record<string, typeof OPEN | readonly string[]>>;
 }
 
-/** What a group is asked. */
-export type RequestOperation = OperationType | 'open-session' | 'revision';
-export const requestOperations: readonly RequestOperation[] = [...allOperationTypes, 'open-session', 'revision'];
+/** What a group is asked. The commands on leases count together, as `lease`. */
+export type RequestOperation = Exclude<OperationType, `lease-${string}`> | 'lease' | 'open-session' | 'revision';
+export const requestOperations: readonly RequestOperation[] = [
+  ...new Set([...allOperationTypes].map(requestOperationOf)),
+  'open-session',
+  'revision',
+];
+
+/** @internal */
+export function requestOperationOf(type: OperationType): RequestOperation {
+  return type.startsWith('lease-') ? 'lease' : (type as RequestOperation);
+}
+
 export const requestOutcomes = ['ok', 'not_found', 'mismatch', 'refused', 'unknown', 'busy'] as const;
 
 export const metricFamilies = {

@@ -24,6 +24,17 @@ it.each<[string, number, Uint8Array]>([
   ['an unknown command', 1, Uint8Array.of(0, 0, 1, 77)],
   ['a key that the storage cannot hold', 1, entryOf({ type: 'delete', key: new Uint8Array(2 ** 15) })],
   ['an unreadable restore marker', 1, entryOf({ type: 'cas-version', key: empty, expectedVersion: 0, next: key })],
+  [
+    'a transaction on a key that the storage cannot hold',
+    1,
+    entryOf({ type: 'atomic', key, checks: [], operations: [{ type: 'delete', key: new Uint8Array(2 ** 15) }] }),
+  ],
+  [
+    'a deadline that cannot be stored',
+    1,
+    entryOf({ type: 'lease-grant', key: empty, lease: 1024, ttlMs: MAX_SAFE_INTEGER, remainingMs: MAX_SAFE_INTEGER }),
+  ],
+  ['a range delete in the metadata group', 0, entryOf({ type: 'delete-range', key: empty, end: undefined })],
   ['an unreadable layout', 0, entryOf({ type: 'put', key: encodeUtf8('layout'), value: key })],
 ])('rejects a log entry with %s', (_what, group, payload) => {
   expect(() => checkEntry(group, payload)).toThrow(DecodeError);

@@ -4,15 +4,29 @@
  */
 import type {
   AccessRequest,
+  AtomicCommand,
   ClusterChange,
   Command,
+  Expiry,
   GroupId,
   GroupRequest,
   Layout,
+  LeaseId,
   NodeId,
   RequestBody,
+  TransactionCheck,
+  TransactionOperation,
 } from '@kvorum/common';
-import { ANY_PAGE, encodeCommands, encodeGets, encodeRestoreMarker, encodeUtf8, groupOfKey } from '@kvorum/common';
+import {
+  ANY_PAGE,
+  drawLeaseId,
+  encodeCommands,
+  encodeGets,
+  encodeRestoreMarker,
+  encodeUtf8,
+  groupOfKey,
+  NO_KEY,
+} from '@kvorum/common';
 import type { Ballot, ChainMessage, Entry } from '@kvorum/consensus';
 import { chainCodec, ZERO_BALLOT } from '@kvorum/consensus';
 import { encodeStopSign } from '../../../consensus/src/reconfiguration/stop-sign.ts';
@@ -64,6 +78,31 @@ function keyOf({ mutator, layout, group }: Target): Uint8Array {
   return own.length === 0 ? encodeUtf8(mutator.pick(['layout', 'tokens'])) : mutator.pick(own);
 }
 
+function transaction(target: Target, key: Uint8Array, lease: LeaseId): Omit<AtomicCommand, 'type'> {
+  const value = encodeUtf8('7');
+  const expiry = oneOf<Expiry>(target, {
+    none: () => ({}),
+    keep: () => ({}),
+    ttl: () => ({ ttlMs: 100 }),
+    lease: () => ({ lease }),
+  });
+  const check = oneOf<TransactionCheck>(target, {
+    version: () => ({ key, version: target.markerVersion }),
+    exists: () => ({ key }),
+    value: () => ({ key, value }),
+    lock: () => ({ key, token: 1 }),
+  });
+  const operation = (): TransactionOperation =>
+    oneOf<TransactionOperation>(target, {
+      put: () => ({ key, value, expiry }),
+      delete: () => ({ key }),
+      add: () => ({ key, delta: 1n, min: 0n, max: 9n, expiry }),
+      get: () => ({ key }),
+      touch: () => ({ key, expiry }),
+    });
+  return { key, checks: target.mutator.oneIn(2) ? [check] : [], operations: [operation(), operation()] };
+}
+
 function command(target: Target): Command {
   const { mutator, markerVersion: expectedVersion } = target;
   const [key, value] = [keyOf(target), encodeUtf8('7')];
@@ -72,12 +111,27 @@ function command(target: Target): Command {
     const next = encodeRestoreMarker({ digest: 'd', clusterId: 'c', madeMs: 1, keys: 1, restored, resumable: true });
     return { type: 'cas-version', key: new Uint8Array(), expectedVersion, next };
   }
+  // Few ids, so that commands meet each other's leases.
+  const lease = drawLeaseId({ nextUint32: () => mutator.pick([1, 2]) }, Math.max(1, target.group));
   return oneOf<Command>(target, {
     put: () => ({ key, value }),
     cas: () => ({ key, expected: value, next: value }),
     'cas-version': () => ({ key, expectedVersion, next: value }),
     delete: () => ({ key }),
     add: () => ({ key, delta: 1n }),
+    atomic: () => transaction(target, key, lease),
+    'delete-range': () => ({ key, end: undefined }),
+    'lease-grant': () => ({ key: NO_KEY, lease, ttlMs: 1000, remainingMs: 500 }),
+    'lease-link': () => ({
+      key: NO_KEY,
+      lease,
+      part: { group: mutator.pick([1, 2]), grantedAt: mutator.pick([1, 2]) },
+    }),
+    'lease-renew': () => ({ key: NO_KEY, leases: [lease, lease] }),
+    'lease-revoke': () => ({ key: NO_KEY, lease }),
+    'lease-list': () => ({ key: NO_KEY, after: 0 }),
+    lock: () => ({ key, lease, ttlMs: 1000, permits: mutator.pick([1, 2]), value, waits: mutator.oneIn(2) }),
+    fence: () => ({ key: NO_KEY, after: 1, force: mutator.oneIn(2) }),
   });
 }
 
@@ -93,7 +147,13 @@ export function write(target: Target): GroupRequest {
 function groupRequest(target: Target): GroupRequest {
   const { mutator, group } = target;
   const key = keyOf(target);
-  const query = mutator.pick([{ type: 'get', key } as const, encodeGets([key, key]), { ...ANY_PAGE, end: key }]);
+  const query = mutator.pick([
+    { type: 'get', key } as const,
+    encodeGets([key, key]),
+    { ...ANY_PAGE, end: key },
+    { type: 'ttl', key } as const,
+    { type: 'lock-state', key, token: 1 } as const,
+  ]);
   return oneOf<GroupRequest>(target, {
     'open-session': () => ({ group }),
     execute: () => ({ group, ...execution(target) }),

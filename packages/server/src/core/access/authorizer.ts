@@ -95,7 +95,7 @@ export class Authorizer {
       return refusal('forbidden', `token ${name} has the role ${role}, and this request needs ${describeRank(needed)}`);
     }
     if (prefixes.length > 0 && !isWithin(body, prefixes)) {
-      const remedy = 'keep keys and scans within one of them, or use another token';
+      const remedy = 'keep keys, lock names and ranges within one of them, or use another token';
       return refusal('forbidden', `the request reaches outside the key prefixes of token ${name}; ${remedy}`);
     }
     return needed !== 'monitor' && this.#copy.isStale ? STALE : undefined;

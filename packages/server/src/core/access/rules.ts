@@ -3,8 +3,8 @@
  *
  * Invariant: every table lists all types of its kind, so a new request, operation or role does not compile without a rule.
  */
-import type { AccessRequest, GroupRequest, OperationType, RequestBody, Role } from '@kvorum/common';
-import { CommandCursor } from '@kvorum/common';
+import type { AccessRequest, GroupRequest, RequestBody, Role } from '@kvorum/common';
+import { hasCommands, hasForcedFence } from './command-rules.ts';
 import { hasKey, hasKeys, hasRange } from './prefixes.ts';
 
 /** Each rank includes the lower ones. Only a node certificate has the rank `node`. */
@@ -32,10 +32,16 @@ const keyless = (rank: Rank): Rule<unknown> => ({ rank: () => rank, isWithin: ()
 
 type Read = Extract<GroupRequest, { type: 'read' | 'local-read' }>;
 
+/** A lock's name is authorised like a key. */
+const oneKeyQuery: Rule<{ readonly key: Uint8Array }> = {
+  rank: () => 'reader',
+  isWithin: ({ key }, prefixes) => hasKey(prefixes, key, 0, key.length),
+};
+
 const queryRules: Rules<Read['query']> = {
-  get: { rank: () => 'reader', isWithin: ({ key }, prefixes) => hasKey(prefixes, key, 0, key.length) },
-  ttl: { rank: () => 'reader', isWithin: ({ key }, prefixes) => hasKey(prefixes, key, 0, key.length) },
-  'lock-state': { rank: () => 'reader', isWithin: ({ key }, prefixes) => hasKey(prefixes, key, 0, key.length) },
+  get: oneKeyQuery,
+  ttl: oneKeyQuery,
+  'lock-state': oneKeyQuery,
   gets: { rank: () => 'reader', isWithin: (gets, prefixes) => hasKeys(prefixes, gets) },
   scan: { rank: () => 'reader', isWithin: ({ key, end }, prefixes) => hasRange(prefixes, key, end) },
 };
@@ -45,41 +51,14 @@ const readRule: Rule<Read> = {
   isWithin: ({ query }, prefixes) => ruleOf(queryRules, query).isWithin(query, prefixes),
 };
 
-/**
- * The commands that touch only their own key, which is all that a batch is checked for. The restore marker has the empty key, which
- * is within no prefix.
- */
-const isSingleKey: Readonly<Record<Exclude<OperationType, Read['query']['type']>, boolean>> = {
-  put: true,
-  cas: true,
-  'cas-version': true,
-  delete: true,
-  add: true,
-  atomic: false,
-  'delete-range': false,
-  'lease-grant': false,
-  'lease-link': false,
-  'lease-renew': false,
-  'lease-revoke': false,
-  'lease-list': false,
-  lock: false,
-  fence: false,
-};
-
 const groupRules: Rules<GroupRequest> = {
   revision: keyless('reader'),
   read: readRule,
   'local-read': readRule,
   'open-session': keyless('writer'),
   execute: {
-    rank: () => 'writer',
-    isWithin: ({ commands }, prefixes) => {
-      for (const command = new CommandCursor(commands); command.next();) {
-        const { type, bytes, keyStart, keyEnd } = command;
-        if (!isSingleKey[type] || !hasKey(prefixes, bytes, keyStart, keyEnd)) return false;
-      }
-      return true;
-    },
+    rank: ({ commands }) => (hasForcedFence(commands) ? 'admin' : 'writer'),
+    isWithin: ({ commands }, prefixes) => hasCommands(prefixes, commands),
   },
 };
 

@@ -4,14 +4,16 @@
  * Invariant: whatever passes can be applied, flushed and loaded again. An entry or a snapshot that cannot would stop the node at every
  * start. No honest peer sends one: the cluster version keeps out the commands and records of newer releases.
  */
-import type { GroupId } from '@kvorum/common';
+import type { Command, GroupId } from '@kvorum/common';
 import {
   bytesToMapKey,
   changesRestoreMarker,
   CommandCursor,
   DecodeError,
   FRAME_BYTES_MAX,
+  isBasicType,
   METADATA_GROUP,
+  operationProblem,
 } from '@kvorum/common';
 import { keepsLayoutReadable, storedLayout } from '../membership/replicated-layout.ts';
 import { decodeBatch } from '../state/batch.ts';
@@ -24,6 +26,8 @@ import type { ReplicaSeat } from './replication-protocol.ts';
 const KEY_BYTES_MAX = 2 ** 15 - 64;
 /** Anything larger could not be sent on. */
 const BYTES_MAX = FRAME_BYTES_MAX / 2;
+/** The leader's limits may differ from this node's. The index records of timers, leases and locks add some bytes to a key. */
+const STORABLE = { keyBytesMax: KEY_BYTES_MAX - 64, valueBytesMax: BYTES_MAX };
 /** A snapshot leaves room to count on: positions are stored with 48 bits, revisions and times with 53. */
 const INDEX_MAX = 2 ** 47;
 const COUNTER_MAX = 2 ** 52 + 2 ** 51;
@@ -34,13 +38,24 @@ export function checkEntry(group: GroupId, payload: Uint8Array): void {
   for (const logged of decodeBatch(payload).commands) {
     if (logged.type !== 'execute') continue;
     for (const command = new CommandCursor(logged.commands); command.next();) {
-      const keyBytes = command.keyEnd - command.keyStart;
-      if (keyBytes > KEY_BYTES_MAX || (keyBytes === 0 && !changesRestoreMarker(command.decode())))
-        throw new DecodeError(`a command with a key of ${keyBytes} bytes`);
+      if (isBasicType(command.type)) checkKey(command);
+      else checkArguments(group, command.decode());
       if (group === METADATA_GROUP && !keepsLayoutReadable(command.decode()))
         throw new DecodeError('a command that stores an unreadable layout');
     }
   }
+}
+
+function checkKey(command: CommandCursor): void {
+  const keyBytes = command.keyEnd - command.keyStart;
+  if (keyBytes > KEY_BYTES_MAX || (keyBytes === 0 && !changesRestoreMarker(command.decode())))
+    throw new DecodeError(`a command with a key of ${keyBytes} bytes`);
+}
+
+function checkArguments(group: GroupId, command: Command): void {
+  if (group === METADATA_GROUP) throw new DecodeError(`${command.type} in the metadata group`);
+  const problem = operationProblem(command, STORABLE);
+  if (problem !== undefined) throw new DecodeError(`an invalid ${command.type}: ${problem.message}`);
 }
 
 /** Whether the storage can hold each record, and `check` can read it. */

@@ -11,10 +11,11 @@ import type {
   GroupRequest,
   Histogram,
   Metrics,
+  OperationType,
   RequestOperation,
   Values,
 } from '@kvorum/common';
-import { CommandCursor, operationsIn, requestOperations, requestOutcomes } from '@kvorum/common';
+import { CommandCursor, operationsIn, requestOperationOf, requestOperations, requestOutcomes } from '@kvorum/common';
 
 type RequestOutcome = (typeof requestOutcomes)[number];
 
@@ -56,19 +57,19 @@ export class RequestMetrics {
   #noteCommands(request: ExecuteRequest, reply: GroupReply, tookMs: number): void {
     const results = reply.type === 'results' ? reply.results : undefined;
     // Most are like the one before, and are counted with it.
-    let run = { type: 'put' as RequestOperation, outcome: 'ok' as RequestOutcome, count: 0 };
+    let run = { type: 'put' as OperationType, outcome: 'ok' as RequestOutcome, count: 0 };
     const command = new CommandCursor(request.commands);
     for (let place = 0; command.next(); place += 1) {
       const { type } = command;
       const result = results?.[place];
       const outcome = result === undefined ? outcomeOf(reply) : commandOutcome(result);
       if (type !== run.type || outcome !== run.outcome) {
-        this.#note(run.type, run.outcome, tookMs, run.count);
+        this.#note(requestOperationOf(run.type), run.outcome, tookMs, run.count);
         run = { type, outcome, count: 0 };
       }
       run.count += 1;
     }
-    this.#note(run.type, run.outcome, tookMs, run.count);
+    this.#note(requestOperationOf(run.type), run.outcome, tookMs, run.count);
   }
 
   #note(operation: RequestOperation, outcome: RequestOutcome, tookMs: number, count: number): void {

@@ -2,7 +2,7 @@
  * Validates a request before it is routed: its sizes, the group of its keys, and whether the group's protocol and the cluster version
  * support it.
  *
- * Stateless. Invariants: a batch is accepted or refused as a whole; a valid batch is checked in its encoded form, without decoding it.
+ * Stateless. Invariants: a batch is accepted or refused as a whole; valid basic commands and gets are checked without decoding them.
  */
 import type {
   Clock,
@@ -25,12 +25,16 @@ import {
   GetCursor,
   groupOfKey,
   METADATA_GROUP,
+  METADATA_PROTOCOL,
   operationProblem,
+  operationTypes,
   routingKey,
   sizeProblem,
+  tagProblem,
 } from '@kvorum/common';
 import { refusal, wrongGroup } from '../replies.ts';
-import { gate, gateRestoreMarker } from '../versions/feature-gate.ts';
+import { featureOf, gate, gateRestoreMarker } from '../versions/feature-gate.ts';
+import { leaseHomeProblem } from './lease-homes.ts';
 import type { RouterHost } from './router-host.ts';
 
 export class RequestValidator {
@@ -63,8 +67,7 @@ export class RequestValidator {
     if (session === 0) return refusal('bad-request', 'session 0 is reserved');
     const offered = this.#host.protocols.get(layout.groups[group]?.protocol ?? '')?.traits.operations;
     for (const command = new CommandCursor(commands); command.next();) {
-      const gated = gate(command.type, clusterVersionOf(layout));
-      if (gated !== undefined) return gated;
+      // Only basic commands fit, and every cluster version has those.
       const isInGroup = groupOfKey(layout, command.bytes, command.keyStart, command.keyEnd) === group;
       if (isInGroup && command.fits(this.#host.settings.limits) && offered?.has(command.type) === true) continue;
       const problem = this.#checkOperation(command.decode(), group, layout);
@@ -100,13 +103,22 @@ export class RequestValidator {
     // A restore begins with a scan, and only the groups that can scan keep a marker.
     if (changesRestoreMarker(operation))
       return this.#checkSupported(group, layout, 'scan') ?? gateRestoreMarker(clusterVersionOf(layout));
-    const problem = operationProblem(operation, this.#host.settings.limits);
+    const unavailable =
+      this.#checkSupported(group, layout, operation.type) ?? gate(operation.type, clusterVersionOf(layout));
+    if (unavailable !== undefined) return unavailable;
+    const problem =
+      operationProblem(operation, this.#host.settings.limits) ??
+      (operation.type === 'atomic' ? tagProblem(layout, operation) : undefined);
     if (problem !== undefined) return refusal(problem.code, problem.message);
     const key = routingKey(operation);
     if (key !== undefined && groupOfKey(layout, key) !== group) {
       return wrongGroup(layout, `the key is not in group ${group}`);
     }
-    return this.#checkSupported(group, layout, operation.type) ?? gate(operation.type, clusterVersionOf(layout));
+    if (operation.type === 'fence' && !operation.force && operation.after > revisionCap(this.#host.clock)) {
+      return refusal('forbidden', `only an admin may raise the revision of a group to ${operation.after}`);
+    }
+    const misplaced = leaseHomeProblem(operation, group, layout);
+    return misplaced && refusal(misplaced.code, misplaced.message);
   }
 
   /** Refuses an operation that the group's protocol does not implement. */
@@ -115,9 +127,12 @@ export class RequestValidator {
     const protocol = this.#host.protocols.get(name);
     const traits = protocol?.traits;
     if (what === 'open-session' ? traits?.sessions === true : traits?.operations.has(what) === true) return undefined;
-    const feature = what === 'open-session' ? 'sessions' : what;
-    const why = protocol === undefined ? 'which this node does not know' : `which does not support ${feature}`;
-    return refusal('unsupported', `group ${group} runs ${name}, ${why}`);
+    if (protocol === undefined)
+      return refusal('unsupported', `group ${group} runs ${name}, which this node does not know`);
+    const feature = what === 'open-session' ? 'sessions' : featureOf(what);
+    const isBasic = what === 'open-session' || operationTypes.has(what);
+    const remedy = isBasic ? '' : `; use a protocol with a log, such as ${METADATA_PROTOCOL}`;
+    return refusal('unsupported', `group ${group} runs ${name}, which does not support ${feature}${remedy}`);
   }
 
   /** A linearizable protocol satisfies every consistency level, and every protocol satisfies `eventual`. */
@@ -140,10 +155,14 @@ export class RequestValidator {
  */
 export function capClaimedRevision(request: GroupRequest, clock: Pick<Clock, 'wallMs'>): GroupRequest {
   if (request.type === 'read' || request.type === 'open-session') return request;
-  const cap = Math.max(2 ** 50, clock.wallMs() * 1000);
+  const cap = revisionCap(clock);
   if (request.type === 'execute' && request.after > cap) return { ...request, after: cap };
   if (request.type === 'revision' && request.atLeast > cap) return { ...request, atLeast: cap };
   if (request.type === 'local-read' && request.after !== undefined && request.after.revision > cap)
     return { ...request, after: { ...request.after, revision: cap } };
   return request;
+}
+
+function revisionCap(clock: Pick<Clock, 'wallMs'>): number {
+  return Math.max(2 ** 50, clock.wallMs() * 1000);
 }

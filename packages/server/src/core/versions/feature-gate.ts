@@ -26,9 +26,26 @@ const introducedIn: Readonly<Record<OperationType, number>> = {
   'lock-state': 2,
 };
 
+/** Names an operation to users, who know the client's calls and not the commands behind them. */
+export function featureOf(type: OperationType): string {
+  switch (type) {
+    case 'atomic':
+      return 'a transaction or a write with a TTL, lease or guard';
+    case 'delete-range':
+      return 'a delete by prefix';
+    case 'ttl':
+      return 'reading a TTL';
+    case 'lock':
+    case 'lock-state':
+      return 'a lock or an election';
+    default:
+      return type.startsWith('lease-') ? 'a lease' : type;
+  }
+}
+
 /** Returns the refusal of an operation that the cluster does not support yet. */
 export function gate(operation: OperationType, clusterVersion: number): GroupReply | undefined {
-  return gateFeature(operation, introducedIn[operation], clusterVersion);
+  return gateFeature(featureOf(operation), introducedIn[operation], clusterVersion);
 }
 
 /** A binary of cluster version 1 would store a restore marker as a key. */

@@ -1,6 +1,17 @@
 /** Every type of request and operation against every kind of credential, at a follower that must forward. */
-import type { AccessRequest, ClusterChange, Command, Credential, GetBlock, Query, RequestBody } from '@kvorum/common';
-import { ANY_PAGE, encodeGets, keysWith } from '@kvorum/common';
+import type {
+  AccessRequest,
+  ClusterChange,
+  Command,
+  Credential,
+  GetBlock,
+  LeaseCommand,
+  Query,
+  RequestBody,
+  TransactionCheck,
+  TransactionOperation,
+} from '@kvorum/common';
+import { ANY_PAGE, encodeGets, keysWith, NO_EXPIRY, NO_KEY } from '@kvorum/common';
 import fc from 'fast-check';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { hasKey, hasRange } from '../../../src/core/access/prefixes.ts';
@@ -40,13 +51,84 @@ const OUTSIDE = ['app', 'app.', 'app0', 'App/k', 'xapp/', 'et', ''];
 /** A name, the request, and who may send it. */
 type Row = readonly [string, RequestBody, readonly string[]];
 
-const commands: Record<Command['type'], (key: string) => Command> = {
+const [LEASE, value, expiry] = [1024, b('1'), NO_EXPIRY];
+const allowedKey = b('app/a');
+
+type GroupWide = 'delete-range' | 'fence' | LeaseCommand['type'];
+
+const commands: Record<Exclude<Command['type'], GroupWide>, (key: string) => Command> = {
   put: (key) => put(key, '1'),
   cas: (key) => cas(key, undefined, '1'),
   'cas-version': (key) => casVersion(key, 0, ''),
   delete: remove,
   add: (key) => add(key, 1n),
+  atomic: (key) => ({ type: 'atomic', key: b(key), checks: [], operations: [] }),
+  lock: (key) => ({ type: 'lock', key: b(key), lease: LEASE, ttlMs: 1000, permits: 1, value, waits: true }),
 };
+
+const checks: Record<TransactionCheck['type'], (key: Uint8Array) => TransactionCheck> = {
+  version: (key) => ({ type: 'version', key, version: 0 }),
+  exists: (key) => ({ type: 'exists', key }),
+  value: (key) => ({ type: 'value', key, value }),
+  lock: (key) => ({ type: 'lock', key, token: 1 }),
+};
+
+const operations: Record<TransactionOperation['type'], (key: Uint8Array) => TransactionOperation> = {
+  put: (key) => ({ type: 'put', key, value, expiry }),
+  delete: (key) => ({ type: 'delete', key }),
+  add: (key) => ({ type: 'add', key, delta: 1n, expiry }),
+  get: (key) => ({ type: 'get', key }),
+  touch: (key) => ({ type: 'touch', key, expiry }),
+};
+
+/** The key in question comes last, behind allowed ones. */
+const transactions = ['etcd', 'app.'].flatMap((key): Row[] => {
+  const allowed = INSIDE.includes(key) ? WRITERS : ALL_WRITERS;
+  const start = {
+    type: 'atomic',
+    key: allowedKey,
+    checks: [checks.exists(allowedKey)],
+    operations: [operations.get(allowedKey)],
+  } as const;
+  return [
+    ...Object.entries(checks).map(([type, check]): Row => [
+      `check ${type} "${key}"`,
+      execute(1, [{ ...start, checks: [...start.checks, check(b(key))] }]),
+      allowed,
+    ]),
+    ...Object.entries(operations).map(([type, step]): Row => [
+      `step ${type} "${key}"`,
+      execute(1, [{ ...start, operations: [...start.operations, step(b(key))] }]),
+      allowed,
+    ]),
+  ];
+});
+
+const groupWide: Record<GroupWide, (readonly [Command, readonly string[]])[]> = {
+  'delete-range': [
+    [{ type: 'delete-range', key: b('app/'), end: b('app0') }, WRITERS],
+    [{ type: 'delete-range', key: b('app/'), end: b('app0\0') }, ALL_WRITERS],
+    [{ type: 'delete-range', key: b('app/'), end: undefined }, ALL_WRITERS],
+    [{ type: 'delete-range', key: b('app'), end: b('app0') }, ALL_WRITERS],
+  ],
+  'lease-grant': [[{ type: 'lease-grant', key: NO_KEY, lease: LEASE, ttlMs: 1000, remainingMs: 1000 }, WRITERS]],
+  'lease-link': [[{ type: 'lease-link', key: NO_KEY, lease: LEASE, part: undefined }, WRITERS]],
+  'lease-renew': [[{ type: 'lease-renew', key: NO_KEY, leases: [LEASE] }, WRITERS]],
+  'lease-revoke': [[{ type: 'lease-revoke', key: NO_KEY, lease: LEASE }, WRITERS]],
+  'lease-list': [[{ type: 'lease-list', key: NO_KEY, after: 0 }, WRITERS]],
+  fence: [
+    [{ type: 'fence', key: NO_KEY, after: 0, force: false }, ALL_WRITERS],
+    [{ type: 'fence', key: NO_KEY, after: 0, force: true }, ADMINS],
+  ],
+};
+
+const groupWideWrites = Object.values(groupWide)
+  .flat()
+  .map(([command, allowed], place): Row => [
+    `${command.type} ${place}`,
+    execute(1, [put('app/a', ''), command]),
+    allowed,
+  ]);
 
 const writes = Object.entries(commands).flatMap(([type, command]) =>
   [...INSIDE, ...OUTSIDE].flatMap((key): Row[] => {
@@ -67,6 +149,16 @@ function scan(start: string, end: string | undefined, allowed: readonly string[]
 
 const queries: Record<(Query | GetBlock)['type'], (readonly [string, Query | GetBlock, readonly string[]])[]> = {
   get: [...INSIDE, ...OUTSIDE].map((key) => [`get "${key}"`, get(key), INSIDE.includes(key) ? READERS : ALL_READERS]),
+  ttl: ['etcd', 'app.'].map((key) => [
+    `ttl "${key}"`,
+    { type: 'ttl', key: b(key) },
+    INSIDE.includes(key) ? READERS : ALL_READERS,
+  ]),
+  'lock-state': ['etcd', 'app.'].map((key) => [
+    `lock-state "${key}"`,
+    { type: 'lock-state', key: b(key), token: 0 },
+    INSIDE.includes(key) ? READERS : ALL_READERS,
+  ]),
   gets: [...INSIDE, ...OUTSIDE].map((key) => [
     `get "${key}" in a batch`,
     encodeGets([b('app/a'), b(key), b('etc')]),
@@ -129,6 +221,8 @@ const table: Record<Exclude<RequestBody['type'], 'credit' | 'cancel'>, readonly 
     ['open-session', toGroup({ type: 'open-session', group: 1 }), WRITERS],
     ...reads,
     ...writes,
+    ...transactions,
+    ...groupWideWrites,
   ],
   export: [['export', { type: 'export', group: 1 }, ALL_READERS]],
   finalize: [['finalize', { type: 'finalize' }, ADMINS]],
