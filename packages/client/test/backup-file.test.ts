@@ -42,6 +42,22 @@ it('what was written is read, whatever the pieces that it comes in', async () =>
   }
 });
 
+it('only a block with a TTL has format 2, which it states as a header does', async () => {
+  const [key, value] = [encodeUtf8('k'), encodeUtf8('v')];
+  const block: Block = {
+    type: 'entries',
+    entries: [
+      { key, version: 1, value, expiresInMs: 5 },
+      { key, version: 2, value },
+    ],
+  };
+  const read: Block[] = [];
+  for await (const each of readBlocks(chunks(encodeBlock(block)))) read.push(each);
+  expect(read).toEqual([block]);
+  expect(Buffer.from(encodeBlock(block)).includes('\x00\x0dkvorum backup\x02')).toBe(true);
+  expect(bytesOf(blocks).includes('kvorum backup\x02')).toBe(false);
+});
+
 it('a group that broke off and began again counts from there', async () => {
   const facts = await checkBackup(chunks(bytesOf(blocks)));
   expect(facts).toEqual({ clusterId: 'c', madeMs: 5, keys: 3, revision: 9, sections: new Set([2, 3]) });

@@ -1,5 +1,5 @@
 /** Which states of members no order of commands leads to. */
-import type { ErrorCode, GroupLayout, Version } from '@kvorum/common';
+import type { ErrorCode, GroupLayout, PageEntry, Version } from '@kvorum/common';
 import { decodeUtf8, encodeUtf8 } from '@kvorum/common';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { SystemClock } from '../src/adapters/system-clock.ts';
@@ -8,7 +8,7 @@ import type { ClientCore } from '../src/core/index.ts';
 import { defaultClientTimings } from '../src/core/index.ts';
 
 /** Keys with version and value. */
-type Entries = Readonly<Record<string, readonly [Version, string]>>;
+type Entries = Readonly<Record<string, readonly [Version, string, Pick<PageEntry, 'expiresInMs' | 'lease'>?]>>;
 
 interface State {
   readonly revision: Version;
@@ -30,8 +30,8 @@ function coreOf(states: readonly State[]): ClientCore {
       const { revision, entries } = states[member - 1] as State;
       const served = { node: member, ballot: 1, revision };
       queueMicrotask(() => {
-        for (const [key, [version, value]] of Object.entries(entries)) {
-          const page = [{ key: encodeUtf8(key), version, value: encodeUtf8(value) }];
+        for (const [key, [version, value, expiry]] of Object.entries(entries)) {
+          const page = [{ key: encodeUtf8(key), version, value: encodeUtf8(value), ...expiry }];
           onPage({ type: 'page', entries: page, count: 1, next: undefined, served }, 10);
         }
         done({ type: 'reply', body: { type: 'revision', served } });
@@ -65,6 +65,9 @@ it.each<[what: string, other: State, found: string[]]>([
   ['one that lacks one, and has not come as far', { revision: 8, entries: { a: [3, 'x'] } }, ['b: 5 0']],
   ['one that has more', { revision: 9, entries: { ...all, d: [4, 'w'] } }, ['d: 0 4']],
   ['one with another value', { revision: 9, entries: { ...all, b: [5, 'Y'] } }, ['b: 5 5']],
+  ['one with a TTL more', { revision: 9, entries: { ...all, b: [5, 'y', { expiresInMs: 0 }] } }, ['b: 5 5']],
+  ['one with a lease more', { revision: 9, entries: { ...all, b: [5, 'y', { lease: 1024 }] } }, ['b: 5 5']],
+  ['one that is ahead, and touched a key', { revision: 10, entries: { ...all, b: [5, 'y', { expiresInMs: 7 }] } }, []],
   ['one with an older value', { revision: 12, entries: { ...all, c: [7, 'old'] } }, ['c: 9 7']],
 ])('%s', async (_, other, found) => {
   expect(await differing({ revision: 9, entries: all }, other)).toEqual(found);

@@ -1,6 +1,7 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { computeLayout, decodeReplies, dialectOf, encodeReplies, ProtocolRange } from '../src/index.ts';
+import { computeLayout, decodeCommands, decodeReplies, dialectOf, encodeReplies, ProtocolRange } from '../src/index.ts';
+import { fixed, groupRequest } from './arbitraries.ts';
 
 const ranges = fc
   .tuple(fc.integer({ min: 1, max: 12 }), fc.nat(5))
@@ -31,4 +32,27 @@ it('sends the cluster version to protocol 11 and not to protocol 10', () => {
       ?.body;
   expect(received(11)).toStrictEqual({ type: 'layout', layout });
   expect(received(10)).toStrictEqual({ type: 'layout', layout: unversioned });
+});
+
+it('sends protocol 10 only the basic operations, wherever they are in a batch', () => {
+  const property = fc.property(groupRequest, (request) => {
+    const commands = request.type === 'execute' ? decodeCommands(request.commands).map(({ command }) => command) : [];
+    const types = [...commands, ...('query' in request ? [request.query] : [])].map(({ type }) => type);
+    const known = ['put', 'cas', 'cas-version', 'delete', 'add', 'get', 'gets', 'scan'];
+    const body = { type: 'group', forward: false, request } as const;
+    expect(dialectOf(10).supports(body)).toBe(types.every((type) => known.includes(type)));
+    expect(dialectOf(11).supports(body)).toBe(true);
+  });
+  fc.assert(property, fixed);
+});
+
+it('exports neither TTLs nor leased keys to protocol 10', () => {
+  const entry = { key: Uint8Array.of(1), version: 1, value: Uint8Array.of(2) };
+  const page = { type: 'page', next: undefined, served: { node: 1, ballot: 1, revision: 1 } } as const;
+  const entries = [entry, { ...entry, lease: 1024 }, { ...entry, expiresInMs: 5 }];
+  expect(dialectOf(10).downgradeReply({ ...page, entries, count: 3 })).toStrictEqual({
+    ...page,
+    entries: [entry, entry],
+    count: 2,
+  });
 });

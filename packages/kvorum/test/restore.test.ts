@@ -24,9 +24,12 @@ const KEYS = Array.from({ length: 12 }, (_, n) => `key-${n}`);
 /** Those of a restore: one for each key, and four for each group. */
 const COMMANDS = KEYS.length + 4 * GROUPS.length;
 
-function backupOf(value: string): Buffer {
+function backupOf(value: string, expiresInMs?: number): Buffer {
   const page = (keys: readonly string[]): Uint8Array =>
-    encodeBlock({ type: 'entries', entries: keys.map((key) => ({ key: b(key), version: 1, value: b(value) })) });
+    encodeBlock({
+      type: 'entries',
+      entries: keys.map((key) => ({ key: b(key), version: 1, value: b(value), expiresInMs })),
+    });
   return Buffer.concat([
     encodeBlock({ type: 'begin', clusterId: 'source', madeMs: 5 }),
     encodeBlock({ type: 'group', group: 1 }),
@@ -40,6 +43,7 @@ const allWith = (value: string): Map<string, string> => new Map(KEYS.map((key) =
 
 interface Run {
   readonly value?: string;
+  readonly ttlMs?: number;
   /** Commands from this one on fail. */
   readonly killedAt?: number;
   /** Called before each command, with its number. */
@@ -48,6 +52,7 @@ interface Run {
 
 class Groups {
   hasMarkers = true;
+  fences = 0;
   readonly #storage = new MemoryStateStorage();
   readonly #machines = new Map<GroupId, RestorableMachine>();
   #revision = 0;
@@ -72,6 +77,10 @@ class Groups {
     return (this.#machines.get(group) as RestorableMachine).apply(cursor, (this.#revision += 1));
   }
 
+  expire(key: Uint8Array): void {
+    this.#machines.get(groupOfKey(layout, key))?.remove(key, true);
+  }
+
   get contents(): Map<string, string> {
     const pages = [...this.#machines.values()].map((machine) =>
       machine.query({ ...ANY_PAGE, detail: 'values', keysMax: 1000 }),
@@ -88,7 +97,7 @@ class Groups {
     return [...this.#machines.values()].filter((machine) => restoreMarkerOf(machine) !== undefined).length;
   }
 
-  async restore({ value = 'saved', killedAt = Infinity, before }: Run = {}): Promise<void> {
+  async restore({ value = 'saved', ttlMs, killedAt = Infinity, before }: Run = {}): Promise<void> {
     let commands = 0;
     const execute: Execute = async (command, group) => {
       const number = commands++;
@@ -97,9 +106,13 @@ class Groups {
       if (group !== undefined && !this.hasMarkers) throw new KvorumError('bad-request', 'the key is empty');
       return this.apply(command, group);
     };
-    const backup = await verifyBackup(() => Readable.from([backupOf(value)]), undefined);
+    const backup = await verifyBackup(() => Readable.from([backupOf(value, ttlMs)]), undefined);
     const countKeys = (): Promise<number> => Promise.resolve(this.contents.size);
-    await restoreInto({ layout, execute, countKeys }, backup, () => undefined);
+    const fence = (): Promise<void> => {
+      this.fences += 1;
+      return Promise.resolve();
+    };
+    await restoreInto({ layout, execute, countKeys, fence }, backup, () => undefined);
   }
 }
 
@@ -218,6 +231,30 @@ it('cannot be resumed after more deletes than a group remembers', async () => {
   groups.restart();
   await expect(groups.restore()).rejects.toThrow('too many keys have been deleted');
   expect(groups.contents.size).toBe(4);
+});
+
+it('can be resumed however many keys expire, and remembers the first of them', async () => {
+  const groups = await interrupted();
+  groups.expire(b('key-0'));
+  for (let n = 0; n <= DELETED_BYTES_MAX / 1000; n += 1) groups.expire(b(`{tag}${n}`.padEnd(1000)));
+  await groups.restore();
+  expect([...groups.contents.keys()].sort()).toEqual(KEYS.slice(1).sort());
+});
+
+it('fences when it begins, but not when it is resumed or refused', async () => {
+  const groups = await interrupted();
+  await groups.restore();
+  await expect(groups.restore()).rejects.toThrow('keys already');
+  expect(groups.fences).toBe(1);
+});
+
+it('refuses TTLs below cluster version 2 before it writes anything', async () => {
+  const groups = Object.assign(new Groups(), { hasMarkers: false });
+  await expect(groups.restore({ ttlMs: 5000 })).rejects.toMatchObject({
+    code: 'unsupported-version',
+    outcome: 'not-applied',
+  });
+  expect(groups.contents.size).toBe(0);
 });
 
 it('is not resumed without markers, and says why', async () => {

@@ -20,6 +20,8 @@ import type { CallOptions } from './key-value.ts';
 import type { NodeStatus } from './node-status.ts';
 import { parseNodeStatus } from './node-status.ts';
 import { countKeys } from './range-reads.ts';
+import { fenceForRestore } from './restore-fence.ts';
+import type { RestoreTarget } from './restore.ts';
 import { restoreInto, verifyBackup } from './restore.ts';
 import { settleOnce } from './settle-once.ts';
 import { warnOfUnknownOptions } from './unknown-options.ts';
@@ -72,9 +74,15 @@ export async function restore(
   const backup = await verifyBackup(read, signal);
   const layout = core.layout ?? (await context.ready(options));
   core.goBeyond(backup.revision);
-  await withCommands(core, { timeoutMs, signal }, (execute) =>
-    restoreInto({ layout, execute, countKeys: () => countKeys(context, { timeoutMs, signal }) }, backup, onProgress),
-  );
+  await withCommands(core, { timeoutMs, signal }, (execute) => {
+    const target: RestoreTarget = {
+      layout,
+      execute,
+      countKeys: () => countKeys(context, { timeoutMs, signal }),
+      fence: (groups) => fenceForRestore(execute, groups, backup.revision, context.clock.wallMs()),
+    };
+    return restoreInto(target, backup, onProgress);
+  });
   return backup.keys;
 }
 

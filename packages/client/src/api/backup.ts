@@ -1,10 +1,10 @@
 /**
- * Backups: all groups one after the other, each as it was at one revision.
+ * Backups: all groups one after the other, each as it was at one revision. A key is saved with its remaining TTL. Leased keys are left out.
  */
 import type { GroupId, Version } from '@kvorum/common';
 import { KvorumError } from '@kvorum/common';
 import type { ClientCore } from '../core/index.ts';
-import type { Block } from './backup-file.ts';
+import type { BackupEntry, Block } from './backup-file.ts';
 import { encodeBlock, readBlocks } from './backup-file.ts';
 import type { ExportSettings } from './export-group.ts';
 import { exportGroup } from './export-group.ts';
@@ -40,8 +40,11 @@ export async function* backupOf(
       try {
         yield encodeBlock({ type: 'group', group });
         for await (const part of exportGroup(core, group, settings)) {
-          if (part.type === 'entries') ofGroup += part.entries.length;
-          yield encodeBlock(part);
+          if (part.type === 'entries') {
+            const entries = part.entries.filter(isWorthSaving);
+            ofGroup += entries.length;
+            yield encodeBlock({ type: 'entries', entries });
+          } else yield encodeBlock({ ...part, keys: ofGroup });
           settings.onProgress(keys + ofGroup);
         }
         keys += ofGroup;
@@ -54,11 +57,18 @@ export async function* backupOf(
   yield encodeBlock({ type: 'end', groups: groups.length, keys });
 }
 
+/** No lease survives a restore, and a key whose TTL has run out is about to be removed. */
+function isWorthSaving({ lease, expiresInMs }: BackupEntry): boolean {
+  return lease === undefined && expiresInMs !== 0;
+}
+
 export interface BackupFacts {
   /** Of the cluster that it is of. */
   readonly clusterId: string;
   readonly madeMs: number;
   readonly keys: number;
+  /** Present if a key has a TTL. */
+  readonly hasTtls?: true;
   /** The highest of all groups: what is written later must be above it. */
   readonly revision: Version;
   /** Which of the blocks `group` begin what counts, by their number. */
@@ -77,6 +87,7 @@ export async function checkBackup(chunks: AsyncIterable<Uint8Array>): Promise<Ba
   let keys = 0;
   let ofSection = 0;
   let revision = 0;
+  let hasTtls = false;
   for await (const block of readBlocks(chunks)) {
     if (end !== undefined) refuse('data after the end marker');
     if (begin === undefined && block.type !== 'begin') refuse('missing header');
@@ -90,6 +101,7 @@ export async function checkBackup(chunks: AsyncIterable<Uint8Array>): Promise<Ba
         break;
       case 'entries':
         ofSection += block.entries.length;
+        hasTtls ||= block.entries.some(({ expiresInMs }) => expiresInMs !== undefined);
         break;
       case 'group-end':
         if (ofSection !== block.keys) refuse(`a group has ${ofSection} keys, expected ${block.keys}`);
@@ -107,5 +119,5 @@ export async function checkBackup(chunks: AsyncIterable<Uint8Array>): Promise<Ba
   if (end.keys !== keys || end.groups !== sections.size)
     refuse(`found ${keys} keys in ${sections.size} groups, expected ${end.keys} in ${end.groups}`);
   const { clusterId, madeMs } = begin;
-  return { clusterId, madeMs, keys, revision, sections };
+  return { clusterId, madeMs, keys, revision, sections, ...(hasTtls && { hasTtls }) };
 }

@@ -1,12 +1,14 @@
 /**
  * Writes a backup into an empty cluster, or completes an unfinished restore of the same backup.
  *
- * Every write is conditional, so a rerun simply sends all keys again. Below cluster version 2 there are no markers: a write expects its
+ * A new restore first fences every group. A key gets the TTL that it had left at the time of the backup, in the same command as its value.
+ *
+ * Every write is conditional, so a rerun simply sends all keys again. Below cluster version 2 there are no fences, TTLs or markers: a write expects its
  * key to be absent, and a restore cannot be resumed, because a deleted key looks like one that was never written.
  */
 import { createHash } from 'node:crypto';
-import type { GroupId, Layout, RestoreMarker } from '@kvorum/common';
-import { groupOfKey, KvorumError, METADATA_GROUP } from '@kvorum/common';
+import type { Command, GroupId, Layout, RestoreMarker, Version } from '@kvorum/common';
+import { groupOfKey, KEY_TTL_MS_MAX, KEY_TTL_MS_MIN, KvorumError, METADATA_GROUP } from '@kvorum/common';
 import type { BackupEntry } from './backup-file.ts';
 import { readBlocks } from './backup-file.ts';
 import type { BackupFacts } from './backup.ts';
@@ -18,6 +20,7 @@ export interface RestoreTarget {
   readonly layout: Layout;
   readonly execute: Execute;
   countKeys(): Promise<number>;
+  fence(groups: readonly GroupId[]): Promise<void>;
 }
 
 export interface VerifiedBackup extends BackupFacts {
@@ -70,6 +73,8 @@ export async function restoreInto(
   try {
     if (found === undefined) return await write();
     if (found.size > 0 && !found.has(FIRST_GROUP)) return await markers.finish(found);
+    // Markers are set only after all groups are fenced, so a resumed restore ends no lease that was granted since.
+    if (found.size === 0) await target.fence(groups);
     const { digest, clusterId, madeMs, keys } = backup;
     const marked = await markers.set({ digest, clusterId, madeMs, keys, restored: 0, resumable: true }, found);
     // The run that this one resumes may have been running still.
@@ -93,10 +98,17 @@ export async function restoreInto(
 async function admit(
   target: RestoreTarget,
   markers: RestoreMarkers,
-  { digest }: VerifiedBackup,
+  { digest, hasTtls }: VerifiedBackup,
 ): Promise<MarkedGroups | undefined> {
   const present = await target.countKeys();
   const marked = await markers.read();
+  if (marked === undefined && hasTtls === true) {
+    const remedy = 'upgrade every member, then run "kvorum cluster finalize"';
+    throw new KvorumError(
+      'unsupported-version',
+      `the backup has keys with a TTL, which needs cluster version 2; ${remedy}`,
+    );
+  }
   if (present === 0) {
     if (marked === undefined || marked.size === 0) return marked;
     await markers.abandon(marked);
@@ -145,9 +157,7 @@ async function writeKeys(
 ): Promise<void> {
   const tokenOf = (group: GroupId): number => marked?.get(group)?.version ?? 0;
   const writePage = async (entries: readonly BackupEntry[]): Promise<void> => {
-    const writes = entries.map(({ key, value }) =>
-      execute({ type: 'cas-version', key, expectedVersion: tokenOf(groupOfKey(layout, key)), next: value }),
-    );
+    const writes = entries.map((entry) => execute(restoring(entry, tokenOf(groupOfKey(layout, entry.key)))));
     await Promise.all(writes);
     onPage(entries.length);
   };
@@ -163,4 +173,16 @@ async function writeKeys(
     previous = current;
   }
   await previous;
+}
+
+/** Rule 2 of restore-marker.ts. */
+function restoring({ key, value, expiresInMs }: BackupEntry, version: Version): Command {
+  if (expiresInMs === undefined) return { type: 'cas-version', key, expectedVersion: version, next: value };
+  const ttlMs = Math.min(Math.max(expiresInMs, KEY_TTL_MS_MIN), KEY_TTL_MS_MAX);
+  return {
+    type: 'atomic',
+    key,
+    checks: [{ type: 'version', key, version }],
+    operations: [{ type: 'put', key, value, expiry: { type: 'ttl', ttlMs } }],
+  };
 }

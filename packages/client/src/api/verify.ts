@@ -15,7 +15,7 @@ import { pauseBeforeRetry } from './retry.ts';
 export interface Difference {
   readonly group: GroupId;
   readonly key: Uint8Array;
-  /** The key's version on each member; 0 if absent. If all versions are equal, the values differ. */
+  /** The key's version on each member; 0 if absent. If all versions are equal, the values or the expiries differ. */
   readonly versions: ReadonlyMap<NodeId, Version>;
 }
 
@@ -163,8 +163,17 @@ interface Found {
 function differ(one: Found, other: Found): boolean {
   const [older, newer] = (one.entry?.version ?? 0) <= (other.entry?.version ?? 0) ? [one, other] : [other, one];
   if (newer.entry === undefined) return false;
-  if (older.entry?.version === newer.entry.version) return Buffer.compare(older.entry.value, newer.entry.value) !== 0;
+  if (older.entry?.version === newer.entry.version) {
+    // A touch changes the expiry and keeps the version, so expiries are comparable only at the same revision.
+    if (one.revision === other.revision && !expireAlike(older.entry, newer.entry)) return true;
+    return Buffer.compare(older.entry.value, newer.entry.value) !== 0;
+  }
   // It may not have come to that write; or it has, and to one that deleted the key again.
   if (newer.entry.version > older.revision) return false;
   return older.entry !== undefined || older.revision <= newer.revision;
+}
+
+/** The remaining TTLs are not compared: each member measures them at a different moment. */
+function expireAlike(one: BackupEntry, other: BackupEntry): boolean {
+  return one.lease === other.lease && (one.expiresInMs === undefined) === (other.expiresInMs === undefined);
 }

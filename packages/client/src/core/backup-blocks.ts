@@ -1,6 +1,9 @@
 /**
  * What a backup is as bytes: blocks, each with its length and checksum, which begin with what it is of and end with how much it has. A
  * group whose pages broke off begins again: only what follows its last beginning counts.
+ *
+ * Format 2 adds blocks of entries with TTLs. Such a block starts like a header of format 2, while the file's header stays at format 1.
+ * So a backup without TTLs is a backup of format 1, and an older client refuses any other by its format, before it restores anything.
  */
 import type { GroupId, PageEntry, Reader, Version } from '@kvorum/common';
 import { crc32, DecodeError, FRAME_BYTES_MAX, KvorumError, PAGE_KEYS_MAX, readKind, Writer } from '@kvorum/common';
@@ -17,22 +20,31 @@ export type Block =
 export type BackupEntry = PageEntry & { readonly value: Uint8Array };
 
 const MAGIC = 'kvorum backup';
-const FORMAT = 1;
+const HEADER_FORMAT = 1;
+const TTL_FORMAT = 2;
 const kinds = ['begin', 'group', 'entries', 'group-end', 'end'] as const;
 export const HEAD_BYTES = 8;
 
 export function encodeBlock(block: Block): Uint8Array {
   const writer = new Writer();
+  if (block.type === 'entries' && block.entries.some(({ expiresInMs }) => expiresInMs !== undefined))
+    writeEntriesWithTtls(writer, block.entries);
+  else writeBlock(writer, block);
+  const body = writer.finish();
+  return new Writer().u32(body.length).u32(crc32(body)).raw(body).finish();
+}
+
+function writeBlock(writer: Writer, block: Block): void {
   writer.u8(kinds.indexOf(block.type));
   switch (block.type) {
     case 'begin':
-      writer.text(MAGIC).uint(FORMAT).text(block.clusterId).uint(block.madeMs);
+      writer.text(MAGIC).uint(HEADER_FORMAT).text(block.clusterId).uint(block.madeMs);
       break;
     case 'group':
       writer.uint(block.group);
       break;
     case 'entries':
-      writer.list(block.entries, (w, { key, version, value }) => w.bytes(key).uint(version).bytes(value));
+      writer.list(block.entries, writeEntry);
       break;
     case 'group-end':
       writer.uint(block.revision).uint(block.keys);
@@ -41,8 +53,29 @@ export function encodeBlock(block: Block): Uint8Array {
       writer.uint(block.groups).uint(block.keys);
       break;
   }
-  const body = writer.finish();
-  return new Writer().u32(body.length).u32(crc32(body)).raw(body).finish();
+}
+
+function writeEntry(writer: Writer, { key, version, value }: BackupEntry): void {
+  writer.bytes(key).uint(version).bytes(value);
+}
+
+/** A TTL of 0 stands for none: a backup leaves out the keys that are due. */
+function writeEntriesWithTtls(writer: Writer, entries: readonly BackupEntry[]): void {
+  writer.u8(kinds.indexOf('begin')).text(MAGIC).uint(TTL_FORMAT);
+  writer.list(entries, (w, entry) => {
+    writeEntry(w, entry);
+    w.uint(entry.expiresInMs ?? 0);
+  });
+}
+
+function readEntry(reader: Reader): BackupEntry {
+  return { key: reader.bytes(FRAME_BYTES_MAX), version: reader.uint(), value: reader.bytes(FRAME_BYTES_MAX) };
+}
+
+function readEntryWithTtl(reader: Reader): BackupEntry {
+  const entry = readEntry(reader);
+  const expiresInMs = reader.uint();
+  return expiresInMs === 0 ? entry : { ...entry, expiresInMs };
 }
 
 export function readBlock(reader: Reader): Block {
@@ -51,22 +84,17 @@ export function readBlock(reader: Reader): Block {
     case 'begin': {
       if (reader.text(MAGIC.length) !== MAGIC) throw new DecodeError('missing backup signature');
       const format = reader.uint();
-      if (format !== FORMAT) {
-        const message = `the backup has format ${format}; this version of Kvorum reads format ${FORMAT}`;
+      if (format === TTL_FORMAT) return { type: 'entries', entries: reader.list(PAGE_KEYS_MAX, readEntryWithTtl) };
+      if (format !== HEADER_FORMAT) {
+        const message = `the backup has format ${format}; this version of Kvorum reads formats ${HEADER_FORMAT} and ${TTL_FORMAT}`;
         throw new KvorumError('unsupported-version', message);
       }
       return { type, clusterId: reader.text(64), madeMs: reader.uint() };
     }
     case 'group':
       return { type, group: reader.uint() };
-    case 'entries': {
-      const entries = reader.list(PAGE_KEYS_MAX, (r) => ({
-        key: r.bytes(FRAME_BYTES_MAX),
-        version: r.uint(),
-        value: r.bytes(FRAME_BYTES_MAX),
-      }));
-      return { type, entries };
-    }
+    case 'entries':
+      return { type, entries: reader.list(PAGE_KEYS_MAX, readEntry) };
     case 'group-end':
       return { type, revision: reader.uint(), keys: reader.uint() };
     case 'end':

@@ -1,3 +1,4 @@
+import { KvorumError } from '@kvorum/common';
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { layoutOf, ScriptedCluster } from './scripted-cluster.ts';
@@ -42,6 +43,32 @@ it('does not count learners', async () => {
   expect(plan.groups).toMatchObject([{ to: [3] }]);
   await cluster.api.recover(plan);
   expect(cluster.changes).toMatchObject([{ groups: [{ members: [3], learners: [2] }] }]);
+});
+
+it('fences the data groups that keep their majority, and tries a failed one again', async () => {
+  const cluster = without(
+    [1, 2],
+    [
+      [3, 4, 5],
+      [1, 2, 3],
+      [2, 3, 4],
+      [3, 4, 5],
+    ],
+  );
+  cluster.reportOf = () => ({ revision: 7 });
+  const plan = await cluster.api.planRecovery();
+  await cluster.api.recover(plan);
+  const fence = { type: 'fence', key: new Uint8Array(), after: 7, force: true };
+  expect(cluster.submitted.splice(0)).toEqual([
+    [2, fence],
+    [3, fence],
+  ]);
+
+  cluster.failureOf = (group) => (group === 3 ? new KvorumError('unavailable', 'no leader') : undefined);
+  await expect(cluster.api.recover(plan)).rejects.toThrow(
+    /recovery is complete.*groups 3 may have survived.*no leader/,
+  );
+  expect(cluster.submitted.map(([group]) => group)).toEqual([2, 3, 3]);
 });
 
 it('refuses a plan that no longer describes the loss', async () => {

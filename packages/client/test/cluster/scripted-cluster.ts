@@ -4,6 +4,7 @@
 import type { Address, ClusterChange, Layout, NodeId, ReplyBody, RequestBody } from '@kvorum/common';
 import { KvorumError } from '@kvorum/common';
 import { clusterChanges } from '../../src/api/cluster/cluster-changes.ts';
+import type { Done, Operation } from '../../src/core/index.ts';
 import type { GroupStatus } from '../../src/index.ts';
 
 /** `groups` has the members of each group. */
@@ -23,6 +24,9 @@ export class ScriptedCluster {
   readonly down = new Set<NodeId>();
   /** The changes that arrived, apart from dry runs. */
   readonly changes: ClusterChange[] = [];
+  /** The operations that were sent, each with its group. */
+  readonly submitted: [number, Operation][] = [];
+  failureOf: (group: number) => KvorumError | undefined = () => undefined;
   onChange: (node: NodeId) => ReplyBody | KvorumError = () => ({ type: 'layout', layout: this.current });
   reportOf: (node: NodeId, group: number) => Partial<GroupStatus> = () => ({});
   #cached: Layout;
@@ -35,6 +39,13 @@ export class ScriptedCluster {
       },
       ask: (address: Address, body: RequestBody, _timeoutMs: number, done: (reply: ReplyBody | KvorumError) => void) =>
         done(this.#answer(address.port, body)),
+      submit: (operation: Operation, _timeoutMs: number, done: Done, _freshness?: unknown, group = 0) => {
+        this.submitted.push([group, operation]);
+        const served = { node: 1, ballot: 1, revision: 1 };
+        done(this.failureOf(group) ?? { type: 'result', result: { type: 'fenced', version: 1 }, served }, group);
+        return undefined;
+      },
+      cancel: () => undefined,
       adoptLayout: (_from: Address, reply: ReplyBody) => {
         if (reply.type === 'layout' && reply.layout !== undefined) this.#cached = reply.layout;
       },

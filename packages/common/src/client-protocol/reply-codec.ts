@@ -13,6 +13,7 @@ import {
 import { DecodeError, Reader, Writer } from '../codec.ts';
 import { errorCodes } from '../errors.ts';
 import { readTtlAnswer, writeTtlAnswer } from '../key-value/expiry.ts';
+import { hasExpiringKeys, readExpiringPage, writeExpiringPage } from '../key-value/export-page.ts';
 import { readLockState, writeLockState } from '../key-value/locks.ts';
 import type { CommandResult } from '../key-value/results.ts';
 import { readFound, readKind, writeFound } from '../key-value/fields.ts';
@@ -41,6 +42,7 @@ const replyKinds = [
   'ttl',
   'lock-state',
   'watched',
+  'expiring-page',
 ] as const;
 
 export function encodeReplies(replies: readonly Reply[]): Uint8Array {
@@ -92,6 +94,11 @@ export function decodeReplies(frame: Uint8Array): Reply[] {
 }
 
 export function writeGroupReply(writer: Writer, reply: GroupReply): void {
+  if (reply.type === 'page' && hasExpiringKeys(reply)) {
+    writeExpiringPage(writer.u8(replyKinds.indexOf('expiring-page')), reply);
+    writeServed(writer, reply.served);
+    return;
+  }
   writer.u8(replyKinds.indexOf(reply.type));
   switch (reply.type) {
     case 'session':
@@ -159,6 +166,8 @@ function readReplyBody(reader: Reader): ReplyBody {
       return { type, found: reader.list(COMMANDS_PER_REQUEST_MAX, readFound), served: readServed(reader) };
     case 'page':
       return { type, ...readPage(reader), served: readServed(reader) };
+    case 'expiring-page':
+      return { type: 'page', ...readExpiringPage(reader), served: readServed(reader) };
     case 'ttl':
       return { ...readTtlAnswer(reader), served: readServed(reader) };
     case 'lock-state':

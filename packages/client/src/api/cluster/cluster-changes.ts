@@ -9,6 +9,7 @@ import { awaitChange } from './await-change.ts';
 import { describePlan } from './change-plan.ts';
 import { describeProgress, quorumBlocker } from './change-progress.ts';
 import type { ClusterChanges, ClusterOptions, RecoveryPlan } from './cluster.ts';
+import { fencingIntactGroups } from './recovery-fence.ts';
 import { planRecovery, recoveryChange } from './recovery-plan.ts';
 import { resolveChange } from './resolve-change.ts';
 import { submitChange } from './submit-change.ts';
@@ -60,7 +61,8 @@ export function clusterChanges(contextOf: (options: ClusterOptions) => Promise<C
       if (lossOf(plan) !== lossOf(confirmed))
         throw new KvorumError('bad-request', 'the lost nodes or groups differ from the confirmed plan; plan again');
       const change = recoveryChange(survivors, plan);
-      await awaitChange(context, change, await submitChange(context, survivors, change, false), options.onProgress);
+      const accepted = await submitChange(context, survivors, change, false);
+      await fencingIntactGroups(context, change, () => awaitChange(context, change, accepted, options.onProgress));
     },
   };
 }

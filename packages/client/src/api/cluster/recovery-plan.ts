@@ -10,6 +10,8 @@ import type { GroupStatus } from '../node-status.ts';
 import type { GroupRecoveryPlan, RecoveryPlan } from './cluster.ts';
 import type { Survey } from './survey.ts';
 
+export type Recovery = Extract<ClusterChange, { type: 'recover' }>;
+
 type Report = GroupStatus & { readonly node: NodeId };
 
 /** The survey has at least one answer. */
@@ -24,7 +26,7 @@ export function planRecovery(survey: Survey): RecoveryPlan {
   };
 }
 
-export function recoveryChange({ layout, statuses }: Survey, { lost, groups }: RecoveryPlan): ClusterChange {
+export function recoveryChange({ layout, statuses }: Survey, { lost, groups }: RecoveryPlan): Recovery {
   const reports = [...statuses.values()].flatMap((status) => status.groups);
   return {
     type: 'recover',

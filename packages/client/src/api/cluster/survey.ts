@@ -10,7 +10,8 @@ import type { NodeStatus } from '../node-status.ts';
 import { parseNodeStatus } from '../node-status.ts';
 
 export interface ClusterContext {
-  readonly core: Pick<ClientCore, 'ask' | 'layout' | 'adoptLayout'> & Partial<Pick<ClientCore, 'denial'>>;
+  readonly core: Pick<ClientCore, 'ask' | 'layout' | 'adoptLayout' | 'submit' | 'cancel'> &
+    Partial<Pick<ClientCore, 'denial'>>;
   readonly seeds: readonly Address[];
   /** The layout that was cached when the call began. */
   readonly layout: Layout;

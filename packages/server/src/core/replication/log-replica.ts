@@ -265,7 +265,7 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
     this.#state.checkSnapshotRecord(record);
   }
 
-  entryOf(record: StateRecord): PageEntry {
+  entryOf(record: StateRecord): PageEntry & { readonly deadlineMs?: number } {
     return this.#state.machine.entryOf(record);
   }
 

@@ -252,7 +252,7 @@ export interface AppliedState {
   /** Throws CorruptRecord for a record that must not be handed on. */
   checkSnapshotRecord(record: StateRecord): void;
   /** What a stored record of the state machine says. Throws CorruptRecord. */
-  entryOf(record: StateRecord): PageEntry;
+  entryOf(record: StateRecord): PageEntry & { readonly deadlineMs?: number };
   /** Whether a fetched snapshot at `index` would load. `records` are those that a replica reads when it opens. @internal */
   canInstall?(index: number, proof: Uint8Array, records: readonly StateRecord[]): boolean;
   /**

@@ -95,7 +95,8 @@ export class Exports {
     }
     const view = this.#storage.snapshot(group, keysWith(Uint8Array.of(MACHINE_RECORD)));
     const { revision } = storedApplied(group, this.#storage);
-    const entryOf = (record: StateRecord): PageEntry => applied.entryOf(record);
+    const { logMs = 0 } = applied;
+    const entryOf = (record: StateRecord): PageEntry => withRemainingTtl(applied.entryOf(record), logMs);
     const one: Export = {
       group,
       served: { node, ballot, revision },
@@ -154,4 +155,11 @@ export class Exports {
   close(): void {
     for (const one of this.#open) this.#end(one);
   }
+}
+
+/** A key that is due but not removed yet is exported too: only then do members at the same revision export the same keys. */
+function withRemainingTtl(entry: ReturnType<AppliedState['entryOf']>, logMs: number): PageEntry {
+  const { key, version, value, deadlineMs } = entry;
+  if (deadlineMs === undefined) return entry;
+  return { key, version, value, expiresInMs: Math.max(0, Math.ceil(deadlineMs - logMs)) };
 }

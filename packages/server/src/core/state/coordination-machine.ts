@@ -181,7 +181,7 @@ export class CoordinationMachine implements StateMachine {
     );
   }
 
-  entryOf(record: StateRecord): PageEntry {
+  entryOf(record: StateRecord): PageEntry & { readonly deadlineMs?: number } {
     return this.#parts.keys.entryOf(record);
   }
 

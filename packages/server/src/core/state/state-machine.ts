@@ -76,7 +76,7 @@ export interface StateMachine {
   /** Takes what changed since the last flush, in the order of the keys. Call `flushed` when it is on disk; reads see it all the while. */
   startFlush(): Flush;
   /** What a stored record of this machine says, as clients know it. Throws CorruptRecord when it cannot be read. */
-  entryOf(record: StateRecord): PageEntry;
+  entryOf(record: StateRecord): PageEntry & { readonly deadlineMs?: number };
   /** Throws CorruptRecord for a record outside the range of keys that this machine could not use, and does not read when it opens. */
   checkRecord?(record: StateRecord): void;
   /** Forgets what is in memory: the storage holds another state now. */

@@ -206,7 +206,7 @@ export class KeyValueMachine implements StateMachine, Records {
     };
   }
 
-  entryOf({ key, value }: StateRecord): PageEntry {
+  entryOf({ key, value }: StateRecord): PageEntry & { readonly deadlineMs?: number } {
     if (value === undefined) throw new CorruptRecord(`a key of group ${this.#group} has no record`);
     return { key: key.subarray(1), ...decodeKeyRecord(value) };
   }

@@ -58,13 +58,13 @@ export class Keyspace extends RestorableMachine {
 
   /** Removes a key that exists, and reports this event. */
   end(key: Uint8Array, revision: Version, event: 'delete' | 'expired'): void {
-    this.remove(key);
+    this.remove(key, event === 'expired');
     this.#changes[event](key, revision);
   }
 
   /** Removes a key without an event. */
-  override remove(key: Uint8Array): void {
-    super.remove(key);
+  override remove(key: Uint8Array, hasExpired = false): void {
+    super.remove(key, hasExpired);
     this.#cancelTimer(key);
     this.leased.detach(key);
   }

@@ -104,10 +104,12 @@ export class RestorableMachine extends KeyValueMachine {
     this.#hasChanged = true;
   }
 
-  override remove(key: Uint8Array): void {
+  override remove(key: Uint8Array, hasExpired = false): void {
     super.remove(key);
     const restore = this.#unfinished;
     if (restore?.marker.resumable !== true) return;
+    // Many restored keys may expire before the restore ends, which must not fail it. At worst a rerun writes them once more.
+    if (hasExpired && restore.deletedBytes > DELETED_BYTES_MAX / 2) return;
     noteDeleted(restore, key);
     if (restore.deletedBytes > DELETED_BYTES_MAX)
       this.#unfinished = newRestore(restore.version, { ...restore.marker, resumable: false });

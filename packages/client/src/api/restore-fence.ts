@@ -1,0 +1,38 @@
+/**
+ * Fences the groups for a restore: each group's revision jumps, its leases and locks end, and its watches are reset.
+ * Stateless. Fencing a group twice does no harm, so an interrupted restore can start again.
+ */
+import type { GroupId, Version } from '@kvorum/common';
+import { KvorumError, NO_KEY } from '@kvorum/common';
+import type { Execute } from './restore-markers.ts';
+
+/**
+ * A restore's revisions start at no less than this many per millisecond since 1970. No group advances that fast, so a later restore of
+ * the same backup starts above every fencing token that an earlier one has issued. Servers accept claims of up to twice this rate.
+ */
+const REVISIONS_PER_MS = 500;
+
+/** Fences the groups of an empty cluster. That needs the role admin only where a group is in use all the same. */
+export async function fenceForRestore(
+  execute: Execute,
+  groups: readonly GroupId[],
+  backupRevision: Version,
+  wallMs: number,
+): Promise<void> {
+  const after = Math.max(backupRevision, Math.floor(wallMs) * REVISIONS_PER_MS);
+  const fenceOne = async (group: GroupId): Promise<void> => {
+    for (const force of [false, true]) {
+      try {
+        await execute({ type: 'fence', key: NO_KEY, after, force }, group);
+        return;
+      } catch (error) {
+        if (!(error instanceof KvorumError) || error.code !== 'forbidden') throw error;
+      }
+    }
+    throw new KvorumError(
+      'forbidden',
+      `a restore ends all leases and locks, and other clients are using group ${group}; stop them, or restore with an admin token`,
+    );
+  };
+  await Promise.all(groups.map(fenceOne));
+}
