@@ -1,8 +1,5 @@
 /**
- * The position of a watch, and a persistent record of how it advances. Recording a step takes constant time and keeps earlier positions
- * readable, so every event can carry a cursor that costs nothing until it is read.
- *
- * Invariant: a trail retains at most `STEPS_MAX` steps, or one per group if that is more.
+ * The position of a watch. api/watch/cursor-text.ts turns it into text.
  */
 import type { GroupId, Version } from '@kvorum/common';
 
@@ -30,55 +27,4 @@ export interface Cursor {
   /** True while `synced` is still to come. */
   readonly isLoading: boolean;
   readonly groups: readonly GroupPosition[];
-}
-
-/** Shared by all trails from the start of a watch, or a reset, on. A group's entry is replaced when its starting point becomes known. */
-export interface Origin {
-  readonly clusterId: string;
-  readonly isLoading: boolean;
-  readonly groups: Map<GroupId, GroupPosition>;
-}
-
-const STEPS_MAX = 64;
-
-export class Trail {
-  readonly #origin: Origin;
-  /** The trail before the last step, or the outcome of all earlier steps. */
-  readonly #before: Trail | ReadonlyMap<GroupId, GroupPosition>;
-  readonly #step: GroupPosition | undefined;
-  readonly #steps: number;
-
-  constructor(origin: Origin, before: Trail | ReadonlyMap<GroupId, GroupPosition> = new Map(), step?: GroupPosition) {
-    this.#origin = origin;
-    this.#before = before;
-    this.#step = step;
-    this.#steps = before instanceof Trail ? before.#steps + 1 : 0;
-  }
-
-  get cursor(): Cursor {
-    const { clusterId, isLoading, groups } = this.#origin;
-    const moved = this.#moved();
-    const positions = [...groups.values()].map((start) => moved.get(start.group) ?? start);
-    return { clusterId, isLoading, groups: positions };
-  }
-
-  /** The trail after a group has advanced. */
-  to(position: GroupPosition): Trail {
-    const isLong = this.#steps >= Math.max(STEPS_MAX, this.#origin.groups.size);
-    return new Trail(this.#origin, isLong ? this.#moved() : this, position);
-  }
-
-  /** The latest position of each group that has advanced. */
-  #moved(): Map<GroupId, GroupPosition> {
-    const moved = new Map<GroupId, GroupPosition>();
-    let rest = this.#addStep(moved);
-    while (rest instanceof Trail) rest = rest.#addStep(moved);
-    for (const [group, position] of rest) if (!moved.has(group)) moved.set(group, position);
-    return moved;
-  }
-
-  #addStep(moved: Map<GroupId, GroupPosition>): Trail | ReadonlyMap<GroupId, GroupPosition> {
-    if (this.#step !== undefined && !moved.has(this.#step.group)) moved.set(this.#step.group, this.#step);
-    return this.#before;
-  }
 }

@@ -33,6 +33,11 @@ import { retryDelayMs } from './watch-host.ts';
 export interface SubscriptionListener {
   /** All changes in (from, to], often none. A group's first call, also after a reset, says that the group is live. */
   onProgress(group: GroupId, from: Version, to: Version, changes: readonly Change[]): void;
+  /**
+   * True if the listener still holds changes of an earlier reply. Changes are views of a frame that other streams share, so further ones
+   * are then copied, and a slow consumer retains at most one frame.
+   */
+  hasBacklog?(): boolean;
   /** Changes of `group` are lost. Every group starts again at the present. */
   onReset(group: GroupId, reason: ResetReason): void;
   /** Called when a group that was not among the stale ones has had no proof of freshness for `watchStaleMs`. */
@@ -113,28 +118,14 @@ export class Subscription {
   }
 
   /** Reports stale groups, and moves groups away from members that are of no use. */
-  check(): void {
-    const host = this.#host;
-    const nowMs = host.clock.monotonicMs();
-    for (const stream of [...this.#streams]) {
-      const limitMs = Math.max(host.timings.watchMoveMs, host.attemptTimeoutMs(stream.node));
-      const stuck = [...stream.groups.values()].filter((each) => this.#waitedMs(each, each.usefulMs, nowMs) >= limitMs);
-      if (stuck.length === 0) continue;
-      if (nowMs - stream.heardMs >= limitMs) host.checkConnection(stream.node);
-      for (const { group } of stuck) stream.groups.delete(group);
-      this.#retry(stuck, stream.node);
-      this.#place(this.#cancel(stream));
-    }
-    const before = this.#stale.size;
+  check(nowMs: number): void {
+    const { watchMoveMs, watchStaleMs } = this.#host.timings;
+    let isOverdue = false;
     for (const each of this.#groups)
-      if (this.#waitedMs(each, each.freshMs, nowMs) >= host.timings.watchStaleMs) this.#stale.add(each);
-    if (this.#stale.size === before || this.#isClosed) return;
-    const stale = this.#groups.filter((each) => this.#stale.has(each));
-    const ageMs = Math.round(nowMs - Math.min(...stale.map(({ freshMs }) => freshMs)));
-    this.#listener.onStale?.(
-      stale.map(({ group }) => group),
-      ageMs,
-    );
+      isOverdue ||= nowMs - each.usefulMs >= watchMoveMs || nowMs - each.freshMs >= watchStaleMs;
+    if (!isOverdue) return;
+    this.#moveStuckGroups(nowMs);
+    this.#reportStaleGroups(nowMs);
   }
 
   fail(error: KvorumError): void {
@@ -148,6 +139,32 @@ export class Subscription {
     this.#isClosed = true;
     this.#stopAll();
     this.#onClosed();
+  }
+
+  #moveStuckGroups(nowMs: number): void {
+    const host = this.#host;
+    for (const stream of [...this.#streams]) {
+      const limitMs = Math.max(host.timings.watchMoveMs, host.attemptTimeoutMs(stream.node));
+      const stuck = [...stream.groups.values()].filter((each) => this.#waitedMs(each, each.usefulMs, nowMs) >= limitMs);
+      if (stuck.length === 0) continue;
+      if (nowMs - stream.heardMs >= limitMs) host.checkConnection(stream.node);
+      for (const { group } of stuck) stream.groups.delete(group);
+      this.#retry(stuck, stream.node);
+      this.#place(this.#cancel(stream));
+    }
+  }
+
+  #reportStaleGroups(nowMs: number): void {
+    const before = this.#stale.size;
+    for (const each of this.#groups)
+      if (this.#waitedMs(each, each.freshMs, nowMs) >= this.#host.timings.watchStaleMs) this.#stale.add(each);
+    if (this.#stale.size === before || this.#isClosed) return;
+    const stale = this.#groups.filter((each) => this.#stale.has(each));
+    const ageMs = Math.round(nowMs - Math.min(...stale.map(({ freshMs }) => freshMs)));
+    this.#listener.onStale?.(
+      stale.map(({ group }) => group),
+      ageMs,
+    );
   }
 
   /** The time since `sinceMs` in which a member could have sent something. */
@@ -198,6 +215,7 @@ export class Subscription {
     if (body.type !== 'watched') return;
     stream.heardMs = this.#host.clock.monotonicMs();
     const resets = this.#resets;
+    const mustCopy = this.#listener.hasBacklog?.() === true;
     const ended: FollowedGroup[] = [];
     for (const part of body.parts) {
       const followed = stream.groups.get(part.group);
@@ -206,7 +224,8 @@ export class Subscription {
         stream.groups.delete(part.group);
         ended.push(followed);
         if (!this.#onGroupEnded(followed, stream.node, part.end)) return;
-      } else if (part.from === (followed.revision ?? part.from)) this.#onProgress(followed, part, stream.heardMs);
+      } else if (part.from === (followed.revision ?? part.from))
+        this.#onProgress(followed, part, stream.heardMs, mustCopy);
       else ended.push(...this.#cancel(stream));
     }
     // The listener may have closed the subscription, or resumed it and so caused a reset, which has placed every group.
@@ -216,13 +235,12 @@ export class Subscription {
     this.#grant(stream);
   }
 
-  #onProgress(followed: FollowedGroup, part: WatchProgress, nowMs: number): void {
+  #onProgress(followed: FollowedGroup, part: WatchProgress, nowMs: number, mustCopy: boolean): void {
     const { group, from, to } = part;
     followed.onProgress(part, nowMs);
     let changes = NO_CHANGES;
     if (part.changes.length > 0) {
-      // Copied, because a buffered view would retain the whole frame, which other streams share.
-      changes = decodeChanges(copyBytes(part.changes));
+      changes = decodeChanges(mustCopy ? copyBytes(part.changes) : part.changes);
       this.#host.observe(group, to);
     }
     this.#listener.onProgress(group, from, to, changes);

@@ -4,8 +4,8 @@
  * Invariant: once the buffer is full, it stays full until half of it has been taken, so that flow control does not switch per item.
  */
 import type { Change, GroupId } from '@kvorum/common';
-import type { Trail } from './cursor.ts';
 import type { ResetReason } from './followed-group.ts';
+import type { Trail } from './journal.ts';
 
 export interface ChangeItem {
   readonly type: 'change';

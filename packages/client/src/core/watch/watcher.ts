@@ -2,7 +2,7 @@
  * The engine of one watch. It merges a subscription's changes and the loaded state into one queue, which the consumer drains at its
  * own pace.
  *
- * State: the buffer; each group's position after the last buffered item; the trail after the last item taken.
+ * State: the buffer; the journal, which is at the last buffered item; the trail after the last item taken.
  *
  * Invariants:
  * 1. A watch that resumes from an item's cursor delivers exactly what would have followed that item, also within a revision or a state.
@@ -14,9 +14,9 @@
  */
 import type { Change, GroupId, Layout, PageEntry, Version, WatchStart, WatchTarget } from '@kvorum/common';
 import { KvorumError } from '@kvorum/common';
-import type { Cursor, GroupPosition, Load, Origin } from './cursor.ts';
-import { Trail } from './cursor.ts';
+import type { Cursor, Load } from './cursor.ts';
 import type { ResetReason } from './followed-group.ts';
+import { Journal } from './journal.ts';
 import type { KeySelection } from './key-selection.ts';
 import { groupsOf, keyAfter, rangeOf, targetOf } from './key-selection.ts';
 import { StateLoader } from './state-loader.ts';
@@ -54,7 +54,6 @@ export class Watcher {
   readonly #listener: WatcherListener;
   readonly #buffer: WatchBuffer;
   readonly #loader: StateLoader;
-  readonly #positions = new Map<GroupId, GroupPosition>();
   /** The groups without a starting point, with the function that releases their writes. */
   readonly #unstarted = new Map<GroupId, (() => void) | undefined>();
   /** The groups that have not reported progress yet; undefined once the watch is ready. */
@@ -62,9 +61,8 @@ export class Watcher {
   /** The groups whose state is not exact yet. */
   readonly #loading = new Set<GroupId>();
   #subscription: Subscription | undefined;
-  #origin: Origin = { clusterId: '', isLoading: false, groups: new Map() };
-  #head = new Trail(this.#origin);
-  #taken = this.#head;
+  #journal = new Journal(unstarted('', [], false));
+  #taken = this.#journal.trail;
   #isWithholding: boolean;
   #isStale = false;
   #isClosed = false;
@@ -99,13 +97,14 @@ export class Watcher {
     this.#unaccepted = new Set(groups);
     if (typeof start === 'string') this.#startFrom(unstarted(layout.clusterId, groups, start === 'state'));
     else this.#startFrom(start);
-    this.#taken = this.#head;
+    this.#taken = this.#journal.trail;
     const [missed] = this.#unstarted.keys();
     if (typeof start !== 'string' && !start.isLoading && missed !== undefined) this.#reset(missed, 'compacted');
     for (const group of this.#unstarted.keys()) this.#unstarted.set(group, this.#owner.holdWrites(group));
-    const starts = [...this.#positions.values()].map(({ group, revision }) => ({ group, from: revision }));
+    const starts = this.#journal.trail.cursor.groups.map(({ group, revision }) => ({ group, from: revision }));
     this.#subscription = this.#owner.subscribe(targetOf(keys), starts, {
       onProgress: (group, from, to, changes) => this.#onProgress(group, from, to, changes),
+      hasBacklog: () => !this.#buffer.isEmpty,
       onReset: (group, reason) => {
         this.#reset(group, reason);
         this.#publish();
@@ -123,7 +122,7 @@ export class Watcher {
     if (this.#isWithholding) return undefined;
     const wasFull = this.#buffer.isFull;
     const item = this.#buffer.take();
-    if (item !== undefined) this.#taken = this.#buffer.isEmpty ? this.#head : item.trail;
+    if (item !== undefined) this.#taken = this.#buffer.isEmpty ? this.#journal.trail : item.trail;
     if (wasFull && !this.#buffer.isFull) {
       this.#subscription?.resume();
       this.#loader.proceed();
@@ -159,20 +158,24 @@ export class Watcher {
     this.#owner.onClosed();
   }
 
-  #startFrom({ clusterId, isLoading, groups }: Cursor): void {
-    this.#origin = { clusterId, isLoading, groups: new Map(groups.map((position) => [position.group, position])) };
-    this.#head = new Trail(this.#origin);
-    for (const position of groups) {
-      const { group, revision } = position;
-      this.#positions.set(group, position);
+  #startFrom(cursor: Cursor): void {
+    this.#journal = new Journal(cursor);
+    for (const { group, revision } of cursor.groups) {
       if (revision === undefined && !this.#unstarted.has(group)) this.#unstarted.set(group, undefined);
-      if (isLoading) this.#loading.add(group);
+      if (cursor.isLoading) this.#loading.add(group);
     }
   }
 
   #reset(group: GroupId, reason: ResetReason): void {
+    const { clusterId, groups } = this.#journal.trail.cursor;
     this.#loader.clear();
-    this.#startFrom(unstarted(this.#origin.clusterId, [...this.#positions.keys()], true));
+    this.#startFrom(
+      unstarted(
+        clusterId,
+        groups.map((position) => position.group),
+        true,
+      ),
+    );
     this.#pushStatus({ type: 'reset', group, reason });
   }
 
@@ -183,11 +186,11 @@ export class Watcher {
   }
 
   #onProgress(group: GroupId, from: Version, to: Version, changes: readonly Change[]): void {
-    const position = this.#unstarted.has(group) ? this.#start(group, from) : this.#positionOf(group);
-    const { load } = position;
+    if (this.#unstarted.has(group)) this.#start(group, from);
     this.#unaccepted?.delete(group);
-    if (to > from) this.#pushChanges(position, to, changes);
+    if (to > from) this.#pushChanges(group, from, to, changes);
     if (this.#loading.has(group)) {
+      const { load } = this.#journal.positionOf(group);
       this.#loader.onChanges(group, changes);
       if (load !== undefined) this.#loader.start(group, load);
       this.#checkSynced(group);
@@ -195,48 +198,43 @@ export class Watcher {
     this.#publish();
   }
 
-  #start(group: GroupId, revision: Version): GroupPosition {
-    const load = this.#origin.isLoading ? { base: revision, next: EMPTY, until: revision } : undefined;
-    const position = { group, revision, skip: 0, load };
-    this.#origin.groups.set(group, position);
-    this.#positions.set(group, position);
+  #start(group: GroupId, revision: Version): void {
     const releaseWrites = this.#unstarted.get(group);
+    this.#journal.start(group, revision);
     this.#unstarted.delete(group);
     releaseWrites?.();
-    return position;
   }
 
-  #pushChanges(before: GroupPosition, to: Version, changes: readonly Change[]): void {
-    const { group, load } = before;
-    const resumedRevision = (before.revision ?? 0) + 1;
-    let delivered = 0;
+  #pushChanges(group: GroupId, from: Version, to: Version, changes: readonly Change[]): void {
+    const journal = this.#journal;
+    const position = journal.positionOf(group);
+    const { skip, load } = position;
+    let ordinal = 0;
     for (let index = 0; index < changes.length; index += 1) {
       const change = changes[index] as Change;
       const { revision } = change;
-      const hasMore = changes[index + 1]?.revision === revision;
-      delivered += 1;
-      if (revision !== resumedRevision || delivered > before.skip) {
-        const reached = index === changes.length - 1 ? to : revision;
-        this.#advance(
-          hasMore
-            ? { group, revision: revision - 1, skip: delivered, load }
-            : { group, revision: reached, skip: 0, load },
-        );
-        this.#buffer.push({ type: 'change', group, change, isState: false, hasMore, trail: this.#head });
+      const following = changes[index + 1]?.revision;
+      const hasMore = following === revision;
+      ordinal += 1;
+      if (revision > from + 1 || ordinal > skip) {
+        if (hasMore) journal.advance(group, revision - 1, ordinal, load);
+        else journal.advance(group, following === undefined ? to : revision, 0, load);
+        this.#buffer.push({ type: 'change', group, change, isState: false, hasMore, trail: journal.trail });
       }
-      if (!hasMore) delivered = 0;
+      if (!hasMore) ordinal = 0;
     }
-    if (this.#positionOf(group).revision !== to) this.#advance({ group, revision: to, skip: 0, load });
+    if (position.revision !== to) journal.advance(group, to, 0, load);
   }
 
   #onPage(group: GroupId, entries: readonly PageEntry[], load: Load): void {
-    const position = this.#positionOf(group);
+    const journal = this.#journal;
+    const { revision = load.base, skip } = journal.positionOf(group);
     for (const { key, version, value = EMPTY } of entries) {
-      this.#advance({ ...position, load: { ...load, next: keyAfter(key) } });
+      journal.advance(group, revision, skip, { ...load, next: keyAfter(key) });
       const change = { type: 'put', revision: version, key, value } as const;
-      this.#buffer.push({ type: 'change', group, change, isState: true, hasMore: false, trail: this.#head });
+      this.#buffer.push({ type: 'change', group, change, isState: true, hasMore: false, trail: journal.trail });
     }
-    this.#advance({ ...position, load });
+    journal.advance(group, revision, skip, load);
     this.#checkSynced(group);
     // The remaining groups would otherwise wait for their next periodic progress report.
     if (this.#loader.isIdle && this.#unstarted.size === 0) this.#subscription?.requestProgress(this.#loading);
@@ -244,32 +242,23 @@ export class Watcher {
   }
 
   #checkSynced(group: GroupId): void {
-    const { revision = 0, skip, load } = this.#positionOf(group);
+    const { revision = 0, skip, load } = this.#journal.positionOf(group);
     if (skip > 0 || (load !== undefined && (load.next !== undefined || revision < load.until))) return;
     if (!this.#loading.delete(group) || this.#loading.size > 0) return;
-    const groups = [...this.#positions.values()].map((position) => ({ ...position, load: undefined }));
-    this.#startFrom({ clusterId: this.#origin.clusterId, isLoading: false, groups });
+    const { clusterId, groups } = this.#journal.trail.cursor;
+    this.#startFrom({ clusterId, isLoading: false, groups: groups.map((each) => ({ ...each, load: undefined })) });
     this.#pushStatus({ type: 'synced' });
   }
 
-  #positionOf(group: GroupId): GroupPosition {
-    return this.#positions.get(group) as GroupPosition;
-  }
-
-  #advance(position: GroupPosition): void {
-    this.#positions.set(position.group, position);
-    this.#head = this.#head.to(position);
-  }
-
   #pushStatus(status: WatchStatus): void {
-    this.#buffer.push({ ...status, trail: this.#head });
+    this.#buffer.push({ ...status, trail: this.#journal.trail });
   }
 
   /** Ends each step: applies flow control, then calls the listener, which may take items or close the watch. */
   #publish(): void {
     if (this.#isClosed) return;
     const { isEmpty, isFull } = this.#buffer;
-    if (isEmpty) this.#taken = this.#head;
+    if (isEmpty) this.#taken = this.#journal.trail;
     if (isFull) this.#subscription?.pause();
     const hasStarted = this.#unstarted.size === 0 && this.#subscription !== undefined;
     this.#isWithholding &&= !hasStarted && !isFull && !this.#isStale;

@@ -105,7 +105,7 @@ export class Watches {
       if (nowMs - startMs >= this.#host.timings.watchStaleMs) watcher.onStale([], Math.round(nowMs - startMs));
     const denial = this.#denial();
     for (const [subscription, startMs] of this.#subscriptions) {
-      if (denial === undefined || denial.sinceMs < startMs) subscription.check();
+      if (denial === undefined || denial.sinceMs < startMs) subscription.check(nowMs);
       else subscription.fail(new KvorumError('unauthenticated', denial.message));
     }
   }
