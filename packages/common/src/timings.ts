@@ -67,6 +67,8 @@ export const defaultTimings = {
    * would be written at the moment when their new one needs the disk.
    */
   flushIntervalMs: 500,
+  /** A group that is never idle, because leases are renewed for instance, flushes after this time, so that its deletes free disk space. */
+  flushAgeMsMax: 10_000,
   /** A session that was not used for this long, in log time without outages, is gone. */
   sessionIdleMs: 10 * 60 * 1000,
   /** How often a node with certificates refreshes its token table and checks its open connections against it. */

@@ -1,6 +1,6 @@
 /**
  * Writes applied state to the state storage in the background. What changes often is best written seldom: a group waits until
- * it has much, or most of all that have much together, or until nothing was applied to it for an interval. Until then a restart applies it again from the log, which is trimmed
+ * it has much, or most of all that have much together, or until nothing was applied to it for an interval, or its changes are old. Until then a restart applies it again from the log, which is trimmed
  * behind what was written.
  *
  * State: the groups that are due, of which one transaction after the other takes as many as make a good size together.
@@ -26,6 +26,7 @@ export class Flusher {
   readonly #storage: AppliedStateStorage;
   readonly #host: FlusherHost;
   readonly #intervalMs: number;
+  readonly #ageMsMax: number;
   /** So much is worth a transaction. */
   readonly #worthBytes: number;
   readonly #nodeBytes: number;
@@ -36,6 +37,8 @@ export class Flusher {
   readonly #due = new Set<GroupId>();
   /** Groups that something was applied to in this interval. */
   #active = new Set<GroupId>();
+  /** Of each group with unflushed changes, the end of the first interval that found them. */
+  readonly #unflushedSinceMs = new Map<GroupId, number>();
   #intervalStartMs = 0;
   /** Undefined while there is nothing to write. */
   #cancelInterval: CancelTimer | undefined;
@@ -55,6 +58,7 @@ export class Flusher {
     this.#storage = storage;
     this.#host = host;
     this.#intervalMs = timings.flushIntervalMs;
+    this.#ageMsMax = timings.flushAgeMsMax;
     // In time before writes are refused.
     this.#worthBytes = Math.min(limits.flushBytes, limits.unflushedBytesMax / 2);
     this.#nodeBytes = limits.flushBytesPerNode;
@@ -119,11 +123,16 @@ export class Flusher {
   #endInterval(): void {
     this.#cancelInterval = undefined;
     // Nothing is quiet because this node stood still.
-    const stoodStill = this.#clock.monotonicMs() - this.#intervalStartMs > 1.5 * this.#intervalMs;
+    const nowMs = this.#clock.monotonicMs();
+    const stoodStill = nowMs - this.#intervalStartMs > 1.5 * this.#intervalMs;
     const active = this.#active;
     this.#active = new Set();
     const unflushed = this.#unflushed();
-    for (const group of unflushed) if (!active.has(group) && !stoodStill) this.#add(group);
+    for (const group of unflushed) {
+      const sinceMs = this.#unflushedSinceMs.get(group) ?? nowMs;
+      this.#unflushedSinceMs.set(group, sinceMs);
+      if (!stoodStill && (!active.has(group) || nowMs - sinceMs >= this.#ageMsMax)) this.#add(group);
+    }
     if (unflushed.length > 0) this.#beginInterval();
   }
 
@@ -143,6 +152,7 @@ export class Flusher {
       bytes += this.#unflushedBytes(group);
       if (mutations.length > 0 && bytes > this.#worthBytes) break;
       this.#due.delete(group);
+      this.#unflushedSinceMs.delete(group);
       const replica = this.#host.replicas.get(group);
       const flush = replica?.applied?.startFlush();
       this.#count(group);

@@ -204,9 +204,9 @@ export class ReadQueue {
 
   #query(query: Query): Answer {
     const answer = this.#state.query(query, this.#now);
-    // Even a short page may have read much.
+    // A short page may have read much, and a TTL is read with its value.
     const bytes = payloadBytes(answer);
-    this.#bytesThisTurn += answer.type === 'value' ? bytes : Math.max(bytes, PAGE_BYTES_MAX);
+    this.#bytesThisTurn += answer.type === 'page' || answer.type === 'ttl' ? Math.max(bytes, PAGE_BYTES_MAX) : bytes;
     return answer;
   }
 

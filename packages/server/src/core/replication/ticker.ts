@@ -11,6 +11,8 @@ import type { LogTime, StateMachine } from '../state/state-machine.ts';
 
 /** Deadlines that follow each other closely share a tick. */
 const PAUSE_MS_MIN = 25;
+/** Log time is rounded down, so a deadline in it may be this much before the real one. */
+const ROUNDING_MS = 1;
 const NEAR_MS = 60_000;
 const NEAR_INTERVAL_MS = 1000;
 const FAR_INTERVAL_MS = 10_000;
@@ -21,7 +23,7 @@ export function tickInMs(machine: StateMachine, applied: LogTime, { elapsedMs, o
   if (dueAfterEntryMs === Infinity || dueAfterEntryMs <= 0) return dueAfterEntryMs;
   const now = { logMs: applied.logMs + elapsedMs, leaseMs: applied.leaseMs + elapsedMs - outageMs };
   const dueInMs = machine.dueInMs?.(now) ?? Infinity;
-  return Math.min(Math.max(dueInMs, PAUSE_MS_MIN - elapsedMs), intervalMs(dueInMs) - elapsedMs);
+  return Math.min(Math.max(dueInMs + ROUNDING_MS, PAUSE_MS_MIN - elapsedMs), intervalMs(dueInMs) - elapsedMs);
 }
 
 /** For how long after an entry a follower believes that its leader serves. A leader that did would have ticked by then. */

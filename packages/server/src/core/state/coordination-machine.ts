@@ -48,7 +48,7 @@ interface Parts {
   readonly expirer: Expirer;
 }
 
-/** A short command can cause much work. Beyond this, the rest of an entry's coordination commands are left to be sent again. */
+/** A short command can cause much work. Beyond this, the rest of an entry's coordination commands, but for renewals, must be sent again. */
 export const ENTRY_WORK_BYTES_MAX = 8 * 1024 * 1024;
 const tooMuchWork: Execution = {
   type: 'not-executed',
@@ -77,7 +77,7 @@ export class CoordinationMachine implements StateMachine {
   apply(cursor: CommandCursor, version: Version, context: ApplyContext): Execution {
     const { type } = cursor;
     if (type === 'put' || type === 'cas' || type === 'cas-version') return this.#parts.keys.apply(cursor, version);
-    if (context.workBytes > ENTRY_WORK_BYTES_MAX && !isBasicType(type)) return tooMuchWork;
+    if (context.workBytes > ENTRY_WORK_BYTES_MAX && !isBasicType(type) && type !== 'lease-renew') return tooMuchWork;
     return this.#execute(
       cursor.decode() as Exclude<Command, { type: 'put' | 'cas' | 'cas-version' }>,
       version,
@@ -120,7 +120,7 @@ export class CoordinationMachine implements StateMachine {
   #fence({ after, force }: FenceCommand, context: ApplyContext): CommandResult {
     if (!force && this.#isInUse(context.principal)) return failed('forbidden');
     const version = context.fence(after);
-    if (version === undefined) return failed('out-of-range');
+    if (version === undefined) return failed('limit-exceeded');
     this.endLeases();
     this.#changes.reset(version, 'fenced');
     return { type: 'fenced', version };

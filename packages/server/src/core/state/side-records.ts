@@ -4,11 +4,11 @@
  *
  * State: the changes since the last flush, and those of the flush in flight. Invariant: together they override the storage.
  */
-import type { GroupId, Reader, Writer } from '@kvorum/common';
-import { bytesToMapKey, keysWith, mapKeyToBytes } from '@kvorum/common';
+import type { GroupId, Reader } from '@kvorum/common';
+import { bytesToMapKey, keysWith, mapKeyToBytes, Writer } from '@kvorum/common';
 import type { Flush } from '../storage/record-span.ts';
-import { inOneOrder, spansOf } from '../storage/record-span.ts';
-import { readSealed, seal } from '../storage/sealed-record.ts';
+import { inOneOrder, RecordSpan } from '../storage/record-span.ts';
+import { beginUnsealed, readSealed, sealAt } from '../storage/sealed-record.ts';
 import type { SkipBudget } from '../storage/skip-budget.ts';
 import type { AppliedStateStorage, StateRecord } from '../storage/storage-ports.ts';
 import { MACHINE_RECORD } from './state-machine.ts';
@@ -34,8 +34,8 @@ export interface GroupStorage {
 
 const FORMAT = 1;
 const PREFIX_BYTES = 2;
-/** What a change counts besides its name. */
-const CHANGE_BYTES = 64;
+/** About the memory that a change takes besides its name. */
+const CHANGE_BYTES = 128;
 const LOAD_BYTES = 1 << 20;
 
 export class SideRecords<T> {
@@ -75,7 +75,7 @@ export class SideRecords<T> {
     this.set(name, value);
   }
 
-  /** The value is encoded when the next flush begins. */
+  /** The value must never change: it is encoded while a flush is written. */
   set(name: string, value: T): void {
     this.#changes.set(name, value);
     this.#unflushedBytes += CHANGE_BYTES + name.length;
@@ -116,12 +116,25 @@ export class SideRecords<T> {
     this.#changes = new Map();
     this.#created = new Set();
     this.#unflushedBytes = 0;
-    const records = [...changes.keys()].sort().map((name) => {
+    return { records: { [Symbol.iterator]: () => this.#encode(changes) }, flushed: () => (this.#flushing = undefined) };
+  }
+
+  *#encode(changes: ReadonlyMap<string, T | undefined>): Iterator<RecordSpan> {
+    if (changes.size === 0) return;
+    const span = new RecordSpan();
+    const record = new Writer().u8(SIDE_RECORD).u8(this.#kind.tag);
+    for (const name of [...changes.keys()].sort()) {
+      record.truncate(PREFIX_BYTES);
+      for (let at = 0; at < name.length; at += 1) record.u8(name.charCodeAt(at));
+      const valueStart = record.length;
       const value = changes.get(name);
-      const record = value === undefined ? undefined : seal(FORMAT, (writer) => this.#kind.write(writer, value));
-      return { key: this.#keyOf(name), value: record };
-    });
-    return { records: spansOf(records), flushed: () => (this.#flushing = undefined) };
+      if (value !== undefined) {
+        this.#kind.write(beginUnsealed(record, FORMAT), value);
+        sealAt(record.memory, valueStart, record.length);
+      }
+      yield span.moveTo(record.memory, 0, valueStart, record.length, value === undefined);
+    }
+    record.release();
   }
 
   #keyOf(name: string): Uint8Array {

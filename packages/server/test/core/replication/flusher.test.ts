@@ -1,5 +1,5 @@
 import type { GroupId, Limits } from '@kvorum/common';
-import { MetricsRegistry, settingsWith } from '@kvorum/common';
+import { defaultTimings, MetricsRegistry, settingsWith } from '@kvorum/common';
 import { ManualClock, MemoryStateStorage } from '@kvorum/testing';
 import { describe, expect, it } from 'vitest';
 import type { AppliedState } from '../../../src/core/index.ts';
@@ -89,6 +89,23 @@ describe('what was applied', () => {
     rig.clock.advance(INTERVAL_MS);
     rig.storage.commits.finish();
     expect([rig.stored(1), rig.durable(1)]).toEqual(['a c', 2]);
+  });
+
+  it('is written at a certain age in a group that is never idle', () => {
+    const rig = new Rig({ flushBytes: 1000 });
+    const trickle = (ms: number): void => {
+      for (let passedMs = 0; passedMs < ms; passedMs += INTERVAL_MS) {
+        rig.apply(1, 'a');
+        rig.clock.advance(INTERVAL_MS);
+      }
+    };
+    for (let round = 0; round < 2; round += 1) {
+      trickle(defaultTimings.flushAgeMsMax);
+      expect(rig.storage.commits.waiting).toHaveLength(0);
+      trickle(INTERVAL_MS);
+      expect(rig.storage.commits.waiting).toHaveLength(1);
+      rig.storage.commits.finish();
+    }
   });
 
   it('lets the replica’s log be trimmed, but for what a transfer needs', () => {

@@ -3,13 +3,14 @@ import { DecodeError, encodeCommands, encodeGets, MetricsRegistry, settingsWith,
 import type { Effects, Entry, Input, LogTypes, ReplicatedLog } from '@kvorum/consensus';
 import { entryBytes, InvariantViolation } from '@kvorum/consensus';
 import { MemoryLogStorage, MemoryStateStorage } from '@kvorum/testing';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import type { ReplicaEffects, ReplicaInput } from '../../../src/core/index.ts';
 import { CorruptRecord, decodeBatch, encodeBatch, UnknownFormat } from '../../../src/core/index.ts';
 import type { LogProtocol } from '../../../src/core/replication/log-protocol.ts';
 import type { ReadBudget } from '../../../src/core/read-budget.ts';
 import { OVER_BUDGET } from '../../../src/core/read-budget.ts';
 import { LogReplica } from '../../../src/core/replication/log-replica.ts';
+import type { ApplyContext } from '../../../src/core/state/state-machine.ts';
 import { b, put, seatOf, text } from '../values.ts';
 
 /** Everything that the log has of its own is a text. */
@@ -215,6 +216,52 @@ describe('writes', () => {
     rig.decide();
     rig.step(rig.put('a'));
     expect(rig.log.log.map(({ payload }) => decodeBatch(payload))).toMatchObject([{ elapsedMs: 500, outageMs: 400 }]);
+  });
+
+  it('measure from an installed snapshot on, which holds the time before it', () => {
+    const rig = new Rig();
+    rig.nowMs = 400;
+    rig.step({ type: 'snapshot-installed' });
+    rig.lead().nowMs = 430;
+    rig.decide();
+    rig.step(rig.put('a'));
+    expect(rig.log.log.map(({ payload }) => decodeBatch(payload).elapsedMs)).toEqual([30]);
+  });
+
+  it('tell no time in the step that makes the replica leader, which may adopt entries that have told it', () => {
+    const rig = new Rig();
+    rig.nowMs = 400;
+    rig.decide();
+    rig.step(rig.put('a'));
+    rig.lead().nowMs = 430;
+    rig.decide();
+    rig.step(rig.put('b'));
+    expect(rig.log.log.map(({ payload }) => decodeBatch(payload).elapsedMs)).toEqual([0, 30]);
+  });
+
+  it('are not applied while a snapshot replaces the stored state', () => {
+    const rig = new Rig().lead();
+    expect(rig.replica.beginReplacement(5, new Writer().text('proof').finish())).toBe(true);
+    rig.decide();
+    rig.step(rig.put('a'));
+    expect(rig.replica.describe()).toMatchObject({ decidedIndex: 1, appliedIndex: 0 });
+  });
+
+  it('count against the budget of a turn with the work that they cause', () => {
+    const rig = new Rig({ applyBytesPerTurnMax: 1000 });
+    const payload = encodeBatch({ elapsedMs: 1, outageMs: 0, commands: [] });
+    const expire = vi.fn((context: ApplyContext) => (context.workBytes += 600));
+    const seat = seatOf(1, { settings: rig.settings });
+    const createMachine: typeof seat.createMachine = (...args) =>
+      Object.assign(seat.createMachine(...args), { expire });
+    const replica = new LogReplica(rig.protocol, { ...seat, createMachine });
+    Object.assign(rig.log, {
+      log: new Array<Entry>(5).fill({ kind: 'command', payload }),
+      decidedIndex: 5,
+      applicableIndex: 5,
+    });
+    expect(replica.step([], 0).again).toBe(true);
+    expect(expire).toHaveBeenCalledTimes(2);
   });
 
   it('measure from the entries of another proposer on', () => {

@@ -1,0 +1,216 @@
+/** A replica that flushes, restarts and installs snapshots at random, against one that never does and against a plain model. */
+import type { Command, Expiry, TransactionOperation } from '@kvorum/common';
+import { KEEP_EXPIRY, NO_EXPIRY } from '@kvorum/common';
+import { Noise } from '@kvorum/testing';
+import { expect, it } from 'vitest';
+import type { Batch, Flush } from '../../../../src/core/index.ts';
+import { add, put, remove, text } from '../../values.ts';
+import {
+  atomic,
+  deleteRange,
+  execute,
+  fence,
+  grant,
+  GROUP,
+  guard,
+  leased,
+  lock,
+  renew,
+  revoke,
+  Rig,
+  step,
+  ttl,
+} from './rig.ts';
+
+const KEYS = ['a', 'b', 'c', 'd', 'e', 'f'];
+
+interface Key {
+  readonly value: string;
+  readonly deadlineMs?: number | undefined;
+  readonly lease?: number | undefined;
+}
+
+class Model {
+  keys = new Map<string, Key>();
+  readonly leases = new Map<number, { ttlMs: number; deadlineMs: number }>();
+  /** The claims of the one lock. */
+  queue: { readonly lease: number; readonly token: number }[] = [];
+  logMs = 0;
+  leaseMs = 0;
+
+  pass(elapsedMs: number, outageMs: number): void {
+    this.logMs += elapsedMs;
+    this.leaseMs += elapsedMs - outageMs;
+    for (const [id, { deadlineMs }] of this.leases) if (deadlineMs <= this.leaseMs) this.#end(id);
+    this.#drop(({ deadlineMs = Infinity }) => deadlineMs <= this.logMs);
+  }
+
+  /** `revision` is that of the command. */
+  apply(command: Command, revision: number): void {
+    const { key } = command;
+    switch (command.type) {
+      case 'put':
+        return this.#commit([{ ...command, expiry: NO_EXPIRY }]);
+      case 'add':
+        return this.#commit([{ ...command, expiry: KEEP_EXPIRY }]);
+      case 'delete':
+        return this.#commit([command]);
+      case 'atomic':
+        if (command.checks.every((check) => check.type === 'lock' && check.token === this.queue[0]?.token))
+          this.#commit(command.operations);
+        return;
+      case 'delete-range':
+        return this.#drop((_, name) => name >= text(key));
+      case 'lock':
+        if (!this.queue.some(({ lease }) => lease === command.lease))
+          this.queue.push({ lease: command.lease, token: revision });
+        return this.#grant(command.lease, command.ttlMs);
+      case 'lease-grant':
+        return this.#grant(command.lease, command.ttlMs);
+      case 'lease-renew':
+        return command.leases.filter((id) => this.leases.has(id)).forEach((id) => this.#grant(id, 1000));
+      case 'lease-revoke':
+        return this.#end(command.lease);
+      default:
+        return [...this.leases.keys()].forEach((id) => this.#end(id));
+    }
+  }
+
+  /** The value, and the time that it has left. */
+  look(name: string): unknown[] {
+    const { value, deadlineMs, lease } = this.keys.get(name) ?? {};
+    const part = this.leases.get(lease ?? 0);
+    return [value, deadlineMs === undefined ? part && part.deadlineMs - this.leaseMs : deadlineMs - this.logMs];
+  }
+
+  #commit(operations: readonly TransactionOperation[]): void {
+    const keys = new Map(this.keys);
+    for (const operation of operations) {
+      const name = text(operation.key);
+      const old = keys.get(name);
+      if (operation.type === 'delete') keys.delete(name);
+      if (!('expiry' in operation)) continue;
+      const { expiry } = operation;
+      if (expiry.type === 'lease' && !this.leases.has(expiry.lease)) return;
+      let value = operation.type === 'put' ? text(operation.value) : old?.value;
+      if (operation.type === 'add') value = String(BigInt(value ?? 0) + operation.delta);
+      if (value !== undefined) keys.set(name, { ...(expiry.type === 'keep' ? old : this.#lifetime(expiry)), value });
+    }
+    this.keys = keys;
+  }
+
+  #lifetime(expiry: Expiry): Omit<Key, 'value'> {
+    if (expiry.type === 'ttl') return { deadlineMs: this.logMs + expiry.ttlMs };
+    return expiry.type === 'lease' ? { lease: expiry.lease } : {};
+  }
+
+  #grant(id: number, ttlMs: number): void {
+    this.leases.set(id, { ttlMs, deadlineMs: this.leaseMs + ttlMs });
+  }
+
+  #end(id: number): void {
+    this.leases.delete(id);
+    this.queue = this.queue.filter(({ lease }) => lease !== id);
+    this.#drop(({ lease }) => lease === id);
+  }
+
+  #drop(isGone: (key: Key, name: string) => boolean): void {
+    for (const [name, key] of this.keys) if (isGone(key, name)) this.keys.delete(name);
+  }
+}
+
+function drawCommand(noise: Noise, model: Model): Command {
+  const pick = <T>(items: readonly T[]): T => items[noise.below(items.length)] as T;
+  const lease = 1 + noise.below(4);
+  const drawStep = (): TransactionOperation => {
+    const [key, expiry] = [pick(KEYS), pick([NO_EXPIRY, KEEP_EXPIRY, ttl(100 * (1 + noise.below(9))), leased(lease)])];
+    return pick([
+      step.put(key, String(noise.below(9)), expiry),
+      step.add(key, 1n, { expiry }),
+      step.touch(key, expiry),
+      step.delete(key),
+      step.get(key),
+    ]);
+  };
+  const key = pick(KEYS);
+  const steps = [drawStep(), drawStep(), drawStep()];
+  const guarded = atomic(steps, [guard('l', model.queue[noise.below(2)]?.token ?? 1)]);
+  if (noise.below(40) === 0) return pick([fence(), deleteRange(key)]);
+  if (noise.below(2) === 0) return pick([atomic(steps), atomic(steps), guarded]);
+  return pick([put(key, '0'), add(key, 1n), remove(key), grant(lease), lock('l', lease), renew(lease), revoke(lease)]);
+}
+
+/** Disturbs a replica between two entries. */
+class Nemesis {
+  readonly rig = new Rig();
+  #flush: Flush | undefined;
+
+  /** `log`: all entries so far. `peer` has applied them. */
+  act(noise: Noise, log: readonly Batch[], peer: Rig): void {
+    const { rig } = this;
+    const choice = noise.below(12);
+    if (choice < 3) this.#flush ??= rig.state.startFlush();
+    // The storage has a flush a moment before the replica knows.
+    else if (choice === 3) rig.storage.write(GROUP, this.#flush?.records ?? []);
+    else if (choice < 7) this.finishFlush();
+    else if (choice === 7) {
+      this.#flush = undefined;
+      rig.restart();
+      for (const { commands, elapsedMs, outageMs } of log.slice(rig.state.applied.index))
+        rig.apply(commands, elapsedMs, outageMs);
+    } else if (choice === 8) {
+      this.finishFlush();
+      rig.storage.write(
+        GROUP,
+        rig.storage.dump(GROUP).map(({ key }) => ({ key, value: undefined })),
+      );
+      rig.storage.write(GROUP, peer.flush().storage.dump(GROUP));
+      rig.state.reload();
+      expect(rig.takeEvents()).toEqual([`${peer.state.applied.revision} reset snapshot`]);
+    }
+    rig.takeEvents();
+  }
+
+  finishFlush(): void {
+    this.rig.storage.write(GROUP, this.#flush?.records ?? []);
+    this.#flush?.flushed();
+    this.#flush = undefined;
+  }
+}
+
+it.each([1, 2, 3, 4, 5, 6])('replicas agree with each other and with the model (seed %i)', (seed) => {
+  const noise = new Noise(seed);
+  const [model, calm, peer, nemesis] = [new Model(), new Rig(), new Rig(), new Nemesis()];
+  const log: Batch[] = [];
+  const watched = new Map<string, string | undefined>();
+  const kinds = new Set<string>();
+  for (let index = 0; index < 400; index += 1) {
+    const elapsedMs = 50 * noise.below(4);
+    const outageMs = noise.below(5) === 0 ? elapsedMs : 0;
+    model.pass(elapsedMs, outageMs);
+    const command = drawCommand(noise, model);
+    const commands = [execute([command])];
+    log.push({ elapsedMs, outageMs, commands });
+    const [expected, ...others] = [calm, peer, nemesis.rig].map((rig) => ({
+      replies: rig.apply(commands, elapsedMs, outageMs),
+      events: rig.takeEvents(),
+    }));
+    expect(others).toEqual([expected, expected]);
+    model.apply(command, calm.state.applied.revision);
+
+    for (const event of expected?.events ?? []) {
+      const [, kind = '', key = '', value] = event.split(/[ =]/);
+      kinds.add(kind);
+      if (kind === 'reset') for (const each of KEYS) watched.set(each, calm.get(each));
+      else watched.set(key, value);
+    }
+    nemesis.act(noise, log, peer);
+    const { rig } = nemesis;
+    expect(KEYS.map((key) => [rig.get(key), rig.ttl(key)?.expiresInMs])).toEqual(KEYS.map((key) => model.look(key)));
+    expect(KEYS.map((key) => watched.get(key))).toEqual(KEYS.map((key) => model.keys.get(key)?.value));
+    expect(rig.lock('l')?.holders[0]?.token).toBe(model.queue[0]?.token);
+  }
+  nemesis.finishFlush();
+  expect(nemesis.rig.flush().storage.dump(GROUP)).toEqual(calm.flush().storage.dump(GROUP));
+  expect([...kinds]).toEqual(expect.arrayContaining(['put', 'delete', 'expired', 'granted', 'released']));
+});

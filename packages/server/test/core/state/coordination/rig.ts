@@ -1,0 +1,200 @@
+/** The state of one replica with the full machine, and short forms of its commands. */
+import type {
+  Command,
+  CommandOutcome,
+  Expiry,
+  KeyLifetime,
+  LockStateAnswer,
+  TransactionCheck,
+  TransactionOperation,
+} from '@kvorum/common';
+import { defaultSettings, encodeCommands, MetricsRegistry, NO_EXPIRY, NO_KEY } from '@kvorum/common';
+import { MemoryStateStorage } from '@kvorum/testing';
+import type { AppliedStateStorage, LoggedCommand } from '../../../../src/core/index.ts';
+import { encodeBatch } from '../../../../src/core/index.ts';
+import { CoordinationMachine } from '../../../../src/core/state/coordination-machine.ts';
+import type { AppliedReply } from '../../../../src/core/state/group-state.ts';
+import { GroupState } from '../../../../src/core/state/group-state.ts';
+import { RecordCache } from '../../../../src/core/state/key-value/record-cache.ts';
+import type { ChangeSink } from '../../../../src/core/watch/change-sink.ts';
+import { b, text } from '../../values.ts';
+
+export const GROUP = 1;
+
+/** The id of a lease whose home is {@link GROUP}. */
+export const leaseId = (number: number): number => 1024 * number;
+export const ttl = (ttlMs: number): Expiry => ({ type: 'ttl', ttlMs });
+export const leased = (lease: number): Expiry => ({ type: 'lease', lease: leaseId(lease) });
+
+export const step = {
+  put: (key: string, value: string, expiry = NO_EXPIRY): TransactionOperation => ({
+    type: 'put',
+    key: b(key),
+    value: b(value),
+    expiry,
+  }),
+  delete: (key: string): TransactionOperation => ({ type: 'delete', key: b(key) }),
+  get: (key: string): TransactionOperation => ({ type: 'get', key: b(key) }),
+  touch: (key: string, expiry: Expiry): TransactionOperation => ({ type: 'touch', key: b(key), expiry }),
+  add: (
+    key: string,
+    delta: bigint,
+    more: { min?: bigint; max?: bigint; expiry?: Expiry } = {},
+  ): TransactionOperation => ({ type: 'add', key: b(key), delta, expiry: NO_EXPIRY, ...more }),
+};
+
+export const guard = (name: string, token: number): TransactionCheck => ({ type: 'lock', key: b(name), token });
+
+export function atomic(operations: readonly TransactionOperation[], checks: readonly TransactionCheck[] = []): Command {
+  return { type: 'atomic', key: (checks[0] ?? operations[0])?.key ?? NO_KEY, checks, operations };
+}
+
+export const putWith = (key: string, expiry: Expiry, value = 'v'): Command => atomic([step.put(key, value, expiry)]);
+export const putAll = (keys: readonly string[], expiry: Expiry, value = 'v'): Command =>
+  atomic(keys.map((key) => step.put(key, value, expiry)));
+export const deleteRange = (start: string, end?: string): Command => ({
+  type: 'delete-range',
+  key: b(start),
+  end: end === undefined ? undefined : b(end),
+});
+export const grant = (lease: number, ttlMs = 1000, remainingMs = ttlMs): Command => ({
+  type: 'lease-grant',
+  key: NO_KEY,
+  lease: leaseId(lease),
+  ttlMs,
+  remainingMs,
+});
+export const link = (lease: number, group?: number, grantedAt = 1): Command => ({
+  type: 'lease-link',
+  key: NO_KEY,
+  lease: leaseId(lease),
+  part: group === undefined ? undefined : { group, grantedAt },
+});
+export const renew = (...leases: number[]): Command => ({
+  type: 'lease-renew',
+  key: NO_KEY,
+  leases: leases.map(leaseId),
+});
+export const revoke = (lease: number): Command => ({ type: 'lease-revoke', key: NO_KEY, lease: leaseId(lease) });
+export const fence = (after = 0, force = true): Command => ({ type: 'fence', key: NO_KEY, after, force });
+
+export function lock(
+  name: string,
+  lease: number,
+  more: { ttlMs?: number; permits?: number; waits?: boolean } = {},
+): Command {
+  return {
+    type: 'lock',
+    key: b(name),
+    lease: leaseId(lease),
+    ttlMs: 1000,
+    permits: 1,
+    waits: true,
+    value: b(`of ${lease}`),
+    ...more,
+  };
+}
+
+/** Names in key order. */
+export const names = (count: number, prefix = 'k'): string[] =>
+  Array.from({ length: count }, (_, number) => prefix + String(number).padStart(6, '0'));
+
+/** Commands without a session. */
+export function execute(commands: readonly Command[], principal = 0): Extract<LoggedCommand, { type: 'execute' }> {
+  const block = encodeCommands(commands.map((command, place) => ({ sequence: place + 1, command })));
+  return { type: 'execute', session: 0, floor: 0, after: 0, commands: block, ...(principal !== 0 && { principal }) };
+}
+
+export class Replica<Storage extends AppliedStateStorage> {
+  readonly storage: Storage;
+  readonly metrics = new MetricsRegistry();
+  state: GroupState;
+  #events: string[] = [];
+
+  constructor(storage: Storage) {
+    this.storage = storage;
+    this.state = this.#open();
+  }
+
+  #open(): GroupState {
+    const note = (revision: number, event: string): void => void this.#events.push(`${revision} ${event}`);
+    const changes: ChangeSink = {
+      put: (key, keyStart, keyEnd, revision, value, start, end) =>
+        note(revision, `put ${text(key.subarray(keyStart, keyEnd))}=${text(value.subarray(start, end))}`),
+      delete: (key, revision) => note(revision, `delete ${text(key)}`),
+      expired: (key, revision) => note(revision, `expired ${text(key)}`),
+      granted: (name, revision, token) => note(revision, `granted ${text(name)} ${token}`),
+      released: (name, revision, token) => note(revision, `released ${text(name)} ${token}`),
+      reset: (revision, reason) => note(revision, `reset ${reason}`),
+    };
+    const { storage, metrics } = this;
+    const machine = new CoordinationMachine(GROUP, storage, { cache: new RecordCache(4096), metrics, changes });
+    return new GroupState(GROUP, storage, machine, { settings: defaultSettings, metrics, changes });
+  }
+
+  /** Loses what is not flushed. */
+  restart(): void {
+    this.state = this.#open();
+  }
+
+  /** The events since the last call, each with its revision in front. */
+  takeEvents(): string[] {
+    const events = this.#events;
+    this.#events = [];
+    return events;
+  }
+
+  apply(commands: readonly LoggedCommand[], elapsedMs = 0, outageMs = 0): AppliedReply[] {
+    return this.state.apply(this.state.applied.index, encodeBatch({ elapsedMs, outageMs, commands }));
+  }
+
+  /** Applies an entry without commands, and returns its events. */
+  tick(elapsedMs: number, outageMs = 0): string[] {
+    this.takeEvents();
+    this.apply([], elapsedMs, outageMs);
+    return this.takeEvents();
+  }
+
+  runAll(commands: readonly Command[], principal = 0, elapsedMs = 0): readonly CommandOutcome[] {
+    const [reply] = this.apply([execute(commands, principal)], elapsedMs);
+    return reply?.type === 'results' ? reply.results : [];
+  }
+
+  run(command: Command, principal = 0): CommandOutcome | undefined {
+    return this.runAll([command], principal)[0];
+  }
+
+  get(key: string): string | undefined {
+    const answer = this.state.query({ type: 'get', key: b(key) });
+    return answer.type === 'value' && answer.found ? text(answer.found.value) : undefined;
+  }
+
+  ttl(key: string): KeyLifetime | undefined {
+    const answer = this.state.query({ type: 'ttl', key: b(key) });
+    return answer.type === 'ttl' ? answer.found : undefined;
+  }
+
+  lock(name: string, token = 0): LockStateAnswer | undefined {
+    const answer = this.state.query({ type: 'lock-state', key: b(name), token });
+    return answer.type === 'lock-state' ? answer : undefined;
+  }
+}
+
+export class Rig extends Replica<MemoryStateStorage> {
+  constructor() {
+    super(new MemoryStateStorage());
+  }
+
+  flush(): this {
+    const flush = this.state.startFlush();
+    this.storage.write(GROUP, flush?.records ?? []);
+    flush?.flushed();
+    return this;
+  }
+
+  /** Continues from the storage alone. */
+  reopen(): this {
+    this.flush().restart();
+    return this;
+  }
+}
