@@ -26,6 +26,8 @@ import type {
   ScanResult,
   WriteOptions,
 } from './key-value.ts';
+import type { LeaseClient } from './leases/leases.ts';
+import type { LockClient } from './locks/locks.ts';
 import type { NodeStatus } from './node-status.ts';
 import type { Transactions } from './transactions/transactions.ts';
 import type { Watching } from './watch/watch.ts';
@@ -108,7 +110,8 @@ export interface ConnectOptions {
  *
  * An unknown option is ignored, with one process warning (code `KVORUM_UNKNOWN_OPTION`).
  */
-export interface Client extends AsyncDisposable, KeyExpiry, PrefixDeletion, Transactions, Watching {
+export interface Client
+  extends AsyncDisposable, KeyExpiry, PrefixDeletion, Transactions, Watching, LeaseClient, LockClient {
   /**
    * Reads a key.
    *

@@ -28,6 +28,11 @@ import type {
   ScanOptions,
   ScanResult,
 } from './key-value.ts';
+import { grantLease, leasesById } from './leases/lease-calls.ts';
+import { LeaseContext } from './leases/lease-context.ts';
+import type { Lease, LeaseOptions, Leases } from './leases/leases.ts';
+import { createElection, createLock } from './locks/lock-calls.ts';
+import type { Election, Lock, LockOptions } from './locks/locks.ts';
 import type { NodeStatus } from './node-status.ts';
 import { countKeys, scanKeys, scanValues } from './range-reads.ts';
 import { addResult, casResult, deleteResult, getResult, putResult } from './results.ts';
@@ -45,11 +50,15 @@ const NO_OPTIONS = {};
 export class NetworkClient implements Client {
   readonly cluster: Client['cluster'];
   readonly tokens: Tokens;
+  readonly leases: Leases;
   readonly #context: ClientContext;
+  readonly #leaseContext: LeaseContext;
   #closing: Promise<void> | undefined;
 
   constructor(context: ClientContext) {
     this.#context = context;
+    this.#leaseContext = new LeaseContext(context);
+    this.leases = leasesById(this.#leaseContext);
     this.cluster = clusterCalls(context);
     this.tokens = tokenManagement((options) => clusterContext(context, options));
   }
@@ -151,6 +160,25 @@ export class NetworkClient implements Client {
   waitFor(...[key, predicate, options = {}]: Parameters<Watching['waitFor']>): ReturnType<Watching['waitFor']> {
     warnOfUnknownOptions.waitFor(options);
     return waitFor(this.#context, key, predicate, options);
+  }
+
+  lease(options: LeaseOptions): Promise<Lease> {
+    return grantLease(this.#leaseContext, options);
+  }
+
+  mutex(name: Bytes, options?: LockOptions): Lock {
+    warnOfUnknownOptions.mutex(options);
+    return createLock(this.#leaseContext, name, 1, options);
+  }
+
+  semaphore(name: Bytes, permits: number, options?: LockOptions): Lock {
+    warnOfUnknownOptions.semaphore(options);
+    return createLock(this.#leaseContext, name, permits, options);
+  }
+
+  election(name: Bytes, options?: LockOptions): Election {
+    warnOfUnknownOptions.election(options);
+    return createElection(this.#leaseContext, name, options);
   }
 
   // ---- administration ----

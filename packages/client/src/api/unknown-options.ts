@@ -4,6 +4,8 @@
 import type { BackupOptions } from './backup.ts';
 import type { CallOptions, ConnectOptions, GetOptions, RangeOptions, ScanOptions } from './client.ts';
 import type { ChangeOptions, ClusterOptions } from './cluster/cluster.ts';
+import type { LeaseOptions, RequestOptions } from './leases/leases.ts';
+import type { LockOptions } from './locks/locks.ts';
 import type { WaitForOptions, WatchOptions } from './watch/watch.ts';
 
 /** An option that is added to an interface does not compile without its entry. */
@@ -18,6 +20,9 @@ const cluster: Names<ClusterOptions> = { signal: true, timeoutMs: true };
 const change: Names<ChangeOptions> = { ...cluster, onProgress: true };
 const watch: Names<WatchOptions> = { key: true, prefix: true, from: true, start: true, signal: true };
 const wait: Names<WaitForOptions> = { signal: true, timeoutMs: true };
+const request: Names<RequestOptions> = { signal: true, timeoutMs: true };
+const lease: Names<LeaseOptions> = { ...request, ttlMs: true, renew: true };
+const lock: Names<LockOptions> = { ttlMs: true };
 const connect: Names<ConnectOptions> = {
   servers: true,
   timeoutMs: true,
@@ -65,6 +70,20 @@ export const warnOfUnknownOptions = {
   cas: checkOf('cas', call),
   add: checkOf('add', call),
   delete: checkOf('delete', call),
+  lease: checkOf('lease', lease),
+  getLease: checkOf('leases.get', request),
+  listLeases: checkOf('leases.list', request),
+  renewLease: checkOf('leases.renew', request),
+  keepLease: checkOf('leases.keep', request),
+  revokeLease: checkOf('revoke', request),
+  mutex: checkOf('mutex', lock),
+  semaphore: checkOf('semaphore', lock),
+  election: checkOf('election', lock),
+  acquire: checkOf('acquire', request),
+  tryAcquire: checkOf('tryAcquire', request),
+  release: checkOf('release', request),
+  lockState: checkOf('state', request),
+  observe: checkOf('observe', { signal: true }),
   backup: checkOf('backup', backup),
   restore: checkOf('restore', backup),
   verify: checkOf('verify', backup),

@@ -72,7 +72,7 @@ export interface Leases {
    */
   renew(id: string, options?: RequestOptions): Promise<LeaseInfo>;
   /**
-   * Renews a lease now and from now on, as if this client had granted it.
+   * Renews a lease now and from now on. `close` stops the renewals, but does not revoke the lease.
    *
    * @throws `lease-expired` if the lease has expired or was revoked.
    */

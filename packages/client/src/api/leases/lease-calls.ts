@@ -1,0 +1,68 @@
+/** Implements `client.lease` and `client.leases`. Stateless. */
+import type { LeaseStatus } from '@kvorum/common';
+import { formatLeaseId, KvorumError } from '@kvorum/common';
+import type { KeptLease } from '../../core/index.ts';
+import { describe } from '../arguments.ts';
+import { warnOfUnknownOptions } from '../unknown-options.ts';
+import { checkLeaseId, checkLeaseTtl } from './lease-arguments.ts';
+import type { LeaseContext } from './lease-context.ts';
+import { LeaseHandle } from './lease-handle.ts';
+import type { Lease, LeaseInfo, LeaseOptions, Leases } from './leases.ts';
+
+export async function grantLease(context: LeaseContext, options: LeaseOptions): Promise<Lease> {
+  const ttlMs = checkLeaseTtl(options ?? {});
+  warnOfUnknownOptions.lease(options);
+  const { renew = true } = options;
+  if (typeof renew !== 'boolean')
+    throw new KvorumError('bad-request', `renew must be a boolean; got ${describe(renew)}`);
+  const lease = await context.request<KeptLease>(options, (timeoutMs, done) =>
+    context.engine.grant(ttlMs, renew, timeoutMs, done),
+  );
+  return new LeaseHandle(context, lease);
+}
+
+export function leasesById(context: LeaseContext): Leases {
+  const { engine } = context;
+  return {
+    async get(id, options = {}) {
+      warnOfUnknownOptions.getLease(options);
+      const lease = checkLeaseId(id);
+      try {
+        const status = await context.request<LeaseStatus>(options, (ms, done) => engine.describe(lease, ms, done));
+        return { ...infoOf(status), keyCount: status.keyCount };
+      } catch (error) {
+        if (error instanceof KvorumError && error.code === 'lease-expired') return undefined;
+        throw error;
+      }
+    },
+
+    async list(options = {}) {
+      warnOfUnknownOptions.listLeases(options);
+      const leases = await context.request<LeaseStatus[]>(options, (ms, done) => engine.list(ms, done));
+      return leases.sort((a, b) => a.lease - b.lease).map(infoOf);
+    },
+
+    async renew(id, options = {}) {
+      warnOfUnknownOptions.renewLease(options);
+      const lease = checkLeaseId(id);
+      const ttlMs = await context.request<number>(options, (ms, done) => engine.renew(lease, ms, done));
+      return infoOf({ lease, ttlMs, remainingMs: ttlMs });
+    },
+
+    async keep(id, options = {}) {
+      warnOfUnknownOptions.keepLease(options);
+      const lease = checkLeaseId(id);
+      const kept = await context.request<KeptLease>(options, (ms, done) => engine.keep(lease, ms, done));
+      return new LeaseHandle(context, kept);
+    },
+
+    async revoke(id, options = {}) {
+      warnOfUnknownOptions.revokeLease(options);
+      return { existed: await context.revoke(checkLeaseId(id), options) };
+    },
+  };
+}
+
+function infoOf({ lease, ttlMs, remainingMs }: Pick<LeaseStatus, 'lease' | 'ttlMs' | 'remainingMs'>): LeaseInfo {
+  return { id: formatLeaseId(lease), ttlMs, remainingMs };
+}

@@ -1,0 +1,89 @@
+/**
+ * Connects the lease engine to a client: promises and abort signals around its callbacks, the step before a write that names a
+ * lease, and the close hook.
+ *
+ * Invariant: a promise settles only when the engine calls back, so a cancelled claim is withdrawn before its caller hears of it.
+ */
+import { setMaxListeners } from 'node:events';
+import type { GroupId, LeaseId } from '@kvorum/common';
+import { KvorumError } from '@kvorum/common';
+import type { Callback, Stop } from '../../core/index.ts';
+import { LeaseEngine } from '../../core/index.ts';
+import { checkSignal } from '../arguments.ts';
+import type { ClientContext } from '../context.ts';
+import type { RequestOptions } from './leases.ts';
+
+export class LeaseContext {
+  readonly engine: LeaseEngine;
+  readonly #client: ClientContext;
+
+  constructor(client: ClientContext) {
+    this.engine = new LeaseEngine(client, client.core);
+    this.#client = client;
+    client.prepareLease = (id, group, options) => this.#attach(id, group, options);
+    client.onClose(() => this.#close());
+  }
+
+  /** Starts an action of the engine, which `options.signal` stops. */
+  async request<Result>(
+    options: RequestOptions,
+    start: (timeoutMs: number, done: Callback<Result>) => Stop,
+  ): Promise<Result> {
+    const client = this.#client;
+    const signal = checkSignal(options);
+    let timeoutMs = options.timeoutMs === Infinity ? Infinity : client.timeoutOf(options);
+    // The client explains better than the core why no server answers.
+    if (client.core.layout === undefined && !client.isClosing) {
+      const startMs = client.clock.monotonicMs();
+      await client.ready({ signal, timeoutMs });
+      timeoutMs = Math.max(1, timeoutMs - (client.clock.monotonicMs() - startMs));
+    }
+    if (signal?.aborted) throw cancelled(signal);
+    return new Promise((resolve, reject) => {
+      const onAbort = (): void => stop(cancelled(signal));
+      if (signal !== undefined) setMaxListeners(0, signal);
+      signal?.addEventListener('abort', onAbort, { once: true });
+      const stop = start(timeoutMs, (outcome) => {
+        signal?.removeEventListener('abort', onAbort);
+        if (outcome instanceof KvorumError) reject(outcome);
+        else resolve(outcome);
+      });
+    });
+  }
+
+  /** Resolves with whether the lease existed. The signal ends the wait, but not the revocation. */
+  revoke(id: LeaseId, options: RequestOptions): Promise<boolean> {
+    return this.request(options, (timeoutMs, done) => {
+      this.engine.revoke(id, timeoutMs, done);
+      return ({ code, message, cause }) => done(new KvorumError(code, message, { cause, outcome: 'unknown' }));
+    });
+  }
+
+  async #attach(id: LeaseId, group: GroupId, options: RequestOptions): Promise<void> {
+    if (this.engine.isAttached(id, group)) return;
+    await this.request<void>(options, (timeoutMs, done) => this.engine.attach(id, group, timeoutMs, done)).catch(
+      (cause: KvorumError) => {
+        if (cause.outcome === 'not-applied') throw cause;
+        // The write itself has not been sent.
+        const code = cause.code === 'timeout' || cause.code === 'outcome-unknown' ? 'unavailable' : cause.code;
+        throw new KvorumError(code, cause.message, { cause, outcome: 'not-applied' });
+      },
+    );
+  }
+
+  /** Returns no promise if there is nothing to revoke, so that such a client closes at once. */
+  #close(): Promise<void> | undefined {
+    let isClosed = false;
+    const closing = new Promise<void>((resolve) =>
+      this.engine.close(() => {
+        isClosed = true;
+        resolve();
+      }),
+    );
+    return isClosed ? undefined : closing;
+  }
+}
+
+function cancelled(signal: AbortSignal | undefined): KvorumError {
+  return new KvorumError('cancelled', 'the operation was cancelled', { cause: signal?.reason });
+}

@@ -1,0 +1,62 @@
+/**
+ * The `Lease` that a caller holds.
+ *
+ * State: the signal, created on first use, and the revocation. Invariant: concurrent and repeated calls share one revocation.
+ */
+import { formatLeaseId } from '@kvorum/common';
+import type { KeptLease } from '../../core/index.ts';
+import { checkSignal } from '../arguments.ts';
+import { warnOfUnknownOptions } from '../unknown-options.ts';
+import type { LeaseContext } from './lease-context.ts';
+import type { Lease, RequestOptions } from './leases.ts';
+import { lossSignal } from './loss-signal.ts';
+
+export class LeaseHandle implements Lease {
+  readonly id: string;
+  readonly ttlMs: number;
+  readonly #context: LeaseContext;
+  readonly #lease: KeptLease;
+  #signal: AbortSignal | undefined;
+  #revocation: Promise<boolean> | undefined;
+
+  constructor(context: LeaseContext, lease: KeptLease) {
+    this.id = formatLeaseId(lease.id);
+    this.ttlMs = lease.ttlMs;
+    this.#context = context;
+    this.#lease = lease;
+  }
+
+  get signal(): AbortSignal {
+    return (this.#signal ??= lossSignal(this.#lease, (end) => end));
+  }
+
+  get heldUntil(): number {
+    return this.#lease.heldUntilMs;
+  }
+
+  async revoke(options: RequestOptions = {}): Promise<void> {
+    warnOfUnknownOptions.revokeLease(options);
+    await this.end(options);
+  }
+
+  /** Revokes the lease. Resolves with whether it was held until then. */
+  end(options: RequestOptions): Promise<boolean> {
+    checkSignal(options);
+    this.#revocation ??= this.#revoke(options).catch((error: unknown) => {
+      this.#revocation = undefined;
+      throw error;
+    });
+    return this.#revocation;
+  }
+
+  /** An error would hide that of the block. The engine goes on trying, and the lease expires in any case. */
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.end({}).catch(() => undefined);
+  }
+
+  async #revoke(options: RequestOptions): Promise<boolean> {
+    if (this.#lease.isHeld) return this.#context.revoke(this.#lease.id, options);
+    await new Promise<void>((resolve) => this.#context.engine.discard(this.#lease, resolve));
+    return false;
+  }
+}

@@ -1,0 +1,29 @@
+/**
+ * The abort signal of a lease or lock. A process that was paused runs its own code before its overdue timers, so reading the signal
+ * checks the clock first.
+ */
+import { setMaxListeners } from 'node:events';
+import type { KvorumError } from '@kvorum/common';
+import type { KeptLease } from '../../core/index.ts';
+
+/** `reasonFor` turns the end of the lease into the signal's reason. If it returns undefined, the signal never aborts. */
+export function lossSignal(lease: KeptLease, reasonFor: (end: KvorumError) => KvorumError | undefined): AbortSignal {
+  const controller = new AbortController();
+  const { signal } = controller;
+  const onEnd = (end: KvorumError): void => {
+    const reason = reasonFor(end);
+    if (reason !== undefined) controller.abort(reason);
+  };
+  const { endReason } = lease;
+  if (endReason === undefined) lease.onEnd(onEnd);
+  else onEnd(endReason);
+  setMaxListeners(0, signal);
+  for (const name of ['aborted', 'reason', 'throwIfAborted']) {
+    const get = (): unknown => {
+      void lease.isHeld;
+      return Reflect.get(AbortSignal.prototype, name, signal);
+    };
+    Object.defineProperty(signal, name, { get, configurable: true });
+  }
+  return signal;
+}

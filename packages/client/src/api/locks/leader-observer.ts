@@ -1,0 +1,74 @@
+/**
+ * The iterator of `election.observe`. It starts to follow the lock with the first `next`.
+ *
+ * State: the latest leader that was not yielded yet, the calls of `next` that wait, and the end. Invariants: at most one leader is
+ * buffered; consecutive results differ; `return` takes effect at once, also while a `next` waits.
+ */
+import { setMaxListeners } from 'node:events';
+import { KvorumError } from '@kvorum/common';
+import type { Holder, LeaseEngine, Stop } from '../../core/index.ts';
+import type { LockHolder } from './locks.ts';
+
+const decoder = new TextDecoder('utf-8', { ignoreBOM: true });
+
+export function holderOf({ token, value }: Holder): LockHolder {
+  return { token, value: new Uint8Array(value), text: decoder.decode(value) };
+}
+
+export function observeLeader(
+  engine: LeaseEngine,
+  name: Uint8Array,
+  signal: AbortSignal | undefined,
+): AsyncIterableIterator<LockHolder | undefined> {
+  const waiting: (() => void)[] = [];
+  let latest: { readonly holder: Holder | undefined } | undefined;
+  let yieldedToken: number | undefined;
+  let stop: Stop | undefined;
+  let isOver = false;
+  let failure: KvorumError | undefined;
+
+  const wake = (): void => waiting.splice(0).forEach((resume) => resume());
+  const onHolder = (holder: Holder | undefined): void => {
+    latest = (holder?.token ?? 0) === yieldedToken ? undefined : { holder };
+    wake();
+  };
+  const onEnd = (error: KvorumError): void => {
+    isOver = true;
+    if (error.code !== 'cancelled' && error.code !== 'closed') failure = error;
+    signal?.removeEventListener('abort', cancel);
+    wake();
+  };
+  const cancel = (): void => {
+    isOver = true;
+    stop?.(new KvorumError('cancelled', 'the observation was cancelled'));
+  };
+  const start = (): void => {
+    if (signal?.aborted) return cancel();
+    if (signal !== undefined) setMaxListeners(0, signal);
+    signal?.addEventListener('abort', cancel);
+    stop = engine.observe(name, onHolder, onEnd);
+  };
+
+  const iterator: AsyncIterableIterator<LockHolder | undefined> = {
+    async next() {
+      if (stop === undefined && !isOver) start();
+      while (latest === undefined && !isOver) await new Promise<void>((resume) => waiting.push(resume));
+      if (isOver || latest === undefined) {
+        const error = failure;
+        failure = undefined;
+        if (error !== undefined) throw error;
+        return { done: true, value: undefined };
+      }
+      const { holder } = latest;
+      latest = undefined;
+      yieldedToken = holder?.token ?? 0;
+      return { done: false, value: holder && holderOf(holder) };
+    },
+    return() {
+      cancel();
+      return Promise.resolve({ done: true, value: undefined });
+    },
+    [Symbol.asyncIterator]: () => iterator,
+  };
+  return iterator;
+}

@@ -1,0 +1,104 @@
+/** Implements `client.mutex`, `client.semaphore` and `client.election`. A lock object has no state: each acquisition is a claim. */
+import type { LockStateAnswer } from '@kvorum/common';
+import { defaultLimits, KvorumError, LOCK_PERMITS_MAX, LOCK_VALUE_BYTES_MAX } from '@kvorum/common';
+import type { HeldClaim } from '../../core/index.ts';
+import { checkSignal, describe, valueBytes } from '../arguments.ts';
+import type { Bytes } from '../key-value.ts';
+import { checkInteger, checkLeaseTtl } from '../leases/lease-arguments.ts';
+import type { LeaseContext } from '../leases/lease-context.ts';
+import type { RequestOptions } from '../leases/leases.ts';
+import { warnOfUnknownOptions } from '../unknown-options.ts';
+import { holderOf, observeLeader } from './leader-observer.ts';
+import { LockHandle } from './lock-handle.ts';
+import type { AcquireOptions, Election, Lock, LockOptions, LockState } from './locks.ts';
+
+const DEFAULT_TTL_MS = 10_000;
+const NO_VALUE = new Uint8Array();
+
+/** The validated arguments of a lock. */
+interface Definition {
+  readonly context: LeaseContext;
+  /** The name as the caller gave it. */
+  readonly given: Bytes;
+  readonly name: Uint8Array;
+  readonly ttlMs: number;
+  readonly permits: number;
+}
+
+export function createLock(context: LeaseContext, name: Bytes, permits: number, options: LockOptions = {}): Lock {
+  const lock = define(context, name, permits, options);
+  return {
+    acquire: (options = {}) => acquire(lock, NO_VALUE, options),
+    async tryAcquire(options = {}) {
+      warnOfUnknownOptions.tryAcquire(options);
+      return claim(lock, NO_VALUE, false, options);
+    },
+    async run(body, options = {}) {
+      if (typeof body !== 'function')
+        throw new KvorumError('bad-request', `run takes a function; got ${describe(body)}`);
+      return LockHandle.run(await acquire(lock, NO_VALUE, options), body);
+    },
+    state: (options = {}) => stateOf(lock, options),
+  };
+}
+
+export function createElection(context: LeaseContext, name: Bytes, options: LockOptions = {}): Election {
+  const lock = define(context, name, 1, options);
+  return {
+    campaign: async (value, options = {}) =>
+      acquire(lock, boundedBytes(value, "the candidate's value", LOCK_VALUE_BYTES_MAX), options),
+    leader: async (options = {}) => (await stateOf(lock, options)).holders[0],
+    observe(options = {}) {
+      warnOfUnknownOptions.observe(options);
+      return observeLeader(context.engine, lock.name, checkSignal(options));
+    },
+  };
+}
+
+function define(context: LeaseContext, given: Bytes, permits: number, options: LockOptions): Definition {
+  const name = boundedBytes(given, "the lock's name", defaultLimits.keyBytesMax);
+  if (name.length === 0) throw new KvorumError('bad-request', "the lock's name is empty; it has at least one byte");
+  const ttlMs = checkLeaseTtl(options, DEFAULT_TTL_MS);
+  checkInteger('permits', permits, 1, LOCK_PERMITS_MAX);
+  return { context, given: typeof given === 'string' ? given : name.slice(), name, ttlMs, permits };
+}
+
+/** Returns bytes of their own, because they may live long. */
+function boundedBytes(value: Bytes, what: string, limit: number): Uint8Array {
+  const bytes = valueBytes(value, what);
+  if (bytes.length <= limit) return bytes.slice();
+  throw new KvorumError('too-large', `${what} has ${bytes.length} bytes; the limit is ${limit} bytes`);
+}
+
+async function acquire(lock: Definition, value: Uint8Array, options: AcquireOptions): Promise<LockHandle> {
+  const signal = checkSignal(options);
+  warnOfUnknownOptions.acquire(options);
+  const timeoutMs = options.timeoutMs ?? Infinity;
+  try {
+    return (await claim(lock, value, true, { signal, timeoutMs })) as LockHandle;
+  } catch (cause) {
+    if (!(cause instanceof KvorumError) || (cause.code !== 'timeout' && cause.code !== 'unavailable')) throw cause;
+    const message = `the lock was not acquired within ${timeoutMs} ms: ${cause.message}`;
+    throw new KvorumError('timeout', message, { cause, outcome: 'not-applied' });
+  }
+}
+
+async function claim(
+  { context, given, name, ttlMs, permits }: Definition,
+  value: Uint8Array,
+  waits: boolean,
+  options: RequestOptions,
+): Promise<LockHandle | undefined> {
+  const held = await context.request<HeldClaim | undefined>(options, (timeoutMs, done) =>
+    context.engine.claim({ name, ttlMs, permits, value, waits }, timeoutMs, done),
+  );
+  return held && new LockHandle(context, given, held);
+}
+
+async function stateOf({ context, name }: Definition, options: RequestOptions): Promise<LockState> {
+  warnOfUnknownOptions.lockState(options);
+  const { holders, waiting } = await context.request<LockStateAnswer>(options, (timeoutMs, done) =>
+    context.engine.lockState(name, timeoutMs, done),
+  );
+  return { holders: holders.map(holderOf), waiting };
+}

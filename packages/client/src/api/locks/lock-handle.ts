@@ -1,0 +1,83 @@
+/**
+ * The `HeldLock` that a caller holds.
+ *
+ * State: the signal, created on first use, and what the release found. Invariant: the end of the lease is a loss unless `release`
+ * caused it.
+ */
+import { KvorumError } from '@kvorum/common';
+import type { HeldClaim, KeptLease } from '../../core/index.ts';
+import type { Bytes } from '../key-value.ts';
+import type { LeaseContext } from '../leases/lease-context.ts';
+import { LeaseHandle } from '../leases/lease-handle.ts';
+import type { RequestOptions } from '../leases/leases.ts';
+import { lossSignal } from '../leases/loss-signal.ts';
+import { warnOfUnknownOptions } from '../unknown-options.ts';
+import type { Leadership } from './locks.ts';
+
+export class LockHandle implements Leadership {
+  readonly name: Bytes;
+  readonly token: number;
+  readonly lease: LeaseHandle;
+  readonly #kept: KeptLease;
+  #signal: AbortSignal | undefined;
+  /** `release` was called while the lease was held. */
+  #isReleased = false;
+  /** The release found that the claim had already ended, for instance because another process revoked its lease. */
+  #wasGone = false;
+
+  constructor(context: LeaseContext, name: Bytes, { token, lease }: HeldClaim) {
+    this.name = name;
+    this.token = token;
+    this.lease = new LeaseHandle(context, lease);
+    this.#kept = lease;
+  }
+
+  /** Calls `body`, then releases the lock. Throws if the lock was lost before `body` returned. */
+  static async run<Result>(
+    held: LockHandle,
+    body: (held: LockHandle) => Result | PromiseLike<Result>,
+  ): Promise<Result> {
+    let result: Result;
+    try {
+      result = await body(held);
+    } finally {
+      await held[Symbol.asyncDispose]();
+    }
+    const { endReason } = held.#kept;
+    const cause = endReason === undefined || held.#isRelease(endReason) ? undefined : endReason;
+    if (cause === undefined && !held.#wasGone) return result;
+    const message = `the lock was lost while the function ran: ${cause?.message ?? 'its lease was revoked'}`;
+    throw new KvorumError('lock-lost', message, { cause, outcome: 'unknown' });
+  }
+
+  get signal(): AbortSignal {
+    return (this.#signal ??= lossSignal(this.#kept, (end) => this.#lossBy(end)));
+  }
+
+  async release(options: RequestOptions = {}): Promise<void> {
+    warnOfUnknownOptions.release(options);
+    const isHeld = this.#kept.isHeld;
+    this.#isReleased ||= isHeld;
+    const existed = await this.lease.end(options);
+    this.#wasGone ||= isHeld && !existed;
+  }
+
+  resign(options?: RequestOptions): Promise<void> {
+    return this.release(options);
+  }
+
+  /** An error would hide that of the block. The engine goes on trying, and the claim expires in any case. */
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.release().catch(() => undefined);
+  }
+
+  #isRelease(end: KvorumError): boolean {
+    return this.#isReleased && end.code === 'cancelled';
+  }
+
+  #lossBy(end: KvorumError): KvorumError | undefined {
+    if (this.#isRelease(end)) return undefined;
+    if (end.code === 'closed') return end;
+    return new KvorumError('lock-lost', `the lock was lost: ${end.message}`, { cause: end });
+  }
+}

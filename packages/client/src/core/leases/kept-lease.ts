@@ -1,0 +1,84 @@
+/**
+ * What the holder of a lease knows: until when the lease cannot expire, or why it has ended.
+ *
+ * Invariants: `heldUntilMs` derives from the time at which an acknowledged grant or renewal was sent; once that time has passed the
+ * lease has ended, whether or not the timer has fired; a lease ends once and is never revived.
+ */
+import type { CancelTimer, Clock, GroupId, LeaseId } from '@kvorum/common';
+import { formatLeaseId, KvorumError } from '@kvorum/common';
+
+/** The share of the TTL that the holder relies on. The rest covers clocks whose rates differ by 5 % in either direction. */
+const HELD_SHARE = 0.9;
+
+/** @internal */
+export class KeptLease {
+  readonly id: LeaseId;
+  readonly ttlMs: number;
+  /** The groups, besides the home, whose parts the home part is known to list. */
+  readonly groups = new Set<GroupId>();
+  /** Why the latest renewal failed; undefined if it succeeded. */
+  lastError: KvorumError | undefined;
+  readonly #clock: Clock;
+  readonly #listeners = new Set<(reason: KvorumError) => void>();
+  #heldUntilMs: number;
+  #endReason: KvorumError | undefined;
+  #cancelTimer: CancelTimer;
+
+  constructor(clock: Clock, id: LeaseId, ttlMs: number, sentMs: number) {
+    this.id = id;
+    this.ttlMs = ttlMs;
+    this.#clock = clock;
+    this.#heldUntilMs = sentMs + HELD_SHARE * ttlMs;
+    this.#cancelTimer = this.#setTimer();
+  }
+
+  /** On the monotonic clock. After the end it is no later than the end. */
+  get heldUntilMs(): number {
+    return this.#heldUntilMs;
+  }
+
+  /** Undefined while the lease is held. Reads the clock, and ends a lease whose time has passed. */
+  get endReason(): KvorumError | undefined {
+    if (this.#endReason === undefined && this.#clock.monotonicMs() >= this.#heldUntilMs) this.end(this.#lapsed());
+    return this.#endReason;
+  }
+
+  get isHeld(): boolean {
+    return this.endReason === undefined;
+  }
+
+  /** Calls `listener` when the lease ends, unless it has ended already. Returns a function that removes the listener. */
+  onEnd(listener: (reason: KvorumError) => void): () => void {
+    this.#listeners.add(listener);
+    return () => this.#listeners.delete(listener);
+  }
+
+  /** Records that every part has acknowledged a renewal that was sent at `sentMs`. */
+  extend(sentMs: number): void {
+    if (!this.isHeld) return;
+    this.#heldUntilMs = Math.max(this.#heldUntilMs, sentMs + HELD_SHARE * this.ttlMs);
+    this.lastError = undefined;
+  }
+
+  end(reason: KvorumError): void {
+    if (this.#endReason !== undefined) return;
+    this.#endReason = reason;
+    this.#heldUntilMs = Math.min(this.#heldUntilMs, this.#clock.monotonicMs());
+    this.#cancelTimer();
+    for (const listener of this.#listeners) listener(reason);
+    this.#listeners.clear();
+  }
+
+  #setTimer(): CancelTimer {
+    const delayMs = Math.max(0, Math.ceil(this.#heldUntilMs - this.#clock.monotonicMs()));
+    return this.#clock.setTimer(delayMs, () => {
+      if (this.isHeld) this.#cancelTimer = this.#setTimer();
+    });
+  }
+
+  #lapsed(): KvorumError {
+    const cause = this.lastError;
+    const message = `lease ${formatLeaseId(this.id)} was not renewed within its TTL of ${this.ttlMs} ms`;
+    return new KvorumError('lease-expired', cause ? `${message}: ${cause.message}` : message, { cause });
+  }
+}

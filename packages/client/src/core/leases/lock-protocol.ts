@@ -1,0 +1,148 @@
+/**
+ * The procedures on a lock. Stateless.
+ *
+ * Invariants:
+ * 1. A claim is returned only while it holds the lock and its lease is held.
+ * 2. A waiter follows the changes of its own claim, so a handover takes one commit and one pushed change. It reads the lock's state
+ *    only if changes were lost or its lease has lapsed.
+ * 3. A waiter keeps its place for as long as its claim exists, and otherwise joins the end of the queue.
+ */
+import type { Change, LeaseId, LockStateAnswer, Random, Version } from '@kvorum/common';
+import { drawLeaseId, groupOfKey, homeOfLease, KvorumError } from '@kvorum/common';
+import type { Draft } from './draft.ts';
+import type { Keeper } from './keeper.ts';
+import type { KeptLease } from './kept-lease.ts';
+import { leaseExpired } from './lease-protocol.ts';
+import type { ReplyOf, Requests } from './requests.ts';
+import type { Action, Steps } from './steps.ts';
+import { perform } from './steps.ts';
+
+/** @internal */
+export interface ClaimSpec {
+  readonly name: Uint8Array;
+  readonly ttlMs: number;
+  readonly permits: number;
+  readonly value: Uint8Array;
+  /** If false, the result is undefined unless a permit is free. */
+  readonly waits: boolean;
+}
+
+/** @internal */
+export interface HeldClaim {
+  readonly token: Version;
+  readonly lease: KeptLease;
+}
+
+/** @internal */
+export type Holder = LockStateAnswer['holders'][number];
+
+export interface ClaimContext {
+  readonly requests: Requests;
+  readonly random: Random;
+  readonly keeper: Keeper;
+  readonly draft: Draft;
+}
+
+/** A procedure that waits without a limit starts over after these errors. The core retries the other transient ones itself. */
+const PASSING_CODES: ReadonlySet<KvorumError['code']> = new Set(['lease-expired', 'busy', 'outcome-unknown']);
+const RETRY_PAUSE_MS = 50;
+
+export function readLock(requests: Requests, name: Uint8Array, token = 0): Steps<ReplyOf<'lock-state'>> {
+  return perform(requests.send({ type: 'lock-state', key: name, token }, 'lock-state'));
+}
+
+export function* claimLock(context: ClaimContext, spec: ClaimSpec): Steps<HeldClaim | undefined> {
+  const { requests, random, draft } = context;
+  const home = groupOfKey(yield* requests.layout(), spec.name);
+  for (;;) {
+    try {
+      return yield* claimOnce(context, spec, drawLeaseId(random, home));
+    } catch (error) {
+      if (!isPassing(error) || (!spec.waits && error.code !== 'lease-expired')) throw error;
+    }
+    // The old claim is revoked before the new one is sent, so the new one does not wait behind it.
+    draft.withdraw(() => undefined);
+    yield* requests.pause(RETRY_PAUSE_MS);
+  }
+}
+
+/** Reports the first holder now and after each change, until the run is stopped. */
+export function* observeLock(
+  requests: Requests,
+  name: Uint8Array,
+  onHolder: (holder: Holder | undefined) => void,
+): Steps<never> {
+  const group = groupOfKey(yield* requests.layout(), name);
+  let reported: Version | undefined;
+  const report = ([first]: readonly Holder[]): void => {
+    if (reported === (first?.token ?? 0)) return;
+    reported = first?.token ?? 0;
+    onHolder(first);
+  };
+  for (;;) {
+    try {
+      const state = yield* readLock(requests, name);
+      let { holders } = state;
+      report(holders);
+      const consume = (changes: readonly Change[]): boolean => {
+        holders = changes.reduce(holdersAfter, holders);
+        report(holders);
+        return false;
+      };
+      const start = { group, from: state.served.revision };
+      yield* perform(requests.follow({ type: 'lock', name, token: undefined }, start, consume));
+    } catch (error) {
+      if (!isPassing(error)) throw error;
+      yield* requests.pause(RETRY_PAUSE_MS);
+    }
+  }
+}
+
+/** Throws `lease-expired` if the claim ends before it holds the lock. */
+function* claimOnce(context: ClaimContext, spec: ClaimSpec, id: LeaseId): Steps<HeldClaim | undefined> {
+  const { requests, keeper, draft } = context;
+  const { name, ttlMs, permits, value, waits } = spec;
+  const sentMs = requests.nowMs();
+  const command = requests.send({ type: 'lock', key: name, lease: id, ttlMs, permits, value, waits }, 'claim');
+  const { token, isHeld } = yield* draft.create(id, ttlMs, command);
+  if (token === 0) return undefined;
+  let claim: LockStateAnswer['claim'] = isHeld ? 'held' : 'waiting';
+  let from = token;
+  const consume = (changes: readonly Change[]): boolean => {
+    claim = changes.at(-1)?.type === 'granted' ? 'held' : 'gone';
+    return true;
+  };
+  while (claim !== 'gone') {
+    // A lease that has lapsed here may still exist, because an outage does not count against it.
+    const lease = keeper.find(id) ?? (yield* keeper.hold(id, ttlMs, sentMs, 'owned'));
+    if (claim === 'held') return { token, lease };
+    const change = requests.follow({ type: 'lock', name, token }, { group: homeOfLease(id), from }, consume);
+    if (yield* perform(whileHeld(lease, change))) continue;
+    const state = yield* readLock(requests, name, token);
+    claim = state.claim;
+    from = state.served.revision;
+  }
+  throw leaseExpired(id);
+}
+
+/** Ends the action with the result false when the lease ends. The action must not complete before it returns. */
+function whileHeld(lease: KeptLease, action: Action<boolean>): Action<boolean> {
+  return (timeoutMs, done) => {
+    let endReason: KvorumError | undefined;
+    const stop = action(timeoutMs, (outcome) => {
+      stopListening();
+      done(outcome === endReason ? false : outcome);
+    });
+    const stopListening = lease.onEnd((reason) => stop((endReason = reason)));
+    return stop;
+  };
+}
+
+function holdersAfter(holders: readonly Holder[], change: Change): readonly Holder[] {
+  if (change.type === 'granted') return [...holders, change];
+  return change.type === 'released' ? holders.filter(({ token }) => token !== change.token) : holders;
+}
+
+function isPassing(error: unknown): error is KvorumError {
+  return error instanceof KvorumError && PASSING_CODES.has(error.code);
+}

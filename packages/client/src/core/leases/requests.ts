@@ -1,0 +1,97 @@
+/** The client core and the clock as actions for procedures. Stateless. */
+import type { Change, Clock, CommandResult, GroupId, Layout, WatchStart, WatchTarget } from '@kvorum/common';
+import { KvorumError } from '@kvorum/common';
+import type { ClientCore } from '../client-core.ts';
+import type { Operation, OperationResult } from '../task.ts';
+import type { Action, Callback, Steps, Stop } from './steps.ts';
+import { deadlinePassed, perform, run } from './steps.ts';
+
+export type RequestCore = Pick<ClientCore, 'submit' | 'cancel' | 'whenReady' | 'watches'>;
+
+type Reply = CommandResult | Exclude<OperationResult, { type: 'result' }>;
+export type ReplyOf<Type> = Extract<Reply, { type: Type }>;
+
+export class Requests {
+  readonly clock: Clock;
+  readonly #core: RequestCore;
+
+  constructor(clock: Clock, core: RequestCore) {
+    this.clock = clock;
+    this.#core = core;
+  }
+
+  readonly nowMs = (): number => this.clock.monotonicMs();
+
+  run<Result>(steps: Steps<Result>, timeoutMs: number, done: Callback<Result>): Stop {
+    return run(steps, this.nowMs, timeoutMs, done);
+  }
+
+  /** Submits an operation whose reply has the given type. `group` addresses an operation that has no key. */
+  send<Type extends Reply['type']>(operation: Operation, type: Type, group?: GroupId): Action<ReplyOf<Type>> {
+    return (timeoutMs, done) => {
+      let stopReason: KvorumError | undefined;
+      const onOutcome = (outcome: OperationResult | KvorumError): void => {
+        if (outcome instanceof KvorumError) return done(stopReason ? withOutcomeOf(stopReason, outcome) : outcome);
+        const reply = outcome.type === 'result' ? outcome.result : outcome;
+        done(reply.type === type ? (reply as ReplyOf<Type>) : unexpectedReply(operation, reply));
+      };
+      const finiteMs = Math.min(timeoutMs, Number.MAX_SAFE_INTEGER);
+      const call = this.#core.submit(operation, finiteMs, onOutcome, undefined, group);
+      return (reason) => {
+        stopReason = reason;
+        this.#core.cancel(call);
+      };
+    };
+  }
+
+  /** Passes pushed changes to `consume` until it returns true. The result is false if changes were lost before that. */
+  follow(target: WatchTarget, start: WatchStart, consume: (changes: readonly Change[]) => boolean): Action<boolean> {
+    return (timeoutMs, done) => {
+      const finish: Callback<boolean> = (outcome) => {
+        cancelTimer?.();
+        subscription.close();
+        done(outcome);
+      };
+      const cancelTimer =
+        timeoutMs < Infinity ? this.clock.setTimer(timeoutMs, () => finish(deadlinePassed())) : undefined;
+      const subscription = this.#core.watches.subscribe(target, [start], {
+        onProgress: (_group, _from, _to, changes) => {
+          if (changes.length > 0 && consume(changes)) finish(true);
+        },
+        onReset: () => finish(false),
+        onError: finish,
+      });
+      return finish;
+    };
+  }
+
+  layout(): Steps<Layout> {
+    return perform((timeoutMs, done) => {
+      const cancel = this.#core.whenReady(timeoutMs, done);
+      return (reason) => {
+        cancel();
+        done(reason);
+      };
+    });
+  }
+
+  /** Waits for `delayMs`, or until the deadline. */
+  pause(delayMs: number): Steps<void> {
+    return perform((timeoutMs, done) => {
+      const cancel = this.clock.setTimer(Math.min(delayMs, timeoutMs), () => done());
+      return (reason) => {
+        cancel();
+        done(reason);
+      };
+    });
+  }
+}
+
+function withOutcomeOf({ code, message, cause }: KvorumError, { outcome }: KvorumError): KvorumError {
+  return new KvorumError(code, message, { cause, outcome });
+}
+
+function unexpectedReply(operation: Operation, reply: Reply): KvorumError {
+  const message = `the server sent an unexpected ${reply.type} reply to a ${operation.type} request`;
+  return new KvorumError('bad-request', message, { outcome: 'unknown' });
+}

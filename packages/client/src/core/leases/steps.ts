@@ -1,0 +1,81 @@
+/**
+ * Runs a sequence of asynchronous actions without promises, so that the simulator can run it. A procedure is a generator that
+ * yields actions; `run` resumes it with each result, or throws the action's error into it.
+ *
+ * Invariants: a run has one action in flight and one deadline; it calls `done` once; it starts no action after `stop` or the deadline.
+ */
+import { KvorumError } from '@kvorum/common';
+
+/** @internal */
+export type Callback<Result> = (outcome: Result | KvorumError) => void;
+
+/** Makes an action or a run fail with `reason`, unless it has completed. @internal */
+export type Stop = (reason: KvorumError) => void;
+
+/** Calls `done` once, possibly before it returns. `timeoutMs` may be `Infinity`. */
+export type Action<Result> = (timeoutMs: number, done: Callback<Result>) => Stop;
+
+export type Steps<Result> = Generator<Action<unknown>, Result, unknown>;
+
+export function* perform<Result>(action: Action<Result>): Steps<Result> {
+  return (yield action) as Result;
+}
+
+/** Performs the actions concurrently. If any of them fails, throws the first error once all have completed. */
+export function* performAll<Result>(actions: readonly Action<Result>[]): Steps<Result[]> {
+  if (actions.length === 0) return [];
+  return yield* perform<Result[]>((timeoutMs, done) => {
+    const results: Result[] = [];
+    let error: KvorumError | undefined;
+    let open = actions.length;
+    const stops = actions.map((action, index) =>
+      action(timeoutMs, (outcome) => {
+        if (outcome instanceof KvorumError) error ??= outcome;
+        else results[index] = outcome;
+        open -= 1;
+        if (open === 0) done(error ?? results);
+      }),
+    );
+    return (reason) => stops.forEach((stop) => stop(reason));
+  });
+}
+
+/** `nowMs` reads a monotonic clock. */
+export function run<Result>(
+  steps: Steps<Result>,
+  nowMs: () => number,
+  timeoutMs: number,
+  done: Callback<Result>,
+): Stop {
+  const deadlineMs = nowMs() + timeoutMs;
+  let stopReason: KvorumError | undefined;
+  let stopAction: Stop | undefined;
+  let actions = 0;
+  const resume = (outcome: unknown): void => {
+    const action = (actions += 1);
+    stopAction = undefined;
+    let next: IteratorResult<Action<unknown>, Result>;
+    try {
+      next = outcome instanceof KvorumError ? steps.throw(outcome) : steps.next(outcome);
+    } catch (error) {
+      if (error instanceof KvorumError) return done(error);
+      throw error;
+    }
+    if (next.done === true) return done(next.value);
+    if (stopReason !== undefined) return resume(stopReason);
+    const leftMs = deadlineMs - nowMs();
+    if (leftMs <= 0) return resume(deadlinePassed());
+    const stop = next.value(leftMs, resume);
+    // The action may have completed already, and the next one be in flight.
+    if (action === actions) stopAction = stop;
+  };
+  resume(undefined);
+  return (reason) => {
+    stopReason ??= reason;
+    stopAction?.(reason);
+  };
+}
+
+export function deadlinePassed(): KvorumError {
+  return new KvorumError('timeout', 'the deadline passed');
+}
