@@ -22,6 +22,11 @@ export type { ExpiryOptions, Guard, GuardOptions, WriteOptions } from './api/key
 export type { KeyExpiry, TouchResult, TtlResult } from './api/writes/key-expiry.ts';
 export type { DeletePrefixOptions, DeletePrefixResult, PrefixDeletion } from './api/writes/prefix-deletion.ts';
 export type * from './api/transactions/transactions.ts';
+export type * from './api/buckets/buckets.ts';
+export type { Codec } from './api/buckets/codecs.ts';
+export { bytes, json, text } from './api/buckets/codecs.ts';
+export { InvalidValueError } from './api/buckets/invalid-value-error.ts';
+export type * from './api/buckets/standard-schema.ts';
 export type { CreatedToken, EnforceResult, RevokeResult, TokenRequest, Tokens } from './api/access/access.ts';
 export { hideTokens } from './api/secret.ts';
 export type { BackupOptions } from './api/backup.ts';

@@ -24,14 +24,15 @@ export const DEFAULT_TIMEOUT_MS = 5000;
 /**
  * Validates a key and returns a copy of its bytes.
  *
+ * @param what - The name of the argument in error messages.
  * @throws `bad-request` if it is empty, not a string or Uint8Array, or has a lone surrogate; `too-large` above
  *   `limits.keyBytesMax`.
  */
-export function keyBytes(key: Bytes): Uint8Array {
-  const bytes = toBytes(key, 'the key');
-  if (bytes.length === 0) throw new KvorumError('bad-request', 'the key is empty; a key has at least one byte');
+export function keyBytes(key: Bytes, what = 'the key'): Uint8Array {
+  const bytes = toBytes(key, what);
+  if (bytes.length === 0) throw new KvorumError('bad-request', `${what} is empty; a key has at least one byte`);
   if (bytes.length > limits.keyBytesMax) {
-    throw new KvorumError('too-large', `the key has ${bytes.length} bytes; the limit is ${limits.keyBytesMax} bytes`);
+    throw new KvorumError('too-large', `${what} has ${bytes.length} bytes; the limit is ${limits.keyBytesMax} bytes`);
   }
   return bytes;
 }
@@ -126,11 +127,14 @@ function plain({ buffer, byteOffset, length }: Buffer): Uint8Array {
   return new Uint8Array(buffer, byteOffset, length);
 }
 
+export function checkOptions<Options>(options: Options): Options {
+  if (typeof options === 'object' && options !== null) return options;
+  throw new KvorumError('bad-request', `options must be an object; got ${describe(options)}`);
+}
+
 /** Of a call with these options; null is none, as for `fetch`. */
 export function checkSignal(options: unknown): AbortSignal | undefined {
-  if (typeof options !== 'object' || options === null)
-    throw new KvorumError('bad-request', `options must be an object; got ${describe(options)}`);
-  const signal: unknown = (options as CallOptions).signal ?? undefined;
+  const signal: unknown = (checkOptions(options) as CallOptions).signal ?? undefined;
   if (signal === undefined || signal instanceof AbortSignal) return signal;
   throw new KvorumError('bad-request', 'signal must be an AbortSignal');
 }
@@ -210,13 +214,13 @@ export function describe(value: unknown): string {
 }
 
 /** A whole number of 64 bits, signed. */
-export function counterDelta(delta: number | bigint): bigint {
+export function counterDelta(delta: number | bigint, what = 'delta'): bigint {
   const isWhole = typeof delta === 'bigint' || Number.isSafeInteger(delta);
   if (!isWhole)
-    throw new KvorumError('bad-request', `delta must be a safe integer or a bigint; got ${describe(delta)}`);
+    throw new KvorumError('bad-request', `${what} must be a safe integer or a bigint; got ${describe(delta)}`);
   const exact = BigInt(delta);
   if (BigInt.asIntN(64, exact) !== exact) {
-    throw new KvorumError('bad-request', `delta ${delta} is outside the signed 64-bit range`);
+    throw new KvorumError('bad-request', `${what} ${delta} is outside the signed 64-bit range`);
   }
   return exact;
 }

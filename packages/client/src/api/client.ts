@@ -5,6 +5,7 @@
 import type { Address, GroupId, Layout, NodeId } from '@kvorum/common';
 import type { EnforceResult, Tokens } from './access/access.ts';
 import type { BackupOptions } from './backup.ts';
+import type { Buckets } from './buckets/buckets.ts';
 import type { ClusterChanges, ClusterOptions } from './cluster/cluster.ts';
 import type { Verification } from './verify.ts';
 import type { ConnectionEvent } from '../core/index.ts';
@@ -111,7 +112,7 @@ export interface ConnectOptions {
  * An unknown option is ignored, with one process warning (code `KVORUM_UNKNOWN_OPTION`).
  */
 export interface Client
-  extends AsyncDisposable, KeyExpiry, PrefixDeletion, Transactions, Watching, LeaseClient, LockClient {
+  extends AsyncDisposable, Buckets, KeyExpiry, PrefixDeletion, Transactions, Watching, LeaseClient, LockClient {
   /**
    * Reads a key.
    *

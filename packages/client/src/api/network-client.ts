@@ -9,8 +9,11 @@ import type { ConnectionEvent } from '../core/index.ts';
 import type { Tokens } from './access/access.ts';
 import { tokenManagement } from './access/token-management.ts';
 import { backUp, clusterCalls, clusterContext, inspect, restore, verify } from './administration.ts';
-import { counterDelta, keyBytes, valueBytes } from './arguments.ts';
+import { keyBytes } from './arguments.ts';
 import type { BackupOptions } from './backup.ts';
+import type { FormatOptions } from './buckets/bucket-format.ts';
+import type { Bucket } from './buckets/buckets.ts';
+import { ClientBucket } from './buckets/client-bucket.ts';
 import type { Client } from './client.ts';
 import type { ClientContext } from './context.ts';
 import type {
@@ -22,11 +25,13 @@ import type {
   Expectation,
   GetOptions,
   GetResult,
+  GuardOptions,
   KeyResult,
   PutResult,
   RangeOptions,
   ScanOptions,
   ScanResult,
+  WriteOptions,
 } from './key-value.ts';
 import { grantLease, leasesById } from './leases/lease-calls.ts';
 import { LeaseContext } from './leases/lease-context.ts';
@@ -37,13 +42,19 @@ import type { NodeStatus } from './node-status.ts';
 import { countKeys, scanKeys, scanValues } from './range-reads.ts';
 import { addResult, casResult, deleteResult, getResult, putResult } from './results.ts';
 import { formatToken } from './session-token.ts';
+import { AtomicBuilder } from './transactions/atomic-builder.ts';
+import { runTransaction } from './transactions/run-transaction.ts';
+import type { Atomic, Transaction, TransactionOptions } from './transactions/transactions.ts';
 import { warnOfUnknownOptions } from './unknown-options.ts';
 import type { Verification } from './verify.ts';
 import { openMirror } from './watch/open-mirror.ts';
 import { OpenWatch } from './watch/open-watch.ts';
 import { waitFor } from './watch/wait-for.ts';
 import type { Mirror, MirrorOptions, Watch, Watching, WatchOptions } from './watch/watch.ts';
-import { casCommand } from './writes/key-writes.ts';
+import { deletePrefix } from './writes/delete-prefix.ts';
+import type { TouchResult, TtlResult } from './writes/key-expiry.ts';
+import { addCommand, casCommand, persist, putCommand, readTtl, touch, write } from './writes/key-writes.ts';
+import type { DeletePrefixOptions, DeletePrefixResult } from './writes/prefix-deletion.ts';
 
 const NO_OPTIONS = {};
 
@@ -93,56 +104,61 @@ export class NetworkClient implements Client {
 
   // ---- writes ----
 
-  put(key: Bytes, value: Bytes, options: CallOptions = NO_OPTIONS): Promise<PutResult> {
+  put(key: Bytes, value: Bytes, options: WriteOptions = NO_OPTIONS): Promise<PutResult> {
     warnOfUnknownOptions.put(options);
-    return this.#context.call(
-      () => ({ type: 'put', key: keyBytes(key), value: valueBytes(value) }),
-      options,
-      putResult,
-    );
+    return write(this.#context, () => putCommand(key, value), options, putResult);
   }
 
-  cas(key: Bytes, expectation: Expectation, next: Bytes, options: CallOptions = NO_OPTIONS): Promise<CasResult> {
+  cas(key: Bytes, expectation: Expectation, next: Bytes, options: WriteOptions = NO_OPTIONS): Promise<CasResult> {
     warnOfUnknownOptions.cas(options);
-    return this.#context.call(() => casCommand(key, expectation, next), options, casResult);
+    return write(this.#context, () => casCommand(key, expectation, next), options, casResult);
   }
 
-  add(key: Bytes, delta: number | bigint, options: CallOptions = NO_OPTIONS): Promise<AddResult> {
+  add(key: Bytes, delta: number | bigint, options: WriteOptions = NO_OPTIONS): Promise<AddResult> {
     warnOfUnknownOptions.add(options);
-    return this.#context.call(
-      () => ({ type: 'add', key: keyBytes(key), delta: counterDelta(delta) }),
-      options,
-      addResult,
-    );
+    return write(this.#context, () => addCommand(key, delta), options, addResult);
   }
 
-  delete(key: Bytes, options: CallOptions = NO_OPTIONS): Promise<DeleteResult> {
+  delete(key: Bytes, options: GuardOptions = NO_OPTIONS): Promise<DeleteResult> {
     warnOfUnknownOptions.delete(options);
-    return this.#context.call(() => ({ type: 'delete', key: keyBytes(key) }), options, deleteResult);
+    return write(this.#context, () => ({ type: 'delete', key: keyBytes(key) }), options, deleteResult);
   }
 
-  touch(): never {
-    throw new KvorumError('unsupported', 'touch is not implemented yet');
+  deletePrefix(prefix: Bytes, options: DeletePrefixOptions = {}): Promise<DeletePrefixResult> {
+    warnOfUnknownOptions.deletePrefix(options);
+    return deletePrefix(this.#context, prefix, options);
   }
 
-  persist(): never {
-    throw new KvorumError('unsupported', 'persist is not implemented yet');
+  touch(key: Bytes, ttlMs: number, options: GuardOptions = {}): Promise<TouchResult> {
+    warnOfUnknownOptions.touch(options);
+    return touch(this.#context, key, ttlMs, options);
   }
 
-  ttl(): never {
-    throw new KvorumError('unsupported', 'ttl is not implemented yet');
+  persist(key: Bytes, options: GuardOptions = {}): Promise<TouchResult> {
+    warnOfUnknownOptions.persist(options);
+    return persist(this.#context, key, options);
   }
 
-  deletePrefix(): never {
-    throw new KvorumError('unsupported', 'deletePrefix is not implemented yet');
+  ttl(key: Bytes, options: CallOptions = {}): Promise<TtlResult | undefined> {
+    warnOfUnknownOptions.ttl(options);
+    return readTtl(this.#context, key, options);
   }
 
-  atomic(): never {
-    throw new KvorumError('unsupported', 'atomic is not implemented yet');
+  atomic(): Atomic {
+    return new AtomicBuilder(this.#context);
   }
 
-  transaction(): never {
-    throw new KvorumError('unsupported', 'transaction is not implemented yet');
+  transaction<Result>(
+    body: (tx: Transaction) => Result | Promise<Result>,
+    options: TransactionOptions = {},
+  ): Promise<Result> {
+    warnOfUnknownOptions.transaction(options);
+    return runTransaction(this.#context, body, options);
+  }
+
+  bucket<Output, Input>(name: string, options: FormatOptions<Output> = {}): Bucket<Output, Input> {
+    warnOfUnknownOptions.bucket(options);
+    return new ClientBucket<Output, Input>(this, name, options);
   }
 
   // ---- coordination ----

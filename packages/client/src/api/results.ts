@@ -30,7 +30,7 @@ export function casResult(reply: OperationResult, served: ServedBy): CasResult {
 export function addResult(reply: OperationResult, served: ServedBy): AddResult {
   const result = resultIn(reply);
   if (result.type !== 'added') throw unexpected(result);
-  return Object.defineProperty({ value: result.value, version: result.version, served }, 'toJSON', counterJson);
+  return withCounterJson({ value: result.value, version: result.version, served });
 }
 
 export function deleteResult(reply: OperationResult, served: ServedBy): DeleteResult {
@@ -39,7 +39,7 @@ export function deleteResult(reply: OperationResult, served: ServedBy): DeleteRe
   return { existed: result.existed, version: result.version, served };
 }
 
-function resultIn(reply: OperationResult): CommandResult {
+export function resultIn(reply: OperationResult): CommandResult {
   if (reply.type !== 'result') throw unexpected(reply);
   return reply.result;
 }
@@ -89,6 +89,11 @@ const counterJson = {
     return { ...this, value: String(this.value) };
   },
 };
+
+/** Makes `JSON.stringify` write the counter as a string; it throws for a bigint. */
+export function withCounterJson<T extends { readonly value: bigint }>(result: T): T {
+  return Object.defineProperty(result, 'toJSON', counterJson);
+}
 
 /** A value need not be text: what is none has U+FFFD for it. */
 const textDecoder = new TextDecoder('utf-8', { ignoreBOM: true });

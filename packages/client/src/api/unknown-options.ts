@@ -2,11 +2,23 @@
  * Warns about options that a call ignores. Types catch them in TypeScript only, and `count({ start, end })` would count every key.
  */
 import type { BackupOptions } from './backup.ts';
-import type { CallOptions, ConnectOptions, GetOptions, RangeOptions, ScanOptions } from './client.ts';
+import type { SchemaBucketOptions, UpdateOptions } from './buckets/buckets.ts';
+import type { ConnectOptions } from './client.ts';
 import type { ChangeOptions, ClusterOptions } from './cluster/cluster.ts';
 import type { LeaseOptions, RequestOptions } from './leases/leases.ts';
 import type { LockOptions } from './locks/locks.ts';
 import type { WaitForOptions, WatchOptions } from './watch/watch.ts';
+import type {
+  CallOptions,
+  ExpiryOptions,
+  GetOptions,
+  GuardOptions,
+  RangeOptions,
+  ScanOptions,
+  WriteOptions,
+} from './key-value.ts';
+import type { CounterOptions, TransactionOptions } from './transactions/transactions.ts';
+import type { DeletePrefixOptions } from './writes/prefix-deletion.ts';
 
 /** An option that is added to an interface does not compile without its entry. */
 type Names<Options> = Readonly<Record<keyof Options, true>>;
@@ -15,6 +27,19 @@ const call: Names<CallOptions> = { signal: true, timeoutMs: true, onServed: true
 const get: Names<GetOptions> = { level: true, fallback: true, ...call };
 const range: Names<RangeOptions> = { prefix: true, from: true, to: true, ...get };
 const scan: Names<ScanOptions> = { ...range, reverse: true, limit: true, cursor: true };
+const guarded: Names<GuardOptions> = { guard: true, ...call };
+const expiry: Names<ExpiryOptions> = { ttlMs: true, keepTtl: true, lease: true };
+const write: Names<WriteOptions> = { ...expiry, ...guarded };
+const counter: Names<CounterOptions> = { min: true, max: true, ...expiry };
+const transaction: Names<TransactionOptions> = { attempts: true, ...guarded };
+const update: Names<UpdateOptions> = { attempts: true, ...write };
+const deletePrefix: Names<DeletePrefixOptions> = { all: true, onProgress: true, ...call };
+const bucket: Names<SchemaBucketOptions<unknown, unknown>> = {
+  codec: true,
+  schema: true,
+  ttlMs: true,
+  onInvalid: true,
+};
 const backup: Names<BackupOptions> = { signal: true, timeoutMs: true, onProgress: true };
 const cluster: Names<ClusterOptions> = { signal: true, timeoutMs: true };
 const change: Names<ChangeOptions> = { ...cluster, onProgress: true };
@@ -66,10 +91,20 @@ export const warnOfUnknownOptions = {
   scan: checkOf('scan', scan),
   keys: checkOf('keys', scan),
   count: checkOf('count', range),
-  put: checkOf('put', call),
-  cas: checkOf('cas', call),
-  add: checkOf('add', call),
-  delete: checkOf('delete', call),
+  put: checkOf('put', write),
+  cas: checkOf('cas', write),
+  add: checkOf('add', write),
+  delete: checkOf('delete', guarded),
+  touch: checkOf('touch', guarded),
+  persist: checkOf('persist', guarded),
+  ttl: checkOf('ttl', call),
+  deletePrefix: checkOf('deletePrefix', deletePrefix),
+  putStep: checkOf("a transaction's put", expiry),
+  addStep: checkOf("a transaction's add", counter),
+  commit: checkOf('commit', guarded),
+  transaction: checkOf('transaction', transaction),
+  bucket: checkOf('bucket', bucket),
+  update: checkOf('update', update),
   lease: checkOf('lease', lease),
   getLease: checkOf('leases.get', request),
   listLeases: checkOf('leases.list', request),

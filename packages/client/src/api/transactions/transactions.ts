@@ -2,6 +2,7 @@
  * The public interface of transactions.
  */
 import type { Version } from '@kvorum/common';
+import type { Bucket, BucketEntry } from '../buckets/buckets.ts';
 import type { Bytes, ExpiryOptions, GetResult, Guard, GuardOptions, ServedBy } from '../key-value.ts';
 
 /** A condition on a key. `{ version: 0 }` and `{ absent: true }` mean the same. */
@@ -22,6 +23,7 @@ export interface KeyState {
   /** The key decoded as UTF-8 on access. */
   readonly keyText: string;
   readonly version: Version;
+  /** Also undefined for a failed check, once the values of the earlier ones have filled the reply (about 1 MiB). */
   readonly value: Uint8Array | undefined;
   /** The value decoded as UTF-8 on access. */
   readonly text: string | undefined;
@@ -63,6 +65,8 @@ export interface Atomic {
   delete(key: Bytes): this;
   /** Reads a key as the preceding operations have left it. */
   get(key: Bytes): this;
+  /** Returns a view of this builder that takes the keys and values of a bucket. */
+  in<Output, Input>(bucket: Bucket<Output, Input>): BucketAtomic<Input>;
   /**
    * Executes the transaction exactly once. A failed check is not an error. A builder can be committed only once.
    *
@@ -70,6 +74,14 @@ export interface Atomic {
    *   `out-of-range`, `too-large` or `limit-exceeded`. Nothing was applied in these cases.
    */
   commit(options?: GuardOptions): Promise<AtomicResult>;
+}
+
+/** Adds steps on the keys of one bucket to an {@link Atomic}. An asynchronous schema makes `commit` reject instead of `put`. */
+export interface BucketAtomic<Input> extends Pick<Atomic, 'in' | 'commit'> {
+  /** `{ value }` is encoded and compared byte by byte. */
+  check(key: string, check: Check<Input>): this;
+  put(key: string, value: Input, options?: ExpiryOptions): this;
+  delete(key: string): this;
 }
 
 /** A value that a transaction has read. After the transaction's own write, `version` is 0: the commit assigns it. */
@@ -85,9 +97,21 @@ export interface Transaction {
   /** Adds to a counter at commit. It does not read the key, so concurrent additions do not conflict. */
   add(key: Bytes, delta: number | bigint, options?: CounterOptions): void;
   delete(key: Bytes): void;
+  /** Returns a view of this transaction that takes the keys and values of a bucket. */
+  in<Output, Input>(bucket: Bucket<Output, Input>): BucketTransaction<Output, Input>;
 }
 
-/** Options of `Client.transaction`. `timeoutMs` applies to each read and each commit. */
+/** Reads and writes the keys of one bucket within a {@link Transaction}. */
+export interface BucketTransaction<Output, Input = Output> {
+  get(key: string): Promise<BucketEntry<Output> | undefined>;
+  put(key: string, value: Input, options?: ExpiryOptions): void;
+  delete(key: string): void;
+}
+
+/**
+ * Options of `Client.transaction`. `timeoutMs` limits all attempts together. Without it, each read and each commit has the
+ * client's default timeout.
+ */
 export interface TransactionOptions extends GuardOptions {
   /** How often the body may run before the call rejects with `conflict`; `Infinity` for no limit. Default: 32. */
   readonly attempts?: number | undefined;

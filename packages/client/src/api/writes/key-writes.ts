@@ -1,12 +1,29 @@
 /**
- * Writes of a single key.
+ * Writes of a single key, and the read of its TTL. A write with an expiry or a guard is sent as a transaction of one operation.
+ * Any other write is a basic command, which every server and every protocol understands.
  */
-import type { Command } from '@kvorum/common';
-import { KvorumError } from '@kvorum/common';
-import { checkVersion, keyBytes, valueBytes } from '../arguments.ts';
-import type { Bytes, Expectation } from '../key-value.ts';
+import type { BasicCommand, StepResult, TransactionCheck, TransactionOperation } from '@kvorum/common';
+import { formatLeaseId, KEEP_EXPIRY, KvorumError, NO_EXPIRY } from '@kvorum/common';
+import type { OperationResult } from '../../core/index.ts';
+import { checkOptions, checkVersion, counterDelta, keyBytes, valueBytes } from '../arguments.ts';
+import type { ClientContext } from '../context.ts';
+import type { Bytes, CallOptions, Expectation, GuardOptions, ServedBy, WriteOptions } from '../key-value.ts';
+import type { Convert } from '../results.ts';
+import { unexpected } from '../results.ts';
+import type { Verdict } from '../transactions/commit.ts';
+import { atomicCommand, commit } from '../transactions/commit.ts';
+import type { TouchResult, TtlResult } from './key-expiry.ts';
+import { checkExpiry, hasExpiryOrGuard, ttlExpiry } from './write-options.ts';
 
-export function casCommand(key: Bytes, expectation: Expectation, next: Bytes): Command {
+export function putCommand(key: Bytes, value: Bytes): BasicCommand {
+  return { type: 'put', key: keyBytes(key), value: valueBytes(value) };
+}
+
+export function addCommand(key: Bytes, delta: number | bigint): BasicCommand {
+  return { type: 'add', key: keyBytes(key), delta: counterDelta(delta) };
+}
+
+export function casCommand(key: Bytes, expectation: Expectation, next: Bytes): BasicCommand {
   const given: unknown = expectation;
   const named = typeof given === 'object' && given !== null ? given : {};
   const byVersion = 'expectedVersion' in named;
@@ -18,4 +35,98 @@ export function casCommand(key: Bytes, expectation: Expectation, next: Bytes): C
   const { expected } = named as { expected: Bytes | undefined | null };
   const absent = expected === undefined || expected === null;
   return { type: 'cas', ...common, expected: absent ? undefined : valueBytes(expected, 'the expected value') };
+}
+
+/** `convert` gets the result that the basic command would have had, whichever way it is sent. */
+export function write<Result>(
+  context: ClientContext,
+  create: () => BasicCommand,
+  options: WriteOptions,
+  convert: Convert<Result>,
+): Promise<Result> {
+  return hasExpiryOrGuard(options)
+    ? writeWithOptions(context, create, options, convert)
+    : context.call(create, options, convert);
+}
+
+async function writeWithOptions<Result>(
+  context: ClientContext,
+  create: () => BasicCommand,
+  options: WriteOptions,
+  convert: Convert<Result>,
+): Promise<Result> {
+  const basic = create();
+  const usual = basic.type === 'add' ? KEEP_EXPIRY : NO_EXPIRY;
+  const expiry = basic.type === 'delete' ? usual : checkExpiry(options, usual);
+  if (expiry === usual && options.guard === undefined) return context.call(() => basic, options, convert);
+  const operation: TransactionOperation =
+    'next' in basic
+      ? { type: 'put', key: basic.key, value: basic.next, expiry }
+      : basic.type === 'delete'
+        ? basic
+        : { ...basic, expiry };
+  const command = atomicCommand(checksOf(basic), [operation], options);
+  return commit(context, command, options, (verdict, served) => convert(basicReply(verdict, served), served));
+}
+
+function checksOf(command: BasicCommand): TransactionCheck[] {
+  const { key } = command;
+  if (command.type === 'cas-version') return [{ type: 'version', key, version: command.expectedVersion }];
+  if (command.type !== 'cas') return [];
+  return [
+    command.expected === undefined
+      ? { type: 'version', key, version: 0 }
+      : { type: 'value', key, value: command.expected },
+  ];
+}
+
+function basicReply(verdict: Verdict, served: ServedBy): OperationResult {
+  const failed = verdict.type === 'rejected' ? verdict.failed[0] : undefined;
+  if (failed !== undefined)
+    return { type: 'result', result: { type: 'mismatch', version: failed.version, value: failed.value }, served };
+  const result = onlyResult(verdict);
+  if (result.type === 'value' || result.type === 'touched') throw unexpected(result);
+  return { type: 'result', result, served };
+}
+
+function onlyResult(verdict: Verdict): StepResult {
+  const result = verdict.type === 'committed' ? verdict.results[0] : undefined;
+  if (result === undefined) throw unexpected(verdict);
+  return result;
+}
+
+export async function touch(
+  context: ClientContext,
+  key: Bytes,
+  ttlMs: number,
+  options: GuardOptions,
+): Promise<TouchResult> {
+  return changeExpiry(context, { type: 'touch', key: keyBytes(key), expiry: ttlExpiry(ttlMs) }, options);
+}
+
+export async function persist(context: ClientContext, key: Bytes, options: GuardOptions): Promise<TouchResult> {
+  return changeExpiry(context, { type: 'touch', key: keyBytes(key), expiry: NO_EXPIRY }, options);
+}
+
+function changeExpiry(
+  context: ClientContext,
+  operation: TransactionOperation,
+  options: GuardOptions,
+): Promise<TouchResult> {
+  return commit(context, atomicCommand([], [operation], checkOptions(options)), options, (verdict, served) => {
+    const result = onlyResult(verdict);
+    if (result.type !== 'touched') throw unexpected(result);
+    return { existed: result.existed, served };
+  });
+}
+
+export function readTtl(context: ClientContext, key: Bytes, options: CallOptions): Promise<TtlResult | undefined> {
+  return context.call(() => ({ type: 'ttl', key: keyBytes(key) }), options, ttlResult);
+}
+
+function ttlResult(reply: OperationResult, served: ServedBy): TtlResult | undefined {
+  if (reply.type !== 'ttl') throw unexpected(reply);
+  if (reply.found === undefined) return undefined;
+  const { version, expiresInMs, lease } = reply.found;
+  return { version, expiresInMs, lease: lease === undefined ? undefined : formatLeaseId(lease), served };
 }

@@ -1,0 +1,198 @@
+/// <reference lib="esnext.disposable" preserve="true" />
+/**
+ * The public interface of typed buckets.
+ */
+import type { KvorumError, Version } from '@kvorum/common';
+import type {
+  CallOptions,
+  DeleteResult,
+  GetOptions,
+  GuardOptions,
+  PutResult,
+  ScanOptions,
+  ServedBy,
+  WriteOptions,
+} from '../key-value.ts';
+import type { MirrorOptions, Watch, WatchKeyEvent, WatchStartOptions, WatchStatusEvent } from '../watch/watch.ts';
+import type { TouchResult, TtlResult } from '../writes/key-expiry.ts';
+import type { DeletePrefixOptions, DeletePrefixResult } from '../writes/prefix-deletion.ts';
+import type { Codec } from './codecs.ts';
+import type { InvalidValueError } from './invalid-value-error.ts';
+import type { StandardSchema } from './standard-schema.ts';
+
+/** Options of `Client.bucket`. */
+export interface BucketOptions<Value = unknown> {
+  /** Default: `json()`. */
+  readonly codec?: Codec<Value> | undefined;
+  /** The TTL of each write that gives none of `ttlMs`, `keepTtl` and `lease`. Default: none. */
+  readonly ttlMs?: number | undefined;
+  /**
+   * What `scan` does with an invalid stored value: `throw` (default) ends the scan, `skip` omits the key, and a function
+   * is called with the error before the key is omitted. Watches and mirrors always continue, and call the function too.
+   * Reads of single keys always reject, so that an invalid value is never mistaken for an absent one.
+   */
+  readonly onInvalid?: 'throw' | 'skip' | ((error: InvalidValueError) => void) | undefined;
+}
+
+/** Options of a bucket with a schema. */
+export interface SchemaBucketOptions<Output, Input> extends BucketOptions<unknown> {
+  /**
+   * Validates each value before it is written and after it is read. The bucket stores the input as it was given, and
+   * reads return the schema's output.
+   */
+  readonly schema: StandardSchema<Input, Output>;
+}
+
+/** A key of a bucket and its decoded value. */
+export interface BucketEntry<Value> {
+  /** The key without the bucket's prefix. */
+  readonly key: string;
+  readonly value: Value;
+  /** The version of the key's last write. */
+  readonly version: Version;
+}
+
+/** An entry that a server has returned. */
+export interface BucketResult<Value> extends BucketEntry<Value> {
+  readonly served: ServedBy;
+}
+
+/** A range of a bucket's keys, given without the bucket's prefix. */
+export interface BucketScanOptions extends ScanOptions {
+  readonly prefix?: string | undefined;
+  readonly from?: string | undefined;
+  readonly to?: string | undefined;
+  readonly cursor?: string | undefined;
+}
+
+/**
+ * The condition of a bucket's `cas`. `expected` is encoded and compared byte by byte, so the order of JSON properties
+ * matters; prefer `expectedVersion`. `undefined` and version 0 require an absent key.
+ */
+export type BucketExpectation<Value> = { readonly expectedVersion: Version } | { readonly expected: Value | undefined };
+
+/** The result of a bucket's `cas`. After a mismatch it has the key's current state; an absent key has version 0. */
+export type BucketCasResult<Value> =
+  | { readonly applied: true; readonly version: Version; readonly served: ServedBy }
+  | {
+      readonly applied: false;
+      readonly version: Version;
+      readonly value: Value | undefined;
+      readonly served: ServedBy;
+    };
+
+/** Options of `Bucket.update`. `timeoutMs` limits all attempts together. */
+export interface UpdateOptions extends WriteOptions {
+  /** As for `Client.transaction`. */
+  readonly attempts?: number | undefined;
+}
+
+/** Options of a bucket's `watch`: a key, a prefix, or neither for the whole bucket. */
+export interface BucketWatchOptions extends WatchStartOptions {
+  readonly key?: string | undefined;
+  readonly prefix?: string | undefined;
+}
+
+/** An event of a bucket's watch. `invalid` takes the place of a `put` whose value fails the codec or schema. */
+export type BucketEvent<Value> =
+  | (Omit<WatchKeyEvent, 'key' | 'keyText'> & { readonly key: string } & (
+        | { readonly type: 'put'; readonly value: Value; readonly isState: boolean }
+        | { readonly type: 'invalid'; readonly error: InvalidValueError; readonly isState: boolean }
+        | { readonly type: 'delete' | 'expired' }
+      ))
+  | WatchStatusEvent;
+
+/** A change of a bucket's mirror. */
+export interface BucketChange<Value> {
+  readonly type: 'put' | 'delete' | 'expired' | 'invalid';
+  readonly key: string;
+  /** The new entry; undefined if the key was removed, or its value is invalid. */
+  readonly entry: BucketEntry<Value> | undefined;
+  readonly previous: BucketEntry<Value> | undefined;
+}
+
+/** A local copy of a bucket's valid entries. It has the guarantees of `Mirror`. */
+export interface BucketMirror<Value> extends AsyncDisposable {
+  get(key: string): BucketEntry<Value> | undefined;
+  has(key: string): boolean;
+  readonly size: number;
+  /** Returns the current entries in byte order of their keys. */
+  entries(): IterableIterator<[string, BucketEntry<Value>]>;
+  /** The keys whose current value is invalid. The other members treat them as absent. */
+  readonly invalid: ReadonlyMap<string, InvalidValueError>;
+  /** True while the copy may be out of date: during an outage or a reload, and once the mirror has ended. */
+  readonly isStale: boolean;
+  /**
+   * Calls `listener` for each change, after the whole transaction or reload has been applied. Changes of one key that
+   * follow each other faster than they are decoded are reported as one.
+   *
+   * @returns A function that removes the listener.
+   */
+  onChange(listener: (change: BucketChange<Value>) => void): () => void;
+  /** Resolves when the mirror ends: with the error that ended it, or `undefined` if it was closed. */
+  readonly closed: Promise<KvorumError | undefined>;
+  /** Stops updating. The entries stay readable. */
+  close(): Promise<void>;
+}
+
+/**
+ * The keys under `NAME/`, with typed values. Reads return `Output` and writes take `Input`; they differ only if the schema
+ * transforms values. Methods behave like those of `Client`, take keys without the prefix, and reject with an
+ * `InvalidValueError` for a value that fails the codec or schema.
+ */
+export interface Bucket<Output = unknown, Input = Output> {
+  readonly name: string;
+  get(key: string, options?: GetOptions): Promise<BucketResult<Output> | undefined>;
+  getMany(keys: readonly string[], options?: GetOptions): Promise<(BucketResult<Output> | undefined)[]>;
+  put(key: string, value: Input, options?: WriteOptions): Promise<PutResult>;
+  cas(
+    key: string,
+    expectation: BucketExpectation<Input>,
+    next: Input,
+    options?: WriteOptions,
+  ): Promise<BucketCasResult<Output>>;
+  /**
+   * Replaces a value by a function of it, in a transaction; `change` runs again after a conflict. `undefined` stands for
+   * an absent key, so returning it deletes the key. The key keeps its TTL or lease, unless the options or the bucket set
+   * one.
+   *
+   * @returns The new value, as a read would return it.
+   */
+  update<Next extends Input | undefined>(
+    key: string,
+    change: (current: Output | undefined) => Next | Promise<Next>,
+    options?: UpdateOptions,
+  ): Promise<undefined extends Next ? Output | undefined : Output>;
+  delete(key: string, options?: GuardOptions): Promise<DeleteResult>;
+  touch(key: string, ttlMs: number, options?: GuardOptions): Promise<TouchResult>;
+  persist(key: string, options?: GuardOptions): Promise<TouchResult>;
+  ttl(key: string, options?: CallOptions): Promise<TtlResult | undefined>;
+  /** `limit` counts the entries returned, not the invalid values skipped. */
+  scan(options?: BucketScanOptions): AsyncIterableIterator<BucketResult<Output>>;
+  /** Reads no values, so it also returns the keys of invalid ones. */
+  keys(options?: BucketScanOptions): AsyncIterableIterator<Omit<BucketResult<Output>, 'value'>>;
+  /** Deletes every key of the bucket, like `Client.deletePrefix`. */
+  clear(options?: Omit<DeletePrefixOptions, 'all'>): Promise<DeletePrefixResult>;
+  watch(options?: BucketWatchOptions): Watch<BucketEvent<Output>>;
+  mirror(options?: MirrorOptions): Promise<BucketMirror<Output>>;
+}
+
+/** The call of a client that opens buckets. */
+export interface Buckets {
+  /**
+   * Returns a typed view of the keys under `name/`. It sends nothing: a bucket exists only in the client.
+   *
+   * @param name - With a `{tag}` in it, all keys of the bucket are in one partition, and can share a transaction.
+   * @throws `bad-request` for an invalid name or option.
+   * @example
+   * ```ts
+   * const users = client.bucket('users', { schema: z.object({ name: z.string() }) });
+   * await users.put('ada', { name: 'Ada' });
+   * ```
+   */
+  bucket<Output, Input>(name: string, options: SchemaBucketOptions<Output, Input>): Bucket<Output, Input>;
+  bucket<Value = unknown>(
+    name: string,
+    options?: BucketOptions<Value> & { readonly schema?: undefined },
+  ): Bucket<Value>;
+}

@@ -1,0 +1,205 @@
+/**
+ * A bucket: passes each call to the client, with keys and values translated by its `BucketFormat`.
+ */
+import { KvorumError } from '@kvorum/common';
+import { checkLimit, checkOptions, describe } from '../arguments.ts';
+import type { Client } from '../client.ts';
+import type {
+  CallOptions,
+  DeleteResult,
+  Expectation,
+  ExpiryOptions,
+  GetOptions,
+  GetResult,
+  GuardOptions,
+  PutResult,
+  ScanOptions,
+  WriteOptions,
+} from '../key-value.ts';
+import { warnOfUnknownOptions } from '../unknown-options.ts';
+import type { MirrorOptions, Watch } from '../watch/watch.ts';
+import type { TouchResult, TtlResult } from '../writes/key-expiry.ts';
+import type { DeletePrefixOptions, DeletePrefixResult } from '../writes/prefix-deletion.ts';
+import { checkExpiry } from '../writes/write-options.ts';
+import type { FormatOptions } from './bucket-format.ts';
+import { BucketFormat, registerFormat } from './bucket-format.ts';
+import { DecodedMirror } from './bucket-mirror.ts';
+import { BucketWatch } from './bucket-watch.ts';
+import type {
+  Bucket,
+  BucketCasResult,
+  BucketEvent,
+  BucketExpectation,
+  BucketMirror,
+  BucketResult,
+  BucketScanOptions,
+  BucketWatchOptions,
+  UpdateOptions,
+} from './buckets.ts';
+import { InvalidValueError } from './invalid-value-error.ts';
+
+export class ClientBucket<Output, Input> implements Bucket<Output, Input> {
+  readonly name: string;
+  readonly #client: Client;
+  readonly #format: BucketFormat<Output>;
+
+  constructor(client: Client, name: string, options: FormatOptions<Output>) {
+    this.name = name;
+    this.#client = client;
+    this.#format = new BucketFormat(name, options);
+    registerFormat(this, this.#format);
+  }
+
+  async get(key: string, options?: GetOptions): Promise<BucketResult<Output> | undefined> {
+    return this.#resultOf(key, await this.#client.get(this.#format.fullKey(key), options));
+  }
+
+  async getMany(keys: readonly string[], options?: GetOptions): Promise<(BucketResult<Output> | undefined)[]> {
+    const isList: boolean = Array.isArray(keys);
+    if (!isList) throw new KvorumError('bad-request', 'getMany takes an array of keys');
+    return Promise.all(keys.map((key) => this.get(key, options)));
+  }
+
+  async put(key: string, value: Input, options: WriteOptions = {}): Promise<PutResult> {
+    const { bytes, validation } = this.#format.prepare(key, value);
+    if (validation !== undefined) await validation;
+    return this.#client.put(this.#format.fullKey(key), bytes, this.#withDefaultTtl(options));
+  }
+
+  async cas(
+    key: string,
+    expectation: BucketExpectation<Input>,
+    next: Input,
+    options: WriteOptions = {},
+  ): Promise<BucketCasResult<Output>> {
+    const format = this.#format;
+    const { bytes, validation } = format.prepare(key, next);
+    const encoded = this.#encodeExpectation(key, expectation);
+    if (validation !== undefined) await validation;
+    const result = await this.#client.cas(format.fullKey(key), encoded, bytes, this.#withDefaultTtl(options));
+    if (result.applied) return result;
+    const { version, value, served } = result;
+    return { applied: false, version, value: value && (await format.entryOf(key, { version, value })).value, served };
+  }
+
+  async update<Next extends Input | undefined>(
+    key: string,
+    change: (current: Output | undefined) => Next | Promise<Next>,
+    options: UpdateOptions = {},
+  ): Promise<undefined extends Next ? Output | undefined : Output> {
+    warnOfUnknownOptions.update(options);
+    if (typeof change !== 'function')
+      throw new KvorumError('bad-request', `update takes a function; got ${describe(change)}`);
+    const format = this.#format;
+    const fullKey = format.fullKey(key);
+    checkExpiry(options, format.expiry);
+    const { ttlMs, keepTtl, lease, attempts, guard, signal, timeoutMs, onServed } = this.#withDefaultTtl(options);
+    const expiry: ExpiryOptions = { ttlMs, lease, keepTtl: keepTtl ?? (ttlMs === undefined && lease === undefined) };
+    const updated = await this.#client.transaction(
+      async (tx) => {
+        const next = await change((await tx.in(this).get(key))?.value);
+        if (next === undefined) return void tx.delete(fullKey);
+        const value = format.encode(key, next);
+        // Validates the value as a reader will see it, which also yields the schema's output.
+        const output = await format.decode(key, value);
+        tx.put(fullKey, value, expiry);
+        return output.value;
+      },
+      { attempts, guard, signal, timeoutMs, onServed },
+    );
+    return updated as Output;
+  }
+
+  async delete(key: string, options?: GuardOptions): Promise<DeleteResult> {
+    return this.#client.delete(this.#format.fullKey(key), options);
+  }
+
+  async touch(key: string, ttlMs: number, options?: GuardOptions): Promise<TouchResult> {
+    return this.#client.touch(this.#format.fullKey(key), ttlMs, options);
+  }
+
+  async persist(key: string, options?: GuardOptions): Promise<TouchResult> {
+    return this.#client.persist(this.#format.fullKey(key), options);
+  }
+
+  async ttl(key: string, options?: CallOptions): Promise<TtlResult | undefined> {
+    return this.#client.ttl(this.#format.fullKey(key), options);
+  }
+
+  async *scan(options: BucketScanOptions = {}): AsyncGenerator<BucketResult<Output>, void, undefined> {
+    const format = this.#format;
+    const range = this.#rangeOf(options);
+    let left = checkLimit(options.limit);
+    // A skipped value does not count against the limit, so the scan continues after the last key until the limit is reached.
+    for (let cursor = range.cursor, hasSkipped = true; hasSkipped && left > 0;) {
+      hasSkipped = false;
+      for await (const found of this.#client.scan({ ...range, cursor, limit: left })) {
+        cursor = found.key;
+        const entry = await format.entryOrError(format.shortKey(found.keyText), found);
+        if (entry instanceof InvalidValueError) {
+          if (format.onInvalid === 'throw') throw entry;
+          format.report(entry);
+          hasSkipped = left !== Infinity;
+        } else {
+          left -= 1;
+          yield { ...entry, served: found.served };
+        }
+      }
+    }
+  }
+
+  async *keys(options: BucketScanOptions = {}): AsyncGenerator<Omit<BucketResult<Output>, 'value'>, void, undefined> {
+    for await (const { keyText, version, served } of this.#client.keys(this.#rangeOf(options)))
+      yield { key: this.#format.shortKey(keyText), version, served };
+  }
+
+  clear(options?: Omit<DeletePrefixOptions, 'all'>): Promise<DeletePrefixResult> {
+    return this.#client.deletePrefix(this.#format.prefix, options);
+  }
+
+  watch(options: BucketWatchOptions = {}): Watch<BucketEvent<Output>> {
+    const format = this.#format;
+    const { key, prefix, ...rest } = checkOptions(options);
+    if (key !== undefined && prefix !== undefined)
+      throw new KvorumError('bad-request', 'watch takes either { key } or { prefix }, or neither for the whole bucket');
+    const target =
+      key === undefined ? { prefix: format.fullBound(prefix ?? '', 'prefix') } : { key: format.fullKey(key) };
+    return new BucketWatch(this.#client.watch({ ...rest, ...target }), format);
+  }
+
+  async mirror(options?: MirrorOptions): Promise<BucketMirror<Output>> {
+    return DecodedMirror.open(await this.#client.mirror(this.#format.prefix, options), this.#format);
+  }
+
+  async #resultOf(key: string, found: GetResult | undefined): Promise<BucketResult<Output> | undefined> {
+    return found && { ...(await this.#format.entryOf(key, found)), served: found.served };
+  }
+
+  #withDefaultTtl<Options extends ExpiryOptions>(options: Options): Options {
+    const { expiry } = this.#format;
+    const isDefault = expiry.type === 'ttl' && checkExpiry(options, expiry) === expiry;
+    return isDefault ? { ...options, ttlMs: expiry.ttlMs } : options;
+  }
+
+  /** The client refuses an expectation of any other shape. */
+  #encodeExpectation(key: string, expectation: BucketExpectation<Input>): Expectation {
+    const { expected } = Object(expectation) as { readonly expected?: Input };
+    return expected === undefined
+      ? (expectation as Expectation)
+      : { ...expectation, expected: this.#format.encode(key, expected) };
+  }
+
+  #rangeOf(options: BucketScanOptions): ScanOptions {
+    const format = this.#format;
+    const { prefix = '', from, to, cursor } = checkOptions(options);
+    const full = (bound: string | undefined, what: string): string | undefined =>
+      bound === undefined ? undefined : format.fullBound(bound, what);
+    return {
+      ...options,
+      prefix: full(prefix, 'prefix'),
+      from: full(from, 'from'),
+      to: full(to, 'to'),
+      cursor: full(cursor, 'cursor'),
+    };
+  }
+}

@@ -1,0 +1,157 @@
+/**
+ * The builder behind `client.atomic()`.
+ *
+ * State: the steps so far, the schema validations that are still running, and whether it was committed. Invariant: the steps are
+ * sent at most once, and do not change after `commit`.
+ */
+import type { StepResult, TransactionCheck, TransactionOperation, Version } from '@kvorum/common';
+import { KvorumError } from '@kvorum/common';
+import { checkOptions, keyBytes } from '../arguments.ts';
+import { formatOf } from '../buckets/bucket-format.ts';
+import type { Bucket } from '../buckets/buckets.ts';
+import type { ClientContext } from '../context.ts';
+import type { Bytes, ExpiryOptions, Guard, GuardOptions, ServedBy } from '../key-value.ts';
+import { unexpected, withCounterJson, withKeyText, withText } from '../results.ts';
+import { warnOfUnknownOptions } from '../unknown-options.ts';
+import { guardCheck } from '../writes/write-options.ts';
+import type { Verdict } from './commit.ts';
+import { atomicCommand, commit } from './commit.ts';
+import { addStep, checkStep, putStep } from './steps.ts';
+import type {
+  Atomic,
+  AtomicOperationResult,
+  AtomicResult,
+  BucketAtomic,
+  Check,
+  CounterOptions,
+  KeyState,
+} from './transactions.ts';
+
+export class AtomicBuilder implements Atomic {
+  readonly #context: ClientContext;
+  readonly #checks: TransactionCheck[] = [];
+  readonly #operations: TransactionOperation[] = [];
+  #validations: Promise<unknown>[] | undefined;
+  #isCommitted = false;
+
+  constructor(context: ClientContext) {
+    this.#context = context;
+  }
+
+  check(key: Bytes, check: Check): this {
+    return this.#append(
+      this.#checks,
+      checkStep(key, check, (value) => value),
+    );
+  }
+
+  guard(guard: Guard): this {
+    return this.#append(this.#checks, guardCheck(guard));
+  }
+
+  put(key: Bytes, value: Bytes, options?: ExpiryOptions): this {
+    warnOfUnknownOptions.putStep(options);
+    return this.#append(this.#operations, putStep(key, value, options));
+  }
+
+  add(key: Bytes, delta: number | bigint, options?: CounterOptions): this {
+    warnOfUnknownOptions.addStep(options);
+    return this.#append(this.#operations, addStep(key, delta, options));
+  }
+
+  delete(key: Bytes): this {
+    return this.#append(this.#operations, { type: 'delete', key: keyBytes(key) });
+  }
+
+  get(key: Bytes): this {
+    return this.#append(this.#operations, { type: 'get', key: keyBytes(key) });
+  }
+
+  in<Output, Input>(bucket: Bucket<Output, Input>): BucketAtomic<Input> {
+    const format = formatOf(bucket);
+    const view: BucketAtomic<Input> = {
+      check: (key, check) => {
+        this.#append(
+          this.#checks,
+          checkStep(format.fullKey(key), check, (value) => format.encode(key, value)),
+        );
+        return view;
+      },
+      put: (key, value, options) => {
+        warnOfUnknownOptions.putStep(options);
+        const { bytes, validation } = format.prepare(key, value);
+        this.#append(this.#operations, putStep(format.fullKey(key), bytes, options, format.expiry));
+        if (validation !== undefined) (this.#validations ??= []).push(validation);
+        return view;
+      },
+      delete: (key) => {
+        this.delete(format.fullKey(key));
+        return view;
+      },
+      in: (other) => this.in(other),
+      commit: (options) => this.commit(options),
+    };
+    return view;
+  }
+
+  async commit(options: GuardOptions = {}): Promise<AtomicResult> {
+    warnOfUnknownOptions.commit(options);
+    this.#requireOpen();
+    this.#isCommitted = true;
+    const command = atomicCommand(this.#checks, this.#operations, checkOptions(options));
+    if (this.#validations !== undefined) await Promise.all(this.#validations);
+    return await commit(this.#context, command, options, (verdict, served) => this.#resultOf(verdict, served));
+  }
+
+  #append<Step>(steps: Step[], step: Step): this {
+    this.#requireOpen();
+    steps.push(step);
+    return this;
+  }
+
+  #requireOpen(): void {
+    if (this.#isCommitted)
+      throw new KvorumError(
+        'bad-request',
+        'commit() was already called on this transaction; start a new one with atomic()',
+      );
+  }
+
+  #resultOf(verdict: Verdict, served: ServedBy): AtomicResult {
+    if (verdict.type === 'rejected') {
+      const failed = verdict.failed.map(({ index, version, value }) =>
+        keyState({}, this.#checks[index], version, value),
+      );
+      return { applied: false, failed, served };
+    }
+    const results = verdict.results.map((result, index) => operationResult(result, this.#operations[index]));
+    return { applied: true, version: verdict.version, results, served };
+  }
+}
+
+function operationResult(result: StepResult, operation: TransactionOperation | undefined): AtomicOperationResult {
+  switch (result.type) {
+    case 'written':
+      return { type: 'put', version: result.version };
+    case 'deleted':
+      return { type: 'delete', existed: result.existed };
+    case 'added':
+      return withCounterJson({ type: 'add', value: result.value, version: result.version } as const);
+    case 'value':
+      return keyState({ type: 'get' } as const, operation, result.found?.version ?? 0, result.found?.value);
+    case 'touched':
+      throw unexpected(result);
+  }
+}
+
+function keyState<Head extends object>(
+  head: Head,
+  step: { readonly key: Uint8Array } | undefined,
+  version: Version,
+  value: Uint8Array | undefined,
+): Head & KeyState {
+  if (step === undefined) throw unexpected({ type: 'result of a step that was not sent' });
+  return withKeyText(
+    withText({ ...head, key: new Uint8Array(step.key), version, value: value && new Uint8Array(value) }),
+  );
+}

@@ -1,0 +1,84 @@
+/**
+ * Sends `atomic` commands. Every transaction, and every write with a TTL, lease or guard, goes through `commit`.
+ *
+ * Invariant: a command that names a lease is sent only after the lease was prepared for the command's group.
+ */
+import type {
+  AtomicCommand,
+  Committed,
+  LeaseId,
+  Rejected,
+  TransactionCheck,
+  TransactionOperation,
+} from '@kvorum/common';
+import { defaultLimits, groupOfKey, KvorumError, operationProblem, tagProblem } from '@kvorum/common';
+import { checkSignal } from '../arguments.ts';
+import type { ClientContext } from '../context.ts';
+import type { CallOptions, GuardOptions, ServedBy } from '../key-value.ts';
+import type { Convert } from '../results.ts';
+import { resultIn, unexpected } from '../results.ts';
+import { guardCheck } from '../writes/write-options.ts';
+
+export type Verdict = Committed | Rejected;
+
+/** The guard of `options` becomes the last check. Throws at once if the guard is invalid, or if there is nothing to commit. */
+export function atomicCommand(
+  ownChecks: readonly TransactionCheck[],
+  operations: readonly TransactionOperation[],
+  options: GuardOptions,
+): AtomicCommand {
+  const checks = options.guard === undefined ? ownChecks : [...ownChecks, guardCheck(options.guard)];
+  const first = checks[0] ?? operations[0];
+  if (first === undefined)
+    throw new KvorumError('bad-request', 'the transaction is empty; add a check or an operation');
+  return { type: 'atomic', key: first.key, checks, operations };
+}
+
+export function commit<Result>(
+  context: ClientContext,
+  command: AtomicCommand,
+  options: CallOptions,
+  convert: (verdict: Verdict, served: ServedBy) => Result,
+): Promise<Result> {
+  const convertReply: Convert<Result> = (reply, served) => {
+    const result = resultIn(reply);
+    if (result.type !== 'committed' && result.type !== 'rejected') throw unexpected(result);
+    return convert(result, served);
+  };
+  if (!command.operations.some(hasLease)) return context.call(() => command, options, convertReply);
+  return prepareLeases(context, command, options).then((rest) => context.call(() => command, rest, convertReply));
+}
+
+/** For the failure of a step that writes none of the caller's keys, so that the caller's write certainly had no effect. */
+export function throwAsNotApplied(error: unknown): never {
+  if (!(error instanceof KvorumError) || error.outcome === 'not-applied') throw error;
+  const code = error.code === 'timeout' || error.code === 'outcome-unknown' ? 'unavailable' : error.code;
+  throw new KvorumError(code, error.message, { cause: error.cause, outcome: 'not-applied' });
+}
+
+function hasLease(operation: TransactionOperation): boolean {
+  return leaseOf(operation) !== undefined;
+}
+
+function leaseOf(operation: TransactionOperation): LeaseId | undefined {
+  return 'expiry' in operation && operation.expiry.type === 'lease' ? operation.expiry.lease : undefined;
+}
+
+/** Returns the options for the command itself, with the time that is left. */
+async function prepareLeases(
+  context: ClientContext,
+  command: AtomicCommand,
+  options: CallOptions,
+): Promise<CallOptions> {
+  const signal = checkSignal(options);
+  const deadlineMs = context.clock.monotonicMs() + context.timeoutOf(options);
+  const rest = (): CallOptions => ({ signal, timeoutMs: Math.max(1, deadlineMs - context.clock.monotonicMs()) });
+  const layout = context.core.layout ?? (await context.ready(rest()));
+  // A command that will be refused must not extend a lease to another group.
+  const problem = operationProblem(command, defaultLimits) ?? tagProblem(layout, command);
+  if (problem !== undefined) throw new KvorumError(problem.code, problem.message);
+  const group = groupOfKey(layout, command.key);
+  const leases = new Set(command.operations.flatMap((operation) => leaseOf(operation) ?? []));
+  await Promise.all([...leases].map((lease) => context.prepareLease(lease, group, rest()))).catch(throwAsNotApplied);
+  return { ...rest(), onServed: options.onServed };
+}

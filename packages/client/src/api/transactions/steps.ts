@@ -1,0 +1,47 @@
+/**
+ * Builds the checks and operations of a transaction from a caller's arguments. Every function validates them and copies their bytes.
+ */
+import type { Expiry, TransactionCheck, TransactionOperation } from '@kvorum/common';
+import { KEEP_EXPIRY, KvorumError, NO_EXPIRY } from '@kvorum/common';
+import { checkVersion, counterDelta, keyBytes, valueBytes } from '../arguments.ts';
+import type { Bytes, ExpiryOptions } from '../key-value.ts';
+import { checkExpiry } from '../writes/write-options.ts';
+import type { Check, CounterOptions } from './transactions.ts';
+
+const conditions = ['version', 'exists', 'absent', 'value'] as const;
+
+/** `encode` converts the expected value, if the condition has one. */
+export function checkStep<Value>(key: Bytes, check: Check<Value>, encode: (value: Value) => Bytes): TransactionCheck {
+  const bytes = keyBytes(key);
+  const given: Partial<Record<(typeof conditions)[number], unknown>> = typeof check === 'object' ? (check ?? {}) : {};
+  const named = conditions.filter((name) => given[name] !== undefined);
+  const condition = named.length === 1 ? named[0] : undefined;
+  if (condition === 'version') return { type: 'version', key: bytes, version: checkVersion(given.version) };
+  if (condition === 'exists' && given.exists === true) return { type: 'exists', key: bytes };
+  if (condition === 'absent' && given.absent === true) return { type: 'version', key: bytes, version: 0 };
+  if (condition === 'value')
+    return { type: 'value', key: bytes, value: valueBytes(encode(given.value as Value), 'the expected value') };
+  throw new KvorumError(
+    'bad-request',
+    'a check is exactly one of { version }, { exists: true }, { absent: true } and { value }',
+  );
+}
+
+export function putStep(
+  key: Bytes,
+  value: Bytes,
+  options?: ExpiryOptions,
+  usual: Expiry = NO_EXPIRY,
+): TransactionOperation {
+  const expiry = options === undefined ? usual : checkExpiry(options, usual);
+  return { type: 'put', key: keyBytes(key), value: valueBytes(value), expiry };
+}
+
+export function addStep(key: Bytes, delta: number | bigint, options: CounterOptions = {}): TransactionOperation {
+  const expiry = checkExpiry(options, KEEP_EXPIRY);
+  const min = options.min === undefined ? undefined : counterDelta(options.min, 'min');
+  const max = options.max === undefined ? undefined : counterDelta(options.max, 'max');
+  if (min !== undefined && max !== undefined && min > max)
+    throw new KvorumError('bad-request', `min ${min} is above max ${max}`);
+  return { type: 'add', key: keyBytes(key), delta: counterDelta(delta), min, max, expiry };
+}

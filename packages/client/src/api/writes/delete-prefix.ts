@@ -1,0 +1,89 @@
+/**
+ * Deletes the keys under a prefix, batch by batch, in a few groups at a time.
+ *
+ * Each batch is first measured by a scan. A scan can pause in a long run of tombstones and `delete-range` cannot, so the scan bounds
+ * the server's work; it also keeps groups without such keys out of the log.
+ *
+ * Invariant: when the call settles, no batch is in flight, so the count that it reports is final.
+ */
+import type { GroupId, KeyRange } from '@kvorum/common';
+import { DELETE_RANGE_KEYS_MAX, groupsOfPrefix, keysWith, KvorumError } from '@kvorum/common';
+import { checkOptions, describe, rangeBytes } from '../arguments.ts';
+import type { ClientContext } from '../context.ts';
+import type { Bytes, CallOptions } from '../key-value.ts';
+import { resultIn, unexpected } from '../results.ts';
+import type { DeletePrefixOptions, DeletePrefixResult } from './prefix-deletion.ts';
+
+const GROUPS_AT_ONCE = 8;
+
+export async function deletePrefix(
+  context: ClientContext,
+  prefix: Bytes,
+  options: DeletePrefixOptions,
+): Promise<DeletePrefixResult> {
+  const { all, onProgress } = checkOptions(options);
+  const range = keysWith(rangeBytes(prefix, 'the prefix'));
+  if (range.start.length === 0 && all !== true)
+    throw new KvorumError('bad-request', 'the empty prefix deletes every key; pass { all: true } to confirm that');
+  if (onProgress !== undefined && typeof onProgress !== 'function')
+    throw new KvorumError('bad-request', `onProgress must be a function; got ${describe(onProgress)}`);
+  if ('guard' in options && options.guard !== undefined)
+    throw new KvorumError('bad-request', 'deletePrefix cannot be guarded; delete the keys in a guarded transaction');
+
+  const groups = groupsOfPrefix(context.core.layout ?? (await context.ready(options)), range.start);
+  const errors: unknown[] = [];
+  let deleted = 0;
+  const work = async (): Promise<void> => {
+    for (let group = groups.shift(); group !== undefined; group = groups.shift()) {
+      for (let start: Uint8Array | undefined = range.start; start !== undefined;) {
+        if (errors.length > 0) return;
+        const batch = await deleteBatch(context, group, { start, end: range.end }, options);
+        deleted += batch.count;
+        if (batch.count > 0) onProgress?.(deleted);
+        start = batch.next;
+      }
+    }
+  };
+  await Promise.all(Array.from({ length: GROUPS_AT_ONCE }, () => work().catch((error: unknown) => errors.push(error))));
+  if (errors.length > 0) throw interruption(errors, deleted);
+  return { deleted };
+}
+
+interface Batch {
+  readonly count: number;
+  /** The start of the next batch; undefined after the last one. */
+  readonly next: Uint8Array | undefined;
+}
+
+async function deleteBatch(
+  context: ClientContext,
+  group: GroupId,
+  { start: key, end }: KeyRange,
+  options: CallOptions,
+): Promise<Batch> {
+  const scan = { type: 'scan', key, end, reverse: false, detail: 'count', keysMax: DELETE_RANGE_KEYS_MAX } as const;
+  const { reply: page } = await context.submit(scan, options, undefined, group);
+  if (page.type !== 'page') throw unexpected(page);
+  if (page.count === 0) return page;
+  const { reply } = await context.submit(
+    { type: 'delete-range', key, end: page.next ?? end },
+    options,
+    undefined,
+    group,
+  );
+  const result = resultIn(reply);
+  if (result.type !== 'range-deleted') throw unexpected(result);
+  context.servedBy(reply, group, options);
+  return { count: result.count, next: result.next ?? page.next };
+}
+
+/** The first error, with the progress so far. An exception of the caller's own callback passes unchanged. */
+function interruption(errors: readonly unknown[], deleted: number): unknown {
+  const [first] = errors;
+  if (!(first instanceof KvorumError)) return first;
+  const isUncertain = errors.some((error) => error instanceof KvorumError && error.outcome === 'unknown');
+  if (deleted === 0 && !isUncertain) return first;
+  const progress = `${isUncertain ? 'at least ' : ''}${deleted} ${deleted === 1 ? 'key was' : 'keys were'} deleted`;
+  const message = `${first.message}; ${progress}; repeat the call to delete the rest`;
+  return new KvorumError(first.code, message, { cause: first.cause, outcome: 'unknown' });
+}

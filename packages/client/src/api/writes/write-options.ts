@@ -1,0 +1,71 @@
+/**
+ * Validates the expiry and guard of a write, and converts them to their wire form.
+ */
+import type { Expiry, TransactionCheck } from '@kvorum/common';
+import {
+  failureText,
+  KEEP_EXPIRY,
+  KEY_TTL_MS_MAX,
+  KEY_TTL_MS_MIN,
+  KvorumError,
+  NO_EXPIRY,
+  parseLeaseId,
+} from '@kvorum/common';
+import { checkOptions, describe, keyBytes } from '../arguments.ts';
+import type { ExpiryOptions, Guard, WriteOptions } from '../key-value.ts';
+
+/** `ttl` has no unit. It is refused rather than ignored, because the key would silently never expire. */
+type WithTtl<Options> = Options & { readonly ttl?: unknown };
+
+/** False for a plain write, and for options that are not an object. */
+export function hasExpiryOrGuard(options: WithTtl<WriteOptions>): boolean {
+  if (typeof options !== 'object' || options === null) return false;
+  const { ttlMs, keepTtl, lease, guard, ttl } = options;
+  return (
+    ttlMs !== undefined || keepTtl !== undefined || lease !== undefined || guard !== undefined || ttl !== undefined
+  );
+}
+
+/** Returns `usual` if the options say nothing about expiry. */
+export function checkExpiry(options: WithTtl<ExpiryOptions>, usual: Expiry): Expiry {
+  const { ttlMs, keepTtl, lease, ttl } = checkOptions(options);
+  if (ttl !== undefined) throw new KvorumError('bad-request', 'there is no option ttl; use ttlMs, in milliseconds');
+  if (keepTtl !== undefined && typeof keepTtl !== 'boolean')
+    throw new KvorumError('bad-request', `keepTtl must be true or false; got ${describe(keepTtl)}`);
+  if (Number(ttlMs !== undefined) + Number(lease !== undefined) + Number(keepTtl === true) > 1)
+    throw new KvorumError('bad-request', 'give only one of ttlMs, keepTtl and lease');
+  if (ttlMs !== undefined) return ttlExpiry(ttlMs);
+  if (lease !== undefined) return leaseExpiry(lease);
+  if (keepTtl === true) return KEEP_EXPIRY;
+  return keepTtl === false && usual.type === 'keep' ? NO_EXPIRY : usual;
+}
+
+export function ttlExpiry(ttlMs: unknown): Expiry {
+  if (typeof ttlMs === 'number' && Number.isInteger(ttlMs) && ttlMs >= KEY_TTL_MS_MIN && ttlMs <= KEY_TTL_MS_MAX)
+    return { type: 'ttl', ttlMs };
+  const range = `from ${KEY_TTL_MS_MIN} to ${KEY_TTL_MS_MAX} (365 days)`;
+  throw new KvorumError('bad-request', `ttlMs must be a whole number of milliseconds ${range}; got ${describe(ttlMs)}`);
+}
+
+function leaseExpiry(given: unknown): Expiry {
+  const { id = given, signal } = Object(given) as { readonly id?: unknown; readonly signal?: AbortSignal };
+  const lease = typeof id === 'string' ? parseLeaseId(id) : undefined;
+  if (lease === undefined)
+    throw new KvorumError(
+      'bad-request',
+      `lease must be a lease or its id of 14 hexadecimal digits; got ${describe(id)}`,
+    );
+  // A handle reports the loss a little before the servers end the lease, and nobody renews it afterwards.
+  if (signal?.aborted === true)
+    throw new KvorumError('lease-expired', failureText('lease-expired'), { cause: signal.reason });
+  return { type: 'lease', lease };
+}
+
+export function guardCheck(guard: Guard): TransactionCheck {
+  if (typeof guard !== 'object' || guard === null || guard.name === undefined)
+    throw new KvorumError('bad-request', `a guard must be a held lock or { name, token }; got ${describe(guard)}`);
+  const { name, token } = guard;
+  if (!Number.isSafeInteger(token) || token < 1)
+    throw new KvorumError('bad-request', `a fencing token must be a positive integer; got ${describe(token)}`);
+  return { type: 'lock', key: keyBytes(name, "the lock's name"), token };
+}
