@@ -1,0 +1,80 @@
+/**
+ * A watcher receives the decided changes of its keys: in order, without a gap or a duplicate, and up to the last one. A state, at the
+ * start or after a reset, is the result of a prefix of those changes, and the events after it continue from there.
+ *
+ * The checker does not read cursors. It keeps the positions in the list of changes at which the watcher can be, and each step must leave
+ * at least one. A watch that is resumed from a cursor continues the same history, so a wrong cursor shows as a gap or a duplicate.
+ */
+import type { LogMoment } from './log-moment.ts';
+
+export interface KeyChange {
+  readonly type: 'put' | 'delete' | 'expired';
+  readonly key: string;
+  /** Only a put has one. */
+  readonly value: string | undefined;
+  readonly revision: number;
+}
+
+export interface DecidedChange extends KeyChange {
+  readonly at: LogMoment;
+}
+
+/** The keys that exist, each as the put that wrote it. */
+export interface WatchedState {
+  readonly type: 'state';
+  readonly puts: readonly KeyChange[];
+}
+
+/** What one watcher received from one group. */
+export interface WatchHistory {
+  readonly name: string;
+  /** When the watch was established, in true time. It may miss the changes that were proposed until then. */
+  readonly readyMs: number;
+  readonly steps: readonly (KeyChange | WatchedState)[];
+}
+
+/** `changes` are the group's decided changes of the watched keys. The history must have been recorded until the group was quiet. */
+export function watchComplaints({ name, readyMs, steps }: WatchHistory, changes: readonly DecidedChange[]): string[] {
+  const missable = changes.filter(({ at }) => at.proposedMs <= readyMs).length;
+  let positions = Array.from({ length: missable + 1 }, (_, position) => position);
+  for (const step of steps) {
+    const [earliest = 0] = positions;
+    const latest = positions.at(-1) ?? 0;
+    if (step.type === 'state') {
+      positions = positionsOfState(step, changes).filter((position) => position >= earliest);
+      if (positions.length > 0) continue;
+      const puts = step.puts.map(describe).join(', ');
+      return [`watch ${name}: the state [${puts}] did not exist at or after ${describe(changes[earliest - 1])}`];
+    }
+    positions = positions.filter((position) => isSame(step, changes[position])).map((position) => position + 1);
+    if (positions.length === 0) return [`watch ${name}: received ${describe(step)}, expected ${describe(changes[latest])}`];
+  }
+  const missed = changes[positions.at(-1) ?? 0];
+  return missed === undefined ? [] : [`stalled watch ${name}: never received ${describe(missed)}`];
+}
+
+/** The lengths of the prefixes of `changes` that result in the state, ascending. */
+function positionsOfState({ puts }: WatchedState, changes: readonly KeyChange[]): number[] {
+  if (new Set(puts.map(({ key }) => key)).size < puts.length) return [];
+  const state = new Map<string, KeyChange>();
+  const positions: number[] = [];
+  for (let position = 0; position <= changes.length; position += 1) {
+    const next = changes[position];
+    const splitsRevision = next !== undefined && next.revision === changes[position - 1]?.revision;
+    if (!splitsRevision && state.size === puts.length && puts.every((put) => isSame(put, state.get(put.key))))
+      positions.push(position);
+    if (next?.type === 'put') state.set(next.key, next);
+    else if (next !== undefined) state.delete(next.key);
+  }
+  return positions;
+}
+
+function isSame(a: KeyChange, b: KeyChange | undefined): boolean {
+  return a.revision === b?.revision && a.type === b.type && a.key === b.key && a.value === b.value;
+}
+
+function describe(change: KeyChange | undefined): string {
+  if (change === undefined) return 'no change';
+  const { type, key, value, revision } = change;
+  return `${type} ${key}${value === undefined ? '' : `=${value}`} at revision ${revision}`;
+}
