@@ -1,0 +1,155 @@
+/**
+ * The state of a group in plain maps, and a record of everything that happened to it. It shares no code with the server's state machine.
+ * It has no limits on sizes and counts, because simulated loads stay below them.
+ *
+ * Invariant: `changes` is in the order of revisions, with at most one change per key and revision.
+ */
+import type { GroupId, LeaseId, Version } from '@kvorum/common';
+import { formatLeaseId } from '@kvorum/common';
+import type { Elapsed } from '@kvorum/server/core';
+import type { Claim, Countdown, DecidedChange, LogMoment } from '../checkers/index.ts';
+
+type Mutable<T> = { -readonly [Field in keyof T]: T[Field] };
+
+interface Timer {
+  /** Log time for a key, lease time for a lease. */
+  readonly deadlineMs: number;
+  readonly countdown: Mutable<Countdown>;
+}
+
+/** How long a key lives: for ever, for a TTL, or as long as a lease. */
+export type Lifetime =
+  | { readonly type: 'none' }
+  | { readonly type: 'ttl'; readonly ttlMs: number }
+  | { readonly type: 'lease'; readonly lease: LeaseId };
+
+export interface Value {
+  readonly value: string;
+  readonly version: Version;
+}
+
+interface Part {
+  readonly ttlMs: number;
+  /** At home: the revision that created each part in another group. */
+  readonly links: Map<GroupId, Version>;
+}
+
+export interface ModelClaim extends Mutable<Claim> {
+  readonly name: string;
+  readonly lease: LeaseId;
+  readonly permits: number;
+}
+
+export interface LeaseEnd {
+  readonly lease: LeaseId;
+  readonly hadKeys: boolean;
+  readonly at: LogMoment;
+}
+
+export class GroupModel {
+  readonly values = new Map<string, Value>();
+  readonly parts = new Map<LeaseId, Part>();
+  readonly changes: DecidedChange[] = [];
+  readonly countdowns: Countdown[] = [];
+  readonly claims: ModelClaim[] = [];
+  readonly leaseEnds: LeaseEnd[] = [];
+  readonly #keyTimers = new Map<string, Timer>();
+  readonly #leaseTimers = new Map<LeaseId, Timer>();
+  readonly #leaseOfKey = new Map<string, LeaseId>();
+  #revision = 0;
+  #logMs = 0;
+  #leaseMs = 0;
+  #at: LogMoment = { proposedMs: 0, decidedMs: 0 };
+
+  nextRevision(after = 0): Version {
+    this.#revision = Math.max(this.#revision, after) + 1;
+    return this.#revision;
+  }
+
+  /** Advances time, then expires the leases and the keys that are due, each at a revision of its own. */
+  beginEntry({ elapsedMs, outageMs }: Elapsed, at: LogMoment): void {
+    this.#at = at;
+    this.#logMs += elapsedMs;
+    this.#leaseMs += elapsedMs - outageMs;
+    for (const [lease, { countdown }] of due(this.#leaseTimers, this.#leaseMs)) {
+      countdown.hasExpired = true;
+      this.nextRevision();
+      this.endLease(lease, 'expired');
+    }
+    for (const [key, { countdown }] of due(this.#keyTimers, this.#logMs)) {
+      countdown.hasExpired = true;
+      this.nextRevision();
+      this.remove(key, 'expired');
+    }
+  }
+
+  // ---- keys ----
+
+  /** The key keeps its lifetime. */
+  put(key: string, value: string): void {
+    this.values.set(key, { value, version: this.#revision });
+    this.changes.push({ type: 'put', key, value, revision: this.#revision, at: this.#at });
+  }
+
+  remove(key: string, type: 'delete' | 'expired'): void {
+    if (!this.values.delete(key)) return;
+    this.setLifetime(key, { type: 'none' });
+    this.changes.push({ type, key, value: undefined, revision: this.#revision, at: this.#at });
+  }
+
+  setLifetime(key: string, lifetime: Lifetime): void {
+    this.#stop(this.#keyTimers, key);
+    this.#leaseOfKey.delete(key);
+    if (lifetime.type === 'lease') this.#leaseOfKey.set(key, lifetime.lease);
+    if (lifetime.type === 'ttl') this.#keyTimers.set(key, this.#start(`key ${key}`, this.#logMs, lifetime.ttlMs));
+  }
+
+  // ---- leases ----
+
+  /** Creates the part if need be. Never brings its deadline forward. */
+  grant(lease: LeaseId, ttlMs: number, remainingMs: number): void {
+    if (!this.parts.has(lease)) this.parts.set(lease, { ttlMs, links: new Map() });
+    if ((this.#leaseTimers.get(lease)?.deadlineMs ?? -1) >= this.#leaseMs + remainingMs) return;
+    this.#stop(this.#leaseTimers, lease);
+    this.#leaseTimers.set(lease, this.#start(`lease ${formatLeaseId(lease)}`, this.#leaseMs, remainingMs));
+  }
+
+  endLease(lease: LeaseId, type: 'delete' | 'expired'): void {
+    if (!this.parts.delete(lease)) return;
+    this.#stop(this.#leaseTimers, lease);
+    const keys = [...this.#leaseOfKey.keys()].filter((key) => this.#leaseOfKey.get(key) === lease);
+    for (const key of keys.sort()) this.remove(key, type);
+    const claim = this.claims.findLast((each) => each.lease === lease);
+    if (claim !== undefined) claim.ended ??= { revision: this.#revision, at: this.#at };
+    this.leaseEnds.push({ lease, hadKeys: keys.length > 0, at: this.#at });
+  }
+
+  // ---- locks ----
+
+  enqueue(name: string, lease: LeaseId, permits: number): void {
+    this.claims.push({ name, lease, permits, token: this.#revision, ended: undefined });
+  }
+
+  queueOf(name: string): ModelClaim[] {
+    return this.claims.filter((claim) => claim.name === name && claim.ended === undefined);
+  }
+
+  #start(name: string, nowMs: number, ttlMs: number): Timer {
+    const countdown = { name, ttlMs, started: this.#at, ended: undefined, hasExpired: false };
+    this.countdowns.push(countdown);
+    return { deadlineMs: nowMs + ttlMs, countdown };
+  }
+
+  #stop<Id>(timers: Map<Id, Timer>, id: Id): void {
+    const timer = timers.get(id);
+    if (timer !== undefined) timer.countdown.ended = this.#at;
+    timers.delete(id);
+  }
+}
+
+/** Ordered by deadline, then by id. */
+function due<Id extends string | number>(timers: ReadonlyMap<Id, Timer>, nowMs: number): [Id, Timer][] {
+  return [...timers]
+    .filter(([, { deadlineMs }]) => deadlineMs <= nowMs)
+    .sort(([a, ofA], [b, ofB]) => ofA.deadlineMs - ofB.deadlineMs || (a < b ? -1 : 1));
+}
