@@ -21,12 +21,16 @@ function seedsThatComplain(complaintsOf: (seed: number) => readonly string[], pa
   return count;
 }
 
-describe.each(['chaos-3', 'chaos-5', 'chaos-5-wide', 'chaos-limits', 'chaos-elastic'])('%s', { meta }, (name) => {
-  it.each(chosen)('seed %i', (seed) => {
-    const result = runScenario(scenario(name), { seed, seconds: 20 });
-    expect(result.complaints).toEqual([]);
-  });
-});
+describe.each(['chaos-3', 'chaos-5', 'chaos-5-wide', 'chaos-limits', 'chaos-elastic', 'chaos-coordination'])(
+  '%s',
+  { meta },
+  (name) => {
+    it.each(chosen)('seed %i', (seed) => {
+      const result = runScenario(scenario(name), { seed, seconds: 20 });
+      expect(result.complaints).toEqual([]);
+    });
+  },
+);
 
 /**
  * Each found a bug, told in CHANGELOG.md, and is run as it was found. A change of the simulator moves what a seed does, so what
@@ -83,7 +87,7 @@ describe('a run', () => {
   });
 
   it('is repeated exactly by its seed', () => {
-    for (const name of ['chaos-3', 'aimed-3', 'formation', 'exactly-once-counter']) {
+    for (const name of ['chaos-3', 'chaos-coordination', 'aimed-3', 'formation', 'exactly-once-counter']) {
       const [first, second] = [1, 2].map(() => runScenario(scenario(name), { seed: 11, seconds: 5 }));
       expect(second?.traceHash).toBe(first?.traceHash);
       expect(second?.events).toBe(first?.events);

@@ -47,7 +47,8 @@ export function watchComplaints({ name, readyMs, steps }: WatchHistory, changes:
       return [`watch ${name}: the state [${puts}] did not exist at or after ${describe(changes[earliest - 1])}`];
     }
     positions = positions.filter((position) => isSame(step, changes[position])).map((position) => position + 1);
-    if (positions.length === 0) return [`watch ${name}: received ${describe(step)}, expected ${describe(changes[latest])}`];
+    if (positions.length === 0)
+      return [`watch ${name}: received ${describe(step)}, expected ${describe(changes[latest])}`];
   }
   const missed = changes[positions.at(-1) ?? 0];
   return missed === undefined ? [] : [`stalled watch ${name}: never received ${describe(missed)}`];

@@ -45,6 +45,8 @@ export interface Flags {
   readonly rareMarks: readonly string[];
   /** Checked operations of all runs together, at least. */
   readonly requireOperations: number;
+  /** Events that some run must have counted. */
+  readonly requireCounts: readonly string[];
   readonly pictures: PictureFiles;
 }
 
@@ -69,6 +71,7 @@ interface Parsed {
   readonly requireMarks?: true;
   readonly rareMarks?: string[];
   readonly requireOperations?: number;
+  readonly requireCounts?: string[];
   readonly report?: string;
   readonly shiviz?: string;
 }
@@ -135,6 +138,9 @@ export function simulateCommand(scenarios: readonly Scenario[]): Command {
     .option('--require-marks', 'fail if a coverage mark was never hit')
     .option('--rare-marks <names>', 'coverage marks to exempt from --require-marks', markNames)
     .option('--require-operations <n>', 'fail if fewer operations were checked across all runs', positiveInteger)
+    .option('--require-counts <names>', 'fail if no run counted one of these comma-separated events', (names) =>
+      names.split(','),
+    )
     .option('--report <file>', 'write an HTML report of one run', outputFile)
     .option('--shiviz <file>', 'write a log of one run for ShiViz', outputFile)
     .allowExcessArguments()
@@ -183,6 +189,7 @@ export function readFlags(command: Command, argv: readonly string[], scenarios: 
     requireMarks: parsed.requireMarks === true,
     rareMarks: parsed.rareMarks ?? [],
     requireOperations: parsed.requireOperations ?? 0,
+    requireCounts: parsed.requireCounts ?? [],
     pictures: { report: parsed.report, shiviz: parsed.shiviz },
   };
 }

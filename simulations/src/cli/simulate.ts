@@ -80,11 +80,12 @@ export async function simulate(flags: Flags, surroundings: Surroundings): Promis
 }
 
 /** What was required of all runs together and did not happen. */
-function shortcomings({ requireMarks, rareMarks, requireOperations }: Flags, tally: Tally): string[] {
+function shortcomings({ requireMarks, rareMarks, requireOperations, requireCounts }: Flags, tally: Tally): string[] {
   const missed = requireMarks ? marksNeverHit(tally).filter((name) => !rareMarks.includes(name)) : [];
   const { operations } = totalOf(tally);
   return [
     ...(missed.length === 0 ? [] : [`${several(missed.length, 'coverage mark')} never hit: ${missed.join(', ')}`]),
+    ...requireCounts.filter((name) => (tally.counts[name] ?? 0) === 0).map((name) => `never counted: ${name}`),
     ...(operations >= requireOperations
       ? []
       : [`${several(operations, 'operation')} checked, ${count(requireOperations)} required`]),

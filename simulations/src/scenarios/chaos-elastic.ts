@@ -99,7 +99,7 @@ export const chaosElastic: Scenario = {
 };
 
 /** The cluster may refuse it. */
-function randomChange(run: Run, factors: readonly number[]): RoutineChange {
+export function randomChange(run: Run, factors: readonly number[]): RoutineChange {
   const { world, roster, random } = run;
   const some = (processes: readonly ProcessId[]): ProcessId[] =>
     random.shuffle(processes).slice(0, random.pick([1, 1, 2, 3]));
@@ -122,7 +122,7 @@ function lostNodes({ world, roster }: Run): NodeId[] {
 }
 
 /** Makes a member lose data, unless the cluster has not got over the last loss yet. Returns the victim. */
-function loseData(run: Run, last: ProcessId): ProcessId {
+export function loseData(run: Run, last: ProcessId): ProcessId {
   const { world, roster, nemesis, random } = run;
   const loss = random.pick(losses);
   const [victim = last, witness = last] = random.shuffle(roster.members);

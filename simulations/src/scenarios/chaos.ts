@@ -8,7 +8,7 @@ import type { FaultKind } from '../faults/nemesis.ts';
 import { changeKinds, faultKinds } from '../faults/nemesis.ts';
 import type { Run, Scenario } from '../run/run.ts';
 import { hasLearnt, LEARNT_MS_MAX } from './crashes.ts';
-import type { WorkloadOptions } from '../workload/workload.ts';
+import type { Workload, WorkloadOptions } from '../workload/workload.ts';
 import { defaultWorkload } from '../workload/workload.ts';
 import { calmNetwork } from '../world/network.ts';
 import type { RandomStream } from '../world/random-stream.ts';
@@ -191,7 +191,14 @@ export function driftClocks(run: Run): void {
   if (run.random.chance(0.5)) run.nemesis.driftClocks(() => 1 + run.random.int(-50, 50) / 1000);
 }
 
-export function inflict(run: Run, fault: Strike, victim: number, mover: number): void {
+/** Faults of clients strike `clients`. */
+export function inflict(
+  run: Run,
+  fault: Strike,
+  victim: number,
+  mover: number,
+  clients: Pick<Workload, 'processes' | 'crash'> = run.load,
+): void {
   const { world, random, nemesis } = run;
   const [a, b] = random.shuffle(world.processes) as [number, number];
   switch (fault) {
@@ -242,16 +249,16 @@ export function inflict(run: Run, fault: Strike, victim: number, mover: number):
     case 'clock-jump':
       return nemesis.jumpClock(a, random.int(-3_600_000, 3_600_000));
     case 'client-crash': {
-      const client = random.pick(run.load.processes);
+      const client = random.pick(clients.processes);
       const downMs = random.int(0, 2000);
-      return nemesis.crashClient(client, downMs, () => run.load.crash(client, downMs));
+      return nemesis.crashClient(client, downMs, () => clients.crash(client, downMs));
     }
     case 'client-pause':
-      return nemesis.pauseClient(random.pick(run.load.processes), random.int(50, 3000));
+      return nemesis.pauseClient(random.pick(clients.processes), random.int(50, 3000));
     case 'client-cut':
-      return nemesis.cutClients(run.load.processes, (client, process) => process !== a || client % 3 === 0);
+      return nemesis.cutClients(clients.processes, (client, process) => process !== a || client % 3 === 0);
     case 'slow-reader':
-      return nemesis.slowReader(random.pick(run.load.processes), random.int(50, 2000));
+      return nemesis.slowReader(random.pick(clients.processes), random.int(50, 2000));
     case 'overload': {
       const operations = random.int(20, 60);
       return nemesis.overload(operations, () => run.load.burst(operations));

@@ -90,6 +90,13 @@ function smallestLimits(random: RandomStream): Limits {
     readBytesPerConnectionMax: 20,
     readBytesPerNodeMax: 400,
     deferredReadsPerNodeMax: 2,
+    watchesPerConnectionMax: 1,
+    watchesPerNodeMax: 1,
+    subscriptionsPerNodeMax: 1,
+    watchHistoryBytesPerGroupMax: 1,
+    watchHistoryBytesPerNodeMax: 1,
+    watchBacklogBytesMax: 1,
+    watchBytesPerTurnMax: 1,
   };
   const chosen = Object.entries(smallest).filter(([name]) => related.has(name) || random.chance(0.5));
   return { ...defaultLimits, ...Object.fromEntries(chosen) };

@@ -3,6 +3,7 @@
  * they keep nothing: who is started again is another client.
  */
 import type { Address, Clock, Dialer } from '@kvorum/common';
+import type { ClientTimings } from '@kvorum/client/core';
 import { ClientCore, defaultClientTimings } from '@kvorum/client/core';
 import type { Network, ProcessId } from './network.ts';
 import type { Fence } from './process.ts';
@@ -21,6 +22,7 @@ export interface SimulatedClient {
 /** A machine that a client runs on. */
 interface ClientMachine {
   readonly host: SimulatedProcess;
+  readonly timings: ClientTimings;
   starts: number;
   crashes: number;
   sent: number;
@@ -53,16 +55,17 @@ export class SimulatedClients {
   }
 
   /** A new client process, started. */
-  add(): SimulatedClient {
+  add(timings: ClientTimings = defaultClientTimings): SimulatedClient {
     const process = FIRST_CLIENT + this.#machines.size;
-    this.#machines.set(process, { host: new SimulatedProcess(this.#world.schedule), starts: 0, crashes: 0, sent: 0 });
+    const host = new SimulatedProcess(this.#world.schedule);
+    this.#machines.set(process, { host, timings, starts: 0, crashes: 0, sent: 0 });
     return this.start(process);
   }
 
   /** Starts a client that is not running. */
   start(process: ProcessId): SimulatedClient {
     const machine = this.#machine(process);
-    const { host } = machine;
+    const { host, timings } = machine;
     const purpose = machine.starts === 0 ? `client ${process}` : `client ${process} ${machine.starts}`;
     machine.starts += 1;
     host.clockRate = this.clockRate(process);
@@ -73,7 +76,7 @@ export class SimulatedClients {
     const dialer = this.#world.dialer(process, fence, (what) => {
       if (what === 'request: sent') machine.sent += 1;
     });
-    const core = new ClientCore({ clock, random, dialer, timings: defaultClientTimings }, seeds);
+    const core = new ClientCore({ clock, random, dialer, timings }, seeds);
     return { core, process, clock };
   }
 

@@ -93,5 +93,5 @@ export class RandomSource {
 
 function partOf(purpose: string): Exclude<RandomPart, 'all'> | 'load' {
   if (purpose === 'faults' || purpose.startsWith('bit ')) return 'faults';
-  return purpose === 'workload' ? 'load' : 'timing';
+  return purpose.startsWith('workload') ? 'load' : 'timing';
 }

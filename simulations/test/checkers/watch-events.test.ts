@@ -26,7 +26,9 @@ describe('the watch checker', () => {
 
   it('lets a watch miss only the changes from before it was ready', () => {
     expect(check([a3, b4, c5], 20)).toEqual([]);
-    expect(check([a3, b4, c5], 19)).toEqual(['watch w: received expired a at revision 3, expected put a=2 at revision 2']);
+    expect(check([a3, b4, c5], 19)).toEqual([
+      'watch w: received expired a at revision 3, expected put a=2 at revision 2',
+    ]);
   });
 
   it('accepts a state that skips changes', () => {

@@ -43,6 +43,7 @@ describe('simulate', () => {
       requireMarks: false,
       rareMarks: [],
       requireOperations: 0,
+      requireCounts: [],
       pictures: {},
     });
   });
@@ -73,6 +74,7 @@ describe('simulate', () => {
       requireMarks: true,
       requireOperations: 5000,
     });
+    expect(flags('--require-counts resets,lost').requireCounts).toEqual(['resets', 'lost']);
   });
 
   it('takes branches of one run, and steers many', () => {

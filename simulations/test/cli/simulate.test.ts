@@ -28,6 +28,7 @@ const flags: Flags = {
   requireMarks: false,
   rareMarks: [],
   requireOperations: 0,
+  requireCounts: [],
   pictures: {},
 };
 
@@ -109,6 +110,14 @@ describe('simulate', () => {
     const { status, text } = await simulated({ requireOperations: 30_001 }, () => outcomeOf());
     expect(status).toBe(1);
     expect(text).toContain('FAILED: 30,000 operations checked, 30,001 required');
+  });
+
+  it('fails when no run counted a required event', async () => {
+    const run = ({ options }: Task): Outcome => outcomeOf({ counts: { moves: options.seed === 2 ? 1 : 0, resets: 0 } });
+    expect((await simulated({ requireCounts: ['moves'] }, run)).status).toBe(0);
+    const { status, text } = await simulated({ requireCounts: ['moves', 'resets', 'expiries'] }, run);
+    expect(status).toBe(1);
+    expect(text.match(/never counted: \w+/g)).toEqual(['never counted: resets', 'never counted: expiries']);
   });
 
   it('names the faults left out that the run does not have', async () => {

@@ -1,0 +1,100 @@
+/**
+ * Transactions, watches, TTLs, leases and locks amid all faults and membership changes. Rounds of faults alternate with calm periods, in
+ * which expiry must be punctual. At the end nothing is written any more: every deadline must pass, and every watcher catch up.
+ */
+import type { Limits } from '@kvorum/common';
+import { METADATA_PROTOCOL } from '@kvorum/common';
+import type { CalmPeriod } from '../checkers/index.ts';
+import { judgeCoordination } from '../run/judge-coordination.ts';
+import { LogRecorder } from '../run/log-recorder.ts';
+import type { Run, Scenario } from '../run/run.ts';
+import { CoordinationLoad } from '../workload/coordination/coordination-load.ts';
+import { TTL_MS_MAX } from '../workload/coordination/ttl-load.ts';
+import type { RandomStream } from '../world/random-stream.ts';
+import { elastic } from './changes.ts';
+import type { Strike } from './chaos.ts';
+import { BURST_OPERATIONS, driftClocks, endSomeFaults, inflict, passingStrikes, shrunkLimits } from './chaos.ts';
+import { loseData, randomChange } from './chaos-elastic.ts';
+
+const RECOVERY_MS_MAX = 5000;
+/** Every contender that waits gets its lock within this time. */
+const IDLE_MS_MAX = 30_000;
+/** After the last deadline, watchers have this long to catch up. */
+const CATCH_UP_MS = 2000;
+/** Every run has these, because the features depend on time and on rings in memory. */
+const constantStrikes: readonly Strike[] = ['crash', 'crash-all', 'pause', 'clock-jump', 'client-pause'];
+
+export const chaosCoordination: Scenario = {
+  name: 'chaos-coordination',
+  summary: 'transactions, watches, TTLs, leases and locks amid all faults and membership changes',
+  nodes: 3,
+  seconds: 20,
+  mixed: true,
+  timings: elastic.timings,
+  unsuited: ({ traits }) => (traits.order === 'log' ? undefined : 'it has no log'),
+  limits: coordinationLimits,
+  shape: (random) => ({ nodes: 3, spares: random.pick([0, 2]), replication: 3, partitions: random.int(1, 3) }),
+  run(run) {
+    const { world, random } = run;
+    const logs = new LogRecorder(world);
+    driftClocks(run);
+    run.form();
+    run.startLoad({ clients: 2, pauseMs: [0, 1000] });
+    run.load.burst(BURST_OPERATIONS);
+    const load = new CoordinationLoad(world, (name) => run.count(name));
+    const inflictSome = faultsOf(run, load);
+
+    const calm: CalmPeriod[] = [];
+    const endMs = world.nowMs + run.durationMs;
+    while (world.nowMs < endMs) {
+      const fromMs = world.nowMs;
+      world.runFor(random.int(200, 3000));
+      calm.push({ fromMs, toMs: world.nowMs });
+      for (let rounds = random.int(1, 4); rounds > 0; rounds -= 1) inflictSome();
+      run.nemesis.heal();
+      run.requireProgress(RECOVERY_MS_MAX, 'between faults');
+    }
+
+    run.heal();
+    const fromMs = world.nowMs;
+    run.load.burst(BURST_OPERATIONS);
+    run.load.stop();
+    load.applications.isStopping = true;
+    const isIdle = world.runUntil(() => load.applications.areIdle, IDLE_MS_MAX, 50);
+    run.require(isIdle, `no progress of an application within ${IDLE_MS_MAX} ms`);
+    world.runFor(TTL_MS_MAX + CATCH_UP_MS);
+    judgeCoordination(run, load, logs, [...calm, { fromMs, toMs: world.nowMs }]);
+    run.finish({ okShareMin: 0.2, faultyShareMin: 0.05, okRateMin: 0.35 });
+  },
+};
+
+/** Returns a function that inflicts a few faults of this seed's mix, and lets them act. */
+function faultsOf(run: Run, load: CoordinationLoad): () => void {
+  const { world, random, nemesis } = run;
+  const strikes = [...constantStrikes, ...passingStrikes.filter(() => random.chance(0.4))];
+  const moves = run.protocol === METADATA_PROTOCOL && (world.options.spares ?? 0) > 0;
+  const mover = random.pick(world.processes);
+  let victim = random.pick(run.roster.members);
+  return () => {
+    if (moves && random.chance(0.6)) run.operator.request(randomChange(run, [3, 5]));
+    for (let faults = random.int(1, 3); faults > 0; faults -= 1) {
+      world.runFor(random.int(0, random.pick([20, 200, 600])));
+      const holder = load.lock.holdings.at(-1)?.app;
+      if (holder !== undefined && random.chance(0.15)) nemesis.pauseClient(holder.process, random.int(1000, 4000));
+      else if (moves && random.chance(0.1)) victim = loseData(run, victim);
+      else inflict(run, random.pick(strikes), victim, mover, load.applications);
+    }
+    world.runFor(random.int(200, 2000));
+    if (random.chance(0.5)) endSomeFaults(run);
+  };
+}
+
+function coordinationLimits(random: RandomStream): Partial<Limits> {
+  const limits: { -readonly [Name in keyof Limits]?: number } = shrunkLimits(random);
+  // The model evicts no session, and does not know the size of a reply.
+  delete limits.sessionsPerGroupMax;
+  delete limits.replyBytesPerSessionMax;
+  if (random.chance(0.6)) limits.watchHistoryBytesPerGroupMax = random.pick([2000, 10_000, 50_000]);
+  if (random.chance(0.3)) limits.watchBytesPerTurnMax = random.int(50, 500);
+  return limits;
+}

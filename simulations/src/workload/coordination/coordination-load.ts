@@ -1,0 +1,46 @@
+/** The applications of a coordination scenario: which programs run, in how many processes, and with which buffers. */
+import { defaultClientTimings } from '@kvorum/client/core';
+import type { World } from '../../world/world.ts';
+import { Applications } from './applications.ts';
+import { LeaseLoad } from './lease-load.ts';
+import { LockLoad } from './lock-load.ts';
+import { onResumption } from './resumptions.ts';
+import { TransactionLoad } from './transaction-load.ts';
+import { ttlLoad } from './ttl-load.ts';
+import type { Selection } from './watch-load.ts';
+import { WatchLoad } from './watch-load.ts';
+
+const everything: Selection = { type: 'prefix', text: '' };
+const selections: readonly Selection[] = [
+  { type: 'prefix', text: 'ttl/' },
+  { type: 'prefix', text: 'ttl/{a}' },
+  { type: 'prefix', text: 'lease/' },
+  { type: 'prefix', text: 'txn/' },
+  { type: 'key', text: 'ttl/{b}0' },
+];
+/** A few events fill them, so that a stalled consumer stops the servers. */
+const smallBuffers = { watchBufferBytes: 2000, watchCreditBytes: 300 };
+
+export class CoordinationLoad {
+  readonly applications: Applications;
+  readonly transactions = new TransactionLoad();
+  readonly leases = new LeaseLoad();
+  readonly lock: LockLoad;
+  readonly watchers: readonly WatchLoad[];
+
+  constructor(world: World, count: (name: string) => void) {
+    const random = world.random.stream('workload shape');
+    const timings = { ...defaultClientTimings, ...(random.chance(0.5) && smallBuffers) };
+    this.applications = new Applications(world, timings, count);
+    this.watchers = [everything, ...random.shuffle(selections).slice(0, 2)].map(
+      (selection) => new WatchLoad(selection, random.pick(['now', 'state'])),
+    );
+    this.lock = new LockLoad('job', random.pick([1, 1, 2]));
+    const writers = [this.transactions, ttlLoad, this.leases];
+    for (let twice = 0; twice < 2; twice += 1)
+      this.applications.start({ run: (app) => writers.forEach((program) => program.run(app)) });
+    for (let contenders = this.lock.permits + 2; contenders > 0; contenders -= 1) this.applications.start(this.lock);
+    for (const watcher of this.watchers)
+      onResumption(world.network, this.applications.start(watcher), () => count('watches resumed at another member'));
+  }
+}

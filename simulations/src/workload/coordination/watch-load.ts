@@ -1,0 +1,122 @@
+/**
+ * Watchers and what they receive. A watcher consumes at an uneven pace, and sometimes not at all for seconds. It reopens its watch from
+ * the last cursor at random moments, which may lie within a transaction or a state, and after a crash of its process.
+ *
+ * State of a watcher, which outlives crashes as if it were saved atomically: its cursor, its history, and the state being loaded.
+ */
+import type { GroupId } from '@kvorum/common';
+import { decodeUtf8, encodeUtf8 } from '@kvorum/common';
+import type { ChangeItem, Cursor, Watcher, WatchItem } from '@kvorum/client/core';
+import type { KeyChange, WatchedState, WatchHistory } from '../../checkers/index.ts';
+import type { Application } from './application.ts';
+import type { Program } from './applications.ts';
+
+export interface Selection {
+  readonly type: 'key' | 'prefix';
+  readonly text: string;
+}
+
+const REOPEN_RATE = 0.03;
+const STALL_RATE = 0.02;
+const STALL_MS_MAX = 4000;
+
+export class WatchLoad implements Program {
+  readonly #selection: Selection;
+  readonly #start: 'now' | 'state';
+  readonly #steps: { readonly group: GroupId; readonly step: KeyChange | WatchedState }[] = [];
+  #cursor: Cursor | undefined;
+  /** By key, until `synced`. */
+  #loading: Map<string, { readonly group: GroupId; readonly put: KeyChange }> | undefined;
+  #readyMs = Infinity;
+
+  constructor(selection: Selection, start: 'now' | 'state') {
+    this.#selection = selection;
+    this.#start = start;
+    if (start === 'state') this.#loading = new Map();
+  }
+
+  get name(): string {
+    return `of ${this.#selection.type} "${this.#selection.text}"`;
+  }
+
+  /** Whether it has a starting point and no state is being loaded. */
+  get isSynced(): boolean {
+    return this.#readyMs < Infinity && this.#loading === undefined;
+  }
+
+  selects(key: string): boolean {
+    const { type, text } = this.#selection;
+    return type === 'key' ? key === text : key.startsWith(text);
+  }
+
+  historyOf(group: GroupId): WatchHistory {
+    const steps = this.#steps.filter((each) => each.group === group).map(({ step }) => step);
+    return { name: `${this.name} in group ${group}`, readyMs: this.#readyMs, steps };
+  }
+
+  run(app: Application): void {
+    const { random } = app.host;
+    let isStalled = false;
+    const consume = (): void => {
+      while (!isStalled) {
+        const item = watcher.take();
+        this.#cursor = item?.trail.cursor ?? watcher.cursor ?? this.#cursor;
+        if (item === undefined) return;
+        this.#record(app, item);
+        if (app.host.isStopping) continue;
+        if (random.chance(REOPEN_RATE)) return reopen();
+        if (random.chance(STALL_RATE)) stall();
+      }
+    };
+    const reopen = (): void => {
+      app.host.count('watches reopened from a cursor');
+      watcher.close();
+      app.after(random.int(0, 500), () => this.run(app));
+    };
+    const stall = (): void => {
+      isStalled = true;
+      app.after(random.int(0, STALL_MS_MAX), () => {
+        isStalled = false;
+        consume();
+      });
+    };
+    const keys = { type: this.#selection.type, bytes: encodeUtf8(this.#selection.text) };
+    const watcher: Watcher = app.core.watches.watch(
+      { keys, start: this.#cursor ?? this.#start },
+      {
+        onReady: () => {
+          this.#readyMs = Math.min(this.#readyMs, app.host.world.nowMs);
+          consume();
+        },
+        onItems: () => app.after(0, consume),
+        onError: (error) => app.host.complain(`watch ${this.name}: ended with ${error.code}: ${error.message}`),
+      },
+    );
+  }
+
+  #record(app: Application, item: WatchItem): void {
+    if (item.type === 'change') return this.#recordChange(app, item);
+    app.host.count(`watch events: ${item.type}`);
+    if (item.type === 'reset') this.#loading = new Map();
+    if (item.type !== 'synced') return;
+    if (this.#loading === undefined) return app.host.complain(`watch ${this.name}: synced without a state`);
+    const loaded = [...this.#loading.values()];
+    for (const group of app.groups) {
+      const puts = loaded.filter((each) => each.group === group).map(({ put }) => put);
+      this.#steps.push({ group, step: { type: 'state', puts } });
+    }
+    this.#loading = undefined;
+  }
+
+  #recordChange(app: Application, { group, change }: ChangeItem): void {
+    const { type, revision } = change;
+    if (type === 'granted' || type === 'released')
+      return app.host.complain(`watch ${this.name}: received a lock's change`);
+    app.host.count(`watch events: ${type}`);
+    const key = decodeUtf8(change.key);
+    const step = { type, key, revision, value: type === 'put' ? decodeUtf8(change.value) : undefined };
+    if (this.#loading === undefined) this.#steps.push({ group, step });
+    else if (type === 'put') this.#loading.set(key, { group, put: step });
+    else this.#loading.delete(key);
+  }
+}
