@@ -225,6 +225,18 @@ const table: Record<Exclude<RequestBody['type'], 'credit' | 'cancel'>, readonly 
     ...groupWideWrites,
   ],
   export: [['export', { type: 'export', group: 1 }, ALL_READERS]],
+  watch: [...INSIDE, ...OUTSIDE].flatMap((name) => {
+    const targets = [
+      { type: 'key', key: b(name) },
+      { type: 'range', ...keysWith(b(name)) },
+      { type: 'lock', name: b(name), token: undefined },
+    ] as const;
+    return targets.map((target): Row => [
+      `watch ${target.type} "${name}"`,
+      { type: 'watch', target, groups: [{ group: 1, from: 0 }] },
+      INSIDE.includes(name) ? READERS : ALL_READERS,
+    ]);
+  }),
   finalize: [['finalize', { type: 'finalize' }, ADMINS]],
   change: Object.values(changes).map((change) => [change.type, { type: 'change', change, dryRun: true }, ADMINS]),
   access: Object.values(management),
