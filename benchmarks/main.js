@@ -10,6 +10,7 @@ const COUNT_ALLOCATIONS = ['--expose-gc', '--min-semi-space-size=256', '--max-se
 const benchmarks = new Map([
   ['throughput', { file: 'bench.js', summary: 'rate, latency and CPU time of a cluster, also beside etcd (default)' }],
   ['compare', { file: 'compare.js', summary: 'this checkout against another built one, in alternating turns' }],
+  ['coordination', { file: 'coordination.js', summary: 'watches, locks, transactions, TTLs and leases, beside etcd' }],
   ['micro', { file: 'micro.js', summary: 'time and allocations of each stage of a put', node: COUNT_ALLOCATIONS }],
   ['steady', { file: 'steady.js', summary: 'memory, disk and write amplification under sustained load' }],
   ['overload', { file: 'overload.js', summary: 'errors, elections and memory beside a misbehaving client' }],

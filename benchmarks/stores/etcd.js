@@ -37,7 +37,7 @@ export async function start(directory, { nodes }) {
   });
   const urls = ports.slice(nodes).map(url);
   for (const each of urls) await untilHealthy(`${each}/health`);
-  const program = await buildGoClient(directory);
+  const program = await buildGoProgram(new URL('etcd-load.go', import.meta.url), directory, 'etcd-load');
   const go = { name: 'etcd, client in Go', program, servers: urls, operations };
   const leader = await leaderOf(urls);
   // Spares the others passing requests on; the client does not do that by itself.
@@ -78,9 +78,10 @@ async function compact(url) {
   if (error !== undefined && !error.includes('has been compacted')) throw new Error(`etcd did not compact: ${error}`);
 }
 
-async function buildGoClient(directory) {
-  const program = path.join(directory, 'etcd-load');
-  const source = fileURLToPath(new URL('etcd-load.go', import.meta.url));
+/** Returns the path of the program, or undefined if Go or etcd's sources are missing. */
+export async function buildGoProgram(sourceUrl, directory, name) {
+  const program = path.join(directory, name);
+  const source = fileURLToPath(sourceUrl);
   const env = { ...process.env, GO111MODULE: 'off', GOPATH: GO_SOURCES, GOFLAGS: '' };
   try {
     await promisify(execFile)('go', ['build', '-o', program, source], { env });
