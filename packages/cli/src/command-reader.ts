@@ -10,7 +10,6 @@
  * State: what of a line was read, and what is open at its end. A quote or JSON that is open goes on in the next line.
  */
 import { encodeUtf8 } from '@kvorum/common';
-import { commandTable, commonFlags } from './command-table.ts';
 import { JsonScan, jsonTrouble, looksLikeJson } from './json-word.ts';
 import { explainLookalike } from './lookalikes.ts';
 import type { Word } from './words.ts';
@@ -38,10 +37,24 @@ const doubleQuoteEscapes: Readonly<Record<string, string>> = {
 };
 const verbatimQuoteEscapes: Readonly<Record<string, string>> = { '\\': '\\', '"': '"' };
 
-/** A quote after one of these quotes the value and leaves the word a flag: --from="a b". */
+/**
+ * A quote after one of these quotes the value and leaves the word a flag: --from="a b". Do not extend the list, or scripts
+ * that store such a word would break. For other flags the parser decides, by `Word.quotedFlag`.
+ */
 const inlineFlags = new Set(
-  [...commandTable.flatMap((spec) => spec.flags), ...commonFlags].map((flag) => `${flag.name}=`),
+  ['from', 'to', 'cursor', 'limit', 'level', 'fallback', 'version', 'timeout'].map((name) => `--${name}=`),
 );
+
+/** A line that cannot be split into words. */
+export class UnreadableLine extends UsageError {
+  /** The commands before the fault. */
+  readonly commands: readonly (readonly Word[])[];
+
+  constructor(message: string, commands: readonly (readonly Word[])[]) {
+    super(message);
+    this.commands = commands;
+  }
+}
 
 export class CommandReader {
   #line = '';
@@ -52,6 +65,7 @@ export class CommandReader {
   /** The word being read: runs of text, and single bytes from \xHH. Undefined between words. */
   #parts: (string | number)[] | undefined;
   #quoted = false;
+  #quotedFlag: string | undefined;
   /** The command has had the word "--". */
   #verbatim = false;
   /** Whether what was read last is unquoted text of a word. */
@@ -74,8 +88,9 @@ export class CommandReader {
     try {
       while (this.#at < this.#line.length) this.#step();
     } catch (error) {
+      const commands = this.#commands;
       this.reset();
-      throw error;
+      throw error instanceof UsageError ? new UnreadableLine(error.message, commands) : error;
     }
     if (this.#open !== undefined) return undefined;
     this.#endCommand();
@@ -127,7 +142,9 @@ export class CommandReader {
 
   #openQuote(quote: Open): void {
     this.#open = quote;
-    this.#quoted ||= !inlineFlags.has(String(this.#parts?.[0]));
+    const before = String(this.#parts?.[0]);
+    if (!this.#quoted) this.#quotedFlag = this.#verbatim ? undefined : /^(--[a-z-]+)=$/.exec(before)?.[1];
+    this.#quoted ||= !inlineFlags.has(before);
     this.#add('');
   }
 
@@ -231,7 +248,9 @@ export class CommandReader {
     if (this.#parts === undefined) return;
     const text = this.#parts.map((part) => (typeof part === 'string' ? part : String.fromCharCode(part))).join('');
     const literal = this.#quoted || startsWithByte(this.#parts);
-    this.#words.push({ bytes: joinParts(this.#parts), text, literal });
+    const word = { bytes: joinParts(this.#parts), text, literal };
+    const quotedFlag = this.#quoted ? this.#quotedFlag : undefined;
+    this.#words.push(quotedFlag === undefined ? word : { ...word, quotedFlag });
     this.#verbatim ||= text === '--' && !literal;
     this.#parts = undefined;
     this.#quoted = false;

@@ -1,83 +1,27 @@
 /**
  * The commands: how each is written, what it is for. Parsing, help and completion all read this table.
  */
+import type { ArgumentSpec, CommandSpec, FlagSpec } from './command-spec.ts';
+import { keyArgument as key, readFlags, sections } from './command-spec.ts';
+import { prefixFlags } from './keys/delete-prefix.ts';
+import { mgetSpec } from './keys/mget.ts';
+import { ttlSpecs } from './keys/ttl.ts';
+import { expiryFlags, guardFlags } from './keys/write-flags.ts';
+import { leaseSpec } from './leases/lease-command.ts';
+import { lockSpecs } from './locks/lock-commands.ts';
+import { transactionSpecs } from './transactions/transaction-commands.ts';
+import { watchSpec } from './watch/watch-command.ts';
 
-export type CommandName =
-  | 'get'
-  | 'scan'
-  | 'keys'
-  | 'count'
-  | 'put'
-  | 'cas'
-  | 'delete'
-  | 'add'
-  | 'backup'
-  | 'restore'
-  | 'verify'
-  | 'where'
-  | 'status'
-  | 'nodes'
-  | 'groups'
-  | 'node'
-  | 'group'
-  | 'level'
-  | 'token'
-  | 'timing'
-  | 'history'
-  | 'help'
-  | 'exit';
+export { commonFlags } from './command-spec.ts';
 
-/** What stands at a place of a command, for completion. */
-export type ArgumentKind = 'key' | 'value' | 'node' | 'group' | 'switch' | 'level' | 'command' | 'text';
-
-export interface ArgumentSpec {
-  readonly name: string;
-  readonly kind: ArgumentKind;
-  readonly optional?: boolean;
-}
-
-export interface FlagSpec {
-  readonly name: string;
-  /** The name of its value; undefined for a flag without one. */
-  readonly value?: string;
-  readonly summary: string;
-}
-
-export interface CommandSpec {
-  readonly name: CommandName;
-  readonly aliases: readonly string[];
-  readonly section: string;
-  readonly summary: string;
-  readonly arguments: readonly ArgumentSpec[];
-  readonly flags: readonly FlagSpec[];
-  readonly example: string;
-  readonly details: readonly string[];
-}
-
-const key: ArgumentSpec = { name: 'KEY', kind: 'key' };
 const prefix: ArgumentSpec = { name: 'PREFIX', kind: 'key', optional: true };
 const file: ArgumentSpec = { name: 'FILE', kind: 'text' };
 const text = (name: string): ArgumentSpec => ({ name, kind: 'value' });
 
-export const DATA = 'Keys and values';
-export const CLUSTER = 'The cluster';
-export const SESSION = 'This session';
-
-const levelFlag: FlagSpec = {
-  name: '--level',
-  value: 'LEVEL',
-  summary: 'consistency level of this read: see "help level"',
-};
-const fallbackFlag: FlagSpec = {
-  name: '--fallback',
-  value: 'HOW',
-  summary: 'what to do if a replica is too far behind for LEVEL: leader, weaker or refuse',
-};
 const rangeFlags: readonly FlagSpec[] = [
   { name: '--from', value: 'KEY', summary: 'start at this key (inclusive)' },
   { name: '--to', value: 'KEY', summary: 'end at this key (exclusive)' },
-  levelFlag,
-  fallbackFlag,
+  ...readFlags,
 ];
 const listFlags: readonly FlagSpec[] = [
   { name: '--limit', value: 'N', summary: 'maximum number of keys' },
@@ -114,31 +58,31 @@ export const commandTable: readonly CommandSpec[] = [
   {
     name: 'get',
     aliases: ['read'],
-    section: DATA,
+    section: sections.data,
     summary: 'print the value of a key',
     arguments: [key],
     flags: [
       { name: '--raw', summary: 'print the exact bytes, without a trailing newline (except at the prompt)' },
-      levelFlag,
-      fallbackFlag,
+      ...readFlags,
     ],
     example: 'get city',
     details: ['Non-printable bytes are shown as \\xHH. Exit status 3 if the key does not exist.'],
   },
+  mgetSpec,
   {
     name: 'scan',
     aliases: [],
-    section: DATA,
+    section: sections.data,
     summary: 'list keys with their values, all or those that begin with PREFIX',
     arguments: [prefix],
-    flags: listFlags,
+    flags: [...listFlags, { name: '--keys', summary: 'list only the keys, like the command "keys"' }],
     example: 'scan user: --limit 10',
     details: ['Each line holds a key, a tab and the value.', ...rangeNotes],
   },
   {
     name: 'keys',
     aliases: [],
-    section: DATA,
+    section: sections.data,
     summary: 'list keys, all or those that begin with PREFIX',
     arguments: [prefix],
     flags: listFlags,
@@ -148,7 +92,7 @@ export const commandTable: readonly CommandSpec[] = [
   {
     name: 'count',
     aliases: [],
-    section: DATA,
+    section: sections.data,
     summary: 'count keys, all or those that begin with PREFIX',
     arguments: [prefix],
     flags: rangeFlags,
@@ -158,22 +102,28 @@ export const commandTable: readonly CommandSpec[] = [
   {
     name: 'put',
     aliases: ['write'],
-    section: DATA,
+    section: sections.data,
     summary: 'set the value of a key, replacing any previous value',
     arguments: [key, text('VALUE')],
-    flags: [],
+    flags: [
+      ...expiryFlags,
+      { name: '--if-version', value: 'N', summary: 'the same as "cas KEY --version N VALUE"' },
+      ...guardFlags,
+    ],
     example: 'put city Stockholm',
-    details: valueNotes,
+    details: ['Without --ttl, --lease or --keep-ttl the key does not expire, even if it did before.', ...valueNotes],
   },
   {
     name: 'cas',
     aliases: [],
-    section: DATA,
+    section: sections.data,
     summary: 'write a value if the current one is as expected (compare and set)',
     arguments: [key, text('EXPECTED'), text('NEXT')],
     flags: [
       { name: '--absent', summary: 'expect that the key does not exist; omit EXPECTED' },
       { name: '--version', value: 'N', summary: 'expect this version of the key; omit EXPECTED' },
+      ...expiryFlags,
+      ...guardFlags,
     ],
     example: 'cas city Stockholm Göteborg',
     details: [
@@ -185,30 +135,39 @@ export const commandTable: readonly CommandSpec[] = [
   {
     name: 'delete',
     aliases: ['del'],
-    section: DATA,
-    summary: 'remove a key',
+    section: sections.data,
+    summary: 'remove a key, or with --prefix all keys that begin with KEY',
     arguments: [key],
-    flags: [],
+    flags: [...prefixFlags, ...guardFlags],
     example: 'delete city',
-    details: ['Exit status 3 if the key did not exist.'],
+    details: [
+      'Exit status 3 if the key did not exist. A prefix that matches no key is no error.',
+      '--prefix deletes in batches, not atomically. If it fails, the error says how many keys were deleted.',
+    ],
   },
   {
     name: 'add',
     aliases: ['incr'],
-    section: DATA,
+    section: sections.data,
     summary: 'add to a counter and print its new value',
     arguments: [key, { name: 'DELTA', kind: 'text', optional: true }],
-    flags: [],
+    flags: [...expiryFlags, ...guardFlags],
     example: 'add visits 1',
     details: [
       'A counter is a signed 64-bit integer stored as decimal text. An absent key counts as 0, and DELTA defaults to 1.',
       'If the value is not a number or the sum overflows, nothing changes and the exit status is 3.',
+      'The counter keeps its TTL or lease, unless --ttl or --lease replaces it.',
     ],
   },
+  ...transactionSpecs,
+  watchSpec,
+  ...ttlSpecs,
+  leaseSpec,
+  ...lockSpecs,
   {
     name: 'backup',
     aliases: [],
-    section: CLUSTER,
+    section: sections.cluster,
     summary: 'write all keys and values to a new file, while the cluster is online',
     arguments: [file],
     flags: [],
@@ -222,7 +181,7 @@ export const commandTable: readonly CommandSpec[] = [
   {
     name: 'restore',
     aliases: [],
-    section: CLUSTER,
+    section: sections.cluster,
     summary: 'restore a backup into an empty cluster',
     arguments: [file],
     flags: [],
@@ -237,7 +196,7 @@ export const commandTable: readonly CommandSpec[] = [
   {
     name: 'verify',
     aliases: [],
-    section: CLUSTER,
+    section: sections.cluster,
     summary: 'check that all replicas hold identical data, while the cluster is online',
     arguments: [],
     flags: [],
@@ -250,7 +209,7 @@ export const commandTable: readonly CommandSpec[] = [
   {
     name: 'where',
     aliases: [],
-    section: CLUSTER,
+    section: sections.cluster,
     summary: 'show the group and the nodes that hold a key',
     arguments: [key],
     flags: [],
@@ -260,7 +219,7 @@ export const commandTable: readonly CommandSpec[] = [
   {
     name: 'status',
     aliases: [],
-    section: CLUSTER,
+    section: sections.cluster,
     summary: 'show a summary of cluster health',
     arguments: [],
     flags: [],
@@ -270,7 +229,7 @@ export const commandTable: readonly CommandSpec[] = [
   {
     name: 'nodes',
     aliases: [],
-    section: CLUSTER,
+    section: sections.cluster,
     summary: 'list nodes with their addresses, health and groups',
     arguments: [],
     flags: [],
@@ -280,7 +239,7 @@ export const commandTable: readonly CommandSpec[] = [
   {
     name: 'groups',
     aliases: [],
-    section: CLUSTER,
+    section: sections.cluster,
     summary: 'list groups with their key ranges, members, leaders and log positions',
     arguments: [],
     flags: [],
@@ -293,7 +252,7 @@ export const commandTable: readonly CommandSpec[] = [
   {
     name: 'node',
     aliases: [],
-    section: CLUSTER,
+    section: sections.cluster,
     summary: 'show the full status of one node',
     arguments: [{ name: 'NODE', kind: 'node' }],
     flags: [],
@@ -303,7 +262,7 @@ export const commandTable: readonly CommandSpec[] = [
   {
     name: 'group',
     aliases: [],
-    section: CLUSTER,
+    section: sections.cluster,
     summary: 'show one group as each of its members sees it',
     arguments: [{ name: 'GROUP', kind: 'group' }],
     flags: [],
@@ -313,7 +272,7 @@ export const commandTable: readonly CommandSpec[] = [
   {
     name: 'level',
     aliases: [],
-    section: SESSION,
+    section: sections.session,
     summary: 'show or set the consistency level of reads',
     arguments: [{ name: 'LEVEL', kind: 'level', optional: true }],
     flags: [],
@@ -335,7 +294,7 @@ export const commandTable: readonly CommandSpec[] = [
   {
     name: 'token',
     aliases: [],
-    section: SESSION,
+    section: sections.session,
     summary: 'print a session token, from which another client can continue this session',
     arguments: [],
     flags: [],
@@ -348,7 +307,7 @@ export const commandTable: readonly CommandSpec[] = [
   {
     name: 'timing',
     aliases: [],
-    section: SESSION,
+    section: sections.session,
     summary: 'show the duration of each command and the node that served it',
     arguments: [{ name: 'on|off', kind: 'switch' }],
     flags: [],
@@ -358,7 +317,7 @@ export const commandTable: readonly CommandSpec[] = [
   {
     name: 'history',
     aliases: [],
-    section: SESSION,
+    section: sections.session,
     summary: 'list the commands of this and earlier sessions',
     arguments: [{ name: 'TEXT', kind: 'text', optional: true }],
     flags: [],
@@ -368,7 +327,7 @@ export const commandTable: readonly CommandSpec[] = [
   {
     name: 'help',
     aliases: [],
-    section: SESSION,
+    section: sections.session,
     summary: 'list all commands, or explain one',
     arguments: [{ name: 'COMMAND', kind: 'command', optional: true }],
     flags: [],
@@ -378,7 +337,7 @@ export const commandTable: readonly CommandSpec[] = [
   {
     name: 'exit',
     aliases: ['quit'],
-    section: SESSION,
+    section: sections.session,
     summary: 'leave (Ctrl-D does too)',
     arguments: [],
     flags: [],
@@ -387,18 +346,6 @@ export const commandTable: readonly CommandSpec[] = [
   },
 ];
 
-/** Understood by every command. */
-export const commonFlags: readonly FlagSpec[] = [
-  { name: '--json', summary: 'print JSON: one object, or one per listed key' },
-  { name: '--timeout', value: 'MS', summary: 'timeout for this command' },
-  { name: '--help', summary: 'show help for this command' },
-];
-
 export function findCommand(name: string): CommandSpec | undefined {
   return commandTable.find((spec) => spec.name === name || spec.aliases.includes(name));
-}
-
-export function usageOf(spec: CommandSpec): string {
-  const words = spec.arguments.map((argument) => (argument.optional ? `[${argument.name}]` : argument.name));
-  return [spec.name, ...words].join(' ');
 }

@@ -4,8 +4,9 @@
 import { nodeName } from '@kvorum/common';
 import type { Client } from '@kvorum/client';
 import { levelNames } from '@kvorum/client';
-import type { ArgumentKind } from './command-table.ts';
-import { commandTable, commonFlags, findCommand } from './command-table.ts';
+import type { ArgumentKind } from './command-spec.ts';
+import { commonFlags } from './command-spec.ts';
+import { commandTable, findCommand } from './command-table.ts';
 import { looksLikeJson } from './json-word.ts';
 
 export interface CompletionSources {
@@ -36,8 +37,10 @@ function candidatesAfter(words: readonly string[], current: string, sources: Com
     if (flag === undefined) place += 1;
     else if (flag.value !== undefined) i += 1;
   }
-  const kind = spec.arguments[place]?.kind;
-  return kind === undefined ? [] : candidatesOf(kind, sources);
+  const last = spec.arguments.at(-1);
+  const argument = spec.arguments[place] ?? (last?.repeats ? last : undefined);
+  if (argument === undefined) return [];
+  return [...(argument.choices ?? candidatesOf(argument.kind, sources))];
 }
 
 function candidatesOf(kind: ArgumentKind, { client, keysSeen }: CompletionSources): string[] {

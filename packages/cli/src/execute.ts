@@ -9,16 +9,26 @@ import type { BackupContext } from './backup-file.ts';
 import { restoreBackup, saveBackup } from './backup-file.ts';
 import type { AskOptions } from './cluster-view.ts';
 import { viewCluster } from './cluster-view.ts';
+import type { ForegroundCommand } from './foreground.ts';
+import { deletePrefix } from './keys/delete-prefix.ts';
+import { getMany } from './keys/mget.ts';
+import { runTtlCommand } from './keys/ttl.ts';
+import { runLeaseCommand } from './leases/lease-command.ts';
 import type { ParsedCommand, Range } from './parse-command.ts';
 import type { Listing, Result } from './result.ts';
+import type { Commit } from './transactions/transaction-block.ts';
 import type { ValueSource } from './value-source.ts';
 import { UsageError } from './words.ts';
 
-/** The commands that need a cluster; the others are about the session. */
-export type ClusterCommand = Exclude<
-  ParsedCommand,
-  { readonly name: 'level' | 'timing' | 'history' | 'help' | 'exit' }
->;
+export type SessionCommand = Extract<ParsedCommand, { readonly name: 'level' | 'timing' | 'history' | 'help' }>;
+
+/** The commands that ask the cluster for one result. */
+export type ClusterCommand =
+  | Commit
+  | Exclude<
+      ParsedCommand,
+      SessionCommand | ForegroundCommand | { readonly name: 'exit' | 'txn' | 'check' | 'commit' | 'discard' }
+    >;
 
 export interface ExecuteOptions extends BackupContext {
   /** Of reads that ask for none. */
@@ -43,6 +53,11 @@ export async function execute(
       const key = command.key.bytes;
       return { type: 'value', key, found: await client.get(key, { ...call, level, fallback }), raw };
     }
+    case 'mget': {
+      await layoutOf(client, call);
+      const { keys, level = options.level, fallback } = command;
+      return getMany(client, keys, { ...call, level, fallback });
+    }
     case 'scan':
     case 'keys': {
       await layoutOf(client, call);
@@ -57,23 +72,39 @@ export async function execute(
       const value = await options.values.read(command.value);
       await layoutOf(client, call);
       const key = command.key.bytes;
-      const { version } = await client.put(key, value, call);
+      const { version } = await client.put(key, value, { ...call, ...command.expiry, guard: command.guard });
       return { type: 'written', command: 'put', key, version };
     }
     case 'cas':
       return compareAndSet(client, command, options, call);
     case 'delete': {
       await layoutOf(client, call);
+      if ('prefix' in command) return deletePrefix(client, command, call, options.onProgress);
       const key = command.key.bytes;
-      const { existed, version } = await client.delete(key, call);
+      const { existed, version } = await client.delete(key, { ...call, guard: command.guard });
       return { type: 'deleted', key, existed, version };
     }
     case 'add': {
       await layoutOf(client, call);
       const key = command.key.bytes;
-      const { value, version } = await client.add(key, command.delta, call);
+      const { value, version } = await client.add(key, command.delta, {
+        ...call,
+        ...command.expiry,
+        guard: command.guard,
+      });
       return { type: 'added', key, value, version };
     }
+    case 'commit':
+      await layoutOf(client, call);
+      return command.transaction.commit(call);
+    case 'ttl':
+    case 'touch':
+    case 'persist':
+      await layoutOf(client, call);
+      return runTtlCommand(client, command, call);
+    case 'lease':
+      await layoutOf(client, call);
+      return runLeaseCommand(client, command, { signal: call.signal, timeoutMs: call.timeoutMs });
     case 'backup':
       return saveBackup(client, command.file, options);
     case 'restore':
@@ -126,7 +157,7 @@ async function compareAndSet(
       : { expected: expected.type === 'absent' ? undefined : await options.values.read(expected.value) };
   const next = await options.values.read(command.next);
   await layoutOf(client, call);
-  const result = await client.cas(key, expectation, next, call);
+  const result = await client.cas(key, expectation, next, { ...call, ...command.expiry, guard: command.guard });
   const { version } = result;
   if (result.applied) return { type: 'written', command: 'cas', key, version };
   return { type: 'mismatch', key, version, value: result.value };

@@ -15,11 +15,21 @@ export const exitStatus = {
   unknown: 4,
   /** The credentials are missing or refused, or do not allow the command. */
   denied: 5,
+  /** A lock was not acquired in time; EX_TEMPFAIL of sysexits.h. */
+  notAcquired: 75,
+  /** A lock or lease was lost while the command held it. */
+  lost: 76,
+  /** The program of `lock` or `elect` cannot be run, or does not exist; as in shells. */
+  notExecutable: 126,
+  notFound: 127,
   /** Stopped with Ctrl-C before anything took effect; what shells use for that. */
   interrupted: 130,
   /** The reader of the output went away; what shells report for SIGPIPE. */
   closedPipe: 141,
 } as const;
+
+/** What shells add to a signal's number. */
+export const SIGNALLED = 128;
 
 /** Whether a command failed in a way that the next one would repeat, given that no server has accepted the client so far. */
 export function isCutOff(status: number): boolean {
@@ -33,9 +43,17 @@ export function statusOfError(error: KvorumError): number {
     case 'bad-request':
     case 'unsupported':
     case 'foreign-session':
+    case 'cross-partition':
+    case 'permits-mismatch':
+    case 'limit-exceeded':
+    case 'invalid-value':
+    case 'bad-cursor':
       return exitStatus.usage;
     case 'not-a-number':
     case 'out-of-range':
+    case 'conflict':
+    case 'lease-expired':
+    case 'lock-lost':
       return exitStatus.mismatch;
     case 'unauthenticated':
     case 'forbidden':

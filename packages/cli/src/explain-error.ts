@@ -27,8 +27,8 @@ function sentence(error: KvorumError, command: ParsedCommand | undefined): strin
     return error.code === 'cancelled' ? 'cancelled; nothing was changed' : error.message;
   }
   // It says how far it came.
-  if (command?.name === 'restore') return error.message;
-  const what = command?.name ?? 'write';
+  if (command?.name === 'restore' || (command?.name === 'delete' && 'prefix' in command)) return error.message;
+  const what = command?.name === 'txn' ? 'transaction' : (command?.name ?? 'write');
   const why = error.code === 'cancelled' ? 'cancelled' : error.message;
   const repeat = repeatAdvice(command);
   return `${why}: the outcome of the ${what} is unknown, it may still take effect; ${repeat}`;
@@ -40,6 +40,9 @@ function repeatAdvice(command: ParsedCommand | undefined): string {
       return 'repeating it is safe: if it did take effect, the repeat finds the new value and changes nothing';
     case 'add':
       return 'check the value before you repeat it, or the delta may be added twice';
+    case 'txn':
+    case 'commit':
+      return 'all of it or none applies, so read one of its keys before you repeat it';
     default:
       return 'repeating it is safe';
   }
@@ -48,6 +51,8 @@ function repeatAdvice(command: ParsedCommand | undefined): string {
 function hintFor(error: KvorumError, message: string, servers: readonly Address[]): string | undefined {
   if (error.code === 'unauthenticated')
     return 'A secured cluster needs --ca-file and --token-file (or KVORUM_CA_FILE and KVORUM_TOKEN_FILE) with a valid token.';
+  if (error.code === 'bad-cursor') return 'Start again without --from; --state begins with the current keys.';
+  if (error.code === 'permits-mismatch') return 'Every contender for a lock must give the same --permits.';
   if (error.code !== 'unavailable' || error.outcome === 'unknown') return undefined;
   if (/has its limit of \d+ connections/.test(message))
     return 'Start the server with a higher --connections-max and enough open files (ulimit -n), or use fewer clients.';

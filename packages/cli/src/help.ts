@@ -1,15 +1,16 @@
 /**
  * The help texts of the commands.
  */
-import type { CommandSpec } from './command-table.ts';
-import { CLUSTER, commandTable, commonFlags, DATA, SESSION, usageOf } from './command-table.ts';
+import type { CommandSpec } from './command-spec.ts';
+import { commonFlags, sections, usageOf } from './command-spec.ts';
+import { commandTable } from './command-table.ts';
 import type { Paint } from './style.ts';
 import { alignColumns } from './table.ts';
 
 /** All commands, grouped, with one example each. */
 export function helpOverview(paint: Paint): string[] {
   const lines: string[] = [];
-  for (const section of [DATA, CLUSTER, SESSION]) {
+  for (const section of Object.values(sections)) {
     const specs = commandTable.filter((spec) => spec.section === section);
     lines.push(paint('bold', section));
     const rows = specs.map((spec) => [`  ${usageOf(spec)}`, spec.summary, paint('dim', spec.example)]);

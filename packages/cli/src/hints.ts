@@ -1,7 +1,7 @@
 /**
  * Hints for commands that follow the habits of another tool or of a word processor.
  */
-import type { CommandName } from './command-table.ts';
+import type { CommandName } from './command-spec.ts';
 import { explainLookalike } from './lookalikes.ts';
 import { showBytes } from './show-bytes.ts';
 import type { Word } from './words.ts';
@@ -20,6 +20,22 @@ const foreignCommands = new Map<string, CommandName>([
   ['list', 'keys'],
   ['dbsize', 'count'],
   ['incrby', 'add'],
+  ['multi', 'txn'],
+  ['begin', 'txn'],
+  ['exec', 'commit'],
+  ['rollback', 'discard'],
+  ['abort', 'discard'],
+  ['subscribe', 'watch'],
+  ['psubscribe', 'watch'],
+  ['setex', 'put'],
+  ['expire', 'touch'],
+  ['pexpire', 'touch'],
+  ['pttl', 'ttl'],
+  ['mutex', 'lock'],
+  ['semaphore', 'lock'],
+  ['flock', 'lock'],
+  ['campaign', 'elect'],
+  ['election', 'elect'],
   ['info', 'status'],
   ['ping', 'status'],
   ['members', 'nodes'],
@@ -56,10 +72,10 @@ export function curlyQuoteWarning(words: readonly Word[]): string | undefined {
 }
 
 /** A hint for a prefix that matched no key and looks like a glob pattern. */
-export function patternHint(command: string, prefix: Uint8Array | undefined): string | undefined {
+export function patternHint(command: string, prefix: Uint8Array | undefined, flag = ''): string | undefined {
   const shown = prefix === undefined ? '' : showBytes(prefix);
   const wildcard = shown.search(/[*?]/);
   if (wildcard === -1) return undefined;
-  const meant = `${command} ${shown.slice(0, wildcard)}`.trimEnd();
+  const meant = [command, shown.slice(0, wildcard), flag].filter((word) => word !== '').join(' ');
   return `no key begins with "${shown}": ${command} takes a prefix, not a pattern; try "${meant}"`;
 }

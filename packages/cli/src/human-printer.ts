@@ -43,6 +43,10 @@ export class HumanPrinter implements Printer {
     const output = this.#output;
     const paint = output.paintData;
     switch (result.type) {
+      case 'report':
+        for (const line of result.lines ?? []) output.printLine(line);
+        for (const line of result.notices ?? []) output.notice(line);
+        return;
       case 'value':
         if (result.found === undefined) output.notice('not found');
         else if (result.raw) output.writeData(result.found.value);
@@ -86,7 +90,10 @@ export class HumanPrinter implements Printer {
 
 type ShownByLines = Exclude<
   Result,
-  { readonly type: 'value' | 'written' | 'mismatch' | 'deleted' | 'added' | 'counted' | 'token' | 'saved' | 'restored' }
+  {
+    readonly type:
+      'report' | 'value' | 'written' | 'mismatch' | 'deleted' | 'added' | 'counted' | 'token' | 'saved' | 'restored';
+  }
 >;
 
 function linesOf(result: ShownByLines, paint: Paint): string[] {

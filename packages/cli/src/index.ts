@@ -108,5 +108,7 @@ async function withSession(
   const output = new ClaimableOutput(options.output ?? process.stdout, options.error ?? process.stderr, env);
   const context = { client, output, json, level, timeoutMs, ...sources };
   const session = new Session(history === undefined ? context : { ...context, history: () => history.lines });
-  return output.finish(await run({ session, output, signal }));
+  const status = await run({ session, output, signal });
+  const ended = session.end();
+  return output.finish(status || ended);
 }

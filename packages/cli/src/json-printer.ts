@@ -37,6 +37,8 @@ export class JsonPrinter implements Printer {
 
 export function resultToJson(result: Result): Record<string, unknown> {
   switch (result.type) {
+    case 'report':
+      return result.json;
     case 'value': {
       const { found } = result;
       const value = found && { ...bytesToJson('value', found.value), version: found.version };
@@ -120,11 +122,14 @@ export function resultToJson(result: Result): Record<string, unknown> {
   }
 }
 
-/** Text where it is UTF-8; else base64, marked: "encoding" for a value, "keyEncoding" for a key. */
-export function bytesToJson(name: 'key' | 'value', bytes: Uint8Array): Record<string, string> {
+/** Text where it is UTF-8; else base64, marked: "encoding" for a value, "keyEncoding" for a key, and so on. */
+export function bytesToJson(name: 'key' | 'value' | 'prefix' | 'name', bytes: Uint8Array): Record<string, string> {
   const text = textOf(bytes);
   if (text !== undefined) return { [name]: text };
-  return { [name]: Buffer.from(bytes).toString('base64'), [name === 'key' ? 'keyEncoding' : 'encoding']: 'base64' };
+  return {
+    [name]: Buffer.from(bytes).toString('base64'),
+    [name === 'value' ? 'encoding' : `${name}Encoding`]: 'base64',
+  };
 }
 
 export function hexHash(hash: number): string {

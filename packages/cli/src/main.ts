@@ -5,7 +5,7 @@ import { CommanderError } from 'commander';
 import type { Client } from '@kvorum/client';
 import { createClient } from '@kvorum/client';
 import { ClaimableOutput } from './claimable-output.ts';
-import { exitStatus } from './exit-status.ts';
+import { exitStatus, SIGNALLED } from './exit-status.ts';
 import { runCommands, runSession } from './index.ts';
 import { explainAlteredArguments } from './process-arguments.ts';
 import type { Invocation } from './program.ts';
@@ -23,8 +23,6 @@ export { tokenMain } from './access/token-program.ts';
 /** With all servers refusing, waiting on is of little use; one that is being started still gets this long. */
 const GIVE_UP_REFUSED_MS = 2000;
 
-/** What shells add to a signal's number. */
-const SIGNALLED = 128;
 const signals = { SIGHUP: 1, SIGINT: 2, SIGTERM: 15 } as const;
 
 export async function main(argv: readonly string[]): Promise<number> {
@@ -45,7 +43,9 @@ export async function main(argv: readonly string[]): Promise<number> {
   let signalled = 0;
   for (const name of Object.keys(signals) as (keyof typeof signals)[]) {
     process.once(name, () => {
-      signalled = SIGNALLED + signals[name];
+      // `lock` listens too while it runs a program. It passes the signal on, and the program decides the exit status.
+      const isPassedOn = invocation.words.length > 0 && process.listenerCount(name) > 0;
+      if (!isPassedOn) signalled = SIGNALLED + signals[name];
       stop.abort();
     });
   }

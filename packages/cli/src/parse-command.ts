@@ -1,23 +1,35 @@
 /**
  * From words to a command: names, flags and the number of arguments are checked here, before anything is sent.
  */
-import { parseAddress } from '@kvorum/common';
 import type { Fallback, ReadLevel } from '@kvorum/client';
 import { fallbacks, levelNames, parseLevel } from '@kvorum/client';
-import type { CommandName, CommandSpec, FlagSpec } from './command-table.ts';
-import { commandTable, commonFlags, findCommand, usageOf } from './command-table.ts';
+import type { Flags, Given } from './command-arguments.ts';
+import { checkCount, splitFlags, unquoteFlags, wholeNumber } from './command-arguments.ts';
+import type { CommandName, CommandSpec } from './command-spec.ts';
+import { usageOf } from './command-spec.ts';
+import { commandTable, findCommand } from './command-table.ts';
 import { didYouMean } from './did-you-mean.ts';
+import { parseDuration } from './duration.ts';
 import { fileNameOf } from './file-name.ts';
-import { equivalentCommand, explainName, explainOperands } from './hints.ts';
+import { equivalentCommand, explainName } from './hints.ts';
+import type { DeletePrefixCommand } from './keys/delete-prefix.ts';
+import { parseDeletePrefix } from './keys/delete-prefix.ts';
+import type { TtlCommand } from './keys/ttl.ts';
+import type { Expiry, Guarded } from './keys/write-flags.ts';
+import { parseExpiryFlags, parseGuardFlags } from './keys/write-flags.ts';
+import type { LeaseCommand } from './leases/lease-command.ts';
+import { parseLease } from './leases/lease-command.ts';
+import type { HoldCommand, ObserveCommand } from './locks/lock-commands.ts';
+import { parseElect, parseLock } from './locks/lock-commands.ts';
 import { showBytes } from './show-bytes.ts';
+import type { CheckCommand, Expected, TxnCommand } from './transactions/transaction-commands.ts';
+import { parseCheck, parseTxn } from './transactions/transaction-commands.ts';
+import type { WatchCommand } from './watch/watch-command.ts';
+import { parseWatch } from './watch/watch-command.ts';
 import type { Word } from './words.ts';
-import { UsageError, verbatim, withoutPrefix } from './words.ts';
+import { UsageError } from './words.ts';
 
-/** What a cas expects; a word may still stand for a file. */
-export type Expected =
-  | { readonly type: 'value'; readonly value: Word }
-  | { readonly type: 'absent' }
-  | { readonly type: 'version'; readonly version: number };
+export { IncompleteCommand } from './command-arguments.ts';
 
 /** What a read promises, as far as the command says it. */
 interface Promised {
@@ -30,6 +42,11 @@ export interface Range extends Promised {
   readonly prefix: Uint8Array | undefined;
   readonly from: Uint8Array | undefined;
   readonly to: Uint8Array | undefined;
+}
+
+interface Write extends Guarded {
+  readonly key: Word;
+  readonly expiry: Expiry;
 }
 
 interface CommonFlags {
@@ -47,10 +64,22 @@ export type ParsedCommand = CommonFlags &
         readonly cursor: Uint8Array | undefined;
       } & Range)
     | ({ readonly name: 'count' } & Range)
-    | { readonly name: 'put'; readonly key: Word; readonly value: Word }
-    | { readonly name: 'cas'; readonly key: Word; readonly expected: Expected; readonly next: Word }
-    | { readonly name: 'delete' | 'where'; readonly key: Word }
-    | { readonly name: 'add'; readonly key: Word; readonly delta: bigint }
+    | ({ readonly name: 'mget'; readonly keys: readonly Uint8Array[] } & Promised)
+    | ({ readonly name: 'put'; readonly value: Word } & Write)
+    | ({ readonly name: 'cas'; readonly expected: Expected; readonly next: Word } & Write)
+    | ({ readonly name: 'add'; readonly delta: bigint } & Write)
+    | ({ readonly name: 'delete'; readonly key: Word } & Guarded)
+    | DeletePrefixCommand
+    | TtlCommand
+    | TxnCommand
+    | CheckCommand
+    | { readonly name: 'commit' }
+    | { readonly name: 'discard' }
+    | WatchCommand
+    | LeaseCommand
+    | HoldCommand
+    | ObserveCommand
+    | { readonly name: 'where'; readonly key: Word }
     /** The file "-" is standard output or standard input. */
     | { readonly name: 'backup' | 'restore'; readonly file: string }
     | { readonly name: 'status' | 'nodes' | 'groups' | 'token' | 'verify' }
@@ -62,31 +91,52 @@ export type ParsedCommand = CommonFlags &
     | { readonly name: 'help'; readonly about: CommandSpec | undefined }
   );
 
-/** A command whose arguments were left out: somebody on a terminal can be asked for them. */
-export class IncompleteCommand extends UsageError {
-  readonly spec: CommandSpec;
-  /** What was given. */
-  readonly words: readonly Word[];
-
-  constructor(spec: CommandSpec, words: readonly Word[], message: string) {
-    super(message);
-    this.spec = spec;
-    this.words = words;
-  }
-}
-
 export function parseCommand(words: readonly Word[]): ParsedCommand {
   const [first, ...rest] = words;
   if (first === undefined) throw new UsageError('no command was given');
   const spec = findCommand(first.text) ?? findCommand(first.text.toLowerCase());
   if (spec === undefined) throw new UsageError(unknownCommand(first));
-  const { operands, flags } = splitFlags(spec, rest);
+  try {
+    return parseGiven(splitFlags(spec, rest));
+  } catch (error) {
+    // A word like --ttl="5s" is a key or value wherever the command is valid that way.
+    const unquoted = error instanceof UsageError ? unquoteFlags(spec, rest) : undefined;
+    if (unquoted === undefined) throw error;
+    return parseGiven(splitFlags(spec, unquoted));
+  }
+}
+
+function parseGiven(given: Given): ParsedCommand {
+  const { spec, flags } = given;
   if (flags.has('--help')) return { name: 'help', about: spec, json: false, timeoutMs: undefined };
   const timeout = flags.get('--timeout');
   const common = { json: flags.has('--json'), timeoutMs: timeout && wholeNumber('--timeout', timeout, 1) };
-  if (spec.name === 'cas') return { ...common, ...parseCas(spec, operands, flags) };
-  checkCount(spec, operands, spec.arguments.length, usageOf(spec));
-  return { ...common, ...build(spec.name, operands, flags) };
+  return { ...common, ...parseArguments(given) };
+}
+
+/** The commands listed here have several forms, and count their own operands. */
+function parseArguments(given: Given): CommandPart {
+  const { spec, operands, flags } = given;
+  if (spec.name === 'delete' && (flags.has('--prefix') || flags.has('--all'))) return parseDeletePrefix(given);
+  switch (spec.name) {
+    case 'cas':
+      return parseCas(given);
+    case 'txn':
+      return parseTxn(given);
+    case 'check':
+      return parseCheck(given);
+    case 'watch':
+      return parseWatch(given);
+    case 'lease':
+      return parseLease(given);
+    case 'lock':
+      return parseLock(given);
+    case 'elect':
+      return parseElect(given);
+    default:
+      checkCount(given, spec.arguments.length, usageOf(spec));
+      return build(spec.name, operands, flags);
+  }
 }
 
 function unknownCommand({ text, bytes }: Word): string {
@@ -96,115 +146,65 @@ function unknownCommand({ text, bytes }: Word): string {
   return `unknown command "${showBytes(bytes)}"; ${explainName(text) ?? hint}`;
 }
 
-type Flags = Map<string, Word>;
-
-/** Flags may stand anywhere before "--"; only words that begin with "--" are flags, so "-5" is a value. */
-function splitFlags(spec: CommandSpec, words: readonly Word[]): { operands: Word[]; flags: Flags } {
-  const known = [...spec.flags, ...commonFlags];
-  const operands: Word[] = [];
-  const flags: Flags = new Map();
-  for (let i = 0; i < words.length; i += 1) {
-    const word = words[i] as Word;
-    if (!word.literal && word.text === '--') {
-      operands.push(...words.slice(i + 1).map(verbatim));
-      break;
-    }
-    if (word.literal || !word.text.startsWith('--')) {
-      operands.push(word);
-      continue;
-    }
-    const [name = '', inline] = splitOnce(word.text, '=');
-    const flag = known.find((candidate) => candidate.name === name);
-    if (flag === undefined) throw new UsageError(unknownFlag(spec, name, known));
-    if (flag.value === undefined) {
-      if (inline !== undefined) throw new UsageError(`${name} takes no value`);
-      flags.set(name, word);
-      continue;
-    }
-    if (inline === undefined) i += 1;
-    const value = inline === undefined ? words[i] : withoutPrefix(word, `${name}=`);
-    if (value === undefined) throw new UsageError(`${name} needs a value: ${name} ${flag.value}`);
-    flags.set(name, value);
-  }
-  return { operands, flags };
-}
-
-function splitOnce(text: string, separator: string): [string, string | undefined] {
-  const at = text.indexOf(separator);
-  return at === -1 ? [text, undefined] : [text.slice(0, at), text.slice(at + 1)];
-}
-
-const programFlags = ['--server', '--local-port', '--execute', '--ca-file', '--token-file', '--security-dir'];
-
-function unknownFlag(spec: CommandSpec, name: string, known: readonly FlagSpec[]): string {
-  if (programFlags.includes(name))
-    return `${name} belongs before the command: kvorum client ${name} ... ${spec.name} ...`;
-  const meant = didYouMean(
-    name,
-    known.map((flag) => flag.name),
-  );
-  const hint = meant === undefined ? '' : `; did you mean "${meant}"?`;
-  return `${spec.name} has no flag ${name}${hint} (a value that begins with dashes goes after "--")`;
-}
-
-function checkCount(spec: CommandSpec, operands: readonly Word[], most: number, usage: string): void {
-  const least = spec.arguments.filter((argument) => !argument.optional).length - (spec.arguments.length - most);
-  if (operands.length < least) {
-    const short = most < spec.arguments.length;
-    const missing = spec.arguments[operands.length + (short && operands.length > 0 ? 1 : 0)]?.name ?? 'an argument';
-    const cause = explainOperands(operands);
-    const message = `${spec.name} needs ${missing}: ${usage}${cause === undefined ? '' : `; ${cause}`}`;
-    throw short ? new UsageError(message) : new IncompleteCommand(spec, operands, message);
-  }
-  if (operands.length <= most) return;
-  const server = operands.findIndex((word) => word.text === '-s');
-  if (server !== -1 && parseAddress(operands[server + 1]?.text ?? '') !== undefined) {
-    throw new UsageError(`-s belongs before the command: kvorum client -s HOST:PORT ${usage}`);
-  }
-  const quotes = spec.name === 'put' || spec.name === 'cas' ? 'put quotes around a value with spaces' : undefined;
-  const cause = explainOperands(operands) ?? quotes;
-  throw new UsageError(`too many arguments for ${spec.name}: ${usage}${cause === undefined ? '' : `; ${cause}`}`);
-}
-
-function parseCas(spec: CommandSpec, operands: readonly Word[], flags: Flags) {
+function parseCas(given: Given): CommandPart {
+  const { spec, operands, flags } = given;
   const version = flags.get('--version');
   const absent = flags.has('--absent');
   if (absent && version !== undefined) throw new UsageError('cas takes --absent or --version, not both');
   const [key, second, third] = operands as [Word, Word, Word];
   if (!absent && version === undefined) {
-    checkCount(spec, operands, 3, usageOf(spec));
-    return { name: 'cas', key, expected: { type: 'value', value: second }, next: third } as const;
+    checkCount(given, 3, usageOf(spec));
+    return { name: 'cas', ...writeOf(key, flags), expected: { type: 'value', value: second }, next: third };
   }
-  checkCount(spec, operands, 2, `cas KEY ${absent ? '--absent' : '--version N'} NEXT`);
+  checkCount(given, 2, `cas KEY ${absent ? '--absent' : '--version N'} NEXT`);
   const expected: Expected =
     version === undefined ? { type: 'absent' } : { type: 'version', version: wholeNumber('--version', version, 0) };
-  return { name: 'cas', key, expected, next: second } as const;
+  return { name: 'cas', ...writeOf(key, flags), expected, next: second };
+}
+
+function writeOf(key: Word, flags: Flags): Write {
+  return { key, expiry: parseExpiryFlags(flags), ...parseGuardFlags(flags) };
 }
 
 /** The command's own part, once the number of its operands is right. */
 type CommandPart = ParsedCommand extends infer C ? (C extends CommonFlags ? Omit<C, keyof CommonFlags> : never) : never;
 
-function build(name: Exclude<CommandName, 'cas'>, operands: readonly Word[], flags: Flags): CommandPart {
+type WithOneForm = Exclude<CommandName, 'cas' | 'txn' | 'check' | 'watch' | 'lease' | 'lock' | 'elect'>;
+
+function build(name: WithOneForm, operands: readonly Word[], flags: Flags): CommandPart {
   const [first, second] = operands as [Word, Word];
   switch (name) {
     case 'get':
       return { name, key: first, raw: flags.has('--raw'), ...promisedBy(flags) };
+    case 'mget':
+      return { name, keys: operands.map((word) => word.bytes), ...promisedBy(flags) };
     case 'scan':
     case 'keys': {
       const limit = flags.get('--limit');
       const reverse = flags.has('--reverse');
       const cursor = flags.get('--cursor')?.bytes;
-      return { name, ...rangeOf(operands, flags), limit: limit && wholeNumber('--limit', limit, 0), reverse, cursor };
+      const page = { limit: limit && wholeNumber('--limit', limit, 0), reverse, cursor };
+      return { name: flags.has('--keys') ? 'keys' : name, ...rangeOf(operands, flags), ...page };
     }
     case 'count':
       return { name, ...rangeOf(operands, flags) };
-    case 'put':
-      return { name, key: first, value: second };
+    case 'put': {
+      const version = flags.get('--if-version');
+      if (version === undefined) return { name, ...writeOf(first, flags), value: second };
+      const expected = { type: 'version', version: wholeNumber('--if-version', version, 0) } as const;
+      return { name: 'cas', ...writeOf(first, flags), expected, next: second };
+    }
     case 'delete':
+      return { name, key: first, ...parseGuardFlags(flags) };
+    case 'persist':
+      return { name, key: first, ...parseGuardFlags(flags) };
     case 'where':
+    case 'ttl':
       return { name, key: first };
+    case 'touch':
+      return { name, key: first, ttlMs: parseDuration('the TTL', second), ...parseGuardFlags(flags) };
     case 'add':
-      return { name, key: first, delta: operands[1] === undefined ? 1n : counterDelta(operands[1].text) };
+      return { name, ...writeOf(first, flags), delta: operands[1] === undefined ? 1n : counterDelta(operands[1].text) };
     case 'backup':
     case 'restore':
       return { name, file: fileNameOf(first) };
@@ -213,6 +213,8 @@ function build(name: Exclude<CommandName, 'cas'>, operands: readonly Word[], fla
     case 'groups':
     case 'token':
     case 'verify':
+    case 'commit':
+    case 'discard':
     case 'exit':
       return { name };
     case 'node':
@@ -280,10 +282,4 @@ function identifier(word: Word, form: RegExp, what: string): number {
   const number = Number(form.exec(word.text)?.[1]);
   if (Number.isSafeInteger(number)) return number;
   throw new UsageError(`"${word.text}" is not ${what}`);
-}
-
-function wholeNumber(flag: string, word: Word, least: number): number {
-  const number = /^\d+$/.test(word.text) ? Number(word.text) : NaN;
-  if (Number.isSafeInteger(number) && number >= least) return number;
-  throw new UsageError(`${flag} takes a whole number from ${least}, not "${word.text}"`);
 }

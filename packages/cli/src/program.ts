@@ -61,11 +61,13 @@ Output: data goes to standard output, everything else to standard error. Non-pri
 A value that is not UTF-8 is base64 and marked "encoding":"base64" (a key: "keyEncoding"). Error codes are those
 of the TypeScript client, and "usage"; the outcome "unknown" means that a write may still take effect.
 
-Exit status: 0 success; 1 usage error; 2 no server or no majority answers; 3 not found, cas found another value, add
-could not add, or verify found keys that differ; 4 the outcome of a write is unknown; 5 access denied. A script continues after a
+Exit status: 0 success; 1 usage error; 2 no server or no majority answers; 3 not found, a comparison, check or guard
+failed, a lease has ended, add could not add, or verify found keys that differ;
+4 the outcome of a write is unknown; 5 access denied. A script continues after a
 failed line, and exits with the status of the first failure. If one command on a line cannot be parsed, no command on
 that line runs. Lost output stops a script: the status is 1 if the
-output cannot be written (a full disk), and 141 if the pipe was closed (| head).
+output cannot be written (a full disk), and 141 if the pipe was closed (| head). "lock" and "elect" exit with the status of
+their command, 75 if the lock was not acquired in time, and 76 if it was lost.
 
 Environment: KVORUM_CA_FILE and KVORUM_TOKEN_FILE stand for --ca-file and --token-file. KVORUM_HISTFILE names the file of
 the prompt's history (default ~/.kvorum_history, empty for none); NO_COLOR turns colours off.
@@ -76,6 +78,9 @@ Examples (in a checkout: npx kvorum client ...):
   kvorum client --ca-file certs/ca.crt --token-file app.token get city
   kvorum client -e "put a 1; cas a 1 2; get a"
   kvorum client --json get city < /dev/null
+  kvorum client put session:7 anna --ttl 30m
+  kvorum client watch config/ --prefix --state
+  kvorum client lock nightly -- ./report.sh
   kvorum client put logo @logo.png && kvorum client get logo --raw > copy.png
   printf 'put a 1\\nget a\\n' | kvorum client
 `;

@@ -8,7 +8,7 @@ import type { WriteStream } from 'node:tty';
 import { nodeName } from '@kvorum/common';
 import type { Client } from '@kvorum/client';
 import { levelNames } from '@kvorum/client';
-import type { CommandSpec } from './command-table.ts';
+import type { CommandSpec } from './command-spec.ts';
 import type { TerminalInput } from './terminal-input.ts';
 import { escapeControls } from './terminal-text.ts';
 import type { Word } from './words.ts';

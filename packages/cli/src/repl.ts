@@ -192,7 +192,7 @@ class Repl {
       if (!(error instanceof IncompleteCommand)) return commands;
       const { client, output } = this.#options;
       const complete = await completeByAsking(error.spec, error.words, this.#questions, client);
-      if (complete !== undefined) return [complete];
+      if (complete !== undefined) return [[...complete, ...error.flagWords]];
       output.notice('nothing was done');
       return [];
     }
@@ -218,7 +218,8 @@ class Repl {
     const hadText = this.#editor.line !== '' || this.#reader.open !== undefined;
     this.#reader.reset();
     output.printLine('^C');
-    if (!hadText) output.notice('Ctrl-D or "exit" leaves');
+    const isInTransaction = this.#options.session.transactionLabel !== undefined;
+    if (!hadText) output.notice(isInTransaction ? '"discard" drops the transaction' : 'Ctrl-D or "exit" leaves');
     this.#setLine('');
     this.#prompt();
   }
@@ -288,7 +289,8 @@ class Repl {
     const place = at ?? (first === undefined ? '' : formatAddress(first));
     const healthy = at !== undefined && troubles.length === 0;
     const level = session.level === 'linearizable' ? '' : ` ${session.level}`;
-    return `${output.paintData(healthy ? 'green' : 'red', `kvorum ${escapeControls(place)}`)}${level}> `;
+    const transaction = session.transactionLabel === undefined ? '' : ` ${session.transactionLabel}`;
+    return `${output.paintData(healthy ? 'green' : 'red', `kvorum ${escapeControls(place)}`)}${level}${transaction}> `;
   }
 
   /** The prompt shows how the cluster is. */

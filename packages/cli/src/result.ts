@@ -5,6 +5,7 @@ import type { GroupId, NodeId, Version } from '@kvorum/common';
 import type { ReadLevel, ServedBy, Verification } from '@kvorum/client';
 import type { ClusterView, GroupView, NodeView } from './cluster-view.ts';
 import { exitStatus } from './exit-status.ts';
+import type { Report } from './report.ts';
 
 /** Keys as they come: there may be any number of them. */
 export interface Listing {
@@ -21,6 +22,7 @@ export interface ListedKey {
 }
 
 export type Result =
+  | Report
   | {
       readonly type: 'value';
       readonly key: Uint8Array;
@@ -71,6 +73,8 @@ export interface Timing {
 
 export function statusOfResult(result: Result): number {
   switch (result.type) {
+    case 'report':
+      return result.status ?? exitStatus.done;
     case 'value':
       return result.found === undefined ? exitStatus.mismatch : exitStatus.done;
     case 'mismatch':

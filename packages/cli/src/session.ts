@@ -1,15 +1,19 @@
 /**
  * What a command line, a script and the REPL have in common: runs one command after the other, shows what comes of it.
  *
- * State: whether timing is on, what reads promise, which keys were seen. Invariant: `run` never throws for what a user can cause.
+ * State: whether timing is on, what reads promise, which keys were seen, the open transaction.
+ * Invariant: `run` never throws for what a user can cause.
  */
 import type { Readable } from 'node:stream';
 import type { Client, ReadLevel, ServedBy } from '@kvorum/client';
 import type { ClaimableOutput } from './claimable-output.ts';
-import type { ClusterCommand } from './execute.ts';
+import { UnreadableLine } from './command-reader.ts';
+import type { ClusterCommand, SessionCommand } from './execute.ts';
 import { execute } from './execute.ts';
 import { exitStatus, isCutOff, statusOfError } from './exit-status.ts';
 import { explainError } from './explain-error.ts';
+import type { ForegroundCommand } from './foreground.ts';
+import { isForeground, runForeground } from './foreground.ts';
 import { helpAbout, helpOverview } from './help.ts';
 import { curlyQuoteWarning, patternHint } from './hints.ts';
 import { HumanPrinter } from './human-printer.ts';
@@ -22,6 +26,7 @@ import { statusOfResult } from './result.ts';
 import { showBytes } from './show-bytes.ts';
 import type { Turn } from './overlap.ts';
 import { withSpinner } from './spinner.ts';
+import { TransactionBlock } from './transactions/transaction-block.ts';
 import type { ValueSource } from './value-source.ts';
 import type { Word } from './words.ts';
 import { UsageError } from './words.ts';
@@ -61,6 +66,7 @@ export class Session {
   readonly #human: Printer;
   readonly #json: Printer;
   readonly #keysSeen = new Set<string>();
+  readonly #transaction: TransactionBlock;
   #timing = false;
   /** Of reads that name none; undefined for what the protocol promises, which is linearizable with nearly all. */
   #level: ReadLevel | undefined;
@@ -70,11 +76,17 @@ export class Session {
     this.#level = context.level;
     this.#human = new HumanPrinter(context.output);
     this.#json = new JsonPrinter(context.output);
+    this.#transaction = new TransactionBlock(context.client, context.values);
   }
 
   /** What reads promise that name no level. */
   get level(): ReadLevel {
     return this.#level ?? 'linearizable';
+  }
+
+  /** The open transaction, as the prompt shows it. */
+  get transactionLabel(): string | undefined {
+    return this.#transaction.label;
   }
 
   /** As they are shown; the latest last. */
@@ -91,7 +103,10 @@ export class Session {
     try {
       commands = line.map(parseCommand);
     } catch (error) {
-      return { status: this.showError(error, undefined, options.line), exit: false };
+      const hasEnded = this.#transaction.skip(line);
+      const status = this.showError(error, undefined, options.line);
+      if (hasEnded) this.#context.output.notice('the transaction had an error, so nothing was applied');
+      return { status, exit: false };
     }
     const { output } = this.#context;
     const warning = curlyQuoteWarning(line.flat());
@@ -108,8 +123,15 @@ export class Session {
     return { status, exit: false };
   }
 
+  /** Drops a transaction that is still open, and says so. Returns the exit status. */
+  end(): number {
+    const error = this.#transaction.end();
+    return error === undefined ? exitStatus.done : this.showError(error);
+  }
+
   /** The keys that the commands of a line are about; undefined if one could be about any, or changes what others show. */
   keysOf(line: readonly (readonly Word[])[]): string[] | undefined {
+    if (this.#transaction.isOpen) return undefined;
     const keys: string[] = [];
     try {
       for (const command of line.map(parseCommand)) {
@@ -131,18 +153,44 @@ export class Session {
   async #runOne(command: ParsedCommand, options: RunOptions): Promise<Ran> {
     try {
       if (command.name === 'exit') return { status: exitStatus.done, exit: true };
-      if (isAboutSession(command)) return { status: this.#runLocal(command), exit: false };
-      return { status: await this.#runOnCluster(command, options), exit: false };
+      return { status: await this.#dispatch(command, options), exit: false };
     } catch (error) {
       await options.turn?.comes;
       return { status: this.showError(error, command, options.line), exit: false };
     }
   }
 
-  /** Returns the exit status that fits. */
+  async #dispatch(command: Exclude<ParsedCommand, { readonly name: 'exit' }>, options: RunOptions): Promise<number> {
+    const transaction = this.#transaction;
+    if (isAboutSession(command)) return this.#runLocal(command);
+    if (command.name === 'commit') return this.#runOnCluster(transaction.commit(command), options);
+    if (command.name === 'txn') {
+      const commit = await transaction.begin(command);
+      return commit === undefined ? exitStatus.done : this.#runOnCluster(commit, options);
+    }
+    if (command.name === 'discard') this.#printer(command.json).result(transaction.discard(), undefined);
+    else if (command.name === 'check' || transaction.isOpen) await transaction.add(command);
+    else return isForeground(command) ? this.#runForeground(command, options) : this.#runOnCluster(command, options);
+    return exitStatus.done;
+  }
+
+  #runForeground(command: ForegroundCommand, { signal }: RunOptions): Promise<number> {
+    const { client, input, output, values, timeoutMs } = this.#context;
+    return runForeground(client, command, values, {
+      signal: AbortSignal.any([signal, output.broken]),
+      timeoutMs: command.timeoutMs ?? timeoutMs,
+      input,
+      output,
+      print: (message) => this.#printer(command.json).result({ type: 'report', ...message }, undefined),
+    });
+  }
+
+  /** Returns the exit status that fits. An open transaction fails with the error. */
   showError(error: unknown, command?: ParsedCommand, line?: number): number {
     const shown = explainError(error, command, this.#context.client.servers);
     if (shown === undefined) throw error;
+    if (error instanceof UnreadableLine) this.#transaction.skip(error.commands);
+    this.#transaction.fail();
     const place = line === undefined ? {} : { line };
     if (!this.#context.output.broken.aborted) this.#printer(command?.json ?? false).error({ ...shown, ...place });
     // JSON errors are data, which can no longer be written. A command that the lost output cancelled needs no message.
@@ -208,7 +256,7 @@ export class Session {
     if (hint !== undefined) this.#context.output.notice(hint);
   }
 
-  #runLocal(command: Exclude<ParsedCommand, ClusterCommand | { readonly name: 'exit' }>): number {
+  #runLocal(command: SessionCommand): number {
     const { output, history } = this.#context;
     switch (command.name) {
       case 'help': {
@@ -255,6 +303,6 @@ export class Session {
   }
 }
 
-function isAboutSession(command: ParsedCommand): command is Exclude<ParsedCommand, ClusterCommand> {
-  return ['help', 'level', 'timing', 'history', 'exit'].includes(command.name);
+function isAboutSession(command: ParsedCommand): command is SessionCommand {
+  return ['help', 'level', 'timing', 'history'].includes(command.name);
 }

@@ -12,6 +12,8 @@ export interface Word {
   readonly literal: boolean;
   /** Split off by a shell, or typed as an answer: `text` is exactly what was given, with its escapes. */
   readonly argument?: true;
+  /** The flag's name, if the word is literal only because of quotes after a "=": --ttl="5s". */
+  readonly quotedFlag?: string;
 }
 
 /** A line that cannot be understood; the message says what to write instead. */

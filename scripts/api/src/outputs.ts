@@ -25,12 +25,20 @@ keys
 delete \xff
 add \xff
 level
+mget \xff absent
+delete \xff --prefix
+txn 'put {t}a 1' 'add {t}n' 'get {t}a' 'delete {t}a'
+txn 'check {t}n --absent'
+lease list
 no-such-command
 node n9
 `;
 
+/** Their examples print no JSON, end the script, run a program, or run until they are stopped. */
+const NOT_RUN = ['help', 'exit', 'watch', 'lock', 'elect'];
+
 export async function listOutputs(kvorum: Program, { commandTable }: ClientCommands): Promise<string[]> {
-  const examples = commandTable.filter(({ name }) => !['help', 'exit'].includes(name)).map(({ example }) => example);
+  const examples = commandTable.filter(({ name }) => !NOT_RUN.includes(name)).map(({ example }) => example);
   const script = [CLIENT_SCRIPT, ...examples, 'timing on', 'put timed 1', 'get timed'].join('\n');
   const formed = await withServer(kvorum, ['--cluster-size', '1', '--data-dir', 'formed'], async (address) => {
     await healthy(address);

@@ -1,0 +1,100 @@
+/**
+ * Runs `lock` and `elect`: acquires, holds while a program runs or until Ctrl-C, and releases.
+ *
+ * Invariant: the lock is released on every path, and never before the program has ended.
+ */
+import { once } from 'node:events';
+import type { Client, HeldLock } from '@kvorum/client';
+import { KvorumError } from '@kvorum/client';
+import { showDuration } from '../duration.ts';
+import { exitStatus } from '../exit-status.ts';
+import { bytesToJson } from '../json-printer.ts';
+import type { Foreground, Report } from '../report.ts';
+import { isWritten } from '../report.ts';
+import { showBytes } from '../show-bytes.ts';
+import { withSpinner } from '../spinner.ts';
+import { escapeControls } from '../terminal-text.ts';
+import type { ValueSource } from '../value-source.ts';
+import type { HoldCommand } from './lock-commands.ts';
+import { runProgram } from './run-program.ts';
+
+export async function holdLock(
+  client: Client,
+  command: HoldCommand,
+  values: ValueSource,
+  foreground: Foreground,
+): Promise<number> {
+  const { output, timeoutMs, print } = foreground;
+  const waiting = `waiting for ${titleOf(command)} ...`;
+  const held = await withSpinner(output, waiting, () => acquire(client, command, values, foreground));
+  if (held === undefined) {
+    const within = command.waitMs === undefined ? 'at once' : `within ${showDuration(command.waitMs)}`;
+    print({ json: eventOf(command, 'not-acquired'), notices: [`${titleOf(command)} was not acquired ${within}`] });
+    return exitStatus.notAcquired;
+  }
+  try {
+    return await hold(held, command, foreground);
+  } finally {
+    // The exit status belongs to the program, and the lock expires in any case.
+    await held.release({ timeoutMs }).catch((error: unknown) => {
+      if (!(error instanceof KvorumError)) throw error;
+      if (held.signal.aborted) return;
+      output.notice(`cannot release ${titleOf(command)}, so it will expire: ${escapeControls(error.message)}`);
+    });
+  }
+}
+
+/** Undefined if others hold the lock for longer than the command waits. */
+async function acquire(
+  client: Client,
+  command: HoldCommand,
+  values: ValueSource,
+  { signal, timeoutMs }: Foreground,
+): Promise<HeldLock | undefined> {
+  const { lockName, ttlMs, waitMs } = command;
+  const wait = { signal, timeoutMs: waitMs };
+  try {
+    if (command.name === 'elect')
+      return await client.election(lockName, { ttlMs }).campaign(await values.read(command.value), wait);
+    const lock = client.semaphore(lockName, command.permits, { ttlMs });
+    return await (command.waits ? lock.acquire(wait) : lock.tryAcquire({ signal, timeoutMs }));
+  } catch (error) {
+    if (waitMs !== undefined && error instanceof KvorumError && error.code === 'timeout') return undefined;
+    throw error;
+  }
+}
+
+async function hold(held: HeldLock, command: HoldCommand, foreground: Foreground): Promise<number> {
+  const { signal, input, output, print } = foreground;
+  const { program, killAfterMs } = command;
+  const { token } = held;
+  const json = { ...eventOf(command, 'acquired'), token };
+  const hasProgram = program.length > 0;
+  print(
+    hasProgram ? { json } : { json, lines: [String(token)], notices: [`holding ${titleOf(command)} until Ctrl-C`] },
+  );
+  if (!(await isWritten(foreground))) return exitStatus.interrupted;
+
+  const stop = AbortSignal.any([signal, held.signal]);
+  let status: number = exitStatus.interrupted;
+  if (hasProgram && !held.signal.aborted) {
+    const env = { ...output.env, KVORUM_LOCK_NAME: showBytes(command.lockName), KVORUM_FENCING_TOKEN: String(token) };
+    status = await runProgram(program, { env, input, output, killAfterMs, interrupt: signal, lost: held.signal });
+  } else if (!stop.aborted) await once(stop, 'abort');
+
+  if (!held.signal.aborted) {
+    if (hasProgram) print({ json: { ...eventOf(command, 'exited'), token, status } });
+    return status;
+  }
+  const stopped = hasProgram ? ', so the command was stopped' : '';
+  print({ json: { ...eventOf(command, 'lost'), token }, notices: [`${titleOf(command)} was lost${stopped}`] });
+  return exitStatus.lost;
+}
+
+function titleOf({ name, lockName }: HoldCommand): string {
+  return `${name === 'lock' ? 'the lock' : 'the leadership of'} "${showBytes(lockName)}"`;
+}
+
+function eventOf({ name, lockName }: HoldCommand, event: string): Report['json'] {
+  return { command: name, ...bytesToJson('name', lockName), event };
+}

@@ -1,0 +1,143 @@
+/**
+ * The syntax of `lock` and `elect`.
+ */
+import type { Given } from '../command-arguments.ts';
+import { atMostOne, wholeNumber } from '../command-arguments.ts';
+import type { CommandSpec, FlagSpec } from '../command-spec.ts';
+import { sections, usageOf } from '../command-spec.ts';
+import { parseDuration } from '../duration.ts';
+import type { Word } from '../words.ts';
+import { UsageError } from '../words.ts';
+
+const KILL_AFTER_MS = 2000;
+
+const claimFlags: readonly FlagSpec[] = [
+  { name: '--ttl', value: 'DURATION', summary: 'how long a crashed holder blocks the others (default: 10s)' },
+  { name: '--wait', value: 'DURATION', summary: 'exit with status 75 after waiting this long (default: no limit)' },
+  { name: '--kill-after', value: 'DURATION', summary: 'time between SIGTERM and SIGKILL for COMMAND (default: 2s)' },
+];
+
+export const lockSpecs: readonly CommandSpec[] = [
+  {
+    name: 'lock',
+    aliases: [],
+    section: sections.locks,
+    summary: 'wait for a lock, and hold it while COMMAND runs or until Ctrl-C',
+    arguments: [{ name: 'NAME', kind: 'text' }],
+    runsProgram: true,
+    flags: [
+      { name: '--permits', value: 'N', summary: 'allow N holders at a time; all contenders must give the same N' },
+      { name: '--no-wait', summary: 'exit with status 75 unless the lock is free' },
+      ...claimFlags,
+    ],
+    example: 'lock nightly --wait 1m -- ./report.sh',
+    details: [
+      'Contenders are served in order of arrival. Without COMMAND, prints the fencing token once the lock is held.',
+      '',
+      'COMMAND runs without a shell, with KVORUM_LOCK_NAME and KVORUM_FENCING_TOKEN in its environment. It receives the',
+      'signals of this process, and the lock is released after it has ended. If the lock is lost, COMMAND and its',
+      'descendants get SIGTERM, then SIGKILL.',
+      '',
+      'A paused holder can lose the lock without noticing. Guard its writes, with keys that have NAME as their {tag}:',
+      `  kvorum client put '{nightly}/done' 1 --lock "$KVORUM_LOCK_NAME" --fencing-token "$KVORUM_FENCING_TOKEN"`,
+      '',
+      'Exit status: that of COMMAND; 75 not acquired; 76 lost; 126 COMMAND cannot be run; 127 COMMAND not found.',
+    ],
+  },
+  {
+    name: 'elect',
+    aliases: [],
+    section: sections.locks,
+    summary: 'campaign for leadership with VALUE, or follow the leader with --observe',
+    arguments: [
+      { name: 'NAME', kind: 'text' },
+      { name: 'VALUE', kind: 'value' },
+    ],
+    runsProgram: true,
+    flags: [
+      { name: '--observe', summary: 'print the leader and each change, until Ctrl-C; omit VALUE' },
+      ...claimFlags,
+    ],
+    example: 'elect scheduler host-1 -- ./scheduler',
+    details: [
+      'An election is a lock whose holder publishes VALUE (at most 1 KiB), such as its address. COMMAND, signals and exit',
+      'statuses are as in "help lock". With --observe, each line holds the fencing token of a leader, a tab and its value.',
+    ],
+  },
+];
+
+interface Claim {
+  readonly lockName: Uint8Array;
+  readonly ttlMs: number | undefined;
+  /** Undefined: no limit. */
+  readonly waitMs: number | undefined;
+  readonly killAfterMs: number;
+  /** The program and its arguments; empty to hold until Ctrl-C. */
+  readonly program: readonly string[];
+}
+
+export type HoldCommand =
+  | (Claim & { readonly name: 'lock'; readonly permits: number; readonly waits: boolean })
+  | (Claim & { readonly name: 'elect'; readonly value: Word });
+
+export interface ObserveCommand {
+  readonly name: 'elect';
+  readonly observed: Uint8Array;
+}
+
+export function parseLock(given: Given): HoldCommand {
+  const { flags } = given;
+  atMostOne(flags, ['--wait', '--no-wait']);
+  const permits = flags.get('--permits');
+  return {
+    ...parseClaim(given),
+    name: 'lock',
+    permits: permits === undefined ? 1 : wholeNumber('--permits', permits, 1),
+    waits: !flags.has('--no-wait'),
+  };
+}
+
+export function parseElect(given: Given): HoldCommand | ObserveCommand {
+  const { operands, flags } = given;
+  if (!flags.has('--observe')) return { ...parseClaim(given), name: 'elect', value: operands[1] as Word };
+  for (const { name } of claimFlags) atMostOne(flags, ['--observe', name]);
+  const [name, extra] = operands;
+  if (name === undefined || extra !== undefined)
+    throw new UsageError('--observe takes the name of the election and nothing else: elect NAME --observe');
+  return { name: 'elect', observed: name.bytes };
+}
+
+function parseClaim(given: Given): Claim {
+  const duration = (flag: string): number | undefined => {
+    const word = given.flags.get(flag);
+    return word && parseDuration(flag, word);
+  };
+  return {
+    program: parseProgram(given),
+    lockName: (given.operands[0] as Word).bytes,
+    ttlMs: duration('--ttl'),
+    waitMs: duration('--wait'),
+    killAfterMs: duration('--kill-after') ?? KILL_AFTER_MS,
+  };
+}
+
+/**
+ * The program follows the arguments and a "--". If an earlier "--" protects the arguments, it needs a second one: otherwise
+ * `lock -- make deploy`, which lacks the name, would run "deploy".
+ */
+function parseProgram({ spec, operands, verbatimFrom }: Given): string[] {
+  const count = spec.arguments.length;
+  const missing = spec.arguments[operands.length];
+  if (missing !== undefined) throw new UsageError(`${spec.name} needs ${missing.name}: ${usageOf(spec)}`);
+  const words = operands.slice(count).map((word) => word.text);
+  if (verbatimFrom !== count) {
+    if (words.length === 0) return [];
+    if (words.shift() !== '--') {
+      const names = spec.arguments.map(({ name }) => name).join(' and ');
+      throw new UsageError(`${spec.name} needs ${names}, then "--" before the command: ${usageOf(spec)}`);
+    }
+  }
+  if ((words[0] ?? '') === '') throw new UsageError(`${spec.name} needs COMMAND after "--": ${usageOf(spec)}`);
+  if (words.some((word) => word.includes('\0'))) throw new UsageError('COMMAND cannot contain a NUL byte');
+  return words;
+}

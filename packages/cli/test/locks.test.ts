@@ -1,0 +1,111 @@
+import { describe, expect, test, vi } from 'vitest';
+import { listProcesses } from '../src/locks/process-list.ts';
+import { objectsOf, useCluster } from './cluster-session.ts';
+
+const { cluster, begin, run } = useCluster();
+const stateOf = (name: string) => cluster().client.mutex(name).state();
+const FREE = { holders: [], waiting: 0 };
+
+test('holds until Ctrl-C, while others wait or give up', async () => {
+  const first = begin(['lock', 'a']);
+  await first.streams.seeError('holding the lock "a"');
+  expect(await run(['lock', 'a', '--no-wait'])).toMatchObject({ status: 75, out: '' });
+  const late = await run(['lock', 'a', '--wait', '20ms', '--json', '--', 'never-run']);
+  expect(late).toEqual({ status: 75, out: '{"command":"lock","name":"a","event":"not-acquired"}\n', err: '' });
+  expect(await begin(['lock', 'a']).stop()).toMatchObject({ status: 130, out: '' });
+
+  const second = begin(['lock', 'a']);
+  const released = await first.stop();
+  await second.streams.seeError('holding');
+  expect(released.status).toBe(130);
+  expect(Number((await second.stop()).out)).toBeGreaterThan(Number(released.out));
+  await vi.waitFor(async () => expect(await stateOf('a')).toMatchObject(FREE), 10_000);
+});
+
+test('--permits admits that many holders', async () => {
+  const holders = [1, 2].map(() => begin(['lock', 'b', '--permits', '2']));
+  for (const { streams } of holders) await streams.seeError('holding');
+  expect((await run(['lock', 'b', '--permits', '2', '--no-wait'])).status).toBe(75);
+  expect(await run(['lock', 'b'])).toMatchObject({ status: 1, err: expect.stringContaining('--permits') as string });
+  await Promise.all(holders.map((holder) => holder.stop()));
+});
+
+test('guarded writes succeed only while the lock is held', async () => {
+  const held = await cluster().client.mutex('c').acquire();
+  const writes = [
+    'put {c}x 1',
+    'cas {c}x 1 2',
+    'add {c}x',
+    'touch {c}x 1h',
+    'persist {c}x',
+    'delete {c}x',
+    "txn 'add {c}y'",
+  ];
+  const script = writes.map((write) => `${write} --lock c --fencing-token ${held.token}`).join('\n');
+  expect(await run(script)).toMatchObject({ status: 0, err: '' });
+  await held.release();
+  const refused = await run(script, { json: true });
+  expect(refused.status).toBe(3);
+  expect(objectsOf(refused.out)).toMatchObject(writes.map(() => ({ error: { code: 'lock-lost' } })));
+});
+
+test('an observer follows the leaders of an election', async () => {
+  const observer = begin(['elect', 'd', '--observe']);
+  await observer.streams.seeError('no leader');
+  for (const value of ['one', 'two']) {
+    const leader = begin(['elect', 'd', value]);
+    await leader.streams.seeError('holding');
+    await observer.streams.see(`${leader.streams.out.trim()}\t${value}\n`);
+    await leader.stop();
+  }
+  expect((await observer.stop()).status).toBe(130);
+});
+
+describe.runIf(process.platform !== 'win32')('with a command', () => {
+  const env = { PATH: process.env['PATH'] };
+  const isRunning = (pid: number) => listProcesses().some((entry) => entry.pid === pid);
+
+  test('passes arguments, the guard and the exit status', async () => {
+    const script = 'echo "$KVORUM_LOCK_NAME $KVORUM_FENCING_TOKEN $0"; exit 7';
+    const ran = await run(['lock', 'e', '--json', '--', 'sh', '-c', script, '$HOME; \\x41'], { env });
+    const [acquired = '', printed, exited = ''] = ran.out.split('\n');
+    const { token } = JSON.parse(acquired) as { token: number };
+    expect({ status: ran.status, printed }).toEqual({ status: 7, printed: `e ${token} $HOME; \\x41` });
+    expect(JSON.parse(exited)).toMatchObject({ event: 'exited', status: 7 });
+    expect(await stateOf('e')).toMatchObject(FREE);
+  });
+
+  test.each([
+    ['./no-such-program', 127],
+    ['/', 126],
+  ])('releases the lock if %s cannot be run', async (program, status) => {
+    expect(await run(['lock', 'f', '--', program], { env })).toMatchObject({ status, out: '' });
+    expect(await stateOf('f')).toMatchObject(FREE);
+  });
+
+  test('a lost lock kills the command and its orphans, even if they ignore SIGTERM', async () => {
+    const script = 'trap "" TERM; (sleep 60 >/dev/null 2>&1 & echo $!); echo $$; echo started; sleep 60';
+    const holder = begin(['lock', 'g', '--kill-after', '50ms', '--', 'sh', '-c', script], { env });
+    await holder.streams.see('started');
+    const pids = holder.streams.out.split('\n').slice(0, 2).map(Number);
+    expect(pids.map(isRunning)).toEqual([true, true]);
+    const { leases } = cluster().client;
+    for (const { id } of await leases.list()) await leases.revoke(id);
+    expect(await holder.done).toMatchObject({ status: 76, err: expect.stringContaining('"g" was lost') as string });
+    expect(pids.map(isRunning)).toEqual([false, false]);
+  });
+
+  test('a signal reaches the command, which holds the lock until it has ended', async () => {
+    const script = 'trap "echo hangup" HUP; trap "exit 9" TERM; echo started; for i in 1 2 3; do sleep 20 & wait; done';
+    const holder = begin(['lock', 'h', '--', 'sh', '-c', script], { env });
+    // The newest listener is the command's; a real signal would also reach the test runner's.
+    const signal = (name: NodeJS.Signals) => process.listeners(name)[0]?.(name);
+    await holder.streams.see('started');
+    signal('SIGHUP');
+    await holder.streams.see('hangup');
+    expect((await stateOf('h')).holders).toHaveLength(1);
+    signal('SIGTERM');
+    expect((await holder.done).status).toBe(9);
+    expect(await stateOf('h')).toMatchObject(FREE);
+  });
+});
