@@ -14,7 +14,7 @@ import { readLeasePart, writeLeasePart } from './lease-results.ts';
 export type LeaseCommand = { readonly key: Uint8Array } & (
   | /** Creates the part with `remainingMs` to live, or raises the deadline of an existing part. Result: `lease`. */
     { readonly type: 'lease-grant'; readonly lease: LeaseId; readonly ttlMs: number; readonly remainingMs: number }
-    /** Lists a part at home, or only reads. Another `grantedAt` for a listed group ends the lease. Result: `lease`. */
+    /** Lists a part at home, or only reads any part. Another `grantedAt` for a listed group ends the lease. Result: `lease`. */
   | { readonly type: 'lease-link'; readonly lease: LeaseId; readonly part: LeasePart | undefined }
   /** Gives each part its full TTL again. Result: `renewed`. */
   | { readonly type: 'lease-renew'; readonly leases: readonly LeaseId[] }

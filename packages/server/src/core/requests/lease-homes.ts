@@ -15,8 +15,9 @@ export function leaseHomeProblem(operation: Command | Query, group: GroupId, lay
       return notAtHome(operation.lease, group);
     case 'lease-link': {
       const { lease, part } = operation;
-      if (part === undefined || (part.group !== group && part.group < layout.groups.length))
-        return notAtHome(lease, group);
+      // Without a part the command only reads, which any group may serve.
+      if (part === undefined) return undefined;
+      if (part.group !== group && part.group < layout.groups.length) return notAtHome(lease, group);
       return refuse(lease, `cannot list a part in group ${part.group}`);
     }
     default:

@@ -50,6 +50,7 @@ const commands: Command[] = [
   lock,
   grant,
   link,
+  { ...link, lease: leaseAt(2), part: undefined },
   fence,
   { type: 'delete-range', key: keyIn(released, 2), end: undefined },
   { type: 'lease-renew', key: NO_KEY, leases: [lease, leaseAt(2)] },
