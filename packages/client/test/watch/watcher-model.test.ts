@@ -90,7 +90,7 @@ class Consumer {
         return;
       default:
         if (item.type === 'stale') reached.stale += 1;
-        else expect(this.isStale).toBe(true);
+        expect(this.isStale).toBe(item.type === 'resumed');
         this.isStale = item.type === 'stale';
     }
   }

@@ -40,7 +40,7 @@ export interface SubscriptionListener {
   hasBacklog?(): boolean;
   /** Changes of `group` are lost. Every group starts again at the present. */
   onReset(group: GroupId, reason: ResetReason): void;
-  /** Called when a group that was not among the stale ones has had no proof of freshness for `watchStaleMs`. */
+  /** A group has had no proof of freshness for `watchStaleMs`. Alternates with `onResumed`. */
   onStale?(groups: readonly GroupId[], ageMs: number): void;
   /** No group is stale any more. */
   onResumed?(): void;
@@ -154,15 +154,17 @@ export class Subscription {
     }
   }
 
+  /** Groups report at different moments, so those that are nearly stale count too: they belong to the same outage. */
   #reportStaleGroups(nowMs: number): void {
-    const before = this.#stale.size;
-    for (const each of this.#groups)
-      if (this.#waitedMs(each, each.freshMs, nowMs) >= this.#host.timings.watchStaleMs) this.#stale.add(each);
-    if (this.#stale.size === before || this.#isClosed) return;
-    const stale = this.#groups.filter((each) => this.#stale.has(each));
-    const ageMs = Math.round(nowMs - Math.min(...stale.map(({ freshMs }) => freshMs)));
+    const { watchMoveMs, watchStaleMs } = this.#host.timings;
+    const late = this.#groups.filter((each) => this.#waitedMs(each, each.freshMs, nowMs) >= watchMoveMs);
+    if (this.#isClosed || !late.some((each) => this.#waitedMs(each, each.freshMs, nowMs) >= watchStaleMs)) return;
+    const wasStale = this.#stale.size > 0;
+    for (const each of late) this.#stale.add(each);
+    if (wasStale) return;
+    const ageMs = Math.round(nowMs - Math.min(...late.map(({ freshMs }) => freshMs)));
     this.#listener.onStale?.(
-      stale.map(({ group }) => group),
+      late.map(({ group }) => group),
       ageMs,
     );
   }

@@ -132,7 +132,7 @@ export class Watcher {
 
   /** Without groups, the layout itself is overdue. */
   onStale(groups: readonly GroupId[], ageMs: number): void {
-    if (this.#isStale && groups.length === 0) return;
+    if (this.#isStale) return;
     this.#isStale = true;
     this.#pushStatus({ type: 'stale', groups, ageMs });
     this.#publish();
