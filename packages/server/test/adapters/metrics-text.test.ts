@@ -25,6 +25,8 @@ function filled(): MetricsRegistry {
   metrics.counter('access_denied_total', { reason: 'forbidden' }).add(1);
   metrics.counter('admin_actions_total').add(1);
   metrics.gauge('token_table_age_seconds').set(0.5);
+  metrics.counter('expirations_total', { kind: 'lease' }).add(1);
+  for (const name of ['timers', 'leases', 'lock_claims'] as const) metrics.gauge(name).set(1);
   metrics.gauge('pending_commands').set(2);
   metrics.gauge('client_connections').set(3);
   for (const peer of ['n2', 'n3']) {

@@ -8,7 +8,7 @@ export const moveBugs = [
     wrong: 'A leader still confirms reads after it has proposed the stop-sign.',
     scenario: 'removed-leader',
     edits: [
-      { at: 'LogReplica.step', find: 'this.#isParking ? []', replace: 'this.#isCandidate ? []' },
+      { at: 'LogReplica.step', find: 'if (!this.#isParking)', replace: 'if (!this.#isCandidate)' },
       {
         at: 'SequencePaxos.#take',
         find: 'const refusal = this.#refusal();',
