@@ -176,7 +176,10 @@ describe('election', () => {
   it('ends an observation when its signal aborts or its client closes', async () => {
     const closing = await cluster.connect();
     const controller = new AbortController();
-    const observers = [client.election('vacant').observe({ signal: controller.signal }), closing.election('vacant').observe()];
+    const observers = [
+      client.election('vacant').observe({ signal: controller.signal }),
+      closing.election('vacant').observe(),
+    ];
     for (const observer of observers) await observer.next();
     const pending = observers.map((observer) => observer.next());
     controller.abort();

@@ -61,14 +61,7 @@ export class LeaseContext {
 
   async #attach(id: LeaseId, group: GroupId, options: RequestOptions): Promise<void> {
     if (this.engine.isAttached(id, group)) return;
-    await this.request<void>(options, (timeoutMs, done) => this.engine.attach(id, group, timeoutMs, done)).catch(
-      (cause: KvorumError) => {
-        if (cause.outcome === 'not-applied') throw cause;
-        // The write itself has not been sent.
-        const code = cause.code === 'timeout' || cause.code === 'outcome-unknown' ? 'unavailable' : cause.code;
-        throw new KvorumError(code, cause.message, { cause, outcome: 'not-applied' });
-      },
-    );
+    await this.request<void>(options, (timeoutMs, done) => this.engine.attach(id, group, timeoutMs, done));
   }
 
   /** Returns no promise if there is nothing to revoke, so that such a client closes at once. */

@@ -31,13 +31,15 @@ function* hasHome(requests: Requests, lease: LeaseId): Steps<boolean> {
 /** Returns the home part. Throws `lease-expired` or `forbidden`. */
 export function* readHome(requests: Requests, lease: LeaseId): Steps<LeaseStatus> {
   if (!(yield* hasHome(requests, lease))) throw leaseExpired(lease);
-  return yield* perform(link(requests, lease, homeOfLease(lease)));
+  return yield* perform(link(requests, lease));
 }
 
 /** Returns the home part, with the keys of all parts counted. */
 export function* describeLease(requests: Requests, lease: LeaseId): Steps<LeaseStatus> {
   const home = yield* readHome(requests, lease);
-  const parts = yield* performAll(home.parts.map(({ group }) => link(requests, lease, group)));
+  // A grant with no time to live returns an existing part unchanged.
+  const parts = yield* performAll(home.parts.map(({ group }) => grant(requests, group, { ...home, remainingMs: 0 })));
+  if (!areIntact(home.parts, parts)) throw leaseExpired(lease);
   return { ...home, keyCount: parts.reduce((sum, { keyCount }) => sum + keyCount, home.keyCount) };
 }
 
@@ -61,10 +63,10 @@ export function* listLeases(requests: Requests): Steps<LeaseStatus[]> {
 export function* ensurePart(requests: Requests, lease: LeaseId, group: GroupId): Steps<boolean> {
   const home = yield* readHome(requests, lease);
   if (home.parts.some((part) => part.group === group)) return true;
-  const { grantedAt } = yield* grantPart(requests, group, home);
-  const linked = yield* perform(link(requests, lease, homeOfLease(lease), { group, grantedAt }));
+  const { grantedAt } = yield* perform(grant(requests, group, home));
+  const linked = yield* perform(link(requests, lease, { group, grantedAt }));
   // A renewal between the read and the link has missed the part, which must live as long as that renewal promised.
-  const raised = yield* grantPart(requests, group, linked);
+  const raised = yield* perform(grant(requests, group, linked));
   return raised.grantedAt === grantedAt;
 }
 
@@ -74,7 +76,7 @@ export function* renewLease(renewPart: RenewPart, lease: LeaseId, groups: Set<Gr
   if (home === undefined) return false;
   for (const { group } of home.parts) groups.add(group);
   const parts = yield* performAll(home.parts.map(({ group }) => renewPart(lease, group)));
-  return home.parts.every(({ grantedAt }, index) => parts[index]?.grantedAt === grantedAt);
+  return areIntact(home.parts, parts);
 }
 
 /**
@@ -95,15 +97,15 @@ export function* revokeLease(requests: Requests, lease: LeaseId, groups: Set<Gro
   return home.existed;
 }
 
-/** Without `part` it only reads. */
-function link(requests: Requests, lease: LeaseId, group: GroupId, part?: LeasePart): Action<LeaseStatus> {
-  return requests.send({ type: 'lease-link', key: NO_KEY, lease, part }, 'lease', group);
+function areIntact(listed: readonly LeasePart[], found: readonly (RenewedLease | undefined)[]): boolean {
+  return listed.every(({ grantedAt }, index) => found[index]?.grantedAt === grantedAt);
 }
 
-function grantPart(
-  requests: Requests,
-  group: GroupId,
-  { lease, ttlMs, remainingMs }: Pick<LeaseStatus, 'lease' | 'ttlMs' | 'remainingMs'>,
-): Steps<LeaseStatus> {
-  return perform(requests.send({ type: 'lease-grant', key: NO_KEY, lease, ttlMs, remainingMs }, 'lease', group));
+/** Without `part` it only reads. */
+function link(requests: Requests, lease: LeaseId, part?: LeasePart): Action<LeaseStatus> {
+  return requests.send({ type: 'lease-link', key: NO_KEY, lease, part }, 'lease', homeOfLease(lease));
+}
+
+function grant(requests: Requests, group: GroupId, { lease, ttlMs, remainingMs }: LeaseStatus): Action<LeaseStatus> {
+  return requests.send({ type: 'lease-grant', key: NO_KEY, lease, ttlMs, remainingMs }, 'lease', group);
 }
