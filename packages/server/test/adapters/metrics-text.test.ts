@@ -41,6 +41,10 @@ function filled(): MetricsRegistry {
   metrics.gauge('pending_connections').set(2);
   metrics.gauge('client_backlog_bytes').set(100);
   metrics.gauge('deferred_reads').set(2);
+  metrics.gauge('watches').set(2);
+  metrics.gauge('watch_history_bytes').set(4096);
+  metrics.counter('watch_changes_sent_total').add(5);
+  metrics.counter('watch_subscriptions_ended_total', { reason: 'compacted' }).add(1);
   metrics.counter('reads_deferred_total').add(1);
   metrics.counter('turns_cut_total').add(1);
   metrics.counter('frames_deferred_total').add(1);
