@@ -69,6 +69,8 @@ export type OptionCheck = (options: unknown) => void;
 function checkOf(method: string, names: object): OptionCheck {
   const known = Object.keys(names);
   const silent = new Set(known);
+  // A call that takes `ttlMs` refuses `ttl` instead of ignoring it.
+  if (silent.has('ttlMs')) silent.add('ttl');
   return (options) => {
     if (typeof options !== 'object') return;
     for (const name in options) {

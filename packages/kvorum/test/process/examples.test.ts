@@ -48,6 +48,7 @@ beforeAll(async () => {
   project = bench.directory('project');
   mkdirSync(path.join(project, 'node_modules'), { recursive: true });
   symlinkSync(path.join(root, 'packages/kvorum'), path.join(project, 'node_modules/kvorum'), 'junction');
+  symlinkSync(path.join(root, 'node_modules/zod'), path.join(project, 'node_modules/zod'), 'junction');
   symlinkSync(path.join(root, 'simulations'), path.join(project, 'simulations'), 'junction');
   for (const file of ['script.txt', 'notes.txt', 'logo.png']) writeFileSync(path.join(project, file), 'put a 1\n');
   cluster = await Cluster.form(bench, EXAMPLE_PORTS.length);
