@@ -23,6 +23,19 @@ const SCRIPTED_MARKS = [
 /** Only membership changes reach these. `simulations/test/chaos.test.ts` requires them. */
 const MOVE_MARKS = ['entered-by-catch-up', 'entered-by-snapshot'];
 
+/** The coordination checkers prove little unless these happen. */
+const COORDINATION_EVENTS = [
+  'groups moved',
+  'keys expired',
+  'leases expired',
+  'stale writes refused',
+  'transactions rejected',
+  'watch events: reset',
+  'watch events: stale',
+  'watches reopened from a cursor',
+  'watches resumed at another member',
+];
+
 /** Requires every other mark, except those that another batch requires. */
 const marksExcept = (...others) => ({ 'require-marks': true, 'rare-marks': [...SCRIPTED_MARKS, ...others] });
 
@@ -59,6 +72,9 @@ const PLAN = [
     ),
   },
   { scenario: 'chaos-elastic', seeds: 16, 'require-operations': 4000 },
+  { scenario: 'chaos-coordination', seeds: 12, 'require-counts': COORDINATION_EVENTS },
+  { scenario: 'chaos-coordination', protocol: 'raft', seeds: 2 },
+  { scenario: 'chaos-coordination', protocol: 'multi-paxos', seeds: 2 },
   {
     scenario: ['grow-and-shrink', 'two-deaths', 'removed-leader', 'recover-data', 'recover-metadata'],
     seed: 2,

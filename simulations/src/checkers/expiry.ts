@@ -37,7 +37,7 @@ const RATE_MIN = 0.95;
 /** Log time is counted in whole milliseconds. */
 const ROUNDING_MS = 1;
 /** The leader proposes an expiry within 200 ms. The rest is for deciding it, and for a leadership transfer. */
-const LATE_MS_MAX = 400;
+const LATENESS_MS_MAX = 400;
 /** A fault can lose the time since the last entry, and a group with a near deadline appends one each second. */
 const LOST_MS_MAX = 1000;
 
@@ -50,7 +50,7 @@ export function expiryComplaints(countdowns: readonly Countdown[], calm: readonl
     if (hasExpired && livedMs < (ttlMs - ROUNDING_MS) / RATE_MAX)
       complaints.add(() => `early expiry: ${text}, expired after ${livedMs} ms`);
     const lateMs = latenessMs(countdown, calm);
-    if (lateMs > LATE_MS_MAX) complaints.add(() => `late expiry: ${text}, lived at least ${lateMs} ms too long`);
+    if (lateMs > LATENESS_MS_MAX) complaints.add(() => `late expiry: ${text}, lived at least ${lateMs} ms too long`);
   }
   return complaints.list();
 }

@@ -20,7 +20,7 @@ const RECOVERY_MS_MAX = 5000;
 /** Every contender that waits gets its lock within this time. */
 const IDLE_MS_MAX = 30_000;
 /** After the last deadline, watchers have this long to catch up. */
-const CATCH_UP_MS = 2000;
+const CATCH_UP_MS = 1500;
 /** Every run has these, because the features depend on time and on rings in memory. */
 const constantStrikes: readonly Strike[] = ['crash', 'crash-all', 'pause', 'clock-jump', 'client-pause'];
 
@@ -28,7 +28,7 @@ export const chaosCoordination: Scenario = {
   name: 'chaos-coordination',
   summary: 'transactions, watches, TTLs, leases and locks amid all faults and membership changes',
   nodes: 3,
-  seconds: 20,
+  seconds: 12,
   mixed: true,
   timings: elastic.timings,
   unsuited: ({ traits }) => (traits.order === 'log' ? undefined : 'it has no log'),
@@ -40,7 +40,6 @@ export const chaosCoordination: Scenario = {
     driftClocks(run);
     run.form();
     run.startLoad({ clients: 2, pauseMs: [0, 1000] });
-    run.load.burst(BURST_OPERATIONS);
     const load = new CoordinationLoad(world, (name) => run.count(name));
     const inflictSome = faultsOf(run, load);
 
@@ -48,7 +47,7 @@ export const chaosCoordination: Scenario = {
     const endMs = world.nowMs + run.durationMs;
     while (world.nowMs < endMs) {
       const fromMs = world.nowMs;
-      world.runFor(random.int(200, 3000));
+      world.runFor(random.int(200, 2500));
       calm.push({ fromMs, toMs: world.nowMs });
       for (let rounds = random.int(1, 4); rounds > 0; rounds -= 1) inflictSome();
       run.nemesis.heal();

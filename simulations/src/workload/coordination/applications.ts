@@ -33,7 +33,7 @@ export class Applications implements ApplicationHost {
     this.world = world;
     this.random = world.random.stream('workload steps');
     this.timeoutMs = this.random.pick([300, 1000, 5000]);
-    this.pauseMsMax = this.random.pick([200, 600, 1500]);
+    this.pauseMsMax = this.random.pick([400, 1000, 2000]);
     this.count = count;
     this.#timings = timings;
   }

@@ -12,7 +12,7 @@ import type { Program } from './applications.ts';
 export const LEASE_TTLS_MS = [1000, 1500, 3000];
 const KEYS = 8;
 const KEYS_PER_LEASE_MAX = 3;
-const HOLD_MS_MAX = 4000;
+const HOLD_MS_MAX = 3000;
 
 export interface Holding {
   readonly app: Application;

@@ -8,7 +8,7 @@ import type { Application } from './application.ts';
 import { atomic } from './application.ts';
 import type { Program } from './applications.ts';
 
-export const TTL_MS_MAX = 5000;
+export const TTL_MS_MAX = 3000;
 const TAGS = ['a', 'b', 'c'];
 const NAMES = ['0', '1', '2', 'count'];
 

@@ -8,6 +8,7 @@
  * that the complaint must have, where only one bound is to catch it.
  */
 import { boundBugs } from './bounds.js';
+import { coordinationBugs } from './coordination.js';
 import { deadlineBugs } from './deadlines.js';
 import { electionBugs } from './elections.js';
 import { labBugs } from './lab.js';
@@ -41,6 +42,7 @@ export const bugs = [
   ...turnBugs,
   ...limitBugs,
   ...levelBugs,
+  ...coordinationBugs,
   ...boundBugs,
   ...labBugs,
 ];
