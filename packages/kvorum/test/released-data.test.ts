@@ -65,6 +65,48 @@ it('restores a backup of format 1', async () => {
   expect(valuesOf(found)).toEqual(valuesOf(expected));
 });
 
+describe('the fixture with TTLs, leases and locks', () => {
+  const YEAR_MS = 365 * 24 * 60 * 60 * 1000;
+  const withoutLeased = (contents: Contents): Contents =>
+    Object.fromEntries(Object.entries(contents).filter(([key]) => !Buffer.from(key, 'hex').includes('/leased/')));
+
+  async function expectTtls(client: Client, name: string): Promise<void> {
+    expect(((await client.ttl(`${name}/ttl`))?.expiresInMs ?? 0) / YEAR_MS).toBeCloseTo(1);
+    expect(await client.ttl(`${name}/cleared`)).toMatchObject({ expiresInMs: undefined });
+  }
+
+  it('opens, and its leases and locks go on working', async () => {
+    const expected = unpack('format-5-coordination', at('.'));
+    const recorded = JSON.parse(readFileSync(at('coordination.json'), 'utf8')) as {
+      name: string;
+      lease: string;
+      token: number;
+      claim: string;
+    }[];
+    expect(recorded).toHaveLength(2);
+    const prepare = async (client: Client): Promise<void> => {
+      for (const { name, lease, token, claim } of recorded) {
+        await expectTtls(client, name);
+        expect(await client.leases.get(lease)).toMatchObject({ keyCount: 12 });
+        await client.leases.revoke(lease);
+        expect(await client.mutex(name).state()).toMatchObject({ holders: [{ token, text: 'first' }], waiting: 1 });
+        await client.leases.revoke(claim);
+        expect(await client.election(name).leader()).toMatchObject({ text: 'second' });
+      }
+    };
+    expect(await served(at('.'), { prepare })).toEqual(withoutLeased(expected));
+  });
+
+  it('has a backup of format 2, which restores', async () => {
+    const expected = unpack('format-5-coordination', at('.'));
+    const prepare = async (client: Client): Promise<void> => {
+      await client.restore(() => createReadStream(at('backup')));
+      await expectTtls(client, 'flushed');
+    };
+    expect(valuesOf(await served(at('new'), { prepare }))).toEqual(valuesOf(withoutLeased(expected)));
+  });
+});
+
 describe('kvorum local', () => {
   function unpackOldFolders() {
     const expected = unpack('lmdb', cwd);

@@ -67,6 +67,7 @@ export function recoveryLines({ clusterId, lost, groups }: RecoveryPlan): string
     '',
     ...alignColumns([['GROUP', 'MEMBERS', 'RESTARTS ON', 'MAY BE LOST'], ...rows]),
     '',
+    'All leases and locks end, and all watches are reset.',
     'Acknowledged writes may be lost, and this cannot be undone. If a node can be started again, start it instead.',
     'Make sure that the lost nodes are stopped: if they are only cut off, they keep serving their own clients.',
     '',

@@ -176,7 +176,8 @@ export interface Client
   add(key: Bytes, delta: number | bigint, options?: WriteOptions): Promise<AddResult>;
   /**
    * Streams a backup of all keys while the cluster keeps serving. Each group is a point-in-time snapshot, taken one
-   * after another, that includes every write acknowledged before the call.
+   * after another, that includes every write acknowledged before the call. Keys keep their remaining TTL; leased keys
+   * and locks are left out.
    *
    * @returns The chunks of a backup file, for {@link restore}.
    * @throws `unavailable` if a group stays unreachable after retries.
@@ -185,14 +186,15 @@ export interface Client
   /**
    * Restores a backup into an empty cluster of any size. Every key gets a higher version than it had in the backup.
    * Calling it again with the same backup resumes an interrupted restore (from cluster version 2) and preserves keys
-   * written or deleted in between. A cluster without keys is always restored from the start.
+   * written or deleted in between. A cluster without keys is always restored from the start. A new restore ends the
+   * cluster's leases and locks, and resets its watches.
    *
    * @param read - Opens the backup. It is called twice, because the whole backup is verified before anything is
    *   written.
    * @returns The number of keys in the backup.
    * @throws `bad-request` if the backup is corrupt, or the cluster has keys and no resumable restore of this backup;
-   *   `unsupported-version` for an unknown backup format. The outcome `unknown` means that some keys may have been
-   *   written.
+   *   `unsupported-version` for an unknown backup format, or for TTLs below cluster version 2. The outcome `unknown`
+   *   means that some keys may have been written.
    */
   restore(read: () => AsyncIterable<Uint8Array>, options?: BackupOptions): Promise<number>;
   /**
