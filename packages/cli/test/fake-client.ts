@@ -29,6 +29,9 @@ export const layout: Layout = {
 };
 
 const unscripted = (): Promise<never> => Promise.reject(new Error('the test has not scripted this method'));
+const needsCluster = (): never => {
+  throw new Error('test this method against a cluster: see cluster-session.ts');
+};
 
 interface Entry {
   readonly value: Uint8Array;
@@ -49,6 +52,27 @@ export class FakeClient implements Client {
     recover: unscripted,
   };
   readonly tokens: Client['tokens'] = { create: unscripted, list: unscripted, revoke: unscripted };
+  readonly touch = needsCluster;
+  readonly persist = needsCluster;
+  readonly ttl = needsCluster;
+  readonly deletePrefix = needsCluster;
+  readonly atomic = needsCluster;
+  readonly transaction = needsCluster;
+  readonly bucket = needsCluster;
+  readonly watch = needsCluster;
+  readonly mirror = needsCluster;
+  readonly waitFor = needsCluster;
+  readonly lease = needsCluster;
+  readonly mutex = needsCluster;
+  readonly semaphore = needsCluster;
+  readonly election = needsCluster;
+  readonly leases: Client['leases'] = {
+    get: needsCluster,
+    list: needsCluster,
+    renew: needsCluster,
+    keep: needsCluster,
+    revoke: needsCluster,
+  };
   readonly servers: readonly Address[] = [{ host: '127.0.0.1', port: 7001 }];
   layout: Layout | undefined = layout;
   connected: Address[] = [{ host: '127.0.0.1', port: 7001 }];

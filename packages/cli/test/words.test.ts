@@ -43,7 +43,7 @@ test('an argument that is JSON is taken as it stands', () => {
 });
 
 test('the key of --from=KEY is what follows the sign', () => {
-  const from = (command: ParsedCommand): string => text('from' in command ? command.from : undefined);
+  const from = (command: ParsedCommand): string => text(command.name === 'scan' ? command.from : undefined);
   expect(from(fromShell('scan', '--from=ö\\x41'))).toBe('öA');
   expect(from(fromLine('scan --from=ö\\x41'))).toBe('öA');
   expect(from(fromLine('scan --from="a b"'))).toBe('a b');

@@ -108,7 +108,14 @@ describe('variables', () => {
         [`${service}_PORT_45678_TCP_ADDR`, '10.0.0.1'],
       ],
     );
-    const client = { KVORUM_CA_FILE: 'a', KVORUM_TOKEN_FILE: 'b', KVORUM_HISTFILE: '', KVORUM_SERVERS: 'a:1,b:2' };
+    const client = {
+      KVORUM_CA_FILE: 'a',
+      KVORUM_TOKEN_FILE: 'b',
+      KVORUM_HISTFILE: '',
+      KVORUM_SERVERS: 'a:1,b:2',
+      KVORUM_LOCK_NAME: 'a',
+      KVORUM_FENCING_TOKEN: '1',
+    };
     const file = config('port = 7000');
     expect(parse(file, { ...Object.fromEntries(injected), ...client, KVORUM_ZONE: '' })).toEqual(parse(file));
     expect(stderr).toBe('');
