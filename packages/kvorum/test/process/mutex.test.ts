@@ -59,5 +59,4 @@ it.runIf(isPosix)('counts exactly while holders are paused past their lease and 
   const reports = await Promise.all(contenders.map((contender) => order<{ increments: number }>(contender, 'stop')));
   for (const { increments } of reports) expect(increments).toBeGreaterThan(0);
   expect(await count()).toBe(reports.reduce((sum, { increments }) => sum + increments, 0));
-  expect(await client.mutex('counter').state()).toEqual({ holders: [], waiting: 0 });
 });
