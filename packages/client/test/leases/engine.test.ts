@@ -65,12 +65,12 @@ describe('renewal', () => {
     expect(ben.list()).toEqual([]);
   });
 
-  it('renews before it returns a lease whose grant was slow', () => {
+  it.each(['everything', 'replies'] as const)('returns a fresh lease after a grant that lost %s for long', (loses) => {
     const { cluster, ann } = setUp(1);
     ann.grant();
-    ann.loses = 'everything';
+    ann.loses = loses;
     const grant = ann.start<KeptLease>((done) => ann.engine.grant(TTL_MS, true, Infinity, done));
-    cluster.run(TTL_MS);
+    cluster.run(1.5 * TTL_MS);
     ann.loses = 'nothing';
     expect(grant.wait().heldUntilMs).toBeGreaterThan(cluster.clock.monotonicMs() + TTL_MS / 2);
   });

@@ -17,6 +17,8 @@ import type { Steps } from './steps.ts';
 
 const RENEWALS_PER_TTL = 3;
 const RETRIES_PER_TTL = 30;
+/** The core retries a background renewal for this long. The keeper then starts a new one, whose acknowledgement proves more. */
+const RENEWAL_TIMEOUT_MS = 3000;
 /** A grid point within this share of an interval is skipped. Otherwise a timer that fires early would renew twice. */
 const GRID_SLACK = 0.1;
 
@@ -64,7 +66,7 @@ export class Keeper {
   *renew(id: LeaseId, ttlMs: number): Steps<number> {
     const sentMs = this.#requests.nowMs();
     const groups = new Set<GroupId>();
-    if (!(yield* renewLease(this.#renewals.single, id, groups))) throw this.lose({ id, ttlMs, groups });
+    if (!(yield* renewLease(this.#renewals.renewPart, id, groups))) throw this.lose({ id, ttlMs, groups });
     this.find(id)?.extend(sentMs);
     return sentMs;
   }
@@ -121,7 +123,8 @@ export class Keeper {
     const { lease } = entry;
     if (!lease.isHeld) return;
     const sentMs = this.#requests.nowMs();
-    this.#requests.run(renewLease(this.#renewals.batched, lease.id, lease.groups), Infinity, (outcome) => {
+    const renewal = renewLease(this.#renewals.renewPart, lease.id, lease.groups);
+    this.#requests.run(renewal, RENEWAL_TIMEOUT_MS, (outcome) => {
       if (!lease.isHeld) return;
       if (outcome instanceof KvorumError) {
         // Even a refusal may pass, for instance when a token file is rotated.

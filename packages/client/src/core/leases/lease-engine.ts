@@ -113,11 +113,18 @@ export class LeaseEngine {
   *#grant(draft: Draft, ttlMs: number, renews: boolean): Steps<KeptLease> {
     const groups = dataGroupsOf(yield* this.#requests.layout());
     const home = groups[this.#random.nextUint32() % groups.length] as GroupId;
-    const lease = drawLeaseId(this.#random, home);
-    const sentMs = this.#requests.nowMs();
-    const command = { type: 'lease-grant', key: NO_KEY, lease, ttlMs, remainingMs: ttlMs } as const;
-    yield* draft.create(lease, ttlMs, this.#requests.send(command, 'lease', home));
-    return yield* this.#keeper.hold(lease, ttlMs, sentMs, renews ? 'owned' : 'tracked');
+    for (;;) {
+      const lease = drawLeaseId(this.#random, home);
+      const sentMs = this.#requests.nowMs();
+      const command = { type: 'lease-grant', key: NO_KEY, lease, ttlMs, remainingMs: ttlMs } as const;
+      yield* draft.create(lease, ttlMs, this.#requests.send(command, 'lease', home));
+      try {
+        return yield* this.#keeper.hold(lease, ttlMs, sentMs, renews ? 'owned' : 'tracked');
+      } catch (error) {
+        // The reply took longer than the TTL.
+        if (!(error instanceof KvorumError && error.code === 'lease-expired')) throw error;
+      }
+    }
   }
 
   *#keep(id: LeaseId): Steps<KeptLease> {

@@ -1,20 +1,25 @@
 /**
- * Sends renewals of lease parts, either at once or joined with the others of the same turn and group.
+ * Joins the renewals of one turn into one command per group and 1,000 leases.
  *
- * State: the renewals that wait for the end of the turn. Invariant: a group that does not answer delays only its own renewals.
+ * State: the renewals that wait for the end of the turn. Invariants: each renewal completes once, by its own timeout; a group that
+ * does not answer delays only its own renewals.
  */
-import type { GroupId, LeaseId, RenewedLease } from '@kvorum/common';
+import type { CancelTimer, GroupId, LeaseId, RenewedLease } from '@kvorum/common';
 import { KvorumError, LEASES_PER_COMMAND_MAX, NO_KEY } from '@kvorum/common';
 import type { RenewPart } from './lease-protocol.ts';
-import type { ReplyOf, Requests } from './requests.ts';
-import type { Action, Callback } from './steps.ts';
+import type { Requests } from './requests.ts';
+import type { Callback } from './steps.ts';
+import { deadlinePassed } from './steps.ts';
 
-/** The core retries a batch for this long. The keeper then starts a new one, whose acknowledgement proves more. */
-const BATCH_TIMEOUT_MS = 3000;
+/** A renewal whose timeout is this close to that of its batch needs no timer of its own. */
+const SHARED_TIMEOUT_MS = 100;
 
 interface Renewal {
   readonly lease: LeaseId;
-  readonly done: Callback<RenewedLease | undefined>;
+  readonly timeoutMs: number;
+  /** Undefined once it was called. */
+  done: Callback<RenewedLease | undefined> | undefined;
+  cancelTimer: CancelTimer | undefined;
 }
 
 export class Renewals {
@@ -25,16 +30,13 @@ export class Renewals {
     this.#requests = requests;
   }
 
-  readonly single: RenewPart = (lease, group) => (timeoutMs, done) =>
-    this.#command(group, [lease])(timeoutMs, (reply) => done(reply instanceof KvorumError ? reply : reply.leases[0]));
-
-  /** The action has the batch's timeout, and cannot be stopped. */
-  readonly batched: RenewPart = (lease, group) => (_timeoutMs, done) => {
+  readonly renewPart: RenewPart = (lease, group) => (timeoutMs, done) => {
     if (this.#waiting.size === 0) this.#requests.clock.defer(() => this.#flush());
+    const renewal: Renewal = { lease, timeoutMs, done, cancelTimer: undefined };
     const renewals = this.#waiting.get(group) ?? [];
     this.#waiting.set(group, renewals);
-    renewals.push({ lease, done });
-    return () => undefined;
+    renewals.push(renewal);
+    return (reason) => complete(renewal, reason);
   };
 
   #flush(): void {
@@ -45,13 +47,23 @@ export class Renewals {
   }
 
   #send(group: GroupId, batch: readonly Renewal[]): void {
-    const leases = batch.map(({ lease }) => lease);
-    this.#command(group, leases)(BATCH_TIMEOUT_MS, (reply) => {
-      for (const [index, { done }] of batch.entries()) done(reply instanceof KvorumError ? reply : reply.leases[index]);
+    const timeoutMs = Math.max(...batch.map((renewal) => renewal.timeoutMs));
+    for (const renewal of batch) {
+      if (renewal.done === undefined || renewal.timeoutMs + SHARED_TIMEOUT_MS >= timeoutMs) continue;
+      renewal.cancelTimer = this.#requests.clock.setTimer(renewal.timeoutMs, () => complete(renewal, deadlinePassed()));
+    }
+    const command = { type: 'lease-renew', key: NO_KEY, leases: batch.map(({ lease }) => lease) } as const;
+    const send = this.#requests.send(command, 'renewed', group);
+    send(timeoutMs, (reply) => {
+      for (const [index, renewal] of batch.entries())
+        complete(renewal, reply instanceof KvorumError ? reply : reply.leases[index]);
     });
   }
+}
 
-  #command(group: GroupId, leases: readonly LeaseId[]): Action<ReplyOf<'renewed'>> {
-    return this.#requests.send({ type: 'lease-renew', key: NO_KEY, leases }, 'renewed', group);
-  }
+function complete(renewal: Renewal, outcome: RenewedLease | undefined | KvorumError): void {
+  const { done } = renewal;
+  renewal.done = undefined;
+  renewal.cancelTimer?.();
+  done?.(outcome);
 }
