@@ -43,7 +43,7 @@ export class ScriptedCluster {
         this.submitted.push([group, operation]);
         const served = { node: 1, ballot: 1, revision: 1 };
         done(this.failureOf(group) ?? { type: 'result', result: { type: 'fenced', version: 1 }, served }, group);
-        return undefined;
+        return { operation, group, weight: 0, done: undefined, task: undefined, sequence: 0 };
       },
       cancel: () => undefined,
       adoptLayout: (_from: Address, reply: ReplyBody) => {

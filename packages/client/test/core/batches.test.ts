@@ -103,7 +103,7 @@ class Run {
 }
 
 function versionOf(outcome: OperationResult | KvorumError): Version {
-  if (outcome instanceof KvorumError || outcome.type === 'page') return 0;
+  if (outcome instanceof KvorumError || (outcome.type !== 'value' && outcome.type !== 'result')) return 0;
   return (outcome.type === 'value' ? outcome.found?.version : outcome.result.version) ?? 0;
 }
 

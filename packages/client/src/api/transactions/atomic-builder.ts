@@ -4,7 +4,7 @@
  * State: the steps so far, the schema validations that are still running, and whether it was committed. Invariant: the steps are
  * sent at most once, and do not change after `commit`.
  */
-import type { StepResult, TransactionCheck, TransactionOperation, Version } from '@kvorum/common';
+import type { AtomicCommand, StepResult, TransactionCheck, TransactionOperation, Version } from '@kvorum/common';
 import { KvorumError } from '@kvorum/common';
 import { checkOptions, keyBytes } from '../arguments.ts';
 import { formatOf } from '../buckets/bucket-format.ts';
@@ -15,7 +15,7 @@ import { unexpected, withCounterJson, withKeyText, withText } from '../results.t
 import { warnOfUnknownOptions } from '../unknown-options.ts';
 import { guardCheck } from '../writes/write-options.ts';
 import type { Verdict } from './commit.ts';
-import { atomicCommand, commit } from './commit.ts';
+import { atomicCommand, commit, throwAsNotApplied } from './commit.ts';
 import { addStep, checkStep, putStep } from './steps.ts';
 import type {
   Atomic,
@@ -94,13 +94,22 @@ export class AtomicBuilder implements Atomic {
     return view;
   }
 
-  async commit(options: GuardOptions = {}): Promise<AtomicResult> {
+  /** Not `async`: a small transaction should cost one promise, as a put does. */
+  commit(options: GuardOptions = {}): Promise<AtomicResult> {
     warnOfUnknownOptions.commit(options);
-    this.#requireOpen();
-    this.#isCommitted = true;
-    const command = atomicCommand(this.#checks, this.#operations, checkOptions(options));
-    if (this.#validations !== undefined) await Promise.all(this.#validations);
-    return await commit(this.#context, command, options, (verdict, served) => this.#resultOf(verdict, served));
+    try {
+      this.#requireOpen();
+      this.#isCommitted = true;
+      const command = atomicCommand(this.#checks, this.#operations, checkOptions(options));
+      if (this.#validations === undefined) return this.#send(command, options);
+      return Promise.all(this.#validations).then(() => this.#send(command, options));
+    } catch (error) {
+      return Promise.resolve().then(() => throwAsNotApplied(error));
+    }
+  }
+
+  #send(command: AtomicCommand, options: GuardOptions): Promise<AtomicResult> {
+    return commit(this.#context, command, options, (verdict, served) => this.#resultOf(verdict, served));
   }
 
   #append<Step>(steps: Step[], step: Step): this {
