@@ -51,7 +51,7 @@ export const coordinationBugs = [
     name: 'lease-held-without-margin',
     wrong: 'A holder relies on the whole TTL, although its clock may be slow.',
     bound: 'was held until',
-    edits: [{ at: 'HELD_SHARE', find: '0.9', replace: '1' }],
+    edits: [{ at: 'KeptLease.extend', find: 'HELD_SHARE * this.ttlMs', replace: 'this.ttlMs' }],
   },
   {
     ...common,
