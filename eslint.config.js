@@ -58,6 +58,7 @@ export default tseslint.config(
     },
   },
   { files: ['**/*.js'], extends: [tseslint.configs.disableTypeChecked] },
+  { files: ['examples/**'], rules: { 'no-console': 'off' } },
   {
     // Node.js from version 12 on must be able to read these, to be told that it is too old.
     files: ['packages/*/bin/*.js'],

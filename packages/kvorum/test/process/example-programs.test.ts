@@ -1,0 +1,74 @@
+/** Runs the programs in examples/ as their README says, against a real server. */
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { fileURLToPath } from 'node:url';
+import { connect } from '@kvorum/client';
+import { beforeAll, describe, expect, it } from 'vitest';
+import { sharedBench } from '../../../server/test/process/support/bench.ts';
+import { Cluster } from '../../../server/test/process/support/cluster.ts';
+import { until } from '../../../server/test/process/support/deadline.ts';
+import { isPosix } from '../../../server/test/process/support/platform.ts';
+
+const bench = sharedBench();
+let servers: string;
+
+beforeAll(async () => {
+  servers = `127.0.0.1:${(await Cluster.form(bench, 1)).address(0).port}`;
+}, 60_000);
+
+function start(example: string, ...args: string[]) {
+  const script = fileURLToPath(new URL(`../../../../examples/dist/${example}.js`, import.meta.url));
+  const child = spawn(process.execPath, [script, servers, ...args], { stdio: ['ignore', 'pipe', 'inherit'] });
+  bench.atEnd(() => void child.kill('SIGKILL'));
+  const closed = once(child, 'close');
+  let output = '';
+  child.stdout.setEncoding('utf8').on('data', (text: string) => (output += text));
+  return {
+    child,
+    output: () => output,
+    prints: (pattern: RegExp) => until(`${pattern} from ${example}`, 30_000, () => pattern.test(output)),
+    interrupt: async () => {
+      child.kill('SIGINT');
+      expect(await closed).toEqual([0, null]);
+    },
+  };
+}
+
+describe.runIf(isPosix).concurrent('examples', () => {
+  it('singleton-job hands the job over when its leader is paused, and runs no step twice', async () => {
+    const first = start('singleton-job', 'first');
+    await first.prints(/runs step 1\n/);
+    const second = start('singleton-job', 'second');
+    await second.prints(/second waits/);
+    first.child.kill('SIGSTOP');
+    await second.prints(/runs step/);
+    first.child.kill('SIGCONT');
+    await first.prints(/stops working.*\nfirst waits/);
+    await second.interrupt();
+    await first.prints(/first waits[^]*first waits[^]*runs step/);
+    await first.interrupt();
+    const steps = [...(first.output() + second.output()).matchAll(/step (\d+)/g)].map(([, step]) => Number(step));
+    expect(steps.sort((a, b) => a - b)).toEqual(steps.map((_, place) => place + 1));
+  });
+
+  it('live-config follows valid values and never uses an invalid one', async () => {
+    await using client = await connect({ servers });
+    const program = start('live-config');
+    await program.prints(/is 10 /);
+    await client.put('config/limits', '{"requestsPerSecond": -1}');
+    await client.put('config/limits', '{"requestsPerSecond": 50}');
+    await program.prints(/is 50 /);
+    await program.interrupt();
+    expect(program.output()).not.toContain('-1');
+  });
+
+  it('service-registry drops an instance that stops and one that crashes', async () => {
+    const [a, b, c] = [start('service-registry', 'a'), start('service-registry', 'b'), start('service-registry', 'c')];
+    await a.prints(/instances: a, b, c\n$/);
+    await b.interrupt();
+    await a.prints(/instances: a, c\n$/);
+    c.child.kill('SIGKILL');
+    await a.prints(/instances: a\n$/);
+    await a.interrupt();
+  });
+});
