@@ -83,7 +83,7 @@ it('finds examples of each kind in the README', () => {
 describe('programs', () => {
   it.each(programs)('$place prints what its comments say', async ({ code }) => {
     // A client without `servers` would dial the default address, which is not this test's cluster.
-    expect(code).not.toMatch(/\b(connect|createClient)\((?!\{ servers: \['127)/);
+    expect(code).not.toMatch(/(?<!cluster\.)\b(connect|createClient)\((?!\{ servers: \['127)/);
     const compilerOptions = { target: ts.ScriptTarget.ES2022, module: ts.ModuleKind.ES2022 };
     const { outputText } = ts.transpileModule(withRealAddresses(code), { compilerOptions });
     const expected = [...code.matchAll(/\/\/ => (.*)/g)].map(([, line = '']) => line);
