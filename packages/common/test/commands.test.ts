@@ -9,7 +9,6 @@ import {
   defaultLimits,
   encodeUtf8,
   operationProblem,
-  operationTypes,
   parseCounter,
 } from '../src/index.ts';
 
@@ -127,7 +126,7 @@ describe('an operation', () => {
     expect(operationProblem({ ...scan, key: value(0), end: value(6) }, limits)).toEqual(tooLarge);
   });
 
-  it.each([...operationTypes].filter((type) => type !== 'scan'))(
+  it.each(['put', 'cas', 'cas-version', 'delete', 'add', 'get', 'ttl'] as const)(
     'without a key, or with too long a one, is refused (%s)',
     (type) => {
       const operation = { type, value: value(0), next: value(0), expected: undefined, expectedVersion: 0, delta: 0n };
