@@ -16,6 +16,7 @@ import type {
   RequestBody,
   TransactionCheck,
   TransactionOperation,
+  WatchTarget,
 } from '@kvorum/common';
 import {
   ANY_PAGE,
@@ -193,6 +194,15 @@ export function accessRequest(target: Target): AccessRequest {
   });
 }
 
+function watchTarget(target: Target): WatchTarget {
+  const key = keyOf(target);
+  return oneOf<WatchTarget>(target, {
+    key: () => ({ key }),
+    range: () => ({ start: key, end: undefined }),
+    lock: () => ({ name: key, token: 1 }),
+  });
+}
+
 export function clientRequest(target: Target): RequestBody {
   const { mutator, layout, group } = target;
   const member = mutator.pick(layout.nodes);
@@ -204,6 +214,7 @@ export function clientRequest(target: Target): RequestBody {
     cancel: () => ({ of: 1 }),
     access: () => ({ request: accessRequest(target) }),
     export: () => ({ group }),
+    watch: () => ({ target: watchTarget(target), groups: [{ group, from: mutator.pick([undefined, 1]) }] }),
     group: () => ({ forward: true, request: groupRequest(target) }),
     change: () => ({ change: change(target), dryRun: false }),
     'check-in': () => ({
