@@ -24,6 +24,10 @@ describe('the text of a cursor', () => {
     expect(formatCursor(CURSOR, KEYS)).toBe(STORED);
   });
 
+  it('is read as a text file returns it', () => {
+    expect(parseCursor(`\uFEFF${STORED} \r\n`, KEYS)).toEqual(CURSOR);
+  });
+
   it('is refused after any change of a character, and when cut short', () => {
     for (let at = 0; at < STORED.length; at += 1) {
       const changed = STORED.slice(0, at) + (STORED[at] === 'B' ? 'C' : 'B') + STORED.slice(at + 1);

@@ -171,12 +171,12 @@ describe('a watcher', () => {
     expect(rig.error?.message).toMatch(message);
   });
 
-  it.each(['forbidden', 'unsupported', 'unsupported-version'] as const)(
+  it.each(['forbidden', 'unsupported', 'unsupported-version', 'busy'] as const)(
     'ends with %s, and releases everything',
     (code) => {
       const rig = new Rig();
       rig.servers.refusal = new KvorumError(code, 'no');
-      rig.after(100);
+      rig.after(code === 'busy' ? 500 : 100);
       const { servers, watches, error } = rig;
       expect([error?.code, servers.clock.timers, servers.streams.size, watches.gate.isOpen]).toEqual([
         code,
@@ -186,6 +186,15 @@ describe('a watcher', () => {
       ]);
     },
   );
+
+  it('outlasts busy members once it has started', () => {
+    const rig = started();
+    rig.servers.refusal = new KvorumError('busy', 'too many watches');
+    rig.servers.group(1).commit({ a: '1' });
+    expect(rig.after(3000)).toEqual([`stale ${GROUPS.join()}`]);
+    rig.servers.refusal = undefined;
+    expect(rig.after(1000).sort()).toEqual(['a', 'resumed']);
+  });
 
   it('ends with unauthenticated only once the whole cluster refuses the credentials', () => {
     const rig = started();

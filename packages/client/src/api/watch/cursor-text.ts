@@ -31,9 +31,9 @@ export function formatCursor({ clusterId, isLoading, groups }: Cursor, keys: Key
   return Buffer.from(writer.u32(crc32(writer.written)).finish()).toString('base64url');
 }
 
-/** Throws `bad-cursor` unless the text is an intact cursor of these keys. */
+/** Throws `bad-cursor` unless the text is an intact cursor of these keys. Ignores the white space that a file or a shell adds. */
 export function parseCursor(text: unknown, keys: KeySelection): Cursor {
-  const body = checkedBody(text);
+  const body = checkedBody(typeof text === 'string' ? text.trim() : text);
   if (body[0] !== FORMAT) throw badCursor(`has format ${body[0]}, which needs a newer client`);
   try {
     return decodeAll(body, (reader) => readCursor(reader, keys), 1);

@@ -44,6 +44,11 @@ export class FollowedGroup {
     return this.#members.every((node) => (isOver ? asked : lacking).has(node)) ? 'compacted' : undefined;
   }
 
+  /** True if the group has never had a starting point, and the present member is the last one to be asked for it. */
+  get isLastChanceToStart(): boolean {
+    return this.revision === undefined && !this.isAccepted && this.failures + 1 >= this.#members.length;
+  }
+
   get #members(): readonly NodeId[] {
     return this.#host.layout()?.groups[this.group]?.members ?? [];
   }

@@ -269,13 +269,15 @@ export class Subscription {
     if (answer.type === 'reply') {
       const { body } = answer;
       const refusal = body.type === 'refused' ? new KvorumError(body.code, body.message) : undefined;
-      if (refusal !== undefined && this.#isPermanent(refusal)) return this.fail(refusal);
+      if (refusal !== undefined && this.#isPermanent(refusal, stream)) return this.fail(refusal);
       this.#onPushed(stream, body, 0);
     }
     this.#retry(this.#cancel(stream), stream.node);
   }
 
-  #isPermanent({ code, retryable }: KvorumError): boolean {
+  #isPermanent({ code, retryable }: KvorumError, { groups }: Stream): boolean {
+    // The client's writes wait for a new watch, so it must not wait for capacity.
+    if (code === 'busy') return [...groups.values()].some((each) => each.isLastChanceToStart);
     // One node's word is not final: see denial.ts.
     if (code === 'unauthenticated') return false;
     const layout = this.#host.layout();
