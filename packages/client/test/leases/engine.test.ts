@@ -1,6 +1,6 @@
 /** The lease engine against real nodes on a manual clock: renewal, loss, parts, withdrawal and principals. */
 import type { LeaseStatus } from '@kvorum/common';
-import { groupOfKey, homeOfLease, KvorumError, LEASES_PER_COMMAND_MAX, NO_KEY } from '@kvorum/common';
+import { defaultSettings, groupOfKey, homeOfLease, KvorumError, LEASES_PER_COMMAND_MAX, NO_KEY } from '@kvorum/common';
 import { describe, expect, it } from 'vitest';
 import { create, formSecured, manage, token } from '../../../server/test/core/access/secured-cluster.ts';
 import { MemoryCluster } from '../../../server/test/core/changes/memory-cluster.ts';
@@ -114,6 +114,20 @@ describe('parts', () => {
     expect(remainingMsAway(ben, lease)).toBeGreaterThan(0.9 * TTL_MS);
   });
 
+  it('gives a part that time also if the client that linked it has died', () => {
+    const { cluster, ann, ben, cy } = setUp();
+    const lease = ann.grant(false);
+    const { id, ttlMs } = lease;
+    const [home, group] = [homeOfLease(id), awayOf(lease)];
+    const grant = { type: 'lease-grant', key: NO_KEY, lease: id, ttlMs, remainingMs: ttlMs } as const;
+    const { grantedAt } = (ben.submit(grant, group) as { result: LeaseStatus }).result;
+    cluster.run(TTL_MS / 2);
+    ann.submit({ type: 'lease-renew', key: NO_KEY, leases: [id] }, home);
+    ben.submit({ type: 'lease-link', key: NO_KEY, lease: id, part: { group, grantedAt } }, home);
+    cy.attach(id, group);
+    expect(remainingMsAway(cy, lease)).toBeGreaterThan(0.9 * TTL_MS);
+  });
+
   it.each(['is gone', 'was created again'])('loses the whole lease if a part %s', (how) => {
     const { cluster, ann, ben } = setUp();
     const lease = ann.grant();
@@ -212,6 +226,23 @@ describe('claims', () => {
     expect(ben.types).toEqual(['lock', 'lock-state']);
     cluster.until(() => holders.length === 2);
     expect(holders).toMatchObject([{ token: held.token }, { token }]);
+  });
+
+  it('gets the lock although no replica has room for its watch', () => {
+    const settings = { ...defaultSettings, limits: { ...defaultSettings.limits, watchesPerNodeMax: 1 } };
+    const cluster = MemoryCluster.form(1, { partitions: 1, settings });
+    const [ann, ben] = [new EngineClient(cluster), new EngineClient(cluster)];
+    const held = ann.claim().wait();
+    ann.engine.observe(
+      b('other'),
+      () => undefined,
+      () => undefined,
+    );
+    cluster.run(200);
+    const next = ben.claim();
+    cluster.run(200);
+    ann.revoke(held.lease.id);
+    expect(next.wait().token).toBeGreaterThan(held.token);
   });
 
   it('queues again after a fence, with a higher token', () => {

@@ -109,3 +109,15 @@ it.each([
 it.each(['', 'lease', '0'.repeat(14), 7])('refuses the id %j', async (id) => {
   await expect(client.leases.get(id as string)).rejects.toMatchObject({ code: 'bad-request' });
 });
+
+it('says that a failed read of leases has applied nothing', async () => {
+  await using small = await startTestCluster({ nodes: 1, partitions: 1 });
+  const { leases } = small.client;
+  const { id } = await small.client.lease(LONG);
+  small.partition([small.client]);
+  const failure = { code: 'unavailable', outcome: 'not-applied' };
+  await Promise.all([
+    expect(leases.get(id, { timeoutMs: 50 })).rejects.toMatchObject(failure),
+    expect(leases.list({ timeoutMs: 50 })).rejects.toMatchObject(failure),
+  ]);
+});

@@ -202,3 +202,10 @@ it.each<[string, string, () => unknown]>([
 ])('refuses %s', async (_what, code, call) => {
   await expect(Promise.resolve().then(call)).rejects.toMatchObject({ code, outcome: 'not-applied' });
 });
+
+it('is released by the cleanup of work that was cancelled', async () => {
+  const mutex = cluster.client.mutex('cleanup');
+  const held = await mutex.acquire();
+  await held.release({ signal: AbortSignal.abort() });
+  expect((await mutex.state()).holders).toEqual([]);
+});

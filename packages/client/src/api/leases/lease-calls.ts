@@ -3,6 +3,7 @@ import type { LeaseStatus } from '@kvorum/common';
 import { formatLeaseId, KvorumError } from '@kvorum/common';
 import type { KeptLease } from '../../core/index.ts';
 import { describe } from '../arguments.ts';
+import { throwAsNotApplied } from '../transactions/commit.ts';
 import { warnOfUnknownOptions } from '../unknown-options.ts';
 import { checkLeaseId, checkLeaseTtl } from './lease-arguments.ts';
 import type { LeaseContext } from './lease-context.ts';
@@ -32,13 +33,15 @@ export function leasesById(context: LeaseContext): Leases {
         return { ...infoOf(status), keyCount: status.keyCount };
       } catch (error) {
         if (error instanceof KvorumError && error.code === 'lease-expired') return undefined;
-        throw error;
+        return throwAsNotApplied(error);
       }
     },
 
     async list(options = {}) {
       warnOfUnknownOptions.listLeases(options);
-      const leases = await context.request<LeaseStatus[]>(options, (ms, done) => engine.list(ms, done));
+      const leases = await context
+        .request<LeaseStatus[]>(options, (ms, done) => engine.list(ms, done))
+        .catch(throwAsNotApplied);
       return leases.sort((a, b) => a.lease - b.lease).map(infoOf);
     },
 

@@ -41,8 +41,9 @@ export class LeaseHandle implements Lease {
 
   /** Revokes the lease. Resolves with whether it was held until then. */
   end(options: RequestOptions): Promise<boolean> {
-    checkSignal(options);
-    this.#revocation ??= this.#revoke(options).catch((error: unknown) => {
+    // The cleanup of cancelled work often passes that work's signal. Refusing would leave the lease renewed for ever.
+    const usable = checkSignal(options)?.aborted === true ? { timeoutMs: options.timeoutMs } : options;
+    this.#revocation ??= this.#revoke(usable).catch((error: unknown) => {
       this.#revocation = undefined;
       throw error;
     });

@@ -41,7 +41,10 @@ export interface Lease extends AsyncDisposable {
    * the past once `signal` has aborted.
    */
   readonly heldUntil: number;
-  /** Ends the lease and deletes its keys. Idempotent, and no error if the lease has already expired. */
+  /**
+   * Ends the lease and deletes its keys. Idempotent, and no error if the lease has already expired. `signal` only ends
+   * the wait, and is ignored if it has already aborted.
+   */
   revoke(options?: RequestOptions): Promise<void>;
 }
 

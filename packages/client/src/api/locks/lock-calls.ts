@@ -77,7 +77,8 @@ async function acquire(lock: Definition, value: Uint8Array, options: AcquireOpti
   try {
     return (await claim(lock, value, true, { signal, timeoutMs })) as LockHandle;
   } catch (cause) {
-    if (!(cause instanceof KvorumError) || (cause.code !== 'timeout' && cause.code !== 'unavailable')) throw cause;
+    const isLate = cause instanceof KvorumError && (cause.code === 'timeout' || cause.code === 'unavailable');
+    if (!isLate || timeoutMs === Infinity) throw cause;
     const message = `the lock was not acquired within ${timeoutMs} ms: ${cause.message}`;
     throw new KvorumError('timeout', message, { cause, outcome: 'not-applied' });
   }

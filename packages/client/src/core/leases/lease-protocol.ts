@@ -61,12 +61,15 @@ export function* listLeases(requests: Requests): Steps<LeaseStatus[]> {
 
 /** Makes sure that the lease has a listed part in a group other than its home. Returns false if rule 3 applies. */
 export function* ensurePart(requests: Requests, lease: LeaseId, group: GroupId): Steps<boolean> {
-  const home = yield* readHome(requests, lease);
-  if (home.parts.some((part) => part.group === group)) return true;
-  const { grantedAt } = yield* perform(grant(requests, group, home));
-  const linked = yield* perform(link(requests, lease, { group, grantedAt }));
-  // A renewal between the read and the link has missed the part, which must live as long as that renewal promised.
-  const raised = yield* perform(grant(requests, group, linked));
+  let home = yield* readHome(requests, lease);
+  let grantedAt = home.parts.find((part) => part.group === group)?.grantedAt;
+  if (grantedAt === undefined) {
+    ({ grantedAt } = yield* perform(grant(requests, group, home)));
+    home = yield* perform(link(requests, lease, { group, grantedAt }));
+  }
+  // A renewal just before the link has missed the part, which must live as long as that renewal promised. This also applies to a
+  // listed part, because the client that linked it may not have come this far.
+  const raised = yield* perform(grant(requests, group, home));
   return raised.grantedAt === grantedAt;
 }
 

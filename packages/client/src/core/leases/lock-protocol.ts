@@ -4,7 +4,7 @@
  * Invariants:
  * 1. A claim is returned only while it holds the lock and its lease is held.
  * 2. A waiter follows the changes of its own claim, so a handover takes one commit and one pushed change. It reads the lock's state
- *    only if changes were lost or its lease has lapsed.
+ *    only if changes were lost, its stream is stale or its lease has lapsed.
  * 3. A waiter keeps its place for as long as its claim exists, and otherwise joins the end of the queue.
  */
 import type { Change, LeaseId, LockStateAnswer, Random, Version } from '@kvorum/common';

@@ -44,7 +44,7 @@ export class Requests {
     };
   }
 
-  /** Passes pushed changes to `consume` until it returns true. The result is false if changes were lost before that. */
+  /** Passes pushed changes to `consume` until it returns true. The result is false if changes were lost, or may be overdue. */
   follow(target: WatchTarget, start: WatchStart, consume: (changes: readonly Change[]) => boolean): Action<boolean> {
     return (timeoutMs, done) => {
       const finish: Callback<boolean> = (outcome) => {
@@ -59,6 +59,7 @@ export class Requests {
           if (changes.length > 0 && consume(changes)) finish(true);
         },
         onReset: () => finish(false),
+        onStale: () => finish(false),
         onError: finish,
       });
       return finish;
