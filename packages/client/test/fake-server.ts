@@ -70,6 +70,7 @@ export class FakeServer {
   };
   #version = 0;
   clusterId = 'c0ffee';
+  protocol = 'sequence-paxos';
 
   private constructor(http: Server, options: FakeServerOptions) {
     this.#http = http;
@@ -135,7 +136,7 @@ export class FakeServer {
       epoch: 1,
       routing: 'tag',
       nodes,
-      groups: [0, 1].map((id) => ({ id, members: [1], protocol: 'sequence-paxos' })),
+      groups: [0, 1].map((id) => ({ id, members: [1], protocol: this.protocol })),
     };
   }
 

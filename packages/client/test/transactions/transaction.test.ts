@@ -148,3 +148,13 @@ it('refuses reads across tags, late writes and invalid arguments', async () => {
   await expect(client.transaction(undefined as never)).rejects.toMatchObject(refusal('bad-request'));
   await expect(client.transaction(() => 1, { attempts: 0 })).rejects.toMatchObject(refusal('bad-request'));
 });
+
+it('is refused under a register protocol, even if it only reads', async () => {
+  const server = await FakeServer.start();
+  onTestFinished(() => server.stop());
+  server.protocol = 'last-writer-wins';
+  await using other = createClient({ servers: server.name });
+  await expect(other.transaction((tx) => tx.get('k'))).rejects.toMatchObject(
+    refusal('unsupported', /last-writer-wins/),
+  );
+});

@@ -181,10 +181,8 @@ export class Attempt implements Transaction {
   }
 }
 
-/** A protocol without a log reports revision 0, which says nothing about the moment of a read. */
 function isSnapshot(reads: readonly Read[]): boolean {
-  const revision = reads[0]?.served.revision;
-  return reads.length <= 1 || (revision !== 0 && reads.every(({ served }) => served.revision === revision));
+  return reads.every(({ served }) => served.revision === reads[0]?.served.revision);
 }
 
 /** The bounds of a counter are enforced by the commit. */

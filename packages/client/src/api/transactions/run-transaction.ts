@@ -3,7 +3,8 @@
  *
  * Invariant: the body runs again only after an attempt that certainly wrote nothing, so at most one attempt commits.
  */
-import { KvorumError } from '@kvorum/common';
+import type { Layout } from '@kvorum/common';
+import { hasLeader, KvorumError, METADATA_PROTOCOL } from '@kvorum/common';
 import { checkSignal, checkTimeout, describe } from '../arguments.ts';
 import type { ClientContext } from '../context.ts';
 import { settleOnce } from '../settle-once.ts';
@@ -40,6 +41,7 @@ export async function runTransaction<Result>(
       return { signal, timeoutMs: leftMs === Infinity ? undefined : leftMs, onServed: options.onServed };
     },
   };
+  requireLog(scope.layout);
   for (let number = 1; ; number += 1) {
     if (context.isClosing) throw closed();
     if (signal?.aborted === true) throw cancelled(signal);
@@ -76,6 +78,14 @@ function pause(context: ClientContext, pauseMs: number, signal: AbortSignal | un
     };
     return { cancel: () => cancelled(signal), release };
   });
+}
+
+/** The servers refuse only the commit, which a body that only reads may never send. The protocols with a leader have a log. */
+function requireLog({ groups }: Layout): void {
+  const register = groups.find(({ protocol }) => !hasLeader(protocol));
+  if (register === undefined) return;
+  const cause = `the cluster runs ${register.protocol}, which does not support transactions`;
+  throw new KvorumError('unsupported', `${cause}; use a protocol with a log, such as ${METADATA_PROTOCOL}`);
 }
 
 function checkAttempts(attempts: number): number {
