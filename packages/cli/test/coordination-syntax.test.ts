@@ -62,6 +62,8 @@ describe('words that look like flags', () => {
 test.each([
   ['lock a', { program: [], permits: 1, waits: true, waitMs: undefined }],
   ['lock a --wait 1m -- ls --help -- \\x41 @f', { program: ['ls', '--help', '--', '\\x41', '@f'], waitMs: 60_000 }],
+  ['lock a -- ls', { ttlMs: 10_000, killAfterMs: 1000 }],
+  ['lock a --ttl 1h -- ls', { killAfterMs: 2000 }],
   ['lock -- --a -- ls', { lockName: bytes('--a'), program: ['ls'] }],
   ['elect a b -- ls', { value: { text: 'b' }, program: ['ls'] }],
   ['elect a --observe', { observed: bytes('a') }],

@@ -1,4 +1,5 @@
 import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { existsSync, readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { afterEach, beforeAll, expect, test } from 'vitest';
@@ -111,4 +112,21 @@ test('a session goes on from the token of another one', async () => {
   const nothing = await run(['-s', server.name, 'token']);
   expect(nothing).toMatchObject({ status: 1, out: '' });
   expect(nothing.err).toContain('has not seen anything yet');
+});
+
+test.runIf(process.platform !== 'win32')('the command of a lock does not outlive a holder that is killed', async () => {
+  const holder = `
+    import { runProgram } from ${JSON.stringify(new URL('../dist/locks/run-program.js', import.meta.url).href)};
+    const { signal } = new AbortController();
+    const output = { data: process.stdout, notices: process.stderr };
+    const script = 'trap "" TERM; sleep 20; echo survived';
+    void runProgram(['sh', '-c', script], { env: process.env, output, killAfterMs: 50, interrupt: signal, lost: signal });
+    process.kill(process.pid, 'SIGKILL');`;
+  const child = spawn(process.execPath, ['--input-type=module', '-e', holder], {
+    stdio: ['ignore', 'pipe', 'inherit'],
+  });
+  let out = '';
+  child.stdout.on('data', (chunk: Buffer) => (out += chunk.toString()));
+  // The output closes only when the command and its descendants have ended.
+  expect([await once(child, 'close'), out]).toEqual([[null, 'SIGKILL'], '']);
 });

@@ -9,12 +9,19 @@ import { parseDuration } from '../duration.ts';
 import type { Word } from '../words.ts';
 import { UsageError } from '../words.ts';
 
-const KILL_AFTER_MS = 2000;
+const TTL_MS = 10_000;
+/** A holder gives up its lock this share of the TTL before it can expire, so by default SIGKILL precedes the next holder. */
+const KILL_AFTER_SHARE = 0.1;
+const KILL_AFTER_MS_MAX = 2000;
 
 const claimFlags: readonly FlagSpec[] = [
   { name: '--ttl', value: 'DURATION', summary: 'how long a crashed holder blocks the others (default: 10s)' },
   { name: '--wait', value: 'DURATION', summary: 'exit with status 75 after waiting this long (default: no limit)' },
-  { name: '--kill-after', value: 'DURATION', summary: 'time between SIGTERM and SIGKILL for COMMAND (default: 2s)' },
+  {
+    name: '--kill-after',
+    value: 'DURATION',
+    summary: 'time from SIGTERM to SIGKILL (default: a tenth of --ttl, at most 2s)',
+  },
 ];
 
 export const lockSpecs: readonly CommandSpec[] = [
@@ -68,7 +75,7 @@ export const lockSpecs: readonly CommandSpec[] = [
 
 interface Claim {
   readonly lockName: Uint8Array;
-  readonly ttlMs: number | undefined;
+  readonly ttlMs: number;
   /** Undefined: no limit. */
   readonly waitMs: number | undefined;
   readonly killAfterMs: number;
@@ -112,12 +119,14 @@ function parseClaim(given: Given): Claim {
     const word = given.flags.get(flag);
     return word && parseDuration(flag, word);
   };
+  const program = parseProgram(given);
+  const ttlMs = duration('--ttl') ?? TTL_MS;
   return {
-    program: parseProgram(given),
+    program,
     lockName: (given.operands[0] as Word).bytes,
-    ttlMs: duration('--ttl'),
+    ttlMs,
     waitMs: duration('--wait'),
-    killAfterMs: duration('--kill-after') ?? KILL_AFTER_MS,
+    killAfterMs: duration('--kill-after') ?? Math.min(KILL_AFTER_SHARE * ttlMs, KILL_AFTER_MS_MAX),
   };
 }
 

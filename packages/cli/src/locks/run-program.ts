@@ -20,6 +20,7 @@ import { isTerminal } from '../style.ts';
 import { escapeControls } from '../terminal-text.ts';
 import { listProcesses } from './process-list.ts';
 import { ProcessTree } from './process-tree.ts';
+import { startWatchdog } from './watchdog.ts';
 
 const FORWARDED = ['SIGHUP', 'SIGINT', 'SIGQUIT', 'SIGTERM'] as const;
 const POLL_MS = 25;
@@ -68,7 +69,9 @@ export async function runProgram([file = '', ...args]: readonly string[], option
 
 async function supervise(child: ChildProcess, sharesTerminal: boolean, options: ProgramOptions): Promise<number> {
   const { interrupt, lost, killAfterMs } = options;
-  const tree = new ProcessTree(child, child.pid as number);
+  const pid = child.pid as number;
+  const tree = new ProcessTree(child, pid);
+  const dismissWatchdog = startWatchdog(sharesTerminal ? pid : -pid, killAfterMs);
   const received = new Set<NodeJS.Signals>();
   let terminated: Promise<void> | undefined;
   const terminate = (): void => {
@@ -96,6 +99,7 @@ async function supervise(child: ChildProcess, sharesTerminal: boolean, options: 
     await terminated;
     return code ?? SIGNALLED + constants.signals[signal];
   } finally {
+    dismissWatchdog();
     for (const name of FORWARDED) process.off(name, onSignal);
     interrupt.removeEventListener('abort', onInterrupt);
     lost.removeEventListener('abort', terminate);
