@@ -1,5 +1,5 @@
 /**
- * Configuration that changes while the program runs. Reads are local, and an invalid value does not reach the program.
+ * Configuration that changes while the program runs. Reads are local, and an invalid value counts as absent.
  *
  *     node examples/dist/live-config.js HOST:PORT
  *     npx kvorum client put config/limits '{"requestsPerSecond": 50}'
@@ -24,4 +24,6 @@ function printLimit(): void {
 
 printLimit();
 config.onChange(printLimit);
-await Promise.race([interrupted, config.closed]);
+// Outages do not end a mirror, but a permanent error does, such as a revoked token.
+const ended = await Promise.race([interrupted, config.closed]);
+if (ended instanceof Error) throw ended;

@@ -5,7 +5,7 @@
  *     node examples/dist/service-registry.js HOST:PORT ADDRESS
  */
 import { once } from 'node:events';
-import { connect } from 'kvorum';
+import { connect, KvorumError } from 'kvorum';
 
 const [servers = '127.0.0.1:45678', address = `instance-${process.pid}:8080`] = process.argv.slice(2);
 const stop = new AbortController();
@@ -21,8 +21,12 @@ instances.onChange(printInstances);
 
 // A lease is lost if this process is paused or cut off for too long. The process then registers again.
 while (!stop.signal.aborted) {
-  await using lease = await client.lease({ ttlMs: 3000, timeoutMs: Infinity });
-  await client.put(`services/api/${address}`, address, { lease });
-  const ended = AbortSignal.any([lease.signal, stop.signal]);
-  if (!ended.aborted) await once(ended, 'abort');
+  try {
+    await using lease = await client.lease({ ttlMs: 3000, signal: stop.signal });
+    const ended = AbortSignal.any([lease.signal, stop.signal]);
+    await client.put(`services/api/${address}`, address, { lease, signal: ended });
+    if (!ended.aborted) await once(ended, 'abort');
+  } catch (error) {
+    if (!(error instanceof KvorumError && (error.code === 'lease-expired' || error.retryable))) throw error;
+  }
 }
