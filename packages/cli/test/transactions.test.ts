@@ -69,3 +69,10 @@ test('the prompt counts the steps', async () => {
   expect((await prompt.stop()).status).toBe(0);
   expect(await count('{f}')).toBe(1);
 });
+
+test('a failed check does not call a key absent because the reply was too full for its value', async () => {
+  const keys = ['{large}1', '{large}2'];
+  for (const key of keys) await cluster().client.put(key, 'x'.repeat(600_000));
+  const { err } = await run(['txn', ...keys.map((key) => `check ${key} --absent`)]);
+  expect(err.split('\n')[1]).toMatch(/^MISMATCH \{large\}2: version \d+$/);
+});

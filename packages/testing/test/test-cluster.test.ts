@@ -46,7 +46,7 @@ describe('startTestCluster', () => {
     expect(await other.client.get('k')).toBeUndefined();
   });
 
-  it.each([{ nodes: 0 }, { nodes: 1.5 }, { partitions: 65 }, { nodes: 1, replication: 3 }])(
+  it.each([{ nodes: 0 }, { nodes: 1.5 }, { partitions: 65 }, { nodes: 1, replication: 3 }, 5 as never])(
     'refuses %o',
     async (options) => {
       await expect(startTestCluster(options)).rejects.toMatchObject({ code: 'bad-request' });

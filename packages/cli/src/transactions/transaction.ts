@@ -106,7 +106,9 @@ function reportRejected(states: readonly KeyState[]): Report {
     version,
   }));
   const mismatches = states.map(({ key, value, version }) => {
-    const has = value === undefined ? 'the key is absent' : `value ${showBytes(value)} version ${version}`;
+    // The reply omits values once it is full.
+    const shown = value === undefined ? '' : `value ${showBytes(value)} `;
+    const has = version === 0 ? 'the key is absent' : `${shown}version ${version}`;
     return `MISMATCH ${showBytes(key)}: ${has}`;
   });
   return {

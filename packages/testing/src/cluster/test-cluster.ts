@@ -28,6 +28,8 @@ const START_POLLS_MAX = 15_000;
  * @throws A `KvorumError` with the code `bad-request` for an invalid option.
  */
 export async function startTestCluster(options: TestClusterOptions = {}): Promise<TestCluster> {
+  if (typeof options !== 'object' || options === null)
+    throw new KvorumError('bad-request', 'startTestCluster takes an object of options, such as { nodes: 5 }');
   const clusterSize = checkCount('nodes', options.nodes ?? 3, NODES_MAX);
   const cluster = new InProcessCluster({
     clusterSize,

@@ -7,12 +7,11 @@
 import { setMaxListeners } from 'node:events';
 import { KvorumError } from '@kvorum/common';
 import type { Holder, LeaseEngine, Stop } from '../../core/index.ts';
+import { textDecoder } from '../results.ts';
 import type { LockHolder } from './locks.ts';
 
-const decoder = new TextDecoder('utf-8', { ignoreBOM: true });
-
 export function holderOf({ token, value }: Holder): LockHolder {
-  return { token, value: new Uint8Array(value), text: decoder.decode(value) };
+  return { token, value: new Uint8Array(value), text: textDecoder.decode(value) };
 }
 
 export function observeLeader(

@@ -4,14 +4,13 @@
  * State: the keys, the listeners, and whether the watch has ended.
  */
 import { bytesToMapKey, KvorumError } from '@kvorum/common';
-import { checkSignal, describe, keyBytes } from '../arguments.ts';
+import { checkSignal, keyBytes } from '../arguments.ts';
 import type { ClientContext } from '../context.ts';
 import type { Bytes } from '../key-value.ts';
+import { Listeners } from '../listeners.ts';
 import { MirroredKeys } from './mirrored-keys.ts';
 import { OpenWatch } from './open-watch.ts';
 import type { Mirror, MirrorChange, MirrorEntry, MirrorOptions, Watch } from './watch.ts';
-
-type Listener = (change: MirrorChange) => void;
 
 export async function openMirror(context: ClientContext, prefix: Bytes, options: MirrorOptions): Promise<Mirror> {
   const signal = checkSignal(options);
@@ -54,7 +53,7 @@ class OpenMirror implements Mirror {
   readonly closed: Promise<KvorumError | undefined>;
   readonly #watch: Watch;
   readonly #keys: MirroredKeys;
-  readonly #listeners = new Set<Listener>();
+  readonly #listeners = new Listeners<MirrorChange>();
   #isEnded = false;
 
   constructor(watch: Watch, keys: MirroredKeys) {
@@ -84,13 +83,8 @@ class OpenMirror implements Mirror {
     return sorted.map(([, entry]): [string, MirrorEntry] => [entry.keyText, entry]).values();
   }
 
-  onChange(listener: Listener): () => void {
-    if (typeof listener !== 'function')
-      throw new KvorumError('bad-request', `the listener must be a function; got ${describe(listener)}`);
-    // A wrapper, so that a function that is added twice is also removed twice.
-    const added: Listener = (change) => listener(change);
-    this.#listeners.add(added);
-    return () => void this.#listeners.delete(added);
+  onChange(listener: (change: MirrorChange) => void): () => void {
+    return this.#listeners.add(listener);
   }
 
   async close(): Promise<void> {
@@ -105,7 +99,8 @@ class OpenMirror implements Mirror {
 
   async #follow(): Promise<KvorumError | undefined> {
     try {
-      for await (const event of this.#watch) for (const change of this.#keys.apply(event)) this.#notify(change);
+      for await (const event of this.#watch)
+        for (const change of this.#keys.apply(event)) this.#listeners.notify(change);
       return undefined;
     } catch (error) {
       if (!(error instanceof KvorumError)) throw error;
@@ -113,19 +108,6 @@ class OpenMirror implements Mirror {
     } finally {
       this.#isEnded = true;
       this.#listeners.clear();
-    }
-  }
-
-  #notify(change: MirrorChange): void {
-    for (const listener of [...this.#listeners]) {
-      try {
-        if (this.#listeners.has(listener)) listener(change);
-      } catch (error) {
-        // As with an EventTarget, the exception is reported and the other listeners still run.
-        queueMicrotask(() => {
-          throw error;
-        });
-      }
     }
   }
 }

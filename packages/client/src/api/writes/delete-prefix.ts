@@ -83,7 +83,8 @@ function interruption(errors: readonly unknown[], deleted: number): unknown {
   if (!(first instanceof KvorumError)) return first;
   const isUncertain = errors.some((error) => error instanceof KvorumError && error.outcome === 'unknown');
   if (deleted === 0 && !isUncertain) return first;
-  const progress = `${isUncertain ? 'at least ' : ''}${deleted} ${deleted === 1 ? 'key was' : 'keys were'} deleted`;
+  const counted = `${isUncertain ? 'at least ' : ''}${deleted} ${deleted === 1 ? 'key was' : 'keys were'} deleted`;
+  const progress = deleted === 0 ? 'some keys may have been deleted' : counted;
   const message = `${first.message}; ${progress}; repeat the call to delete the rest`;
   return new KvorumError(first.code, message, { cause: first.cause, outcome: 'unknown' });
 }

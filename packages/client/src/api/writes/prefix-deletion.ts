@@ -24,7 +24,7 @@ export interface PrefixDeletion {
    * deleted and others not, and a key that is written meanwhile may survive. It is safe to call again after a failure.
    *
    * @throws `bad-request` for an empty prefix without `all`. Once a key has been deleted, every error has the outcome
-   *   `unknown`, and its message gives the number deleted.
+   *   `unknown`, and its message gives the last count of `onProgress`.
    */
   deletePrefix(prefix: Bytes, options?: DeletePrefixOptions): Promise<DeletePrefixResult>;
 }
