@@ -93,7 +93,7 @@ class InProcessCluster implements TestCluster {
   }
 
   partition(...sides: readonly (readonly (number | Client)[])[]): void {
-    if (sides.length === 0 || !sides.every((side) => Array.isArray(side)))
+    if (sides.length === 0 || sides.some((side) => !Array.isArray(side)))
       throw new KvorumError('bad-request', 'partition takes one array for each side, such as partition([1], [2, 3])');
     const hosts = sides.map((side) => side.map((member) => this.#hostOf(member)));
     if (new Set(hosts.flat()).size < hosts.flat().length)
