@@ -37,6 +37,19 @@ it('keeps TTLs, leaves out leased keys and locks, and repeats no fencing token',
   }
 });
 
+it('repeats no fencing token in two restores of a backup whose cluster was itself just restored', async () => {
+  await using source = await startTestCluster({ nodes: 1, partitions: 1 });
+  await source.client.restore(await backupOf(source.client));
+  const backup = await backupOf(source.client);
+  const firstToken = async (): Promise<number> => {
+    await using target = await startTestCluster({ nodes: 1, partitions: 1 });
+    await target.client.restore(backup);
+    return (await target.client.mutex('job').acquire()).token;
+  };
+  const earlier = await firstToken();
+  expect(await firstToken()).toBeGreaterThan(earlier);
+});
+
 it('ends the locks and resets the watches of the cluster that it restores into', async () => {
   await using cluster = await startTestCluster({ nodes: 1, partitions: 3 });
   const { client } = cluster;

@@ -79,7 +79,7 @@ export async function restore(
       layout,
       execute,
       countKeys: () => countKeys(context, { timeoutMs, signal }),
-      fence: (groups) => fenceForRestore(execute, groups, backup.revision, context.clock.wallMs()),
+      fence: (groups) => fenceForRestore(execute, groups, backup, context.clock.wallMs()),
     };
     return restoreInto(target, backup, onProgress);
   });

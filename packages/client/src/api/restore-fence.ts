@@ -4,11 +4,12 @@
  */
 import type { GroupId, Version } from '@kvorum/common';
 import { KvorumError, NO_KEY } from '@kvorum/common';
+import type { BackupFacts } from './backup.ts';
 import type { Execute } from './restore-markers.ts';
 
 /**
- * A restore's revisions start at no less than this many per millisecond since 1970. No group advances that fast, so a later restore of
- * the same backup starts above every fencing token that an earlier one has issued. Servers accept claims of up to twice this rate.
+ * A restore's first revision rises by this much per millisecond. No group advances that fast, so a later restore of the same backup
+ * starts above every fencing token that an earlier one has issued. Servers accept claims of up to twice this rate since 1970.
  */
 const REVISIONS_PER_MS = 500;
 
@@ -16,16 +17,20 @@ const REVISIONS_PER_MS = 500;
 export async function fenceForRestore(
   execute: Execute,
   groups: readonly GroupId[],
-  backupRevision: Version,
+  { revision, madeMs }: Pick<BackupFacts, 'revision' | 'madeMs'>,
   wallMs: number,
 ): Promise<void> {
-  const after = Math.max(backupRevision, Math.floor(wallMs) * REVISIONS_PER_MS);
+  const since = (startMs: number): Version => Math.max(0, Math.floor(wallMs - startMs)) * REVISIONS_PER_MS;
+  // The backup of a cluster that was itself restored is ahead of the clock for some hours.
+  const after = Math.max(since(0), revision + since(madeMs));
   const fenceOne = async (group: GroupId): Promise<void> => {
     for (const force of [false, true]) {
       try {
         await execute({ type: 'fence', key: NO_KEY, after, force }, group);
         return;
       } catch (error) {
+        // Such a group has no leases, locks or watches.
+        if (error instanceof KvorumError && error.code === 'unsupported') return;
         if (!(error instanceof KvorumError) || error.code !== 'forbidden') throw error;
       }
     }
