@@ -3,7 +3,7 @@
  */
 import { readFileSync } from 'node:fs';
 
-const DOCUMENTED = /\/\*\* (.+) \*\/\s+(?:export const |\| ')?([\w-]+)/g;
+const DOCUMENTED = /\/\*\* (.+?)(?: @internal)? \*\/\s+(?:export const |\| ')?([\w-]+)/g;
 
 /** The returned function throws for a name without a comment. */
 export function docComments(file: string): (name: string) => string {

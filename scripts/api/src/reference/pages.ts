@@ -35,6 +35,36 @@ const COMMANDS = [
   'migrate',
 ];
 
+type ConstantName = Extract<keyof typeof common, `${Uppercase<string>}_${'MIN' | 'MAX'}`>;
+
+const FORMAT_LIMITS: readonly ConstantName[] = [
+  'NODES_MAX',
+  'PARTITIONS_MAX',
+  'FRAME_BYTES_MAX',
+  'REQUESTS_PER_FRAME_MAX',
+  'OPERATIONS_PER_FRAME_MAX',
+  'COMMANDS_PER_REQUEST_MAX',
+  'COMMAND_BYTES_PER_REQUEST_MAX',
+];
+const COORDINATION_LIMITS: readonly ConstantName[] = [
+  'TRANSACTION_CHECKS_MAX',
+  'TRANSACTION_OPERATIONS_MAX',
+  'TRANSACTION_BYTES_MAX',
+  'TRANSACTION_READ_BYTES_MAX',
+  'DELETE_RANGE_KEYS_MAX',
+  'DELETE_RANGE_BYTES_MAX',
+  'KEY_TTL_MS_MIN',
+  'KEY_TTL_MS_MAX',
+  'LEASE_TTL_MS_MIN',
+  'LEASE_TTL_MS_MAX',
+  'LEASES_PER_GROUP_MAX',
+  'LEASE_KEYS_MAX',
+  'LEASE_PARTS_MAX',
+  'LEASED_BYTES_PER_GROUP_MAX',
+  'LOCK_PERMITS_MAX',
+  'LOCK_VALUE_BYTES_MAX',
+];
+
 /** The pages whose files differ from what the code says. */
 export function staleReferencePages(root: string): Page[] {
   const pages = { flags, limits, errors, metrics };
@@ -88,8 +118,8 @@ function limits(root: string): string[] {
       ['Name', 'Value', 'Bounds'],
       Object.entries(values).map(([name, value]) => [`\`${name}\``, formatLimit(name, value), describe(name)]),
     );
-  const { FRAME_BYTES_MAX, REQUESTS_PER_FRAME_MAX, OPERATIONS_PER_FRAME_MAX, COMMANDS_PER_REQUEST_MAX } = common;
-  const { COMMAND_BYTES_PER_REQUEST_MAX, PARTITIONS_MAX, NODES_MAX } = common;
+  const constants = (names: readonly ConstantName[]): string =>
+    rows(Object.fromEntries(names.map((name) => [name, common[name]])));
   return [
     '# Limits',
     '## Server',
@@ -97,15 +127,10 @@ function limits(root: string): string[] {
     rows(common.defaultLimits),
     '## Formats',
     'These are fixed, because clients, servers and data directories must agree on them.',
-    rows({
-      NODES_MAX,
-      PARTITIONS_MAX,
-      FRAME_BYTES_MAX,
-      REQUESTS_PER_FRAME_MAX,
-      OPERATIONS_PER_FRAME_MAX,
-      COMMANDS_PER_REQUEST_MAX,
-      COMMAND_BYTES_PER_REQUEST_MAX,
-    }),
+    constants(FORMAT_LIMITS),
+    '## Transactions, TTLs, leases and locks',
+    'These are fixed, because the replicas of a partition must agree on them.',
+    constants(COORDINATION_LIMITS),
   ];
 }
 
