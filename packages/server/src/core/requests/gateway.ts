@@ -148,6 +148,8 @@ export class Gateway {
     // Nothing is answered before it came.
     this.#repliesMs = undefined;
     for (const request of requests) {
+      // A reply may have closed the connection, and nothing would end a stream that is opened now.
+      if (link.isClosed as boolean) return;
       if (request.id <= link.lastRequestId) {
         link.close(`request id ${request.id} after ${link.lastRequestId}: ids must increase within a connection`);
         return;

@@ -22,6 +22,7 @@ class Rig {
   readonly answers: ((body: ReplyBody) => void)[] = [];
   readonly responders: Responder[] = [];
   scheduled = 0;
+  onRequest = (): void => undefined;
   readonly clock = new ManualClock();
   readonly gateway: Gateway;
   #id = 0;
@@ -31,6 +32,7 @@ class Rig {
       this.asked.push(body);
       this.answers.push((reply) => responder.reply(reply));
       this.responders.push(responder);
+      this.onRequest();
     };
     this.gateway = new Gateway(
       handler,
@@ -146,6 +148,14 @@ describe('a client frame', () => {
     expect(rig.responders.map((responder) => responder.isAbandoned())).toEqual([false]);
     rig.gateway.onClose(link);
     expect(rig.responders.map((responder) => responder.isAbandoned())).toEqual([true]);
+  });
+
+  it('opens no stream for the rest of a frame whose connection was closed meanwhile', () => {
+    const rig = new Rig();
+    const { link } = rig.open();
+    rig.onRequest = () => link.closeAsSlow();
+    rig.gateway.onFrame(link, encodeRequests([1, 2].map((id) => ({ id, body: { type: 'layout' }, credit: 1 }))));
+    expect([rig.asked.length, link.streams.size]).toEqual([1, 0]);
   });
 });
 
