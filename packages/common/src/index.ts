@@ -36,5 +36,5 @@ export * from './settings.ts';
 export * from './smoothed-time.ts';
 export * from './timings.ts';
 export type { Change } from './watch/changes.ts';
-export { changeKinds, decodeChanges, encodeChanges, writeChangeOfWatch } from './watch/changes.ts';
+export { changeKinds, decodeChanges, encodeChanges } from './watch/changes.ts';
 export * from './watch/watch-protocol.ts';

@@ -26,8 +26,7 @@ export type Change = { readonly revision: Version; readonly key: Uint8Array } &
 /** @internal */
 export const changeKinds = ['put', 'delete', 'expired', 'granted', 'released'] as const;
 
-/** @internal */
-export function writeChangeOfWatch(writer: Writer, change: Change): void {
+function writeChange(writer: Writer, change: Change): void {
   writer.u8(changeKinds.indexOf(change.type)).uint(change.revision).bytes(change.key);
   if ('token' in change) writer.uint(change.token);
   if ('value' in change) writer.bytes(change.value);
@@ -36,7 +35,7 @@ export function writeChangeOfWatch(writer: Writer, change: Change): void {
 /** @internal */
 export function encodeChanges(changes: readonly Change[]): Uint8Array {
   const writer = new Writer();
-  for (const change of changes) writeChangeOfWatch(writer, change);
+  for (const change of changes) writeChange(writer, change);
   return writer.finish();
 }
 

@@ -5,7 +5,7 @@
  */
 import type { Reader, Writer } from '../codec.ts';
 import { DecodeError } from '../codec.ts';
-import { readKind } from '../key-value/fields.ts';
+import { readKind, readOptionalUint, writeOptionalUint } from '../key-value/fields.ts';
 import { FRAME_BYTES_MAX, PARTITIONS_MAX } from '../limits.ts';
 import { checkChanges } from './changes.ts';
 import type { WatchEnd, WatchPart, WatchReply, WatchRequest, WatchTarget } from './watch-protocol.ts';
@@ -17,14 +17,14 @@ const endKinds = ['compacted', 'future', 'moved', 'unavailable'] as const;
 
 export function writeWatchRequest(writer: Writer, { target, groups }: WatchRequest): void {
   writeTarget(writer, target);
-  writer.list(groups, (_, { group, from }) => writeOptional(writer.uint(group), from));
+  writer.list(groups, (_, { group, from }) => writeOptionalUint(writer.uint(group), from));
 }
 
 export function readWatchRequest(reader: Reader): WatchRequest {
   const target = readTarget(reader);
   const groups = reader.list(PARTITIONS_MAX, () => ({
     group: reader.uint(PARTITIONS_MAX),
-    from: readOptional(reader),
+    from: readOptionalUint(reader),
   }));
   return { type: 'watch', target, groups };
 }
@@ -48,7 +48,7 @@ function writeTarget(writer: Writer, target: WatchTarget): void {
       if (target.end !== undefined) writer.bytes(target.end);
       return;
     case 'lock':
-      writeOptional(writer.bytes(target.name), target.token);
+      writeOptionalUint(writer.bytes(target.name), target.token);
       return;
   }
 }
@@ -63,7 +63,7 @@ function readTarget(reader: Reader): WatchTarget {
     case 'range':
       return { type, start: key, end: reader.bool() ? reader.keptBytes(FRAME_BYTES_MAX) : undefined };
     case 'lock':
-      return { type, name: key, token: readOptional(reader) };
+      return { type, name: key, token: readOptionalUint(reader) };
   }
 }
 
@@ -71,7 +71,7 @@ function writePart(writer: Writer, part: WatchPart): void {
   writer.u8(partKinds.indexOf(part.type)).uint(part.group);
   if (part.type === 'ended') return writeEnd(writer, part.end);
   writer.uint(part.from).uint(part.to - part.from);
-  writeOptional(writer.bytes(part.changes), part.ageMs);
+  writeOptionalUint(writer.bytes(part.changes), part.ageMs);
 }
 
 function readPart(reader: Reader): WatchPart {
@@ -83,7 +83,7 @@ function readPart(reader: Reader): WatchPart {
   if (!Number.isSafeInteger(to)) throw new DecodeError('revision longer than 53 bits');
   const changes = reader.bytes(FRAME_BYTES_MAX);
   checkChanges(changes, from, to);
-  return { type, group, from, to, changes, ageMs: readOptional(reader) };
+  return { type, group, from, to, changes, ageMs: readOptionalUint(reader) };
 }
 
 function writeEnd(writer: Writer, end: WatchEnd): void {
@@ -105,13 +105,4 @@ function readEnd(reader: Reader): WatchEnd {
     case 'unavailable':
       return { type };
   }
-}
-
-function writeOptional(writer: Writer, value: number | undefined): void {
-  writer.bool(value !== undefined);
-  if (value !== undefined) writer.uint(value);
-}
-
-function readOptional(reader: Reader): number | undefined {
-  return reader.bool() ? reader.uint() : undefined;
 }

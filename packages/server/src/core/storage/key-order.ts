@@ -17,6 +17,12 @@ export function compareKey(
   return keyEnd - keyStart - (end - start);
 }
 
+/** Compares bounds of ranges; undefined is behind all keys. @internal */
+export function compareEnds(one: Uint8Array | undefined, other: Uint8Array | undefined): number {
+  if (one === undefined || other === undefined) return Number(one === undefined) - Number(other === undefined);
+  return compareKey(one, other);
+}
+
 /** How many of so many things in order are before a place; `isBefore` says it of one. */
 export function countBefore(count: number, isBefore: (place: number) => boolean): number {
   let low = 0;

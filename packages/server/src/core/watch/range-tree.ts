@@ -5,7 +5,7 @@
  * `reach` is the highest end in a node's subtree.
  */
 import type { KeyRange } from '@kvorum/common';
-import { compareKey } from '../storage/key-order.ts';
+import { compareEnds, compareKey } from '../storage/key-order.ts';
 
 interface Node<Item> {
   readonly range: KeyRange;
@@ -93,8 +93,4 @@ function link<Item>(node: Node<Item>, left: Tree<Item>, right: Tree<Item>): Node
 
 function compareRanges(a: KeyRange, b: KeyRange): number {
   return compareKey(a.start, b.start) || compareEnds(a.end, b.end);
-}
-
-function compareEnds(a: KeyRange['end'], b: KeyRange['end']): number {
-  return a === undefined || b === undefined ? Number(a === undefined) - Number(b === undefined) : compareKey(a, b);
 }

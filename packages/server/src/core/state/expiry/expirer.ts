@@ -12,8 +12,8 @@ import type { ApplyContext, LogTime } from '../state-machine.ts';
 import { KEY_WORK_BYTES } from '../state-machine.ts';
 
 /** An entry stops with the lease or key that reaches one of these. They are not settings, because replicas must agree on them. */
-export const EXPIRED_KEYS_MAX = 1000;
-export const EXPIRED_BYTES_MAX = 1024 * 1024;
+const EXPIRED_KEYS_MAX = 1000;
+const EXPIRED_BYTES_MAX = 1024 * 1024;
 
 export class Expirer {
   readonly #keys: Keyspace;

@@ -6,7 +6,7 @@
  */
 import type { KeyRange } from '@kvorum/common';
 import { copyBytes } from '@kvorum/common';
-import { compareKey, countBefore } from '../../storage/key-order.ts';
+import { compareEnds, compareKey, countBefore } from '../../storage/key-order.ts';
 
 /** Beyond this number all ranges are forgotten, and scans find those again that are still in use. */
 const RANGES_MAX = 256;
@@ -74,10 +74,4 @@ export function keyAfter(key: Uint8Array): Uint8Array {
 
 function isEmpty({ start, end }: KeyRange): boolean {
   return compareEnds(start, end) >= 0;
-}
-
-/** Compares bounds of ranges; undefined is behind all keys. */
-function compareEnds(one: Uint8Array | undefined, other: Uint8Array | undefined): number {
-  if (one === undefined || other === undefined) return Number(one === undefined) - Number(other === undefined);
-  return compareKey(one, other);
 }
