@@ -48,7 +48,7 @@ export interface NodeOptions extends FormationOptions {
   readonly settings?: Settings;
   /** The replication protocols that groups may use. Default: all built-in protocols. */
   readonly protocols?: ProtocolTable;
-  /** The state machine of log protocols. Default: key-value. */
+  /** Replaces the state machine of log protocols. The node then refuses transactions, TTLs, leases, locks and watches. */
   readonly createMachine?: StateMachineFactory;
 }
 

@@ -27,7 +27,7 @@ import { NodeMeasures } from './node-measures.ts';
 import type { NodeCoreOptions, NodePorts } from './node-options.ts';
 import type { DeprecatedGroupView } from './replication/deprecated-group-view.ts';
 import type { LogView } from './replication/replication-protocol.ts';
-import { UnknownProtocol } from './replication/replication-protocol.ts';
+import { UnknownProtocol, withBasicOperations } from './replication/replication-protocol.ts';
 import type { Refused } from './replies.ts';
 import { RequestDispatcher } from './requests/dispatch.ts';
 import type { ClientLink } from './requests/gateway.ts';
@@ -334,7 +334,7 @@ export class NodeCore {
       instance,
       address,
       layout,
-      protocols,
+      protocols: createMachine === undefined ? protocols : withBasicOperations(protocols),
       settings: this.#settings,
       measures: this.#measures,
       peerCommits: this.#peerCommits,

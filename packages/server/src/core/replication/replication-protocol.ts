@@ -24,7 +24,7 @@ import type {
   Version,
   Writer,
 } from '@kvorum/common';
-import { METADATA_GROUP, METADATA_PROTOCOL } from '@kvorum/common';
+import { METADATA_GROUP, METADATA_PROTOCOL, operationTypes } from '@kvorum/common';
 import type { Ballot, Configuration, Entry, Term } from '@kvorum/consensus';
 import type { ReadBudget } from '../read-budget.ts';
 import type { StateMachineFactory } from '../state/state-machine.ts';
@@ -64,6 +64,16 @@ export interface ReplicationProtocol {
 
 /** The protocols that a program knows, by name. */
 export type ProtocolTable = ReadonlyMap<string, ReplicationProtocol>;
+
+/** The same protocols, offering only the operations that `applyCommand` and `answerQuery` execute. @internal */
+export function withBasicOperations(protocols: ProtocolTable): ProtocolTable {
+  const limited = (protocol: ReplicationProtocol): ReplicationProtocol => {
+    const { name, traits, hasLearners = false } = protocol;
+    const operations = new Set([...traits.operations].filter((type) => operationTypes.has(type)));
+    return { name, hasLearners, traits: { ...traits, operations }, open: (seat) => protocol.open(seat) };
+  };
+  return new Map(Array.from(protocols, ([name, protocol]) => [name, limited(protocol)]));
+}
 
 /** A layout asks for a protocol that this program does not know. */
 export class UnknownProtocol extends Error {

@@ -16,8 +16,10 @@ export function checkWatch(
   limits: Limits,
 ): GroupReply | undefined {
   const protocol = protocolOf(layout);
-  if (protocols.get(protocol)?.traits.order !== 'log') {
-    return refusal('unsupported', `the cluster runs ${protocol}, which has no log and does not support watches`);
+  // Only the state machine that has locks reports its changes.
+  if (protocols.get(protocol)?.traits.operations.has('lock') !== true) {
+    const remedy = 'use a protocol with a log and the built-in state machine';
+    return refusal('unsupported', `the cluster runs ${protocol} and does not support watches; ${remedy}`);
   }
   const gated = gateWatch(clusterVersionOf(layout));
   if (gated !== undefined) return gated;

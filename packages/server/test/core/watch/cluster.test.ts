@@ -2,8 +2,11 @@
 import type { Command, Credential } from '@kvorum/common';
 import { NO_KEY, settingsWith } from '@kvorum/common';
 import { describe, expect, it } from 'vitest';
+import { KeyValueMachine } from '../../../src/core/state/key-value/key-value-machine.ts';
+import { RecordCache } from '../../../src/core/state/key-value/record-cache.ts';
 import { ANONYMOUS, Caller, create, execute, formSecured, manage, revoke, token } from '../access/secured-cluster.ts';
 import { at, MemoryCluster } from '../changes/memory-cluster.ts';
+import { atomic, step } from '../state/coordination/rig.ts';
 import { b, put } from '../values.ts';
 import type { Stream } from './wire-client.ts';
 import { prefix, WireClient } from './wire-client.ts';
@@ -108,6 +111,18 @@ describe('a watch', () => {
     const { refusal } = watch(MemoryCluster.form(3, { partitions: 1, protocol: 'abd' }), 1);
     expect(refusal?.code).toBe('unsupported');
     expect(refusal?.message).toContain('abd');
+  });
+
+  it('and a transaction are refused if the nodes run a state machine of their own', () => {
+    const cluster = MemoryCluster.form(1, {
+      partitions: 1,
+      createMachine: (group, storage) => new KeyValueMachine(group, storage, new RecordCache(4096)),
+    });
+    cluster.run(500);
+    const caller = new Caller(cluster, 1, ANONYMOUS);
+    expect(caller.outcome(execute(caller.openSession(), [atomic([step.put('a', '')])]))).toBe('unsupported');
+    expect(watch(cluster, 1).refusal?.code).toBe('unsupported');
+    write(cluster, 1, put('a', ''));
   });
 
   it('stays within the prefixes of its token, and ends when that is revoked', () => {

@@ -1,6 +1,6 @@
 /** A watch hub behind the real gateway. The test plays the replicas and their leaders. */
 import type { Change, GroupId, Layout, Limits, Version } from '@kvorum/common';
-import { MetricsRegistry, settingsWith } from '@kvorum/common';
+import { allOperationTypes, MetricsRegistry, settingsWith } from '@kvorum/common';
 import { ManualClock } from '@kvorum/testing';
 import type { ClientLink } from '../../../src/core/requests/gateway.ts';
 import { Gateway } from '../../../src/core/requests/gateway.ts';
@@ -56,7 +56,7 @@ export class HubRig {
       settings,
       metrics,
       schedule,
-      protocols: new ScriptedProtocol(this.layout.groups[1]?.protocol).table,
+      protocols: new ScriptedProtocol(this.layout.groups[1]?.protocol, allOperationTypes).table,
       layout: () => this.layout,
       sendToLeader: ({ group }, waiter) => {
         this.queries += 1;
