@@ -47,7 +47,7 @@ export const LEASES_PER_GROUP_MAX = 20_000;
 /** Keys of one lease in one partition. @internal */
 export const LEASE_KEYS_MAX = 1000;
 /** Partitions, besides its home, in which one lease has keys. @internal */
-export const LEASE_PARTS_MAX = 256;
+export const LEASE_PARTS_MAX = 128;
 /** Keys with a lease in one partition, each counted as its name plus 128 bytes. @internal */
 export const LEASED_BYTES_PER_GROUP_MAX = 64 * 1024 * 1024;
 /** Leases in one renewal command, or in one page of a list. @internal */

@@ -12,9 +12,9 @@ export interface FenceCommand {
   readonly type: 'fence';
   /** Empty. */
   readonly key: Uint8Array;
-  /** The new revision is `FENCE_REVISION_JUMP` above the higher of this and the group's own. */
+  /** The new revision is more than `FENCE_REVISION_JUMP` above this one. Repeated fences do not add up, so they cannot use up the revisions. */
   readonly after: Version;
-  /** Needs the role admin. Without it, the command fails with `forbidden` if the group has keys or claims of other principals. */
+  /** Needs the role admin. Without it, the command fails with `forbidden` if the group has keys or leases of other principals. */
   readonly force: boolean;
 }
 

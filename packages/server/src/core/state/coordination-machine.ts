@@ -18,7 +18,7 @@ import type {
   Query,
   Version,
 } from '@kvorum/common';
-import { isBasicType, NO_KEY } from '@kvorum/common';
+import { FENCE_REVISION_JUMP, isBasicType, NO_KEY } from '@kvorum/common';
 import type { Flush } from '../storage/record-span.ts';
 import type { AppliedStateStorage, StateRecord } from '../storage/storage-ports.ts';
 import type { ChangeSink } from '../watch/change-sink.ts';
@@ -34,7 +34,7 @@ import { Leases } from './leases/leases.ts';
 import { claimLock, lockState } from './leases/lock-commands.ts';
 import { joinFlushes } from './side-records.ts';
 import type { ApplyContext, Execution, LogTime, StateMachine } from './state-machine.ts';
-import { failed } from './state-machine.ts';
+import { ENTRY_WORK_BYTES_MAX, failed, tooMuchWork } from './state-machine.ts';
 
 export interface MachineOptions {
   readonly cache: RecordCache;
@@ -48,13 +48,14 @@ interface Parts {
   readonly expirer: Expirer;
 }
 
-/** A short command can cause much work. Beyond this, the rest of an entry's coordination commands, but for renewals, must be sent again. */
-export const ENTRY_WORK_BYTES_MAX = 8 * 1024 * 1024;
-const tooMuchWork: Execution = {
-  type: 'not-executed',
-  code: 'busy',
-  message: 'the group is busy with large commands; retry later',
-};
+/** A fence looks at every lease. */
+const FENCE_WORK_BYTES = 1024 * 1024;
+
+/** The work of an entry beyond which a command of this type is not executed. No other command can crowd out renewals. */
+function workBytesMax(type: Command['type']): number {
+  if (isBasicType(type)) return Infinity;
+  return type === 'lease-renew' ? 8 * ENTRY_WORK_BYTES_MAX : ENTRY_WORK_BYTES_MAX;
+}
 
 export class CoordinationMachine implements StateMachine {
   readonly #group: GroupId;
@@ -77,7 +78,7 @@ export class CoordinationMachine implements StateMachine {
   apply(cursor: CommandCursor, version: Version, context: ApplyContext): Execution {
     const { type } = cursor;
     if (type === 'put' || type === 'cas' || type === 'cas-version') return this.#parts.keys.apply(cursor, version);
-    if (context.workBytes > ENTRY_WORK_BYTES_MAX && !isBasicType(type) && type !== 'lease-renew') return tooMuchWork;
+    if (context.workBytes > workBytesMax(type)) return { type: 'not-executed', ...tooMuchWork };
     return this.#execute(
       cursor.decode() as Exclude<Command, { type: 'put' | 'cas' | 'cas-version' }>,
       version,
@@ -118,20 +119,19 @@ export class CoordinationMachine implements StateMachine {
   }
 
   #fence({ after, force }: FenceCommand, context: ApplyContext): CommandResult {
+    context.workBytes += FENCE_WORK_BYTES;
     if (!force && this.#isInUse(context.principal)) return failed('forbidden');
-    const version = context.fence(after);
-    if (version === undefined) return failed('limit-exceeded');
+    const version = context.nextRevision(after + FENCE_REVISION_JUMP);
     this.endLeases();
     this.#changes.reset(version, 'fenced');
     return { type: 'fenced', version };
   }
 
-  /** Whether the group has keys, or claims of other principals. */
+  /** Whether the group has keys, or leases of other principals. */
   #isInUse(sender: number): boolean {
     const { keys, leases } = this.#parts;
     const [key] = keys.inOrder({ start: NO_KEY, end: undefined });
-    const claims = leases.table.inOrder(({ claim, principal }) => claim !== undefined && principal !== sender);
-    return key !== undefined || claims.length > 0;
+    return key !== undefined || leases.table.inOrder(({ principal }) => principal !== sender).length > 0;
   }
 
   query(query: Query, now: LogTime): Answer {

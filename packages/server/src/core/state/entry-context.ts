@@ -2,11 +2,8 @@
  * The time, sender and revision of the log entry that is being applied. Invariant: the revision only grows.
  */
 import type { Version } from '@kvorum/common';
-import { FENCE_REVISION_JUMP, FENCE_REVISION_MAX } from '@kvorum/common';
+import { FENCE_REVISION_JUMP } from '@kvorum/common';
 import type { ApplyContext } from './state-machine.ts';
-
-/** Clients cannot fence beyond this revision. The rest is left for commands and recoveries. */
-const FENCED_REVISION_MAX = FENCE_REVISION_MAX + 2 ** 50;
 
 export class EntryContext implements ApplyContext {
   logMs = 0;
@@ -32,11 +29,7 @@ export class EntryContext implements ApplyContext {
     return this.#revision;
   }
 
-  fence(after: Version): Version | undefined {
-    return Math.max(this.#revision, after) > FENCED_REVISION_MAX ? undefined : this.jump(after);
-  }
-
-  /** Skips more revisions than a recovery or a restore can lose, so that no version, session id or fencing token repeats. */
+  /** Skips more revisions than a recovery can lose, so that no version, session id or fencing token repeats. */
   jump(after: Version): Version {
     this.#revision = Math.max(this.#revision, after) + FENCE_REVISION_JUMP;
     return this.#revision;

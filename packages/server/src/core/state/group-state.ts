@@ -221,7 +221,7 @@ export class GroupState {
   ): CommandOutcome {
     if (session === 0) return outcomeOf(this.machine.apply(command, revision, this.#context));
     const { sequence } = command;
-    const admission = this.#sessions.admit(session, sequence, floor, revision, leaseMs, principal);
+    const admission = this.#sessions.admit(session, sequence, floor, revision, leaseMs, principal, this.#context);
     switch (admission.type) {
       case 'execute': {
         const execution = this.machine.apply(command, revision, this.#context);

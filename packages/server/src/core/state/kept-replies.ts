@@ -31,9 +31,14 @@ export class KeptReplies {
   }
 
   get(sequence: number): CommandResult | undefined {
-    const place = this.#placeOf(sequence);
-    const range = place < this.#ranges.length ? this.#ranges[place] : undefined;
-    return range !== undefined && range.first <= sequence ? resultAt(range, sequence) : undefined;
+    const range = this.#rangeOf(sequence);
+    return range && resultAt(range, sequence);
+  }
+
+  /** The size of the reply's value or lists; 0 if it has none, or is not kept. */
+  payloadBytesOf(sequence: number): number {
+    const range = this.#rangeOf(sequence);
+    return range === undefined ? 0 : bytesOf(range.result) - REPLY_BYTES;
   }
 
   /** Of a sequence that has none. */
@@ -61,6 +66,12 @@ export class KeptReplies {
     for (const range of this.#ranges)
       for (let sequence = range.first; sequence <= range.last; sequence += 1)
         yield [sequence, resultAt(range, sequence)];
+  }
+
+  #rangeOf(sequence: number): Range | undefined {
+    const place = this.#placeOf(sequence);
+    const range = place < this.#ranges.length ? this.#ranges[place] : undefined;
+    return range !== undefined && range.first <= sequence ? range : undefined;
   }
 
   /** How many ranges are below the sequence: mostly all. */

@@ -10,6 +10,8 @@ import type { CommandResult, Counter, Limits, Metrics, Problem, Settings, Timing
 import { decodeAll, readCommandResult, writeCommandResult, Writer } from '@kvorum/common';
 import { mark } from '../marks.ts';
 import { KeptReplies } from './kept-replies.ts';
+import type { ApplyContext } from './state-machine.ts';
+import { ENTRY_WORK_BYTES_MAX, tooMuchWork } from './state-machine.ts';
 
 interface Session {
   readonly id: number;
@@ -29,6 +31,8 @@ export type Admission =
   | { readonly type: 'execute' }
   /** It was executed before; this was its reply. */
   | { readonly type: 'done'; readonly result: CommandResult }
+  /** It was executed before, but its entry has no room for the work of repeating the reply. */
+  | { readonly type: 'postponed' }
   /** No such session, any more or at all. */
   | { readonly type: 'expired' }
   /** Below the floor: its reply was already taken or given up. */
@@ -38,6 +42,9 @@ export type Admission =
 
 const execute: Admission = { type: 'execute' };
 
+/** A repeated reply is decoded and encoded again. At this weight, those of one entry also fit into a frame. */
+const REPEAT_WORK_PER_BYTE = 4;
+
 /** What a client is told of a command that its session does not take. */
 export const notAdmitted: { readonly [T in Exclude<Admission['type'], 'execute' | 'done'>]: Problem } = {
   expired: { code: 'session-expired', message: 'the session is unknown or has expired; open a new one' },
@@ -45,6 +52,7 @@ export const notAdmitted: { readonly [T in Exclude<Admission['type'], 'execute' 
     code: 'bad-request',
     message: 'the sequence number is stale: the client has already acknowledged its reply',
   },
+  postponed: tooMuchWork,
   'beyond-window': { code: 'busy', message: 'the session has too many commands in flight' },
 };
 
@@ -98,8 +106,16 @@ export class Sessions {
     this.#evict();
   }
 
-  /** Looks a command up before it is executed, and forgets what the client no longer waits for. */
-  admit(id: number, sequence: number, floor: number, revision: number, leaseMs: number, principal = 0): Admission {
+  /** Looks a command up before it is executed, and forgets what the client no longer waits for. A repeated reply is charged to `entry`. */
+  admit(
+    id: number,
+    sequence: number,
+    floor: number,
+    revision: number,
+    leaseMs: number,
+    principal = 0,
+    entry?: Pick<ApplyContext, 'workBytes'>,
+  ): Admission {
     const session = this.#find(id);
     if (session === undefined || session.owner !== principal) {
       mark('session-expired');
@@ -110,6 +126,11 @@ export class Sessions {
     if (sequence < session.floor) {
       mark('session-stale');
       return { type: 'stale' };
+    }
+    const repeatedBytes = session.replies.payloadBytesOf(sequence);
+    if (repeatedBytes > 0 && entry !== undefined) {
+      if (entry.workBytes > ENTRY_WORK_BYTES_MAX) return { type: 'postponed' };
+      entry.workBytes += REPEAT_WORK_PER_BYTE * repeatedBytes;
     }
     const result = session.replies.get(sequence);
     if (result !== undefined) {

@@ -49,14 +49,16 @@ export interface ApplyContext extends LogTime {
    * amounts that are the same on every replica.
    */
   workBytes: number;
-  /** Takes a revision for a change that no command asked for. */
-  nextRevision(): Version;
-  /** Raises the revision far above its own value and `after`. Returns the new one, or undefined if no such revision is left. */
-  fence(after: Version): Version | undefined;
+  /** Takes a further revision, above `after`. */
+  nextRevision(after?: Version): Version;
 }
 
 /** The work of removing one key that no command names. */
 export const KEY_WORK_BYTES = 1024;
+/** A short command can cause much work. Once an entry has caused this much, its further costly commands must be sent again. */
+export const ENTRY_WORK_BYTES_MAX = 8 * 1024 * 1024;
+
+export const tooMuchWork: Problem = { code: 'busy', message: 'the group is busy with large commands; retry later' };
 
 export interface StateMachine {
   /** Executes the command that the cursor is at, whose bytes never change; `version` is its place in the order of the group's commands. */

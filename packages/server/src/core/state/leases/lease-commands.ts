@@ -67,6 +67,7 @@ export function renew(leases: Leases, command: Of<'lease-renew'>, context: Apply
   const renewed = command.leases.map((id) => {
     const lease = leases.ownedBy(context.principal, id);
     if (typeof lease === 'string') return undefined;
+    context.workBytes += LINK_BYTES * lease.links.length;
     leases.table.set(extended(lease, context.leaseMs + lease.ttlMs));
     return { grantedAt: lease.grantedAt, parts: lease.links };
   });
@@ -97,6 +98,7 @@ export function list(
     ({ id, principal }) => id > after && principal === context.principal && homeOfLease(id) === group,
   );
   const page = own.slice(0, LEASES_PER_COMMAND_MAX);
+  for (const { links } of page) context.workBytes += LINK_BYTES * links.length;
   const next = page.length < own.length ? page.at(-1)?.id : undefined;
   return { type: 'leases', leases: page.map((lease) => statusOf(leases, lease, context)), next };
 }

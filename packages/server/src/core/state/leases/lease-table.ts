@@ -59,8 +59,10 @@ export class LeaseTable {
 
   /** Adds or replaces a part. A part may gain a claim, which then never changes. */
   set(lease: Lease): void {
-    if (this.#byId.has(lease.id)) this.#records.set(numberToName(lease.id), lease);
-    else this.#records.create(numberToName(lease.id), lease);
+    const before = this.#byId.get(lease.id);
+    if (lease === before) return;
+    if (before === undefined) this.#records.create(numberToName(lease.id), lease);
+    else this.#records.set(numberToName(lease.id), lease);
     this.#index(lease);
   }
 

@@ -1,7 +1,16 @@
-import type { Command } from '@kvorum/common';
-import { FENCE_REVISION_JUMP, LEASE_PARTS_MAX, LEASES_PER_GROUP_MAX, NO_KEY } from '@kvorum/common';
+import type { Command, CommandResult } from '@kvorum/common';
+import {
+  defaultLimits,
+  FENCE_REVISION_JUMP,
+  FRAME_BYTES_MAX,
+  LEASE_PARTS_MAX,
+  LEASES_PER_COMMAND_MAX,
+  LEASES_PER_GROUP_MAX,
+  NO_KEY,
+} from '@kvorum/common';
 import { describe, expect, it } from 'vitest';
 import { CorruptRecord } from '../../../../src/core/index.ts';
+import { KeptReplies } from '../../../../src/core/state/kept-replies.ts';
 import { SIDE_RECORD, sideKinds } from '../../../../src/core/state/side-records.ts';
 import { add, b, put, remove } from '../../values.ts';
 import {
@@ -108,6 +117,18 @@ describe('a lease', () => {
     ]);
   });
 
+  it('with many parts cannot make renewals hold up an entry, or a session outgrow a snapshot', () => {
+    const parts = numbers(1000 - LEASE_PARTS_MAX, LEASE_PARTS_MAX).map((group) => link(1, group, 2 ** 52));
+    const rig = rigWith(grant(1), ...parts);
+    const renewal = renew(...new Array<number>(LEASES_PER_COMMAND_MAX).fill(1));
+    const results = rig.runAll(numbers(0, 20).map(() => renewal));
+    expect(results.at(-1)).toMatchObject({ type: 'refused', code: 'busy' });
+    // A session keeps one reply that crosses its limit, and the one at its floor.
+    const replies = new KeptReplies();
+    for (const sequence of [1, 2]) replies.add(sequence, results[0] as CommandResult);
+    expect(defaultLimits.replyBytesPerSessionMax + replies.bytes).toBeLessThan(FRAME_BYTES_MAX / 2);
+  });
+
   it('whose record is missing makes the state unusable', () => {
     const rig = rigWith(grant(1), putWith('a', leased(1)));
     const lost = rig.storage.dump(GROUP).filter(({ key }) => key[0] === SIDE_RECORD && key[1] === sideKinds.lease);
@@ -191,7 +212,7 @@ describe('a fence', () => {
     rigWith(lock('l', 1), lock('l', 2), putWith('leased', leased(1)), putWith('timed', ttl(100)));
 
   it.each([
-    ['fenced', (rig: Rig) => rig.run(fence(100))],
+    ['fenced', (rig: Rig) => rig.run(fence(99))],
     ['recovered', (rig: Rig) => rig.apply([{ type: 'recover', after: 100 }])],
   ])('(%s) jumps the revision, ends the leases, keeps TTLs and reports only a reset', (reason, act) => {
     const rig = inUse();
@@ -202,15 +223,17 @@ describe('a fence', () => {
     expect(rig.run(lock('l', 3))).toEqual({ type: 'claim', token: revision + 1, isHeld: true });
   });
 
-  it('needs force if the group has keys, or claims of another principal', () => {
+  it('needs force if the group has keys, or leases of another principal', () => {
+    expect(rigWith(grant(1)).run(fence(0, false), 7)).toEqual(failed('forbidden'));
     expect(rigWith(put('a', '')).run(fence(0, false))).toEqual(failed('forbidden'));
     const rig = rigWith(lock('l', 1));
     expect([rig.run(fence(0, false), 7), rig.run(fence(0, false))?.type]).toEqual([failed('forbidden'), 'fenced']);
   });
 
-  it('is refused before the revisions run out', () => {
-    const rig = inUse();
-    expect(rig.run(fence(Number.MAX_SAFE_INTEGER))).toEqual(failed('limit-exceeded'));
-    expect(rig.lock('l', 1)?.claim).toBe('held');
+  it('that is repeated neither uses up the revisions nor holds up its entry', () => {
+    const rig = new Rig();
+    const results = rig.runAll(numbers(0, 100).map(() => fence(0, false)));
+    expect(rig.state.applied.revision).toBeLessThan(2 * FENCE_REVISION_JUMP);
+    expect(results.at(-1)).toMatchObject({ type: 'refused', code: 'busy' });
   });
 });

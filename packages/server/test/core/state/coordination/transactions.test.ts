@@ -1,4 +1,4 @@
-import type { Command, TransactionCheck } from '@kvorum/common';
+import type { Command, CommandOutcome, TransactionCheck } from '@kvorum/common';
 import { encodeRestoreMarker, KEEP_EXPIRY, NO_EXPIRY, NO_KEY } from '@kvorum/common';
 import { describe, expect, it } from 'vitest';
 import { KeptReplies } from '../../../../src/core/state/kept-replies.ts';
@@ -134,6 +134,25 @@ describe('a transaction', () => {
     expect(restoreMarkerOf(rig.state)?.restored).toBe(1);
   });
 });
+
+it.each([atomic([step.get('a')]), cas('a', 'other', '')])(
+  'an entry repeats a large reply only a few times: $type',
+  (command) => {
+    const rig = new Rig();
+    rig.run(put('a', MIB));
+    rig.apply([{ type: 'open-session' }]);
+    const request = { ...execute([command]), session: rig.state.applied.revision };
+    const outcomes = (count: number): CommandOutcome[] =>
+      rig
+        .apply(Array.from({ length: count }, () => request))
+        .flatMap((reply) => (reply.type === 'results' ? reply.results : []));
+    const [first, ...repeated] = outcomes(20).map((outcome) =>
+      outcome.type === 'refused' ? outcome.code : outcome.type,
+    );
+    expect([repeated[0], repeated[3]]).toEqual([first, 'busy']);
+    expect(outcomes(1)[0]?.type).toBe(first);
+  },
+);
 
 describe('delete-range', () => {
   it('deletes the keys of the range at one revision', () => {
