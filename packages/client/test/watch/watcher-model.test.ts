@@ -22,9 +22,9 @@ class Consumer {
   isLoading = true;
   isStale = false;
 
-  constructor(servers: ModelServers) {
+  constructor(servers: ModelServers, watches: Watches) {
     this.#servers = servers;
-    this.#watches = new Watches(servers, () => undefined);
+    this.#watches = watches;
     this.#watcher = this.#open('state');
   }
 
@@ -132,29 +132,34 @@ function disturb(servers: ModelServers, consumer: Consumer): void {
 }
 
 describe('the watch engine against a model of the servers', () => {
-  it('delivers exactly the logs and exact states, under faults, backpressure and restarts from cursors', () => {
+  it.each([1, 3])('delivers exact logs and states to %i watchers under faults, backpressure and restarts', (count) => {
     for (let seed = 1; seed <= SEEDS; seed += 1) {
       const servers = new ModelServers(seed, { watchBufferBytes: 4000, watchCreditBytes: 600, watchReadsMax: 2 });
-      for (let count = 0; count < 30; count += 1) write(servers);
-      const consumer = new Consumer(servers);
+      for (let written = 0; written < 30; written += 1) write(servers);
+      const watches = new Watches(servers, () => undefined);
+      const consumers = Array.from({ length: count }, () => new Consumer(servers, watches));
       servers.lossPercent = 3;
       try {
         servers.run(15_000, () => {
           write(servers);
-          disturb(servers, consumer);
-          consumer.take(servers.draw(5));
+          disturb(servers, consumers[servers.draw(count)] as Consumer);
+          for (const consumer of consumers) consumer.take(servers.draw(5));
         });
         servers.lossPercent = 0;
         for (const node of NODES) servers.setFault(node, undefined);
-        servers.run(10_000, () => consumer.take(Infinity));
-        expect([consumer.isLoading, consumer.isStale]).toEqual([false, false]);
-        consumer.expectStateAt((group) => servers.group(group).revision);
-        consumer.close();
+        servers.run(10_000, () => consumers.forEach((consumer) => consumer.take(Infinity)));
+        // The watchers have caught up, so they share one subscription.
+        expect([...servers.streams].flatMap(({ groups }) => [...groups.keys()]).sort()).toEqual(GROUPS);
+        for (const consumer of consumers) {
+          expect([consumer.isLoading, consumer.isStale]).toEqual([false, false]);
+          consumer.expectStateAt((group) => servers.group(group).revision);
+          consumer.close();
+        }
         expect([servers.clock.timers, servers.streams.size]).toEqual([0, 0]);
       } catch (error) {
         throw new Error(`seed ${seed} failed`, { cause: error });
       }
     }
-    for (const [name, count] of Object.entries(reached)) expect(count, name).toBeGreaterThan(20);
+    for (const [name, times] of Object.entries(reached)) expect(times, name).toBeGreaterThan(20);
   });
 });

@@ -32,15 +32,20 @@ export class CoordinationLoad {
     const random = world.random.stream('workload shape');
     const timings = { ...defaultClientTimings, ...(random.chance(0.5) && smallBuffers) };
     this.applications = new Applications(world, timings, count);
-    this.watchers = [everything, ...random.shuffle(selections).slice(0, 2)].map(
-      (selection) => new WatchLoad(selection, random.pick(['now', 'state'])),
+    const [one, other] = random.shuffle(selections) as [Selection, Selection];
+    // Watchers of the same keys in one client share a subscription.
+    const watchersByClient = [[everything], [one, one], [other]].map((ofClient) =>
+      ofClient.map((selection) => new WatchLoad(selection, random.pick(['now', 'state']))),
     );
+    this.watchers = watchersByClient.flat();
     this.lock = new LockLoad('job', random.pick([1, 1, 2]));
     const writers = [this.transactions, ttlLoad, this.leases];
     for (let twice = 0; twice < 2; twice += 1)
       this.applications.start({ run: (app) => writers.forEach((program) => program.run(app)) });
     for (let contenders = this.lock.permits + 2; contenders > 0; contenders -= 1) this.applications.start(this.lock);
-    for (const watcher of this.watchers)
-      onResumption(world.network, this.applications.start(watcher), () => count('watches resumed at another member'));
+    for (const watchers of watchersByClient) {
+      const client = this.applications.start({ run: (app) => watchers.forEach((watcher) => watcher.run(app)) });
+      onResumption(world.network, client, () => count('watches resumed at another member'));
+    }
   }
 }

@@ -49,6 +49,10 @@ export class FollowedGroup {
     return this.revision === undefined && !this.isAccepted && this.failures + 1 >= this.#members.length;
   }
 
+  get isServed(): boolean {
+    return this.isAccepted && this.revision !== undefined && this.failures === 0;
+  }
+
   get #members(): readonly NodeId[] {
     return this.#host.layout()?.groups[this.group]?.members ?? [];
   }

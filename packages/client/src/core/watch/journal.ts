@@ -34,10 +34,17 @@ const SEGMENT_STEPS = 128;
 export class Trail {
   readonly #segment: Segment;
   readonly #end: number;
+  readonly #last: GroupPosition | undefined;
 
-  constructor(segment: Segment) {
+  constructor(segment: Segment, end = segment.steps.length, last?: GroupPosition) {
     this.#segment = segment;
-    this.#end = segment.steps.length;
+    this.#end = end;
+    this.#last = last;
+  }
+
+  /** The trail after one more step, which the journal has not recorded. */
+  with(position: GroupPosition): Trail {
+    return new Trail(this.#segment, this.#end, position);
   }
 
   get cursor(): Cursor {
@@ -50,6 +57,7 @@ export class Trail {
       const [group, revision, skip, load] = steps.slice(at, at + STEP_FIELDS) as Step;
       positions.set(group, { group, revision, skip, load });
     }
+    if (this.#last !== undefined) positions.set(this.#last.group, this.#last);
     return { clusterId: origin.clusterId, isLoading: origin.isLoading, groups: [...positions.values()] };
   }
 }

@@ -92,6 +92,22 @@ export class Subscription {
     this.#place(this.#groups);
   }
 
+  /** The revision that each group has reached. */
+  get positions(): WatchStart[] {
+    return this.#groups.map(({ group, revision }) => ({ group, from: revision }));
+  }
+
+  /** True while every group is being served, and is not stale. */
+  get isSteady(): boolean {
+    return !this.#isPaused && this.#stale.size === 0 && this.#groups.every((each) => each.isServed);
+  }
+
+  /** Takes over what a subscription at the same positions knows: that its revisions are genuine, and whether it is stale. */
+  continueFrom(other: Subscription): void {
+    for (const [place, each] of this.#groups.entries()) each.isAccepted = other.#groups[place]?.isAccepted === true;
+    if (other.#stale.size > 0) this.markStale();
+  }
+
   pause(): void {
     this.#isPaused = true;
   }

@@ -6,17 +6,8 @@
 import type { Change, GroupId } from '@kvorum/common';
 import type { ResetReason } from './followed-group.ts';
 import type { Trail } from './journal.ts';
-
-export interface ChangeItem {
-  readonly type: 'change';
-  readonly group: GroupId;
-  readonly change: Change;
-  /** True for a key of the state, which is a put with the key's version as its revision. */
-  readonly isState: boolean;
-  /** True if the next item is a change of the same revision. */
-  readonly hasMore: boolean;
-  readonly trail: Trail;
-}
+import type { Run } from './run.ts';
+import { ChangeItem } from './run.ts';
 
 export type WatchStatus =
   | { readonly type: 'synced' | 'resumed' }
@@ -24,16 +15,18 @@ export type WatchStatus =
   | { readonly type: 'reset'; readonly group: GroupId; readonly reason: ResetReason };
 
 /** `trail` is the position after the item. */
-export type WatchItem = ChangeItem | (WatchStatus & { readonly trail: Trail });
+type StatusItem = WatchStatus & { readonly trail: Trail };
+
+export type WatchItem = ChangeItem | StatusItem;
 
 /** The approximate memory of an item without its key and value. */
 const ITEM_BYTES = 400;
 
 export class WatchBuffer {
   readonly #bytesMax: number;
-  #incoming: WatchItem[] = [];
+  #incoming: (Run | StatusItem)[] = [];
   /** In reverse order. */
-  #outgoing: WatchItem[] = [];
+  #outgoing: (Run | StatusItem)[] = [];
   #bytes = 0;
   #isFull = false;
 
@@ -49,20 +42,26 @@ export class WatchBuffer {
     return this.#isFull;
   }
 
-  push(item: WatchItem): void {
-    this.#incoming.push(item);
-    this.#bytes += bytesOf(item);
+  push(entry: Run | StatusItem): void {
+    if (entry.type !== 'run') this.#bytes += ITEM_BYTES;
+    else if (entry.next === entry.changes.length) return;
+    else
+      for (let at = entry.next; at < entry.changes.length; at += 1) this.#bytes += bytesOf(entry.changes[at] as Change);
+    this.#incoming.push(entry);
     this.#isFull ||= this.#bytes >= this.#bytesMax;
   }
 
   take(): WatchItem | undefined {
+    if (this.isEmpty) return undefined;
     if (this.#outgoing.length === 0) {
       const empty = this.#outgoing;
       this.#outgoing = this.#incoming.reverse();
       this.#incoming = empty;
     }
-    const item = this.#outgoing.pop();
-    if (item !== undefined) this.#bytes -= bytesOf(item);
+    const entry = this.#outgoing[this.#outgoing.length - 1] as Run | StatusItem;
+    const item = entry.type === 'run' ? new ChangeItem(entry, entry.next++) : entry;
+    if (entry.type !== 'run' || entry.next === entry.changes.length) this.#outgoing.pop();
+    this.#bytes -= item.type === 'change' ? bytesOf(item.change) : ITEM_BYTES;
     this.#isFull &&= this.#bytes > this.#bytesMax / 2;
     return item;
   }
@@ -75,8 +74,6 @@ export class WatchBuffer {
   }
 }
 
-function bytesOf(item: WatchItem): number {
-  if (item.type !== 'change') return ITEM_BYTES;
-  const { change } = item;
+function bytesOf(change: Change): number {
   return ITEM_BYTES + change.key.length + (change.type === 'put' ? change.value.length : 0);
 }

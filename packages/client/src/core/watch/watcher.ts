@@ -12,15 +12,16 @@
  * 5. A cursor that lacks a group's starting point resumes with a reset. To make that rare, items are withheld until every group has
  *    started, or the buffer is full, or the watch is stale.
  */
-import type { Change, GroupId, Layout, PageEntry, Version, WatchStart, WatchTarget } from '@kvorum/common';
+import type { Change, GroupId, Layout, PageEntry, Version, WatchStart } from '@kvorum/common';
 import { KvorumError } from '@kvorum/common';
 import type { Cursor, Load } from './cursor.ts';
 import type { ResetReason } from './followed-group.ts';
 import { Journal } from './journal.ts';
 import type { KeySelection } from './key-selection.ts';
-import { groupsOf, keyAfter, rangeOf, targetOf } from './key-selection.ts';
+import { groupsOf, rangeOf } from './key-selection.ts';
+import type { Seat } from './shared-subscriptions.ts';
 import { StateLoader } from './state-loader.ts';
-import type { Subscription, SubscriptionListener } from './subscription.ts';
+import type { SubscriptionListener } from './subscription.ts';
 import type { WatchItem, WatchStatus } from './watch-buffer.ts';
 import { WatchBuffer } from './watch-buffer.ts';
 import type { WatchHost } from './watch-host.ts';
@@ -40,7 +41,8 @@ export interface WatcherListener {
 }
 
 export interface WatcherOwner {
-  subscribe(target: WatchTarget, starts: readonly WatchStart[], listener: SubscriptionListener): Subscription;
+  subscribe(keys: KeySelection, starts: readonly WatchStart[], listener: SubscriptionListener): Seat;
+  onReady(): void;
   /** Delays the client's writes to a group until the returned function is called. */
   holdWrites(group: GroupId): () => void;
   onClosed(): void;
@@ -60,9 +62,10 @@ export class Watcher {
   #unaccepted: Set<GroupId> | undefined = new Set();
   /** The groups whose state is not exact yet. */
   readonly #loading = new Set<GroupId>();
-  #subscription: Subscription | undefined;
+  #subscription: Seat | undefined;
   #journal = new Journal(unstarted('', [], false));
-  #taken = this.#journal.trail;
+  /** The consumer's position: that of the last item taken, or of the journal when the buffer was last empty. */
+  #taken: Pick<WatchItem, 'trail'> = { trail: this.#journal.trail };
   #isWithholding: boolean;
   #isStale = false;
   #isClosed = false;
@@ -82,7 +85,7 @@ export class Watcher {
 
   /** The position after the last item taken. Undefined while no starting point is known. */
   get cursor(): Cursor | undefined {
-    const { cursor } = this.#taken;
+    const { cursor } = this.#taken.trail;
     if (cursor.groups.length === 0) return typeof this.#spec.start === 'string' ? undefined : this.#spec.start;
     return cursor.isLoading || cursor.groups.some(({ revision }) => revision !== undefined) ? cursor : undefined;
   }
@@ -97,12 +100,12 @@ export class Watcher {
     this.#unaccepted = new Set(groups);
     if (typeof start === 'string') this.#startFrom(unstarted(layout.clusterId, groups, start === 'state'));
     else this.#startFrom(start);
-    this.#taken = this.#journal.trail;
+    this.#taken = { trail: this.#journal.trail };
     const [missed] = this.#unstarted.keys();
     if (typeof start !== 'string' && !start.isLoading && missed !== undefined) this.#reset(missed, 'compacted');
     for (const group of this.#unstarted.keys()) this.#unstarted.set(group, this.#owner.holdWrites(group));
     const starts = this.#journal.trail.cursor.groups.map(({ group, revision }) => ({ group, from: revision }));
-    this.#subscription = this.#owner.subscribe(targetOf(keys), starts, {
+    this.#subscription = this.#owner.subscribe(keys, starts, {
       onProgress: (group, from, to, changes) => this.#onProgress(group, from, to, changes),
       hasBacklog: () => !this.#buffer.isEmpty,
       onReset: (group, reason) => {
@@ -122,7 +125,7 @@ export class Watcher {
     if (this.#isWithholding) return undefined;
     const wasFull = this.#buffer.isFull;
     const item = this.#buffer.take();
-    if (item !== undefined) this.#taken = this.#buffer.isEmpty ? this.#journal.trail : item.trail;
+    if (item !== undefined) this.#taken = this.#buffer.isEmpty ? { trail: this.#journal.trail } : item;
     if (wasFull && !this.#buffer.isFull) {
       this.#subscription?.resume();
       this.#loader.proceed();
@@ -206,35 +209,25 @@ export class Watcher {
   }
 
   #pushChanges(group: GroupId, from: Version, to: Version, changes: readonly Change[]): void {
-    const journal = this.#journal;
-    const position = journal.positionOf(group);
-    const { skip, load } = position;
-    let ordinal = 0;
-    for (let index = 0; index < changes.length; index += 1) {
-      const change = changes[index] as Change;
-      const { revision } = change;
-      const following = changes[index + 1]?.revision;
-      const hasMore = following === revision;
-      ordinal += 1;
-      if (revision > from + 1 || ordinal > skip) {
-        if (hasMore) journal.advance(group, revision - 1, ordinal, load);
-        else journal.advance(group, following === undefined ? to : revision, 0, load);
-        this.#buffer.push({ type: 'change', group, change, isState: false, hasMore, trail: journal.trail });
-      }
-      if (!hasMore) ordinal = 0;
-    }
-    if (position.revision !== to) journal.advance(group, to, 0, load);
+    const { skip, load } = this.#journal.positionOf(group);
+    let next = 0;
+    while (next < skip && changes[next]?.revision === from + 1) next += 1;
+    const before = this.#journal.trail;
+    this.#buffer.push({ type: 'run', group, changes, isState: false, before, revision: to, skip: 0, load, next });
+    this.#journal.advance(group, to, 0, load);
   }
 
   #onPage(group: GroupId, entries: readonly PageEntry[], load: Load): void {
-    const journal = this.#journal;
-    const { revision = load.base, skip } = journal.positionOf(group);
-    for (const { key, version, value = EMPTY } of entries) {
-      journal.advance(group, revision, skip, { ...load, next: keyAfter(key) });
-      const change = { type: 'put', revision: version, key, value } as const;
-      this.#buffer.push({ type: 'change', group, change, isState: true, hasMore: false, trail: journal.trail });
-    }
-    journal.advance(group, revision, skip, load);
+    const { revision = load.base, skip } = this.#journal.positionOf(group);
+    const changes = entries.map(({ key, version, value = EMPTY }): Change => ({
+      type: 'put',
+      revision: version,
+      key,
+      value,
+    }));
+    const before = this.#journal.trail;
+    this.#buffer.push({ type: 'run', group, changes, isState: true, before, revision, skip, load, next: 0 });
+    this.#journal.advance(group, revision, skip, load);
     this.#checkSynced(group);
     // The remaining groups would otherwise wait for their next periodic progress report.
     if (this.#loader.isIdle && this.#unstarted.size === 0) this.#subscription?.requestProgress(this.#loading);
@@ -258,12 +251,13 @@ export class Watcher {
   #publish(): void {
     if (this.#isClosed) return;
     const { isEmpty, isFull } = this.#buffer;
-    if (isEmpty) this.#taken = this.#journal.trail;
+    if (isEmpty) this.#taken = { trail: this.#journal.trail };
     if (isFull) this.#subscription?.pause();
     const hasStarted = this.#unstarted.size === 0 && this.#subscription !== undefined;
     this.#isWithholding &&= !hasStarted && !isFull && !this.#isStale;
     if (this.#unaccepted !== undefined && hasStarted && (this.#unaccepted.size === 0 || isFull)) {
       this.#unaccepted = undefined;
+      this.#owner.onReady();
       this.#listener.onReady();
     }
     if (!isEmpty && !this.#isWithholding) this.#listener.onItems();

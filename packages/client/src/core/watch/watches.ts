@@ -7,6 +7,7 @@
 import type { CancelTimer, Layout, WatchStart, WatchTarget } from '@kvorum/common';
 import { KvorumError } from '@kvorum/common';
 import type { Denial } from '../denial.ts';
+import { SharedSubscriptions } from './shared-subscriptions.ts';
 import type { SubscriptionListener } from './subscription.ts';
 import { Subscription } from './subscription.ts';
 import type { WatchHost } from './watch-host.ts';
@@ -21,12 +22,14 @@ export class Watches {
   /** Both with their start times. */
   readonly #awaitingLayout = new Map<Watcher, number>();
   readonly #subscriptions = new Map<Subscription, number>();
+  readonly #shared: SharedSubscriptions;
   #cancelTimer: CancelTimer | undefined;
   #isClosed = false;
 
   constructor(host: WatchHost, denial: () => Denial | undefined) {
     this.#host = host;
     this.#denial = denial;
+    this.#shared = new SharedSubscriptions(host.clock, (...args) => this.subscribe(...args));
   }
 
   get isAwaitingLayout(): boolean {
@@ -37,7 +40,8 @@ export class Watches {
   watch(spec: WatchSpec, listener: WatcherListener): Watcher {
     const startMs = this.#host.clock.monotonicMs();
     const owner: WatcherOwner = {
-      subscribe: (target, starts, onChanges) => this.subscribe(target, starts, onChanges),
+      subscribe: (keys, starts, onChanges) => this.#shared.join(keys, starts, onChanges),
+      onReady: () => this.#shared.mergeSoon(),
       holdWrites: (group) => this.gate.hold(group, startMs),
       onClosed: () => {
         this.#awaitingLayout.delete(watcher);
@@ -108,6 +112,7 @@ export class Watches {
       if (denial === undefined || denial.sinceMs < startMs) subscription.check(nowMs);
       else subscription.fail(new KvorumError('unauthenticated', denial.message));
     }
+    this.#shared.mergeSoon();
   }
 }
 

@@ -1,0 +1,69 @@
+/**
+ * A run is a list of changes of one group that entered a watch together: a part of a stream, or a page of the state. It refers to the
+ * list that all watchers of a subscription share. An item is made only when it is taken, and its cursor only when that is read.
+ *
+ * Stateless, apart from the run's next index.
+ */
+import type { Change, GroupId, Version } from '@kvorum/common';
+import type { GroupPosition, Load } from './cursor.ts';
+import type { Trail } from './journal.ts';
+import { keyAfter } from './key-selection.ts';
+
+export interface Run {
+  readonly type: 'run';
+  readonly group: GroupId;
+  readonly changes: readonly Change[];
+  readonly isState: boolean;
+  /** The position of the watch before the run. */
+  readonly before: Trail;
+  /** The position of the group after the run. */
+  readonly revision: Version;
+  readonly skip: number;
+  readonly load: Load | undefined;
+  /** The index of the first change that has not been taken. */
+  next: number;
+}
+
+export class ChangeItem {
+  readonly type = 'change';
+  readonly change: Change;
+  readonly #run: Run;
+  readonly #index: number;
+
+  constructor(run: Run, index: number) {
+    this.change = run.changes[index] as Change;
+    this.#run = run;
+    this.#index = index;
+  }
+
+  get group(): GroupId {
+    return this.#run.group;
+  }
+
+  /** True for a key of the state, which is a put with the key's version as its revision. */
+  get isState(): boolean {
+    return this.#run.isState;
+  }
+
+  /** True if the next item is a change of the same revision. */
+  get hasMore(): boolean {
+    const { isState, changes } = this.#run;
+    const next = this.#index + 1;
+    return !isState && next < changes.length && (changes[next] as Change).revision === this.change.revision;
+  }
+
+  /** The position after this item. */
+  get trail(): Trail {
+    return this.#run.before.with(this.#position());
+  }
+
+  #position(): GroupPosition {
+    const { group, changes, isState, revision, skip, load } = this.#run;
+    if (isState) return { group, revision, skip, load: load && { ...load, next: keyAfter(this.change.key) } };
+    if (this.#index === changes.length - 1) return { group, revision, skip, load };
+    const own = this.change.revision;
+    if (!this.hasMore) return { group, revision: own, skip: 0, load };
+    const first = changes.findIndex((change) => change.revision === own);
+    return { group, revision: own - 1, skip: this.#index - first + 1, load };
+  }
+}
