@@ -19,6 +19,7 @@ import type { Listing, Result } from './result.ts';
 import type { Commit } from './transactions/transaction-block.ts';
 import type { ValueSource } from './value-source.ts';
 import { UsageError } from './words.ts';
+import { guardOption } from './keys/write-flags.ts';
 
 export type SessionCommand = Extract<ParsedCommand, { readonly name: 'level' | 'timing' | 'history' | 'help' }>;
 
@@ -72,7 +73,7 @@ export async function execute(
       const value = await options.values.read(command.value);
       await layoutOf(client, call);
       const key = command.key.bytes;
-      const { version } = await client.put(key, value, { ...call, ...command.expiry, guard: command.guard });
+      const { version } = await client.put(key, value, { ...call, ...command.expiry, ...guardOption(command) });
       return { type: 'written', command: 'put', key, version };
     }
     case 'cas':
@@ -81,7 +82,7 @@ export async function execute(
       await layoutOf(client, call);
       if ('prefix' in command) return deletePrefix(client, command, call, options.onProgress);
       const key = command.key.bytes;
-      const { existed, version } = await client.delete(key, { ...call, guard: command.guard });
+      const { existed, version } = await client.delete(key, { ...call, ...guardOption(command) });
       return { type: 'deleted', key, existed, version };
     }
     case 'add': {
@@ -90,7 +91,7 @@ export async function execute(
       const { value, version } = await client.add(key, command.delta, {
         ...call,
         ...command.expiry,
-        guard: command.guard,
+        ...guardOption(command),
       });
       return { type: 'added', key, value, version };
     }
@@ -157,7 +158,7 @@ async function compareAndSet(
       : { expected: expected.type === 'absent' ? undefined : await options.values.read(expected.value) };
   const next = await options.values.read(command.next);
   await layoutOf(client, call);
-  const result = await client.cas(key, expectation, next, { ...call, ...command.expiry, guard: command.guard });
+  const result = await client.cas(key, expectation, next, { ...call, ...command.expiry, ...guardOption(command) });
   const { version } = result;
   if (result.applied) return { type: 'written', command: 'cas', key, version };
   return { type: 'mismatch', key, version, value: result.value };

@@ -23,6 +23,8 @@ export function explainError(error: unknown, command: ParsedCommand | undefined,
 }
 
 function sentence(error: KvorumError, command: ParsedCommand | undefined): string {
+  // The hint gives this advice in terms of flags.
+  if (error.code === 'bad-cursor') return error.message.replace('; start a new watch without a cursor', '');
   if (error.outcome === 'not-applied') {
     return error.code === 'cancelled' ? 'cancelled; nothing was changed' : error.message;
   }

@@ -50,6 +50,8 @@ export function equivalentCommand(typed: string): CommandName | undefined {
 /** The likely reason why a command name is unknown, other than a typo. */
 export function explainName(typed: string): string | undefined {
   if (/^(?:\/\/|\/\*|--$|rem$)/i.test(typed)) return 'a comment begins with "#"';
+  if (/^(?:unlock|release|resign)$/i.test(typed))
+    return 'a lock is released when "lock NAME -- COMMAND" ends, or by Ctrl-C: see "help lock"';
   if (typed.includes('\0')) return 'the line has NUL bytes, so it is binary, or UTF-16 in a UTF-8 file';
   return explainLookalike(typed);
 }
@@ -60,6 +62,8 @@ export function explainOperands(operands: readonly Word[]): string | undefined {
   if (unquoted.slice(1).some((text) => text.startsWith('#')) || unquoted[0] === '#') {
     return 'a comment needs a line of its own';
   }
+  const last = unquoted.slice(-2).join(' ');
+  if (operands.length > 3 && /^(?:ex|px) \d+$/i.test(last)) return 'a TTL is written as --ttl 10s';
   // Inside a word, an apostrophe or a dash is plain text.
   return explainLookalike(unquoted.map((text) => text.replaceAll(/(?<=[\p{L}\p{N}])[’\p{Pd}]/gu, '')).join(' '));
 }

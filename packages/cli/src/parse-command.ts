@@ -9,7 +9,7 @@ import type { CommandName, CommandSpec } from './command-spec.ts';
 import { usageOf } from './command-spec.ts';
 import { commandTable, findCommand } from './command-table.ts';
 import { didYouMean } from './did-you-mean.ts';
-import { parseDuration } from './duration.ts';
+import { keyTtlRange, parseDuration } from './duration.ts';
 import { fileNameOf } from './file-name.ts';
 import { equivalentCommand, explainName } from './hints.ts';
 import type { DeletePrefixCommand } from './keys/delete-prefix.ts';
@@ -202,7 +202,7 @@ function build(name: WithOneForm, operands: readonly Word[], flags: Flags): Comm
     case 'ttl':
       return { name, key: first };
     case 'touch':
-      return { name, key: first, ttlMs: parseDuration('the TTL', second), ...parseGuardFlags(flags) };
+      return { name, key: first, ttlMs: parseDuration('the TTL', second, keyTtlRange), ...parseGuardFlags(flags) };
     case 'add':
       return { name, ...writeOf(first, flags), delta: operands[1] === undefined ? 1n : counterDelta(operands[1].text) };
     case 'backup':

@@ -212,7 +212,7 @@ class Repl {
       this.#queue = [];
       this.#running.abort();
       output.printLine('^C');
-      if (dropped > 0) output.notice(`${dropped} more lines are dropped`);
+      if (dropped > 0) output.notice(`${dropped} more ${dropped === 1 ? 'line is' : 'lines are'} dropped`);
       return;
     }
     const hadText = this.#editor.line !== '' || this.#reader.open !== undefined;

@@ -29,6 +29,8 @@ export interface Foreground {
   /** Standard input, unless it carries the commands. */
   readonly input: Readable | undefined;
   readonly output: Output;
+  /** Whether `print` writes JSON objects to standard output. */
+  readonly isJson: boolean;
   readonly print: (message: Message) => void;
 }
 

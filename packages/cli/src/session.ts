@@ -181,6 +181,7 @@ export class Session {
       timeoutMs: command.timeoutMs ?? timeoutMs,
       input,
       output,
+      isJson: command.json || this.#context.json,
       print: (message) => this.#printer(command.json).result({ type: 'report', ...message }, undefined),
     });
   }

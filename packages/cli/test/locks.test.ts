@@ -1,4 +1,6 @@
+import { startTestCluster } from '@kvorum/testing';
 import { describe, expect, test, vi } from 'vitest';
+import { diagnose, reportOutages } from '../src/locks/diagnose.ts';
 import { listProcesses } from '../src/locks/process-list.ts';
 import { objectsOf, useCluster } from './cluster-session.ts';
 
@@ -11,7 +13,11 @@ test('holds until Ctrl-C, while others wait or give up', async () => {
   await first.streams.seeError('holding the lock "a"');
   expect(await run(['lock', 'a', '--no-wait'])).toMatchObject({ status: 75, out: '' });
   const late = await run(['lock', 'a', '--wait', '20ms', '--json', '--', 'never-run']);
-  expect(late).toEqual({ status: 75, out: '{"command":"lock","name":"a","event":"not-acquired"}\n', err: '' });
+  expect(late).toEqual({
+    status: 75,
+    out: '{"command":"lock","name":"a","event":"not-acquired","reason":"held"}\n',
+    err: '',
+  });
   expect(await begin(['lock', 'a']).stop()).toMatchObject({ status: 130, out: '' });
 
   const second = begin(['lock', 'a']);
@@ -20,6 +26,30 @@ test('holds until Ctrl-C, while others wait or give up', async () => {
   expect(released.status).toBe(130);
   expect(Number((await second.stop()).out)).toBeGreaterThan(Number(released.out));
   await vi.waitFor(async () => expect(await stateOf('a')).toMatchObject(FREE), 10_000);
+});
+
+test('an outage is told apart from a held lock', async () => {
+  await using down = await startTestCluster({ nodes: 1, partitions: 1 });
+  down.kill(1);
+  const name = Uint8Array.of(97);
+  const stop = new AbortController();
+  const onOutage = vi.fn(() => stop.abort());
+  const reporting = reportOutages(down.client, name, stop.signal, onOutage);
+  expect(await diagnose(down.client, name, stop.signal)).toMatchObject({ reason: 'unavailable' });
+  await reporting;
+  expect(onOutage).toHaveBeenCalledWith(expect.stringContaining('the cluster is unavailable'));
+});
+
+test.each([
+  ['put k v --ttl 50ms', '--ttl must be from 100ms to 365d, not "50ms"; nothing was applied'],
+  ['touch k 366d', 'the TTL must be from 100ms to 365d, not "366d"; nothing was applied'],
+  ['lease grant 2d', 'the TTL must be from 1s to 1d, not "2d"; nothing was applied'],
+  ['lock k --ttl 10ms', '--ttl must be from 1s to 1d, not "10ms"; nothing was applied'],
+  ['lock k --permits 1001', '--permits must be from 1 to 1000, not "1001"; nothing was applied'],
+  ['unlock k', 'a lock is released when'],
+  ['put k v EX 10', 'a TTL is written as --ttl 10s'],
+])('%s is refused in the terms of the command line', async (line, message) => {
+  expect(await run(line)).toMatchObject({ status: 1, err: expect.stringContaining(message) as string });
 });
 
 test('--permits admits that many holders', async () => {
@@ -75,6 +105,11 @@ describe.runIf(process.platform !== 'win32')('with a command', () => {
     expect(await stateOf('e')).toMatchObject(FREE);
   });
 
+  test('--json starts an event on a new line after unfinished output', async () => {
+    const { out } = await run(['lock', 'i', '--json', '--', 'printf', 'hi'], { env });
+    expect(out).toMatch(/^\{.*"acquired".*\}\nhi\n\{.*"exited".*\}\n$/);
+  });
+
   test.each([
     ['./no-such-program', 127],
     ['/', 126],
@@ -91,7 +126,10 @@ describe.runIf(process.platform !== 'win32')('with a command', () => {
     expect(pids.map(isRunning)).toEqual([true, true]);
     const { leases } = cluster().client;
     for (const { id } of await leases.list()) await leases.revoke(id);
-    expect(await holder.done).toMatchObject({ status: 76, err: expect.stringContaining('"g" was lost') as string });
+    expect(await holder.done).toMatchObject({
+      status: 76,
+      err: expect.stringMatching(/"g" was lost, so the command was stopped: lease \w+ was revoked/) as string,
+    });
     expect(pids.map(isRunning)).toEqual([false, false]);
   });
 

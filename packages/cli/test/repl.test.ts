@@ -90,7 +90,7 @@ test('Ctrl-C cancels the running command, drops the lines behind it, and says wh
   terminal.type(CTRL_C);
   await terminal.see('^C');
   await terminal.see(PROMPT);
-  expect(terminal.err).toContain('1 more lines are dropped');
+  expect(terminal.err).toContain('1 more line is dropped');
   expect(terminal.err).toContain('the outcome of the put is unknown, it may still take effect; repeating it is safe');
   expect(client.calls).toEqual(['put a']);
 });

@@ -11,6 +11,12 @@ describe('startTestCluster', () => {
     expect(cluster.nodes).toContain(await cluster.leaderOf('city'));
   });
 
+  it('refuses kill and restart without a node', async () => {
+    await using cluster = await startTestCluster({ nodes: 1, partitions: 1 });
+    expect(() => cluster.kill()).toThrow('name at least one node');
+    expect(() => cluster.restart()).toThrow('name at least one node');
+  });
+
   it('elects another leader after a kill, and keeps the data across a restart of all nodes', async () => {
     await using cluster = await startTestCluster();
     await cluster.client.add('n', 1);

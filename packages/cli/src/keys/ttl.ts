@@ -10,7 +10,7 @@ import { bytesToJson } from '../json-printer.ts';
 import type { Report } from '../report.ts';
 import type { Word } from '../words.ts';
 import type { Guarded } from './write-flags.ts';
-import { guardFlags } from './write-flags.ts';
+import { guardFlags, guardOption } from './write-flags.ts';
 
 export const ttlSpecs: readonly CommandSpec[] = [
   {
@@ -61,7 +61,7 @@ const notFound = { notices: ['not found'], status: exitStatus.mismatch };
 export async function runTtlCommand(client: Client, command: TtlCommand, call: CallOptions): Promise<Report> {
   const key = command.key.bytes;
   if (command.name === 'ttl') return readTtl(client, key, call);
-  const options = { ...call, guard: command.guard };
+  const options = { ...call, ...guardOption(command) };
   const { existed } = await (command.name === 'touch'
     ? client.touch(key, command.ttlMs, options)
     : client.persist(key, options));

@@ -5,7 +5,7 @@ import type { Guard } from '@kvorum/client';
 import type { Flags } from '../command-arguments.ts';
 import { atMostOne, wholeNumber } from '../command-arguments.ts';
 import type { FlagSpec } from '../command-spec.ts';
-import { parseDuration } from '../duration.ts';
+import { keyTtlRange, parseDuration } from '../duration.ts';
 import { UsageError } from '../words.ts';
 
 export const expiryFlags: readonly FlagSpec[] = [
@@ -33,10 +33,15 @@ export interface Guarded {
   readonly guard?: Guard;
 }
 
+/** The client refuses a `guard` that is present but undefined. */
+export function guardOption({ guard }: Guarded): Guarded {
+  return guard === undefined ? {} : { guard };
+}
+
 export function parseExpiryFlags(flags: Flags): Expiry {
   atMostOne(flags, ['--ttl', '--lease', '--keep-ttl']);
   const ttl = flags.get('--ttl');
-  if (ttl !== undefined) return { ttlMs: parseDuration('--ttl', ttl) };
+  if (ttl !== undefined) return { ttlMs: parseDuration('--ttl', ttl, keyTtlRange) };
   const lease = flags.get('--lease');
   if (lease !== undefined) return { lease: lease.text };
   return flags.has('--keep-ttl') ? { keepTtl: true } : {};

@@ -6,7 +6,7 @@ import type { Given } from '../command-arguments.ts';
 import type { CommandSpec } from '../command-spec.ts';
 import { sections } from '../command-spec.ts';
 import { didYouMean } from '../did-you-mean.ts';
-import { parseDuration, showDuration } from '../duration.ts';
+import { leaseTtlRange, parseDuration, showDuration } from '../duration.ts';
 import { exitStatus } from '../exit-status.ts';
 import type { Report } from '../report.ts';
 import { showBytes } from '../show-bytes.ts';
@@ -61,7 +61,7 @@ export function parseLease({ operands: [first, operand, extra] }: Given): LeaseC
   const argument = action === 'grant' ? 'TTL' : 'ID';
   if (operand === undefined) throw new UsageError(`lease ${action} needs ${argument}: lease ${action} ${argument}`);
   if (extra !== undefined) throw new UsageError(`too many arguments for lease: lease ${action} ${argument}`);
-  if (action === 'grant') return { name, action, ttlMs: parseDuration('the TTL', operand) };
+  if (action === 'grant') return { name, action, ttlMs: parseDuration('the TTL', operand, leaseTtlRange) };
   return { name, action, id: operand.text };
 }
 
@@ -70,8 +70,10 @@ const notFound = { notices: ['not found: the lease has expired or was revoked'],
 export async function runLeaseCommand(
   client: Client,
   command: Exclude<LeaseCommand, { readonly action: 'keep' }>,
-  call: RequestOptions,
+  { signal, timeoutMs }: RequestOptions,
 ): Promise<Report> {
+  // Lease calls refuse the further options of a session's calls, such as `onServed`.
+  const call = { signal, timeoutMs };
   const head = { command: 'lease', action: command.action };
   switch (command.action) {
     case 'grant': {

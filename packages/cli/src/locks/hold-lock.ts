@@ -15,6 +15,7 @@ import { showBytes } from '../show-bytes.ts';
 import { withSpinner } from '../spinner.ts';
 import { escapeControls } from '../terminal-text.ts';
 import type { ValueSource } from '../value-source.ts';
+import { diagnose, HELD, reportOutages } from './diagnose.ts';
 import type { HoldCommand } from './lock-commands.ts';
 import { runProgram } from './run-program.ts';
 
@@ -24,16 +25,18 @@ export async function holdLock(
   values: ValueSource,
   foreground: Foreground,
 ): Promise<number> {
-  const { output, timeoutMs, print } = foreground;
+  const { output, signal, timeoutMs, print } = foreground;
   const waiting = `waiting for ${titleOf(command)} ...`;
   const held = await withSpinner(output, waiting, () => acquire(client, command, values, foreground));
   if (held === undefined) {
     const within = command.waitMs === undefined ? 'at once' : `within ${showDuration(command.waitMs)}`;
-    print({ json: eventOf(command, 'not-acquired'), notices: [`${titleOf(command)} was not acquired ${within}`] });
+    const { reason, text } = command.waitMs === undefined ? HELD : await diagnose(client, command.lockName, signal);
+    const notice = `${titleOf(command)} was not acquired ${within}: ${text}`;
+    print({ json: { ...eventOf(command, 'not-acquired'), reason }, notices: [notice] });
     return exitStatus.notAcquired;
   }
   try {
-    return await hold(held, command, foreground);
+    return await hold(client, held, command, foreground);
   } finally {
     // The exit status belongs to the program, and the lock expires in any case.
     await held.release({ timeoutMs }).catch((error: unknown) => {
@@ -49,10 +52,14 @@ async function acquire(
   client: Client,
   command: HoldCommand,
   values: ValueSource,
-  { signal, timeoutMs }: Foreground,
+  { signal, timeoutMs, output }: Foreground,
 ): Promise<HeldLock | undefined> {
   const { lockName, ttlMs, waitMs } = command;
   const wait = { signal, timeoutMs: waitMs };
+  const waiting = new AbortController();
+  const reporting = reportOutages(client, lockName, waiting.signal, (text) =>
+    output.notice(`still waiting for ${titleOf(command)}: ${text}`),
+  );
   try {
     if (command.name === 'elect')
       return await client.election(lockName, { ttlMs }).campaign(await values.read(command.value), wait);
@@ -61,11 +68,14 @@ async function acquire(
   } catch (error) {
     if (waitMs !== undefined && error instanceof KvorumError && error.code === 'timeout') return undefined;
     throw error;
+  } finally {
+    waiting.abort();
+    await reporting;
   }
 }
 
-async function hold(held: HeldLock, command: HoldCommand, foreground: Foreground): Promise<number> {
-  const { signal, input, output, print } = foreground;
+async function hold(client: Client, held: HeldLock, command: HoldCommand, foreground: Foreground): Promise<number> {
+  const { signal, input, output, isJson, print } = foreground;
   const { program, killAfterMs } = command;
   const { token } = held;
   const json = { ...eventOf(command, 'acquired'), token };
@@ -79,7 +89,15 @@ async function hold(held: HeldLock, command: HoldCommand, foreground: Foreground
   let status: number = exitStatus.interrupted;
   if (hasProgram && !held.signal.aborted) {
     const env = { ...output.env, KVORUM_LOCK_NAME: showBytes(command.lockName), KVORUM_FENCING_TOKEN: String(token) };
-    status = await runProgram(program, { env, input, output, killAfterMs, interrupt: signal, lost: held.signal });
+    status = await runProgram(program, {
+      env,
+      input,
+      output,
+      endsLine: isJson,
+      killAfterMs,
+      interrupt: signal,
+      lost: held.signal,
+    });
   } else if (!stop.aborted) await once(stop, 'abort');
 
   if (!held.signal.aborted) {
@@ -87,8 +105,23 @@ async function hold(held: HeldLock, command: HoldCommand, foreground: Foreground
     return status;
   }
   const stopped = hasProgram ? ', so the command was stopped' : '';
-  print({ json: { ...eventOf(command, 'lost'), token }, notices: [`${titleOf(command)} was lost${stopped}`] });
+  const message = await explainLoss(client, held, command, signal);
+  const notice = `${titleOf(command)} was lost${stopped}: ${message}`;
+  print({ json: { ...eventOf(command, 'lost'), token, message }, notices: [notice] });
   return exitStatus.lost;
+}
+
+/** A lease that could not be renewed says only that it has ended, so an outage or a revoked access token is added. */
+async function explainLoss(
+  client: Client,
+  held: HeldLock,
+  { lockName }: HoldCommand,
+  signal: AbortSignal,
+): Promise<string> {
+  const loss = held.signal.reason as KvorumError;
+  const end = escapeControls((loss.cause instanceof KvorumError ? loss.cause : loss).message);
+  const { reason, text } = await diagnose(client, lockName, signal);
+  return ['held', 'free', 'cancelled'].includes(reason) || end.includes(text) ? end : `${end}; ${text}`;
 }
 
 function titleOf({ name, lockName }: HoldCommand): string {

@@ -1,11 +1,13 @@
 /**
  * The syntax of `lock` and `elect`.
  */
+import { LOCK_PERMITS_MAX } from '@kvorum/common';
 import type { Given } from '../command-arguments.ts';
 import { atMostOne, wholeNumber } from '../command-arguments.ts';
 import type { CommandSpec, FlagSpec } from '../command-spec.ts';
 import { sections, usageOf } from '../command-spec.ts';
-import { parseDuration } from '../duration.ts';
+import type { DurationRange } from '../duration.ts';
+import { leaseTtlRange, parseDuration } from '../duration.ts';
 import type { Word } from '../words.ts';
 import { UsageError } from '../words.ts';
 
@@ -95,11 +97,14 @@ export interface ObserveCommand {
 export function parseLock(given: Given): HoldCommand {
   const { flags } = given;
   atMostOne(flags, ['--wait', '--no-wait']);
-  const permits = flags.get('--permits');
+  const word = flags.get('--permits');
+  const permits = word === undefined ? 1 : wholeNumber('--permits', word, 1);
+  if (permits > LOCK_PERMITS_MAX)
+    throw new UsageError(`--permits must be from 1 to ${LOCK_PERMITS_MAX}, not "${permits}"; nothing was applied`);
   return {
     ...parseClaim(given),
     name: 'lock',
-    permits: permits === undefined ? 1 : wholeNumber('--permits', permits, 1),
+    permits,
     waits: !flags.has('--no-wait'),
   };
 }
@@ -115,12 +120,12 @@ export function parseElect(given: Given): HoldCommand | ObserveCommand {
 }
 
 function parseClaim(given: Given): Claim {
-  const duration = (flag: string): number | undefined => {
+  const duration = (flag: string, range?: DurationRange): number | undefined => {
     const word = given.flags.get(flag);
-    return word && parseDuration(flag, word);
+    return word && parseDuration(flag, word, range);
   };
   const program = parseProgram(given);
-  const ttlMs = duration('--ttl') ?? TTL_MS;
+  const ttlMs = duration('--ttl', leaseTtlRange) ?? TTL_MS;
   return {
     program,
     lockName: (given.operands[0] as Word).bytes,

@@ -23,6 +23,7 @@ import { ProcessTree } from './process-tree.ts';
 import { startWatchdog } from './watchdog.ts';
 
 const FORWARDED = ['SIGHUP', 'SIGINT', 'SIGQUIT', 'SIGTERM'] as const;
+const NEWLINE = 0x0a;
 const POLL_MS = 25;
 /** Bounds the wait for a process that SIGKILL does not end: one of another user, or one that hangs in the kernel. */
 const KILL_ROUNDS_MAX = 40;
@@ -32,6 +33,8 @@ export interface ProgramOptions {
   /** Undefined: the program gets no input. */
   readonly input: Readable | undefined;
   readonly output: Output;
+  /** Ends an unfinished last line of the program's output, which then passes through a pipe. */
+  readonly endsLine?: boolean;
   readonly killAfterMs: number;
   /** Terminates the program, unless the cause is a signal that was passed on to it. */
   readonly interrupt: AbortSignal;
@@ -41,7 +44,7 @@ export interface ProgramOptions {
 
 /** Returns the exit status as a shell would report it. */
 export async function runProgram([file = '', ...args]: readonly string[], options: ProgramOptions): Promise<number> {
-  const { env, input, output } = options;
+  const { env, input, output, endsLine = false } = options;
   const sharesTerminal = input === process.stdin && (isTerminal(input) || isTerminal(output.notices));
   let child: ChildProcess;
   try {
@@ -50,7 +53,7 @@ export async function runProgram([file = '', ...args]: readonly string[], option
       detached: !sharesTerminal && process.platform !== 'win32',
       stdio: [
         input === process.stdin ? 'inherit' : 'ignore',
-        output.data === process.stdout ? 'inherit' : 'pipe',
+        output.data === process.stdout && !endsLine ? 'inherit' : 'pipe',
         output.notices === process.stderr ? 'inherit' : 'pipe',
       ],
     });
@@ -64,7 +67,14 @@ export async function runProgram([file = '', ...args]: readonly string[], option
   }
   child.stdout?.pipe(output.data, { end: false });
   child.stderr?.pipe(output.notices, { end: false });
-  return supervise(child, sharesTerminal, options);
+  let lastByte: number | undefined;
+  child.stdout?.on('data', (chunk: Buffer) => (lastByte = chunk.at(-1)));
+  // A pipe whose destination has failed stays paused, and would block the program for ever.
+  const drain = (): void => void child.stdout?.unpipe(output.data).resume();
+  output.data.once('error', drain);
+  const status = await supervise(child, sharesTerminal, options).finally(() => output.data.off('error', drain));
+  if (endsLine && lastByte !== undefined && lastByte !== NEWLINE) output.data.write('\n');
+  return status;
 }
 
 async function supervise(child: ChildProcess, sharesTerminal: boolean, options: ProgramOptions): Promise<number> {

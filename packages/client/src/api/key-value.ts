@@ -40,9 +40,10 @@ export interface ExpiryOptions {
 export interface GuardOptions extends CallOptions {
   /**
    * Applies the write only while this token holds the lock; otherwise the write rejects with `lock-lost`. The key and
-   * the lock's name must share a `{tag}`, unless the cluster has one partition.
+   * the lock's name must share a `{tag}`, unless the cluster has one partition. `undefined`, as from a failed
+   * `tryAcquire`, is refused with `bad-request`; omit the option to write without a guard.
    */
-  readonly guard?: Guard | undefined;
+  readonly guard?: Guard;
 }
 
 /** Options of `put`, `cas` and `add`. */

@@ -45,7 +45,7 @@ import { formatToken } from './session-token.ts';
 import { AtomicBuilder } from './transactions/atomic-builder.ts';
 import { runTransaction } from './transactions/run-transaction.ts';
 import type { Atomic, Transaction, TransactionOptions } from './transactions/transactions.ts';
-import { warnOfUnknownOptions } from './unknown-options.ts';
+import { refuseUnknownOptions, warnOfUnknownOptions } from './unknown-options.ts';
 import type { Verification } from './verify.ts';
 import { openMirror } from './watch/open-mirror.ts';
 import { OpenWatch } from './watch/open-watch.ts';
@@ -125,56 +125,56 @@ export class NetworkClient implements Client {
   }
 
   deletePrefix(prefix: Bytes, options: DeletePrefixOptions = {}): Promise<DeletePrefixResult> {
-    warnOfUnknownOptions.deletePrefix(options);
     return deletePrefix(this.#context, prefix, options);
   }
 
-  touch(key: Bytes, ttlMs: number, options: GuardOptions = {}): Promise<TouchResult> {
-    warnOfUnknownOptions.touch(options);
+  async touch(key: Bytes, ttlMs: number, options: GuardOptions = {}): Promise<TouchResult> {
+    refuseUnknownOptions.touch(options);
     return touch(this.#context, key, ttlMs, options);
   }
 
-  persist(key: Bytes, options: GuardOptions = {}): Promise<TouchResult> {
-    warnOfUnknownOptions.persist(options);
+  async persist(key: Bytes, options: GuardOptions = {}): Promise<TouchResult> {
+    refuseUnknownOptions.persist(options);
     return persist(this.#context, key, options);
   }
 
-  ttl(key: Bytes, options: CallOptions = {}): Promise<TtlResult | undefined> {
-    warnOfUnknownOptions.ttl(options);
+  async ttl(key: Bytes, options: CallOptions = {}): Promise<TtlResult | undefined> {
+    refuseUnknownOptions.ttl(options);
     return readTtl(this.#context, key, options);
   }
 
-  atomic(): Atomic {
+  atomic(options?: unknown): Atomic {
+    refuseUnknownOptions.atomic(options);
     return new AtomicBuilder(this.#context);
   }
 
-  transaction<Result>(
+  async transaction<Result>(
     body: (tx: Transaction) => Result | Promise<Result>,
     options: TransactionOptions = {},
   ): Promise<Result> {
-    warnOfUnknownOptions.transaction(options);
+    refuseUnknownOptions.transaction(options);
     return runTransaction(this.#context, body, options);
   }
 
   bucket<Output, Input>(name: string, options: FormatOptions<Output> = {}): Bucket<Output, Input> {
-    warnOfUnknownOptions.bucket(options);
+    refuseUnknownOptions.bucket(options);
     return new ClientBucket<Output, Input>(this, name, options);
   }
 
   // ---- coordination ----
 
   watch(options: WatchOptions): Watch {
-    warnOfUnknownOptions.watch(options);
+    refuseUnknownOptions.watch(options);
     return new OpenWatch(this.#context, options);
   }
 
-  mirror(prefix: Bytes, options: MirrorOptions = {}): Promise<Mirror> {
-    warnOfUnknownOptions.mirror(options);
+  async mirror(prefix: Bytes, options: MirrorOptions = {}): Promise<Mirror> {
+    refuseUnknownOptions.mirror(options);
     return openMirror(this.#context, prefix, options);
   }
 
-  waitFor(...[key, predicate, options = {}]: Parameters<Watching['waitFor']>): ReturnType<Watching['waitFor']> {
-    warnOfUnknownOptions.waitFor(options);
+  async waitFor(...[key, predicate, options = {}]: Parameters<Watching['waitFor']>): ReturnType<Watching['waitFor']> {
+    refuseUnknownOptions.waitFor(options);
     return waitFor(this.#context, key, predicate, options);
   }
 
@@ -183,17 +183,17 @@ export class NetworkClient implements Client {
   }
 
   mutex(name: Bytes, options?: LockOptions): Lock {
-    warnOfUnknownOptions.mutex(options);
+    refuseUnknownOptions.mutex(options);
     return createLock(this.#leaseContext, name, 1, options);
   }
 
   semaphore(name: Bytes, permits: number, options?: LockOptions): Lock {
-    warnOfUnknownOptions.semaphore(options);
+    refuseUnknownOptions.semaphore(options);
     return createLock(this.#leaseContext, name, permits, options);
   }
 
   election(name: Bytes, options?: LockOptions): Election {
-    warnOfUnknownOptions.election(options);
+    refuseUnknownOptions.election(options);
     return createElection(this.#leaseContext, name, options);
   }
 

@@ -1,6 +1,9 @@
 /**
- * Warns about options that a call ignores. Types catch them in TypeScript only, and `count({ start, end })` would count every key.
+ * Finds options that a call does not know. Types catch them in TypeScript only, and `count({ start, end })` would count every key.
+ * Transactions, TTLs, buckets, watches, leases and locks refuse them. The other calls warn, because existing programs may pass them.
  */
+import { KvorumError } from '@kvorum/common';
+import { describe } from './arguments.ts';
 import type { BackupOptions } from './backup.ts';
 import type { SchemaBucketOptions, UpdateOptions } from './buckets/buckets.ts';
 import type { ConnectOptions } from './client.ts';
@@ -30,7 +33,7 @@ const scan: Names<ScanOptions> = { ...range, reverse: true, limit: true, cursor:
 const guarded: Names<GuardOptions> = { guard: true, ...call };
 const expiry: Names<ExpiryOptions> = { ttlMs: true, keepTtl: true, lease: true };
 const write: Names<WriteOptions> = { ...expiry, ...guarded };
-const counter: Names<CounterOptions> = { min: true, max: true, ...expiry };
+const counter: Names<Omit<CounterOptions, 'guard'>> = { min: true, max: true, ...expiry };
 const transaction: Names<TransactionOptions> = { attempts: true, ...guarded };
 const update: Names<UpdateOptions> = { attempts: true, ...write };
 const deletePrefix: Names<DeletePrefixOptions> = { all: true, onProgress: true, ...call };
@@ -63,6 +66,9 @@ const connect: Names<ConnectOptions> = {
 /** Bounds the warnings of one method, for a program that passes data as options. */
 const WARNINGS_MAX = 20;
 
+const GUARD_ELSEWHERE =
+  '; a guard applies to one write or a whole transaction: use commit({ guard }) or transaction(body, { guard })';
+
 export type OptionCheck = (options: unknown) => void;
 
 /** Warns once per process for each unknown name. */
@@ -71,6 +77,8 @@ function checkOf(method: string, names: object): OptionCheck {
   const silent = new Set(known);
   // A call that takes `ttlMs` refuses `ttl` instead of ignoring it.
   if (silent.has('ttlMs')) silent.add('ttl');
+  // Likewise, a call that takes `guard` refuses `lock`.
+  if (silent.has('guard')) silent.add('lock');
   return (options) => {
     if (typeof options !== 'object') return;
     for (const name in options) {
@@ -81,6 +89,25 @@ function checkOf(method: string, names: object): OptionCheck {
         type: 'KvorumWarning',
         code: 'KVORUM_UNKNOWN_OPTION',
       });
+    }
+  };
+}
+
+/** Throws `bad-request` for an unknown name, and for options that are not an object. */
+function refusalOf(method: string, names: object): OptionCheck {
+  const known = new Set(Object.keys(names));
+  const list = known.size === 0 ? 'it takes no options' : `its options are ${[...known].join(', ')}`;
+  return (options) => {
+    if (options === undefined) return;
+    if (typeof options !== 'object' || options === null || Array.isArray(options))
+      throw new KvorumError('bad-request', `${method}() got ${describe(options)} as its options; ${list}`);
+    for (const name in options) {
+      // The check of the TTL refuses `ttl` with a better message.
+      if (known.has(name) || (name === 'ttl' && known.has('ttlMs'))) continue;
+      const isGuard = name === 'guard' || name === 'lock';
+      if (!isGuard && (options as Record<string, unknown>)[name] === undefined) continue;
+      const remedy = !isGuard ? '' : known.has('guard') ? '; pass a held lock as guard' : GUARD_ELSEWHERE;
+      throw new KvorumError('bad-request', `${method}() has no option "${name}"; ${list}${remedy}`);
     }
   };
 }
@@ -97,37 +124,10 @@ export const warnOfUnknownOptions = {
   cas: checkOf('cas', write),
   add: checkOf('add', write),
   delete: checkOf('delete', guarded),
-  touch: checkOf('touch', guarded),
-  persist: checkOf('persist', guarded),
-  ttl: checkOf('ttl', call),
-  deletePrefix: checkOf('deletePrefix', deletePrefix),
-  putStep: checkOf("a transaction's put", expiry),
-  addStep: checkOf("a transaction's add", counter),
-  commit: checkOf('commit', guarded),
-  transaction: checkOf('transaction', transaction),
-  bucket: checkOf('bucket', bucket),
-  update: checkOf('update', update),
-  lease: checkOf('lease', lease),
-  getLease: checkOf('leases.get', request),
-  listLeases: checkOf('leases.list', request),
-  renewLease: checkOf('leases.renew', request),
-  keepLease: checkOf('leases.keep', request),
-  revokeLease: checkOf('revoke', request),
-  mutex: checkOf('mutex', lock),
-  semaphore: checkOf('semaphore', lock),
-  election: checkOf('election', lock),
-  acquire: checkOf('acquire', request),
-  tryAcquire: checkOf('tryAcquire', request),
-  release: checkOf('release', request),
-  lockState: checkOf('state', request),
-  observe: checkOf('observe', { signal: true }),
   backup: checkOf('backup', backup),
   restore: checkOf('restore', backup),
   verify: checkOf('verify', backup),
   ready: checkOf('ready', call),
-  watch: checkOf('watch', watch),
-  mirror: checkOf('mirror', wait),
-  waitFor: checkOf('waitFor', wait),
   inspect: checkOf('inspect', call),
   finalize: checkOf('cluster.finalize', call),
   enforceSecurity: checkOf('cluster.enforceSecurity', cluster),
@@ -139,4 +139,45 @@ export const warnOfUnknownOptions = {
   progress: checkOf('cluster.progress', cluster),
   planRecovery: checkOf('cluster.planRecovery', cluster),
   recover: checkOf('cluster.recover', change),
+};
+
+export const refuseUnknownOptions = {
+  touch: refusalOf('touch', guarded),
+  persist: refusalOf('persist', guarded),
+  ttl: refusalOf('ttl', call),
+  deletePrefix: refusalOf('deletePrefix', deletePrefix),
+  putStep: refusalOf("a transaction's put", expiry),
+  addStep: refusalOf("a transaction's add", counter),
+  commit: refusalOf('commit', guarded),
+  transaction: refusalOf('transaction', transaction),
+  bucket: refusalOf('bucket', bucket),
+  update: refusalOf('update', update),
+  lease: refusalOf('lease', lease),
+  getLease: refusalOf('leases.get', request),
+  listLeases: refusalOf('leases.list', request),
+  renewLease: refusalOf('leases.renew', request),
+  keepLease: refusalOf('leases.keep', request),
+  revokeLease: refusalOf('revoke', request),
+  mutex: refusalOf('mutex', lock),
+  semaphore: refusalOf('semaphore', lock),
+  election: refusalOf('election', lock),
+  acquire: refusalOf('acquire', request),
+  tryAcquire: refusalOf('tryAcquire', request),
+  release: refusalOf('release', request),
+  lockState: refusalOf('state', request),
+  observe: refusalOf('observe', { signal: true }),
+  watch: refusalOf('watch', watch),
+  mirror: refusalOf('mirror', wait),
+  waitFor: refusalOf('waitFor', wait),
+  atomic: refusalOf('atomic', {}),
+  checkStep: refusalOf("a transaction's check", {}),
+  condition: refusalOf("a transaction's check", { version: true, exists: true, absent: true, value: true }),
+  getStep: refusalOf("a transaction's get", {}),
+  deleteStep: refusalOf("a transaction's delete", {}),
+  bucketGet: refusalOf("a bucket's get", get),
+  bucketScan: refusalOf("a bucket's scan", scan),
+  bucketKeys: refusalOf("a bucket's keys", scan),
+  bucketPut: refusalOf("a bucket's put", write),
+  bucketCas: refusalOf("a bucket's cas", write),
+  bucketDelete: refusalOf("a bucket's delete", guarded),
 };

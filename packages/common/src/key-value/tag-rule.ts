@@ -29,7 +29,8 @@ export function crossPartition({ routing }: Partitioning, a: Uint8Array, b: Uint
   const remedy =
     routing === 'tag'
       ? 'Give its keys and lock names the same tag, which is the text between the first "{" and the next "}", as in "{order:7}/items" and ' +
-        '"{order:7}/total". A name without a tag is its own tag, so "job" goes with "{job}/state"'
+        '"{order:7}/total". A name without a tag is its own tag, so "job" goes with "{job}/state", ' +
+        'and under a key prefix "shop/job" goes with "shop/{shop/job}/state"'
       : 'This cluster routes by whole keys and ignores tags such as "{order:7}", so a transaction can name only one key. ' +
         'Restore a backup into a new cluster to use tags';
   const cause = `a transaction must stay within one partition, but ${quoted(a)} and ${quoted(b)} may be in different ones`;

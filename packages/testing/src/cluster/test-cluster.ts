@@ -84,6 +84,8 @@ class InProcessCluster implements TestCluster {
   }
 
   kill(...nodes: readonly number[]): void {
+    if (nodes.length === 0)
+      throw new KvorumError('bad-request', 'name at least one node, such as 1, or ...cluster.nodes for all');
     for (const node of nodes.map((number) => this.#node(number))) node.kill();
   }
 

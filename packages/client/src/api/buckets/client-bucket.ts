@@ -16,7 +16,7 @@ import type {
   ScanOptions,
   WriteOptions,
 } from '../key-value.ts';
-import { warnOfUnknownOptions } from '../unknown-options.ts';
+import { refuseUnknownOptions } from '../unknown-options.ts';
 import type { MirrorOptions, Watch } from '../watch/watch.ts';
 import type { TouchResult, TtlResult } from '../writes/key-expiry.ts';
 import type { DeletePrefixOptions, DeletePrefixResult } from '../writes/prefix-deletion.ts';
@@ -51,6 +51,7 @@ export class ClientBucket<Output, Input> implements Bucket<Output, Input> {
   }
 
   async get(key: string, options?: GetOptions): Promise<BucketResult<Output> | undefined> {
+    refuseUnknownOptions.bucketGet(options);
     return this.#resultOf(key, await this.#client.get(this.#format.fullKey(key), options));
   }
 
@@ -61,6 +62,7 @@ export class ClientBucket<Output, Input> implements Bucket<Output, Input> {
   }
 
   async put(key: string, value: Input, options: WriteOptions = {}): Promise<PutResult> {
+    refuseUnknownOptions.bucketPut(options);
     const { bytes, validation } = this.#format.prepare(key, value);
     if (validation !== undefined) await validation;
     return this.#client.put(this.#format.fullKey(key), bytes, this.#withDefaultTtl(options));
@@ -72,6 +74,7 @@ export class ClientBucket<Output, Input> implements Bucket<Output, Input> {
     next: Input,
     options: WriteOptions = {},
   ): Promise<BucketCasResult<Output>> {
+    refuseUnknownOptions.bucketCas(options);
     const format = this.#format;
     const { bytes, validation } = format.prepare(key, next);
     const encoded = this.#encodeExpectation(key, expectation);
@@ -87,13 +90,13 @@ export class ClientBucket<Output, Input> implements Bucket<Output, Input> {
     change: (current: Output | undefined) => Next | Promise<Next>,
     options: UpdateOptions = {},
   ): Promise<undefined extends Next ? Output | undefined : Output> {
-    warnOfUnknownOptions.update(options);
+    refuseUnknownOptions.update(options);
     if (typeof change !== 'function')
       throw new KvorumError('bad-request', `update takes a function; got ${describe(change)}`);
     const format = this.#format;
     const fullKey = format.fullKey(key);
     checkExpiry(options, format.expiry);
-    const { ttlMs, keepTtl, lease, attempts, guard, signal, timeoutMs, onServed } = this.#withDefaultTtl(options);
+    const { ttlMs, keepTtl, lease, attempts, signal, timeoutMs, onServed } = this.#withDefaultTtl(options);
     const expiry: ExpiryOptions = { ttlMs, lease, keepTtl: keepTtl ?? (ttlMs === undefined && lease === undefined) };
     const updated = await this.#client.transaction(
       async (tx) => {
@@ -105,12 +108,13 @@ export class ClientBucket<Output, Input> implements Bucket<Output, Input> {
         tx.put(fullKey, value, expiry);
         return output.value;
       },
-      { attempts, guard, signal, timeoutMs, onServed },
+      { attempts, signal, timeoutMs, onServed, ...('guard' in options && { guard: options.guard }) },
     );
     return updated as Output;
   }
 
   async delete(key: string, options?: GuardOptions): Promise<DeleteResult> {
+    refuseUnknownOptions.bucketDelete(options);
     return this.#client.delete(this.#format.fullKey(key), options);
   }
 
@@ -127,6 +131,7 @@ export class ClientBucket<Output, Input> implements Bucket<Output, Input> {
   }
 
   async *scan(options: BucketScanOptions = {}): AsyncGenerator<BucketResult<Output>, void, undefined> {
+    refuseUnknownOptions.bucketScan(options);
     const format = this.#format;
     const range = this.#rangeOf(options);
     let left = checkLimit(options.limit);
@@ -149,6 +154,7 @@ export class ClientBucket<Output, Input> implements Bucket<Output, Input> {
   }
 
   async *keys(options: BucketScanOptions = {}): AsyncGenerator<Omit<BucketResult<Output>, 'value'>, void, undefined> {
+    refuseUnknownOptions.bucketKeys(options);
     for await (const { keyText, version, served } of this.#client.keys(this.#rangeOf(options)))
       yield { key: this.#format.shortKey(keyText), version, served };
   }

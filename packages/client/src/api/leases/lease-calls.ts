@@ -4,7 +4,7 @@ import { formatLeaseId, KvorumError } from '@kvorum/common';
 import type { KeptLease } from '../../core/index.ts';
 import { describe } from '../arguments.ts';
 import { throwAsNotApplied } from '../transactions/commit.ts';
-import { warnOfUnknownOptions } from '../unknown-options.ts';
+import { refuseUnknownOptions } from '../unknown-options.ts';
 import { checkLeaseId, checkLeaseTtl } from './lease-arguments.ts';
 import type { LeaseContext } from './lease-context.ts';
 import { LeaseHandle } from './lease-handle.ts';
@@ -12,7 +12,7 @@ import type { Lease, LeaseInfo, LeaseOptions, Leases } from './leases.ts';
 
 export async function grantLease(context: LeaseContext, options: LeaseOptions): Promise<Lease> {
   const ttlMs = checkLeaseTtl(options ?? {});
-  warnOfUnknownOptions.lease(options);
+  refuseUnknownOptions.lease(options);
   const { renew = true } = options;
   if (typeof renew !== 'boolean')
     throw new KvorumError('bad-request', `renew must be a boolean; got ${describe(renew)}`);
@@ -26,7 +26,7 @@ export function leasesById(context: LeaseContext): Leases {
   const { engine } = context;
   return {
     async get(id, options = {}) {
-      warnOfUnknownOptions.getLease(options);
+      refuseUnknownOptions.getLease(options);
       const lease = checkLeaseId(id);
       try {
         const status = await context.request<LeaseStatus>(options, (ms, done) => engine.describe(lease, ms, done));
@@ -38,7 +38,7 @@ export function leasesById(context: LeaseContext): Leases {
     },
 
     async list(options = {}) {
-      warnOfUnknownOptions.listLeases(options);
+      refuseUnknownOptions.listLeases(options);
       const leases = await context
         .request<LeaseStatus[]>(options, (ms, done) => engine.list(ms, done))
         .catch(throwAsNotApplied);
@@ -46,21 +46,21 @@ export function leasesById(context: LeaseContext): Leases {
     },
 
     async renew(id, options = {}) {
-      warnOfUnknownOptions.renewLease(options);
+      refuseUnknownOptions.renewLease(options);
       const lease = checkLeaseId(id);
       const ttlMs = await context.request<number>(options, (ms, done) => engine.renew(lease, ms, done));
       return infoOf({ lease, ttlMs, remainingMs: ttlMs });
     },
 
     async keep(id, options = {}) {
-      warnOfUnknownOptions.keepLease(options);
+      refuseUnknownOptions.keepLease(options);
       const lease = checkLeaseId(id);
       const kept = await context.request<KeptLease>(options, (ms, done) => engine.keep(lease, ms, done));
       return new LeaseHandle(context, kept);
     },
 
     async revoke(id, options = {}) {
-      warnOfUnknownOptions.revokeLease(options);
+      refuseUnknownOptions.revokeLease(options);
       return { existed: await context.revoke(checkLeaseId(id), options) };
     },
   };

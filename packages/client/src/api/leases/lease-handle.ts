@@ -6,7 +6,7 @@
 import { formatLeaseId } from '@kvorum/common';
 import type { KeptLease } from '../../core/index.ts';
 import { checkSignal } from '../arguments.ts';
-import { warnOfUnknownOptions } from '../unknown-options.ts';
+import { refuseUnknownOptions } from '../unknown-options.ts';
 import type { LeaseContext } from './lease-context.ts';
 import type { Lease, RequestOptions } from './leases.ts';
 import { lossSignal } from './loss-signal.ts';
@@ -35,7 +35,7 @@ export class LeaseHandle implements Lease {
   }
 
   async revoke(options: RequestOptions = {}): Promise<void> {
-    warnOfUnknownOptions.revokeLease(options);
+    refuseUnknownOptions.revokeLease(options);
     await this.end(options);
   }
 

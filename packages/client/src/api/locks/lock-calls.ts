@@ -7,7 +7,7 @@ import type { Bytes } from '../key-value.ts';
 import { checkInteger, checkLeaseTtl } from '../leases/lease-arguments.ts';
 import type { LeaseContext } from '../leases/lease-context.ts';
 import type { RequestOptions } from '../leases/leases.ts';
-import { warnOfUnknownOptions } from '../unknown-options.ts';
+import { refuseUnknownOptions } from '../unknown-options.ts';
 import { holderOf, observeLeader } from './leader-observer.ts';
 import { LockHandle } from './lock-handle.ts';
 import type { AcquireOptions, Election, Lock, LockOptions, LockState } from './locks.ts';
@@ -30,7 +30,7 @@ export function createLock(context: LeaseContext, name: Bytes, permits: number, 
   return {
     acquire: (options = {}) => acquire(lock, NO_VALUE, options),
     async tryAcquire(options = {}) {
-      warnOfUnknownOptions.tryAcquire(options);
+      refuseUnknownOptions.tryAcquire(options);
       return claim(lock, NO_VALUE, false, options);
     },
     async run(body, options = {}) {
@@ -49,7 +49,7 @@ export function createElection(context: LeaseContext, name: Bytes, options: Lock
       acquire(lock, boundedBytes(value, "the candidate's value", LOCK_VALUE_BYTES_MAX), options),
     leader: async (options = {}) => (await stateOf(lock, options)).holders[0],
     observe(options = {}) {
-      warnOfUnknownOptions.observe(options);
+      refuseUnknownOptions.observe(options);
       return observeLeader(context.engine, lock.name, checkSignal(options));
     },
   };
@@ -71,8 +71,8 @@ function boundedBytes(value: Bytes, what: string, limit: number): Uint8Array {
 }
 
 async function acquire(lock: Definition, value: Uint8Array, options: AcquireOptions): Promise<LockHandle> {
+  refuseUnknownOptions.acquire(options);
   const signal = checkSignal(options);
-  warnOfUnknownOptions.acquire(options);
   const timeoutMs = options.timeoutMs ?? Infinity;
   try {
     return (await claim(lock, value, true, { signal, timeoutMs })) as LockHandle;
@@ -97,7 +97,7 @@ async function claim(
 }
 
 async function stateOf({ context, name }: Definition, options: RequestOptions): Promise<LockState> {
-  warnOfUnknownOptions.lockState(options);
+  refuseUnknownOptions.lockState(options);
   const { holders, waiting } = await context.request<LockStateAnswer>(options, (timeoutMs, done) =>
     context.engine.lockState(name, timeoutMs, done),
   );

@@ -11,7 +11,7 @@ import type { LeaseContext } from '../leases/lease-context.ts';
 import { LeaseHandle } from '../leases/lease-handle.ts';
 import type { RequestOptions } from '../leases/leases.ts';
 import { lossSignal } from '../leases/loss-signal.ts';
-import { warnOfUnknownOptions } from '../unknown-options.ts';
+import { refuseUnknownOptions } from '../unknown-options.ts';
 import type { Leadership } from './locks.ts';
 
 export class LockHandle implements Leadership {
@@ -55,7 +55,7 @@ export class LockHandle implements Leadership {
   }
 
   async release(options: RequestOptions = {}): Promise<void> {
-    warnOfUnknownOptions.release(options);
+    refuseUnknownOptions.release(options);
     const isHeld = this.#kept.isHeld;
     this.#isReleased ||= isHeld;
     const existed = await this.lease.end(options);

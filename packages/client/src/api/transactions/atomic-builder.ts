@@ -12,7 +12,7 @@ import type { Bucket } from '../buckets/buckets.ts';
 import type { ClientContext } from '../context.ts';
 import type { Bytes, ExpiryOptions, Guard, GuardOptions, ServedBy } from '../key-value.ts';
 import { unexpected, withCounterJson, withKeyText, withText } from '../results.ts';
-import { warnOfUnknownOptions } from '../unknown-options.ts';
+import { refuseUnknownOptions } from '../unknown-options.ts';
 import { guardCheck } from '../writes/write-options.ts';
 import type { Verdict } from './commit.ts';
 import { atomicCommand, commit, throwAsNotApplied } from './commit.ts';
@@ -38,7 +38,8 @@ export class AtomicBuilder implements Atomic {
     this.#context = context;
   }
 
-  check(key: Bytes, check: Check): this {
+  check(key: Bytes, check: Check, options?: unknown): this {
+    refuseUnknownOptions.checkStep(options);
     return this.#append(
       this.#checks,
       checkStep(key, check, (value) => value),
@@ -50,27 +51,30 @@ export class AtomicBuilder implements Atomic {
   }
 
   put(key: Bytes, value: Bytes, options?: ExpiryOptions): this {
-    warnOfUnknownOptions.putStep(options);
+    refuseUnknownOptions.putStep(options);
     return this.#append(this.#operations, putStep(key, value, options));
   }
 
   add(key: Bytes, delta: number | bigint, options?: CounterOptions): this {
-    warnOfUnknownOptions.addStep(options);
+    refuseUnknownOptions.addStep(options);
     return this.#append(this.#operations, addStep(key, delta, options));
   }
 
-  delete(key: Bytes): this {
+  delete(key: Bytes, options?: unknown): this {
+    refuseUnknownOptions.deleteStep(options);
     return this.#append(this.#operations, { type: 'delete', key: keyBytes(key) });
   }
 
-  get(key: Bytes): this {
+  get(key: Bytes, options?: unknown): this {
+    refuseUnknownOptions.getStep(options);
     return this.#append(this.#operations, { type: 'get', key: keyBytes(key) });
   }
 
   in<Output, Input>(bucket: Bucket<Output, Input>): BucketAtomic<Input> {
     const format = formatOf(bucket);
     const view: BucketAtomic<Input> = {
-      check: (key, check) => {
+      check: (key, check, options?: unknown) => {
+        refuseUnknownOptions.checkStep(options);
         this.#append(
           this.#checks,
           checkStep(format.fullKey(key), check, (value) => format.encode(key, value)),
@@ -78,14 +82,14 @@ export class AtomicBuilder implements Atomic {
         return view;
       },
       put: (key, value, options) => {
-        warnOfUnknownOptions.putStep(options);
+        refuseUnknownOptions.putStep(options);
         const { bytes, validation } = format.prepare(key, value);
         this.#append(this.#operations, putStep(format.fullKey(key), bytes, options, format.expiry));
         if (validation !== undefined) (this.#validations ??= []).push(validation);
         return view;
       },
-      delete: (key) => {
-        this.delete(format.fullKey(key));
+      delete: (key, options?: unknown) => {
+        this.delete(format.fullKey(key), options);
         return view;
       },
       in: (other) => this.in(other),
@@ -96,8 +100,8 @@ export class AtomicBuilder implements Atomic {
 
   /** Not `async`: a small transaction should cost one promise, as a put does. */
   commit(options: GuardOptions = {}): Promise<AtomicResult> {
-    warnOfUnknownOptions.commit(options);
     try {
+      refuseUnknownOptions.commit(options);
       this.#requireOpen();
       this.#isCommitted = true;
       const command = atomicCommand(this.#checks, this.#operations, checkOptions(options));

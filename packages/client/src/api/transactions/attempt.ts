@@ -20,7 +20,7 @@ import type { Bucket } from '../buckets/buckets.ts';
 import type { ClientContext } from '../context.ts';
 import type { Bytes, CallOptions, ExpiryOptions, GetResult, ServedBy } from '../key-value.ts';
 import { getResult, withText } from '../results.ts';
-import { warnOfUnknownOptions } from '../unknown-options.ts';
+import { refuseUnknownOptions } from '../unknown-options.ts';
 import { atomicCommand, commit, throwAsNotApplied } from './commit.ts';
 import { addStep, putStep } from './steps.ts';
 import type { BucketTransaction, CounterOptions, Transaction, TransactionRead } from './transactions.ts';
@@ -58,7 +58,8 @@ export class Attempt implements Transaction {
     this.#firstKey = scope.guard?.key;
   }
 
-  async get(key: Bytes): Promise<TransactionRead | undefined> {
+  async get(key: Bytes, options?: unknown): Promise<TransactionRead | undefined> {
+    refuseUnknownOptions.getStep(options);
     const bytes = keyBytes(key);
     this.#admit(bytes);
     const writes = this.#writesByKey.get(bytesToMapKey(bytes))?.slice() ?? [];
@@ -68,33 +69,34 @@ export class Attempt implements Transaction {
   }
 
   put(key: Bytes, value: Bytes, options?: ExpiryOptions): void {
-    warnOfUnknownOptions.putStep(options);
+    refuseUnknownOptions.putStep(options);
     this.#buffer(putStep(key, value, options));
   }
 
   add(key: Bytes, delta: number | bigint, options?: CounterOptions): void {
-    warnOfUnknownOptions.addStep(options);
+    refuseUnknownOptions.addStep(options);
     this.#buffer(addStep(key, delta, options));
   }
 
-  delete(key: Bytes): void {
+  delete(key: Bytes, options?: unknown): void {
+    refuseUnknownOptions.deleteStep(options);
     this.#buffer({ type: 'delete', key: keyBytes(key) });
   }
 
   in<Output, Input>(bucket: Bucket<Output, Input>): BucketTransaction<Output, Input> {
     const format = formatOf(bucket);
     return {
-      get: async (key) => {
-        const found = await this.get(format.fullKey(key));
+      get: async (key, options?: unknown) => {
+        const found = await this.get(format.fullKey(key), options);
         return found && format.entryOf(key, found);
       },
       put: (key, value, options) => {
-        warnOfUnknownOptions.putStep(options);
+        refuseUnknownOptions.putStep(options);
         const { bytes, validation } = format.prepare(key, value);
         this.#buffer(putStep(format.fullKey(key), bytes, options, format.expiry));
         if (validation !== undefined) this.#validations.push(validation);
       },
-      delete: (key) => this.delete(format.fullKey(key)),
+      delete: (key, options?: unknown) => this.delete(format.fullKey(key), options),
     };
   }
 

@@ -17,7 +17,7 @@ import type { ClientContext } from '../context.ts';
 import type { CallOptions, GuardOptions, ServedBy } from '../key-value.ts';
 import type { Convert } from '../results.ts';
 import { resultIn, unexpected } from '../results.ts';
-import { guardCheck } from '../writes/write-options.ts';
+import { guardOf } from '../writes/write-options.ts';
 
 export type Verdict = Committed | Rejected;
 
@@ -27,7 +27,8 @@ export function atomicCommand(
   operations: readonly TransactionOperation[],
   options: GuardOptions,
 ): AtomicCommand {
-  const checks = options.guard === undefined ? ownChecks : [...ownChecks, guardCheck(options.guard)];
+  const guard = guardOf(options);
+  const checks = guard === undefined ? ownChecks : [...ownChecks, guard];
   const first = checks[0] ?? operations[0];
   if (first === undefined)
     throw new KvorumError('bad-request', 'the transaction is empty; add a check or an operation');

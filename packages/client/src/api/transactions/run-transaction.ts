@@ -8,7 +8,7 @@ import { hasLeader, KvorumError, METADATA_PROTOCOL } from '@kvorum/common';
 import { checkSignal, checkTimeout, describe } from '../arguments.ts';
 import type { ClientContext } from '../context.ts';
 import { settleOnce } from '../settle-once.ts';
-import { guardCheck } from '../writes/write-options.ts';
+import { guardOf } from '../writes/write-options.ts';
 import type { TransactionScope } from './attempt.ts';
 import { Attempt } from './attempt.ts';
 import type { Transaction, TransactionOptions } from './transactions.ts';
@@ -33,7 +33,7 @@ export async function runTransaction<Result>(
   const deadlineMs = options.timeoutMs === undefined ? Infinity : clock.monotonicMs() + checkTimeout(options.timeoutMs);
   const scope: TransactionScope = {
     context,
-    guard: options.guard === undefined ? undefined : guardCheck(options.guard),
+    guard: guardOf(options),
     layout: context.core.layout ?? (await context.ready(options)),
     callOptions: () => {
       const leftMs = deadlineMs - clock.monotonicMs();

@@ -5,6 +5,7 @@ import type { Expiry, TransactionCheck, TransactionOperation } from '@kvorum/com
 import { KEEP_EXPIRY, KvorumError, NO_EXPIRY } from '@kvorum/common';
 import { checkVersion, counterDelta, keyBytes, valueBytes } from '../arguments.ts';
 import type { Bytes, ExpiryOptions } from '../key-value.ts';
+import { refuseUnknownOptions } from '../unknown-options.ts';
 import { checkExpiry } from '../writes/write-options.ts';
 import type { Check, CounterOptions } from './transactions.ts';
 
@@ -14,6 +15,7 @@ const conditions = ['version', 'exists', 'absent', 'value'] as const;
 export function checkStep<Value>(key: Bytes, check: Check<Value>, encode: (value: Value) => Bytes): TransactionCheck {
   const bytes = keyBytes(key);
   const given: Partial<Record<(typeof conditions)[number], unknown>> = typeof check === 'object' ? (check ?? {}) : {};
+  refuseUnknownOptions.condition(given);
   const named = conditions.filter((name) => given[name] !== undefined);
   const condition = named.length === 1 ? named[0] : undefined;
   if (condition === 'version') return { type: 'version', key: bytes, version: checkVersion(given.version) };

@@ -9,8 +9,14 @@ import type { Bytes, ExpiryOptions, GetResult, Guard, GuardOptions, ServedBy } f
 export type Check<Value = Bytes> =
   { readonly version: Version } | { readonly exists: true } | { readonly absent: true } | { readonly value: Value };
 
+/** Options of a write within a transaction. */
+export interface StepOptions extends ExpiryOptions {
+  /** Refused: a guard applies to the whole transaction, so pass it to `commit` or `transaction`. */
+  readonly guard?: never;
+}
+
 /** Options of `add` within a transaction. */
-export interface CounterOptions extends ExpiryOptions {
+export interface CounterOptions extends StepOptions {
   /** The transaction rejects with `out-of-range`, and applies nothing, if the sum is below this bound. */
   readonly min?: number | bigint | undefined;
   /** The transaction rejects with `out-of-range`, and applies nothing, if the sum is above this bound. */
@@ -59,7 +65,7 @@ export interface Atomic {
   check(key: Bytes, check: Check): this;
   /** Requires that a fencing token still holds its lock; otherwise `commit` rejects with `lock-lost`. */
   guard(guard: Guard): this;
-  put(key: Bytes, value: Bytes, options?: ExpiryOptions): this;
+  put(key: Bytes, value: Bytes, options?: StepOptions): this;
   /** Adds to a counter, like `Client.add`. */
   add(key: Bytes, delta: number | bigint, options?: CounterOptions): this;
   delete(key: Bytes): this;
@@ -80,7 +86,7 @@ export interface Atomic {
 export interface BucketAtomic<Input> extends Pick<Atomic, 'in' | 'commit'> {
   /** `{ value }` is encoded and compared byte by byte. */
   check(key: string, check: Check<Input>): this;
-  put(key: string, value: Input, options?: ExpiryOptions): this;
+  put(key: string, value: Input, options?: StepOptions): this;
   delete(key: string): this;
 }
 
@@ -93,7 +99,7 @@ export interface Transaction {
   readonly attempt: number;
   /** Reads a key, including this transaction's earlier writes. The commit checks that the key has not changed. */
   get(key: Bytes): Promise<TransactionRead | undefined>;
-  put(key: Bytes, value: Bytes, options?: ExpiryOptions): void;
+  put(key: Bytes, value: Bytes, options?: StepOptions): void;
   /** Adds to a counter at commit. It does not read the key, so concurrent additions do not conflict. */
   add(key: Bytes, delta: number | bigint, options?: CounterOptions): void;
   delete(key: Bytes): void;
@@ -104,7 +110,7 @@ export interface Transaction {
 /** Reads and writes the keys of one bucket within a {@link Transaction}. */
 export interface BucketTransaction<Output, Input = Output> {
   get(key: string): Promise<BucketEntry<Output> | undefined>;
-  put(key: string, value: Input, options?: ExpiryOptions): void;
+  put(key: string, value: Input, options?: StepOptions): void;
   delete(key: string): void;
 }
 

@@ -13,6 +13,7 @@ import type { ClientContext } from '../context.ts';
 import type { Bytes, CallOptions } from '../key-value.ts';
 import { resultIn, unexpected } from '../results.ts';
 import type { DeletePrefixOptions, DeletePrefixResult } from './prefix-deletion.ts';
+import { refuseUnknownOptions } from '../unknown-options.ts';
 
 const GROUPS_AT_ONCE = 8;
 
@@ -21,14 +22,15 @@ export async function deletePrefix(
   prefix: Bytes,
   options: DeletePrefixOptions,
 ): Promise<DeletePrefixResult> {
-  const { all, onProgress } = checkOptions(options);
+  if ('guard' in checkOptions(options))
+    throw new KvorumError('bad-request', 'deletePrefix cannot be guarded; delete the keys in a guarded transaction');
+  refuseUnknownOptions.deletePrefix(options);
+  const { all, onProgress } = options;
   const range = keysWith(rangeBytes(prefix, 'the prefix'));
   if (range.start.length === 0 && all !== true)
     throw new KvorumError('bad-request', 'the empty prefix deletes every key; pass { all: true } to confirm that');
   if (onProgress !== undefined && typeof onProgress !== 'function')
     throw new KvorumError('bad-request', `onProgress must be a function; got ${describe(onProgress)}`);
-  if ('guard' in options && options.guard !== undefined)
-    throw new KvorumError('bad-request', 'deletePrefix cannot be guarded; delete the keys in a guarded transaction');
 
   const groups = groupsOfPrefix(context.core.layout ?? (await context.ready(options)), range.start);
   const errors: unknown[] = [];

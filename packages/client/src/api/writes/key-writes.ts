@@ -13,7 +13,7 @@ import { unexpected } from '../results.ts';
 import type { Verdict } from '../transactions/commit.ts';
 import { atomicCommand, commit } from '../transactions/commit.ts';
 import type { TouchResult, TtlResult } from './key-expiry.ts';
-import { checkExpiry, hasExpiryOrGuard, ttlExpiry } from './write-options.ts';
+import { checkExpiry, guardOf, hasExpiryOrGuard, ttlExpiry } from './write-options.ts';
 
 export function putCommand(key: Bytes, value: Bytes): BasicCommand {
   return { type: 'put', key: keyBytes(key), value: valueBytes(value) };
@@ -58,7 +58,7 @@ async function writeWithOptions<Result>(
   const basic = create();
   const usual = basic.type === 'add' ? KEEP_EXPIRY : NO_EXPIRY;
   const expiry = basic.type === 'delete' ? usual : checkExpiry(options, usual);
-  if (expiry === usual && options.guard === undefined) return context.call(() => basic, options, convert);
+  if (expiry === usual && guardOf(options) === undefined) return context.call(() => basic, options, convert);
   const operation: TransactionOperation =
     'next' in basic
       ? { type: 'put', key: basic.key, value: basic.next, expiry }

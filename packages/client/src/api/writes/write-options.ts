@@ -12,7 +12,7 @@ import {
   parseLeaseId,
 } from '@kvorum/common';
 import { checkOptions, describe, keyBytes } from '../arguments.ts';
-import type { ExpiryOptions, Guard, WriteOptions } from '../key-value.ts';
+import type { ExpiryOptions, Guard, GuardOptions, WriteOptions } from '../key-value.ts';
 
 /** `ttl` has no unit. It is refused rather than ignored, because the key would silently never expire. */
 type WithTtl<Options> = Options & { readonly ttl?: unknown };
@@ -20,10 +20,9 @@ type WithTtl<Options> = Options & { readonly ttl?: unknown };
 /** False for a plain write, and for options that are not an object. */
 export function hasExpiryOrGuard(options: WithTtl<WriteOptions>): boolean {
   if (typeof options !== 'object' || options === null) return false;
-  const { ttlMs, keepTtl, lease, guard, ttl } = options;
-  return (
-    ttlMs !== undefined || keepTtl !== undefined || lease !== undefined || guard !== undefined || ttl !== undefined
-  );
+  const { ttlMs, keepTtl, lease, ttl } = options;
+  const hasExpiry = ttlMs !== undefined || keepTtl !== undefined || lease !== undefined || ttl !== undefined;
+  return hasExpiry || 'guard' in options || 'lock' in options;
 }
 
 /** Returns `usual` if the options say nothing about expiry. */
@@ -61,8 +60,19 @@ function leaseExpiry(given: unknown): Expiry {
   return { type: 'lease', lease };
 }
 
-export function guardCheck(guard: Guard): TransactionCheck {
-  if (typeof guard !== 'object' || guard === null || guard.name === undefined)
+/** Undefined only if the options have no `guard` at all: an undefined one is usually a lock that was not acquired. */
+export function guardOf(options: GuardOptions): TransactionCheck | undefined {
+  if ('lock' in options) throw new KvorumError('bad-request', 'there is no option lock; pass a held lock as guard');
+  return 'guard' in options ? guardCheck(options.guard) : undefined;
+}
+
+export function guardCheck(guard: Guard | undefined | null): TransactionCheck {
+  if (guard === undefined || guard === null)
+    throw new KvorumError(
+      'bad-request',
+      `the guard is ${describe(guard)}; check that the lock was acquired, or omit the guard to write without one`,
+    );
+  if (typeof guard !== 'object' || guard.name === undefined)
     throw new KvorumError('bad-request', `a guard must be a held lock or { name, token }; got ${describe(guard)}`);
   const { name, token } = guard;
   if (!Number.isSafeInteger(token) || token < 1)
