@@ -206,3 +206,30 @@ describe('a watcher', () => {
     expect(rig.error).toMatchObject({ code: 'unauthenticated', message: 'the token has been revoked' });
   });
 });
+
+describe('the cursor of a stale event before the first layout', () => {
+  function cursorWithoutLayout(start: WatchSpec['start']): Cursor | undefined {
+    const servers = Object.assign(new ModelServers(1, {}), { layout: () => undefined });
+    const ignore = (): void => undefined;
+    const watcher = new Watches(servers, () => undefined).watch(
+      { keys: { type: 'prefix', bytes: new Uint8Array(0) }, start },
+      { onReady: ignore, onItems: ignore, onError: ignore },
+    );
+    servers.run(3000);
+    const item = watcher.take();
+    expect(item?.type).toBe('stale');
+    return item?.trail.cursor;
+  }
+
+  it('is the cursor that the watch started from', () => {
+    expect(cursorWithoutLayout(cursorAt([1, 1, 1]))).toEqual(cursorAt([1, 1, 1]));
+  });
+
+  it.each([
+    ['now', ['reset compacted 1', 'synced']],
+    ['state', ['synced']],
+  ] as const)('resumes a watch that started with %s', (start, expected) => {
+    const rig = new Rig(cursorWithoutLayout(start));
+    expect([rig.after(1000), rig.error]).toEqual([expected, undefined]);
+  });
+});

@@ -22,7 +22,7 @@ export const coordinationBugs = [
     name: 'transaction-delivered-again',
     wrong: "A watch that resumes between a transaction's events repeats the earlier ones.",
     bound: 'watch of',
-    edits: [{ at: 'Watcher.#pushChanges', find: 'ordinal > skip', replace: 'true' }],
+    edits: [{ at: 'Watcher.#pushChanges', find: 'next < skip', replace: 'false' }],
   },
   {
     ...common,

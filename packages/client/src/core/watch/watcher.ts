@@ -63,9 +63,9 @@ export class Watcher {
   /** The groups whose state is not exact yet. */
   readonly #loading = new Set<GroupId>();
   #subscription: Seat | undefined;
-  #journal = new Journal(unstarted('', [], false));
+  #journal: Journal;
   /** The consumer's position: that of the last item taken, or of the journal when the buffer was last empty. */
-  #taken: Pick<WatchItem, 'trail'> = { trail: this.#journal.trail };
+  #taken: Pick<WatchItem, 'trail'>;
   #isWithholding: boolean;
   #isStale = false;
   #isClosed = false;
@@ -74,6 +74,10 @@ export class Watcher {
     this.#owner = owner;
     this.#spec = spec;
     this.#listener = listener;
+    this.#journal = new Journal(
+      typeof spec.start === 'string' ? unstarted('', [], spec.start === 'state') : spec.start,
+    );
+    this.#taken = { trail: this.#journal.trail };
     this.#isWithholding = spec.start === 'now';
     this.#buffer = new WatchBuffer(host.timings.watchBufferBytes);
     this.#loader = new StateLoader(host, rangeOf(spec.keys), {
@@ -86,7 +90,7 @@ export class Watcher {
   /** The position after the last item taken. Undefined while no starting point is known. */
   get cursor(): Cursor | undefined {
     const { cursor } = this.#taken.trail;
-    if (cursor.groups.length === 0) return typeof this.#spec.start === 'string' ? undefined : this.#spec.start;
+    if (cursor.groups.length === 0) return typeof this.#spec.start === 'string' ? undefined : cursor;
     return cursor.isLoading || cursor.groups.some(({ revision }) => revision !== undefined) ? cursor : undefined;
   }
 
@@ -94,12 +98,14 @@ export class Watcher {
   begin(layout: Layout): void {
     const { keys, start } = this.#spec;
     const groups = groupsOf(keys, layout);
-    const problem = typeof start === 'string' ? undefined : problemWith(start, layout, groups);
+    const { cursor } = this.#journal.trail;
+    // A cursor from before the first layout names no cluster and no group.
+    const first = cursor.groups.length === 0 ? unstarted(layout.clusterId, groups, cursor.isLoading) : cursor;
+    const problem = problemWith(first, layout, groups);
     if (problem !== undefined)
       return this.fail(new KvorumError('bad-cursor', `${problem}; start a new watch without a cursor`));
     this.#unaccepted = new Set(groups);
-    if (typeof start === 'string') this.#startFrom(unstarted(layout.clusterId, groups, start === 'state'));
-    else this.#startFrom(start);
+    this.#startFrom(first);
     this.#taken = { trail: this.#journal.trail };
     const [missed] = this.#unstarted.keys();
     if (typeof start !== 'string' && !start.isLoading && missed !== undefined) this.#reset(missed, 'compacted');
