@@ -1,11 +1,12 @@
 /**
- * The second step of the build, after tsc. It makes the `kvorum` package self-contained, and builds the client in the module
- * formats that Jest and bundlers need.
+ * The second step of the build, after tsc. It builds the dashboard, makes the `kvorum` package self-contained, and builds the
+ * client in the module formats that Jest and bundlers need.
  */
 import { rmSync } from 'node:fs';
 import { writeDeclarations } from './bundle/declarations.js';
 import { bundleLibrary } from './bundle/library.js';
 import { writeLicenses } from './bundle/licenses.js';
+import { bundlePage, PAGES } from './bundle/page.js';
 import { bundleProgram } from './bundle/program.js';
 import { bundleSimulations } from './bundle/simulations.js';
 import { fromRoot } from './bundle/write-bundle.js';
@@ -17,6 +18,7 @@ const KVORUM_EXPORTS = ['index', 'cluster-file', 'file-source', 'testing'];
 
 for (const directory of [common, client, kvorum]) rmSync(directory, { recursive: true, force: true });
 
+for (const page of Object.values(PAGES)) await bundlePage(page);
 writeLicenses(common, await bundleLibrary('common', ['index'], common));
 // @kvorum/common stays a dependency, so that an application that imports both has one KvorumError class.
 writeLicenses(client, await bundleLibrary('client', ['index', 'core/index'], client, ['@kvorum/common']));

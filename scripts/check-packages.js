@@ -210,7 +210,7 @@ function writeSources(project, address) {
   }
   const entries = libraries.flatMap(({ name, exports }) =>
     Object.keys(exports)
-      .filter((entry) => !/\.js(?:on)?$/.test(entry))
+      .filter((entry) => !/\.js(?:on)?$/.test(entry) && exports[entry].default !== undefined)
       .map((entry) => path.posix.join(name, entry)),
   );
   const namespaces = entries.map((entry, index) => ({ entry, name: `entry${index}` }));

@@ -3,11 +3,15 @@ import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 
 export function writeLicenses(directory, chunks) {
+  writeFileSync(path.join(directory, 'LICENSES'), licensesOf(chunks));
+}
+
+export function licensesOf(chunks) {
   const folders = chunks
     .flatMap(({ moduleIds = [] }) => moduleIds)
     .flatMap((id) => /^.*\/node_modules\/(?:@[^/]+\/)?[^/]+/.exec(id.replaceAll(path.sep, '/')) ?? []);
   const licenses = [...new Set(folders)].map(licenseOf).sort();
-  writeFileSync(path.join(directory, 'LICENSES'), licenses.join(`\n${'-'.repeat(80)}\n\n`));
+  return licenses.join(`\n${'-'.repeat(80)}\n\n`);
 }
 
 function licenseOf(folder) {

@@ -1,0 +1,3 @@
+/** The Node.js side of the dashboard, for the server and the local cluster. */
+export { dashboardPage, isPageRequest, Page } from './page.ts';
+export type * from './view/cluster-view.ts';

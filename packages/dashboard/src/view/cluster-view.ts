@@ -1,0 +1,117 @@
+/**
+ * The body of `GET /ui/api/cluster`: the cluster as one node sees it, after it has asked every node for its status.
+ * The server and the page share these types. Times ending in `AtMs` are milliseconds since the Unix epoch.
+ */
+
+export interface ClusterView {
+  /** Empty until the node has joined a cluster or found one to wait for. */
+  readonly clusterId: string;
+  /** The node that collected this view. `id` is 0 unless it is a member. */
+  readonly seenFrom: {
+    readonly id: number;
+    readonly address: string;
+    readonly state: 'forming' | 'spare' | 'member';
+  };
+  /** By the clock of that node. */
+  readonly takenAtMs: number;
+  /** The epoch of the layout; 0 if there is none yet, and then `nodes` and `groups` are empty. */
+  readonly epoch: number;
+  readonly clusterVersion: number;
+  readonly health: Health;
+  readonly nodes: readonly NodeView[];
+  /** Group 0 holds the metadata. Groups 1 to N are the partitions: equal arcs of the hash ring, in order. */
+  readonly groups: readonly GroupView[];
+  /** The addresses of the servers that wait as spares. */
+  readonly spares: readonly string[];
+  /** Recent elections and moves, newest first. */
+  readonly events: readonly ClusterEvent[];
+}
+
+export interface Health {
+  /** `degraded`: every group serves, but something needs attention. `unavailable`: at least one group does not serve. */
+  readonly level: 'healthy' | 'degraded' | 'unavailable' | 'forming';
+  readonly sentence: string;
+}
+
+export interface NodeView {
+  /** Shown as `n1`, `n2`, and so on. */
+  readonly id: number;
+  readonly address: string;
+  readonly zone?: string | undefined;
+  /** Why its replicas are moving to other nodes. */
+  readonly leaving?: 'drained' | 'dead' | 'lost' | undefined;
+  /** The number of groups that it leads, and that it is a member of. */
+  readonly leads: number;
+  readonly holds: number;
+  /** Exactly one of `report` and `silence` is present. */
+  readonly report?: NodeReport | undefined;
+  readonly silence?: Silence | undefined;
+}
+
+export interface Silence {
+  readonly reason: string;
+  /** The time since the first unanswered request. The node may have been down for longer. */
+  readonly forMs: number;
+}
+
+export interface NodeReport {
+  /** How long before `takenAtMs` the node answered. Use the time of the answer to compute rates. */
+  readonly ageMs: number;
+  readonly release?: string | undefined;
+  /** Decided log entries that the node has not applied, summed over its groups. */
+  readonly lag: number;
+  readonly diskState: 'ok' | 'stalled' | 'full';
+  /** Absent on releases before 0.2.0. */
+  readonly vitals?: Vitals | undefined;
+}
+
+/** Counts are cumulative since `startedAtMs`, which changes when the node restarts. */
+export interface Vitals {
+  readonly startedAtMs: number;
+  readonly diskFreeBytes?: number | undefined;
+  readonly diskTotalBytes?: number | undefined;
+  /** Latency of client requests. The sum of the counts is the number of requests. */
+  readonly reads: LatencyCounts;
+  readonly writes: LatencyCounts;
+  /** Latency of WAL writes, including fsync. */
+  readonly fsyncs: LatencyCounts;
+}
+
+/** Element `i` counts the durations above `latencyBoundMs(i - 1)` and up to `latencyBoundMs(i)`. Trailing zeros are omitted. */
+export type LatencyCounts = readonly number[];
+
+/** 0.25 ms, 0.5 ms, 1 ms, and so on: the buckets of the node's Prometheus histograms. */
+export function latencyBoundMs(bucket: number): number {
+  return 0.25 * 2 ** bucket;
+}
+
+export interface GroupView {
+  readonly id: number;
+  readonly members: readonly number[];
+  /** 0 if it has none. With a leaderless protocol that is normal, so check `state`. */
+  readonly leader: number;
+  readonly state: 'ok' | 'no leader' | 'no majority' | 'leader does not answer' | 'does not serve';
+  readonly ballot: number;
+  readonly decidedIndex: number;
+  /** Present while the group is changing to these members. */
+  readonly move?:
+    { readonly members: readonly number[]; readonly state: 'planned' | 'copying' | 'cancelled' } | undefined;
+}
+
+/** `atMs` is by the clock of the node that collected the view. `id` identifies the event across views. */
+export type ClusterEvent = { readonly id: string; readonly atMs: number; readonly group: number } & (Election | Moved);
+
+export interface Election {
+  readonly type: 'election';
+  readonly leader: number;
+  readonly ballot: number;
+  /** For example "n1, the previous leader, does not respond". */
+  readonly reason: string;
+}
+
+/** A completed move. `GroupView.move` shows those in progress. */
+export interface Moved {
+  readonly type: 'move';
+  readonly from: readonly number[];
+  readonly to: readonly number[];
+}
