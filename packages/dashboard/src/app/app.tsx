@@ -1,3 +1,81 @@
-export function App() {
-  return <h1>Kvorum</h1>;
+/** The page. State: the theme, and a count of sign-ins. Each sign-in starts the dashboard afresh, so no data outlives its token. */
+import type { ComponentType, JSX } from 'preact';
+import { render } from 'preact';
+import { useState } from 'preact/hooks';
+import type { ClusterView } from '../view/cluster-view.ts';
+import { storedToken, storeToken } from './api.ts';
+import { Events } from './events.tsx';
+import { Groups } from './groups.tsx';
+import { Health } from './health.tsx';
+import { KeyBrowser } from './keys/key-browser.tsx';
+import { Masthead } from './masthead.tsx';
+import { Nodes } from './nodes.tsx';
+import { TokenForm } from './token-form.tsx';
+import { Traffic } from './traffic.tsx';
+import { useCluster } from './use-cluster.ts';
+import { useTheme } from './use-theme.ts';
+
+export interface PanelProps {
+  /** The latest view, which is outdated while no node answers. `undefined` before the first. */
+  readonly view: ClusterView | undefined;
+}
+
+export interface AppProps {
+  /** Shown below the health sentence, even while no node answers. base.css lists the styles that it can use. */
+  readonly panel?: ComponentType<PanelProps> | undefined;
+}
+
+export function mount(root: Element, props: AppProps = {}): void {
+  render(<App {...props} />, root);
+}
+
+export function App({ panel }: AppProps): JSX.Element {
+  const [signIns, setSignIns] = useState(0);
+  const signIn = (token: string | undefined): void => {
+    storeToken(token);
+    setSignIns(signIns + 1);
+  };
+  return <Dashboard key={signIns} panel={panel} onToken={signIn} />;
+}
+
+function Dashboard({
+  panel: Panel,
+  onToken,
+}: AppProps & { readonly onToken: (token: string | undefined) => void }): JSX.Element {
+  const [theme, setTheme] = useTheme();
+  const { view, history, failure, refusal } = useCluster();
+  const hasToken = storedToken() !== undefined;
+  return (
+    <div class="page">
+      <Masthead
+        view={view}
+        theme={theme}
+        onTheme={setTheme}
+        onSignOut={hasToken ? () => onToken(undefined) : undefined}
+      />
+      {refusal === undefined ? (
+        <main class={failure === undefined ? undefined : 'outdated'}>
+          <Health view={view} failure={failure} />
+          {Panel && <Panel view={view} />}
+          {view !== undefined && view.groups.length > 0 && (
+            <>
+              <div class="overview">
+                <Groups view={view} />
+                <Traffic samples={history.samples} theme={theme} />
+                <Nodes view={view} history={history} />
+              </div>
+              <div class="details">
+                <Events view={view} />
+                <KeyBrowser />
+              </div>
+            </>
+          )}
+        </main>
+      ) : (
+        <main>
+          <TokenForm refusal={hasToken ? refusal : undefined} onToken={onToken} />
+        </main>
+      )}
+    </div>
+  );
 }

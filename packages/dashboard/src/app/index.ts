@@ -1,2 +1,4 @@
 /** The app, for a page that adds to it. */
-export { App } from './app.tsx';
+export type { AppProps, PanelProps } from './app.tsx';
+export { App, mount } from './app.tsx';
+export { Badge, NodeChip } from './badge.tsx';

@@ -1,5 +1,4 @@
 /** The entry point of the page that a node serves. */
-import { render } from 'preact';
-import { App } from './app.tsx';
+import { mount } from './app.tsx';
 
-render(<App />, document.body);
+mount(document.body);

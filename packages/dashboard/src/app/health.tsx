@@ -1,0 +1,80 @@
+/** The cluster's health in one sentence, or the fact that the serving node no longer tells. */
+import type { JSX } from 'preact';
+import type { ClusterView } from '../view/cluster-view.ts';
+import { ToneIcon } from './badge.tsx';
+import { formatTime } from './format.ts';
+
+const TONES = { healthy: 'good', degraded: 'warn', forming: 'warn', unavailable: 'bad' } as const;
+const LINKS_MAX = 4;
+
+interface Props {
+  readonly view: ClusterView | undefined;
+  readonly failure: string | undefined;
+}
+
+export function Health({ view, failure }: Props): JSX.Element {
+  const tone = failure === undefined ? view && TONES[view.health.level] : 'bad';
+  const sentence = failure === undefined ? view?.health.sentence : `The node that serves this page ${failure}.`;
+  return (
+    <section class={`card health ${tone ?? ''}`} aria-label="Health">
+      <div class="verdict">
+        {tone && <ToneIcon tone={tone} />}
+        <div>
+          <p role="status">{sentence ?? 'Connecting…'}</p>
+          {view && failure !== undefined && <Outdated view={view} />}
+        </div>
+      </div>
+      {view && failure === undefined && view.nodes.length > 0 && (
+        <dl>
+          <Share label="Nodes up" count={view.nodes.filter(({ report }) => report).length} total={view.nodes.length} />
+          <Share
+            label="Groups serving"
+            count={view.groups.filter(({ state }) => state === 'ok').length}
+            total={view.groups.length}
+          />
+          <div>
+            <dt>Moves</dt>
+            <dd>{view.groups.filter(({ move }) => move).length}</dd>
+          </div>
+        </dl>
+      )}
+    </section>
+  );
+}
+
+function Share({
+  label,
+  count,
+  total,
+}: {
+  readonly label: string;
+  readonly count: number;
+  readonly total: number;
+}): JSX.Element {
+  return (
+    <div>
+      <dt>{label}</dt>
+      <dd>
+        {count} <small>of {total}</small>
+      </dd>
+    </div>
+  );
+}
+
+function Outdated({ view }: { readonly view: ClusterView }): JSX.Element {
+  const others = view.nodes.filter(({ id, report }) => report && id !== view.seenFrom.id).slice(0, LINKS_MAX);
+  return (
+    <p class="muted">
+      Below is its last view, from {formatTime(view.takenAtMs)}. The page keeps trying.
+      {others.length > 0 && ' Or open another node: '}
+      {others.map(({ id, address }, index) => (
+        <span key={id}>
+          {index > 0 && ', '}
+          <a href={`//${address}/ui/`}>
+            n{id} ({address})
+          </a>
+        </span>
+      ))}
+    </p>
+  );
+}

@@ -1,0 +1,59 @@
+/** Keys and values are bytes. These functions show them without loss or ambiguity. Stateless. */
+const STRICT_UTF8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
+/** Control characters that a text field would drop or rewrite. It keeps tabs and line feeds. */
+const NOT_EDITABLE = /[^\P{Cc}\t\n]/u;
+/** Characters that are invisible or reorder their neighbours. */
+const INVISIBLE = /[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu;
+
+export type Bytes = Uint8Array<ArrayBuffer>;
+
+const hexOfByte = (byte: number): string => byte.toString(16).padStart(2, '0');
+
+export function fromText(text: string): Bytes {
+  return new TextEncoder().encode(text);
+}
+
+export function fromBase64(base64: string): Bytes {
+  return Uint8Array.from(atob(base64), (character) => character.charCodeAt(0));
+}
+
+/** Returns `undefined` unless `hex` is pairs of hex digits, with any white space. */
+export function fromHex(hex: string): Bytes | undefined {
+  const digits = hex.replace(/\s/g, '');
+  if (digits.length % 2 !== 0 || /[^\da-f]/i.test(digits)) return undefined;
+  return Uint8Array.from(digits.match(/../g) ?? [], (pair) => parseInt(pair, 16));
+}
+
+export function toHex(bytes: Bytes): string {
+  return Array.from(bytes, hexOfByte).join(' ');
+}
+
+/** Returns `undefined` unless the bytes are text that survives a text field unchanged. */
+export function toText(bytes: Bytes): string | undefined {
+  try {
+    const text = STRICT_UTF8.decode(bytes);
+    return NOT_EDITABLE.test(text) ? undefined : text;
+  } catch {
+    return undefined;
+  }
+}
+
+export function percentEncode(bytes: Bytes): string {
+  return Array.from(bytes, (byte) => {
+    const character = String.fromCharCode(byte);
+    return /[\w.-]/.test(character) ? character : `%${hexOfByte(byte)}`;
+  }).join('');
+}
+
+/** One line of at most `lengthMax` characters and an ellipsis: text with invisible characters escaped, or else hex. */
+export function preview(bytes: Bytes, lengthMax: number): { readonly text: string; readonly isHex: boolean } {
+  const text = toText(bytes);
+  const line =
+    text === undefined ? toHex(bytes.subarray(0, lengthMax)) : text.slice(0, lengthMax + 1).replace(INVISIBLE, escape);
+  return { text: line.length > lengthMax ? `${line.slice(0, lengthMax)}…` : line, isHex: text === undefined };
+}
+
+function escape(character: string): string {
+  if (character === '\n') return '\\n';
+  return character === '\t' ? '\\t' : `\\u{${character.codePointAt(0)?.toString(16)}}`;
+}

@@ -1,0 +1,90 @@
+/** The key browser's calls to /v1. Stateless. Every write is a compare-and-swap. */
+import { ApiError, getJson, request, statusOf } from '../api.ts';
+import type { Bytes } from './bytes.ts';
+import { fromBase64, fromText, percentEncode } from './bytes.ts';
+
+const PAGE_KEYS = 10;
+const TIMEOUT_MS = 10_000;
+
+export interface Stored {
+  readonly value: Bytes;
+  readonly version: string;
+}
+
+export interface Entry extends Stored {
+  readonly key: Bytes;
+}
+
+export interface KeyPage {
+  readonly entries: readonly Entry[];
+  /** Names the following page, if there is one. */
+  readonly next: string | undefined;
+}
+
+interface Listing {
+  readonly entries: readonly {
+    readonly key?: string;
+    readonly keyBase64?: string;
+    readonly value?: string;
+    readonly valueBase64?: string;
+    readonly version: number | string;
+  }[];
+  readonly next?: string;
+}
+
+export async function listKeys(prefix: string, page: string | undefined, signal: AbortSignal): Promise<KeyPage> {
+  const query = `prefix=${percentEncode(fromText(prefix))}&limit=${PAGE_KEYS}&values=true&timeout=3s`;
+  const path = `/v1/kv?${query}${page === undefined ? '' : `&page=${encodeURIComponent(page)}`}`;
+  const { entries, next } = await getJson<Listing>(path, TIMEOUT_MS, signal);
+  return {
+    entries: entries.map((entry) => ({
+      key: bytesOf(entry.key, entry.keyBase64),
+      value: bytesOf(entry.value, entry.valueBase64),
+      version: String(entry.version),
+    })),
+    next,
+  };
+}
+
+/** Returns `undefined` if the key is absent. */
+export async function readKey(key: Bytes): Promise<Stored | undefined> {
+  try {
+    const response = await requestKey(key, {});
+    const version = response.headers.get('etag')?.replace(/\D/g, '') ?? '';
+    return { value: new Uint8Array(await response.arrayBuffer()), version };
+  } catch (error) {
+    if (statusOf(error) === 404) return undefined;
+    throw error;
+  }
+}
+
+/**
+ * Writes `value`, or deletes the key if there is none, provided that the key is at `version`, or absent if there is none.
+ *
+ * @returns false if the key was in another state, and so is unchanged.
+ */
+export async function swapKey(key: Bytes, version: string | undefined, value: Bytes | undefined): Promise<boolean> {
+  const headers = version === undefined ? { 'if-none-match': '*' } : { 'if-match': `"${version}"` };
+  try {
+    await requestKey(
+      key,
+      value === undefined ? { method: 'DELETE', headers } : { method: 'PUT', headers, body: value },
+    );
+    return true;
+  } catch (error) {
+    if (statusOf(error) === 412) return false;
+    throw error;
+  }
+}
+
+function requestKey(key: Bytes, init: RequestInit): Promise<Response> {
+  const name = percentEncode(key);
+  // Browsers resolve these path segments even if they are percent-encoded.
+  if (name === '.' || name === '..')
+    throw new ApiError(400, `a browser cannot address the key "${name}"; use the command line`);
+  return request(`/v1/kv/${name}`, { ...init, signal: AbortSignal.timeout(TIMEOUT_MS) });
+}
+
+function bytesOf(text: string | undefined, base64 = ''): Bytes {
+  return text === undefined ? fromBase64(base64) : fromText(text);
+}

@@ -1,0 +1,99 @@
+/**
+ * One page of keys, kept current. The watch only marks the page as outdated, and a new listing replaces it, so the page never has to
+ * merge events and holds no more than one listing.
+ *
+ * Bounds: one listing at a time, at most two a second, and fewer if they are slow. A watch that exceeds its byte budget or fails is
+ * closed for a while, during which the page is polled.
+ */
+import { useEffect, useRef, useState } from 'preact/hooks';
+import { request, statusOf } from '../api.ts';
+import { delay, whileVisible } from '../while-visible.ts';
+import { fromText, percentEncode } from './bytes.ts';
+import type { KeyPage } from './key-api.ts';
+import { listKeys } from './key-api.ts';
+
+const LIST_INTERVAL_MS = 500;
+/** After a listing, the page waits this many times as long as the listing took, up to the pause of the watch. */
+const LIST_BACKOFF = 4;
+const WATCH_BYTES_PER_SECOND_MAX = 128 * 1024;
+const WATCH_PAUSE_MS = 5000;
+
+export interface KeyPageState {
+  /** The latest listing. It outlives an outage, but not a refusal. */
+  readonly page?: KeyPage | undefined;
+  /** Why the latest listing failed. */
+  readonly error?: unknown;
+}
+
+interface Freshness {
+  isWatched: boolean;
+  isOutdated: boolean;
+}
+
+export function useKeyPage(prefix: string, pageName: string | undefined): KeyPageState & { isCurrent: boolean } {
+  const query = JSON.stringify([prefix, pageName]);
+  const [state, setState] = useState<KeyPageState & { query?: string }>({});
+  const freshness = useRef<Freshness>({ isWatched: false, isOutdated: true }).current;
+
+  useEffect(() => whileVisible((signal) => keepWatching(prefix, freshness, signal)), [prefix]);
+  useEffect(
+    () =>
+      whileVisible(async (signal) => {
+        for (let isDue = true; !signal.aborted; isDue ||= freshness.isOutdated || !freshness.isWatched) {
+          const startedMs = performance.now();
+          if (isDue) {
+            freshness.isOutdated = false;
+            const { page, error } = await listKeys(prefix, pageName, signal).then<KeyPageState, KeyPageState>(
+              (page) => ({ page }),
+              (error: unknown) => ({ error }),
+            );
+            if (signal.aborted) return;
+            const isRefused = (statusOf(error) ?? 500) < 500 && error !== undefined;
+            setState((last) => ({
+              query,
+              error,
+              page: page ?? (last.query === query && !isRefused ? last.page : undefined),
+            }));
+            // The node logs every refusal, and repeating the request would not change it.
+            if (isRefused) return;
+            isDue = page === undefined;
+          }
+          await delay(LIST_INTERVAL_MS + Math.min(LIST_BACKOFF * (performance.now() - startedMs), WATCH_PAUSE_MS));
+        }
+      }),
+    [query],
+  );
+  return { ...state, isCurrent: state.query === query };
+}
+
+async function keepWatching(prefix: string, freshness: Freshness, signal: AbortSignal): Promise<void> {
+  while (!signal.aborted) {
+    const error = await watch(prefix, freshness, signal).catch((error: unknown) => error);
+    freshness.isWatched = false;
+    if (statusOf(error) === 403) return;
+    await delay(WATCH_PAUSE_MS);
+  }
+}
+
+/** Returns when the stream ends or exceeds its budget. */
+async function watch(prefix: string, freshness: Freshness, signal: AbortSignal): Promise<void> {
+  const { body } = await request(`/v1/watch?prefix=${percentEncode(fromText(prefix))}`, { signal });
+  if (body === null) return;
+  // A change may lie between the last listing and the start of the watch.
+  freshness.isOutdated = freshness.isWatched = true;
+  const reader = body.pipeThrough(new TextDecoderStream()).getReader();
+  let tail = '\n';
+  let second = 0;
+  let bytes = 0;
+  for (let chunk = await reader.read(); !chunk.done; chunk = await reader.read()) {
+    // Heartbeats are comments. The tail covers a field name that two chunks share.
+    const text = tail + chunk.value;
+    if (text.includes('\nevent:')) freshness.isOutdated = true;
+    tail = text.slice(-'event:'.length);
+
+    const now = Math.floor(performance.now() / 1000);
+    bytes = chunk.value.length + (now === second ? bytes : 0);
+    second = now;
+    if (bytes > WATCH_BYTES_PER_SECOND_MAX) return reader.cancel();
+  }
+}

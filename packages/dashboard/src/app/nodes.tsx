@@ -1,0 +1,99 @@
+/** The table of nodes. */
+import type { JSX } from 'preact';
+import type { ClusterView, NodeView, Vitals } from '../view/cluster-view.ts';
+import { Badge, NodeChip } from './badge.tsx';
+import { formatBytes, formatCount, formatMs, plural } from './format.ts';
+import type { History } from './history.ts';
+import { fsyncP99Ms } from './history.ts';
+
+const COLUMNS = ['Leads', 'Lag', 'Fsync p99', 'Disk free', 'Version'];
+const ROWS_IN_SIGHT = 8;
+const LOW_DISK_SHARE = 0.1;
+
+export function Nodes({ view, history }: { readonly view: ClusterView; readonly history: History }): JSX.Element {
+  // In a long list, silent nodes come first.
+  const nodes =
+    view.nodes.length > ROWS_IN_SIGHT
+      ? view.nodes.toSorted((a, b) => Number(!a.silence) - Number(!b.silence))
+      : view.nodes;
+  return (
+    <section class="card nodes" aria-labelledby="nodes-title">
+      <header>
+        <h2 id="nodes-title">Nodes</h2>
+        <span class="muted">
+          {view.spares.length > 0 && `${plural(view.spares.length, 'spare')} · `}cluster version {view.clusterVersion}
+        </span>
+      </header>
+      <div class="scroll" tabIndex={0} role="group" aria-label="Table of nodes">
+        <table>
+          <thead>
+            <tr>
+              <th>Node</th>
+              <th>State</th>
+              {COLUMNS.map((column) => (
+                <th key={column} class="number">
+                  {column}
+                </th>
+              ))}
+            </tr>
+          </thead>
+          <tbody>
+            {nodes.map((node) => (
+              <NodeRow key={node.id} node={node} history={history} />
+            ))}
+          </tbody>
+        </table>
+      </div>
+    </section>
+  );
+}
+
+function NodeRow({ node, history }: { readonly node: NodeView; readonly history: History }): JSX.Element {
+  const { id, report, silence } = node;
+  const cells = report && [
+    <>
+      {node.leads} <span class="muted">of {node.holds}</span>
+    </>,
+    formatCount(report.lag),
+    formatMs(report.vitals && fsyncP99Ms(history, id, report.vitals)),
+    <DiskFree vitals={report.vitals} />,
+    report.release ?? 'before 0.2.0',
+  ];
+  return (
+    <tr>
+      <th scope="row">
+        <NodeChip node={id} isDown={!report} /> {node.address}
+        {node.zone !== undefined && <span class="muted"> · {node.zone}</span>}
+      </th>
+      <td>
+        <State node={node} />
+      </td>
+      {cells?.map((cell, index) => (
+        <td key={index} class="number" data-label={COLUMNS[index]}>
+          {cell}
+        </td>
+      ))}
+      {silence && (
+        <td class="reason muted" colSpan={COLUMNS.length} title={silence.reason}>
+          {silence.reason}
+        </td>
+      )}
+    </tr>
+  );
+}
+
+function State({ node: { report, leaving } }: { readonly node: NodeView }): JSX.Element {
+  if (report === undefined) return <Badge tone="bad">No answer</Badge>;
+  if (report.diskState !== 'ok') return <Badge tone="bad">Disk {report.diskState}</Badge>;
+  return leaving === undefined ? <Badge tone="good">Up</Badge> : <Badge tone="warn">Leaving</Badge>;
+}
+
+function DiskFree({ vitals }: { readonly vitals: Vitals | undefined }): JSX.Element {
+  const { diskFreeBytes: free, diskTotalBytes: total } = vitals ?? {};
+  const isLow = free !== undefined && total !== undefined && free < LOW_DISK_SHARE * total;
+  return (
+    <span title={`of ${formatBytes(total)}`}>
+      {isLow ? <Badge tone="warn">{formatBytes(free)}</Badge> : formatBytes(free)}
+    </span>
+  );
+}

@@ -1,0 +1,49 @@
+/**
+ * Polls the serving node for its view, one request at a time, while the page is visible.
+ *
+ * State: the latest view and the history. Both outlive a failure of the node, but not a refusal of the token.
+ */
+import { useEffect, useState } from 'preact/hooks';
+import type { ClusterView } from '../view/cluster-view.ts';
+import { ApiError, getJson } from './api.ts';
+import type { History } from './history.ts';
+import { NO_HISTORY, record } from './history.ts';
+import { delay, whileVisible } from './while-visible.ts';
+
+const POLL_INTERVAL_MS = 500;
+const TIMEOUT_MS = 1500;
+
+export interface ClusterState {
+  readonly view?: ClusterView;
+  readonly history: History;
+  /** Why the latest request failed. The view is then outdated. */
+  readonly failure?: string;
+  /** Why the node wants a token, or another one. Polling has stopped. */
+  readonly refusal?: string;
+}
+
+export function useCluster(): ClusterState {
+  const [state, setState] = useState<ClusterState>({ history: NO_HISTORY });
+
+  useEffect(
+    () =>
+      whileVisible(async (signal) => {
+        while (!signal.aborted) {
+          const interval = delay(POLL_INTERVAL_MS);
+          try {
+            const view = await getJson<ClusterView>('/ui/api/cluster', TIMEOUT_MS, signal);
+            setState(({ history }) => ({ view, history: record(history, view) }));
+          } catch (error) {
+            if (signal.aborted) return;
+            if (error instanceof ApiError && (error.status === 401 || error.status === 403))
+              return setState({ history: NO_HISTORY, refusal: error.message });
+            const failure = error instanceof ApiError ? `gives no view: ${error.message}` : 'does not answer';
+            setState((last) => ({ ...last, failure }));
+          }
+          await interval;
+        }
+      }),
+    [],
+  );
+  return state;
+}
