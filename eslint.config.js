@@ -128,7 +128,7 @@ export default tseslint.config(
     rules: forbidImports('@kvorum/*', '!@kvorum/common'),
   },
   {
-    files: ['packages/cli/src/**/*.ts'],
+    files: ['packages/cli/src/**/*.ts', 'packages/http/src/**/*.ts'],
     rules: forbidImports('@kvorum/*', '!@kvorum/common', '!@kvorum/client'),
   },
   {

@@ -82,7 +82,13 @@ export const defaultLimits = {
   deferredReadsPerNodeMax: 32_768,
   /** Partly received frames of all clients. Beyond this, the server closes the sender that has been silent for the longest. */
   unfinishedFrameBytesMax: 64 * 1024 * 1024,
-  /** Connections that are not WebSockets: in a TCP, TLS or HTTP handshake, or plain HTTP. A further one evicts the oldest. */
+  /** Size of a JSON body in the HTTP API. */
+  httpJsonBytesMax: 4 * 1024 * 1024,
+  /** Large request bodies that the HTTP API of a node holds, and likewise its large unread replies. Further ones get HTTP status 503. */
+  httpBufferedBytesMax: 64 * 1024 * 1024,
+  /** Tokens that the HTTP API of a node serves at once. Further ones get HTTP status 503. */
+  httpClientsMax: 128,
+  /** Connections that are not a client's or a peer's: in a TCP, TLS or HTTP handshake, or used for probes and metrics. A further one evicts the oldest. */
   pendingConnectionsMax: 1024,
   /** Frames queued for one peer. Further frames are dropped, and the protocol resends them. */
   peerBacklogBytesMax: 32 * 1024 * 1024,

@@ -17,6 +17,7 @@ import type { ProcessMetrics } from './adapters/process/process-metrics.ts';
 import { watchProcess } from './adapters/process/process-metrics.ts';
 import { sha256Digest } from './adapters/process/sha256-digest.ts';
 import { systemRandom } from './adapters/process/system-random.ts';
+import type { Admit, Api } from './adapters/http/api-mount.ts';
 import { metricsText } from './adapters/http/metrics-text.ts';
 import type { HostNames } from './adapters/http/origin-check.ts';
 import { hostNames } from './adapters/http/origin-check.ts';
@@ -228,6 +229,7 @@ async function startWeb(
       addressOf: (id) => running.node?.addressOf(id),
       hostNames: acceptedHostNames(flags, security),
       guard: security && new RequestGuard(security.tls, { logger, metrics, node: () => running.node }),
+      loadApi,
       pages: pageSources(processMetrics, () => {
         processMetrics.collect();
         running.storages?.collect();
@@ -250,6 +252,14 @@ async function startWeb(
     },
   );
   return web;
+
+  async function loadApi(admit: Admit): Promise<Api> {
+    const { createNodeApi } = await import('./node-api.ts');
+    // The node is created in the turn in which the port opens.
+    const node = running.node as Node;
+    const address = advertisedAddress(flags, web.address);
+    return createNodeApi({ node, address, tls: security?.tls, settings, logger, metrics }, admit);
+  }
 }
 
 function socketBudget({ connectionsMax }: ServerFlags): SocketBudget {
@@ -309,6 +319,7 @@ async function shutDown(signal: NodeJS.Signals, parts: Parts): Promise<void> {
   if (stopping) return;
   stopping = true;
   logger.info(`${signal}: shuts down`);
+  await parts.web.drainApi(settings.timings.shutdownMsMax);
   await new Promise<void>((resolve) => {
     const timer = setTimeout(resolve, settings.timings.shutdownMsMax);
     parts.node.prepareToStop(() => {

@@ -45,7 +45,10 @@ function smallestLimits(random: RandomStream): Limits {
   const valueBytesMax = random.int(KEY_BYTES_MIN, 300);
   const commandBytes = COMMAND_BYTES + keyBytesMax + 2 * valueBytesMax;
   const retainedBytesMax = random.int(1, 2000);
-  const smallest: Omit<Limits, 'clientConnectionsMax' | 'pendingConnectionsMax' | 'unfinishedFrameBytesMax'> = {
+  const smallest: Omit<
+    Limits,
+    'clientConnectionsMax' | 'pendingConnectionsMax' | 'unfinishedFrameBytesMax' | `http${string}`
+  > = {
     keyBytesMax,
     valueBytesMax,
     requestsPerConnectionMax: random.int(1, 4),

@@ -379,6 +379,7 @@ export const metricFamilies = {
         'handshake-budget',
         'pipelining',
         'silent',
+        'idle',
       ],
     },
   },

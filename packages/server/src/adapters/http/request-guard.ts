@@ -13,7 +13,7 @@ import type { NodeTls } from '../tls/node-tls.ts';
 import { readPeerHeaders } from '../websocket/peer-handshake.ts';
 import type { Refusal } from './origin-check.ts';
 
-type Action = 'connect' | 'monitor';
+type Action = 'connect' | 'monitor' | 'http';
 type Cause = 'plaintext' | 'handshake' | 'certificate' | 'header';
 
 export interface Authenticator {

@@ -2,9 +2,10 @@
  * Bounds the sockets that the server accepts, so that storage and peers always have file descriptors left, and so that idle connections
  * cannot keep a new one out.
  *
- * A connection is pending until it is a WebSocket. Pending connections have a small budget, in which a new one evicts the oldest, and one
+ * A connection is pending until it is a WebSocket or has made an authenticated request to the HTTP API. Pending connections have a small budget, in which a new one evicts the oldest, and one
  * deadline for TCP, TLS and the head of the first request together. Clients get less than the whole budget of descriptors; the remainder
- * is for peers and pending connections. When the clients' part is full, a new client evicts the oldest WebSocket that has sent nothing.
+ * is for peers and pending connections. When the clients' part is full, a new client evicts the oldest WebSocket that has sent nothing,
+ * or else the oldest idle HTTP connection.
  * A connection that pipelines too many HTTP requests is evicted, because Node.js would answer them all in one turn of the event loop.
  */
 import type { Socket } from 'node:net';
@@ -17,7 +18,7 @@ const NOT_FOR_CLIENTS = { share: 1 / 4, max: 256 };
 const SOCKETS_MIN = 8;
 const UNANSWERED_REQUESTS_MAX = 16;
 
-type EvictionReason = 'handshake-timeout' | 'handshake-budget' | 'pipelining' | 'silent';
+type EvictionReason = 'handshake-timeout' | 'handshake-budget' | 'pipelining' | 'silent' | 'idle';
 
 export class SocketBudget {
   /** How many descriptors clients may hold. A relayed client holds two. */
@@ -31,6 +32,8 @@ export class SocketBudget {
   readonly #upgraded = new Map<Duplex, number>();
   /** The upgraded connections that may have sent nothing since, with the bytes that they had sent by then. Oldest first. */
   readonly #silent = new Map<Duplex, number>();
+  /** The connections of the HTTP API, oldest first. They count as upgraded. */
+  readonly #ofApi = new Set<Duplex>();
   /** The HTTP requests of each connection whose responses have not been sent yet. */
   readonly #unanswered = new WeakMap<Duplex, number>();
   #held = 0;
@@ -52,6 +55,7 @@ export class SocketBudget {
       'handshake-budget': evicted('handshake-budget'),
       pipelining: evicted('pipelining'),
       silent: evicted('silent'),
+      idle: evicted('idle'),
     };
   }
 
@@ -77,13 +81,14 @@ export class SocketBudget {
    */
   admitRequest(socket: Duplex): boolean {
     const cancel = this.#pending.get(socket);
-    if (cancel === undefined) return false;
+    if (cancel === undefined && !this.#ofApi.has(socket)) return false;
     const unanswered = this.#unanswered.get(socket) ?? 0;
     if (unanswered >= UNANSWERED_REQUESTS_MAX) {
       this.#evict(socket, 'pipelining');
       return false;
     }
     this.#unanswered.set(socket, unanswered + 1);
+    if (cancel === undefined) return true;
     this.#endPending(socket);
     this.#pending.set(socket, cancel);
     this.#pendingGauge.set(this.#pending.size);
@@ -94,18 +99,33 @@ export class SocketBudget {
     this.#unanswered.set(socket, (this.#unanswered.get(socket) ?? 1) - 1);
   }
 
-  /** Returns whether fewer than `limit` descriptors are held, after evicting silent WebSockets if necessary. */
+  /** Returns whether fewer than `limit` descriptors are held, after evicting silent WebSockets and idle HTTP connections if necessary. */
   makeRoomForClient(limit: number): boolean {
     for (const [socket, bytesRead] of this.#silent) {
       if (this.#held < limit) break;
       if (bytesReadBy(socket) === bytesRead) this.#evict(socket, 'silent');
       else this.#silent.delete(socket);
     }
+    for (const socket of this.#ofApi) {
+      if (this.#held < limit) break;
+      if (this.#unanswered.get(socket) === 0) this.#evict(socket, 'idle');
+    }
     return this.#held < limit;
   }
 
+  /** Counts an HTTP connection as a client's from now on. Returns false if there is no room for it. */
+  admitApiClient(socket: Duplex, limit: number): boolean {
+    if (this.#ofApi.has(socket)) return true;
+    if (!this.makeRoomForClient(limit) || !this.#endPending(socket)) return false;
+    this.#ofApi.add(socket);
+    this.#upgraded.set(socket, 1);
+    this.#held += 1;
+    return true;
+  }
+
   onUpgraded(socket: Duplex, descriptors: number): void {
-    if (!this.#endPending(socket)) return;
+    if (this.#ofApi.has(socket)) this.#release(socket);
+    else if (!this.#endPending(socket)) return;
     this.#upgraded.set(socket, descriptors);
     this.#silent.set(socket, bytesReadBy(socket));
     this.#held += descriptors;
@@ -128,6 +148,7 @@ export class SocketBudget {
     this.#held -= this.#upgraded.get(socket) ?? 0;
     this.#upgraded.delete(socket);
     this.#silent.delete(socket);
+    this.#ofApi.delete(socket);
   }
 
   #evict(socket: Duplex, reason: EvictionReason): void {

@@ -1,9 +1,9 @@
 /**
- * One port for everything: http for tools, websockets for clients and peers. A connection says by path and subprotocol what
+ * One port for everything: HTTP for tools and the API, websockets for clients and peers. A connection says by path and subprotocol what
  * it is and which version it speaks; whatever does not fit is refused with a reason. On a node with certificates the port
  * takes TLS, and every request passes the guard first.
  */
-import type { IncomingMessage, Server } from 'node:http';
+import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import { createServer, STATUS_CODES } from 'node:http';
 import type { AddressInfo, Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
@@ -21,6 +21,8 @@ import type { WebSocket } from 'ws';
 import { WebSocketServer } from 'ws';
 import { TlsAcceptor } from '../tls/tls-acceptor.ts';
 import { PEER_PATH } from '../websocket/peer-handshake.ts';
+import type { Admit, Api } from './api-mount.ts';
+import { ApiMount, isApiRequest } from './api-mount.ts';
 import type { Asked, HostNames, Refusal } from './origin-check.ts';
 import { refusalByOrigin } from './origin-check.ts';
 import type { PageSources } from './pages.ts';
@@ -37,6 +39,8 @@ export interface WebHandlers {
   readonly guard?: RequestGuard | undefined;
   readonly pages: PageSources;
   readonly budget: SocketBudget;
+  /** Loads the HTTP API and the dashboard. Undefined if they are turned off. */
+  readonly loadApi?: ((admit: Admit) => Promise<Api>) | undefined;
   /** Undefined while the node is starting. */
   identity(): NodeIdentity | undefined;
   /** Where the layout has a member that is not suspected. */
@@ -58,6 +62,8 @@ export interface WebServer {
   readonly clientConnections: number;
   /** Closes the websockets and relays that are not encrypted. */
   closePlaintext(): void;
+  /** Refuses further API requests, and gives those in flight `graceMs` to finish. */
+  drainApi(graceMs: number): Promise<void>;
   close(): void;
 }
 
@@ -76,12 +82,12 @@ export async function checkIsFree(at: Address): Promise<void> {
 
 /** Rejects when the port cannot be listened on. */
 export async function listen(at: Address, handlers: WebHandlers): Promise<WebServer> {
-  const { budget, guard } = handlers;
-  const { headersTimeoutMs, keepAliveMs } = handlers.settings.timings;
+  const { budget, guard, loadApi } = handlers;
+  const { headersTimeoutMs, httpIdleMs, httpTransferMsMax, keepAliveMs } = handlers.settings.timings;
   const options = {
     headersTimeout: headersTimeoutMs,
-    // No route takes a body.
-    requestTimeout: headersTimeoutMs,
+    requestTimeout: Math.max(httpTransferMsMax, headersTimeoutMs),
+    keepAliveTimeout: httpIdleMs,
     // `refusalByOrigin` looks at the Host of upgrades too, and says what is wrong.
     requireHostHeader: false,
     connectionsCheckingInterval: headersTimeoutMs / 5,
@@ -89,17 +95,29 @@ export async function listen(at: Address, handlers: WebHandlers): Promise<WebSer
     keepAlive: true,
     keepAliveInitialDelay: keepAliveMs,
   };
-  const server = createServer(options, (request, response) => {
-    const accepted = acceptedUnder?.get(request.socket) ?? request.socket;
+  const acceptedOf = ({ socket }: IncomingMessage): Duplex => acceptedUnder?.get(socket) ?? socket;
+  const admit: Admit = (request) => {
+    const caller = guard?.admit(request, 'http') ?? ANONYMOUS;
+    const limit = clientLimit(handlers);
+    return 'status' in caller || budget.admitApiClient(acceptedOf(request), limit) ? caller : tooManyClients(limit);
+  };
+  const api = loadApi && new ApiMount(() => loadApi(admit));
+  const onRequest = (request: IncomingMessage, response: ServerResponse): void => {
+    const accepted = acceptedOf(request);
     if (!budget.admitRequest(accepted)) return;
-    response.once('close', () => budget.onAnswered(accepted));
+    response.on('close', () => budget.onAnswered(accepted));
     const refusal = guard?.checkTransport(request) ?? refusalByOrigin(askedBy(request, false), handlers.hostNames);
+    if (api !== undefined && isApiRequest(request)) return api.serve(request, response, refusal);
+    // No page takes a body, so none may hold the connection.
+    if (request.headers['content-length'] ?? request.headers['transfer-encoding']) response.shouldKeepAlive = false;
     if (refusal !== undefined) return sendError(response, refusal.status, refusal.reason);
     answerHttp(request, response, handlers.pages, () => {
       const caller = guard?.admit(request, 'monitor') ?? ANONYMOUS;
       return 'status' in caller ? caller : undefined;
     });
-  });
+  };
+  // The API asks for a body only once it has accepted the head of the request.
+  const server = createServer(options, onRequest).on('checkContinue', onRequest);
   let clientConnections = 0;
   const sockets = new WebSocketServer({
     noServer: true,
@@ -129,7 +147,7 @@ export async function listen(at: Address, handlers: WebHandlers): Promise<WebSer
     if (refusal !== undefined) return refuse(socket, refusal);
     if (target !== undefined && 'status' in target) return refuse(socket, target);
     if (target !== undefined && caller.type === 'node') return refuse(socket, NO_RELAY_FOR_CERTIFICATES);
-    budget.onUpgraded(acceptedUnder?.get(socket) ?? socket, target === undefined ? 1 : 2);
+    budget.onUpgraded(acceptedOf(request), target === undefined ? 1 : 2);
     const isEncrypted = socket instanceof TLSSocket;
     if (guard !== undefined && !isEncrypted) plaintext.add(socket.once('close', () => plaintext.delete(socket)));
     if (target !== undefined) {
@@ -157,6 +175,7 @@ export async function listen(at: Address, handlers: WebHandlers): Promise<WebSer
     closePlaintext: () => {
       for (const socket of plaintext) socket.destroy();
     },
+    drainApi: async (graceMs) => api?.close(graceMs),
     close: () => {
       budget.close();
       server.close();
@@ -221,12 +240,19 @@ function refusalOf(request: IncomingMessage, handlers: WebHandlers): Refusal | u
   const spoken = spokenAt(path, handlers);
   if (spoken.choose(offered) === undefined) return { status: 426, reason: describeMismatch(spoken, offered) };
   if (path === CLIENT_PATH) {
-    const limit = Math.min(handlers.settings.limits.clientConnectionsMax, handlers.budget.clientsMax);
-    if (handlers.budget.makeRoomForClient(limit)) return undefined;
-    return { status: 503, reason: `this server has its limit of ${limit} connections` };
+    const limit = clientLimit(handlers);
+    return handlers.budget.makeRoomForClient(limit) ? undefined : tooManyClients(limit);
   }
   const reason = handlers.checkPeer(request);
   return reason === undefined ? undefined : { status: 403, reason };
+}
+
+function clientLimit({ settings, budget }: WebHandlers): number {
+  return Math.min(settings.limits.clientConnectionsMax, budget.clientsMax);
+}
+
+function tooManyClients(limit: number): Refusal {
+  return { status: 503, reason: `this server has its limit of ${limit} connections` };
 }
 
 function askedBy(request: IncomingMessage, upgrade: boolean): Asked {

@@ -9,7 +9,7 @@ import { connect } from 'node:net';
 import type { Duplex } from 'node:stream';
 import type { PeerCertificate } from 'node:tls';
 import { TLSSocket } from 'node:tls';
-import type { Address } from '@kvorum/common';
+import type { Address, Credential } from '@kvorum/common';
 import { describeNames, hasPeerName, isValidFor } from './certificate-names.ts';
 import type { CertificateStore } from './certificate-store.ts';
 import { connectTls } from './connect-tls.ts';
@@ -45,16 +45,17 @@ export class NodeTls {
   }
 
   /**
-   * Dials with the node's certificate. Falls back to plaintext only if that is allowed and the other end speaks no TLS, never after a
-   * certificate error. Returns a function that aborts the attempt.
+   * Dials with the node's certificate if `actor` is a node, and otherwise with none. Falls back to plaintext only if that is allowed
+   * and the other end speaks no TLS, never after a certificate error or for a token. Returns a function that aborts the attempt.
    */
-  dial(address: Address, { lookup, onOpen, onError }: Attempt): () => void {
-    const socket = connectTls(address, this.certificates.current.nodeContext, lookup);
+  dial(address: Address, { lookup, onOpen, onError }: Attempt, actor: Credential['type'] = 'node'): () => void {
+    const { nodeContext, relayContext } = this.certificates.current;
+    const socket = connectTls(address, actor === 'node' ? nodeContext : relayContext, lookup);
     const onFailure = (error: Error): void => {
       if (isNetworkError(error)) onError(error);
       else if (isUntrusted(error)) onError(this.#untrusted());
       else if (!isPlaintextAnswer(error)) onError(new HandshakeFailure(`TLS handshake failed: ${reasonOf(error)}`));
-      else if (this.#allowsPlaintext) onOpen(connect({ ...address, lookup }));
+      else if (this.#allowsPlaintext && actor !== 'token') onOpen(connect({ ...address, lookup }));
       else onError(new HandshakeFailure('it does not speak TLS; start it with --security-dir'));
     };
     socket.once('error', onFailure).on('error', () => undefined);

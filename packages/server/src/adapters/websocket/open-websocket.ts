@@ -22,7 +22,7 @@ interface Handshake {
   /** Default: none; the caller closes the socket. */
   readonly timeoutMs?: number;
   /** Undefined on an open node. */
-  readonly tls: NodeTls | undefined;
+  readonly tls: Pick<NodeTls, 'dial'> | undefined;
 }
 
 /** Throws if the address cannot be part of a URL. */

@@ -1,5 +1,5 @@
 /**
- * The Dialer port on websockets, for a node that checks in.
+ * The Dialer port on websockets, for a node that checks in or acts for an HTTP caller.
  */
 import { TLSSocket } from 'node:tls';
 import type { Dialer } from '@kvorum/common';
@@ -11,12 +11,15 @@ import type { Refusal } from './read-refusal.ts';
 import { readRefusal } from './read-refusal.ts';
 
 /** `tls` is undefined on an open node. */
-export const createWsDialer = (tls: NodeTls | undefined): Dialer => ({
+export const createWsDialer = (
+  tls: Pick<NodeTls, 'dial'> | undefined,
+  headers: Record<string, string> = {},
+): Dialer => ({
   dial(address, handlers) {
     const remote = formatAddress(address);
     let socket: WebSocket;
     try {
-      socket = openWebSocket(address, { path: CLIENT_PATH, subprotocols: clientProtocols.subprotocols, tls });
+      socket = openWebSocket(address, { path: CLIENT_PATH, subprotocols: clientProtocols.subprotocols, headers, tls });
     } catch (error) {
       setImmediate(() => handlers.onClose(`invalid address: ${(error as Error).message}`));
       return { remote, send: () => undefined, backlogBytes: () => 0, close: () => undefined };

@@ -1,0 +1,78 @@
+/**
+ * Sends replies.
+ *
+ * State: the large replies that their callers have not read yet, oldest first. When they exceed the budget, slow readers are
+ * disconnected; if there are none, a read is refused as busy. Small replies are not counted: a connection has one at a time.
+ */
+import type { IncomingMessage, ServerResponse } from 'node:http';
+import { errorReply, HttpError } from './errors.ts';
+import type { Reply } from './reply.ts';
+import { commonHeaders } from './reply.ts';
+import { hasBody, SMALL_BODY_BYTES } from './uploads.ts';
+
+/** A reader counts as slow after this time, but only while memory is short. */
+const SLOW_AFTER_MS = 1000;
+/** How long the rest of a refused body is read and discarded. */
+const LINGER_MS = 2000;
+
+export class Downloads {
+  readonly #budgetBytes: number;
+  readonly #timeoutMs: number;
+  readonly #unread = new Map<ServerResponse, { readonly bytes: number; readonly sinceMs: number }>();
+  #heldBytes = 0;
+
+  constructor(budgetBytes: number, timeoutMs: number) {
+    this.#budgetBytes = budgetBytes;
+    this.#timeoutMs = timeoutMs;
+  }
+
+  send(request: IncomingMessage, response: ServerResponse, { status, headers, body }: Reply): void {
+    if (response.destroyed) return;
+    const bytes = body === undefined ? 0 : Buffer.byteLength(body);
+    if (bytes > SMALL_BODY_BYTES && request.method !== 'HEAD') {
+      // The result of a write must not be withheld.
+      if (!this.#makeRoom(bytes) && request.method === 'GET') {
+        const busy = new HttpError(503, 'busy', 'this node has too many large replies in flight; retry later');
+        return this.send(request, response, errorReply(busy));
+      }
+      this.#hold(response, bytes);
+    }
+    const head: Record<string, string> = { ...commonHeaders, ...headers };
+    if (status !== 204 && status !== 304) head['content-length'] = String(bytes);
+    response.writeHead(status, head);
+    if (request.complete || !hasBody(request)) response.end(body);
+    else linger(request, response, body);
+  }
+
+  #makeRoom(bytes: number): boolean {
+    for (const [response, { sinceMs }] of this.#unread) {
+      if (this.#heldBytes + bytes <= this.#budgetBytes || performance.now() - sinceMs < SLOW_AFTER_MS) break;
+      this.#release(response);
+      response.destroy();
+    }
+    return this.#heldBytes + bytes <= this.#budgetBytes;
+  }
+
+  #hold(response: ServerResponse, bytes: number): void {
+    this.#unread.set(response, { bytes, sinceMs: performance.now() });
+    this.#heldBytes += bytes;
+    const deadline = setTimeout(() => response.destroy(), this.#timeoutMs);
+    response.once('close', () => {
+      clearTimeout(deadline);
+      this.#release(response);
+    });
+  }
+
+  #release(response: ServerResponse): void {
+    this.#heldBytes -= this.#unread.get(response)?.bytes ?? 0;
+    this.#unread.delete(response);
+  }
+}
+
+/** Closing a connection that is still sending resets it, and many clients would then lose the reply (RFC 9112, 9.6). */
+function linger(request: IncomingMessage, response: ServerResponse, body: Reply['body']): void {
+  response.write(body ?? '');
+  const deadline = setTimeout(() => response.destroy(), LINGER_MS);
+  response.once('close', () => clearTimeout(deadline));
+  request.once('end', () => response.end()).resume();
+}

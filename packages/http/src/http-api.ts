@@ -1,0 +1,122 @@
+/**
+ * Serves requests from the route table: route, authenticate, validate, read the body, run the handler, reply.
+ *
+ * State: the client pool, the memory budgets, and the requests in flight. Invariants: a handler runs only for a request that is
+ * complete and valid; no body is read before its caller is authenticated; the requests of one connection run one at a time.
+ */
+import type { IncomingMessage, ServerResponse } from 'node:http';
+import type { Settings } from '@kvorum/common';
+import type { Caller, PooledClient } from './client-pool.ts';
+import { ClientPool } from './client-pool.ts';
+import { Downloads } from './downloads.ts';
+import type { Refusal } from './errors.ts';
+import { errorReply, isExpected, refusalError } from './errors.ts';
+import { parseQuery } from './parameters.ts';
+import { parseJson } from './parse-json.ts';
+import type { Reply } from './reply.ts';
+import { RequestCall } from './request-call.ts';
+import type { Route } from './route.ts';
+import { Router } from './router.ts';
+import { apiRoutes } from './routes/index.ts';
+import { hasBody, Uploads } from './uploads.ts';
+
+/** @internal */
+export interface HttpApiOptions {
+  readonly settings: Settings;
+  /** Served besides those under `/v1`. */
+  readonly routes?: readonly Route[];
+  authenticate(request: IncomingMessage): Caller | Refusal;
+  /** `route` is undefined if the request matched none. */
+  onAnswered?(route: Route | undefined, status: number): void;
+  /** A handler threw an unexpected error. */
+  onError(error: unknown): void;
+}
+
+const NO_QUERY = {};
+const CLOSING: Refusal = { status: 503, reason: 'this node is shutting down; use another node' };
+
+/** @internal */
+export class HttpApi {
+  readonly #options: HttpApiOptions;
+  readonly #router: Router;
+  readonly #pool: ClientPool;
+  readonly #uploads: Uploads;
+  readonly #downloads: Downloads;
+  readonly #controllers = new Set<AbortController>();
+  #running = 0;
+  #onDrained: (() => void) | undefined;
+  #closing: Promise<void> | undefined;
+
+  constructor(options: HttpApiOptions) {
+    const { limits, timings } = options.settings;
+    this.#options = options;
+    this.#router = new Router([...apiRoutes, ...(options.routes ?? [])]);
+    this.#pool = new ClientPool(limits.httpClientsMax, timings.httpIdleMs);
+    this.#uploads = new Uploads(limits.httpBufferedBytesMax, timings.headersTimeoutMs);
+    this.#downloads = new Downloads(limits.httpBufferedBytesMax, timings.httpTransferMsMax);
+  }
+
+  /** The listener of a server's `request` and `checkContinue` events. With `refusal`, that is the answer. */
+  serve(request: IncomingMessage, response: ServerResponse, refusal?: Refusal): void {
+    // A pipelined request gets the socket once the reply before it has been sent.
+    if (response.socket === null) response.once('socket', () => void this.#serve(request, response, refusal));
+    else void this.#serve(request, response, refusal);
+  }
+
+  /** Refuses new requests, aborts those that wait or stream, and gives the others `graceMs` to finish. */
+  close(graceMs = 0): Promise<void> {
+    this.#closing ??= this.#close(graceMs);
+    return this.#closing;
+  }
+
+  async #close(graceMs: number): Promise<void> {
+    for (const controller of this.#controllers) controller.abort();
+    if (this.#running > 0) {
+      await new Promise<void>((resolve) => {
+        this.#onDrained = resolve;
+        setTimeout(resolve, graceMs).unref();
+      });
+    }
+    await this.#pool.close();
+  }
+
+  async #serve(request: IncomingMessage, response: ServerResponse, refusal: Refusal | undefined): Promise<void> {
+    let route: Route | undefined;
+    let pooled: PooledClient | undefined;
+    let reply: Reply | undefined;
+    this.#running += 1;
+    try {
+      if (refusal !== undefined) throw refusalError(refusal);
+      const { method = '', url = '' } = request;
+      const mark = url.indexOf('?');
+      const match = this.#router.find(method, mark < 0 ? url : url.slice(0, mark));
+      route = match.route;
+      const caller = route.isPublic === true ? undefined : this.#options.authenticate(request);
+      if (caller !== undefined && 'status' in caller) throw refusalError(caller);
+      const hasQuery = mark >= 0 && (caller !== undefined || route.query !== undefined);
+      const query = hasQuery ? parseQuery(url.slice(mark + 1), route.query ?? NO_QUERY) : NO_QUERY;
+      const call = new RequestCall(response, match.name, query, this.#controllers);
+      if (hasBody(request)) call.bytes = await this.#uploads.read(request, response, this.#bodyBytesMax(route));
+      if (typeof route.body === 'object') call.body = route.body.parse(parseJson(call.bytes), 'body');
+      if (this.#closing !== undefined) throw refusalError(CLOSING);
+      pooled = caller && this.#pool.acquire(caller);
+      call.callerClient = pooled?.client;
+      reply = await route.handle(call);
+    } catch (error) {
+      if (!isExpected(error) && !response.destroyed) this.#options.onError(error);
+      if (response.headersSent) response.destroy();
+      else reply = errorReply(error);
+    }
+    if (pooled !== undefined) this.#pool.release(pooled);
+    if (this.#closing !== undefined) response.shouldKeepAlive = false;
+    if (reply !== undefined) this.#downloads.send(request, response, reply);
+    if (response.headersSent) this.#options.onAnswered?.(route, response.statusCode);
+    this.#running -= 1;
+    if (this.#running === 0) this.#onDrained?.();
+  }
+
+  #bodyBytesMax({ body }: Route): number {
+    const { valueBytesMax, httpJsonBytesMax } = this.#options.settings.limits;
+    return body === undefined ? 0 : body === 'bytes' ? valueBytesMax : httpJsonBytesMax;
+  }
+}

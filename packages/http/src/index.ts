@@ -1,0 +1,11 @@
+export type { Caller } from './client-pool.ts';
+export type { HttpErrorCode, Refusal } from './errors.ts';
+export { badRequest, HttpError, notFound } from './errors.ts';
+export type { HttpApiOptions } from './http-api.ts';
+export { HttpApi } from './http-api.ts';
+export type { Parameter } from './parameters.ts';
+export type { Headers, Reply } from './reply.ts';
+export { json } from './reply.ts';
+export type { Call, Method, QueryOf, QuerySpec, ResponseSpec, Route } from './route.ts';
+export { route } from './route.ts';
+export type { JsonSchema, Schema } from './schema.ts';

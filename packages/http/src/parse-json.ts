@@ -1,0 +1,36 @@
+/**
+ * Parses a JSON body. Nesting and the number of values are checked first, because they decide what parsing costs. Stateless.
+ */
+import { isUtf8 } from 'node:buffer';
+import { badRequest } from './errors.ts';
+import { textOf } from './parameters.ts';
+
+const DEPTH_MAX = 8;
+/** More than the largest transaction has. */
+const VALUES_MAX = 32 * 1024;
+const [QUOTE, BACKSLASH, COMMA, OPEN_ARRAY, CLOSE_ARRAY, OPEN_OBJECT, CLOSE_OBJECT] = Buffer.from('"\\,[]{}');
+
+export function parseJson(bytes: Uint8Array): unknown {
+  if (!isUtf8(bytes)) throw badRequest('the body is not UTF-8; send JSON, with binary data in base64');
+  checkStructure(bytes);
+  try {
+    return JSON.parse(textOf(bytes).replace(/^\uFEFF/, ''));
+  } catch (error) {
+    throw badRequest(`the body is not valid JSON: ${(error as Error).message}`);
+  }
+}
+
+function checkStructure(bytes: Uint8Array): void {
+  let depth = 0;
+  let values = 0;
+  let isInString = false;
+  for (let place = 0; place < bytes.length; place += 1) {
+    const byte = bytes[place];
+    if (byte === QUOTE) isInString = !isInString;
+    else if (isInString) place += byte === BACKSLASH ? 1 : 0;
+    else if (byte === CLOSE_ARRAY || byte === CLOSE_OBJECT) depth -= 1;
+    else if (byte === OPEN_ARRAY || byte === OPEN_OBJECT) {
+      if (++depth > DEPTH_MAX) throw badRequest(`the body is nested more than ${DEPTH_MAX} levels deep`);
+    } else if (byte === COMMA && ++values > VALUES_MAX) throw badRequest(`the body has more than ${VALUES_MAX} values`);
+  }
+}

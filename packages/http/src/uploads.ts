@@ -1,0 +1,91 @@
+/**
+ * Reads request bodies.
+ *
+ * State: the bytes that bodies hold, from their arrival until their response closes. Invariants: these never exceed the budget; a body
+ * is returned only if it is complete. Small bodies are not counted, since the limit on connections bounds them, so they pass even
+ * while large ones have used up the budget.
+ */
+import type { IncomingMessage, ServerResponse } from 'node:http';
+import { badRequest, HttpError } from './errors.ts';
+
+export const SMALL_BODY_BYTES = 16 * 1024;
+
+export function hasBody({ headers }: IncomingMessage): boolean {
+  return headers['transfer-encoding'] !== undefined || Number(headers['content-length']) > 0;
+}
+
+export class Uploads {
+  readonly #budgetBytes: number;
+  readonly #stallMs: number;
+  #heldBytes = 0;
+
+  constructor(budgetBytes: number, stallMs: number) {
+    this.#budgetBytes = budgetBytes;
+    this.#stallMs = stallMs;
+  }
+
+  read(request: IncomingMessage, response: ServerResponse, bytesMax: number): Promise<Uint8Array> {
+    return new Promise((resolve, reject) => {
+      const { 'content-length': declared, 'content-encoding': encoding = 'identity', expect } = request.headers;
+      if (Number(declared) > bytesMax) throw tooLarge(bytesMax);
+      if (encoding.toLowerCase() !== 'identity')
+        throw new HttpError(415, 'bad-request', 'Content-Encoding is not supported; send the body without it');
+      if (expect !== undefined && request.httpVersion === '1.1') response.writeContinue();
+      const capacityMax = declared === undefined ? bytesMax : Number(declared);
+      let buffer: Buffer | undefined;
+      let length = 0;
+      const fail = (error: HttpError): void => {
+        clearTimeout(stall);
+        request.off('data', onData);
+        buffer = undefined;
+        reject(error);
+      };
+      const onData = (chunk: Buffer): void => {
+        const needed = length + chunk.length;
+        if (needed > bytesMax) return fail(tooLarge(bytesMax));
+        if (needed > (buffer?.length ?? 0)) {
+          // One buffer that doubles: a list of tiny chunks would cost far more than its bytes.
+          const capacity = buffer === undefined ? needed : Math.min(2 * needed, capacityMax);
+          if (!this.#hold(response, counted(capacity) - counted(buffer?.length ?? 0))) return fail(busy());
+          buffer = buffer === undefined ? chunk : Buffer.concat([buffer], capacity);
+        }
+        if (buffer !== chunk) buffer?.set(chunk, length);
+        length = needed;
+        if (length < capacityMax) stall.refresh();
+      };
+      const stall = setTimeout(() => fail(stalled(this.#stallMs)), this.#stallMs);
+      request.on('data', onData);
+      request.on('error', () => fail(badRequest('the connection closed before the body was complete')));
+      request.on('end', () => {
+        clearTimeout(stall);
+        resolve(length === buffer?.length ? buffer : (buffer?.subarray(0, length) ?? new Uint8Array(0)));
+      });
+    });
+  }
+
+  #hold(response: ServerResponse, bytes: number): boolean {
+    if (bytes === 0) return true;
+    if (response.destroyed || this.#heldBytes + bytes > this.#budgetBytes) return false;
+    this.#heldBytes += bytes;
+    response.setMaxListeners(0).once('close', () => (this.#heldBytes -= bytes));
+    return true;
+  }
+}
+
+function counted(capacity: number): number {
+  return capacity > SMALL_BODY_BYTES ? capacity : 0;
+}
+
+function tooLarge(bytesMax: number): HttpError {
+  if (bytesMax === 0) return badRequest('this route takes no body; put its parameters in the query string');
+  return new HttpError(413, 'too-large', `the body is larger than the limit of ${bytesMax} bytes`);
+}
+
+function busy(): HttpError {
+  return new HttpError(503, 'busy', 'this node has too many large uploads in flight; retry later');
+}
+
+function stalled(stallMs: number): HttpError {
+  const message = `the upload stalled for ${stallMs / 1000} s; send the whole body`;
+  return new HttpError(408, 'request-timeout', message, { connection: 'close' });
+}

@@ -1,0 +1,44 @@
+/**
+ * Where the HTTP API and the dashboard attach to the web server. Their code is loaded by the first request, so a node that gets none
+ * pays nothing for them.
+ *
+ * State: the API, once it is loading. Invariant: requests reach the API in the order of their arrival.
+ */
+import type { IncomingMessage, ServerResponse } from 'node:http';
+import type { Credential } from '@kvorum/common';
+import type { Refusal } from './origin-check.ts';
+
+export interface Api {
+  /** With `refusal`, that is the answer. */
+  serve(request: IncomingMessage, response: ServerResponse, refusal?: Refusal): void;
+  close(graceMs: number): Promise<void>;
+}
+
+/** Authenticates a request, and counts its connection as a client's. */
+export type Admit = (request: IncomingMessage) => Credential | Refusal;
+
+const API_PATH = /^\/(?:v1|ui)(?:[/?]|$)/;
+
+export function isApiRequest({ url = '' }: IncomingMessage): boolean {
+  return API_PATH.test(url);
+}
+
+export class ApiMount implements Api {
+  readonly #load: () => Promise<Api>;
+  #loading: Promise<Api> | undefined;
+  #api: Api | undefined;
+
+  constructor(load: () => Promise<Api>) {
+    this.#load = load;
+  }
+
+  serve(request: IncomingMessage, response: ServerResponse, refusal?: Refusal): void {
+    if (this.#api !== undefined) return this.#api.serve(request, response, refusal);
+    this.#loading ??= this.#load().then((api) => (this.#api = api));
+    void this.#loading.then((api) => api.serve(request, response, refusal));
+  }
+
+  async close(graceMs: number): Promise<void> {
+    await (await this.#loading)?.close(graceMs);
+  }
+}

@@ -1,0 +1,30 @@
+/**
+ * The dialer of a client that acts for an HTTP caller: it reaches this node in process, and the other nodes over WebSocket.
+ *
+ * Invariants: every node sees the caller's own credential; this node's certificate is presented only for a caller who presented a
+ * node certificate; a token is never sent in plaintext.
+ */
+import type { Address, Credential, Dialer } from '@kvorum/common';
+import { isSameAddress } from '@kvorum/common';
+import type { NodeTls } from '../tls/node-tls.ts';
+import { createWsDialer } from '../websocket/ws-dialer.ts';
+import type { LocalEndpoint } from './local-connection.ts';
+import { connectLocally } from './local-connection.ts';
+
+export interface DialingNode {
+  readonly node: LocalEndpoint;
+  /** The advertised address. */
+  readonly address: Address;
+  /** Undefined on an open node. */
+  readonly tls: NodeTls | undefined;
+}
+
+/** `authorization` is the header that a token came in. */
+export function callerDialer({ node, address, tls }: DialingNode, credential: Credential, authorization = ''): Dialer {
+  const headers = credential.type === 'token' ? { authorization } : {};
+  const remote = createWsDialer(tls && { dial: (to, attempt) => tls.dial(to, attempt, credential.type) }, headers);
+  return {
+    dial: (to, handlers) =>
+      isSameAddress(to, address) ? connectLocally(node, credential, handlers) : remote.dial(to, handlers),
+  };
+}

@@ -1,0 +1,36 @@
+/**
+ * Assembles the HTTP API of a node. The server loads this file on the first request that needs it.
+ */
+import type { IncomingMessage } from 'node:http';
+import { createClientOver } from '@kvorum/client';
+import type { Credential, Logger, Metrics, Settings } from '@kvorum/common';
+import type { Caller } from '@kvorum/http';
+import { HttpApi } from '@kvorum/http';
+import type { DialingNode } from './adapters/http/caller-dialer.ts';
+import { callerDialer } from './adapters/http/caller-dialer.ts';
+import type { Admit } from './adapters/http/api-mount.ts';
+
+export interface NodeApiParts extends DialingNode {
+  readonly settings: Settings;
+  readonly logger: Logger;
+  readonly metrics: Metrics;
+}
+
+export function createNodeApi(parts: NodeApiParts, admit: Admit): HttpApi {
+  const { settings, logger, address } = parts;
+  const callerOf = (request: IncomingMessage, credential: Credential): Caller => ({
+    id: credential.type === 'token' ? credential.hash : credential.type,
+    connect: () => createClientOver(callerDialer(parts, credential, request.headers.authorization), [address]),
+  });
+  return new HttpApi({
+    settings,
+    authenticate: (request) => {
+      const admitted = admit(request);
+      return 'status' in admitted ? admitted : callerOf(request, admitted);
+    },
+    onError: (error) => {
+      const cause = error instanceof Error ? error.stack : String(error);
+      logger.error(`an HTTP request failed unexpectedly: ${cause}`, { event: 'http.failed' });
+    },
+  });
+}
