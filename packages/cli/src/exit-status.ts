@@ -48,6 +48,7 @@ export function statusOfError(error: KvorumError): number {
     case 'limit-exceeded':
     case 'invalid-value':
     case 'bad-cursor':
+    case 'idempotency-conflict':
       return exitStatus.usage;
     case 'not-a-number':
     case 'out-of-range':

@@ -60,7 +60,9 @@ export type ErrorCode =
   /** A value does not fit the codec or schema of its bucket. */
   | 'invalid-value'
   /** A watch cursor is malformed, belongs to another cluster, or is ahead of this cluster. */
-  | 'bad-cursor';
+  | 'bad-cursor'
+  /** The `Idempotency-Key` of an HTTP request was used for a different request in the last ten minutes. */
+  | 'idempotency-conflict';
 
 interface CodeFacts {
   readonly retryable: boolean;
@@ -95,6 +97,7 @@ const facts: Record<ErrorCode, CodeFacts> = {
   'limit-exceeded': { retryable: false, outcome: 'not-applied' },
   'invalid-value': { retryable: false, outcome: 'not-applied' },
   'bad-cursor': { retryable: false, outcome: 'not-applied' },
+  'idempotency-conflict': { retryable: false, outcome: 'not-applied' },
 };
 
 /** In wire order: a code's place is its number in a frame, so new codes go to the end. */

@@ -1,8 +1,17 @@
 /** Arbitrary values of the shared vocabulary, for properties. */
 import fc from 'fast-check';
 import type { CheckInState, Command, CommandResult, GroupReply, GroupRequest, Layout, Served } from '../src/index.ts';
-import type { AccessRequest, FailureCode, Reply, ReplyBody, Request, RequestBody } from '../src/index.ts';
+import type {
+  AccessRequest,
+  FailureCode,
+  Reply,
+  ReplyBody,
+  Request,
+  RequestBody,
+  WrappedCommand,
+} from '../src/index.ts';
 import { AGE_MS_MAX, CREDIT_BYTES_MAX, EPOCH_MAX, errorCodes, PARTITIONS_MAX, roles } from '../src/index.ts';
+import { isBasicType, withIdempotency } from '../src/index.ts';
 import { encodeCommands } from '../src/key-value/command-block.ts';
 import { encodeGets } from '../src/key-value/get-block.ts';
 
@@ -84,7 +93,7 @@ const stepResult = fc.oneof(
 const part = fc.record({ group, grantedAt: uint });
 const leaseStatus = { lease: uint, ttlMs: uint, remainingMs: uint, grantedAt: uint, parts: few(part), keyCount: uint };
 
-export const command: fc.Arbitrary<Command> = fc.oneof(
+const plainCommand: fc.Arbitrary<Command> = fc.oneof(
   fc.record({ type: fc.constant('put' as const), key: bytes, value: bytes }),
   fc.record({ type: fc.constant('cas' as const), key: bytes, expected, next: bytes }),
   fc.record({ type: fc.constant('cas-version' as const), key: bytes, expectedVersion: uint, next: bytes }),
@@ -100,6 +109,15 @@ export const command: fc.Arbitrary<Command> = fc.oneof(
   tagged('lock', { key: bytes, lease: uint, ttlMs: uint, permits: uint, value: bytes, waits: fc.boolean() }),
   tagged('fence', { key: bytes, after: uint, force: fc.boolean() }),
 );
+
+const digest = fc.uint8Array({ minLength: 16, maxLength: 16 });
+const isWrappable = (each: Command): each is WrappedCommand =>
+  isBasicType(each.type) || ['atomic', 'lease-grant', 'lock'].includes(each.type);
+const idempotentCommand = fc
+  .tuple(plainCommand.filter(isWrappable), fc.record({ key: digest, fingerprint: digest }))
+  .map(([wrapped, idempotency]) => withIdempotency(wrapped, idempotency));
+
+export const command: fc.Arbitrary<Command> = fc.oneof({ arbitrary: plainCommand, weight: 8 }, idempotentCommand);
 
 export const commandResult: fc.Arbitrary<CommandResult> = fc.oneof(
   fc.record({ type: fc.constant('written' as const), version: uint }),
@@ -117,6 +135,7 @@ export const commandResult: fc.Arbitrary<CommandResult> = fc.oneof(
       'too-large',
       'limit-exceeded',
       'permits-mismatch',
+      'idempotency-conflict',
     ),
   }),
   tagged('committed', { version: uint, results: few(stepResult) }),
@@ -126,6 +145,7 @@ export const commandResult: fc.Arbitrary<CommandResult> = fc.oneof(
   tagged('renewed', { leases: few(optional(fc.record({ grantedAt: uint, parts: few(part) }))) }),
   tagged('revoked', { existed: fc.boolean(), parts: few(part) }),
   tagged('leases', { leases: few(fc.record(leaseStatus)), next: optional(uint) }),
+  tagged('acquired', { token: uint, lease: uint }),
   tagged('claim', { token: uint, isHeld: fc.boolean() }),
   tagged('fenced', { version: uint }),
 );

@@ -57,7 +57,7 @@ describe('requests', () => {
       'access cancel check-in credit group layout status create enforce fetch list revoke',
       'execute local-read open-session read revision get gets scan ttl lock-state',
       'add cas cas-version delete put atomic delete-range lock fence lease-grant lease-link lease-list lease-renew lease-revoke',
-      'version exists value touch none keep lease',
+      'version exists value touch none keep lease idempotent',
     ];
     expect(kinds.seen).toEqual(new Set(expected.join(' ').split(' ')));
   });
@@ -162,7 +162,7 @@ describe('replies', () => {
     const expected = [
       'access token-table session results value values refused layout status checked-in revision page ttl lock-state',
       'forming member spare elsewhere rejected not-yet',
-      'written mismatch deleted added failed committed touched range-deleted lease renewed revoked leases claim fenced',
+      'written mismatch deleted added failed acquired committed touched range-deleted lease renewed revoked leases claim fenced',
     ];
     expect(kinds.seen).toEqual(new Set(expected.join(' ').split(' ')));
   });

@@ -50,7 +50,8 @@ export function execute(model: GroupModel, command: Command): void {
     case 'lock':
       return claim(model, command);
     case 'fence':
-      throw new Error('the model has no fence');
+    case 'idempotent':
+      throw new Error(`the model has no ${command.type} command`);
   }
 }
 

@@ -1,7 +1,7 @@
 /**
  * The public options and results of reads and writes.
  */
-import type { GroupId, Served, Version } from '@kvorum/common';
+import type { GroupId, Idempotency, Served, Version } from '@kvorum/common';
 import type { Fallback, ReadLevel } from '../core/index.ts';
 
 /** A key or value. A string stands for its UTF-8 encoding. */
@@ -44,6 +44,8 @@ export interface GuardOptions extends CallOptions {
    * `tryAcquire`, is refused with `bad-request`; omit the option to write without a guard.
    */
   readonly guard?: Guard;
+  /** Executes the request once for this key; a repetition gets the first result. @internal */
+  readonly idempotency?: Idempotency | undefined;
 }
 
 /** Options of `put`, `cas` and `add`. */

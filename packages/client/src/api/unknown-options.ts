@@ -23,8 +23,11 @@ import type {
 import type { CounterOptions, TransactionOptions } from './transactions/transactions.ts';
 import type { DeletePrefixOptions } from './writes/prefix-deletion.ts';
 
+/** Options of the HTTP API. Some calls accept them, and no message lists them. */
+const internal = { idempotency: true } as const;
+
 /** An option that is added to an interface does not compile without its entry. */
-type Names<Options> = Readonly<Record<keyof Options, true>>;
+type Names<Options> = Readonly<Record<Exclude<keyof Options, keyof typeof internal>, true>>;
 
 const call: Names<CallOptions> = { signal: true, timeoutMs: true, onServed: true };
 const get: Names<GetOptions> = { level: true, fallback: true, ...call };
@@ -71,6 +74,12 @@ const GUARD_ELSEWHERE =
 
 export type OptionCheck = (options: unknown) => void;
 
+function listOf(names: object): string {
+  return Object.keys(names)
+    .filter((name) => !(name in internal))
+    .join(', ');
+}
+
 /** Warns once per process for each unknown name. */
 function checkOf(method: string, names: object): OptionCheck {
   const known = Object.keys(names);
@@ -85,7 +94,7 @@ function checkOf(method: string, names: object): OptionCheck {
       if (silent.has(name) || silent.size >= known.length + WARNINGS_MAX) continue;
       if ((options as Record<string, unknown>)[name] === undefined) continue;
       silent.add(name);
-      process.emitWarning(`${method}() ignores the unknown option "${name}"; its options are ${known.join(', ')}`, {
+      process.emitWarning(`${method}() ignores the unknown option "${name}"; its options are ${listOf(names)}`, {
         type: 'KvorumWarning',
         code: 'KVORUM_UNKNOWN_OPTION',
       });
@@ -96,7 +105,7 @@ function checkOf(method: string, names: object): OptionCheck {
 /** Throws `bad-request` for an unknown name, and for options that are not an object. */
 function refusalOf(method: string, names: object): OptionCheck {
   const known = new Set(Object.keys(names));
-  const list = known.size === 0 ? 'it takes no options' : `its options are ${[...known].join(', ')}`;
+  const list = known.size === 0 ? 'it takes no options' : `its options are ${listOf(names)}`;
   return (options) => {
     if (options === undefined) return;
     if (typeof options !== 'object' || options === null || Array.isArray(options))
@@ -120,10 +129,10 @@ export const warnOfUnknownOptions = {
   scan: checkOf('scan', scan),
   keys: checkOf('keys', scan),
   count: checkOf('count', range),
-  put: checkOf('put', write),
-  cas: checkOf('cas', write),
-  add: checkOf('add', write),
-  delete: checkOf('delete', guarded),
+  put: checkOf('put', { ...write, ...internal }),
+  cas: checkOf('cas', { ...write, ...internal }),
+  add: checkOf('add', { ...write, ...internal }),
+  delete: checkOf('delete', { ...guarded, ...internal }),
   backup: checkOf('backup', backup),
   restore: checkOf('restore', backup),
   verify: checkOf('verify', backup),
@@ -142,17 +151,17 @@ export const warnOfUnknownOptions = {
 };
 
 export const refuseUnknownOptions = {
-  touch: refusalOf('touch', guarded),
-  persist: refusalOf('persist', guarded),
+  touch: refusalOf('touch', { ...guarded, ...internal }),
+  persist: refusalOf('persist', { ...guarded, ...internal }),
   ttl: refusalOf('ttl', call),
   deletePrefix: refusalOf('deletePrefix', deletePrefix),
   putStep: refusalOf("a transaction's put", expiry),
   addStep: refusalOf("a transaction's add", counter),
-  commit: refusalOf('commit', guarded),
+  commit: refusalOf('commit', { ...guarded, ...internal }),
   transaction: refusalOf('transaction', transaction),
   bucket: refusalOf('bucket', bucket),
   update: refusalOf('update', update),
-  lease: refusalOf('lease', lease),
+  lease: refusalOf('lease', { ...lease, ...internal }),
   getLease: refusalOf('leases.get', request),
   listLeases: refusalOf('leases.list', request),
   renewLease: refusalOf('leases.renew', request),
@@ -161,8 +170,8 @@ export const refuseUnknownOptions = {
   mutex: refusalOf('mutex', lock),
   semaphore: refusalOf('semaphore', lock),
   election: refusalOf('election', lock),
-  acquire: refusalOf('acquire', request),
-  tryAcquire: refusalOf('tryAcquire', request),
+  acquire: refusalOf('acquire', { ...request, ...internal }),
+  tryAcquire: refusalOf('tryAcquire', { ...request, ...internal }),
   release: refusalOf('release', request),
   lockState: refusalOf('state', request),
   observe: refusalOf('observe', { signal: true }),

@@ -15,6 +15,8 @@ import { deleteRangeCommand } from './delete-range.ts';
 import type { FenceCommand } from './fence.ts';
 import { fenceCommand } from './fence.ts';
 import { anyBytes, byTag, readTag } from './fields.ts';
+import type { IdempotentCommand } from './idempotency.ts';
+import { idempotentCommand } from './idempotency.ts';
 import type { LeaseCommand } from './leases.ts';
 import { leaseCommands } from './leases.ts';
 import type { LockCommand } from './locks.ts';
@@ -24,7 +26,8 @@ import type { CommandResult } from './results.ts';
 import type { AtomicCommand } from './transactions.ts';
 import { atomicCommand } from './transactions.ts';
 
-export type Command = BasicCommand | AtomicCommand | DeleteRangeCommand | LeaseCommand | LockCommand | FenceCommand;
+export type Command =
+  BasicCommand | AtomicCommand | DeleteRangeCommand | LeaseCommand | LockCommand | FenceCommand | IdempotentCommand;
 
 export const commands: CommandDefinitions<Command> = {
   ...basicCommands,
@@ -33,6 +36,7 @@ export const commands: CommandDefinitions<Command> = {
   ...leaseCommands,
   lock: lockCommand,
   fence: fenceCommand,
+  idempotent: idempotentCommand,
 };
 
 const commandsByTag = byTag(commands);

@@ -35,6 +35,15 @@ export interface ClaimResult {
   readonly version?: undefined;
 }
 
+/** Replaces the result of a claim that holds the lock, if the command has an idempotency key. @internal */
+export interface AcquiredResult {
+  readonly type: 'acquired';
+  readonly token: Version;
+  /** The lease of the first command that acquired the lock with this key. */
+  readonly lease: LeaseId;
+  readonly version?: undefined;
+}
+
 /** @internal */
 export interface LockStateQuery {
   readonly type: 'lock-state';

@@ -3,6 +3,7 @@ import { basicCommands } from './basic-commands.ts';
 import type { Command } from './commands.ts';
 import { commands, definitionOf } from './commands.ts';
 import type { Definition, KeyLimits, Problem } from './definitions.ts';
+import type { IdempotentCommand } from './idempotency.ts';
 import type { Query } from './queries.ts';
 import { definitionOfQuery, queries } from './queries.ts';
 
@@ -19,9 +20,14 @@ export function isQuery(operation: Command | Query): operation is Query {
   return operation.type in queries;
 }
 
+/** The command inside an idempotency wrapper; any other operation as it is. @internal */
+export function unwrapped(operation: Command | Query): Exclude<Command | Query, IdempotentCommand> {
+  return operation.type === 'idempotent' ? operation.command : operation;
+}
+
 /** The key that determines the operation's group; undefined if the sender chooses the group. */
 export function routingKey(operation: Command | Query): Uint8Array | undefined {
-  return definitionOfOperation(operation).isGroupAddressed === true ? undefined : operation.key;
+  return definitionOfOperation(unwrapped(operation)).isGroupAddressed === true ? undefined : operation.key;
 }
 
 /** Checks the operation's arguments against the limits; undefined if they are valid. */

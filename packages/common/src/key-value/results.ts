@@ -13,7 +13,7 @@ import type { RangeDeleted } from './delete-range.ts';
 import { readKind, readOptionalBytes, writeOptionalBytes } from './fields.ts';
 import type { LeaseResult } from './lease-results.ts';
 import { readLeaseResult, writeLeaseResult } from './lease-results.ts';
-import type { ClaimResult } from './locks.ts';
+import type { AcquiredResult, ClaimResult } from './locks.ts';
 import type { Version } from './records.ts';
 import type { Committed, Rejected } from './transaction-results.ts';
 import { readCommitted, readRejected, writeCommitted, writeRejected } from './transaction-results.ts';
@@ -33,6 +33,7 @@ export type CommandResult =
   | RangeDeleted
   | LeaseResult
   | ClaimResult
+  | AcquiredResult
   /** The group's revision after a fence. */
   | { readonly type: 'fenced'; readonly version: Version };
 
@@ -51,6 +52,7 @@ const resultTypes = [
   'leases',
   'claim',
   'fenced',
+  'acquired',
 ] as const;
 
 const failureTexts = {
@@ -66,6 +68,8 @@ const failureTexts = {
     `a partition has at most ${LEASES_PER_GROUP_MAX} leases and lock claims and ${LEASED_BYTES_PER_GROUP_MAX} bytes of leased key names, ` +
     `and a lease at most ${LEASE_KEYS_MAX} keys per partition and keys in ${LEASE_PARTS_MAX} partitions besides its home; nothing was changed`,
   'permits-mismatch': 'the lock is in use with another number of permits; all contenders must use the same number',
+  'idempotency-conflict':
+    'the idempotency key was already used for a different request; nothing was changed; use a new key for each request',
 } satisfies Partial<Record<ErrorCode, string>>;
 
 export type FailureCode = keyof typeof failureTexts;
@@ -99,6 +103,8 @@ export function writeCommandResult(writer: Writer, result: CommandResult): void 
       return writeOptionalBytes(writer.uint(result.count), result.next);
     case 'claim':
       return void writer.uint(result.token).bool(result.isHeld);
+    case 'acquired':
+      return void writer.uint(result.token).uint(result.lease);
     default:
       return writeLeaseResult(writer, result);
   }
@@ -126,6 +132,8 @@ export function readCommandResult(reader: Reader): CommandResult {
       return { type, count: reader.uint(), next: readOptionalBytes(reader) };
     case 'claim':
       return { type, token: reader.uint(), isHeld: reader.bool() };
+    case 'acquired':
+      return { type, token: reader.uint(), lease: reader.uint() };
     default:
       return readLeaseResult(reader, type);
   }

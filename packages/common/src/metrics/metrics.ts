@@ -22,10 +22,11 @@ export interface MetricFamily {
   readonly labels: Readonly<Record<string, typeof OPEN | readonly string[]>>;
 }
 
-/** What a group is asked. The commands on leases count together, as `lease`. */
-export type RequestOperation = Exclude<OperationType, `lease-${string}`> | 'lease' | 'open-session' | 'revision';
+/** What a group is asked. The commands on leases count together, as `lease`. An idempotency wrapper counts as its command. */
+export type RequestOperation =
+  Exclude<OperationType, `lease-${string}` | 'idempotent'> | 'lease' | 'open-session' | 'revision';
 export const requestOperations: readonly RequestOperation[] = [
-  ...new Set([...allOperationTypes].map(requestOperationOf)),
+  ...new Set([...allOperationTypes].filter((type) => type !== 'idempotent').map(requestOperationOf)),
   'open-session',
   'revision',
 ];

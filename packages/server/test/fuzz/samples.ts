@@ -133,6 +133,11 @@ function command(target: Target): Command {
     'lease-list': () => ({ key: NO_KEY, after: 0 }),
     lock: () => ({ key, lease, ttlMs: 1000, permits: mutator.pick([1, 2]), value, waits: mutator.oneIn(2) }),
     fence: () => ({ key: NO_KEY, after: 1, force: mutator.oneIn(2) }),
+    idempotent: () => {
+      const digest = (): Uint8Array => new Uint8Array(16).fill(mutator.pick([1, 2]));
+      const command = { type: 'put', key, value } as const;
+      return { key, idempotency: { key: digest(), fingerprint: digest() }, command };
+    },
   });
 }
 

@@ -13,11 +13,13 @@ import type { Lease, LeaseInfo, LeaseOptions, Leases } from './leases.ts';
 export async function grantLease(context: LeaseContext, options: LeaseOptions): Promise<Lease> {
   const ttlMs = checkLeaseTtl(options ?? {});
   refuseUnknownOptions.lease(options);
-  const { renew = true } = options;
+  const { renew = true, idempotency } = options;
   if (typeof renew !== 'boolean')
     throw new KvorumError('bad-request', `renew must be a boolean; got ${describe(renew)}`);
   const lease = await context.request<KeptLease>(options, (timeoutMs, done) =>
-    context.engine.grant(ttlMs, renew, timeoutMs, done),
+    idempotency === undefined
+      ? context.engine.grant(ttlMs, renew, timeoutMs, done)
+      : context.engine.grantOnce(ttlMs, idempotency, timeoutMs, done),
   );
   return new LeaseHandle(context, lease);
 }

@@ -2,6 +2,7 @@
 /**
  * The public interface of leases.
  */
+import type { Idempotency } from '@kvorum/common';
 
 /** Options of a request about a lease or a lock. */
 export interface RequestOptions {
@@ -20,6 +21,8 @@ export interface LeaseOptions extends RequestOptions {
    * its id. Default: true.
    */
   readonly renew?: boolean | undefined;
+  /** Executes the request once for this key; a repetition gets the first result. @internal */
+  readonly idempotency?: Idempotency | undefined;
 }
 
 /**

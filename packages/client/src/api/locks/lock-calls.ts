@@ -75,7 +75,7 @@ async function acquire(lock: Definition, value: Uint8Array, options: AcquireOpti
   const signal = checkSignal(options);
   const timeoutMs = options.timeoutMs ?? Infinity;
   try {
-    return (await claim(lock, value, true, { signal, timeoutMs })) as LockHandle;
+    return (await claim(lock, value, true, { ...options, signal, timeoutMs })) as LockHandle;
   } catch (cause) {
     const isLate = cause instanceof KvorumError && (cause.code === 'timeout' || cause.code === 'unavailable');
     if (!isLate || timeoutMs === Infinity) throw cause;
@@ -88,10 +88,10 @@ async function claim(
   { context, given, name, ttlMs, permits }: Definition,
   value: Uint8Array,
   waits: boolean,
-  options: RequestOptions,
+  options: AcquireOptions,
 ): Promise<LockHandle | undefined> {
   const held = await context.request<HeldClaim | undefined>(options, (timeoutMs, done) =>
-    context.engine.claim({ name, ttlMs, permits, value, waits }, timeoutMs, done),
+    context.engine.claim({ name, ttlMs, permits, value, waits, idempotency: options.idempotency }, timeoutMs, done),
   );
   return held && new LockHandle(context, given, held);
 }

@@ -2,6 +2,7 @@
 /**
  * The public interface of mutexes, semaphores and elections.
  */
+import type { Idempotency } from '@kvorum/common';
 import type { Lease, RequestOptions } from '../leases/leases.ts';
 
 /** Options of a mutex, a semaphore or an election. */
@@ -19,6 +20,8 @@ export interface AcquireOptions {
   readonly signal?: AbortSignal | undefined;
   /** Stops waiting after this many milliseconds: the call rejects with `timeout`. Default: no limit. */
   readonly timeoutMs?: number | undefined;
+  /** Executes the request once for this key; a repetition gets the first result. @internal */
+  readonly idempotency?: Idempotency | undefined;
 }
 
 /**
@@ -73,7 +76,7 @@ export interface Lock {
    */
   acquire(options?: AcquireOptions): Promise<HeldLock>;
   /** Takes the lock if it is free. Returns `undefined` otherwise. */
-  tryAcquire(options?: RequestOptions): Promise<HeldLock | undefined>;
+  tryAcquire(options?: RequestOptions & Pick<AcquireOptions, 'idempotency'>): Promise<HeldLock | undefined>;
   /**
    * Acquires the lock, calls `body`, and releases the lock.
    *

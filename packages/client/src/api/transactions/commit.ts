@@ -11,7 +11,15 @@ import type {
   TransactionCheck,
   TransactionOperation,
 } from '@kvorum/common';
-import { defaultLimits, groupOfKey, KvorumError, operationProblem, tagProblem } from '@kvorum/common';
+import {
+  defaultLimits,
+  drawLeaseId,
+  groupOfKey,
+  KvorumError,
+  operationProblem,
+  tagProblem,
+  withIdempotency,
+} from '@kvorum/common';
 import { checkSignal } from '../arguments.ts';
 import type { ClientContext } from '../context.ts';
 import type { CallOptions, GuardOptions, ServedBy } from '../key-value.ts';
@@ -38,7 +46,7 @@ export function atomicCommand(
 export function commit<Result>(
   context: ClientContext,
   command: AtomicCommand,
-  options: CallOptions,
+  options: Omit<GuardOptions, 'guard'>,
   convert: (verdict: Verdict, served: ServedBy) => Result,
 ): Promise<Result> {
   const convertReply: Convert<Result> = (reply, served) => {
@@ -46,8 +54,24 @@ export function commit<Result>(
     if (result.type !== 'committed' && result.type !== 'rejected') throw unexpected(result);
     return convert(result, served);
   };
-  if (!command.operations.some(hasLease)) return context.call(() => command, options, convertReply);
-  return prepareLeases(context, command, options).then((rest) => context.call(() => command, rest, convertReply));
+  const { idempotency } = options;
+  const send = (sent: AtomicCommand, rest: CallOptions): Promise<Result> =>
+    context.call(() => withIdempotency(sent, idempotency), rest, convertReply);
+  if (!command.operations.some(hasLease)) return send(command, options);
+  return prepareLeases(context, command, options).then(
+    (rest) => send(command, rest),
+    (error: unknown) => {
+      if (idempotency === undefined || !(error instanceof KvorumError) || error.code !== 'lease-expired') throw error;
+      // An earlier request with this key may have committed while the lease existed.
+      return send(failingAsExpired(context, command), options);
+    },
+  );
+}
+
+/** A command for the same group that fails with `lease-expired`, because nobody has granted its lease. */
+function failingAsExpired({ random }: ClientContext, { key }: AtomicCommand): AtomicCommand {
+  const expiry = { type: 'lease', lease: drawLeaseId(random, 1) } as const;
+  return { type: 'atomic', key, checks: [], operations: [{ type: 'touch', key, expiry }] };
 }
 
 /** For the failure of a step that writes none of the caller's keys, so that the caller's write certainly had no effect. */

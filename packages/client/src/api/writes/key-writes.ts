@@ -3,7 +3,7 @@
  * Any other write is a basic command, which every server and every protocol understands.
  */
 import type { BasicCommand, StepResult, TransactionCheck, TransactionOperation } from '@kvorum/common';
-import { formatLeaseId, KEEP_EXPIRY, KvorumError, NO_EXPIRY } from '@kvorum/common';
+import { formatLeaseId, KEEP_EXPIRY, KvorumError, NO_EXPIRY, withIdempotency } from '@kvorum/common';
 import type { OperationResult } from '../../core/index.ts';
 import { checkOptions, checkVersion, counterDelta, keyBytes, valueBytes } from '../arguments.ts';
 import type { ClientContext } from '../context.ts';
@@ -44,7 +44,7 @@ export function write<Result>(
   options: WriteOptions,
   convert: Convert<Result>,
 ): Promise<Result> {
-  return hasExpiryOrGuard(options)
+  return hasExpiryOrGuard(options) || options?.idempotency !== undefined
     ? writeWithOptions(context, create, options, convert)
     : context.call(create, options, convert);
 }
@@ -58,7 +58,8 @@ async function writeWithOptions<Result>(
   const basic = create();
   const usual = basic.type === 'add' ? KEEP_EXPIRY : NO_EXPIRY;
   const expiry = basic.type === 'delete' ? usual : checkExpiry(options, usual);
-  if (expiry === usual && guardOf(options) === undefined) return context.call(() => basic, options, convert);
+  if (expiry === usual && guardOf(options) === undefined)
+    return context.call(() => withIdempotency(basic, options.idempotency), options, convert);
   const operation: TransactionOperation =
     'next' in basic
       ? { type: 'put', key: basic.key, value: basic.next, expiry }

@@ -2,7 +2,7 @@
  * A lease or claim that is being created and that no caller holds yet.
  *
  * State: the lease that may exist in the cluster. Invariant: from before its command is sent until `withdraw`, it is recorded here,
- * unless the command is known to have created nothing.
+ * unless the command is known to have created nothing, or another request may hold the lease.
  */
 import type { LeaseId } from '@kvorum/common';
 import { KvorumError } from '@kvorum/common';
@@ -23,13 +23,22 @@ export class Draft {
 
   /** Performs the command that creates the lease. */
   *create<Reply>(id: LeaseId, ttlMs: number, command: Action<Reply>): Steps<Reply> {
-    this.#lease = { id, ttlMs, groups: new Set() };
+    this.record(id, ttlMs);
     try {
       return yield* perform(command);
     } catch (error) {
       if (error instanceof KvorumError && error.outcome === 'not-applied') this.#lease = undefined;
       throw error;
     }
+  }
+
+  record(id: LeaseId, ttlMs: number): void {
+    this.#lease = { id, ttlMs, groups: new Set() };
+  }
+
+  /** Leaves the lease alone from now on. */
+  abandon(): void {
+    this.#lease = undefined;
   }
 
   /** Revokes the lease, if it may exist. Waits only briefly for the cluster. */

@@ -5,10 +5,11 @@
  * State: the running procedures, and whether the engine is closed. Invariants: each method calls `done` once, possibly before it
  * returns; a grant or claim that fails is withdrawn; after `close` no procedure starts. A timeout may be `Infinity`.
  */
-import type { GroupId, LeaseId, LeaseStatus, LockStateAnswer, Random } from '@kvorum/common';
+import type { GroupId, Idempotency, LeaseId, LeaseStatus, LockStateAnswer, Random } from '@kvorum/common';
 import { drawLeaseId, homeOfLease, KvorumError, LEASE_TTL_MS_MIN, NO_KEY } from '@kvorum/common';
 import type { ClientPorts } from '../routes.ts';
 import { Draft } from './draft.ts';
+import { claimIdempotently, grantIdempotently } from './idempotent-protocol.ts';
 import { Keeper } from './keeper.ts';
 import type { KeptLease } from './kept-lease.ts';
 import { dataGroupsOf, describeLease, ensurePart, listLeases, readHome } from './lease-protocol.ts';
@@ -41,6 +42,12 @@ export class LeaseEngine {
   /** Grants a lease. If `renews`, the engine renews it, and revokes it on `close`. */
   grant(ttlMs: number, renews: boolean, timeoutMs: number, done: Callback<KeptLease>): Stop {
     return this.#create((draft) => this.#grant(draft, ttlMs, renews), timeoutMs, done);
+  }
+
+  /** Grants a lease, or finds the one that was granted for this key. The engine does not renew it. */
+  grantOnce(ttlMs: number, idempotency: Idempotency, timeoutMs: number, done: Callback<KeptLease>): Stop {
+    const context = { requests: this.#requests, random: this.#random, keeper: this.#keeper };
+    return this.#run(grantIdempotently(context, ttlMs, idempotency), timeoutMs, done);
   }
 
   /** Renews an existing lease now and from now on. */
@@ -89,7 +96,8 @@ export class LeaseEngine {
   /** Acquires a lock. */
   claim(spec: ClaimSpec, timeoutMs: number, done: Callback<HeldClaim | undefined>): Stop {
     const context = { requests: this.#requests, random: this.#random, keeper: this.#keeper };
-    return this.#create((draft) => claimLock({ ...context, draft }, spec), timeoutMs, done);
+    const claim = spec.idempotency === undefined ? claimLock : claimIdempotently;
+    return this.#create((draft) => claim({ ...context, draft }, spec), timeoutMs, done);
   }
 
   lockState(name: Uint8Array, timeoutMs: number, done: Callback<LockStateAnswer>): Stop {

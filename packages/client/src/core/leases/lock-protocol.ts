@@ -7,7 +7,7 @@
  *    only if changes were lost, its stream is stale or its lease has lapsed.
  * 3. A waiter keeps its place for as long as its claim exists, and otherwise joins the end of the queue.
  */
-import type { Change, LeaseId, LockStateAnswer, Random, Version } from '@kvorum/common';
+import type { Change, Idempotency, LeaseId, LockStateAnswer, Random, Version } from '@kvorum/common';
 import { drawLeaseId, groupOfKey, homeOfLease, KvorumError } from '@kvorum/common';
 import type { Draft } from './draft.ts';
 import type { Keeper } from './keeper.ts';
@@ -25,6 +25,7 @@ export interface ClaimSpec {
   readonly value: Uint8Array;
   /** If false, the result is undefined unless a permit is free. */
   readonly waits: boolean;
+  readonly idempotency?: Idempotency | undefined;
 }
 
 /** @internal */
@@ -45,7 +46,7 @@ export interface ClaimContext {
 
 /** A procedure that waits without a limit starts over after these errors. The core retries the other transient ones itself. */
 const PASSING_CODES: ReadonlySet<KvorumError['code']> = new Set(['lease-expired', 'busy', 'outcome-unknown']);
-const RETRY_PAUSE_MS = 50;
+export const RETRY_PAUSE_MS = 50;
 
 export function readLock(requests: Requests, name: Uint8Array, token = 0): Steps<ReplyOf<'lock-state'>> {
   return perform(requests.send({ type: 'lock-state', key: name, token }, 'lock-state'));
@@ -143,6 +144,6 @@ function holdersAfter(holders: readonly Holder[], change: Change): readonly Hold
   return change.type === 'released' ? holders.filter(({ token }) => token !== change.token) : holders;
 }
 
-function isPassing(error: unknown): error is KvorumError {
+export function isPassing(error: unknown): error is KvorumError {
   return error instanceof KvorumError && PASSING_CODES.has(error.code);
 }

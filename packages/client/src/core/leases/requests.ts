@@ -26,14 +26,19 @@ export class Requests {
     return run(steps, this.nowMs, timeoutMs, done);
   }
 
-  /** Submits an operation whose reply has the given type. `group` addresses an operation that has no key. */
-  send<Type extends Reply['type']>(operation: Operation, type: Type, group?: GroupId): Action<ReplyOf<Type>> {
+  /** Submits an operation whose reply has the given type, or one of them. `group` addresses an operation that has no key. */
+  send<Type extends Reply['type']>(
+    operation: Operation,
+    type: Type | readonly Type[],
+    group?: GroupId,
+  ): Action<ReplyOf<Type>> {
     return (timeoutMs, done) => {
       let stopReason: KvorumError | undefined;
       const onOutcome = (outcome: OperationResult | KvorumError): void => {
         if (outcome instanceof KvorumError) return done(stopReason ? withOutcomeOf(stopReason, outcome) : outcome);
         const reply = outcome.type === 'result' ? outcome.result : outcome;
-        done(reply.type === type ? (reply as ReplyOf<Type>) : unexpectedReply(operation, reply));
+        const isExpected = typeof type === 'string' ? reply.type === type : type.includes(reply.type as Type);
+        done(isExpected ? (reply as ReplyOf<Type>) : unexpectedReply(operation, reply));
       };
       const finiteMs = Math.min(timeoutMs, Number.MAX_SAFE_INTEGER);
       const call = this.#core.submit(operation, finiteMs, onOutcome, undefined, group);

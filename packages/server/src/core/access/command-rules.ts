@@ -3,7 +3,7 @@
  *
  * Invariants: a batch is allowed only if each of its commands is; a command that names one key is checked without decoding it.
  */
-import type { Command, CommandBlock } from '@kvorum/common';
+import type { AtomicCommand, Command, CommandBlock, IdempotentCommand } from '@kvorum/common';
 import { CommandCursor } from '@kvorum/common';
 import { hasKey, hasRange } from './prefixes.ts';
 
@@ -34,10 +34,12 @@ function hasCommand(prefixes: readonly Uint8Array[], cursor: CommandCursor): boo
     case 'add':
     case 'lock':
       return hasKey(prefixes, cursor.bytes, cursor.keyStart, cursor.keyEnd);
-    case 'atomic': {
-      const command = cursor.decode() as Extract<Command, { type: 'atomic' }>;
-      const isAllowed = ({ key }: { readonly key: Uint8Array }): boolean => hasKey(prefixes, key, 0, key.length);
-      return isAllowed(command) && command.checks.every(isAllowed) && command.operations.every(isAllowed);
+    case 'atomic':
+      return hasTransaction(prefixes, cursor.decode() as AtomicCommand);
+    case 'idempotent': {
+      const { command } = cursor.decode() as IdempotentCommand;
+      if (command.type === 'atomic') return hasTransaction(prefixes, command);
+      return command.type === 'lease-grant' || hasKey(prefixes, command.key, 0, command.key.length);
     }
     case 'delete-range': {
       const { key, end } = cursor.decode() as Extract<Command, { type: 'delete-range' }>;
@@ -53,4 +55,9 @@ function hasCommand(prefixes: readonly Uint8Array[], cursor: CommandCursor): boo
     case 'fence':
       return false;
   }
+}
+
+function hasTransaction(prefixes: readonly Uint8Array[], command: AtomicCommand): boolean {
+  const isAllowed = ({ key }: { readonly key: Uint8Array }): boolean => hasKey(prefixes, key, 0, key.length);
+  return isAllowed(command) && command.checks.every(isAllowed) && command.operations.every(isAllowed);
 }

@@ -15,7 +15,14 @@ import type {
   RequestOperation,
   Values,
 } from '@kvorum/common';
-import { CommandCursor, operationsIn, requestOperationOf, requestOperations, requestOutcomes } from '@kvorum/common';
+import {
+  CommandCursor,
+  operationsIn,
+  requestOperationOf,
+  requestOperations,
+  requestOutcomes,
+  unwrapped,
+} from '@kvorum/common';
 
 type RequestOutcome = (typeof requestOutcomes)[number];
 
@@ -60,7 +67,7 @@ export class RequestMetrics {
     let run = { type: 'put' as OperationType, outcome: 'ok' as RequestOutcome, count: 0 };
     const command = new CommandCursor(request.commands);
     for (let place = 0; command.next(); place += 1) {
-      const { type } = command;
+      const { type } = command.type === 'idempotent' ? unwrapped(command.decode()) : command;
       const result = results?.[place];
       const outcome = result === undefined ? outcomeOf(reply) : commandOutcome(result);
       if (type !== run.type || outcome !== run.outcome) {

@@ -31,6 +31,7 @@ import {
   routingKey,
   sizeProblem,
   tagProblem,
+  unwrapped,
 } from '@kvorum/common';
 import { refusal, wrongGroup } from '../replies.ts';
 import { featureOf, gate, gateRestoreMarker } from '../versions/feature-gate.ts';
@@ -106,9 +107,10 @@ export class RequestValidator {
     const unavailable =
       this.#checkSupported(group, layout, operation.type) ?? gate(operation.type, clusterVersionOf(layout));
     if (unavailable !== undefined) return unavailable;
+    const inner = unwrapped(operation);
     const problem =
       operationProblem(operation, this.#host.settings.limits) ??
-      (operation.type === 'atomic' ? tagProblem(layout, operation) : undefined);
+      (inner.type === 'atomic' ? tagProblem(layout, inner) : undefined);
     if (problem !== undefined) return refusal(problem.code, problem.message);
     const key = routingKey(operation);
     if (key !== undefined && groupOfKey(layout, key) !== group) {
@@ -117,7 +119,7 @@ export class RequestValidator {
     if (operation.type === 'fence' && !operation.force && operation.after > revisionCap(this.#host.clock)) {
       return refusal('forbidden', `only an admin may raise the revision of a group to ${operation.after}`);
     }
-    const misplaced = leaseHomeProblem(operation, group, layout);
+    const misplaced = leaseHomeProblem(inner, group, layout);
     return misplaced && refusal(misplaced.code, misplaced.message);
   }
 

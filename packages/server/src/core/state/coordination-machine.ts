@@ -1,5 +1,5 @@
 /**
- * The state machine of a group with a log: keys with TTLs, transactions, leases and locks. It dispatches each command and query to the
+ * The state machine of a group with a log: keys with TTLs, transactions, leases, locks and idempotency keys. It dispatches each command and query to the
  * part that implements it. docs/internals/time.md and docs/internals/transactions.md describe the rules.
  *
  * Invariant: results, events and flushed records depend on the log alone, never on what a replica has flushed, cached or compacted.
@@ -7,7 +7,6 @@
 import type {
   Answer,
   Command,
-  CommandCursor,
   CommandResult,
   FenceCommand,
   GroupId,
@@ -18,13 +17,16 @@ import type {
   Query,
   Version,
 } from '@kvorum/common';
-import { FENCE_REVISION_JUMP, isBasicType, NO_KEY } from '@kvorum/common';
+import { CommandCursor, encodeCommands, FENCE_REVISION_JUMP, isBasicType, NO_KEY } from '@kvorum/common';
 import type { Flush } from '../storage/record-span.ts';
 import type { AppliedStateStorage, StateRecord } from '../storage/storage-ports.ts';
 import type { ChangeSink } from '../watch/change-sink.ts';
 import { unwatched } from '../watch/change-sink.ts';
 import { Expirer } from './expiry/expirer.ts';
 import { checkTimerRecord } from './expiry/timer-records.ts';
+import { executeOnce } from './idempotency/execute-once.ts';
+import { checkResultRecord } from './idempotency/result-records.ts';
+import { ResultTable } from './idempotency/result-table.ts';
 import { addToKey, deleteKey, deleteRange } from './key-value/key-commands.ts';
 import { Keyspace } from './key-value/keyspace.ts';
 import type { RecordCache } from './key-value/record-cache.ts';
@@ -46,6 +48,7 @@ interface Parts {
   readonly keys: Keyspace;
   readonly leases: Leases;
   readonly expirer: Expirer;
+  readonly results: ResultTable;
 }
 
 /** A fence looks at every lease. */
@@ -55,6 +58,12 @@ const FENCE_WORK_BYTES = 1024 * 1024;
 function workBytesMax(type: Command['type']): number {
   if (isBasicType(type)) return Infinity;
   return type === 'lease-renew' ? 8 * ENTRY_WORK_BYTES_MAX : ENTRY_WORK_BYTES_MAX;
+}
+
+function cursorAt(command: Command): CommandCursor {
+  const cursor = new CommandCursor(encodeCommands([{ sequence: 0, command }]));
+  cursor.next();
+  return cursor;
 }
 
 export class CoordinationMachine implements StateMachine {
@@ -70,7 +79,12 @@ export class CoordinationMachine implements StateMachine {
     this.#load = () => {
       const keys = new Keyspace(group, storage, cache, changes);
       const leases = new Leases({ group, storage }, keys, changes);
-      return { keys, leases, expirer: new Expirer(keys, leases, metrics) };
+      return {
+        keys,
+        leases,
+        expirer: new Expirer(keys, leases, metrics),
+        results: new ResultTable({ group, storage }),
+      };
     };
     this.#parts = this.#load();
   }
@@ -90,8 +104,8 @@ export class CoordinationMachine implements StateMachine {
     command: Exclude<Command, { type: 'put' | 'cas' | 'cas-version' }>,
     revision: Version,
     context: ApplyContext,
-  ): CommandResult {
-    const { keys, leases } = this.#parts;
+  ): Execution {
+    const { keys, leases, results } = this.#parts;
     switch (command.type) {
       case 'delete':
         return deleteKey(keys, command.key, revision);
@@ -115,6 +129,8 @@ export class CoordinationMachine implements StateMachine {
         return claimLock(leases, command, revision, context);
       case 'fence':
         return this.#fence(command, context);
+      case 'idempotent':
+        return executeOnce(results, command, context, (inner) => this.apply(cursorAt(inner), revision, context));
     }
   }
 
@@ -150,10 +166,11 @@ export class CoordinationMachine implements StateMachine {
 
   expire(context: ApplyContext): void {
     this.#parts.expirer.expire(context);
+    this.#parts.results.expire(context);
   }
 
   dueInMs(now: LogTime): number {
-    return this.#parts.expirer.dueInMs(now);
+    return Math.min(this.#parts.expirer.dueInMs(now), this.#parts.results.dueInMs(now));
   }
 
   endLeases(): void {
@@ -161,23 +178,28 @@ export class CoordinationMachine implements StateMachine {
   }
 
   describe(): LogFields {
-    const { keys, leases } = this.#parts;
+    const { keys, leases, results } = this.#parts;
     const { size, locks } = leases.table;
-    return keys.timers.size + size === 0 ? {} : { timers: keys.timers.size, leases: size, lockClaims: locks.claims };
+    return {
+      ...(keys.timers.size + size > 0 && { timers: keys.timers.size, leases: size, lockClaims: locks.claims }),
+      ...(results.size > 0 && { idempotencyKeys: results.size }),
+    };
   }
 
   get unflushedBytes(): number {
-    const { keys, leases } = this.#parts;
-    return keys.unflushedBytes + keys.leased.unflushedBytes + leases.table.unflushedBytes + keys.timers.unflushedBytes;
+    const { keys, leases, results } = this.#parts;
+    const ofLeases = keys.leased.unflushedBytes + leases.table.unflushedBytes;
+    return keys.unflushedBytes + ofLeases + keys.timers.unflushedBytes + results.unflushedBytes;
   }
 
   startFlush(): Flush {
-    const { keys, leases } = this.#parts;
+    const { keys, leases, results } = this.#parts;
     return joinFlushes(
       keys.startFlush(),
       keys.leased.startFlush(),
       leases.table.startFlush(),
       keys.timers.startFlush(),
+      results.startFlush(),
     );
   }
 
@@ -187,6 +209,7 @@ export class CoordinationMachine implements StateMachine {
 
   checkRecord(record: StateRecord): void {
     checkTimerRecord(record);
+    checkResultRecord(record);
   }
 
   restore(): void {

@@ -17,7 +17,16 @@ import { MACHINE_RECORD } from './state-machine.ts';
 export const SIDE_RECORD = MACHINE_RECORD + 1;
 
 /** The second byte. A flush writes the kinds in this order. */
-export const sideKinds = { leasedKey: 1, lease: 2, timerSummary: 3, deadline: 4, timer: 5 } as const;
+export const sideKinds = {
+  leasedKey: 1,
+  lease: 2,
+  timerSummary: 3,
+  deadline: 4,
+  timer: 5,
+  resultQueue: 6,
+  result: 7,
+  resultDeadline: 8,
+} as const;
 
 export interface RecordKind<T> {
   readonly tag: number;

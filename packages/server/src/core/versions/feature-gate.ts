@@ -22,6 +22,7 @@ const introducedIn: Readonly<Record<OperationType, number>> = {
   'lease-list': 2,
   lock: 2,
   fence: 2,
+  idempotent: 2,
   ttl: 2,
   'lock-state': 2,
 };
@@ -33,6 +34,8 @@ export function featureOf(type: OperationType): string {
       return 'a transaction or a write with a TTL, lease or guard';
     case 'delete-range':
       return 'a delete by prefix';
+    case 'idempotent':
+      return 'a write with an idempotency key';
     case 'ttl':
       return 'reading a TTL';
     case 'lock':

@@ -10,8 +10,9 @@ import type {
   RequestBody,
   TransactionCheck,
   TransactionOperation,
+  WrappedCommand,
 } from '@kvorum/common';
-import { ANY_PAGE, encodeGets, keysWith, NO_EXPIRY, NO_KEY } from '@kvorum/common';
+import { ANY_PAGE, encodeGets, keysWith, NO_EXPIRY, NO_KEY, withIdempotency } from '@kvorum/common';
 import fc from 'fast-check';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { hasKey, hasRange } from '../../../src/core/access/prefixes.ts';
@@ -54,6 +55,9 @@ type Row = readonly [string, RequestBody, readonly string[]];
 const [LEASE, value, expiry] = [1024, b('1'), NO_EXPIRY];
 const allowedKey = b('app/a');
 
+const digest = new Uint8Array(16);
+const once = (command: WrappedCommand): Command => withIdempotency(command, { key: digest, fingerprint: digest });
+
 type GroupWide = 'delete-range' | 'fence' | LeaseCommand['type'];
 
 const commands: Record<Exclude<Command['type'], GroupWide>, (key: string) => Command> = {
@@ -64,6 +68,7 @@ const commands: Record<Exclude<Command['type'], GroupWide>, (key: string) => Com
   add: (key) => add(key, 1n),
   atomic: (key) => ({ type: 'atomic', key: b(key), checks: [], operations: [] }),
   lock: (key) => ({ type: 'lock', key: b(key), lease: LEASE, ttlMs: 1000, permits: 1, value, waits: true }),
+  idempotent: (key) => once({ type: 'put', key: b(key), value }),
 };
 
 const checks: Record<TransactionCheck['type'], (key: Uint8Array) => TransactionCheck> = {
@@ -91,6 +96,7 @@ const transactions = ['etcd', 'app.'].flatMap((key): Row[] => {
     operations: [operations.get(allowedKey)],
   } as const;
   return [
+    [`idempotent step "${key}"`, execute(1, [once({ ...start, operations: [operations.get(b(key))] })]), allowed],
     ...Object.entries(checks).map(([type, check]): Row => [
       `check ${type} "${key}"`,
       execute(1, [{ ...start, checks: [...start.checks, check(b(key))] }]),
@@ -111,7 +117,10 @@ const groupWide: Record<GroupWide, (readonly [Command, readonly string[]])[]> = 
     [{ type: 'delete-range', key: b('app/'), end: undefined }, ALL_WRITERS],
     [{ type: 'delete-range', key: b('app'), end: b('app0') }, ALL_WRITERS],
   ],
-  'lease-grant': [[{ type: 'lease-grant', key: NO_KEY, lease: LEASE, ttlMs: 1000, remainingMs: 1000 }, WRITERS]],
+  'lease-grant': [
+    [{ type: 'lease-grant', key: NO_KEY, lease: LEASE, ttlMs: 1000, remainingMs: 1000 }, WRITERS],
+    [once({ type: 'lease-grant', key: NO_KEY, lease: LEASE, ttlMs: 1000, remainingMs: 1000 }), WRITERS],
+  ],
   'lease-link': [[{ type: 'lease-link', key: NO_KEY, lease: LEASE, part: undefined }, WRITERS]],
   'lease-renew': [[{ type: 'lease-renew', key: NO_KEY, leases: [LEASE] }, WRITERS]],
   'lease-revoke': [[{ type: 'lease-revoke', key: NO_KEY, lease: LEASE }, WRITERS]],

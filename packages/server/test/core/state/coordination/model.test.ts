@@ -3,8 +3,9 @@ import type { Command, Expiry, TransactionOperation } from '@kvorum/common';
 import { KEEP_EXPIRY, NO_EXPIRY } from '@kvorum/common';
 import { Noise } from '@kvorum/testing';
 import { expect, it } from 'vitest';
-import type { Batch, Flush } from '../../../../src/core/index.ts';
+import type { Batch } from '../../../../src/core/index.ts';
 import { add, put, remove, text } from '../../values.ts';
+import { Nemesis } from './nemesis.ts';
 import {
   atomic,
   deleteRange,
@@ -138,44 +139,6 @@ function drawCommand(noise: Noise, model: Model): Command {
   if (noise.below(40) === 0) return pick([fence(), deleteRange(key)]);
   if (noise.below(2) === 0) return pick([atomic(steps), atomic(steps), guarded]);
   return pick([put(key, '0'), add(key, 1n), remove(key), grant(lease), lock('l', lease), renew(lease), revoke(lease)]);
-}
-
-/** Disturbs a replica between two entries. */
-class Nemesis {
-  readonly rig = new Rig();
-  #flush: Flush | undefined;
-
-  /** `log`: all entries so far. `peer` has applied them. */
-  act(noise: Noise, log: readonly Batch[], peer: Rig): void {
-    const { rig } = this;
-    const choice = noise.below(12);
-    if (choice < 3) this.#flush ??= rig.state.startFlush();
-    // The storage has a flush a moment before the replica knows.
-    else if (choice === 3) rig.storage.write(GROUP, this.#flush?.records ?? []);
-    else if (choice < 7) this.finishFlush();
-    else if (choice === 7) {
-      this.#flush = undefined;
-      rig.restart();
-      for (const { commands, elapsedMs, outageMs } of log.slice(rig.state.applied.index))
-        rig.apply(commands, elapsedMs, outageMs);
-    } else if (choice === 8) {
-      this.finishFlush();
-      rig.storage.write(
-        GROUP,
-        rig.storage.dump(GROUP).map(({ key }) => ({ key, value: undefined })),
-      );
-      rig.storage.write(GROUP, peer.flush().storage.dump(GROUP));
-      rig.state.reload();
-      expect(rig.takeEvents()).toEqual([`${peer.state.applied.revision} reset snapshot`]);
-    }
-    rig.takeEvents();
-  }
-
-  finishFlush(): void {
-    this.rig.storage.write(GROUP, this.#flush?.records ?? []);
-    this.#flush?.flushed();
-    this.#flush = undefined;
-  }
 }
 
 it.each([1, 2, 3, 4, 5, 6])('replicas agree with each other and with the model (seed %i)', (seed) => {

@@ -1,0 +1,84 @@
+/**
+ * The command that executes another command once for an idempotency key. docs/internals/idempotency.md describes the rules.
+ *
+ * Invariants: the wrapper has the key of the wrapped command, which is encoded once; wrappers do not nest.
+ */
+import { DecodeError } from '../codec.ts';
+import type { BasicCommand } from './basic-commands.ts';
+import { basicCommands } from './basic-commands.ts';
+import type { CommandDefinition, CommandDefinitions } from './definitions.ts';
+import { badRequest } from './definitions.ts';
+import { byTag } from './fields.ts';
+import type { LeaseCommand } from './leases.ts';
+import { leaseCommands } from './leases.ts';
+import type { LockCommand } from './locks.ts';
+import { lockCommand } from './locks.ts';
+import type { AtomicCommand } from './transactions.ts';
+import { atomicCommand } from './transactions.ts';
+
+/** @internal */
+export const IDEMPOTENCY_DIGEST_BYTES = 16;
+
+/** Two digests of {@link IDEMPOTENCY_DIGEST_BYTES} bytes. @internal */
+export interface Idempotency {
+  /** Names the request among those of one principal in one group. */
+  readonly key: Uint8Array;
+  /** Covers what the request asks for. It alone decides whether two commands with one key are the same request. */
+  readonly fingerprint: Uint8Array;
+}
+
+/** @internal */
+export type WrappedCommand =
+  BasicCommand | AtomicCommand | LockCommand | Extract<LeaseCommand, { type: 'lease-grant' }>;
+
+/** @internal */
+export interface IdempotentCommand {
+  readonly type: 'idempotent';
+  readonly key: Uint8Array;
+  readonly idempotency: Idempotency;
+  readonly command: WrappedCommand;
+}
+
+const wrappable: CommandDefinitions<WrappedCommand> = {
+  ...basicCommands,
+  atomic: atomicCommand,
+  'lease-grant': leaseCommands['lease-grant'],
+  lock: lockCommand,
+};
+
+const wrappableByTag = byTag(wrappable);
+
+function definitionOf(type: WrappedCommand['type']): CommandDefinition<WrappedCommand> {
+  return wrappable[type];
+}
+
+export const idempotentCommand: CommandDefinition<IdempotentCommand> = {
+  tag: 14,
+  write: (writer, { idempotency, command }) => {
+    const definition = definitionOf(command.type);
+    definition.write(writer.raw(idempotency.key).raw(idempotency.fingerprint).u8(definition.tag), command);
+  },
+  read: (reader, key) => {
+    const idempotency = {
+      key: reader.raw(IDEMPOTENCY_DIGEST_BYTES),
+      fingerprint: reader.raw(IDEMPOTENCY_DIGEST_BYTES),
+    };
+    const tag = reader.u8();
+    const type = wrappableByTag[tag];
+    if (type === undefined) throw new DecodeError(`command ${tag} cannot have an idempotency key`);
+    return { type: 'idempotent', key, idempotency, command: definitionOf(type).read(reader, key) };
+  },
+  payloadBytes: ({ command }) => 2 * IDEMPOTENCY_DIGEST_BYTES + 1 + definitionOf(command.type).payloadBytes(command),
+  problem: ({ idempotency: { key, fingerprint }, command }, limits) =>
+    key.length === IDEMPOTENCY_DIGEST_BYTES && fingerprint.length === IDEMPOTENCY_DIGEST_BYTES
+      ? definitionOf(command.type).problem(command, limits)
+      : badRequest(`an idempotency key and its fingerprint must have ${IDEMPOTENCY_DIGEST_BYTES} bytes each`),
+};
+
+/** Returns the command itself if there is no `idempotency`. @internal */
+export function withIdempotency(
+  command: WrappedCommand,
+  idempotency: Idempotency | undefined,
+): WrappedCommand | IdempotentCommand {
+  return idempotency === undefined ? command : { type: 'idempotent', key: command.key, idempotency, command };
+}

@@ -1,0 +1,100 @@
+/**
+ * The results of commands with an idempotency key. They live in the storage. All are kept equally long, so they expire in the order in
+ * which they were stored, and every access is a point read.
+ *
+ * State: the stored records, the bounds of the queue, and its first deadline once it has been read. Invariants: each result has one
+ * deadline record; no result is removed before its deadline; an entry removes a bounded number, which depends on the log alone.
+ */
+import { IDEMPOTENCY_RETENTION_MS } from '@kvorum/common';
+import type { Flush } from '../../storage/record-span.ts';
+import type { GroupStorage } from '../side-records.ts';
+import { joinFlushes, numberToName, SideRecords } from '../side-records.ts';
+import type { ApplyContext, LogTime } from '../state-machine.ts';
+import { KEY_WORK_BYTES } from '../state-machine.ts';
+import type { ResultDeadline, ResultQueue, StoredResult } from './result-records.ts';
+import { deadlineRecords, queueRecords, resultRecords } from './result-records.ts';
+
+/** Not a setting, because replicas must agree on it. */
+const EXPIRED_RESULTS_MAX = 1000;
+/** Deadlines are rounded up to this, so that an idle group needs at most one tick per second for them. */
+const DEADLINE_STEP_MS = 1000;
+
+const emptyQueue: ResultQueue = { first: 0, end: 0 };
+
+export class ResultTable {
+  readonly #queues: SideRecords<ResultQueue>;
+  readonly #results: SideRecords<StoredResult>;
+  readonly #deadlines: SideRecords<ResultDeadline>;
+  #queue: ResultQueue;
+  #firstDeadline: ResultDeadline | undefined;
+  #unflushedResultBytes = 0;
+
+  constructor(place: GroupStorage) {
+    this.#queues = new SideRecords(place, queueRecords);
+    this.#results = new SideRecords(place, resultRecords);
+    this.#deadlines = new SideRecords(place, deadlineRecords);
+    this.#queue = this.#queues.get('') ?? emptyQueue;
+  }
+
+  get size(): number {
+    return this.#queue.end - this.#queue.first;
+  }
+
+  get unflushedBytes(): number {
+    return this.#unflushedResultBytes + this.#results.unflushedBytes + this.#deadlines.unflushedBytes;
+  }
+
+  get(name: string): StoredResult | undefined {
+    return this.size === 0 ? undefined : this.#results.get(name);
+  }
+
+  /** The name must have no result. Also removes one overdue result, so that expiry keeps up with any rate of writes. */
+  add(name: string, stored: StoredResult, { leaseMs }: LogTime): void {
+    this.#removeDue(leaseMs);
+    const { first, end } = this.#queue;
+    const atMs = Math.ceil((leaseMs + IDEMPOTENCY_RETENTION_MS) / DEADLINE_STEP_MS) * DEADLINE_STEP_MS;
+    this.#results.create(name, stored);
+    this.#deadlines.create(numberToName(end), { name, atMs });
+    this.#unflushedResultBytes += stored.result.length;
+    this.#setQueue({ first, end: end + 1 });
+  }
+
+  /** Infinity if there is no result. */
+  dueInMs({ leaseMs }: LogTime): number {
+    return (this.#first()?.atMs ?? Infinity) - leaseMs;
+  }
+
+  expire(context: ApplyContext): void {
+    for (let count = 0; count < EXPIRED_RESULTS_MAX && this.#removeDue(context.leaseMs); count += 1)
+      context.workBytes += KEY_WORK_BYTES;
+  }
+
+  startFlush(): Flush {
+    this.#unflushedResultBytes = 0;
+    return joinFlushes(this.#queues.startFlush(), this.#results.startFlush(), this.#deadlines.startFlush());
+  }
+
+  /** Undefined if the queue is empty. A faulty snapshot that lacks the record stops the expiry, but not the replica. */
+  #first(): ResultDeadline | undefined {
+    if (this.size > 0) this.#firstDeadline ??= this.#deadlines.get(numberToName(this.#queue.first));
+    return this.#firstDeadline;
+  }
+
+  /** Removes the oldest result, and returns true, if it is due. */
+  #removeDue(leaseMs: number): boolean {
+    const deadline = this.#first();
+    if (deadline === undefined || deadline.atMs > leaseMs) return false;
+    const { first, end } = this.#queue;
+    this.#results.remove(deadline.name);
+    this.#deadlines.remove(numberToName(first));
+    this.#firstDeadline = undefined;
+    this.#setQueue({ first: first + 1, end });
+    return true;
+  }
+
+  #setQueue(queue: ResultQueue): void {
+    this.#queue = queue.first < queue.end ? queue : emptyQueue;
+    if (this.size > 0) this.#queues.set('', queue);
+    else this.#queues.remove('');
+  }
+}
