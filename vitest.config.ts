@@ -35,7 +35,7 @@ const SAMPLED_TESTS = ofSimulations([
   'scenarios',
 ]);
 
-/** `npm test` leaves these to CI: they are slow, or need a browser, strace or an idle machine. */
+/** `npm test` leaves these to CI: they are slow, or need a browser, strace, Prometheus or an idle machine. */
 const SLOW_TESTS = [
   ...TIMED_TESTS,
   ...onServers([
@@ -46,6 +46,7 @@ const SLOW_TESTS = [
     'faults',
     'full-disk',
     'one-after-the-other',
+    'prometheus',
     'protocols',
     'secured-access',
     'secured-data',

@@ -1,0 +1,466 @@
+# Unit tests of alerts.yml: promtool test rules alerts.test.yml
+#
+# Series have one sample per minute. Instance a1 is node n1 of the cluster kvorum-a, and so on.
+rule_files:
+  - alerts.yml
+
+tests:
+  # b has one server left, and the other job is not Kvorum.
+  - interval: 1m
+    input_series:
+      - series: up{job="kvorum-a",instance="a1"}
+        values: 1 0x3 1
+      - series: up{job="kvorum-a",instance="a2"}
+        values: 1 0x3 1
+      - series: up{job="kvorum-b",instance="b1"}
+        values: 0x5
+      - series: up{job="kvorum-b",instance="b2"}
+        values: 1x5
+      - series: up{job="web",instance="w1"}
+        values: 0x5
+    alert_rule_test:
+      - { alertname: KvorumClusterDown, eval_time: 1m, exp_alerts: [] }
+      - alertname: KvorumClusterDown
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: { severity: critical, job: kvorum-a }
+            exp_annotations:
+              summary: No server of kvorum-a can be scraped.
+              runbook_url: docs/operations/monitoring.md#kvorumclusterdown
+      - { alertname: KvorumClusterDown, eval_time: 5m, exp_alerts: [] }
+
+  # a2 only restarts, and the other job is not Kvorum.
+  - interval: 1m
+    input_series:
+      - series: up{job="kvorum-a",instance="a1"}
+        values: 1 0x3 1
+      - series: up{job="kvorum-a",instance="a2"}
+        values: 1 0 1x3
+      - series: up{job="web",instance="w1"}
+        values: 0x5
+    alert_rule_test:
+      - { alertname: KvorumNodeDown, eval_time: 1m, exp_alerts: [] }
+      - alertname: KvorumNodeDown
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: kvorum-a, instance: a1 }
+            exp_annotations:
+              summary: a1 of kvorum-a cannot be scraped.
+              runbook_url: docs/operations/monitoring.md#kvorumnodedown
+      - { alertname: KvorumNodeDown, eval_time: 5m, exp_alerts: [] }
+
+  # n3 of a is cut off and suspects the others, which is no majority. a4 and a5 were removed. b has a healthy n3.
+  - interval: 1m
+    input_series:
+      - series: kvorum_node_state{job="kvorum-a",instance="a1",state="member"}
+        values: 1x5
+      - series: kvorum_node_state{job="kvorum-a",instance="a2",state="member"}
+        values: 1x5
+      - series: kvorum_node_state{job="kvorum-a",instance="a3",state="member"}
+        values: 1x5
+      - series: kvorum_node_state{job="kvorum-b",instance="b1",state="member"}
+        values: 1x5
+      - series: kvorum_node_state{job="kvorum-b",instance="b2",state="member"}
+        values: 1x5
+      - series: kvorum_node_state{job="kvorum-a",instance="a4",state="member"}
+        values: 0x5
+      - series: kvorum_peer_suspected{job="kvorum-a",instance="a4",peer="n3"}
+        values: 0x5
+      - series: kvorum_node_state{job="kvorum-a",instance="a5",state="member"}
+        values: 0x5
+      - series: kvorum_peer_suspected{job="kvorum-a",instance="a5",peer="n3"}
+        values: 0x5
+      - series: kvorum_peer_suspected{job="kvorum-a",instance="a1",peer="n3"}
+        values: 0 1x3 0
+      - series: kvorum_peer_suspected{job="kvorum-a",instance="a2",peer="n3"}
+        values: 0 1x3 0
+      - series: kvorum_peer_suspected{job="kvorum-a",instance="a3",peer="n1"}
+        values: 0 1x3 0
+      - series: kvorum_peer_suspected{job="kvorum-a",instance="a2",peer="n1"}
+        values: 0x5
+      - series: kvorum_peer_suspected{job="kvorum-b",instance="b1",peer="n3"}
+        values: 0x5
+      - series: kvorum_peer_suspected{job="kvorum-b",instance="b2",peer="n3"}
+        values: 0x5
+    alert_rule_test:
+      - { alertname: KvorumNodeSuspected, eval_time: 1m, exp_alerts: [] }
+      - alertname: KvorumNodeSuspected
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: kvorum-a, peer: n3 }
+            exp_annotations:
+              summary: Most nodes of kvorum-a get no answer from n3.
+              runbook_url: docs/operations/monitoring.md#kvorumnodesuspected
+      - { alertname: KvorumNodeSuspected, eval_time: 5m, exp_alerts: [] }
+
+  # a2 restarts twice, as in an upgrade and its rollback.
+  - interval: 1m
+    input_series:
+      - series: kvorum_node_start_time_seconds{job="kvorum-a",instance="a1"}
+        values: 0 60 120 180x20
+      - series: kvorum_node_start_time_seconds{job="kvorum-a",instance="a2"}
+        values: 0 60 120x21
+    alert_rule_test:
+      - { alertname: KvorumNodeRestarting, eval_time: 2m, exp_alerts: [] }
+      - alertname: KvorumNodeRestarting
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: kvorum-a, instance: a1 }
+            exp_annotations:
+              summary: a1 of kvorum-a restarted at least 3 times in 15 minutes.
+              runbook_url: docs/operations/monitoring.md#kvorumnoderestarting
+      - { alertname: KvorumNodeRestarting, eval_time: 20m, exp_alerts: [] }
+
+  # Group 1 of b has a leader, which only b2 does not see.
+  - interval: 1m
+    input_series:
+      - series: kvorum_group_has_leader{job="kvorum-a",instance="a1",group="1"}
+        values: 1 0 0 1
+      - series: kvorum_group_has_leader{job="kvorum-a",instance="a2",group="1"}
+        values: 1 0 0 1
+      - series: kvorum_group_has_leader{job="kvorum-a",instance="a1",group="other"}
+        values: 1 0 0 1
+      - series: kvorum_group_has_leader{job="kvorum-a",instance="a4",group="other"}
+        values: 1x3
+      - series: kvorum_group_has_leader{job="kvorum-b",instance="b1",group="1"}
+        values: 1x3
+      - series: kvorum_group_has_leader{job="kvorum-b",instance="b2",group="1"}
+        values: 0x3
+    alert_rule_test:
+      - { alertname: KvorumGroupWithoutLeader, eval_time: 1m, exp_alerts: [] }
+      - alertname: KvorumGroupWithoutLeader
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: { severity: critical, job: kvorum-a, group: '1' }
+            exp_annotations:
+              summary: Group 1 of kvorum-a has no leader.
+              runbook_url: docs/operations/monitoring.md#kvorumgroupwithoutleader
+          - exp_labels: { severity: critical, job: kvorum-a, group: other }
+            exp_annotations:
+              summary: Group other of kvorum-a has no leader.
+              runbook_url: docs/operations/monitoring.md#kvorumgroupwithoutleader
+      - { alertname: KvorumGroupWithoutLeader, eval_time: 3m, exp_alerts: [] }
+
+  # a has 2 of 3 members, b 4 of 5 and later 3 of 5. c lowered its replication factor from 5 to 3.
+  - interval: 1m
+    input_series:
+      - series: kvorum_group_members_live{job="kvorum-a",instance="a1",group="1"}
+        values: 3 2x500
+      - series: kvorum_peer_suspected{job="kvorum-a",instance="a1",peer="n3"}
+        values: 0 1x500
+      - series: kvorum_group_members_live{job="kvorum-b",instance="b1",group="1"}
+        values: 5 4x9 3x9 5x480
+      - series: kvorum_peer_suspected{job="kvorum-b",instance="b1",peer="n3"}
+        values: 0 1x19 0x480
+      - series: kvorum_group_members_live{job="kvorum-c",instance="c1",group="1"}
+        values: 5 3x500
+      - series: kvorum_peer_suspected{job="kvorum-c",instance="c1",peer="n3"}
+        values: 0x501
+    alert_rule_test:
+      - { alertname: KvorumQuorumAtRisk, eval_time: 5m, exp_alerts: [] }
+      - alertname: KvorumQuorumAtRisk
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: { severity: critical, job: kvorum-a }
+            exp_annotations:
+              summary: Groups of kvorum-a cannot tolerate another failure.
+              runbook_url: docs/operations/monitoring.md#kvorumquorumatrisk
+      - alertname: KvorumQuorumAtRisk
+        eval_time: 17m
+        exp_alerts:
+          - exp_labels: { severity: critical, job: kvorum-a }
+            exp_annotations:
+              summary: Groups of kvorum-a cannot tolerate another failure.
+              runbook_url: docs/operations/monitoring.md#kvorumquorumatrisk
+          - exp_labels: { severity: critical, job: kvorum-b }
+            exp_annotations:
+              summary: Groups of kvorum-b cannot tolerate another failure.
+              runbook_url: docs/operations/monitoring.md#kvorumquorumatrisk
+      - alertname: KvorumQuorumAtRisk
+        eval_time: 8h
+        exp_alerts:
+          - exp_labels: { severity: critical, job: kvorum-a }
+            exp_annotations:
+              summary: Groups of kvorum-a cannot tolerate another failure.
+              runbook_url: docs/operations/monitoring.md#kvorumquorumatrisk
+
+  # b heals in time. c lowered its replication factor from 5 to 3.
+  - interval: 1m
+    input_series:
+      - series: kvorum_group_members_live{job="kvorum-a",instance="a1",group="1"}
+        values: 5 4x20
+      - series: kvorum_peer_suspected{job="kvorum-a",instance="a1",peer="n3"}
+        values: 0 1x20
+      - series: kvorum_group_members_live{job="kvorum-b",instance="b1",group="1"}
+        values: 3 2x7 3x12
+      - series: kvorum_peer_suspected{job="kvorum-b",instance="b1",peer="n3"}
+        values: 0 1x20
+      - series: kvorum_group_members_live{job="kvorum-c",instance="c1",group="1"}
+        values: 5 3x20
+      - series: kvorum_peer_suspected{job="kvorum-c",instance="c1",peer="n3"}
+        values: 0x21
+    alert_rule_test:
+      - { alertname: KvorumReplicasMissing, eval_time: 15m, exp_alerts: [] }
+      - alertname: KvorumReplicasMissing
+        eval_time: 17m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: kvorum-a }
+            exp_annotations:
+              summary: Groups of kvorum-a have lacked a member for 15 minutes.
+              runbook_url: docs/operations/monitoring.md#kvorumreplicasmissing
+
+  # The counter of b1 is reset by a restart.
+  - interval: 1m
+    input_series:
+      - series: kvorum_nodes_declared_dead_total{job="kvorum-a",instance="a1"}
+        values: 0 0 1x40
+      - series: kvorum_nodes_declared_dead_total{job="kvorum-a",instance="a2"}
+        values: 0 0 1x40
+      - series: kvorum_nodes_declared_dead_total{job="kvorum-b",instance="b1"}
+        values: 1 1 0x40
+    alert_rule_test:
+      - { alertname: KvorumNodeDeclaredDead, eval_time: 1m, exp_alerts: [] }
+      - alertname: KvorumNodeDeclaredDead
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: kvorum-a }
+            exp_annotations:
+              summary: Self-healing of kvorum-a is replacing a dead node.
+              runbook_url: docs/operations/monitoring.md#kvorumnodedeclareddead
+      - { alertname: KvorumNodeDeclaredDead, eval_time: 40m, exp_alerts: [] }
+
+  # a2 receives nothing and a3 applies nothing. a4 is scraped earlier than a1, and b has a shorter log.
+  - interval: 1m
+    input_series:
+      - series: kvorum_group_decided_index{job="kvorum-a",instance="a1",group="1"}
+        values: 9000+1000x20
+      - series: kvorum_group_replica_lag_entries{job="kvorum-a",instance="a1",group="1"}
+        values: 0x20
+      - series: kvorum_group_decided_index{job="kvorum-a",instance="a2",group="1"}
+        values: 9000x20
+      - series: kvorum_group_replica_lag_entries{job="kvorum-a",instance="a2",group="1"}
+        values: 0x20
+      - series: kvorum_group_decided_index{job="kvorum-a",instance="a3",group="1"}
+        values: 9000+1000x20
+      - series: kvorum_group_replica_lag_entries{job="kvorum-a",instance="a3",group="1"}
+        values: 0+1000x20
+      - series: kvorum_group_decided_index{job="kvorum-a",instance="a4",group="1"}
+        values: 8500+1000x20
+      - series: kvorum_group_replica_lag_entries{job="kvorum-a",instance="a4",group="1"}
+        values: 5x20
+      - series: kvorum_group_decided_index{job="kvorum-b",instance="b1",group="1"}
+        values: 10x20
+      - series: kvorum_group_replica_lag_entries{job="kvorum-b",instance="b1",group="1"}
+        values: 0x20
+    alert_rule_test:
+      - { alertname: KvorumReplicaLagging, eval_time: 10m, exp_alerts: [] }
+      - alertname: KvorumReplicaLagging
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: kvorum-a, instance: a2 }
+            exp_annotations:
+              summary: a2 of kvorum-a is more than 2 minutes behind its groups.
+              runbook_url: docs/operations/monitoring.md#kvorumreplicalagging
+          - exp_labels: { severity: warning, job: kvorum-a, instance: a3 }
+            exp_annotations:
+              summary: a3 of kvorum-a is more than 2 minutes behind its groups.
+              runbook_url: docs/operations/monitoring.md#kvorumreplicalagging
+
+  # In b, leadership of two groups leaves a restarting node and returns.
+  - interval: 1m
+    input_series:
+      - series: kvorum_ballot_number{job="kvorum-a",instance="a1",group="1"}
+        values: 1 2 3 4 5x20
+      - series: kvorum_ballot_number{job="kvorum-b",instance="b1",group="1"}
+        values: 1 2 3x22
+      - series: kvorum_ballot_number{job="kvorum-b",instance="b1",group="2"}
+        values: 1 2 3x22
+      - series: kvorum_ballot_number{job="kvorum-b",instance="b2",group="1"}
+        values: 1 2 3x22
+    alert_rule_test:
+      - { alertname: KvorumFrequentLeaderChanges, eval_time: 3m, exp_alerts: [] }
+      - alertname: KvorumFrequentLeaderChanges
+        eval_time: 4m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: kvorum-a }
+            exp_annotations:
+              summary: A group of kvorum-a changed its leader at least 4 times in 15 minutes.
+              runbook_url: docs/operations/monitoring.md#kvorumfrequentleaderchanges
+      - { alertname: KvorumFrequentLeaderChanges, eval_time: 20m, exp_alerts: [] }
+
+  # b copies a large group, c completes small moves, and d has none.
+  - interval: 1m
+    input_series:
+      - series: kvorum_moves{job="kvorum-a",instance="a1",state="copying"}
+        values: 2x15 0
+      - series: kvorum_moves_completed_total{job="kvorum-a",instance="a1"}
+        values: 3x15 5
+      - series: kvorum_moves{job="kvorum-b",instance="b1",state="copying"}
+        values: 1x16
+      - series: kvorum_snapshot_bytes_total{job="kvorum-b",instance="b2",direction="received"}
+        values: 0+1000000x16
+      - series: kvorum_moves{job="kvorum-c",instance="c1",state="planned"}
+        values: 20-1x16
+      - series: kvorum_moves_completed_total{job="kvorum-c",instance="c1"}
+        values: 0+1x16
+      - series: kvorum_moves{job="kvorum-d",instance="d1",state="copying"}
+        values: 0x16
+    alert_rule_test:
+      - { alertname: KvorumMoveStalled, eval_time: 9m, exp_alerts: [] }
+      - alertname: KvorumMoveStalled
+        eval_time: 14m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: kvorum-a }
+            exp_annotations:
+              summary: A membership change of kvorum-a has made no progress for 10 minutes.
+              runbook_url: docs/operations/monitoring.md#kvorummovestalled
+      - { alertname: KvorumMoveStalled, eval_time: 16m, exp_alerts: [] }
+
+  # One write in 1,000 is slow on a2, and a3 is idle.
+  - interval: 1m
+    input_series:
+      - series: kvorum_log_sync_duration_seconds_bucket{job="kvorum-a",instance="a1",le="0.064"}
+        values: 0+90x20
+      - series: kvorum_log_sync_duration_seconds_bucket{job="kvorum-a",instance="a1",le="0.256"}
+        values: 0+100x20
+      - series: kvorum_log_sync_duration_seconds_bucket{job="kvorum-a",instance="a1",le="+Inf"}
+        values: 0+100x20
+      - series: kvorum_log_sync_duration_seconds_bucket{job="kvorum-a",instance="a2",le="0.064"}
+        values: 0+999x20
+      - series: kvorum_log_sync_duration_seconds_bucket{job="kvorum-a",instance="a2",le="0.256"}
+        values: 0+1000x20
+      - series: kvorum_log_sync_duration_seconds_bucket{job="kvorum-a",instance="a2",le="+Inf"}
+        values: 0+1000x20
+      - series: kvorum_log_sync_duration_seconds_bucket{job="kvorum-a",instance="a3",le="0.064"}
+        values: 0+0x20
+      - series: kvorum_log_sync_duration_seconds_bucket{job="kvorum-a",instance="a3",le="0.256"}
+        values: 0+0x20
+      - series: kvorum_log_sync_duration_seconds_bucket{job="kvorum-a",instance="a3",le="+Inf"}
+        values: 0+0x20
+    alert_rule_test:
+      - { alertname: KvorumSlowFsync, eval_time: 9m, exp_alerts: [] }
+      - alertname: KvorumSlowFsync
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: kvorum-a, instance: a1 }
+            exp_annotations:
+              summary: The 99th percentile of WAL writes on a1 of kvorum-a is above 100 ms.
+              runbook_url: docs/operations/monitoring.md#kvorumslowfsync
+
+  # a2 has space for days, and a3 loses half of its space once.
+  - interval: 1m
+    input_series:
+      - series: kvorum_disk_free_bytes{job="kvorum-a",instance="a1"}
+        values: 20000-100x90
+      - series: kvorum_disk_free_bytes{job="kvorum-a",instance="a2"}
+        values: 900000-100x90
+      - series: kvorum_disk_free_bytes{job="kvorum-a",instance="a3"}
+        values: 20000x40 10000x49
+    alert_rule_test:
+      - { alertname: KvorumDiskFillingUp, eval_time: 15m, exp_alerts: [] }
+      - alertname: KvorumDiskFillingUp
+        eval_time: 65m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: kvorum-a, instance: a1 }
+            exp_annotations:
+              summary: The disk of a1 of kvorum-a will be full within 4 hours.
+              runbook_url: docs/operations/monitoring.md#kvorumdiskfillingup
+
+  # a2 has space.
+  - interval: 1m
+    input_series:
+      - series: kvorum_disk_full{job="kvorum-a",instance="a1"}
+        values: 0 1 0
+      - series: kvorum_disk_full{job="kvorum-a",instance="a2"}
+        values: 0x2
+    alert_rule_test:
+      - { alertname: KvorumDiskFull, eval_time: 0m, exp_alerts: [] }
+      - alertname: KvorumDiskFull
+        eval_time: 1m
+        exp_alerts:
+          - exp_labels: { severity: critical, job: kvorum-a, instance: a1 }
+            exp_annotations:
+              summary: The disk of a1 of kvorum-a is full.
+              runbook_url: docs/operations/monitoring.md#kvorumdiskfull
+      - { alertname: KvorumDiskFull, eval_time: 2m, exp_alerts: [] }
+
+  # Reads do not dilute the share of a. b stays below the threshold, and c has less than one write per second.
+  - interval: 1m
+    input_series:
+      - series: kvorum_requests_total{job="kvorum-a",instance="a1",operation="put",outcome="ok"}
+        values: 0+6000x15
+      - series: kvorum_requests_total{job="kvorum-a",instance="a1",operation="put",outcome="unknown"}
+        values: 0+60x15
+      - series: kvorum_requests_total{job="kvorum-a",instance="a1",operation="get",outcome="ok"}
+        values: 0+6000000x15
+      - series: kvorum_requests_total{job="kvorum-b",instance="b1",operation="put",outcome="ok"}
+        values: 0+600000x15
+      - series: kvorum_requests_total{job="kvorum-b",instance="b1",operation="put",outcome="unknown"}
+        values: 0+60x15
+      - series: kvorum_requests_total{job="kvorum-c",instance="c1",operation="put",outcome="ok"}
+        values: 0+10x15
+      - series: kvorum_requests_total{job="kvorum-c",instance="c1",operation="put",outcome="unknown"}
+        values: 0+10x15
+    alert_rule_test:
+      - { alertname: KvorumUnknownOutcomes, eval_time: 4m, exp_alerts: [] }
+      - alertname: KvorumUnknownOutcomes
+        eval_time: 12m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: kvorum-a }
+            exp_annotations:
+              summary: More than 0.1% of the writes to kvorum-a have an unknown outcome.
+              runbook_url: docs/operations/monitoring.md#kvorumunknownoutcomes
+
+  # The evictions of b are in the past.
+  - interval: 1m
+    input_series:
+      - series: kvorum_sessions_evicted_total{job="kvorum-a",instance="a1"}
+        values: 0 0 7x15
+      - series: kvorum_sessions_evicted_total{job="kvorum-b",instance="b1"}
+        values: 9x17
+    alert_rule_test:
+      - { alertname: KvorumSessionsEvicted, eval_time: 1m, exp_alerts: [] }
+      - alertname: KvorumSessionsEvicted
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: kvorum-a }
+            exp_annotations:
+              summary: kvorum-a evicts client sessions at its session limit.
+              runbook_url: docs/operations/monitoring.md#kvorumsessionsevicted
+      - { alertname: KvorumSessionsEvicted, eval_time: 15m, exp_alerts: [] }
+
+  # The node certificate has 30 days and 90 seconds left at the start, and is renewed after 4 minutes.
+  - interval: 1m
+    input_series:
+      - series: kvorum_tls_certificate_expiry_time_seconds{job="kvorum-a",instance="a1",certificate="node"}
+        values: 2592090x3 31536000
+      - series: kvorum_tls_certificate_expiry_time_seconds{job="kvorum-a",instance="a1",certificate="ca"}
+        values: 315360000x4
+    alert_rule_test:
+      - { alertname: KvorumCertificateExpiring, eval_time: 1m, exp_alerts: [] }
+      - alertname: KvorumCertificateExpiring
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: kvorum-a, instance: a1, certificate: node }
+            exp_annotations:
+              summary: The node certificate of a1 of kvorum-a has less than 30 days left.
+              runbook_url: docs/operations/monitoring.md#kvorumcertificateexpiring
+      - { alertname: KvorumCertificateExpiring, eval_time: 4m, exp_alerts: [] }
+
+  # a2 refreshes its tokens.
+  - interval: 1m
+    input_series:
+      - series: kvorum_token_table_age_seconds{job="kvorum-a",instance="a1"}
+        values: 5+60x3 1
+      - series: kvorum_token_table_age_seconds{job="kvorum-a",instance="a2"}
+        values: 5x4
+    alert_rule_test:
+      - { alertname: KvorumTokenTableStale, eval_time: 1m, exp_alerts: [] }
+      - alertname: KvorumTokenTableStale
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: kvorum-a, instance: a1 }
+            exp_annotations:
+              summary: a1 of kvorum-a cannot refresh its tokens.
+              runbook_url: docs/operations/monitoring.md#kvorumtokentablestale
+      - { alertname: KvorumTokenTableStale, eval_time: 4m, exp_alerts: [] }

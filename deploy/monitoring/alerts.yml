@@ -1,0 +1,204 @@
+# Prometheus alert rules for Kvorum. docs/operations/monitoring.md has a runbook for each.
+#
+# The label `job` identifies a cluster, so every aggregation and every join keeps it.
+# Test changes with: promtool test rules alerts.test.yml
+groups:
+  - name: kvorum-availability
+    rules:
+      - alert: KvorumClusterDown
+        expr: max by (job) (up{job=~".*kvorum.*"}) == 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: 'No server of {{ $labels.job }} can be scraped.'
+          runbook_url: docs/operations/monitoring.md#kvorumclusterdown
+
+      - alert: KvorumNodeDown
+        expr: up{job=~".*kvorum.*"} == 0
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $labels.instance }} of {{ $labels.job }} cannot be scraped.'
+          runbook_url: docs/operations/monitoring.md#kvorumnodedown
+
+      # A removed node that still runs keeps exporting its former peers, so only members count.
+      - alert: KvorumNodeSuspected
+        expr: avg by (job, peer) (kvorum_peer_suspected and on (job, instance) kvorum_node_state{state="member"} == 1) > 0.5
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'Most nodes of {{ $labels.job }} get no answer from {{ $labels.peer }}.'
+          runbook_url: docs/operations/monitoring.md#kvorumnodesuspected
+
+      - alert: KvorumNodeRestarting
+        expr: changes(kvorum_node_start_time_seconds[15m]) >= 3
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $labels.instance }} of {{ $labels.job }} restarted at least 3 times in 15 minutes.'
+          runbook_url: docs/operations/monitoring.md#kvorumnoderestarting
+
+      # One node that is cut off sees no leader either, so all members must agree. "other" stands for different groups on
+      # each node, so there one node is enough.
+      - alert: KvorumGroupWithoutLeader
+        expr: |
+          max by (job, group) (kvorum_group_has_leader{group!="other"}) == 0
+          or
+          min by (job, group) (kvorum_group_has_leader{group="other"}) == 0
+        for: 10s
+        labels:
+          severity: critical
+        annotations:
+          summary: 'Group {{ $labels.group }} of {{ $labels.job }} has no leader.'
+          runbook_url: docs/operations/monitoring.md#kvorumgroupwithoutleader
+
+      # No metric has the size of a group, so its recent peak of live members stands in. Two live members never tolerate a
+      # failure. The last line keeps the alert quiet when a group is small on purpose.
+      - alert: KvorumQuorumAtRisk
+        expr: |
+          count by (job) (
+            max by (job, group) (kvorum_group_members_live)
+            <= clamp_min(floor(max by (job, group) (max_over_time(kvorum_group_members_live[6h])) / 2) + 1, 2)
+          )
+          and on (job) max by (job) (kvorum_peer_suspected) == 1
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: 'Groups of {{ $labels.job }} cannot tolerate another failure.'
+          runbook_url: docs/operations/monitoring.md#kvorumquorumatrisk
+
+      - alert: KvorumReplicasMissing
+        expr: |
+          count by (job) (
+            max by (job, group) (kvorum_group_members_live)
+            < max by (job, group) (max_over_time(kvorum_group_members_live[6h]))
+          )
+          and on (job) max by (job) (kvorum_peer_suspected) == 1
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'Groups of {{ $labels.job }} have lacked a member for 15 minutes.'
+          runbook_url: docs/operations/monitoring.md#kvorumreplicasmissing
+
+      - alert: KvorumNodeDeclaredDead
+        expr: max by (job) (increase(kvorum_nodes_declared_dead_total[30m])) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: 'Self-healing of {{ $labels.job }} is replacing a dead node.'
+          runbook_url: docs/operations/monitoring.md#kvorumnodedeclareddead
+
+  - name: kvorum-replication
+    rules:
+      # Nodes are scraped at different moments, so a replica is compared with what its group had decided two minutes earlier.
+      - alert: KvorumReplicaLagging
+        expr: |
+          max by (job, instance) (
+            max by (job, group) (kvorum_group_decided_index{group!="other"} offset 2m)
+            - on (job, group) group_right ()
+            (kvorum_group_decided_index - kvorum_group_replica_lag_entries)
+          ) > 0
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $labels.instance }} of {{ $labels.job }} is more than 2 minutes behind its groups.'
+          runbook_url: docs/operations/monitoring.md#kvorumreplicalagging
+
+      # kvorum_leader_changes_total adds up all groups of a node, so a single restart would exceed a fixed threshold.
+      - alert: KvorumFrequentLeaderChanges
+        expr: max by (job) (changes(kvorum_ballot_number{group!="other"}[15m])) >= 4
+        labels:
+          severity: warning
+        annotations:
+          summary: 'A group of {{ $labels.job }} changed its leader at least 4 times in 15 minutes.'
+          runbook_url: docs/operations/monitoring.md#kvorumfrequentleaderchanges
+
+      - alert: KvorumMoveStalled
+        expr: |
+          max by (job) (kvorum_moves) > 0
+          unless sum by (job) (rate(kvorum_moves_completed_total[2m])) > 0
+          unless sum by (job) (rate(kvorum_snapshot_bytes_total{direction="received"}[2m])) > 0
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'A membership change of {{ $labels.job }} has made no progress for 10 minutes.'
+          runbook_url: docs/operations/monitoring.md#kvorummovestalled
+
+  - name: kvorum-storage
+    rules:
+      - alert: KvorumSlowFsync
+        expr: histogram_quantile(0.99, sum by (job, instance, le) (rate(kvorum_log_sync_duration_seconds_bucket[5m]))) > 0.1
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'The 99th percentile of WAL writes on {{ $labels.instance }} of {{ $labels.job }} is above 100 ms.'
+          runbook_url: docs/operations/monitoring.md#kvorumslowfsync
+
+      # The second condition ignores a single large drop, such as a received snapshot, once it is over.
+      - alert: KvorumDiskFillingUp
+        expr: |
+          predict_linear(kvorum_disk_free_bytes[1h], 4 * 3600) < 0
+          and
+          predict_linear(kvorum_disk_free_bytes[15m], 4 * 3600) < 0
+        for: 20m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'The disk of {{ $labels.instance }} of {{ $labels.job }} will be full within 4 hours.'
+          runbook_url: docs/operations/monitoring.md#kvorumdiskfillingup
+
+      - alert: KvorumDiskFull
+        expr: kvorum_disk_full == 1
+        labels:
+          severity: critical
+        annotations:
+          summary: 'The disk of {{ $labels.instance }} of {{ $labels.job }} is full.'
+          runbook_url: docs/operations/monitoring.md#kvorumdiskfull
+
+  - name: kvorum-clients
+    rules:
+      - alert: KvorumUnknownOutcomes
+        expr: |
+          sum by (job) (rate(kvorum_requests_total{operation!~"get|scan|ttl|lock-state|revision|open-session", outcome="unknown"}[5m]))
+          > 0.001 * (sum by (job) (rate(kvorum_requests_total{operation!~"get|scan|ttl|lock-state|revision|open-session"}[5m])) >= 1)
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'More than 0.1% of the writes to {{ $labels.job }} have an unknown outcome.'
+          runbook_url: docs/operations/monitoring.md#kvorumunknownoutcomes
+
+      - alert: KvorumSessionsEvicted
+        expr: max by (job) (increase(kvorum_sessions_evicted_total[10m])) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $labels.job }} evicts client sessions at its session limit.'
+          runbook_url: docs/operations/monitoring.md#kvorumsessionsevicted
+
+  - name: kvorum-security
+    rules:
+      - alert: KvorumCertificateExpiring
+        expr: kvorum_tls_certificate_expiry_time_seconds - time() < 30 * 86400
+        labels:
+          severity: warning
+        annotations:
+          summary: 'The {{ $labels.certificate }} certificate of {{ $labels.instance }} of {{ $labels.job }} has less than 30 days left.'
+          runbook_url: docs/operations/monitoring.md#kvorumcertificateexpiring
+
+      - alert: KvorumTokenTableStale
+        expr: kvorum_token_table_age_seconds > 60
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $labels.instance }} of {{ $labels.job }} cannot refresh its tokens.'
+          runbook_url: docs/operations/monitoring.md#kvorumtokentablestale
