@@ -28,6 +28,7 @@ export { bytes, json, text } from './api/buckets/codecs.ts';
 export { InvalidValueError } from './api/buckets/invalid-value-error.ts';
 export type * from './api/buckets/standard-schema.ts';
 export type { CreatedToken, EnforceResult, RevokeResult, TokenRequest, Tokens } from './api/access/access.ts';
+export { handOverLease } from './api/leases/lease-handle.ts';
 export { hideTokens } from './api/secret.ts';
 export type { BackupOptions } from './api/backup.ts';
 export type {

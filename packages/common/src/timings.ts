@@ -81,6 +81,8 @@ export const defaultTimings = {
   httpTransferMsMax: 30_000,
   /** An idle HTTP connection is closed after this time, and so is the client that served a token's requests. */
   httpIdleMs: 75_000,
+  /** The interval of the comments that keep an HTTP event stream open. */
+  httpHeartbeatMs: 15_000,
   /** A client that has not sent its first frame by then is closed. */
   firstFrameTimeoutMs: 10_000,
   /** A client frame must be complete this long after its first byte. */

@@ -50,7 +50,7 @@ export class HttpApi {
   constructor(options: HttpApiOptions) {
     const { limits, timings } = options.settings;
     this.#options = options;
-    this.#router = new Router([...apiRoutes, ...(options.routes ?? [])]);
+    this.#router = new Router([...apiRoutes(options.settings), ...(options.routes ?? [])]);
     this.#pool = new ClientPool(limits.httpClientsMax, timings.httpIdleMs);
     this.#uploads = new Uploads(limits.httpBufferedBytesMax, timings.headersTimeoutMs);
     this.#downloads = new Downloads(limits.httpBufferedBytesMax, timings.httpTransferMsMax);

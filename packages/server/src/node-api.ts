@@ -16,11 +16,15 @@ export interface NodeApiParts extends DialingNode {
   readonly metrics: Metrics;
 }
 
+/** Smaller than an application's, because a node buffers for all its event streams. */
+const WATCH_BUFFERS = { watchBufferBytes: 128 * 1024, watchCreditBytes: 128 * 1024, watchReadsMax: 2 };
+
 export function createNodeApi(parts: NodeApiParts, admit: Admit): HttpApi {
   const { settings, logger, address } = parts;
   const callerOf = (request: IncomingMessage, credential: Credential): Caller => ({
     id: credential.type === 'token' ? credential.hash : credential.type,
-    connect: () => createClientOver(callerDialer(parts, credential, request.headers.authorization), [address]),
+    connect: () =>
+      createClientOver(callerDialer(parts, credential, request.headers.authorization), [address], {}, WATCH_BUFFERS),
   });
   return new HttpApi({
     settings,

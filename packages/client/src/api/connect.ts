@@ -2,6 +2,7 @@
  * Creates clients: validates the options and constructs the network client.
  */
 import type { Address, Dialer } from '@kvorum/common';
+import type { ClientTimings } from '../core/index.ts';
 import { checkLocalPort, checkSeeds, checkTimeout, DEFAULT_TIMEOUT_MS } from './arguments.ts';
 import type { Client, ConnectOptions } from './client.ts';
 import { ClientContext } from './context.ts';
@@ -51,8 +52,9 @@ export function createClientOver(
   dialer: Dialer,
   servers: readonly Address[],
   options: Pick<ConnectOptions, 'timeoutMs' | 'after'> = {},
+  timings?: Partial<ClientTimings>,
 ): Client {
-  return clientOf(servers, dialerTransport(dialer), options);
+  return clientOf(servers, dialerTransport(dialer), options, timings);
 }
 
 function newClient(options: ConnectOptions): Client {
@@ -64,9 +66,14 @@ function newClient(options: ConnectOptions): Client {
   return clientOf(servers, transport, options);
 }
 
-function clientOf(servers: readonly Address[], transport: OpenTransport, options: ConnectOptions): Client {
+function clientOf(
+  servers: readonly Address[],
+  transport: OpenTransport,
+  options: ConnectOptions,
+  timings?: Partial<ClientTimings>,
+): Client {
   const timeoutMs = checkTimeout(options.timeoutMs ?? DEFAULT_TIMEOUT_MS);
   const after = options.after === undefined ? undefined : parseToken(options.after);
   const giveUpRefusedMs = checkTimeout(options.giveUpRefusedMs ?? timeoutMs);
-  return new NetworkClient(new ClientContext({ servers, transport, timeoutMs, giveUpRefusedMs, after }));
+  return new NetworkClient(new ClientContext({ servers, transport, timeoutMs, giveUpRefusedMs, after, timings }));
 }

@@ -8,7 +8,15 @@ import type { Address, Clock, GroupId, Layout, Random } from '@kvorum/common';
 import { KvorumError, METADATA_GROUP, METADATA_PROTOCOL } from '@kvorum/common';
 import { SystemClock } from '../adapters/system-clock.ts';
 import { SystemRandom } from '../adapters/system-random.ts';
-import type { ConnectionEvent, Done, Freshness, Operation, OperationResult, Seen } from '../core/index.ts';
+import type {
+  ClientTimings,
+  ConnectionEvent,
+  Done,
+  Freshness,
+  Operation,
+  OperationResult,
+  Seen,
+} from '../core/index.ts';
 import { ClientCore, defaultClientTimings } from '../core/index.ts';
 import { checkLevel, checkSignal, checkTimeout } from './arguments.ts';
 import { Connections } from './connections.ts';
@@ -24,6 +32,7 @@ export interface ContextOptions {
   readonly timeoutMs: number;
   readonly giveUpRefusedMs: number;
   readonly after: Seen | undefined;
+  readonly timings?: Partial<ClientTimings> | undefined;
 }
 
 export interface Submitted {
@@ -54,12 +63,12 @@ export class ClientContext {
   #layoutPoll: NodeJS.Timeout | undefined;
   #isClosing = false;
 
-  constructor({ servers, transport, timeoutMs, giveUpRefusedMs, after }: ContextOptions) {
+  constructor({ servers, transport, timeoutMs, giveUpRefusedMs, after, timings: overrides }: ContextOptions) {
     this.timeoutMs = timeoutMs;
     this.#giveUpRefusedMs = giveUpRefusedMs;
     this.connections = new Connections(servers, transport);
     const { dialer, connectTimeoutMs } = this.connections.transport;
-    const timings = { ...defaultClientTimings, connectTimeoutMs };
+    const timings = { ...defaultClientTimings, connectTimeoutMs, ...overrides };
     const ports = { clock: this.#clock, random: this.random, dialer, timings };
     this.core = new ClientCore(ports, servers, (event) => this.#onEvent(event), after);
   }

@@ -1,7 +1,15 @@
 /**
  * The route table of `/v1`.
  */
+import type { Settings } from '@kvorum/common';
+import { openApiRoute } from '../openapi.ts';
 import type { Route } from '../route.ts';
 import { keyRoutes } from './keys.ts';
+import { leaseRoutes } from './leases.ts';
+import { lockRoutes } from './locks.ts';
+import { watchRoute } from './watch.ts';
 
-export const apiRoutes: readonly Route[] = [...keyRoutes];
+export function apiRoutes(settings: Settings): Route[] {
+  const routes = [...keyRoutes, ...leaseRoutes, ...lockRoutes, watchRoute(settings)];
+  return [...routes, openApiRoute(routes)];
+}

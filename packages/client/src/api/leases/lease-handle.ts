@@ -11,6 +11,15 @@ import type { LeaseContext } from './lease-context.ts';
 import type { Lease, RequestOptions } from './leases.ts';
 import { lossSignal } from './loss-signal.ts';
 
+/**
+ * Makes the client forget a lease, or the lease of a lock: it neither renews nor revokes it any more. The lease lives on in the cluster.
+ *
+ * @internal
+ */
+export function handOverLease(lease: Lease): void {
+  (lease as LeaseHandle).handOver();
+}
+
 export class LeaseHandle implements Lease {
   readonly id: string;
   readonly ttlMs: number;
@@ -48,6 +57,10 @@ export class LeaseHandle implements Lease {
       throw error;
     });
     return this.#revocation;
+  }
+
+  handOver(): void {
+    this.#context.engine.handOver(this.#lease.id);
   }
 
   /** An error would hide that of the block. The engine goes on trying, and the lease expires in any case. */

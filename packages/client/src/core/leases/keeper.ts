@@ -84,6 +84,11 @@ export class Keeper {
     this.find(id)?.end(failure('cancelled', `lease ${formatLeaseId(id)} was revoked`, false));
   }
 
+  /** Stops renewing a lease without revoking it, now or on `close`. */
+  handOver(id: LeaseId): void {
+    this.find(id)?.end(failure('cancelled', `lease ${formatLeaseId(id)} was handed over`, false));
+  }
+
   close(reason: KvorumError): void {
     for (const { lease, tenure } of [...this.#entries.values()]) {
       if (tenure === 'owned') this.#revoker.discard(lease);

@@ -87,6 +87,11 @@ export class LeaseEngine {
     this.#keeper.forget(id);
   }
 
+  /** Leaves a lease or claim to another process, which renews and revokes it by its id. */
+  handOver(id: LeaseId): void {
+    this.#keeper.handOver(id);
+  }
+
   /** Revokes what may be left of a lease that has ended. Waits only briefly for the cluster. */
   discard(lease: KeptLease, done: () => void): void {
     if (this.#closed === undefined) this.#revoker.discard(lease, done);

@@ -1,0 +1,113 @@
+/**
+ * Server-sent events: framing, heartbeats and flow control.
+ *
+ * State: the number of streams, their unsent bytes, and the senders that wait for that number to fall. Invariants: there are at most
+ * `httpEventStreamsMax` streams; a stream has one event in flight; the unsent bytes exceed their budget by at most one event.
+ */
+import { once } from 'node:events';
+import type { ServerResponse } from 'node:http';
+import type { Settings } from '@kvorum/common';
+import { HttpError } from './errors.ts';
+import { commonHeaders } from './reply.ts';
+import type { Call } from './route.ts';
+
+export interface ServerEvent {
+  /** `type` and `id` must not contain line breaks. */
+  readonly type: string;
+  readonly id?: string;
+  readonly data: object;
+}
+
+export interface EventSource {
+  readonly events: AsyncIterable<() => ServerEvent>;
+  /** The id from which a reader resumes if it has seen all events so far. */
+  idleId(): string;
+}
+
+/** While memory is short, a reader that leaves an event unread for this long is disconnected. */
+const SLOW_AFTER_MS = 1000;
+/** JSON escapes CR and LF. Some line readers, such as Python's `splitlines`, also break at these. */
+const UNICODE_LINE_BREAKS = /[\u0085\u2028\u2029]/g;
+const HEADERS = { ...commonHeaders, 'content-type': 'text/event-stream', 'x-accel-buffering': 'no' };
+
+export function formatEvent({ type, id, data }: ServerEvent): string {
+  const line = JSON.stringify(data).replaceAll(
+    UNICODE_LINE_BREAKS,
+    (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`,
+  );
+  // The id comes last, so that a reader that is cut off has not seen the id of an incomplete event.
+  return `event: ${type}\ndata: ${line}\n${id === undefined ? '' : `id: ${id}\n`}\n`;
+}
+
+export class EventStreams {
+  readonly #settings: Settings;
+  readonly #waiters: (() => void)[] = [];
+  #count = 0;
+  #unsentBytes = 0;
+
+  constructor(settings: Settings) {
+    this.#settings = settings;
+  }
+
+  /**
+   * Streams the source that `open` returns, until it ends. The source must end when the call's signal aborts. Nothing is sent before
+   * `open` has succeeded, so its errors are ordinary replies. An event is built only when there is memory for it.
+   */
+  async serve({ request, response, signal }: Call, open: () => Promise<EventSource>): Promise<void> {
+    const limit = this.#settings.limits.httpEventStreamsMax;
+    if (this.#count >= limit)
+      throw new HttpError(503, 'busy', `this node has its limit of ${limit} event streams; use another node`);
+    this.#count += 1;
+    try {
+      const source = await open();
+      response.writeHead(200, HEADERS);
+      if (request.method !== 'HEAD') await this.#pump(source, response, signal);
+      // A reader that has stalled would never take the end.
+      if (response.writableNeedDrain) response.destroy();
+      else response.end();
+    } finally {
+      this.#count -= 1;
+    }
+  }
+
+  async #pump(source: EventSource, response: ServerResponse, signal: AbortSignal): Promise<void> {
+    const { limits, timings } = this.#settings;
+    let isIdle = false;
+    const heartbeat = setInterval(() => {
+      if (!isIdle) return;
+      if (response.writableNeedDrain) response.destroy();
+      else response.write(`: heartbeat\nid: ${source.idleId()}\n\n`);
+    }, timings.httpHeartbeatMs);
+    try {
+      for await (const build of source.events) {
+        isIdle = false;
+        while (this.#unsentBytes > limits.httpBufferedBytesMax)
+          await new Promise<void>((wake) => this.#waiters.push(wake));
+        if (signal.aborted) return;
+        if (!response.write(formatEvent(build()))) await this.#drain(response, signal);
+        isIdle = true;
+      }
+    } finally {
+      clearInterval(heartbeat);
+    }
+  }
+
+  /** Waits until the reader has caught up or is gone. Disconnects a reader that takes too long. */
+  async #drain(response: ServerResponse, signal: AbortSignal): Promise<void> {
+    const { httpTransferMsMax } = this.#settings.timings;
+    const bytes = response.writableLength;
+    const deadlineMs = performance.now() + httpTransferMsMax;
+    const check = setInterval(
+      () => {
+        if (this.#waiters.length > 0 || performance.now() >= deadlineMs) response.destroy();
+      },
+      Math.min(SLOW_AFTER_MS, httpTransferMsMax),
+    );
+    this.#unsentBytes += bytes;
+    // It rejects if the signal aborts, which also ends the source.
+    await once(response, 'drain', { signal }).catch(() => undefined);
+    clearInterval(check);
+    this.#unsentBytes -= bytes;
+    for (const wake of this.#waiters.splice(0)) wake();
+  }
+}

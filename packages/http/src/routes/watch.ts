@@ -1,0 +1,109 @@
+/**
+ * A watch as server-sent events.
+ *
+ * Invariant: from the first event on, the last id that a reader has seen resumes the stream at any node without a gap or a duplicate,
+ * or else with a `reset`.
+ */
+import type { Watch, WatchEvent, WatchOptions } from '@kvorum/client';
+import { DEFAULT_TIMEOUT_MS, KvorumError } from '@kvorum/client';
+import type { Settings } from '@kvorum/common';
+import { badRequest } from '../errors.ts';
+import type { ServerEvent } from '../event-streams.ts';
+import { EventStreams } from '../event-streams.ts';
+import { bytesField } from '../json-bytes.ts';
+import * as parameter from '../parameters.ts';
+import type { QueryOf, Route } from '../route.ts';
+import { route } from '../route.ts';
+
+/** Node.js accepts 16 KiB of headers. A cursor grows with the partitions and, until `synced`, with the length of the keys. */
+const ID_CHARACTERS_MAX = 14_000;
+/** Stands for a cursor that would not fit into a request. A stream that resumes from it starts over. */
+const RESET_ID = 'reset';
+
+const query = {
+  key: parameter.bytes('The key to watch. Give either key or prefix.'),
+  prefix: parameter.bytes('The prefix to watch. The empty prefix selects every key.'),
+  start: parameter.oneOf('With state, the existing keys come first, followed by synced. Default: now.', [
+    'now',
+    'state',
+  ]),
+  from: parameter.text('The id of an event. The stream continues after it, and start is ignored.'),
+  timeout: parameter.timeout,
+};
+
+export function watchRoute(settings: Settings): Route {
+  const streams = new EventStreams(settings);
+  return route({
+    method: 'GET',
+    path: '/v1/watch',
+    id: 'watch',
+    summary: 'Follow the changes of a key or prefix',
+    query,
+    headers: { 'Last-Event-ID': 'The id of the last event received. It overrides from.' },
+    responses: {
+      200: {
+        description:
+          'Server-sent events with JSON data: ready, then put, delete, expired, synced, stale, resumed and reset. ' +
+          'An event named error ends the stream.',
+        contentType: 'text/event-stream',
+        schema: { type: 'string' },
+      },
+    },
+    async handle(call) {
+      const { client, request, signal, options } = call;
+      const id = request.headersDistinct['last-event-id']?.join() || call.query.from || undefined;
+      const position = id === RESET_ID ? ({ start: 'state' } as const) : { start: call.query.start, from: id };
+      let watch: Watch | undefined;
+      try {
+        await streams.serve(call, async () => {
+          const opened = (watch = client.watch({ ...selectionOf(call.query), ...position, signal }));
+          const timeoutMs = options.timeoutMs ?? DEFAULT_TIMEOUT_MS;
+          // A reader that resumes has a position already, and a browser would not retry after an error status.
+          if (!(await isReadyWithin(opened, timeoutMs)) && id === undefined) {
+            const message = `the watch did not start within ${timeoutMs} ms, because a partition is unavailable; retry later`;
+            throw new KvorumError('unavailable', message);
+          }
+          return { events: eventsOf(opened, id === RESET_ID, signal), idleId: () => idOf(opened.cursor) };
+        });
+      } finally {
+        await watch?.close();
+      }
+      return undefined;
+    },
+  });
+}
+
+function selectionOf({ key, prefix }: QueryOf<typeof query>): WatchOptions {
+  if (key !== undefined && prefix === undefined) return { key };
+  if (prefix !== undefined && key === undefined) return { prefix };
+  throw badRequest('give either key or prefix; use prefix= for all keys');
+}
+
+function isReadyWithin({ ready }: Watch, timeoutMs: number): Promise<boolean> {
+  let timer: NodeJS.Timeout;
+  const late = new Promise<false>((resolve) => (timer = setTimeout(resolve, timeoutMs, false)));
+  return Promise.race([ready.then(() => true), late]).finally(() => clearTimeout(timer));
+}
+
+async function* eventsOf(watch: Watch, startsOver: boolean, signal: AbortSignal): AsyncIterable<() => ServerEvent> {
+  if (startsOver) yield () => ({ type: 'reset', id: RESET_ID, data: { type: 'reset', reason: 'cursor-too-long' } });
+  yield () => ({ type: 'ready', id: idOf(watch.cursor), data: { type: 'ready' } });
+  try {
+    for await (const event of watch) yield () => ({ type: event.type, id: idOf(event.cursor), data: dataOf(event) });
+  } catch (error) {
+    if (!(error instanceof KvorumError)) throw error;
+    const { message, code, outcome } = error;
+    if (!signal.aborted) yield () => ({ type: 'error', data: { type: 'error', error: message, code, outcome } });
+  }
+}
+
+export function idOf(cursor: string | undefined): string {
+  return cursor === undefined || cursor.length > ID_CHARACTERS_MAX ? RESET_ID : cursor;
+}
+
+function dataOf(event: WatchEvent): object {
+  if (!('key' in event)) return { ...event, cursor: undefined };
+  const { type, key, version, group, hasMore } = event;
+  const written = type === 'put' && { ...bytesField('value', event.value), isState: event.isState };
+  return { type, ...bytesField('key', key), ...written, version, group, hasMore };
+}

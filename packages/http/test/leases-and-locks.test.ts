@@ -1,0 +1,110 @@
+import type { TestCluster } from '@kvorum/testing/cluster';
+import { startTestCluster } from '@kvorum/testing/cluster';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import type { TestApi } from './support/test-api.ts';
+import { serveApi } from './support/test-api.ts';
+
+interface Held {
+  readonly token: number;
+  readonly lease: string;
+}
+
+const POLL = { timeout: 30_000, interval: 10 };
+
+let cluster: TestCluster;
+let api: TestApi;
+
+beforeAll(async () => {
+  cluster = await startTestCluster({ nodes: 1, partitions: 4 });
+  api = await serveApi(cluster);
+});
+afterAll(async () => {
+  await api.close();
+  await cluster.close();
+});
+
+const grant = async (query: string, at = api) =>
+  ((await at.send('POST', `/v1/leases?${query}`)).json as { id: string }).id;
+const acquire = async (target: string, at = api) => (await at.send('POST', `/v1/locks/${target}`)).json as Held;
+const get = async (path: string) => (await api.send('GET', `/v1/${path}`)).json;
+
+describe('a lease', () => {
+  it('is described, listed, renewed and revoked by its id', async () => {
+    const id = await grant('ttl=1m');
+    await cluster.client.put('leased', '', { lease: id });
+    expect(await get(`leases/${id}`)).toMatchObject({ id, ttlMs: 60_000, keyCount: 1 });
+    expect(await get('leases')).toMatchObject({ leases: [{ id }] });
+    expect((await api.send('POST', `/v1/leases/${id}/renew`)).json).toEqual({ id, ttlMs: 60_000, remainingMs: 60_000 });
+
+    expect((await api.send('DELETE', `/v1/leases/${id}`)).json).toEqual({ existed: true });
+    expect(await cluster.client.get('leased')).toBeUndefined();
+    expect((await api.send('DELETE', `/v1/leases/${id}`)).json).toEqual({ existed: false });
+    expect(await get(`leases/${id}`)).toMatchObject({ code: 'not-found' });
+    expect((await api.send('POST', `/v1/leases/${id}/renew`)).json).toMatchObject({ code: 'lease-expired' });
+  });
+});
+
+describe('a lock', () => {
+  it('admits as many holders as it has permits', async () => {
+    const holders = [await acquire('a/b?permits=2'), await acquire('a/b?permits=2')];
+    for (const query of ['permits=2', 'permits=2&wait=20ms'])
+      expect(await api.send('POST', `/v1/locks/a/b?${query}`)).toMatchObject({
+        status: 409,
+        json: { code: 'conflict' },
+      });
+    expect(await acquire('a/b')).toMatchObject({ code: 'permits-mismatch' });
+    await expect
+      .poll(() => get('locks/a/b'), POLL)
+      .toEqual({ holders: holders.map(({ token }) => ({ token })), waiting: 0 });
+  });
+
+  it('passes to the waiter when its lease is revoked, and skips a waiter that has disconnected', async () => {
+    const held = await acquire('queue?ttl=1h');
+    const controller = new AbortController();
+    const left = fetch(`${api.url}/v1/locks/queue?wait=1h&ttl=1h`, { method: 'POST', signal: controller.signal });
+    await expect.poll(() => get('locks/queue'), POLL).toMatchObject({ waiting: 1 });
+    const waiter = acquire('queue?wait=1h');
+    await expect.poll(() => get('locks/queue'), POLL).toMatchObject({ waiting: 2 });
+    controller.abort();
+    await expect(left).rejects.toThrow();
+    await expect.poll(() => get('locks/queue'), POLL).toMatchObject({ waiting: 1 });
+
+    await api.send('DELETE', `/v1/leases/${held.lease}`);
+    const { token } = await waiter;
+    expect(await get('locks/queue')).toEqual({ holders: [{ token }], waiting: 0 });
+  });
+
+  it("shows the value of an election's leader", async () => {
+    await using leader = await cluster.client.election('primary').campaign('10.0.0.7');
+    expect(await get('locks/primary')).toEqual({ holders: [{ token: leader.token, value: '10.0.0.7' }], waiting: 0 });
+  });
+});
+
+describe('the node that granted leases and locks', () => {
+  const grantAll = async (ttl: string, at: TestApi) => [
+    await grant(`ttl=${ttl}`, at),
+    (await acquire(`tried-${ttl}?ttl=${ttl}`, at)).lease,
+    (await acquire(`waited-${ttl}?ttl=${ttl}&wait=1m`, at)).lease,
+  ];
+  const exist = (ids: string[]) =>
+    Promise.all(ids.map(async (id) => (await cluster.client.leases.get(id)) !== undefined));
+
+  it('does not revoke them when it closes', async () => {
+    const other = await serveApi(cluster);
+    const ids = await grantAll('1h', other);
+    await other.close();
+    expect(await exist(ids)).toEqual([true, true, true]);
+  });
+
+  it('does not renew them', async () => {
+    const ids = await grantAll('1s', api);
+    await expect.poll(() => exist(ids), POLL).toEqual([false, false, false]);
+  });
+});
+
+it.each(['leases?ttl=10', 'leases?ttl=1ms', 'leases/xyz/renew', 'locks/', 'locks/a?permits=0', 'locks/a?wait=2h'])(
+  'refuses POST /v1/%s',
+  async (path) => {
+    expect(await api.send('POST', `/v1/${path}`)).toMatchObject({ status: 400, json: { code: 'bad-request' } });
+  },
+);
