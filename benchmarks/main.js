@@ -11,6 +11,7 @@ const benchmarks = new Map([
   ['throughput', { file: 'bench.js', summary: 'rate, latency and CPU time of a cluster, also beside etcd (default)' }],
   ['compare', { file: 'compare.js', summary: 'this checkout against another built one, in alternating turns' }],
   ['coordination', { file: 'coordination.js', summary: 'watches, locks, transactions, TTLs and leases, beside etcd' }],
+  ['http', { file: 'http.js', summary: "puts and gets over HTTP with wrk, beside etcd's gateway" }],
   ['micro', { file: 'micro.js', summary: 'time and allocations of each stage of a put', node: COUNT_ALLOCATIONS }],
   ['steady', { file: 'steady.js', summary: 'memory, disk and write amplification under sustained load' }],
   ['overload', { file: 'overload.js', summary: 'errors, elections and memory beside a misbehaving client' }],

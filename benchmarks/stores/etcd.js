@@ -58,7 +58,7 @@ export async function start(directory, { nodes }) {
   };
 }
 
-async function leaderOf(urls) {
+export async function leaderOf(urls) {
   return urls[(await metric(urls, 'server_is_leader')).indexOf(1)];
 }
 
