@@ -43,7 +43,7 @@ describe('frames that do not decode', () => {
   it.each([
     ['an unknown request kind', Uint8Array.of(1, 0, 99), 'unknown kind 99'],
     ['an unknown group request', Uint8Array.of(1, 0, 2, 1, 9), 'unknown kind 9'],
-    ['an unknown command', Uint8Array.of(1, 0, 2, 1, 1, 1, 1, 1, 1, 1, 1, 9), 'an operation of format 9'],
+    ['an unknown command', Uint8Array.of(1, 0, 2, 1, 1, 1, 1, 1, 1, 1, 1, 99), 'an operation of format 99'],
     ['a boolean that is none', Uint8Array.of(1, 0, 2, 7), '7 is not a boolean'],
     ['a request cut short', request.subarray(0, request.length - 1), 'unexpected end'],
     ['half a request', request.subarray(0, request.length / 2), 'unexpected end'],
