@@ -49,6 +49,7 @@ const statuses: Partial<Record<ErrorCode, number>> = {
   'out-of-range': 409,
   'permits-mismatch': 409,
   'too-large': 413,
+  'idempotency-conflict': 422,
   unsupported: 501,
   'unsupported-version': 501,
 };

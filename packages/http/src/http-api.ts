@@ -11,6 +11,7 @@ import { ClientPool } from './client-pool.ts';
 import { Downloads } from './downloads.ts';
 import type { Refusal } from './errors.ts';
 import { errorReply, isExpected, refusalError } from './errors.ts';
+import { idempotencyOf } from './idempotency.ts';
 import { parseQuery } from './parameters.ts';
 import { parseJson } from './parse-json.ts';
 import type { Reply } from './reply.ts';
@@ -98,6 +99,8 @@ export class HttpApi {
       const call = new RequestCall(response, match.name, query, this.#controllers);
       if (hasBody(request)) call.bytes = await this.#uploads.read(request, response, this.#bodyBytesMax(route));
       if (typeof route.body === 'object') call.body = route.body.parse(parseJson(call.bytes), 'body');
+      const idempotency = idempotencyOf(route, call);
+      if (idempotency !== undefined) call.options = { ...call.options, idempotency };
       if (this.#closing !== undefined) throw refusalError(CLOSING);
       pooled = caller && this.#pool.acquire(caller);
       call.callerClient = pooled?.client;

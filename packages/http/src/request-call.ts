@@ -15,7 +15,7 @@ export class RequestCall implements Call<Record<string, unknown>> {
   readonly response: ServerResponse;
   readonly name: Uint8Array;
   readonly query: Record<string, unknown>;
-  options: CallOptions;
+  options: Call['options'];
   bytes: Uint8Array = NO_BYTES;
   body: unknown;
   callerClient: Client | undefined;

@@ -3,6 +3,7 @@
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { CallOptions, Client } from '@kvorum/client';
+import type { Idempotency } from '@kvorum/common';
 import type { Parameter } from './parameters.ts';
 import type { Reply } from './reply.ts';
 import type { JsonSchema, Schema } from './schema.ts';
@@ -41,7 +42,7 @@ export interface Call<Query = unknown, Body = unknown> {
   /** Acts as the caller, until the handler's promise settles. Other requests share it. A public route has none. */
   readonly client: Client;
   /** To be passed to the client. */
-  readonly options: CallOptions;
+  readonly options: CallOptions & { readonly idempotency?: Idempotency };
   /** Aborts when the caller disconnects or the API closes. Created on first use, which is too slow for put and get. */
   readonly signal: AbortSignal;
 }
@@ -57,6 +58,8 @@ export interface Route<Spec extends QuerySpec = QuerySpec, Body = unknown> {
   readonly description?: string;
   /** Needs no token. Without `query`, it ignores the query string. */
   readonly isPublic?: boolean;
+  /** The handler's answer comes from one write, which gets `options.idempotency`. Other writes refuse the header. */
+  readonly takesIdempotencyKey?: boolean;
   /** Any other parameter is refused. One named `timeout` becomes `options.timeoutMs`. */
   readonly query?: Spec;
   /** Descriptions of the request headers that the handler reads, by name. */
@@ -69,7 +72,15 @@ export interface Route<Spec extends QuerySpec = QuerySpec, Body = unknown> {
   handle(call: Call<QueryOf<Spec>, Body>): Promise<Reply | undefined> | Reply;
 }
 
+const idempotencyHeader = {
+  'Idempotency-Key': 'Any unique string. For ten minutes, a retry with it gets the first response and changes nothing.',
+};
+const keyReused = {
+  422: { description: 'idempotency-conflict: the Idempotency-Key was used for a different request.' },
+};
+
 /** Infers the types of the handler's query and body. @internal */
 export function route<Spec extends QuerySpec = Record<never, never>, Body = undefined>(row: Route<Spec, Body>): Route {
-  return row;
+  if (row.takesIdempotencyKey !== true) return row;
+  return { ...row, headers: { ...row.headers, ...idempotencyHeader }, responses: { ...row.responses, ...keyReused } };
 }
