@@ -19,6 +19,7 @@ const benchmarks = new Map([
   ['catch-up', { file: 'catch-up.js', summary: 'latency while a server receives snapshots' }],
   ['move', { file: 'move.js', summary: 'write pauses, bytes and memory while a node is added under load' }],
   ['security', { file: 'security.js', summary: 'throughput with TLS and tokens against an open cluster' }],
+  ['dashboard', { file: 'dashboard.js', summary: 'CPU time that one viewer of the dashboard costs a node' }],
   ['cli', { file: 'command-line.js', summary: 'run time of the command line' }],
   ['follower-reads', { file: 'follower-reads.js', summary: 'CPU time of reads at the leader and at followers' }],
   ['idle', { file: 'idle.js', summary: 'frames of an idle node by cluster size, simulated' }],

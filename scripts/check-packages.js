@@ -34,9 +34,10 @@ try {
   const tarballs = await packAll();
   await checkClientAlone(tarballs);
   const project = await installAll(tarballs);
-  const server = await startServer(project);
+  const server = await startServer(kvorumOf(project), 'server');
   try {
     await checkProgram(project, server.address);
+    await checkDashboard(project, server.address);
     await checkTypesAndUse(project, server.address);
   } finally {
     await server.stop();
@@ -126,9 +127,9 @@ function newProject(name) {
   return folder;
 }
 
-async function startServer(project) {
-  const args = ['server', '-p', '0', '--cluster-size', '1', '--data-dir', path.join(work, 'data')];
-  const child = spawn(kvorumOf(project), args, { stdio: ['ignore', 'ignore', 'pipe'] });
+async function startServer(program, ...command) {
+  const args = [...command, '-p', '0', '--cluster-size', '1', '--data-dir', mkdtempSync(path.join(work, 'data-'))];
+  const child = spawn(program, args, { stdio: ['ignore', 'ignore', 'pipe'] });
   const ended = new Promise((resolve) => child.once('close', resolve));
   const address = await new Promise((resolve, reject) => {
     createInterface(child.stderr).on('line', (line) => {
@@ -156,6 +157,23 @@ async function checkProgram(project, address) {
   const script = "printf 'put a 1\\nget a\\n' | ./node_modules/.bin/kvorum local -p 0";
   assert.match((await run('sh', ['-c', script], { cwd: project })).stdout, /^OK version \d+\n1\n$/);
   say('the program starts a server and a local cluster, reads and writes');
+}
+
+/** The program has its own copy of the page; @kvorum/server finds it in @kvorum/dashboard. */
+async function checkDashboard(project, programAddress) {
+  const server = await startServer(process.execPath, path.join(project, 'node_modules/@kvorum/server/bin/server.js'));
+  try {
+    for (const address of [programAddress, server.address]) {
+      const get = async (name) => (await fetch(`http://${address}/ui/${name}`)).text();
+      assert.match(await get(/src="([^"]+)"/.exec(await get(''))?.[1]), /api\/cluster/);
+      assert.match(await get('api/cluster'), /"health"/);
+      assert.match(await get('licenses.txt'), /^preact /m);
+    }
+  } finally {
+    await server.stop();
+  }
+  assert.match(read(project, 'node_modules/kvorum/bundle/LICENSES'), /^preact /m);
+  say('the program and @kvorum/server serve the dashboard');
 }
 
 async function checkTypesAndUse(project, address) {

@@ -44,6 +44,8 @@ export type {
   NodePlan,
   RecoveryPlan,
 } from './api/cluster/cluster.ts';
+export type { GroupState, GroupView, NodeAnswer } from './api/cluster/group-views.ts';
+export { askNode, viewGroups } from './api/cluster/group-views.ts';
 export type { Difference, Verification } from './api/verify.ts';
 export type { FinalizeResult } from './api/finalize.ts';
 export type * from './api/watch/watch.ts';

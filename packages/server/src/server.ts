@@ -42,6 +42,7 @@ import { warnUnlessLinearizable } from './core/lab/consistency-warning.ts';
 import type { ServerFlags } from './flags.ts';
 import { exposureWarning, packageVersion } from './flags.ts';
 import { flags } from './command-line.ts';
+import { NodeActivity } from './node-activity.ts';
 import { NodeMetrics } from './node-metrics.ts';
 import type { NodeSecurity } from './node-security.ts';
 import { loadSecurity } from './node-security.ts';
@@ -160,6 +161,7 @@ async function startServer(flags: ServerFlags, logger: ThrottledLogger): Promise
       ...(flags.replace === undefined ? {} : { replaces: flags.replace }),
       settings,
       release: packageVersion(),
+      observer: new NodeActivity(systemClock, metrics, processMetrics.disk),
       onClusterVersion: (version) => {
         raiseDataFormat(directory.path, version.dataFormat);
         transport.restrictTo(peerProtocolsAt(version));

@@ -98,6 +98,12 @@ export class MetricsRegistry implements Metrics {
     return this.#find(name, labels)?.histogram?.quantile(quantile);
   }
 
+  /** The cumulative counts of a histogram's exposed buckets, then its total. Empty if it has no observations. @internal */
+  buckets(name: MetricName<'histogram'>, labels: LabelSet = {}): readonly number[] {
+    const histogram = this.#find(name, labels)?.histogram;
+    return histogram === undefined || histogram.count === 0 ? [] : [...histogram.cumulative(), histogram.count];
+  }
+
   /** Every family of which something was bound, in the order of the table. */
   families(): readonly FamilyView[] {
     const names = Object.keys(metricFamilies) as MetricName[];

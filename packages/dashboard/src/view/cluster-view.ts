@@ -60,6 +60,8 @@ export interface NodeReport {
   readonly release?: string | undefined;
   /** Decided log entries that the node has not applied, summed over its groups. */
   readonly lag: number;
+  /** True if the node lost durable state, and does not vote until it has caught up. */
+  readonly recovering?: boolean;
   readonly diskState: 'ok' | 'stalled' | 'full';
   /** Absent on releases before 0.2.0. */
   readonly vitals?: Vitals | undefined;

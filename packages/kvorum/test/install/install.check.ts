@@ -92,6 +92,15 @@ function testProgram(project: string, bin: string, migrateSays = 'keys to old.ba
     await expect(kvorum('server --config kvorum.toml')).rejects.toThrow('did you mean "security-dir"?');
   });
 
+  test('the server serves the dashboard', async () => {
+    const data = path.join(project, 'data');
+    const server = bench.startScript(program, 'server', '-p', '0', '--cluster-size', '1', '--data-dir', data);
+    const script = /src="([^"]+)"/.exec(await (await server.http('/ui/')).text())?.[1];
+    expect(await (await server.http(`/ui/${script}`)).text()).toContain('api/cluster');
+    expect(await (await server.http('/ui/licenses.txt')).text()).toContain('preact');
+    await server.end('SIGTERM');
+  });
+
   test('cluster finalizes', async () => {
     expect(await kvorum(`cluster finalize -s ${address}`)).toContain('already');
   });

@@ -63,7 +63,7 @@ export class GroupNews {
   tell(group: GroupId, event: ReplicaEvent): void {
     switch (event.type) {
       case 'leading':
-        this.#add(event.type, group, formatTerm(event.term), this.#reasonsToLead.get(group) ?? '');
+        this.#add(event.type, group, formatTerm(event.term), this.reasonToLead(group));
         return;
       case 'leader-transferred':
         this.#add(event.type, group, '', nodeName(event.to));
@@ -144,6 +144,11 @@ export class GroupNews {
     this.#askedBy.delete(group);
     this.#reasonsToLead.set(group, leader === this.#host.self ? 'elected again' : reasonOf(cause, leader));
     return cause;
+  }
+
+  /** Why this node last started an election in the group. */
+  reasonToLead(group: GroupId): string {
+    return this.#reasonsToLead.get(group) ?? '';
   }
 
   #causeOf(group: GroupId, leader: NodeId): ElectionCause {

@@ -32,6 +32,8 @@ export interface HostOptions {
   readonly measures: NodeMeasures;
   /** Persists a newer layout, then calls `done`. */
   readonly onLayout: (layout: Layout, done: () => void, former: Layout) => void;
+  /** This node has become the leader of the group. */
+  readonly onElected?: (group: GroupId, ballot: number, reason: string) => void;
   readonly peerCommits: PeerCommits;
   /** The control plane, which changes the cluster. */
   readonly control?: {

@@ -411,6 +411,7 @@ export class HostedGroups {
         return;
       case 'leading':
         this.#eventLog.tell(group, event);
+        this.#options.onElected?.(group, event.term.number, this.#eventLog.reasonToLead(group));
         if (group === METADATA_GROUP) this.#layouts.onLeadingMetadata();
         this.#establish();
         return;

@@ -6,7 +6,7 @@ export { readIdentity, readStoredLayout, recordsOfMember } from './membership/id
 export { Irreparable, recordsToRepair } from './membership/lost-data.ts';
 export { reconcile } from './membership/reconcile.ts';
 export { Node } from './default-node.ts';
-export type { NodeOptions, NodePorts, SecurityOptions } from './node-options.ts';
+export type { NodeObserver, NodeOptions, NodePorts, SecurityOptions } from './node-options.ts';
 export type { GroupView } from './node.ts';
 export * from './peer-protocol.ts';
 export { checkFits } from './replication/log-protocol.ts';

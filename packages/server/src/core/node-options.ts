@@ -1,7 +1,7 @@
 /**
  * The ports and options of a node.
  */
-import type { Address, Dialer, Digest, Metrics, NodeId, Settings } from '@kvorum/common';
+import type { Address, Dialer, Digest, GroupId, Layout, Metrics, NodeId, Settings } from '@kvorum/common';
 import type { HostPorts } from './host-options.ts';
 import type { FormationOptions } from './membership/formation.ts';
 import type { ProtocolTable } from './replication/replication-protocol.ts';
@@ -27,6 +27,14 @@ export interface SecurityOptions {
   onEnforced(): void;
 }
 
+/** Follows a node's elections and layouts, and adds fields to its status. @internal */
+export interface NodeObserver {
+  /** This node has become the leader of the group. */
+  onElected(group: GroupId, ballot: number, reason: string): void;
+  onLayout(former: Layout, layout: Layout): void;
+  status(): Record<string, unknown>;
+}
+
 export interface NodeOptions extends FormationOptions {
   /** The advertised address of this node. */
   readonly address: Address;
@@ -44,6 +52,8 @@ export interface NodeOptions extends FormationOptions {
   readonly security?: SecurityOptions | undefined;
   /** The release that `status` reports, such as "0.2.0". */
   readonly release?: string;
+  /** @internal */
+  readonly observer?: NodeObserver;
   /** Default: `defaultSettings`. */
   readonly settings?: Settings;
   /** The replication protocols that groups may use. Default: all built-in protocols. */

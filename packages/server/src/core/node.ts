@@ -175,6 +175,11 @@ export class NodeCore {
     return this.#local.groups?.layout;
   }
 
+  /** The layout of a member, or the one that a spare last received. @internal */
+  get knownLayout(): Layout | undefined {
+    return this.#local.knownLayout;
+  }
+
   /** The number of client requests in flight. */
   get pendingRequests(): number {
     return this.#gateway.unanswered;
@@ -208,7 +213,8 @@ export class NodeCore {
   status(): Record<string, unknown> {
     const { transport, logStorage } = this.#ports;
     const resources = { spares: this.#control.spares, diskFull: logStorage.isFull, security: this.#access.status };
-    return nodeStatus(this.#local, this.#options, this.#gateway, transport, resources);
+    const status = nodeStatus(this.#local, this.#options, this.#gateway, transport, resources);
+    return { ...status, ...this.#options.observer?.status() };
   }
 
   /** Updates the gauges. */
@@ -325,7 +331,7 @@ export class NodeCore {
     const local = this.#local;
     if (local.state.type === 'stopping') return;
     const { node: self, incarnation, instance } = local.identity;
-    const { address, protocols, createMachine } = this.#options;
+    const { address, protocols, createMachine, observer } = this.#options;
     const cache = new RecordCache(this.#settings.limits.recordCacheBytes);
     const { metrics } = this.#measures;
     const groups: HostedGroups = new HostedGroups(this.#ports, this.#loop, {
@@ -349,9 +355,11 @@ export class NodeCore {
         this.#claim.check(newer, self, () => this.#joiner.reclaimAddress());
         this.#peerCommits.retain(newer.nodes);
         this.#control.onLayout(former, newer, self);
+        observer?.onLayout(former, newer);
         local.persist([layoutRecord(newer), ...this.#recovery.onLayout(former, newer)], done);
         this.#followIfRemoved(groups);
       },
+      onElected: (group, ballot, reason) => observer?.onElected(group, ballot, reason),
       onDuplicate: (evidence) => {
         // After a decided move, the peer is merely behind. The former process stops when it learns the layout.
         if (!this.#claim.hasMoved) this.#onDuplicate(evidence);

@@ -6,8 +6,15 @@ import { performance, PerformanceObserver } from 'node:perf_hooks';
 import type { Clock, Metrics, Timings } from '@kvorum/common';
 import { LoopWatch } from './loop-watch.ts';
 
+/** The file system of the data directory. Empty until it has been measured. */
+export interface DiskSpace {
+  diskFreeBytes?: number;
+  diskTotalBytes?: number;
+}
+
 export interface ProcessMetrics {
   readonly loop: LoopWatch;
+  readonly disk: Readonly<DiskSpace>;
   /** Takes down what is only worth looking at when somebody asks. */
   collect(): void;
 }
@@ -18,10 +25,10 @@ export function watchProcess(metrics: Metrics, clock: Clock, timings: Timings, d
   const processor = metrics.counter('cpu_seconds_total');
   metrics.gauge('node_start_time_seconds').set(clock.wallMs() / 1000 - process.uptime());
   watchGarbage(metrics);
-  watchDisk(metrics, clock, timings.diskWatchMs, dataDirectory);
   let processorSeconds = 0;
   return {
     loop: watchLoop(metrics, clock, timings.loopWatchMs),
+    disk: watchDisk(metrics, clock, timings.diskWatchMs, dataDirectory),
     collect: () => {
       const { rss, heapUsed } = process.memoryUsage();
       resident.set(rss);
@@ -57,14 +64,20 @@ function watchLoop(metrics: Metrics, clock: Clock, periodMs: number): LoopWatch 
   });
 }
 
-function watchDisk(metrics: Metrics, clock: Clock, periodMs: number, directory: string): void {
+function watchDisk(metrics: Metrics, clock: Clock, periodMs: number, directory: string): DiskSpace {
   const free = metrics.gauge('disk_free_bytes');
+  const space: DiskSpace = {};
   const look = (): void => {
     // What cannot be read stays as it was: a disk that is gone shows elsewhere.
     statfs(directory, (error, stats) => {
-      if (error === null) free.set(stats.bavail * stats.bsize);
+      if (error === null) {
+        space.diskFreeBytes = stats.bavail * stats.bsize;
+        space.diskTotalBytes = stats.blocks * stats.bsize;
+        free.set(space.diskFreeBytes);
+      }
       clock.setTimer(periodMs, look);
     });
   };
   look();
+  return space;
 }

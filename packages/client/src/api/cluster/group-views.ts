@@ -1,0 +1,135 @@
+/**
+ * Derives the state of each group from the statuses of the nodes, for the command line and the dashboard. Stateless.
+ */
+import type { GroupId, GroupLayout, KvorumError, Layout, NodeId, NodeLayout } from '@kvorum/common';
+import { formatAddress, hasLeader, METADATA_GROUP, nodeName } from '@kvorum/common';
+import type { CallOptions, Client } from '../client.ts';
+import type { GroupStatus, NodeStatus } from '../node-status.ts';
+
+/** @internal */
+export type GroupState = 'ok' | 'no leader' | 'no majority' | 'leader does not answer' | 'does not serve';
+
+/** @internal */
+export interface GroupView {
+  readonly id: GroupId;
+  /** The first and last hash of its keys; undefined for the group that holds the layout. */
+  readonly hashes: readonly [number, number] | undefined;
+  readonly protocol: string;
+  readonly members: readonly NodeId[];
+  readonly silent: readonly NodeId[];
+  /** False for a leaderless protocol. */
+  readonly isLed: boolean;
+  /** 0 if there is none. */
+  readonly leader: NodeId;
+  readonly state: GroupState;
+  readonly ballot: number;
+  readonly decidedIndex: number;
+  readonly appliedIndex: number;
+  /** The status of each replica that answered. */
+  readonly reports: readonly { readonly node: NodeId; readonly status: GroupStatus }[];
+}
+
+/** The status of a node, or the reason why there is none. @internal */
+export interface NodeAnswer {
+  readonly id: NodeId;
+  readonly address: string;
+  readonly status: NodeStatus | undefined;
+  readonly trouble: string | undefined;
+}
+
+/** Names a server that answered in place of the expected node. */
+function whoIs({ clusterId, node }: NodeStatus, layout: Layout): string {
+  if (clusterId === layout.clusterId) return node === 0 ? 'a server that waits as a spare' : nodeName(node);
+  return clusterId === '' ? 'a server without a cluster' : `cluster ${clusterId}`;
+}
+
+/** Rejects only if `options.signal` is aborted. @internal */
+export async function askNode(
+  client: Pick<Client, 'inspect'>,
+  layout: Layout,
+  { id, address }: NodeLayout,
+  options: CallOptions,
+): Promise<NodeAnswer> {
+  const common = { id, address: formatAddress(address) };
+  try {
+    const status = await client.inspect(address, options);
+    if (status.node === id && status.clusterId === layout.clusterId) return { ...common, status, trouble: undefined };
+    return { ...common, status: undefined, trouble: `${whoIs(status, layout)} answers at its address` };
+  } catch (error) {
+    if (options.signal?.aborted) throw error;
+    const prefix = `${common.address}: `;
+    const { message } = error as KvorumError;
+    return { ...common, status: undefined, trouble: message.replace(prefix, '') };
+  }
+}
+
+/** @internal */
+export function viewGroups(layout: Layout, answers: readonly NodeAnswer[]): GroupView[] {
+  const statuses = new Map(answers.flatMap(({ id, status }) => (status === undefined ? [] : [[id, status] as const])));
+  const reports = layout.groups.map((): GroupView['reports'][number][] => []);
+  for (const [node, { groups }] of statuses) for (const status of groups) reports[status.group]?.push({ node, status });
+  return layout.groups.map((group) => viewGroup(layout, group, reports[group.id] ?? [], statuses));
+}
+
+function viewGroup(
+  layout: Layout,
+  { id, members, protocol }: GroupLayout,
+  reports: GroupView['reports'],
+  statuses: ReadonlyMap<NodeId, NodeStatus>,
+): GroupView {
+  const isLed = hasLeader(protocol);
+  const { leader, state } = isLed ? findLeader(members, reports, statuses) : withoutLeader(reports);
+  const own = reports.find((report) => report.node === leader)?.status;
+  const most = (of: (status: GroupStatus) => number): number =>
+    own === undefined ? Math.max(0, ...reports.map((report) => of(report.status))) : of(own);
+  return {
+    id,
+    hashes: id === METADATA_GROUP ? undefined : hashRange(id, layout.groups.length - 1),
+    protocol,
+    members,
+    silent: members.filter((member) => !statuses.has(member)),
+    isLed,
+    leader,
+    state,
+    ballot: most((status) => status.ballot),
+    decidedIndex: most((status) => status.decidedIndex),
+    appliedIndex: most((status) => status.appliedIndex),
+    reports,
+  };
+}
+
+/** Each member that reaches enough others says that it leads. */
+function withoutLeader(reports: GroupView['reports']): { leader: NodeId; state: GroupState } {
+  return { leader: 0, state: reports.some(({ status }) => status.leading) ? 'ok' : 'does not serve' };
+}
+
+/** The member that claims to lead with the highest ballot; otherwise a silent leader that its followers do not suspect. */
+function findLeader(
+  members: readonly NodeId[],
+  reports: GroupView['reports'],
+  statuses: ReadonlyMap<NodeId, NodeStatus>,
+): { leader: NodeId; state: GroupState } {
+  // Ballots are comparable only within a configuration.
+  const byBallot = [...reports].sort(
+    ({ status: a }, { status: b }) => (b.configuration ?? 0) - (a.configuration ?? 0) || b.ballot - a.ballot,
+  );
+  const claims = byBallot.find((report) => report.status.leading);
+  const suspects = (by: NodeId): readonly NodeId[] => statuses.get(by)?.suspected ?? [];
+  if (claims !== undefined) {
+    const learners = reports.filter(({ status }) => status.learner === true).map(({ node }) => node);
+    const counted = members.filter((member) => !suspects(claims.node).includes(member) && !learners.includes(member));
+    return { leader: claims.node, state: counted.length * 2 > members.length ? 'ok' : 'no majority' };
+  }
+  const silentLeader = byBallot.find(
+    ({ node, status }) =>
+      status.leader !== 0 && !suspects(node).includes(status.leader) && !statuses.has(status.leader),
+  );
+  if (silentLeader !== undefined) return { leader: silentLeader.status.leader, state: 'leader does not answer' };
+  return { leader: 0, state: 'no leader' };
+}
+
+/** The hashes that groupOfHash gives to the group. */
+function hashRange(group: GroupId, partitions: number): [number, number] {
+  const from = (partition: number): number => Math.ceil((partition * 2 ** 32) / partitions);
+  return [from(group - 1), from(group) - 1];
+}

@@ -1,0 +1,39 @@
+/**
+ * Reads the `vitals` and `events` of a node's status. They come from another process and perhaps another release, so
+ * anything of an unknown shape is left out. Stateless.
+ */
+import type { NodeStatus } from '@kvorum/client';
+import type { ClusterEvent, Vitals } from './view/cluster-view.ts';
+
+export function vitalsOf({ raw }: NodeStatus): Vitals | undefined {
+  const { startedAtMs, diskFreeBytes, diskTotalBytes, reads, writes, fsyncs } = fieldsOf(raw['vitals']);
+  if (!isNumber(startedAtMs) || !isNumbers(reads) || !isNumbers(writes) || !isNumbers(fsyncs)) return undefined;
+  const disk = isNumber(diskFreeBytes) && isNumber(diskTotalBytes) && { diskFreeBytes, diskTotalBytes };
+  return { startedAtMs, ...disk, reads, writes, fsyncs };
+}
+
+/** `answeredAtMs` is when the status arrived. */
+export function eventsOf({ node, raw: { events } }: NodeStatus, answeredAtMs: number): ClusterEvent[] {
+  return (Array.isArray(events) ? events : []).flatMap((event): ClusterEvent | [] => {
+    const { type, id, ageMs, group, ballot, reason, from, to } = fieldsOf(event);
+    if (typeof id !== 'string' || !isNumber(ageMs) || !isNumber(group)) return [];
+    const atMs = answeredAtMs - ageMs;
+    if (type === 'election' && isNumber(ballot) && typeof reason === 'string')
+      return { type, id: `${type}-${node}-${id}`, atMs, group, leader: node, ballot, reason };
+    if (type === 'move' && isNumbers(from) && isNumbers(to))
+      return { type, id: `${type}-${id}`, atMs, group, from, to };
+    return [];
+  });
+}
+
+function fieldsOf(value: unknown): Record<string, unknown> {
+  return typeof value === 'object' ? { ...value } : {};
+}
+
+function isNumber(value: unknown): value is number {
+  return typeof value === 'number';
+}
+
+function isNumbers(value: unknown): value is number[] {
+  return Array.isArray(value) && value.every(isNumber);
+}

@@ -1,0 +1,77 @@
+/**
+ * The health of a cluster in one sentence: the worst problem, its cause and its effect. Pure.
+ */
+import type { NodeStatus } from '@kvorum/client';
+import { METADATA_GROUP, nodeName } from '@kvorum/common';
+import type { GroupView, Health, NodeView } from './view/cluster-view.ts';
+
+/** More nodes than this are counted instead of named. */
+const NAMES_MAX = 3;
+
+/** For a node that has no layout yet. */
+export function formingHealth({ present, wanted }: NodeStatus): Health {
+  const sentence =
+    present === undefined || wanted === undefined
+      ? 'This node is waiting to join a cluster.'
+      : `The cluster is forming, with ${present} of ${count(wanted, 'node')} present.`;
+  return { level: 'forming', sentence };
+}
+
+export function clusterHealth(nodes: readonly NodeView[], groups: readonly GroupView[]): Health {
+  const partitions = groups.length - 1;
+  const faults = faultsOf(nodes);
+  // The followers of a leader that does not answer here still hear from it.
+  const failed = groups.filter(({ state }) => state !== 'ok' && state !== 'leader does not answer');
+  if (failed.length > 0) {
+    const effect = outageOf(failed, partitions, nodes);
+    return { level: 'unavailable', sentence: sentenceOf(faults.length > 0 ? `${effect}: ${list(faults)}` : effect) };
+  }
+  const serving = partitions === 1 ? 'the partition is available' : `all ${partitions} partitions are available`;
+  if (faults.length > 0) return { level: 'degraded', sentence: sentenceOf(`${list(faults)}, but ${serving}`) };
+
+  const up = nodes.length === 1 ? 'the node is up' : `all ${nodes.length} nodes are up`;
+  const moves = groups.filter(({ move }) => move !== undefined).length;
+  const moving = moves === 0 ? '' : `; ${count(moves, 'group')} ${moves === 1 ? 'is' : 'are'} moving`;
+  return { level: 'healthy', sentence: sentenceOf(`${up} and ${serving}${moving}`) };
+}
+
+function faultsOf(nodes: readonly NodeView[]): string[] {
+  const fault = (has: (node: NodeView) => boolean, ofOne: string, ofMany: string): string[] => {
+    const names = nodes.filter(has).map(({ id }) => nodeName(id));
+    if (names.length === 0) return [];
+    const subject = names.length > NAMES_MAX ? `${names.length} of ${nodes.length} nodes` : list(names);
+    return [`${subject} ${names.length === 1 ? ofOne : ofMany}`];
+  };
+  return [
+    ...fault(({ report }) => report === undefined, 'does not answer', 'do not answer'),
+    ...fault(({ report }) => report?.diskState === 'full', 'has a full disk', 'have full disks'),
+    ...fault(({ report }) => report?.diskState === 'stalled', 'has a stalled disk', 'have stalled disks'),
+    ...fault(({ report }) => report?.recovering === true, 'is recovering lost data', 'are recovering lost data'),
+  ];
+}
+
+function outageOf(failed: readonly GroupView[], partitions: number, nodes: readonly NodeView[]): string {
+  const voters = new Set(
+    nodes.filter(({ report }) => report?.diskState === 'ok' && report.recovering !== true).map(({ id }) => id),
+  );
+  const hasQuorum = ({ members }: GroupView): boolean =>
+    members.filter((member) => voters.has(member)).length * 2 > members.length;
+  const lacking = failed.every(hasQuorum) ? 'no leader' : 'no quorum';
+  const affected = failed.filter(({ id }) => id !== METADATA_GROUP).length;
+  if (affected === 0) return `the metadata group has ${lacking}`;
+  if (affected === partitions) return `the cluster has ${lacking}`;
+  return `${affected} of ${partitions} partitions ${affected === 1 ? 'has' : 'have'} ${lacking}`;
+}
+
+function count(number: number, noun: string): string {
+  return `${number} ${noun}${number === 1 ? '' : 's'}`;
+}
+
+function list(items: readonly string[]): string {
+  return items.length < 2 ? items.join('') : `${items.slice(0, -1).join(', ')} and ${items.at(-1)}`;
+}
+
+/** A node's name keeps its case. */
+function sentenceOf(text: string): string {
+  return `${text.replace(/^[a-z](?!\d)/, (letter) => letter.toUpperCase())}.`;
+}

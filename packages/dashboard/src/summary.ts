@@ -1,0 +1,81 @@
+/**
+ * Condenses the statuses of the nodes into a `ClusterView`. Pure. The view has one entry per node and one per group, and none
+ * per replica, so that it stays small.
+ */
+import type { GroupView as GroupDetails, NodeStatus } from '@kvorum/client';
+import { viewGroups } from '@kvorum/client';
+import type { Layout, NodeLayout } from '@kvorum/common';
+import { clusterVersionOf, formatAddress } from '@kvorum/common';
+import { vitalsOf } from './activity.ts';
+import { clusterHealth, formingHealth } from './health.ts';
+import type { TimedAnswer } from './node-poller.ts';
+import type { ClusterEvent, ClusterView, NodeReport, NodeView } from './view/cluster-view.ts';
+
+export interface Observation {
+  /** The status of the node that collects the view. */
+  readonly own: NodeStatus;
+  readonly layout: Layout | undefined;
+  /** One for each node of the layout. */
+  readonly answers: readonly TimedAnswer[];
+  readonly events: readonly ClusterEvent[];
+  readonly nowMs: number;
+}
+
+export function summarize({ own, layout, answers, events, nowMs }: Observation): ClusterView {
+  const state = own.state === 'forming' || own.state === 'spare' ? own.state : 'member';
+  const spares = answers.flatMap(({ status }) => status?.spares ?? []).map(({ address }) => address);
+  const base = {
+    seenFrom: { id: state === 'member' ? own.node : 0, address: own.address, state } as const,
+    takenAtMs: nowMs,
+    spares: [...new Set(spares)].sort(),
+    events,
+  };
+  if (layout === undefined) {
+    const health = formingHealth(own);
+    return { ...base, clusterId: own.clusterId, epoch: 0, clusterVersion: 0, health, nodes: [], groups: [] };
+  }
+
+  const details = viewGroups(layout, answers);
+  const answerOf = new Map(answers.map((answer) => [answer.id, answer]));
+  const nodes = layout.nodes.map((node) => viewNode(node, answerOf.get(node.id), details, nowMs));
+  const groups = details.map(({ id, members, leader, state, ballot, decidedIndex }) => {
+    return { id, members, leader, state, ballot, decidedIndex, move: layout.groups[id]?.move };
+  });
+  const { clusterId, epoch } = layout;
+  const health = clusterHealth(nodes, groups);
+  return { ...base, clusterId, epoch, clusterVersion: clusterVersionOf(layout), health, nodes, groups };
+}
+
+function viewNode(
+  { id, address, zone, leaving }: NodeLayout,
+  answer: TimedAnswer | undefined,
+  groups: readonly GroupDetails[],
+  nowMs: number,
+): NodeView {
+  const ageMs = Math.max(0, nowMs - (answer?.atMs ?? nowMs));
+  return {
+    id,
+    address: formatAddress(address),
+    zone,
+    leaving,
+    leads: groups.filter(({ leader }) => leader === id).length,
+    holds: groups.filter(({ members }) => members.includes(id)).length,
+    ...(answer?.status === undefined
+      ? { silence: { reason: answer?.trouble ?? 'no answer', forMs: ageMs } }
+      : { report: reportOf(answer.status, groups, ageMs) }),
+  };
+}
+
+function reportOf(status: NodeStatus, groups: readonly GroupDetails[], ageMs: number): NodeReport {
+  let lag = 0;
+  for (const { group, appliedIndex } of status.groups)
+    lag += Math.max(0, (groups[group]?.decidedIndex ?? 0) - appliedIndex);
+  return {
+    ageMs,
+    release: status.release,
+    lag,
+    recovering: status.groups.some(({ learner }) => learner === true),
+    diskState: status.diskFull === true ? 'full' : status.diskStalled ? 'stalled' : 'ok',
+    vitals: vitalsOf(status),
+  };
+}

@@ -1,0 +1,155 @@
+import type { NodeStatus } from '@kvorum/client';
+import { KvorumError, parseNodeStatus } from '@kvorum/client';
+import type { Address, Layout } from '@kvorum/common';
+import { describe, expect, test } from 'vitest';
+import type { ClusterView } from '../src/index.ts';
+import { ClusterObserver } from '../src/index.ts';
+
+/** Nodes with scripted statuses, seen from n1. Node N listens on port N, and the first live member of a group leads it. */
+class Rig {
+  readonly down = new Set<number>();
+  readonly hanging = new Set<number>();
+  /** Override fields of a node's status, and of each of its groups. */
+  readonly fields = new Map<number, object>();
+  readonly groupFields = new Map<number, object>();
+  knownLayout: Layout | undefined;
+  asked: number[] = [];
+  nowMs = 100_000;
+  readonly #observer = new ClusterObserver(() => this.nowMs);
+
+  constructor(size = 3, partitions = 3) {
+    const nodes = Array.from({ length: size }, (_, at) => {
+      return { id: at + 1, address: { host: 'db', port: at + 1 }, instance: `${at}` };
+    });
+    const groups = Array.from({ length: partitions + 1 }, (_, id) => {
+      const members = nodes.slice(0, 3).map((_node, place) => ((id + place) % size) + 1);
+      return { id, members, protocol: 'sequence-paxos' };
+    });
+    this.knownLayout = { clusterId: 'c', epoch: 1, routing: 'tag', nodes, groups };
+  }
+
+  status(node = 1): Record<string, unknown> {
+    const { nodes = [], groups = [] } = this.knownLayout ?? {};
+    const hosted = groups.filter(({ members }) => members.includes(node));
+    return {
+      ...{ node, clusterId: 'c', address: `db:${node}`, state: 'member' },
+      nodes: nodes.map(({ id }) => ({ id, suspected: this.down.has(id) })),
+      groups: hosted.map(({ id: group, members }) => {
+        const leader = members.find((member) => !this.down.has(member));
+        const indexes = { decidedIndex: 10, appliedIndex: 10 };
+        return { group, members, leader, leading: leader === node, ...indexes, ...this.groupFields.get(node) };
+      }),
+      ...this.fields.get(node),
+    };
+  }
+
+  inspect({ port }: Address): Promise<NodeStatus> {
+    this.asked.push(port);
+    if (this.hanging.has(port)) return new Promise(() => undefined);
+    if (this.down.has(port)) return Promise.reject(new KvorumError('unavailable', `db:${port}: connection refused`));
+    return Promise.resolve(parseNodeStatus(JSON.stringify(this.status(port))) as NodeStatus);
+  }
+
+  async view(afterMs = 1000): Promise<ClusterView> {
+    this.nowMs += afterMs;
+    return JSON.parse(await this.#observer.view(this, this)) as ClusterView;
+  }
+}
+
+describe('health', () => {
+  test.each([
+    [3, [], 'healthy', 'All 3 nodes are up and all 3 partitions are available.'],
+    [1, [], 'healthy', 'The node is up and all 3 partitions are available.'],
+    [3, [2], 'degraded', 'n2 does not answer, but all 3 partitions are available.'],
+    [3, [2, 3], 'unavailable', 'The cluster has no quorum: n2 and n3 do not answer.'],
+    [5, [4, 5], 'unavailable', '2 of 3 partitions have no quorum: n4 and n5 do not answer.'],
+    [9, [6, 7, 8, 9], 'degraded', '4 of 9 nodes do not answer, but all 3 partitions are available.'],
+  ])('%i nodes, of which %j are down', async (size, down, level, sentence) => {
+    const rig = new Rig(size);
+    for (const node of down) rig.down.add(node);
+    expect((await rig.view()).health).toEqual({ level, sentence });
+  });
+
+  test('a full disk and a learner are faults', async () => {
+    const rig = new Rig(9);
+    rig.fields.set(6, { diskFull: true, diskStalled: true });
+    rig.groupFields.set(5, { learner: true });
+    expect((await rig.view()).health.sentence).toBe(
+      'n6 has a full disk and n5 is recovering lost data, but all 3 partitions are available.',
+    );
+  });
+
+  test('an election is not a lost quorum', async () => {
+    const rig = new Rig();
+    rig.groupFields.set(2, { leading: false });
+    expect((await rig.view()).health).toEqual({ level: 'unavailable', sentence: '1 of 3 partitions has no leader.' });
+  });
+
+  test('a cluster that is forming', async () => {
+    const rig = new Rig();
+    rig.knownLayout = undefined;
+    rig.fields.set(1, { state: 'forming', present: 2, wanted: 3 });
+    expect(await rig.view()).toMatchObject({
+      seenFrom: { id: 0, state: 'forming' },
+      health: { level: 'forming', sentence: 'The cluster is forming, with 2 of 3 nodes present.' },
+      nodes: [],
+    });
+  });
+});
+
+test('lag is measured against the leaders', async () => {
+  const rig = new Rig(3, 1);
+  rig.groupFields.set(3, { decidedIndex: 7, appliedIndex: 6 });
+  expect((await rig.view()).nodes.map(({ report }) => report?.lag)).toEqual([0, 0, 8]);
+});
+
+test('viewers share one collection', async () => {
+  const rig = new Rig();
+  await Promise.all([rig.view(), rig.view()]);
+  await rig.view(500);
+  await rig.view(100);
+  expect(rig.asked).toEqual([2, 3, 2, 3]);
+});
+
+test('a silent node has one request in flight, and no view waits for it', async () => {
+  const rig = new Rig();
+  rig.down.add(3);
+  await rig.view();
+  rig.hanging.add(3);
+  rig.asked = [];
+  await rig.view();
+  expect((await rig.view()).nodes[2]?.silence).toEqual({ reason: 'connection refused', forMs: 2000 });
+  expect(rig.asked).toEqual([2, 3, 2]);
+});
+
+test('events are merged, newest first, and outlive the node that reported them', async () => {
+  const rig = new Rig();
+  const move = { type: 'move', id: '1-1', group: 1, from: [1], to: [2], ageMs: 900 };
+  rig.fields.set(1, { events: [move] });
+  rig.fields.set(2, { events: [move, { type: 'election', id: '7', group: 2, ballot: 4, reason: 'why', ageMs: 50 }] });
+  const { events, takenAtMs } = await rig.view();
+  expect(events).toMatchObject([
+    { type: 'election', leader: 2, ballot: 4, atMs: takenAtMs - 50 },
+    { type: 'move', to: [2], atMs: takenAtMs - 900 },
+  ]);
+  rig.down.add(2);
+  expect((await rig.view()).events).toEqual(events);
+});
+
+test.each([undefined, null, 'text', [null, 1, { type: 'move', id: '1', group: 1, ageMs: 1 }], { reads: 1 }])(
+  'vitals and events of the shape %j are left out',
+  async (value) => {
+    const rig = new Rig();
+    rig.fields.set(2, { vitals: value, events: value });
+    const { nodes, events } = await rig.view();
+    expect(nodes[1]?.report).toEqual({ ageMs: 0, lag: 0, recovering: false, diskState: 'ok' });
+    expect(events).toEqual([]);
+  },
+);
+
+test('the view of a large cluster is small, and is collected less often', async () => {
+  const rig = new Rig(50, 256);
+  expect(JSON.stringify(await rig.view()).length).toBeLessThan(32_000);
+  await rig.view(500);
+  expect(rig.asked).toHaveLength(49);
+});

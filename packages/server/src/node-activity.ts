@@ -1,0 +1,78 @@
+/**
+ * The `vitals` and `events` of a node's status, from which the dashboard draws its charts and its timeline.
+ *
+ * State: the latest elections that this node won, and the latest moves that it saw complete. The vitals are read from the
+ * metrics on demand, so they add nothing to the request path.
+ */
+import type { Clock, GroupId, Layout, MetricsRegistry, RequestOperation } from '@kvorum/common';
+import { requestOperations } from '@kvorum/common';
+import type { DiskSpace } from './adapters/process/process-metrics.ts';
+import type { NodeObserver } from './core/node-options.ts';
+
+const EVENTS_MAX = 32;
+
+const READS: readonly RequestOperation[] = ['get', 'scan', 'ttl', 'lock-state'];
+/** Clients send these on their own. */
+const OVERHEAD: readonly RequestOperation[] = ['open-session', 'revision'];
+const WRITES = requestOperations.filter((operation) => !READS.includes(operation) && !OVERHEAD.includes(operation));
+
+export class NodeActivity implements NodeObserver {
+  readonly #clock: Pick<Clock, 'wallMs' | 'monotonicMs'>;
+  readonly #metrics: MetricsRegistry;
+  readonly #disk: Readonly<DiskSpace>;
+  readonly #startedAtMs: number;
+  readonly #events: { readonly atMs: number; readonly fields: object }[] = [];
+  #elections = 0;
+
+  constructor(clock: Pick<Clock, 'wallMs' | 'monotonicMs'>, metrics: MetricsRegistry, disk: Readonly<DiskSpace>) {
+    this.#clock = clock;
+    this.#metrics = metrics;
+    this.#disk = disk;
+    this.#startedAtMs = Math.round(clock.wallMs());
+  }
+
+  onElected(group: GroupId, ballot: number, reason: string): void {
+    this.#elections += 1;
+    // A ballot does not identify an election, because each configuration has its own ballots.
+    this.#record({ type: 'election', id: `${this.#startedAtMs}-${this.#elections}`, group, ballot, reason });
+  }
+
+  onLayout(former: Layout, layout: Layout): void {
+    for (const { id: group, members: to, configuration = 0 } of layout.groups) {
+      const from = former.groups[group]?.members ?? to;
+      if (from.length === to.length && from.every((node) => to.includes(node))) continue;
+      // Every node gives a move the same id.
+      this.#record({ type: 'move', id: `${group}-${configuration}`, group, from, to });
+    }
+  }
+
+  status(): Record<string, unknown> {
+    const nowMs = this.#clock.monotonicMs();
+    const requests = (operations: readonly RequestOperation[]): number[] =>
+      bucketCounts(operations.map((operation) => this.#metrics.buckets('request_duration_seconds', { operation })));
+    return {
+      vitals: {
+        startedAtMs: this.#startedAtMs,
+        ...this.#disk,
+        reads: requests(READS),
+        writes: requests(WRITES),
+        fsyncs: bucketCounts([this.#metrics.buckets('log_sync_duration_seconds')]),
+      },
+      // Ages, unlike times, need no agreement between clocks.
+      events: this.#events.map(({ atMs, fields }) => ({ ...fields, ageMs: Math.round(nowMs - atMs) })),
+    };
+  }
+
+  #record(fields: object): void {
+    if (this.#events.push({ atMs: this.#clock.monotonicMs(), fields }) > EVENTS_MAX) this.#events.shift();
+  }
+}
+
+/** Adds up histograms with cumulative buckets. Returns the count within each bucket, without trailing zeros. */
+function bucketCounts(histograms: readonly (readonly number[])[]): number[] {
+  const counts: number[] = [];
+  for (const cumulative of histograms)
+    for (const [bucket, count] of cumulative.entries())
+      counts[bucket] = (counts[bucket] ?? 0) + count - (cumulative[bucket - 1] ?? 0);
+  return counts.slice(0, counts.findLastIndex((count) => count > 0) + 1);
+}

@@ -1,0 +1,52 @@
+import type { Layout } from '@kvorum/common';
+import { MetricsRegistry } from '@kvorum/common';
+import { expect, test } from 'vitest';
+import { NodeActivity } from '../src/node-activity.ts';
+
+function rig() {
+  const time = { nowMs: 0 };
+  const metrics = new MetricsRegistry();
+  const clock = { wallMs: () => 5000, monotonicMs: () => time.nowMs };
+  return { time, metrics, activity: new NodeActivity(clock, metrics, { diskFreeBytes: 1, diskTotalBytes: 2 }) };
+}
+
+function layoutOf(members: number[], configuration: number): Layout {
+  const groups = [{ id: 0, members, configuration, protocol: 'sequence-paxos' }];
+  return { clusterId: 'c', epoch: 1, routing: 'tag', nodes: [], groups };
+}
+
+test('the vitals count reads, writes and fsyncs by latency', () => {
+  const { metrics, activity } = rig();
+  metrics.histogram('request_duration_seconds', { operation: 'get' }).observe(0.0002, 3);
+  metrics.histogram('request_duration_seconds', { operation: 'scan' }).observe(0.0009);
+  metrics.histogram('request_duration_seconds', { operation: 'put' }).observe(0.0004, 2);
+  metrics.histogram('request_duration_seconds', { operation: 'add' }).observe(0.0004);
+  metrics.histogram('request_duration_seconds', { operation: 'open-session' }).observe(0.0004);
+  metrics.histogram('log_sync_duration_seconds').observe(60);
+  expect(activity.status()['vitals']).toEqual({
+    startedAtMs: 5000,
+    diskFreeBytes: 1,
+    diskTotalBytes: 2,
+    reads: [3, 0, 1],
+    writes: [0, 3],
+    fsyncs: [...Array<number>(17).fill(0), 1],
+  });
+});
+
+test('a change of members is a move, and a change of their order is not', () => {
+  const { time, activity } = rig();
+  activity.onLayout(layoutOf([1, 2, 3], 0), layoutOf([2, 1, 3], 0));
+  activity.onLayout(layoutOf([2, 1, 3], 0), layoutOf([2, 1, 4], 1));
+  time.nowMs = 70;
+  expect(activity.status()['events']).toEqual([
+    { type: 'move', id: '0-1', group: 0, from: [2, 1, 3], to: [2, 1, 4], ageMs: 70 },
+  ]);
+});
+
+test('only the latest events are kept', () => {
+  const { activity } = rig();
+  for (let ballot = 1; ballot <= 100; ballot += 1) activity.onElected(1, ballot, 'it had no leader');
+  const events = activity.status()['events'] as unknown[];
+  expect(events).toHaveLength(32);
+  expect(events.at(-1)).toMatchObject({ type: 'election', group: 1, ballot: 100, reason: 'it had no leader' });
+});
