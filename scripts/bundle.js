@@ -18,7 +18,7 @@ const KVORUM_EXPORTS = ['index', 'cluster-file', 'file-source', 'testing'];
 
 for (const directory of [common, client, kvorum]) rmSync(directory, { recursive: true, force: true });
 
-for (const page of Object.values(PAGES)) await bundlePage(page);
+const pages = await Promise.all(Object.values(PAGES).map(bundlePage));
 writeLicenses(common, await bundleLibrary('common', ['index'], common));
 // @kvorum/common stays a dependency, so that an application that imports both has one KvorumError class.
 writeLicenses(client, await bundleLibrary('client', ['index', 'core/index'], client, ['@kvorum/common']));
@@ -27,5 +27,6 @@ writeLicenses(kvorum, [
   ...(await bundleLibrary('kvorum', KVORUM_EXPORTS, `${kvorum}/library`)),
   ...(await bundleSimulations(`${kvorum}/simulations`)),
   ...(await bundleProgram(kvorum)),
+  ...pages.flat(),
 ]);
 writeDeclarations(KVORUM_EXPORTS, `${kvorum}/library`);

@@ -18,6 +18,7 @@ export const PAGES = {
   dashboard: { source: APP, directory: fromRoot('packages/dashboard/dist/bundle/ui') },
 };
 
+/** Returns the chunks of its script. */
 export async function bundlePage({ source, directory }) {
   const { output: chunks } = await build({
     input: path.join(source, 'main.tsx'),
@@ -43,6 +44,7 @@ export async function bundlePage({ source, directory }) {
   }
   writeCompressed(path.join(directory, 'index.html'), html);
   writeFileSync(path.join(directory, 'licenses.txt'), licensesOf(chunks));
+  return chunks;
 }
 
 /** uPlot's, then the app's, then the page's own. Those of one folder are in alphabetical order. */

@@ -2,9 +2,11 @@
  * Bundles the `kvorum` program into a few files, because finding and reading hundreds of modules takes longer than running
  * them. Each file gets a V8 code cache, which load-bundle.ts reads.
  */
+import { cpSync } from 'node:fs';
 import path from 'node:path';
 import { setFlagsFromString } from 'node:v8';
 import { scriptOf, writeCode } from '../../packages/kvorum/dist/load-bundle.js';
+import { PAGES } from './page.js';
 import { fromRoot, relocate, writeBundle } from './write-bundle.js';
 
 const SERVER = '@kvorum/server/dist/main.js';
@@ -21,22 +23,33 @@ export async function bundleProgram(dir) {
     chunkFileNames: `${name}-[name]-[hash].cjs`,
     dynamicImportInCjs: false,
   });
+  const { dashboard, ...otherPages } = PAGES;
   const main = await writeBundle(
     {
       input: fromRoot('packages/kvorum/dist/main.js'),
       // lmdb is native and optional.
       external: [SERVER, 'lmdb'],
-      plugins: [relocate('@kvorum/server/bin/server.js', '../bin/server.js')],
+      plugins: [
+        relocate('@kvorum/server/bin/server.js', '../bin/server.js'),
+        ...Object.values(otherPages).map((page) => includePage(page, dir)),
+      ],
     },
     { ...outputOf('main'), paths: { [SERVER]: './server.cjs' } },
   );
   const server = await writeBundle(
-    { input: fromRoot('packages/server/dist/main.js') },
+    { input: fromRoot('packages/server/dist/main.js'), plugins: [includePage(dashboard, dir)] },
     { ...outputOf('server'), codeSplitting: { groups: [{ name: 'node', test: REQUEST_PATH }] } },
   );
   const chunks = [...main, ...server];
   for (const { fileName } of chunks) cacheCode(path.join(dir, fileName));
   return chunks;
+}
+
+/** Copies a built page into the bundle. Returns the plugin that makes the code look for it there. */
+function includePage({ directory }, dir) {
+  const name = path.basename(directory);
+  cpSync(directory, path.join(dir, name), { recursive: true });
+  return relocate(`../dist/bundle/${name}/`, `./${name}/`);
 }
 
 function cacheCode(file) {

@@ -4,13 +4,16 @@
 import type { IncomingMessage } from 'node:http';
 import { createClientOver } from '@kvorum/client';
 import type { Credential, Logger, Metrics, Settings } from '@kvorum/common';
+import type { ObservingNode } from '@kvorum/dashboard';
 import type { Caller } from '@kvorum/http';
 import { HttpApi } from '@kvorum/http';
 import type { DialingNode } from './adapters/http/caller-dialer.ts';
 import { callerDialer } from './adapters/http/caller-dialer.ts';
 import type { Admit } from './adapters/http/api-mount.ts';
+import { dashboardRoutes } from './dashboard-routes.ts';
 
 export interface NodeApiParts extends DialingNode {
+  readonly node: DialingNode['node'] & ObservingNode;
   readonly settings: Settings;
   readonly logger: Logger;
   readonly metrics: Metrics;
@@ -28,6 +31,7 @@ export function createNodeApi(parts: NodeApiParts, admit: Admit): HttpApi {
   });
   return new HttpApi({
     settings,
+    routes: dashboardRoutes(parts.node),
     authenticate: (request) => {
       const admitted = admit(request);
       return 'status' in admitted ? admitted : callerOf(request, admitted);

@@ -19,8 +19,9 @@ export type Admit = (request: IncomingMessage) => Credential | Refusal;
 
 const API_PATH = /^\/(?:v1|ui)(?:[/?]|$)/;
 
-export function isApiRequest({ url = '' }: IncomingMessage): boolean {
-  return API_PATH.test(url);
+export function isApiRequest({ url = '', headers }: IncomingMessage): boolean {
+  // A browser that asks for / is redirected to the dashboard.
+  return API_PATH.test(url) || (/^\/(?:\?|$)/.test(url) && headers.accept?.includes('text/html') === true);
 }
 
 export class ApiMount implements Api {

@@ -1,0 +1,42 @@
+/**
+ * The dashboard's rows in the route table. The page needs no token; its data needs one of any role.
+ */
+import type { ObservingNode } from '@kvorum/dashboard';
+import { ClusterObserver, dashboardPage } from '@kvorum/dashboard';
+import type { Route } from '@kvorum/http';
+import { route } from '@kvorum/http';
+
+export function dashboardRoutes(node: ObservingNode): Route[] {
+  const page = dashboardPage();
+  const observer = new ClusterObserver();
+  const pageAt = (path: string, id: string): Route =>
+    route({
+      method: 'GET',
+      path,
+      id,
+      summary: 'Open the dashboard',
+      isPublic: true,
+      responses: { 200: { description: 'A file of the page.' }, 302: { description: 'The page is at `/ui/`.' } },
+      handle: ({ request, response }) => {
+        page.serve(request, response);
+        return Promise.resolve(undefined);
+      },
+    });
+  return [
+    pageAt('/', 'root'),
+    pageAt('/ui', 'dashboard'),
+    pageAt('/ui/{file*}', 'dashboardFile'),
+    route({
+      method: 'GET',
+      path: '/ui/api/cluster',
+      id: 'clusterView',
+      summary: 'Describe the cluster as this node sees it',
+      responses: { 200: { description: 'A `ClusterView`.', contentType: 'application/json' } },
+      handle: async ({ client }) => ({
+        status: 200,
+        headers: { 'content-type': 'application/json' },
+        body: await observer.view(node, client),
+      }),
+    }),
+  ];
+}
