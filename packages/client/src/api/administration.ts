@@ -112,8 +112,10 @@ export function inspect(context: ClientContext, address: Address, options: CallO
   return settleOnce(options.signal, (settle) => {
     core.ask(address, { type: 'status' }, timeoutMs, (reply) => {
       if (reply instanceof KvorumError) {
-        const code = connections.transport.trouble(address)?.otherVersion ? 'unsupported-version' : reply.code;
-        settle(reply.code === 'closed' ? reply : new KvorumError(code, connections.describeTrouble(address)));
+        const trouble = connections.transport.trouble(address);
+        const code = trouble?.otherVersion ? 'unsupported-version' : reply.code;
+        const message = trouble === undefined ? reply.message : connections.describeTrouble(address);
+        settle(reply.code === 'closed' ? reply : new KvorumError(code, message));
         return;
       }
       if (reply.type === 'refused') return settle(new KvorumError(reply.code, `${name}: ${reply.message}`));
