@@ -96,6 +96,16 @@ describe('the node that granted leases and locks', () => {
     expect(await exist(ids)).toEqual([true, true, true]);
   });
 
+  it.each(['leases', 'locks/tried', 'locks/waited?wait=1m'])('lets another node repeat POST /v1/%s', async (path) => {
+    const other = await serveApi(cluster);
+    const sent = { headers: { 'idempotency-key': path } };
+    const first = await other.send('POST', `/v1/${path}`, sent);
+    await other.close();
+    const { id, lease = id } = first.json as Record<string, string>;
+    expect((await api.send('DELETE', `/v1/leases/${lease}`)).json).toEqual({ existed: true });
+    expect(await api.send('POST', `/v1/${path}`, sent)).toMatchObject({ status: 200, json: first.json });
+  });
+
   it('does not renew them', async () => {
     const ids = await grantAll('1s', api);
     await expect.poll(() => exist(ids), POLL).toEqual([false, false, false]);

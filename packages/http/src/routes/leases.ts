@@ -27,6 +27,7 @@ export const leaseRoutes = [
     method: 'POST',
     path: '/v1/leases',
     id: 'grantLease',
+    takesIdempotencyKey: true,
     summary: 'Grant a lease',
     description:
       'The lease expires unless the caller renews it. Keys that are written with it are deleted when it ends.',

@@ -25,6 +25,7 @@ export const lockRoutes = [
     method: 'POST',
     path,
     id: 'acquireLock',
+    takesIdempotencyKey: true,
     summary: 'Acquire a lock',
     description: 'Renew the lease to keep the lock, and revoke it to release the lock. A disconnect ends the wait.',
     query: {
@@ -83,6 +84,8 @@ async function waitFor(lock: Lock, permits: number, waitMs: number, call: Call):
       return undefined;
     throw error;
   }
+  // Such a claim was renewed by its last command, and a retry of the request may share it.
+  if (options.idempotency !== undefined) return held;
   try {
     await client.leases.renew(held.lease.id, { timeoutMs: options.timeoutMs, signal });
     return held;
