@@ -49,9 +49,13 @@ export function execute(model: GroupModel, command: Command): void {
       return;
     case 'lock':
       return claim(model, command);
+    case 'idempotent': {
+      const name = decodeUtf8(command.idempotency.key);
+      if (!model.idempotencyKeys.has(name)) execute(model, command.command);
+      return void model.idempotencyKeys.add(name);
+    }
     case 'fence':
-    case 'idempotent':
-      throw new Error(`the model has no ${command.type} command`);
+      throw new Error('the model has no fence');
   }
 }
 

@@ -49,6 +49,8 @@ export interface LeaseEnd {
 export class GroupModel {
   readonly values = new Map<string, Value>();
   readonly parts = new Map<LeaseId, Part>();
+  /** They never expire here: a load repeats a request at once. */
+  readonly idempotencyKeys = new Set<string>();
   readonly changes: DecidedChange[] = [];
   readonly countdowns: Countdown[] = [];
   readonly claims: ModelClaim[] = [];

@@ -1,5 +1,5 @@
 /** The checks of transactions, leases, locks and fences before they are routed. */
-import type { Command, ErrorCode, GroupRequest, Layout, Query } from '@kvorum/common';
+import type { Command, ErrorCode, GroupRequest, Layout, Query, WrappedCommand } from '@kvorum/common';
 import {
   allOperationTypes,
   defaultSettings,
@@ -7,6 +7,7 @@ import {
   encodeCommands,
   NO_KEY,
   operationTypes,
+  withIdempotency,
 } from '@kvorum/common';
 import { expect, it } from 'vitest';
 import type { RouterHost } from '../../../src/core/requests/router.ts';
@@ -45,7 +46,12 @@ const grant = { type: 'lease-grant', key: NO_KEY, lease: leaseAt(2), ttlMs: 1000
 const link = { type: 'lease-link', key: NO_KEY, lease, part: { group: 4, grantedAt: 1 } } as const;
 const fence = { type: 'fence', key: NO_KEY, after: 2 ** 51, force: true } as const;
 
+const digest = new Uint8Array(16);
+const once = (command: WrappedCommand): Command => withIdempotency(command, { key: digest, fingerprint: digest });
+
 const commands: Command[] = [
+  once({ type: 'delete', key }),
+  once(grant),
   atomic,
   lock,
   grant,
@@ -90,6 +96,18 @@ it.each<[string, Command, ErrorCode]>([
   ['a link to the home itself', { ...link, part: { group: 1, grantedAt: 1 } }, 'bad-request'],
   ['a link to a group that does not exist', { ...link, part: { group: 5, grantedAt: 1 } }, 'bad-request'],
   ["a writer's fence beyond any honest revision", { ...fence, force: false }, 'forbidden'],
+  ['a wrapped write of another group', once({ type: 'delete', key: keyIn(released, 2) }), 'wrong-group'],
+  [
+    'a wrapped restore marker',
+    once({ type: 'cas-version', key: NO_KEY, expectedVersion: 0, next: NO_KEY }),
+    'bad-request',
+  ],
+  [
+    'a wrapped operation on another tag',
+    once({ ...atomic, operations: [{ type: 'get', key: b('o') }] }),
+    'cross-partition',
+  ],
+  ['a wrapped claim with another home', once({ ...lock, lease: leaseAt(2) }), 'bad-request'],
 ])('refuses %s', (_what, command, code) => {
   expect(check(execute(command))).toMatchObject({ type: 'refused', code });
 });
