@@ -16,6 +16,7 @@ const APP = fromRoot('packages/dashboard/src/app');
 /** By package: the folder with its main.tsx and style sheets, and the directory of the built page. */
 export const PAGES = {
   dashboard: { source: APP, directory: fromRoot('packages/dashboard/dist/bundle/ui') },
+  local: { source: fromRoot('packages/local/src/panel'), directory: fromRoot('packages/local/dist/bundle/local-ui') },
 };
 
 /** Returns the chunks of its script. */

@@ -6,6 +6,9 @@ import path from 'node:path';
 
 export const NODE_FOLDERS = ['n1', 'n2', 'n3'];
 
+/** The folders of the nodes that can be added from the dashboard. */
+export const ADDED_FOLDERS = ['n4', 'n5', 'n6', 'n7'];
+
 /** Holds a completely migrated cluster until its folders have been moved into place. */
 export const COMMITTED_FOLDER = 'migrated';
 

@@ -1,23 +1,28 @@
 /**
- * Three server processes on this machine, with their data below one directory: folder n1 holds node n1, and so on.
+ * Three server processes on this machine, and those added later, with their data below one directory: folder n1 holds node
+ * n1, and so on.
  *
- * State: the servers, which are started again when they die while the cluster serves. Invariant: node ids are given out in
- * the order of checking in, so a server is started only when the one before it has checked in.
+ * State: the servers, which are restarted when they die while the cluster serves, unless they are held down. Invariants: node
+ * ids are given out in the order of checking in, so a server is started only when the one before it has checked in; no server
+ * starts after `stop`.
  */
-import { chmodSync, mkdirSync } from 'node:fs';
+import { chmodSync, existsSync, mkdirSync } from 'node:fs';
 import { createServer } from 'node:net';
 import path from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Client } from '@kvorum/client';
 import { connect, EventStream } from '@kvorum/client';
 import { describeOwner } from './describe-owner.ts';
-import { mayNeedMigration, NODE_FOLDERS } from './folders.ts';
+import { ADDED_FOLDERS, mayNeedMigration, NODE_FOLDERS } from './folders.ts';
+import type { ServerProcessOptions } from './server-process.ts';
 import { ServerProcess } from './server-process.ts';
 
 const NODES = NODE_FOLDERS.length;
-const HOST = '127.0.0.1';
+export const NODES_MAX = NODES + ADDED_FOLDERS.length;
+export const HOST = '127.0.0.1';
 /** Where clients look first; other ports are used where these are taken. */
 export const FIRST_PORT = 45678;
+export const PORT_MAX = 65535;
 const START_TIMEOUT_MS = 20_000;
 const MIGRATION_CALL_TIMEOUT_MS = 60_000;
 const LOOK_MS = 25;
@@ -37,13 +42,18 @@ export interface LocalClusterOptions {
 export class LocalCluster {
   /** What people should know: which server died, whether it is started again. */
   readonly news = new EventStream<string>();
-  readonly #servers: readonly ServerProcess[];
+  readonly #directory: string;
+  readonly #firstPort: number;
+  readonly #servers: ServerProcess[] = [];
+  /** Servers that were ended on purpose, and are not restarted. */
+  readonly #heldDown = new Set<ServerProcess>();
   /** When each server was started again lately. */
   readonly #restarts = new Map<ServerProcess, number[]>();
   readonly #stopping = new AbortController();
 
-  private constructor(servers: readonly ServerProcess[]) {
-    this.#servers = servers;
+  private constructor(directory: string, firstPort: number) {
+    this.#directory = directory;
+    this.#firstPort = firstPort;
   }
 
   get servers(): readonly ServerProcess[] {
@@ -80,16 +90,20 @@ export class LocalCluster {
   }
 
   static async #launch(directory: string, firstPort: number): Promise<LocalCluster> {
-    const ports = await freePorts(firstPort);
-    const servers = ports.map((port, index) => {
-      const join = index === 0 ? undefined : `${HOST}:${ports[0] ?? 0}`;
-      const dataDir = path.join(directory, `n${index + 1}`);
-      makePrivate(dataDir);
-      return new ServerProcess({ name: `n${index + 1}`, host: HOST, port, dataDir, join });
-    });
-    const cluster = new LocalCluster(servers);
+    const cluster = new LocalCluster(directory, firstPort);
+    const added = ADDED_FOLDERS.filter((name) => existsSync(path.join(directory, name)));
+    const ports = (
+      await Promise.all([freePorts(firstPort), ...added.map((name) => cluster.#portOfAdded(name))])
+    ).flat();
+    const seeds = ports.map((port) => `${HOST}:${port}`);
+    for (const [index, name] of [...NODE_FOLDERS, ...added].entries()) {
+      // Every port may have changed, and only the metadata group can record that. In a grown cluster n1 may be no member
+      // of that group, so each server needs all addresses.
+      const contacts = added.length > 0 ? { join: undefined, seeds } : { join: index === 0 ? undefined : seeds[0] };
+      cluster.#create(name, ports[index] ?? 0, contacts);
+    }
     // The first one has its number without checking in.
-    for (const server of servers.slice(0, 2)) server.start();
+    for (const server of cluster.servers.slice(0, 2)) server.start();
     return cluster;
   }
 
@@ -102,8 +116,11 @@ export class LocalCluster {
         server.start();
       }
     }
-    for (const server of this.#servers)
-      await this.#until(deadline, async () => (await server.isHealthy()) || server.isRemoved());
+    for (const [index, server] of this.#servers.entries()) {
+      // The previous run may have ended before an added server became a member.
+      const isOutside = (): Promise<boolean> => (index < NODES ? server.isRemoved() : server.isSpare());
+      await this.#until(deadline, async () => (await server.isHealthy()) || isOutside());
+    }
     for (const server of this.#servers) {
       server.onExit = () => this.#onDied(server);
       if (!server.running) this.#onDied(server);
@@ -115,6 +132,49 @@ export class LocalCluster {
     this.#stopping.abort();
     await Promise.all(this.#servers.map((server) => server.stop()));
     this.news.close();
+  }
+
+  /** Kills a server, which stays down until `restart`. @internal */
+  async kill(server: ServerProcess): Promise<void> {
+    this.#heldDown.add(server);
+    await server.kill();
+  }
+
+  /** Shuts a server down if it runs, and starts it. @internal */
+  async restart(server: ServerProcess): Promise<void> {
+    this.#heldDown.add(server);
+    await server.stop();
+    this.#stopping.signal.throwIfAborted();
+    server.start();
+    this.#heldDown.delete(server);
+    this.#restarts.delete(server);
+  }
+
+  /** Starts one more server, which becomes a spare of the cluster of `member`. Calls must not overlap. @internal */
+  async addServer(member: ServerProcess): Promise<ServerProcess> {
+    const name = ADDED_FOLDERS.find((folder) => !this.#servers.some((server) => server.name === folder));
+    if (name === undefined) throw new Error(`a local cluster has at most ${NODES_MAX} nodes`);
+    const port = await this.#portOfAdded(name);
+    this.#stopping.signal.throwIfAborted();
+    const server = this.#create(name, port, { join: member.address });
+    server.onExit = () => this.#onDied(server);
+    server.start();
+    return server;
+  }
+
+  #create(name: string, port: number, contacts: Pick<ServerProcessOptions, 'join' | 'seeds'>): ServerProcess {
+    const dataDir = path.join(this.#directory, name);
+    makePrivate(dataDir);
+    const server = new ServerProcess({ name, host: HOST, port, dataDir, ...contacts });
+    this.#servers.push(server);
+    return server;
+  }
+
+  /** The port that continues the usual ones if it is free, else whichever the system gives. */
+  async #portOfAdded(name: string): Promise<number> {
+    const usual = this.#firstPort + NODES + ADDED_FOLDERS.indexOf(name);
+    const isValid = this.#firstPort !== 0 && usual <= PORT_MAX;
+    return (isValid ? await probe(usual) : undefined) ?? (await probe(0)) ?? 0;
   }
 
   /** Whether that many nodes are known to the first server, or the cluster was formed earlier. */
@@ -136,7 +196,7 @@ export class LocalCluster {
   }
 
   #onDied(server: ServerProcess): void {
-    if (this.#stopping.signal.aborted) return;
+    if (this.#stopping.signal.aborted || this.#heldDown.has(server)) return;
     const now = performance.now();
     const lately = (this.#restarts.get(server) ?? []).filter((at) => now - at < RESTARTS_WITHIN_MS);
     const died = `${server.name} at ${server.address} ${server.howItEnded}`;
@@ -149,7 +209,9 @@ export class LocalCluster {
     this.#restarts.set(server, [...lately, now]);
     this.news.push(`${died}; restarting it`);
     delay(RESTART_PAUSE_MS, undefined, { signal: this.#stopping.signal })
-      .then(() => server.start())
+      .then(() => {
+        if (!server.running && !this.#heldDown.has(server)) server.start();
+      })
       .catch((error: Error) => {
         if (this.#stopping.signal.aborted) return;
         this.news.push(`${server.name} at ${server.address} cannot be restarted: ${error.message}`);

@@ -1,13 +1,15 @@
 /**
- * The program `kvorum local`, which is also what `npm start` runs: a three-node cluster on this machine and a prompt on it.
- * Leaving the prompt stops the servers; their data stays. Without a terminal, standard input is a script.
+ * The program `kvorum local`, which is also what `npm start` runs: a three-node cluster on this machine, with a prompt and
+ * a dashboard. Leaving the prompt stops the servers; their data stays. Without a terminal, standard input is a script.
  */
 import path from 'node:path';
 import { parseArgs } from 'node:util';
+import type { Client } from '@kvorum/client';
 import { connect } from '@kvorum/client';
 import { runSession } from '@kvorum/cli';
 import yoctoSpinner from 'yocto-spinner';
-import { FIRST_PORT, LocalCluster } from './local-cluster.ts';
+import type { ControlServer } from './control/control-server.ts';
+import { FIRST_PORT, LocalCluster, NODES_MAX, PORT_MAX } from './local-cluster.ts';
 
 const help = `Usage: kvorum local [-p PORT]
 
@@ -15,6 +17,10 @@ Starts three servers on this machine and opens a prompt on them; leaving the pro
 .kvorum/local of the directory it is started in. A server that dies is restarted. Without a terminal, standard input is
 a script. Data of the first release, in the folders node-1..3, is migrated at the first start; those folders are kept.
 The servers listen on loopback without TLS, and ignore KVORUM_* variables.
+
+It prints the link to a dashboard that can also kill, pause, restart and add nodes (up to ${NODES_MAX} in all) and run a small load.
+The link contains a token that is valid until the prompt exits; without a terminal, the link goes to standard error.
+A node that is killed there stays down until it is restarted. Added nodes start again with the cluster.
 
   -p, --port PORT  the first of three ports (default: ${FIRST_PORT}, others if they are taken; 0 picks free ports)
   -h, --help       show this help
@@ -52,11 +58,10 @@ function parseFlags(argv: readonly string[]): number | undefined {
   throw new Error(`a port is a whole number from 0 to ${PORT_MAX - 2}, not "${port}"`);
 }
 
-const PORT_MAX = 65535;
 const FINALIZE_TIMEOUT_MS = 20_000;
 
 async function run(firstPort: number, directory: string, interactive: boolean): Promise<number> {
-  const spinner = interactive ? yoctoSpinner({ text: 'Starting three servers ...' }).start() : undefined;
+  const spinner = interactive ? yoctoSpinner({ text: 'Starting the servers ...' }).start() : undefined;
   const onNotice = (message: string): void => {
     if (spinner === undefined) process.stderr.write(`${message}\n`);
     else spinner.info(message).start();
@@ -65,7 +70,7 @@ async function run(firstPort: number, directory: string, interactive: boolean): 
   try {
     cluster = await LocalCluster.start(directory, { firstPort, onNotice });
     await cluster.ready();
-    spinner?.success(`Three servers serve on ${cluster.addresses.join(', ')}, their data and logs are in ${directory}`);
+    spinner?.success(`The servers listen on ${cluster.addresses.join(', ')}; their data and logs are in ${directory}`);
     return await openSession(cluster, interactive);
   } catch (error) {
     const message = error instanceof Error ? error.message : String(error);
@@ -79,13 +84,24 @@ async function run(firstPort: number, directory: string, interactive: boolean): 
 
 async function openSession(cluster: LocalCluster, interactive: boolean): Promise<number> {
   const client = await connect({ servers: cluster.addresses, tls: false });
+  let dashboard: ControlServer | undefined;
   try {
-    // All three servers run this binary, so an upgrade is complete.
+    // All servers run this binary, so an upgrade is complete.
     await client.cluster.finalize({ timeoutMs: FINALIZE_TIMEOUT_MS });
+    dashboard = await openDashboard(cluster, client, interactive);
     return await runSession({ client, interactive, news: cluster.news.subscribe([]) });
   } finally {
+    await dashboard?.close();
     await client.close();
   }
+}
+
+async function openDashboard(cluster: LocalCluster, client: Client, interactive: boolean): Promise<ControlServer> {
+  const { startControlServer } = await import('./control/control-server.ts');
+  const dashboard = await startControlServer(cluster, client);
+  // The standard output of a script holds only its results.
+  (interactive ? process.stdout : process.stderr).write(`Dashboard: ${dashboard.link}\n`);
+  return dashboard;
 }
 
 async function stopWithSpinner(cluster: LocalCluster | undefined, interactive: boolean): Promise<void> {

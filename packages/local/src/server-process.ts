@@ -7,6 +7,7 @@ import { closeSync, fchmodSync, fstatSync, openSync, readFileSync } from 'node:f
 import { createRequire } from 'node:module';
 import path from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
+import { pauseProcess } from './pause-process.ts';
 
 const STOP_TIMEOUT_MS = 5000;
 const ASK_TIMEOUT_MS = 2000;
@@ -21,6 +22,8 @@ export interface ServerProcessOptions {
   readonly dataDir: string;
   /** The server to check in at; undefined for the bootstrap server. */
   readonly join: string | undefined;
+  /** The addresses of all servers, in place of `join`. */
+  readonly seeds?: readonly string[];
 }
 
 /** The part of a server's status that is needed here. */
@@ -39,6 +42,8 @@ export class ServerProcess {
   readonly #options: ServerProcessOptions;
   #name: string;
   #child: ChildProcess | undefined;
+  /** Set while the process is paused. */
+  #resume: (() => void) | undefined;
   /** Where this run's part of the log begins. */
   #logStart = 0;
 
@@ -67,8 +72,13 @@ export class ServerProcess {
     return this.#child !== undefined && (this.#child.exitCode !== null || this.#child.signalCode !== null);
   }
 
+  /** @internal */
+  get paused(): boolean {
+    return this.#resume !== undefined;
+  }
+
   start(): void {
-    const { port, dataDir, join } = this.#options;
+    const { port, dataDir, join, seeds } = this.#options;
     // Another run may be writing to it, to find out that this one is in its way.
     const log = openSync(this.logFile, 'a', OWNER_ONLY);
     fchmodSync(log, OWNER_ONLY);
@@ -80,6 +90,7 @@ export class ServerProcess {
       '--data-dir',
       dataDir,
       ...(join === undefined ? [] : ['-s', join]),
+      ...(seeds === undefined ? [] : ['--seeds', seeds.join(',')]),
     ];
     // Detached from the terminal, so that Ctrl-C at the prompt is the prompt's; the channel ends it with this process.
     const child = spawn(process.execPath, args, {
@@ -90,13 +101,37 @@ export class ServerProcess {
     });
     closeSync(log);
     this.#child = child;
-    child.once('exit', () => this.onExit());
+    child.once('exit', () => {
+      this.resume();
+      this.onExit();
+    });
+  }
+
+  /** @internal */
+  pause(): void {
+    if (this.#child !== undefined && this.running) this.#resume ??= pauseProcess(this.#child);
+  }
+
+  /** @internal */
+  resume(): void {
+    this.#resume?.();
+    this.#resume = undefined;
+  }
+
+  /** Ends the process without a shutdown, as a crash does. @internal */
+  async kill(): Promise<void> {
+    const child = this.#child;
+    if (child === undefined || this.ended) return;
+    const ended = new Promise((resolve) => child.once('exit', resolve));
+    child.kill('SIGKILL');
+    await ended;
   }
 
   async stop(): Promise<void> {
     const child = this.#child;
     if (child === undefined || this.ended) return;
     const ended = new Promise((resolve) => child.once('exit', resolve));
+    this.resume();
     // On Windows every signal kills at once. A server also shuts down cleanly when its channel closes.
     if (process.platform === 'win32' && child.connected) child.disconnect();
     else child.kill('SIGTERM');
@@ -114,10 +149,20 @@ export class ServerProcess {
     return (await this.#ask('/healthz'))?.ok === true;
   }
 
+  /** Whether the node is a member that answers requests, with or without a quorum. @internal */
+  async isReady(timeoutMs: number): Promise<boolean> {
+    return (await this.#ask('/readyz', timeoutMs))?.ok === true;
+  }
+
   /** Whether `cluster drain` or self-healing has removed the node. It then only directs clients to the members. @internal */
   async isRemoved(): Promise<boolean> {
     const status = await this.status();
     return status?.state === 'spare' && status.node !== 0;
+  }
+
+  /** Whether the node knows the cluster and is no member of it. @internal */
+  async isSpare(): Promise<boolean> {
+    return (await this.status())?.state === 'spare';
   }
 
   async status(): Promise<Status | undefined> {
@@ -145,9 +190,9 @@ export class ServerProcess {
     return (lines.findLast(({ level }) => level === 'error') ?? lines.at(-1))?.message ?? '';
   }
 
-  async #ask(what: string): Promise<Response | undefined> {
+  async #ask(what: string, timeoutMs = ASK_TIMEOUT_MS): Promise<Response | undefined> {
     try {
-      return await fetch(`http://${this.address}${what}`, { signal: AbortSignal.timeout(ASK_TIMEOUT_MS) });
+      return await fetch(`http://${this.address}${what}`, { signal: AbortSignal.timeout(timeoutMs) });
     } catch {
       return undefined;
     }

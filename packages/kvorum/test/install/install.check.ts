@@ -2,7 +2,8 @@
  * Installs Kvorum outside the checkout in each documented way and uses it there. The git install takes the last commit; the
  * tarballs take the working tree.
  */
-import { execFile } from 'node:child_process';
+import { execFile, spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { cpSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
@@ -83,6 +84,22 @@ function testProgram(project: string, bin: string, migrateSays = 'keys to old.ba
 
   test('local serves put, cas and get', async () => {
     expect(await kvorum('local -p 0', 'put a 1\ncas a 1 2\nget a\n')).toMatch(/^(OK version \d+\n){2}2\n$/);
+  });
+
+  test('local serves the dashboard with its control panel', async () => {
+    const local = spawn(program, ['local', '-p', '0'], { cwd: project, env: { ...process.env, NODE_PATH: '' } });
+    const closed = once(local, 'close');
+    let stderr = '';
+    local.stderr.on('data', (chunk: Buffer) => (stderr += chunk.toString()));
+    try {
+      await expect.poll(() => stderr, { timeout: 30_000 }).toContain('#control=');
+      const link = /http:\S+/.exec(stderr)?.[0] ?? '';
+      const script = /main-\w+\.js/.exec(await (await fetch(link)).text())?.[0] ?? '';
+      expect(await (await fetch(new URL(script, link))).text()).toContain('Add node');
+    } finally {
+      local.stdin.end();
+      await closed;
+    }
   });
 
   test('security issues certificates, and the server reads a TOML file', async () => {

@@ -31,7 +31,7 @@ export type HostNames = Pick<ReadonlySet<string>, 'has'>;
 /** A name or an address in brackets, and perhaps a port; no user, no path, nothing around it. */
 const HOST = /^(?<name>\[[0-9A-Fa-f:.]{2,45}\]|[0-9A-Za-z._-]{1,253})(?::(?<port>\d{1,5}))?$/;
 
-/** Why the request is refused; undefined: it is welcome. */
+/** Why the request is refused; undefined: it is welcome. @internal */
 export function refusalByOrigin(asked: Asked, names: HostNames): Refusal | undefined {
   // A target with a host of its own would overrule the header that is checked here (RFC 9112, 3.2.2).
   if (!asked.target.startsWith('/'))
