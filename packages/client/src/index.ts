@@ -17,7 +17,8 @@ export type {
   ServedBy,
   TlsOptions,
 } from './api/client.ts';
-export { connect, createClient, createClientOver } from './api/connect.ts';
+export { catchUpWith, connect, createClient, createClientOver } from './api/connect.ts';
+export { formatToken, parseToken } from './api/session-token.ts';
 export type { ExpiryOptions, Guard, GuardOptions, WriteOptions } from './api/key-value.ts';
 export type { KeyExpiry, TouchResult, TtlResult } from './api/writes/key-expiry.ts';
 export type { DeletePrefixOptions, DeletePrefixResult, PrefixDeletion } from './api/writes/prefix-deletion.ts';

@@ -5,6 +5,7 @@
  * complete and valid; no body is read before its caller is authenticated; the requests of one connection run one at a time.
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
+import { DEFAULT_TIMEOUT_MS } from '@kvorum/client';
 import type { Settings } from '@kvorum/common';
 import type { Caller, PooledClient } from './client-pool.ts';
 import { ClientPool } from './client-pool.ts';
@@ -12,8 +13,10 @@ import { Downloads } from './downloads.ts';
 import type { Refusal } from './errors.ts';
 import { errorReply, isExpected, refusalError } from './errors.ts';
 import { idempotencyOf } from './idempotency.ts';
+import { Gate } from './gate.ts';
 import { parseQuery } from './parameters.ts';
 import { parseJson } from './parse-json.ts';
+import { refuseIgnoredPreconditions } from './preconditions.ts';
 import type { Reply } from './reply.ts';
 import { RequestCall } from './request-call.ts';
 import type { Route } from './route.ts';
@@ -44,6 +47,7 @@ export class HttpApi {
   readonly #uploads: Uploads;
   readonly #downloads: Downloads;
   readonly #controllers = new Set<AbortController>();
+  readonly #gates = new Map<Route, Gate>();
   #running = 0;
   #onDrained: (() => void) | undefined;
   #closing: Promise<void> | undefined;
@@ -96,6 +100,7 @@ export class HttpApi {
       if (caller !== undefined && 'status' in caller) throw refusalError(caller);
       const hasQuery = mark >= 0 && (caller !== undefined || route.query !== undefined);
       const query = hasQuery ? parseQuery(url.slice(mark + 1), route.query ?? NO_QUERY) : NO_QUERY;
+      refuseIgnoredPreconditions(route, request.headers);
       const call = new RequestCall(response, match.name, query, this.#controllers);
       if (hasBody(request)) call.bytes = await this.#uploads.read(request, response, this.#bodyBytesMax(route));
       if (typeof route.body === 'object') call.body = route.body.parse(parseJson(call.bytes), 'body');
@@ -104,7 +109,7 @@ export class HttpApi {
       if (this.#closing !== undefined) throw refusalError(CLOSING);
       pooled = caller && this.#pool.acquire(caller);
       call.callerClient = pooled?.client;
-      reply = await route.handle(call);
+      reply = await this.#handle(route, call);
     } catch (error) {
       if (!isExpected(error) && !response.destroyed) this.#options.onError(error);
       if (response.headersSent) response.destroy();
@@ -116,6 +121,14 @@ export class HttpApi {
     if (response.headersSent) this.#options.onAnswered?.(route, response.statusCode);
     this.#running -= 1;
     if (this.#running === 0) this.#onDrained?.();
+  }
+
+  #handle(route: Route, call: RequestCall): ReturnType<Route['handle']> {
+    if (route.concurrencyMax === undefined) return route.handle(call);
+    const gate = this.#gates.get(route) ?? new Gate(route.concurrencyMax);
+    this.#gates.set(route, gate);
+    const waitMs = call.options.timeoutMs ?? DEFAULT_TIMEOUT_MS;
+    return gate.run(waitMs, () => (call.response.destroyed ? undefined : route.handle(call)));
   }
 
   #bodyBytesMax({ body }: Route): number {

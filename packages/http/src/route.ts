@@ -20,7 +20,7 @@ export type QueryOf<Spec extends QuerySpec> = { readonly [Name in keyof Spec]?: 
 /** @internal */
 export interface ResponseSpec {
   readonly description: string;
-  /** Default: `application/json` if there is a schema, and otherwise no body. */
+  /** Default: `application/json` if there is a schema, and otherwise no body. From status 400 on, the body is the common error. */
   readonly contentType?: string;
   readonly schema?: JsonSchema;
   /** Descriptions by header name. */
@@ -66,6 +66,8 @@ export interface Route<Spec extends QuerySpec = QuerySpec, Body = unknown> {
   readonly headers?: Readonly<Record<string, string>>;
   /** A raw value, or JSON; the content type is ignored. Without it, a body is refused. */
   readonly body?: 'bytes' | Schema<Body>;
+  /** How many requests a node runs at once, if each may need much memory. Further ones wait. */
+  readonly concurrencyMax?: number;
   /** By status. The errors that any route may give are not listed. */
   readonly responses: Readonly<Record<number, ResponseSpec>>;
   /** A handler that streams returns undefined once the stream has ended. */

@@ -53,7 +53,7 @@ export const int64: Schema<bigint> = {
     const isInteger = typeof value === 'string' ? /^-?\d{1,19}$/.test(value) : Number.isSafeInteger(value);
     const parsed = isInteger ? BigInt(value as string | number) : undefined;
     if (parsed !== undefined && BigInt.asIntN(64, parsed) === parsed) return parsed;
-    throw badRequest(`${where} must be a 64-bit integer; in JSON, write one beyond 2^53 as a string`);
+    throw badRequest(`${where} must be a 64-bit integer (in a JSON body, a string if it is beyond 2^53)`);
   },
 };
 

@@ -49,6 +49,8 @@ export interface ServerFlags {
   readonly peerDelays: readonly PeerDelay[];
   /** Of clients, at a time. */
   readonly connectionsMax: number;
+  /** False with --no-http-api. */
+  readonly httpApi?: boolean;
   /** `/metrics` has the coverage marks, too. */
   readonly metricsDebug?: boolean;
   readonly logLevel: LogLevel;

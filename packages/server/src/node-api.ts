@@ -3,9 +3,9 @@
  */
 import type { IncomingMessage } from 'node:http';
 import { createClientOver } from '@kvorum/client';
-import type { Credential, Logger, Metrics, Settings } from '@kvorum/common';
 import type { ObservingNode } from '@kvorum/dashboard';
-import type { Caller } from '@kvorum/http';
+import type { Counter, Credential, Logger, Metrics, Settings } from '@kvorum/common';
+import type { Caller, Route } from '@kvorum/http';
 import { HttpApi } from '@kvorum/http';
 import type { DialingNode } from './adapters/http/caller-dialer.ts';
 import { callerDialer } from './adapters/http/caller-dialer.ts';
@@ -36,9 +36,24 @@ export function createNodeApi(parts: NodeApiParts, admit: Admit): HttpApi {
       const admitted = admit(request);
       return 'status' in admitted ? admitted : callerOf(request, admitted);
     },
+    onAnswered: requestCounter(parts.metrics),
     onError: (error) => {
       const cause = error instanceof Error ? error.stack : String(error);
       logger.error(`an HTTP request failed unexpectedly: ${cause}`, { event: 'http.failed' });
     },
   });
+}
+
+/** Keeps the handles, because looking one up by its labels is too slow for each request. */
+function requestCounter(metrics: Metrics): (route: Route | undefined, status: number) => void {
+  const byRoute = new Map<Route | undefined, Map<number, Counter>>();
+  return (route, status) => {
+    const byStatus = byRoute.get(route) ?? new Map<number, Counter>();
+    let counter = byStatus.get(status);
+    if (counter === undefined) {
+      counter = metrics.counter('http_requests_total', { route: route?.id ?? 'none', status: String(status) });
+      byRoute.set(route, byStatus.set(status, counter));
+    }
+    counter.add(1);
+  };
 }

@@ -231,7 +231,7 @@ async function startWeb(
       addressOf: (id) => running.node?.addressOf(id),
       hostNames: acceptedHostNames(flags, security),
       guard: security && new RequestGuard(security.tls, { logger, metrics, node: () => running.node }),
-      loadApi,
+      loadApi: flags.httpApi === false ? undefined : loadApi,
       pages: pageSources(processMetrics, () => {
         processMetrics.collect();
         running.storages?.collect();

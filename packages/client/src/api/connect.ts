@@ -1,10 +1,11 @@
 /**
  * Creates clients: validates the options and constructs the network client.
  */
-import type { Address, Dialer } from '@kvorum/common';
+import type { Address, Dialer, GroupId } from '@kvorum/common';
+import type { Seen } from '../core/index.ts';
 import type { ClientTimings } from '../core/index.ts';
 import { checkLocalPort, checkSeeds, checkTimeout, DEFAULT_TIMEOUT_MS } from './arguments.ts';
-import type { Client, ConnectOptions } from './client.ts';
+import type { CallOptions, Client, ConnectOptions } from './client.ts';
 import { ClientContext } from './context.ts';
 import { resolveCredentials } from './credentials.ts';
 import { NetworkClient } from './network-client.ts';
@@ -55,6 +56,20 @@ export function createClientOver(
   timings?: Partial<ClientTimings>,
 ): Client {
   return clientOf(servers, dialerTransport(dialer), options, timings);
+}
+
+/**
+ * Resolves once `client`, a result of `createClientOver`, has seen at least as much of `groups` as the session `after` has.
+ *
+ * @internal
+ */
+export function catchUpWith(
+  client: Client,
+  after: Seen,
+  groups: readonly GroupId[],
+  options: CallOptions,
+): Promise<void> {
+  return (client as NetworkClient).catchUp(after, groups, options);
 }
 
 function newClient(options: ConnectOptions): Client {

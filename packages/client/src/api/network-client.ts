@@ -5,7 +5,7 @@
  */
 import type { Address, GroupId, Layout, NodeId } from '@kvorum/common';
 import { KvorumError } from '@kvorum/common';
-import type { ConnectionEvent } from '../core/index.ts';
+import type { ConnectionEvent, Seen } from '../core/index.ts';
 import type { Tokens } from './access/access.ts';
 import { tokenManagement } from './access/token-management.ts';
 import { backUp, clusterCalls, clusterContext, inspect, restore, verify } from './administration.ts';
@@ -14,6 +14,7 @@ import type { BackupOptions } from './backup.ts';
 import type { FormatOptions } from './buckets/bucket-format.ts';
 import type { Bucket } from './buckets/buckets.ts';
 import { ClientBucket } from './buckets/client-bucket.ts';
+import { catchUp } from './catch-up.ts';
 import type { Client } from './client.ts';
 import type { ClientContext } from './context.ts';
 import type {
@@ -235,6 +236,10 @@ export class NetworkClient implements Client {
       return seen && formatToken(seen);
     },
   };
+
+  catchUp(after: Seen, groups: readonly GroupId[], options: CallOptions): Promise<void> {
+    return catchUp(this.#context, after, groups, options);
+  }
 
   leaderOf(group: GroupId): NodeId {
     return this.#context.core.leaderOf(group);

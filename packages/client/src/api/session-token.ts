@@ -13,13 +13,14 @@ const REVISION_MAX = 2 ** 52;
 const CLUSTER_ID_BYTES_MAX = 64;
 const TOKEN_CHARACTERS_MAX = 32 * 1024;
 
+/** @internal */
 export function formatToken({ clusterId, revisions }: Seen): string {
   const writer = new Writer().u8(FORMAT).text(clusterId);
   for (const [group, revision] of revisions) writer.uint(group).uint(revision);
   return Buffer.from(writer.finish()).toString('base64url');
 }
 
-/** Throws a KvorumError for what is no token. */
+/** Throws a KvorumError for what is no token. @internal */
 export function parseToken(token: unknown): Seen {
   if (typeof token !== 'string' || token.length > TOKEN_CHARACTERS_MAX || !/^[\w-]+$/.test(token)) throw noToken();
   try {

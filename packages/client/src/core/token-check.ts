@@ -17,7 +17,7 @@ export const OLDER_STATE =
   'if the cluster was recreated or restored from an older state, reconnect without a session token';
 
 /** Reveals a member's revision and no key, so a token that is limited to prefixes may ask for it. */
-const EMPTY_PAGE: ScanQuery = { ...ANY_PAGE, key: Uint8Array.of(0), end: Uint8Array.of(0) };
+export const EMPTY_PAGE: ScanQuery = { ...ANY_PAGE, key: Uint8Array.of(0), end: Uint8Array.of(0) };
 
 export class TokenCheck {
   readonly #ports: ClientPorts;

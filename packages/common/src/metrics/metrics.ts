@@ -361,10 +361,16 @@ export const metricFamilies = {
     help: 'Client frames that waited for a later turn of the event loop.',
     labels: {},
   },
+  http_requests_total: {
+    kind: 'counter',
+    unit: 'none',
+    help: 'Answered requests to the HTTP API and the dashboard. `route` is the operation id in the OpenAPI document, or `none`.',
+    labels: { route: OPEN, status: OPEN },
+  },
   pending_connections: {
     kind: 'gauge',
     unit: 'none',
-    help: 'Connections that are not WebSockets: in a handshake, or plain HTTP.',
+    help: 'Connections that belong to no client or peer: in a handshake, or used for probes and metrics.',
     labels: {},
   },
   connections_evicted_total: {

@@ -4,12 +4,25 @@
 import type { Settings } from '@kvorum/common';
 import { openApiRoute } from '../openapi.ts';
 import type { Route } from '../route.ts';
+import { counterRoutes } from './counters.ts';
 import { keyRoutes } from './keys.ts';
+import { prefixRoutes } from './prefixes.ts';
+import { transactionRoutes } from './transactions.ts';
+import { ttlRoutes } from './ttl.ts';
 import { leaseRoutes } from './leases.ts';
 import { lockRoutes } from './locks.ts';
 import { watchRoute } from './watch.ts';
 
 export function apiRoutes(settings: Settings): Route[] {
-  const routes = [...keyRoutes, ...leaseRoutes, ...lockRoutes, watchRoute(settings)];
+  const routes = [
+    ...keyRoutes,
+    ...prefixRoutes,
+    ...counterRoutes,
+    ...ttlRoutes,
+    ...transactionRoutes,
+    ...leaseRoutes,
+    ...lockRoutes,
+    watchRoute(settings),
+  ];
   return [...routes, openApiRoute(routes)];
 }

@@ -211,6 +211,7 @@ export const serverOptions: readonly ServerOption[] = [
     parse: values.count(1_000_000),
     default: defaultLimits.clientConnectionsMax,
   },
+  { name: 'no-http-api', kind: 'switch', help: 'serve neither the HTTP API (/v1) nor the dashboard (/ui/)' },
   { name: 'metrics-debug', kind: 'switch', help: 'for Kvorum developers: also count rare code branches in /metrics' },
   {
     name: 'log-level',

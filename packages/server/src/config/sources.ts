@@ -27,7 +27,10 @@ export function applyVariablesAndFile(command: Command, env: NodeJS.ProcessEnv):
   const attributeOf = (option: ServerOption): string => toFlag(option).attributeName();
   const isUnset = (option: ServerOption): boolean => !isGiven(command, attributeOf(option));
   const apply = (settings: Setting[], source: 'env' | 'config'): Setting[] => {
-    for (const { option, value } of settings) command.setOptionValueWithSource(attributeOf(option), value, source);
+    for (const { option, value } of settings) {
+      // Commander stores --no-x as x: false.
+      command.setOptionValueWithSource(attributeOf(option), toFlag(option).negate ? !value : value, source);
+    }
     return settings;
   };
   const variables = apply(

@@ -68,6 +68,7 @@ export interface WebServer {
 }
 
 const ANONYMOUS: Credential = { type: 'anonymous' };
+const API_IS_OFF = 'this node serves no HTTP API and no dashboard; start it without --no-http-api';
 const NO_RELAY_FOR_CERTIFICATES: Refusal = {
   status: 502,
   reason: 'cannot relay a client certificate; connect to that node directly, or use a token',
@@ -111,6 +112,7 @@ export async function listen(at: Address, handlers: WebHandlers): Promise<WebSer
     // No page takes a body, so none may hold the connection.
     if (request.headers['content-length'] ?? request.headers['transfer-encoding']) response.shouldKeepAlive = false;
     if (refusal !== undefined) return sendError(response, refusal.status, refusal.reason);
+    if (isApiRequest(request)) return sendError(response, 404, API_IS_OFF);
     answerHttp(request, response, handlers.pages, () => {
       const caller = guard?.admit(request, 'monitor') ?? ANONYMOUS;
       return 'status' in caller ? caller : undefined;

@@ -1,0 +1,99 @@
+/**
+ * Lists and deletes the keys under a prefix. A page token is the last key of its page, so any node can continue the listing.
+ */
+import type { KeyResult } from '@kvorum/client';
+import { badRequest } from '../errors.ts';
+import { bytesField, bytesFields } from '../json-bytes.ts';
+import * as parameters from '../parameters.ts';
+import { json } from '../reply.ts';
+import { route } from '../route.ts';
+import { array, described, integer, object, string } from '../schema.ts';
+import { after, beforeRead, beforeWrite, Session, sessionHeader } from '../session.ts';
+import { readQuery } from './options.ts';
+
+const path = '/v1/kv';
+const LIMIT_DEFAULT = 100;
+const LIMIT_MAX = 1000;
+/** A page ends with the entry that reaches this size. */
+const PAGE_BYTES = 1024 * 1024;
+
+const page = parameters.parsed('The `next` of the previous page.', string.json, (token) => {
+  const key = Buffer.from(token, 'base64url');
+  if (key.length > 0 && key.toString('base64url') === token) return key;
+  throw badRequest('page must be the field next of the previous page; omit it for the first page');
+});
+
+const listing = object(
+  { entries: array(object({ version: integer() }, { ...bytesFields('key'), ...bytesFields('value') })) },
+  { next: described(string, 'Pass it as `page` to continue. Absent on the last page.') },
+);
+
+const listKeys = route({
+  method: 'GET',
+  path,
+  id: 'listKeys',
+  summary: 'List keys',
+  description: 'In byte order. A page also ends after about 1 MiB. A listing is not a snapshot.',
+  query: {
+    prefix: parameters.bytes('Lists only the keys that start with this. Default: all keys.'),
+    limit: parameters.integer(`The most entries of a page. Default: ${LIMIT_DEFAULT}.`, 1, LIMIT_MAX),
+    page,
+    values: parameters.flag('Whether entries have their values. Default: true.'),
+    ...readQuery,
+  },
+  // Each listing holds a page of every group.
+  concurrencyMax: 16,
+  responses: { 200: { description: 'One page.', schema: listing.json, headers: sessionHeader } },
+  async handle(call) {
+    const { client, query } = call;
+    const { prefix, limit = LIMIT_DEFAULT, page: cursor, values = true, level, fallback } = query;
+    await beforeRead(call, level);
+    const session = new Session(call);
+    // One entry more than the page tells whether there is a next one.
+    const range = { ...call.options, prefix, cursor, limit: limit + 1, level, fallback };
+    const options = { ...range, onServed: session.note.bind(session) };
+    const found: AsyncIterable<KeyResult & { value?: Uint8Array }> = values
+      ? client.scan(options)
+      : client.keys(options);
+    const entries: object[] = [];
+    let bytes = 0;
+    let last: Uint8Array = new Uint8Array(0);
+    for await (const { key, value, version } of found) {
+      if (entries.length === limit || bytes >= PAGE_BYTES)
+        return json({ entries, next: Buffer.from(last).toString('base64url') }, 200, session.headers());
+      entries.push({ ...bytesField('key', key), ...bytesField('value', value), version });
+      bytes += key.length + (value?.length ?? 0);
+      last = key;
+    }
+    return json({ entries }, 200, session.headers());
+  },
+});
+
+const deleteKeys = route({
+  method: 'DELETE',
+  path,
+  id: 'deleteKeys',
+  summary: 'Delete the keys under a prefix',
+  description: 'Not atomic: keys are deleted in batches, and `timeout` applies to each. It is safe to repeat.',
+  query: {
+    prefix: parameters.bytes('Deletes the keys that start with this.'),
+    all: parameters.flag('Allows an empty prefix, which deletes every key.'),
+    after,
+    timeout: parameters.timeout,
+  },
+  responses: {
+    200: { description: 'The keys are deleted.', schema: object({ deleted: integer() }).json, headers: sessionHeader },
+  },
+  async handle(call) {
+    const { prefix = '', all } = call.query;
+    if (prefix.length === 0 && all !== true)
+      throw badRequest('an empty prefix deletes every key; give a prefix, or confirm with all=true');
+    await beforeWrite(call);
+    const session = new Session(call);
+    const options = { ...call.options, all, signal: call.signal, onServed: session.note.bind(session) };
+    const { deleted } = await call.client.deletePrefix(prefix, options);
+    return json({ deleted }, 200, session.headers());
+  },
+});
+
+export const prefixRoutes = [listKeys, deleteKeys];
