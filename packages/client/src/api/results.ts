@@ -96,7 +96,7 @@ export function withCounterJson<T extends { readonly value: bigint }>(result: T)
 }
 
 /** A value need not be text: what is none has U+FFFD for it. */
-export const textDecoder = new TextDecoder('utf-8', { ignoreBOM: true });
+export const textDecoder: { decode(bytes: Uint8Array): string } = new TextDecoder('utf-8', { ignoreBOM: true });
 
 /** Adds `text`: the object's own, so that JSON and copies have it, and decoded only when asked for. */
 export function withText<T extends { readonly value: Uint8Array | undefined }>(result: T) {
