@@ -27,6 +27,11 @@ export function idempotencyOf(route: Route, call: Request): Idempotency | undefi
   return { key: digest([key]), fingerprint: fingerprint(route, call) };
 }
 
+/** For the next attempt of a request, whose own key would only get the stored mismatch of the last attempt. */
+export function nextAttempt({ key, fingerprint }: Idempotency): Idempotency {
+  return { key: digest([key, fingerprint]), fingerprint };
+}
+
 function fingerprint({ method, path }: Route, { request, name, bytes }: Request): Uint8Array {
   const { 'if-match': ifMatch = '', 'if-none-match': ifNoneMatch = '' } = request.headers;
   const texts = [method, path, ifMatch, ifNoneMatch].map((text) => encodeUtf8(text));

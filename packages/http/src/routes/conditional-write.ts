@@ -5,9 +5,10 @@
  * the version that a read has found.
  */
 import type { Check, ServedBy } from '@kvorum/client';
-import type { Version } from '@kvorum/common';
+import type { Idempotency, Version } from '@kvorum/common';
 import { KvorumError } from '@kvorum/common';
 import { HttpError } from '../errors.ts';
+import { nextAttempt } from '../idempotency.ts';
 import type { Preconditions } from '../preconditions.ts';
 import { allowedVersions, failedHeader } from '../preconditions.ts';
 import type { Call, QueryOf } from '../route.ts';
@@ -36,16 +37,18 @@ export function preconditionFailed(header: string, version: Version, headers: Re
 export async function writeIf<Result extends Attempted>(
   call: KeyCall,
   conditions: Preconditions,
-  attempt: (check: VersionCheck) => Promise<Result>,
+  attempt: (check: VersionCheck, idempotency: Idempotency | undefined) => Promise<Result>,
 ): Promise<Result> {
   let check = await firstCheck(call, conditions);
+  let { idempotency } = call.options;
   for (let attempts = 0; attempts < ATTEMPTS_MAX; attempts += 1) {
-    const result = await attempt(check);
+    const result = await attempt(check, idempotency);
     if (result.applied) return result;
     const { version, served } = result;
     const failed = failedHeader(conditions, version);
     if (failed !== undefined) throw preconditionFailed(failed, version, keyHeaders(call, served, version));
     check = { version };
+    idempotency &&= nextAttempt(idempotency);
   }
   throw new KvorumError('conflict', 'the key keeps changing; retry, or name one version in If-Match');
 }

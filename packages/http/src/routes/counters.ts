@@ -19,6 +19,7 @@ const add = route({
   path: '/v1/add/{key*}',
   id: 'add',
   summary: 'Add to a counter',
+  takesIdempotencyKey: true,
   description: 'A counter is a value in decimal. An absent key counts as 0.',
   query: { delta, ...expiryQuery, ...writeQuery },
   responses: {

@@ -56,6 +56,7 @@ const putKey = route({
   path,
   id: 'putKey',
   summary: 'Write a key',
+  takesIdempotencyKey: true,
   description: 'The body is the value, whatever its content type.',
   query: { ...expiryQuery, ...writeQuery },
   headers,
@@ -73,10 +74,10 @@ const putKey = route({
     if (query.after !== undefined) await beforeWrite(call);
     const { version, served } = await (conditions === undefined
       ? client.put(name, bytes, options)
-      : writeIf(call, conditions, (check) =>
+      : writeIf<Attempted>(call, conditions, (check, idempotency) =>
           'version' in check
-            ? client.cas(name, { expectedVersion: check.version }, bytes, options)
-            : commit(client.atomic().check(name, check).put(name, bytes, expiry), guarded),
+            ? client.cas(name, { expectedVersion: check.version }, bytes, { ...options, idempotency })
+            : commit(client.atomic().check(name, check).put(name, bytes, expiry), { ...guarded, idempotency }),
         ));
     return json({ version }, 200, keyHeaders(call, served, version));
   },
@@ -87,6 +88,7 @@ const deleteKey = route({
   path,
   id: 'deleteKey',
   summary: 'Delete a key',
+  takesIdempotencyKey: true,
   query: writeQuery,
   headers,
   responses: {
@@ -100,19 +102,20 @@ const deleteKey = route({
     await beforeWrite(call);
     const { existed, version, served } = await (conditions === undefined
       ? client.delete(name, options)
-      : writeIf(call, conditions, (check) => deleteIf(client, name, check, options)));
+      : writeIf(call, conditions, (check, idempotency) => deleteIf(client, name, check, { ...options, idempotency })));
     return json({ existed }, 200, new Session(call).note(served, version).headers());
   },
 });
 
 export const keyRoutes = [getKey, putKey, deleteKey];
 
-async function commit(atomic: Atomic, options: GuardOptions): Promise<Attempted> {
+async function commit(atomic: Atomic, options: GuardOptions) {
   const result = await atomic.commit(options);
   return result.applied ? result : { ...result, version: result.failed[0]?.version ?? 0 };
 }
 
 async function deleteIf(client: Client, key: Uint8Array, check: VersionCheck, options: GuardOptions) {
   const result = await commit(client.atomic().check(key, check).delete(key), options);
-  return { ...result, existed: !('version' in check) || check.version > 0 };
+  const step = result.applied ? result.results[0] : undefined;
+  return { ...result, existed: step?.type === 'delete' && step.existed };
 }

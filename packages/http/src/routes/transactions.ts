@@ -64,6 +64,7 @@ const transact = route({
   path: '/v1/txn',
   id: 'transact',
   summary: 'Run a transaction',
+  takesIdempotencyKey: true,
   description: 'All keys must share a `{tag}`, unless the cluster has one partition.',
   query: writeQuery,
   body: object(

@@ -43,6 +43,7 @@ const setTtl = route({
   path,
   id: 'setTtl',
   summary: 'Make a key expire',
+  takesIdempotencyKey: true,
   description: "`ttl` is required. It replaces the key's TTL or lease.",
   query: { ttl: expiryQuery.ttl, ...writeQuery },
   responses: { 204: { description: 'The key has the new TTL.', headers: sessionHeader }, 404: absent },
@@ -59,6 +60,7 @@ const clearTtl = route({
   path,
   id: 'clearTtl',
   summary: 'Keep a key from expiring',
+  takesIdempotencyKey: true,
   query: writeQuery,
   responses: { 204: { description: 'The key has no TTL or lease.', headers: sessionHeader }, 404: absent },
   async handle(call) {
