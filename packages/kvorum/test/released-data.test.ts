@@ -26,13 +26,16 @@ const valuesOf = (contents: Contents) => new Map(Object.entries(contents).map(([
 /** Starts a cluster on the directory and reads all of it. */
 async function served(
   directory: string,
-  { after, prepare }: { after?: string; prepare?: (client: Client) => Promise<unknown> } = {},
+  {
+    after,
+    prepare,
+  }: { after?: string; prepare?: (client: Client, addresses: readonly string[]) => Promise<unknown> } = {},
 ) {
   const cluster = await LocalCluster.start(directory, { firstPort: 0 });
   try {
     await cluster.ready();
     await using client = await connect({ servers: cluster.addresses, timeoutMs: 30_000, after });
-    await prepare?.(client);
+    await prepare?.(client, cluster.addresses);
     const found: Contents = {};
     for await (const { key, version, value } of client.scan({
       level: after === undefined ? 'linearizable' : 'session',
@@ -105,6 +108,25 @@ describe('the fixture with TTLs, leases and locks', () => {
     };
     expect(valuesOf(await served(at('new'), { prepare }))).toEqual(valuesOf(withoutLeased(expected)));
   });
+});
+
+it('repeats the responses that the fixture holds for idempotency keys', async () => {
+  const expected = unpack('format-5-idempotency', at('.'));
+  const requests = JSON.parse(readFileSync(at('requests.json'), 'utf8')) as {
+    path: string;
+    init: RequestInit;
+    status: number;
+    text: string;
+  }[];
+  expect(requests).toHaveLength(14);
+  const prepare = async (client: Client, [address]: readonly string[]): Promise<void> => {
+    await client.count();
+    for (const { path: target, init, status, text } of requests) {
+      const response = await fetch(`http://${address}${target}`, init);
+      expect([response.status, await response.text()]).toEqual([status, text]);
+    }
+  };
+  expect(await served(at('.'), { prepare })).toEqual(expected);
 });
 
 describe('kvorum local', () => {
