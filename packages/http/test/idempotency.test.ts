@@ -132,9 +132,10 @@ it('gives one claim to requests that wait with one key, and does not remember a 
 });
 
 it('withdraws the claim of a request whose wait has ended', async () => {
-  await using _held = await cluster.client.mutex('busy').acquire();
+  const held = await cluster.client.mutex('busy').acquire();
   expect((await send(one, 'late', ['POST', '/v1/locks/busy?wait=700ms&ttl=1h'])).status).toBe(409);
   await expect.poll(() => waiting('busy'), { timeout: 10_000 }).toBe(0);
+  await held.release();
 });
 
 it('executes concurrent requests once, and repeats the response after all nodes restart', async () => {
