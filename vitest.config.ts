@@ -22,6 +22,7 @@ const TIMED_TESTS = [
     'slow-consumer',
   ]),
   ...ofSimulations(['report/page-speed']),
+  'packages/dashboard/test/process/browser.test.ts',
 ];
 /** This one mocks a module, so it cannot share a process with other files. */
 const REPLACES_MODULES = 'packages/server/test/acceptance/peer-transport.test.ts';

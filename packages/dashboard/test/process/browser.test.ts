@@ -1,0 +1,174 @@
+/**
+ * The dashboard in Chromium, served by a secured cluster of three real servers. The tests share the cluster, and the last ones kill
+ * its nodes. After each test, no request may have left the page's origin, and the page may have raised no error or CSP violation.
+ */
+import { readFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
+import type { Client, TokenRequest } from '@kvorum/client';
+import type { Browser, Page } from 'puppeteer-core';
+import { launch } from 'puppeteer-core';
+import { afterAll, afterEach, beforeAll, expect, it } from 'vitest';
+import { CHROMIUM, describePage } from '../../../../simulations/test/report/chromium.ts';
+import { sharedBench } from '../../../server/test/process/support/bench.ts';
+import { SecuredCluster } from '../../../server/test/process/support/secured-cluster.ts';
+
+const AXE = readFileSync(createRequire(import.meta.url).resolve('axe-core/axe.min.js'), 'utf8');
+const KILL_SHOWN_MS_MAX = 2000;
+const HEALTH = '.health [role=status]';
+const FILTER = '.keys input[type=search]';
+
+describePage('the dashboard', () => {
+  const cluster = new SecuredCluster(sharedBench());
+  const faults: string[] = [];
+  let browser: Browser;
+  let page: Page;
+  let client: Client;
+  let origin: string;
+
+  const texts = async (selector: string): Promise<string[]> =>
+    (await page.evaluate(`[...document.querySelectorAll(${JSON.stringify(selector)})].map((each) => each.textContent.trim())`)) as string[];
+  const shows = (selector: string, text: string | RegExp): Promise<void> =>
+    expect.poll(async () => (await texts(selector)).join('|'), { timeout: 20_000, interval: 20 }).toMatch(text);
+  const press = (label: string): Promise<void> => page.locator(`button::-p-text(${JSON.stringify(label)})`).click();
+  const fill = (selector: string, text: string): Promise<void> => page.locator(selector).fill(text);
+  const createToken = async (request: TokenRequest): Promise<string> => (await client.tokens.create(request)).token;
+  const kill = (place: number): Promise<unknown> => cluster.server(cluster.ports[place] ?? 0).end('SIGKILL');
+
+  async function signIn(token: string): Promise<void> {
+    if ((await texts('.masthead button')).includes('Sign out')) {
+      await press('Sign out');
+      await shows('.masthead', /^(?!.*Sign out)/);
+    }
+    await fill('input[type=password]', token);
+    await page.keyboard.press('Enter');
+  }
+
+  async function expectAccessible(): Promise<void> {
+    await page.evaluate(`window.axe ?? (() => { ${AXE} })()`);
+    for (const theme of ['dark', 'light']) {
+      await page.emulateMediaFeatures([{ name: 'prefers-color-scheme', value: theme }]);
+      await page.waitForSelector(`html[data-theme=${theme}]`);
+      const violations = await page.evaluate(`axe.run({ preload: false, resultTypes: ['violations'] }).then(({ violations }) => violations
+        .filter(({ impact }) => impact === 'serious' || impact === 'critical')
+        .flatMap(({ id, nodes }) => nodes.map(({ html }) => id + ': ' + html)))`);
+      expect(violations, theme).toEqual([]);
+    }
+  }
+
+  beforeAll(async () => {
+    // The test's own CA has signed the servers' certificate.
+    const launching = launch({ executablePath: CHROMIUM, args: ['--no-sandbox'], acceptInsecureCerts: true });
+    [browser] = await Promise.all([launching, cluster.form(3, 'secured')]);
+    client = await cluster.connect(cluster.adminToken);
+    origin = `https://${cluster.addresses[0]}`;
+    page = await browser.newPage();
+    await page.setViewport({ width: 1280, height: 1400 });
+    page.on('request', (request) => {
+      if (!request.url().startsWith(`${origin}/`) || request.url().includes(cluster.adminToken)) faults.push(request.url());
+    });
+    page.on('pageerror', (error) => faults.push(String(error)));
+    page.on('console', (message) => {
+      if (message.text().includes('Content Security Policy')) faults.push(message.text());
+    });
+    await page.goto(`${origin}/ui/`);
+  }, 120_000);
+  afterEach(() => expect(faults.splice(0)).toEqual([]));
+  afterAll(() => browser.close());
+
+  it('asks for a token, and refuses a wrong one', async () => {
+    await shows('form', 'This cluster is secured');
+    await signIn('wrong');
+    await shows('[role=alert]', 'The token was refused');
+    expect(await texts('.nodes')).toEqual([]);
+    await expectAccessible();
+  });
+
+  it('shows a monitor the cluster, and no keys', async () => {
+    await signIn(await createToken({ name: 'monitor', role: 'monitor' }));
+    await shows('.health.good', '3 of 3');
+    await shows('.masthead', `Seen from n1 ${cluster.addresses[0]}`);
+    await shows('.keys', 'This token may not list these keys');
+  });
+
+  it('lets a reader list its prefix, and explains why it cannot write', async () => {
+    await client.put('shop/total', '7');
+    await signIn(await createToken({ name: 'shop', role: 'reader', prefixes: ['shop/'] }));
+    await shows('.keys', 'This token may not list these keys');
+    await fill(FILTER, 'shop/');
+    await press('shop/total');
+    await press('Save');
+    await shows('dialog [role=alert]', 'This token may not write this key');
+    await page.keyboard.press('Escape');
+  });
+
+  it('shows new keys live, markup as text, and binary values as hex', async () => {
+    await signIn(cluster.adminToken);
+    await shows('.keys tbody', 'shop/total');
+    const markup = '<img src="//127.0.0.1:1/" onerror="document.title=1">';
+    await client.put(markup, '<b>bold</b>');
+    await client.put('binary', Uint8Array.of(0xff, 0));
+    await shows('.keys tbody', 'hex ff 00');
+    expect((await texts('.keys tbody bdi')).slice(0, 2)).toEqual([markup, '<b>bold</b>']);
+    expect(await texts('.keys :is(img, b)')).toEqual([]);
+    await expectAccessible();
+  });
+
+  it('writes nothing after a conflict until the user has seen the other value', async () => {
+    await press('shop/total');
+    await fill('dialog textarea', 'mine');
+    await client.put('shop/total', 'theirs');
+    await press('Save');
+    await shows('dialog [role=alert]', /Conflict: the key has changed\. Nothing was written.*theirs/);
+    expect((await client.get('shop/total'))?.text).toBe('theirs');
+    await expectAccessible();
+
+    await press('Save');
+    await shows('.keys tbody', 'mine');
+  });
+
+  it('pages through keys, and creates and deletes one', async () => {
+    await Promise.all(Array.from({ length: 10 }, (_, digit) => client.put(`p/${digit}`, '')));
+    await fill(FILTER, 'p/');
+    await shows('.keys tbody th', /^p\/0.*p\/9$/);
+    await press('New key');
+    await fill('dialog input', 'p/x/../é?');
+    await press('Save');
+    await page.locator('.keys [aria-disabled=false]::-p-text(Next)').click();
+    await shows('.keys tbody th', /^p\/x\/\.\.\/é\?$/);
+
+    await press('p/x');
+    await press('Delete');
+    await press('Confirm deletion');
+    await shows('.keys', 'No more keys');
+    expect(await client.count({ prefix: 'p/' })).toBe(10);
+  });
+
+  it('shows a killed node within 2 s', async () => {
+    const startedMs = performance.now();
+    await kill(2);
+    await shows('.nodes tbody tr', new RegExp(`${cluster.addresses[2]}\\s*No answer`));
+    expect(performance.now() - startedMs).toBeLessThan(KILL_SHOWN_MS_MAX);
+    await shows('.health:not(.good)', '2 of 3');
+  });
+
+  it('loads with two of three nodes dead, and says so', async () => {
+    await kill(1);
+    await page.reload();
+    await shows('.health.bad', '1 of 3');
+    await shows(HEALTH, /quorum|majority/);
+    await press('Show table');
+    await shows('.groups tbody', 'no majority');
+    await expectAccessible();
+  });
+
+  it('fits a phone', async () => {
+    await page.setViewport({ width: 390, height: 800 });
+    expect(await page.evaluate('document.documentElement.scrollWidth')).toBe(390);
+  });
+
+  it('says when the serving node is gone, and keeps its last view', async () => {
+    await kill(0);
+    await shows(HEALTH, 'The node that serves this page does not answer');
+    expect(await texts('.outdated .nodes tbody tr')).toHaveLength(3);
+  });
+});
