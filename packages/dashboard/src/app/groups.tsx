@@ -57,7 +57,7 @@ function GroupTable({ groups, down }: Props): JSX.Element {
                   </th>
                   <td>
                     {state !== 'ok' ? (
-                      <Badge tone="bad">{state}</Badge>
+                      <Badge tone={state === 'leader does not answer' ? 'warn' : 'bad'}>{state}</Badge>
                     ) : leader > 0 ? (
                       <NodeChip node={leader} />
                     ) : (

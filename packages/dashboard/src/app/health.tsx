@@ -3,6 +3,7 @@ import type { JSX } from 'preact';
 import type { ClusterView } from '../view/cluster-view.ts';
 import { ToneIcon } from './badge.tsx';
 import { formatTime } from './format.ts';
+import { isServing } from './group-state.ts';
 
 const TONES = { healthy: 'good', degraded: 'warn', forming: 'warn', unavailable: 'bad' } as const;
 const LINKS_MAX = 4;
@@ -29,7 +30,7 @@ export function Health({ view, failure }: Props): JSX.Element {
           <Share label="Nodes up" count={view.nodes.filter(({ report }) => report).length} total={view.nodes.length} />
           <Share
             label="Groups serving"
-            count={view.groups.filter(({ state }) => state === 'ok').length}
+            count={view.groups.filter(isServing).length}
             total={view.groups.length}
           />
           <div>

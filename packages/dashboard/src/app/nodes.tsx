@@ -85,6 +85,7 @@ function NodeRow({ node, history }: { readonly node: NodeView; readonly history:
 function State({ node: { report, leaving } }: { readonly node: NodeView }): JSX.Element {
   if (report === undefined) return <Badge tone="bad">No answer</Badge>;
   if (report.diskState !== 'ok') return <Badge tone="bad">Disk {report.diskState}</Badge>;
+  if (report.recovering === true) return <Badge tone="warn">Recovering</Badge>;
   return leaving === undefined ? <Badge tone="good">Up</Badge> : <Badge tone="warn">Leaving</Badge>;
 }
 

@@ -7,6 +7,7 @@ import { useState } from 'preact/hooks';
 import type { GroupView } from '../view/cluster-view.ts';
 import { hueOf } from './badge.tsx';
 import { plural } from './format.ts';
+import { isServing } from './group-state.ts';
 
 /** Radii, in the units of the view box. */
 const EDGE = 170;
@@ -31,7 +32,7 @@ export function Ring({ groups, down }: Props): JSX.Element {
   const partitions = groups.slice(1);
   const count = partitions.length;
   const pointed = pointedId === undefined ? undefined : groups[pointedId];
-  const failing = partitions.filter(({ state }) => state !== 'ok').length;
+  const failing = partitions.filter((group) => !isServing(group)).length;
 
   const point = ({ currentTarget, clientX, clientY }: PointerEvent & { currentTarget: Element }): void => {
     const { left, top, width, height } = currentTarget.getBoundingClientRect();
