@@ -7,6 +7,7 @@ import type { Theme } from './use-theme.ts';
 
 /** The time axis starts at this width, and grows with the history. */
 const SPAN_SECONDS_MIN = 30;
+const HALF_LABEL_PX = 24;
 
 export interface Series {
   readonly label: string;
@@ -81,6 +82,11 @@ export function Chart({ title, timesMs, series, format, theme }: Props): JSX.Ele
   );
 }
 
+/** False if the right edge would cut off the label of this time. */
+function hasRoom(plot: uPlot, seconds: number): boolean {
+  return plot.valToPos(plot.scales['x']?.max ?? seconds, 'x') - plot.valToPos(seconds, 'x') >= HALF_LABEL_PX;
+}
+
 /** The colours are those that the style sheet gives the legend. */
 function appearance(figure: HTMLElement, format: Props['format']): Omit<uPlot.Options, 'width' | 'height'> {
   const { borderTopColor: line, fontFamily } = getComputedStyle(figure);
@@ -102,7 +108,7 @@ function appearance(figure: HTMLElement, format: Props['format']): Omit<uPlot.Op
         space: 80,
         incrs: [5, 10, 15, 30, 60, 120, 300, 600, 1800, 3600],
         grid: { show: false },
-        values: (_, ticks) => ticks.map((tick) => formatTime(tick * 1000)),
+        values: (plot, ticks) => ticks.map((tick) => (hasRoom(plot, tick) ? formatTime(tick * 1000) : '')),
       },
       { ...axis, size: 52, space: 28, grid: { stroke: line, width: 1 }, values: (_, ticks) => ticks.map(format) },
     ],

@@ -16,6 +16,13 @@ export function formatMs(ms: Figure): string {
   return ms < 999.5 ? `${Number(ms.toFixed(ms < 1 ? 2 : ms < 10 ? 1 : 0))} ms` : `${threeDigits(ms / 1000)} s`;
 }
 
+/** Rounded down. */
+export function formatDuration(ms: number): string {
+  const seconds = Math.floor(ms / 1000);
+  if (seconds < 120) return `${seconds} s`;
+  return seconds < 7200 ? `${Math.floor(seconds / 60)} min` : `${Math.floor(seconds / 3600)} h`;
+}
+
 export function formatBytes(bytes: Figure): string {
   if (typeof bytes !== 'number') return UNKNOWN;
   const power = Math.floor(Math.log10(Math.max(1, threeDigits(bytes))) / 3);

@@ -28,11 +28,7 @@ export function Health({ view, failure }: Props): JSX.Element {
       {view && failure === undefined && view.nodes.length > 0 && (
         <dl>
           <Share label="Nodes up" count={view.nodes.filter(({ report }) => report).length} total={view.nodes.length} />
-          <Share
-            label="Groups serving"
-            count={view.groups.filter(isServing).length}
-            total={view.groups.length}
-          />
+          <Share label="Groups serving" count={view.groups.filter(isServing).length} total={view.groups.length} />
           <div>
             <dt>Moves</dt>
             <dd>{view.groups.filter(({ move }) => move).length}</dd>

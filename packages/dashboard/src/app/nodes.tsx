@@ -2,7 +2,7 @@
 import type { JSX } from 'preact';
 import type { ClusterView, NodeView, Vitals } from '../view/cluster-view.ts';
 import { Badge, NodeChip } from './badge.tsx';
-import { formatBytes, formatCount, formatMs, plural } from './format.ts';
+import { formatBytes, formatCount, formatDuration, formatMs, plural } from './format.ts';
 import type { History } from './history.ts';
 import { fsyncP99Ms } from './history.ts';
 
@@ -61,7 +61,7 @@ function NodeRow({ node, history }: { readonly node: NodeView; readonly history:
   ];
   return (
     <tr>
-      <th scope="row">
+      <th scope="row" title={node.address}>
         <NodeChip node={id} isDown={!report} /> {node.address}
         {node.zone !== undefined && <span class="muted"> · {node.zone}</span>}
       </th>
@@ -76,6 +76,7 @@ function NodeRow({ node, history }: { readonly node: NodeView; readonly history:
       {silence && (
         <td class="reason muted" colSpan={COLUMNS.length} title={silence.reason}>
           {silence.reason}
+          {silence.forMs >= 1000 && ` · silent for at least ${formatDuration(silence.forMs)}`}
         </td>
       )}
     </tr>

@@ -3,7 +3,7 @@
  * style share a path, so the number of elements does not grow with the number of partitions. State: the group under the pointer.
  */
 import type { JSX } from 'preact';
-import { useState } from 'preact/hooks';
+import { useMemo, useState } from 'preact/hooks';
 import type { GroupView } from '../view/cluster-view.ts';
 import { hueOf } from './badge.tsx';
 import { plural } from './format.ts';
@@ -32,6 +32,7 @@ export function Ring({ groups, down }: Props): JSX.Element {
   const partitions = groups.slice(1);
   const count = partitions.length;
   const pointed = pointedId === undefined ? undefined : groups[pointedId];
+  const paths = useMemo(() => [...bands(partitions, down)], [groups, down]);
   const failing = partitions.filter((group) => !isServing(group)).length;
 
   const point = ({ currentTarget, clientX, clientY }: PointerEvent & { currentTarget: Element }): void => {
@@ -44,7 +45,7 @@ export function Ring({ groups, down }: Props): JSX.Element {
     ? [`Group ${pointed.id}`, leadership(pointed), pointed.members.map((node) => `n${node}`).join(' ')]
     : [
         plural(count, 'partition'),
-        failing > 0 ? `${failing} not serving` : 'and the metadata group:',
+        failing > 0 ? `${failing} not serving` : 'plus the metadata group,',
         failing > 0 || !groups[0] ? '' : leadership(groups[0]),
       ];
 
@@ -58,7 +59,7 @@ export function Ring({ groups, down }: Props): JSX.Element {
         onPointerMove={point}
         onPointerLeave={() => setPointedId(undefined)}
       >
-        {[...bands(partitions, down)].map(([style, path]) => (
+        {paths.map(([style, path]) => (
           <path key={style} class={style} d={path} />
         ))}
         {pointed && pointed.id > 0 && (
@@ -72,8 +73,8 @@ export function Ring({ groups, down }: Props): JSX.Element {
         <text y={27}>{centre[2]}</text>
       </svg>
       <p class="muted">
-        Leaders outside, followers inside.{' '}
-        {count > SEPARATED_MAX ? 'A gap is a replica that is down.' : 'Dashed replicas are down.'}
+        Leaders outside, followers inside
+        {down.size > 0 && (count > SEPARATED_MAX ? '; gaps are down' : '; dashed ones are down')}
       </p>
     </>
   );

@@ -2,7 +2,10 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { fromHex, fromText, percentEncode, preview, toHex, toText } from '../../src/app/keys/bytes.ts';
 
-const anyBytes = fc.oneof(fc.uint8Array().map((bytes) => Uint8Array.from(bytes)), fc.string({ unit: 'binary' }).map(fromText));
+const anyBytes = fc.oneof(
+  fc.uint8Array().map((bytes) => Uint8Array.from(bytes)),
+  fc.string({ unit: 'binary' }).map(fromText),
+);
 
 describe('bytes in the key browser', () => {
   it('survive the editor, as text or as hex', () => {

@@ -32,7 +32,13 @@ const writeRates = (...views: ClusterView[]): (number | null)[] =>
 describe('the history of views', () => {
   it('adds up the rates of the nodes and interpolates percentiles', () => {
     const views = [viewAt(0, { writes: [7] }, {}), viewAt(2000, { writes: [7, 0, 0, 60] }, { reads: [0, 0, 0, 40] })];
-    expect(views.reduce(record, NO_HISTORY).samples.at(-1)).toEqual({ atMs: 2000, writesPerSecond: 30, readsPerSecond: 20, medianMs: 1.5, p99Ms: 1.99 });
+    expect(views.reduce(record, NO_HISTORY).samples.at(-1)).toEqual({
+      atMs: 2000,
+      writesPerSecond: 30,
+      readsPerSecond: 20,
+      medianMs: 1.5,
+      p99Ms: 1.99,
+    });
   });
 
   it('leaves out a node that has restarted or was silent', () => {
@@ -51,7 +57,10 @@ describe('the history of views', () => {
   });
 
   it('is bounded', () => {
-    const { samples, readings } = Array.from({ length: 400 }, (_, second) => viewAt(second * 1000, {})).reduce(record, NO_HISTORY);
+    const { samples, readings } = Array.from({ length: 400 }, (_, second) => viewAt(second * 1000, {})).reduce(
+      record,
+      NO_HISTORY,
+    );
     expect([samples.length, readings.length]).toEqual([300, 10]);
   });
 

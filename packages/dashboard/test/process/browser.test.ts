@@ -26,7 +26,9 @@ describePage('the dashboard', () => {
   let origin: string;
 
   const texts = async (selector: string): Promise<string[]> =>
-    (await page.evaluate(`[...document.querySelectorAll(${JSON.stringify(selector)})].map((each) => each.textContent.trim())`)) as string[];
+    (await page.evaluate(
+      `[...document.querySelectorAll(${JSON.stringify(selector)})].map((each) => each.textContent.trim())`,
+    )) as string[];
   const shows = (selector: string, text: string | RegExp): Promise<void> =>
     expect.poll(async () => (await texts(selector)).join('|'), { timeout: 20_000, interval: 20 }).toMatch(text);
   const press = (label: string): Promise<void> => page.locator(`button::-p-text(${JSON.stringify(label)})`).click();
@@ -48,7 +50,8 @@ describePage('the dashboard', () => {
     for (const theme of ['dark', 'light']) {
       await page.emulateMediaFeatures([{ name: 'prefers-color-scheme', value: theme }]);
       await page.waitForSelector(`html[data-theme=${theme}]`);
-      const violations = await page.evaluate(`axe.run({ preload: false, resultTypes: ['violations'] }).then(({ violations }) => violations
+      const violations =
+        await page.evaluate(`axe.run({ preload: false, resultTypes: ['violations'] }).then(({ violations }) => violations
         .filter(({ impact }) => impact === 'serious' || impact === 'critical')
         .flatMap(({ id, nodes }) => nodes.map(({ html }) => id + ': ' + html)))`);
       expect(violations, theme).toEqual([]);
@@ -64,7 +67,8 @@ describePage('the dashboard', () => {
     page = await browser.newPage();
     await page.setViewport({ width: 1280, height: 1400 });
     page.on('request', (request) => {
-      if (!request.url().startsWith(`${origin}/`) || request.url().includes(cluster.adminToken)) faults.push(request.url());
+      if (!request.url().startsWith(`${origin}/`) || request.url().includes(cluster.adminToken))
+        faults.push(request.url());
     });
     page.on('pageerror', (error) => faults.push(String(error)));
     page.on('console', (message) => {

@@ -2,7 +2,7 @@
  * One page of keys, kept current. The watch only marks the page as outdated, and a new listing replaces it, so the page never has to
  * merge events and holds no more than one listing.
  *
- * Bounds: one listing at a time, at most two a second, and fewer if they are slow. A watch that exceeds its byte budget or fails is
+ * Bounds: one listing at a time, at most one a second, and fewer if they are slow. A watch that exceeds its byte budget or fails is
  * closed for a while, during which the page is polled.
  */
 import { useEffect, useRef, useState } from 'preact/hooks';
@@ -12,11 +12,14 @@ import { fromText, percentEncode } from './bytes.ts';
 import type { KeyPage } from './key-api.ts';
 import { listKeys } from './key-api.ts';
 
-const LIST_INTERVAL_MS = 500;
-/** After a listing, the page waits this many times as long as the listing took, up to the pause of the watch. */
+const CHECK_INTERVAL_MS = 100;
+const LIST_INTERVAL_MS = 1000;
+/** After a listing, the page waits this many times as long as the listing took, up to a limit. */
 const LIST_BACKOFF = 4;
-const WATCH_BYTES_PER_SECOND_MAX = 128 * 1024;
-const WATCH_PAUSE_MS = 5000;
+const LIST_PAUSE_MS_MAX = 5000;
+/** Beyond this, the page is always outdated, and polling costs the node less. */
+const WATCH_BYTES_PER_SECOND_MAX = 16 * 1024;
+const WATCH_PAUSE_MS = 10_000;
 
 export interface KeyPageState {
   /** The latest listing. It outlives an outage, but not a refusal. */
@@ -36,41 +39,53 @@ export function useKeyPage(prefix: string, pageName: string | undefined): KeyPag
   const freshness = useRef<Freshness>({ isWatched: false, isOutdated: true }).current;
 
   useEffect(() => whileVisible((signal) => keepWatching(prefix, freshness, signal)), [prefix]);
-  useEffect(
-    () =>
-      whileVisible(async (signal) => {
-        for (let isDue = true; !signal.aborted; isDue ||= freshness.isOutdated || !freshness.isWatched) {
-          const startedMs = performance.now();
-          if (isDue) {
-            freshness.isOutdated = false;
-            const { page, error } = await listKeys(prefix, pageName, signal).then<KeyPageState, KeyPageState>(
-              (page) => ({ page }),
-              (error: unknown) => ({ error }),
-            );
-            if (signal.aborted) return;
-            const isRefused = (statusOf(error) ?? 500) < 500 && error !== undefined;
-            setState((last) => ({
-              query,
-              error,
-              page: page ?? (last.query === query && !isRefused ? last.page : undefined),
-            }));
-            // The node logs every refusal, and repeating the request would not change it.
-            if (isRefused) return;
-            isDue = page === undefined;
-          }
-          await delay(LIST_INTERVAL_MS + Math.min(LIST_BACKOFF * (performance.now() - startedMs), WATCH_PAUSE_MS));
-        }
-      }),
-    [query],
-  );
+  useEffect(() => {
+    const show = ({ page, error }: KeyPageState): void =>
+      setState((last) => ({
+        query,
+        error,
+        page: page ?? (last.query === query && !isRefusal(error) ? last.page : undefined),
+      }));
+    return whileVisible((signal) => keepListing(() => listKeys(prefix, pageName, signal), show, freshness, signal));
+  }, [query]);
   return { ...state, isCurrent: state.query === query };
+}
+
+async function keepListing(
+  list: () => Promise<KeyPage>,
+  show: (state: KeyPageState) => void,
+  freshness: Freshness,
+  signal: AbortSignal,
+): Promise<void> {
+  while (!signal.aborted) {
+    const startedMs = performance.now();
+    freshness.isOutdated = false;
+    const state: KeyPageState = await list().then(
+      (page) => ({ page }),
+      (error: unknown) => ({ error }),
+    );
+    if (signal.aborted) return;
+    show(state);
+    if (isRefusal(state.error)) return;
+
+    const backoffMs = LIST_BACKOFF * (performance.now() - startedMs);
+    await delay(Math.min(Math.max(LIST_INTERVAL_MS, backoffMs), LIST_PAUSE_MS_MAX));
+    while (state.page && freshness.isWatched && !freshness.isOutdated && !signal.aborted)
+      await delay(CHECK_INTERVAL_MS);
+  }
+}
+
+/** Repeating such a request would only fill the node's audit log. */
+function isRefusal(error: unknown): boolean {
+  const status = statusOf(error);
+  return status !== undefined && status < 500 && status !== 429;
 }
 
 async function keepWatching(prefix: string, freshness: Freshness, signal: AbortSignal): Promise<void> {
   while (!signal.aborted) {
     const error = await watch(prefix, freshness, signal).catch((error: unknown) => error);
     freshness.isWatched = false;
-    if (statusOf(error) === 403) return;
+    if (isRefusal(error)) return;
     await delay(WATCH_PAUSE_MS);
   }
 }
