@@ -85,7 +85,7 @@ function NodeControls({ node, act }: { node: ControlledNode; act: Control['act']
 function hintFor({ nodes, nodesMax, load }: ControlState): string {
   const has = (wanted: ControlledNode['state']): boolean => nodes.some(({ state }) => state === wanted);
   if (has('down')) return 'A killed node stays down. Restart it and watch it catch up.';
-  if (has('paused')) return 'A paused node keeps its connections but answers nothing. Resume it to bring it back.';
+  if (has('paused')) return 'A paused node stays connected but is silent. Resume it.';
   if (has('spare')) return 'A spare holds no data. Join makes it a member.';
   if (!load.running) return 'Start the load, then kill a node and watch the others take over.';
   if (nodes.length === nodesMax) return `Kill a node to watch a failover. ${nodesMax} nodes are the limit here.`;

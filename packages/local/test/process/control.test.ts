@@ -10,7 +10,7 @@ import { text } from 'node:stream/consumers';
 import { fileURLToPath } from 'node:url';
 import { connect } from '@kvorum/client';
 import { launch } from 'puppeteer-core';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { CHROMIUM, describePage } from '../../../../simulations/test/report/chromium.ts';
 import { isPosix } from '../../../server/test/process/support/platform.ts';
 import { LOAD_PREFIX } from '../../src/control/demo-load.ts';
@@ -137,7 +137,8 @@ describe.runIf(isPosix)('the dashboard of kvorum local', () => {
 
   describePage('the control panel', () => {
     test('works once it has the token, which leaves the address bar and survives a reload', async () => {
-      await using browser = await launch({ executablePath: CHROMIUM, args: ['--no-sandbox'] });
+      const browser = await launch({ executablePath: CHROMIUM, args: ['--no-sandbox'] });
+      onTestFinished(() => browser.close());
       const page = await browser.newPage();
       page.setDefaultTimeout(WAIT.timeout);
       await page.goto(`${local.origin}/ui/`);
