@@ -89,6 +89,13 @@ describe('the three sources', () => {
     expect(flags).toMatchObject({ allowedHosts: ['flag'], metricsDebug: false });
   });
 
+  it('turn the HTTP API off', () => {
+    expect(parse([]).httpApi).toBe(true);
+    expect(parse(['--no-http-api']).httpApi).toBe(false);
+    expect(parse([], { KVORUM_NO_HTTP_API: 'true' }).httpApi).toBe(false);
+    expect(parse(config('no-http-api = true'), { KVORUM_NO_HTTP_API: 'false' }).httpApi).toBe(true);
+  });
+
   it('name the origin of options that contradict each other', () => {
     expect(() => parse(config('cluster-size = 5'), { KVORUM_SEEDS: 'a:1, b:2, c:3' })).toThrow(
       /--cluster-size is 5, but --seeds names 3.*\n\(--seeds is set by KVORUM_SEEDS\)\n\(--cluster-size is set by .*kvorum.toml\)/,

@@ -46,6 +46,22 @@ describe('the socket budget', () => {
     expect([upgraded.destroyed, plain.destroyed, idle.destroyed]).toEqual([false, false, true]);
   });
 
+  it('counts connections of the HTTP API as clients, and evicts only idle ones for another client', () => {
+    const { budget, accept, metrics } = rig();
+    const request = () => {
+      const socket = accept();
+      return { socket, isAdmitted: budget.admitRequest(socket) && budget.admitApiClient(socket, 2) };
+    };
+    const [busy, idle, refused] = [request(), request(), request()];
+    expect([busy, idle, refused].map(({ isAdmitted }) => isAdmitted)).toEqual([true, true, false]);
+    budget.onAnswered(idle.socket);
+    for (let probes = 0; probes < 3; probes += 1) expect(budget.admitRequest(accept())).toBe(true);
+    expect([busy.socket.destroyed, idle.socket.destroyed]).toEqual([false, false]);
+    expect(request().isAdmitted).toBe(true);
+    expect([busy.socket.destroyed, idle.socket.destroyed, budget.held]).toEqual([false, true, 2]);
+    expect(metrics.value('connections_evicted_total', { reason: 'idle' })).toBe(1);
+  });
+
   it('makes room for a client at the expense of silent WebSockets only', () => {
     const { budget, upgrade } = rig();
     const [active, older, newer] = [upgrade(), upgrade(), upgrade()];

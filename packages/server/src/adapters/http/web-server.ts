@@ -30,6 +30,7 @@ import { answerHttp, sendError } from './pages.ts';
 import { relay } from './relay.ts';
 import type { RequestGuard } from './request-guard.ts';
 import type { SocketBudget } from './socket-budget.ts';
+import { WebRequest } from './web-request.ts';
 
 export interface WebHandlers {
   readonly settings: Settings;
@@ -86,6 +87,7 @@ export async function listen(at: Address, handlers: WebHandlers): Promise<WebSer
   const { budget, guard, loadApi } = handlers;
   const { headersTimeoutMs, httpIdleMs, httpTransferMsMax, keepAliveMs } = handlers.settings.timings;
   const options = {
+    IncomingMessage: WebRequest,
     headersTimeout: headersTimeoutMs,
     requestTimeout: Math.max(httpTransferMsMax, headersTimeoutMs),
     keepAliveTimeout: httpIdleMs,

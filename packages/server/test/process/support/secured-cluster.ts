@@ -28,6 +28,8 @@ export type Mode = 'open' | 'transitional' | 'secured';
 
 /** What a request presents: headers, and a client certificate in PEM. */
 export interface Caller {
+  /** Default: GET. */
+  readonly method?: string;
   readonly headers?: Record<string, string>;
   readonly cert?: string;
   readonly key?: string;
