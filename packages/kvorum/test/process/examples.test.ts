@@ -5,8 +5,9 @@
  * - A `console` block is a session at the prompt. Its output must match, apart from version numbers.
  * - In an `sh` block, each line that runs `kvorum client` or `kvorum levels` must succeed and print a result. Other lines install
  *   software or bind fixed ports, and are not run.
+ * - A `python` block, or an `sh` block with `# =>` comments, is a script. It must print what those comments say; `…` stands for any text.
  */
-import { execFile } from 'node:child_process';
+import { execFile, spawnSync } from 'node:child_process';
 import { mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -39,6 +40,9 @@ const commands = blocks
   .filter(({ language }) => language === 'sh')
   .flatMap(({ place, code }) => code.split('\n').map((line) => ({ place, line })))
   .filter(({ line }) => /^[^#]*\bkvorum (client|levels)\b/.test(line));
+const pythonScripts = blocks.filter(({ language }) => language === 'python');
+const shellScripts = blocks.filter(({ language, code }) => language === 'sh' && code.includes('# => '));
+const hasPython = process.env['CI'] !== undefined || spawnSync('python3', ['--version']).status === 0;
 
 const bench = new Bench();
 let project: string;
@@ -68,7 +72,8 @@ function withRealAddresses(code: string): string {
 
 /** Resolves with standard output, and rejects unless the exit status is 0. */
 async function run(file: string, args: readonly string[], input = ''): Promise<string> {
-  const env = { ...process.env, HOME: project, NO_COLOR: '1', FORCE_COLOR: undefined, key: 'key', value: 'value' };
+  const plain = { HOME: project, NO_COLOR: '1', FORCE_COLOR: undefined, no_proxy: '*' };
+  const env = { ...process.env, ...plain, key: 'key', value: 'value' };
   const running = promisify(execFile)(file, args, { cwd: project, env, timeout: RUN_MS_MAX });
   if (input !== '') running.child.stdin?.write(input);
   running.child.stdin?.end();
@@ -108,5 +113,21 @@ describe.runIf(isPosix)('shell commands', () => {
       .replace(/(npx )?kvorum /, () => '"$0" "$1" ');
     // The line that opens the prompt reads its commands from standard input instead.
     expect(await run('sh', ['-c', `exec < script.txt; ${script}`, process.execPath, kvorum])).not.toBe('');
+  });
+});
+
+describe.runIf(isPosix)('scripts', () => {
+  function expectedOutput(code: string): RegExp {
+    const lines = [...code.matchAll(/# => (.*)/g)].map(([, line = '']) => line);
+    const escaped = lines.join('\n').replaceAll(/[$()*+.?[\\\]^{|}]/g, '\\$&');
+    return new RegExp(`^${escaped.replaceAll('…', '.+')}\n?$`);
+  }
+
+  it.each(shellScripts)('$place prints what its comments say', async ({ code }) => {
+    expect(await run('sh', ['-ec', withRealAddresses(code)])).toMatch(expectedOutput(code));
+  });
+
+  it.runIf(hasPython).each(pythonScripts)('$place prints what its comments say', async ({ code }) => {
+    expect(await run('python3', ['-'], withRealAddresses(code))).toMatch(expectedOutput(code));
   });
 });
