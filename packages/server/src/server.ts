@@ -256,7 +256,11 @@ async function startWeb(
   return web;
 
   async function loadApi(admit: Admit): Promise<Api> {
-    const { createNodeApi } = await import('./node-api.ts');
+    const { createNodeApi } = await import('./node-api.ts').catch((error: Error) => {
+      const remedy = 'if Kvorum was reinstalled or upgraded, restart this node';
+      logger.error(`cannot load the HTTP API: ${error.message}; ${remedy}`, { event: 'http.failed' });
+      throw error;
+    });
     // The node is created in the turn in which the port opens.
     const node = running.node as Node;
     const address = advertisedAddress(flags, web.address);

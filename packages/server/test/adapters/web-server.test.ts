@@ -6,6 +6,7 @@ import type { Address } from '@kvorum/common';
 import { CLIENT_PATH, CLIENT_PROTOCOL_VERSION, CLIENT_SUBPROTOCOL } from '@kvorum/common';
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { WebSocket } from 'ws';
+import type { Api } from '../../src/adapters/http/api-mount.ts';
 import type { PageSources } from '../../src/adapters/http/pages.ts';
 import { healthChecks, livenessChecks, readinessChecks } from '../../src/adapters/http/probes.ts';
 import type { WebServer } from '../../src/adapters/http/web-server.ts';
@@ -189,6 +190,16 @@ it('a refused upgrade is over, also for a client that keeps its half of the conn
   const poke = (): void => void (socket.destroyed || socket.write('more', () => setImmediate(poke)));
   poke();
   await lost;
+});
+
+it('an API that cannot be loaded fails the request, and is loaded again by the next', async () => {
+  const api: Api = { serve: (_request, response) => void response.end(), close: () => Promise.resolve() };
+  const loadApi = vi.fn<() => Promise<Api>>().mockRejectedValueOnce(new Error('gone')).mockResolvedValue(api);
+  const address = await serve({ ...fakeNode(), loadApi });
+  const { status, body } = await ask(address, '/v1/kv/k');
+  expect(status).toBe(503);
+  expect(JSON.parse(body)).toMatchObject({ code: 'unavailable', outcome: 'not-applied' });
+  expect((await ask(address, '/v1/kv/k')).status).toBe(200);
 });
 
 describe('another protocol version', () => {
