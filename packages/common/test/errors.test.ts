@@ -31,6 +31,7 @@ const table: readonly (readonly [ErrorCode, retryable: boolean, Outcome])[] = [
   ['limit-exceeded', false, 'not-applied'],
   ['invalid-value', false, 'not-applied'],
   ['bad-cursor', false, 'not-applied'],
+  ['idempotency-conflict', false, 'not-applied'],
 ];
 
 describe('errors', () => {

@@ -45,6 +45,7 @@ function filled(): MetricsRegistry {
   metrics.gauge('watch_history_bytes').set(4096);
   metrics.counter('watch_changes_sent_total').add(5);
   metrics.counter('watch_subscriptions_ended_total', { reason: 'compacted' }).add(1);
+  metrics.counter('http_requests_total', { route: 'getKey', status: '200' }).add(1);
   metrics.counter('reads_deferred_total').add(1);
   metrics.counter('turns_cut_total').add(1);
   metrics.counter('frames_deferred_total').add(1);
