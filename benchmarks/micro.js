@@ -53,15 +53,21 @@ const cases = {
   'applied, and made records of': { bytes: 900, round: applied(takeRecords) },
   'synced to the log': { bytes: 200, round: await log() },
   'checked for linearizability': { bytes: 2100, round: checked() },
-  'simulated, from the client to three disks and back': { bytes: 3000, rounds: 100, round: simulated((put) => put) },
+  // The change rings double at 32,768 and 65,536 puts. The measured rounds lie in between, so that only garbage counts.
+  'simulated, from the client to three disks and back': {
+    bytes: 3000,
+    warmUp: 340,
+    rounds: 100,
+    round: simulated((put) => put),
+  },
   'simulated, a get of the same': { bytes: 1200, rounds: 100, round: simulated(({ key }) => ({ type: 'get', key })) },
 };
 
 let isTooMuch = false;
 print(['part', 'a second', 'bytes left', 'allowed']);
 print(['---', '--:', '--:', '--:']);
-for (const [name, { bytes: allowed, rounds = ROUNDS, round }] of Object.entries(cases)) {
-  for (let i = 0; i < ROUNDS; i += 1) await round();
+for (const [name, { bytes: allowed, warmUp = ROUNDS, rounds = ROUNDS, round }] of Object.entries(cases)) {
+  for (let i = 0; i < warmUp; i += 1) await round();
   globalThis.gc();
   // What buffers had is given back a moment later.
   await delay(20);
