@@ -1,8 +1,9 @@
+import { showDuration } from '@kvorum/common';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { CommandReader } from '../src/command-reader.ts';
 import { commandTable } from '../src/command-table.ts';
-import { parseDuration, showDuration } from '../src/duration.ts';
+import { parseDuration } from '../src/duration.ts';
 import { helpOverview } from '../src/help.ts';
 import { parseCommand } from '../src/parse-command.ts';
 import { shellWord } from '../src/words.ts';

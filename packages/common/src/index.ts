@@ -14,6 +14,7 @@ export * from './client-protocol/status-frame.ts';
 export { closestName } from './closest-name.ts';
 export * from './codec.ts';
 export * from './deprecated.ts';
+export * from './duration.ts';
 export * from './errors.ts';
 export * from './fnv1a.ts';
 export * from './host-resolver.ts';

@@ -1,6 +1,7 @@
 /**
  * Query parameters: their kinds, and the parser of a query string. Stateless.
  */
+import { readDuration, showDuration } from '@kvorum/common';
 import { badRequest, quote } from './errors.ts';
 import { percentDecode } from './percent-decode.ts';
 import type { JsonSchema } from './schema.ts';
@@ -14,8 +15,6 @@ export interface Parameter<Value> {
   parse(bytes: Uint8Array, name: string): Value;
 }
 
-const UNIT_MS: Readonly<Record<string, number>> = { ms: 1, s: 1000, m: 60_000, h: 3_600_000, d: 86_400_000 };
-const TERM = /(\d+(?:\.\d+)?)(ms|s|m|h|d)/gy;
 const decoder = new TextDecoder('utf-8', { ignoreBOM: true });
 
 export function textOf(bytes: Uint8Array): string {
@@ -57,18 +56,13 @@ export function integer(description: string, min?: number, max?: number): Parame
 export function duration(description: string, minMs: number, maxMs: number): Parameter<number> {
   const json = { type: 'string', pattern: '^(0|([0-9]+(\\.[0-9]+)?(ms|s|m|h|d))+)$' };
   return parsed(description, json, (value, name) => {
-    const terms = [...value.matchAll(TERM)];
-    if (value !== '0' && (value === '' || terms.map(([term]) => term).join('') !== value))
+    const exactMs = value === '0' ? 0 : readDuration(value);
+    if (exactMs === undefined)
       throw badRequest(`${name} must be a duration with a unit, such as 500ms, 10s, 5m or 1h30m, not ${quote(value)}`);
-    const ms = Math.round(terms.reduce((sum, [, count, unit = '']) => sum + Number(count) * (UNIT_MS[unit] ?? 0), 0));
+    const ms = Math.round(exactMs);
     if (ms >= minMs && ms <= maxMs) return ms;
     throw badRequest(`${name} must be from ${showDuration(minMs)} to ${showDuration(maxMs)}, not ${quote(value)}`);
   });
-}
-
-function showDuration(ms: number): string {
-  const [unit, unitMs] = Object.entries(UNIT_MS).findLast(([, each]) => ms >= each && ms % each === 0) ?? ['ms', 1];
-  return `${ms / unitMs}${unit}`;
 }
 
 export const timeout = duration('How long the node tries, including retries. Default: 5s.', 1, 300_000);

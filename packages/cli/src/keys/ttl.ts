@@ -2,9 +2,9 @@
  * `ttl`, `touch` and `persist`: read and change the expiry of a key.
  */
 import type { CallOptions, Client } from '@kvorum/client';
+import { showDuration } from '@kvorum/common';
 import type { CommandSpec } from '../command-spec.ts';
 import { keyArgument, sections } from '../command-spec.ts';
-import { showDuration } from '../duration.ts';
 import { exitStatus } from '../exit-status.ts';
 import { bytesToJson } from '../json-printer.ts';
 import type { Report } from '../report.ts';

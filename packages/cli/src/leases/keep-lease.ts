@@ -5,7 +5,7 @@
 import { setTimeout } from 'node:timers/promises';
 import type { Client } from '@kvorum/client';
 import { KvorumError } from '@kvorum/client';
-import { showDuration } from '../duration.ts';
+import { showDuration } from '@kvorum/common';
 import { exitStatus } from '../exit-status.ts';
 import type { Foreground } from '../report.ts';
 import { escapeControls } from '../terminal-text.ts';

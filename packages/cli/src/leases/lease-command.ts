@@ -2,11 +2,12 @@
  * `lease`: grants leases and manages them by id. A lease outlives the process that granted it.
  */
 import type { Client, LeaseInfo, RequestOptions } from '@kvorum/client';
+import { showDuration } from '@kvorum/common';
 import type { Given } from '../command-arguments.ts';
 import type { CommandSpec } from '../command-spec.ts';
 import { sections } from '../command-spec.ts';
 import { didYouMean } from '../did-you-mean.ts';
-import { leaseTtlRange, parseDuration, showDuration } from '../duration.ts';
+import { leaseTtlRange, parseDuration } from '../duration.ts';
 import { exitStatus } from '../exit-status.ts';
 import type { Report } from '../report.ts';
 import { showBytes } from '../show-bytes.ts';

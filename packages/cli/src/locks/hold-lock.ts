@@ -6,7 +6,7 @@
 import { once } from 'node:events';
 import type { Client, HeldLock } from '@kvorum/client';
 import { KvorumError } from '@kvorum/client';
-import { showDuration } from '../duration.ts';
+import { showDuration } from '@kvorum/common';
 import { exitStatus } from '../exit-status.ts';
 import { bytesToJson } from '../json-printer.ts';
 import type { Foreground, Report } from '../report.ts';

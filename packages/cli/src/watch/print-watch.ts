@@ -4,7 +4,7 @@
  * Invariant: that cursor is never ahead of the events that were written.
  */
 import type { Client, WatchEvent } from '@kvorum/client';
-import { showDuration } from '../duration.ts';
+import { showDuration } from '@kvorum/common';
 import { exitStatus } from '../exit-status.ts';
 import { bytesToJson } from '../json-printer.ts';
 import type { Foreground, Message } from '../report.ts';
