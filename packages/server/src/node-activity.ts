@@ -49,7 +49,7 @@ export class NodeActivity implements NodeObserver {
   status(): Record<string, unknown> {
     const nowMs = this.#clock.monotonicMs();
     const requests = (operations: readonly RequestOperation[]): number[] =>
-      bucketCounts(operations.map((operation) => this.#metrics.buckets('request_duration_seconds', { operation })));
+      bucketCounts(operations.map((operation) => this.#servedBuckets(operation)));
     return {
       vitals: {
         startedAtMs: this.#startedAtMs,
@@ -61,6 +61,12 @@ export class NodeActivity implements NodeObserver {
       // Ages, unlike times, need no agreement between clocks.
       events: this.#events.map(({ atMs, fields }) => ({ ...fields, ageMs: Math.round(nowMs - atMs) })),
     };
+  }
+
+  #servedBuckets(operation: RequestOperation): number[] {
+    const all = this.#metrics.buckets('request_duration_seconds', { operation });
+    const failed = this.#metrics.buckets('failed_request_duration_seconds', { operation });
+    return all.map((count, bucket) => count - (failed[bucket] ?? 0));
   }
 
   #record(fields: object): void {

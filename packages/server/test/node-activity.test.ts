@@ -1,6 +1,8 @@
 import type { Layout } from '@kvorum/common';
 import { MetricsRegistry } from '@kvorum/common';
 import { expect, test } from 'vitest';
+import { refusal } from '../src/core/replies.ts';
+import { RequestMetrics } from '../src/core/requests/request-metrics.ts';
 import { NodeActivity } from '../src/node-activity.ts';
 
 function rig() {
@@ -31,6 +33,17 @@ test('the vitals count reads, writes and fsyncs by latency', () => {
     writes: [0, 3],
     fsyncs: [...Array<number>(17).fill(0), 1],
   });
+});
+
+test('the vitals leave out requests that failed', () => {
+  const { metrics, activity } = rig();
+  const requests = new RequestMetrics(metrics);
+  const get = { type: 'read', query: { type: 'get', key: Uint8Array.of(1) } } as const;
+  requests.note(get, { type: 'value', found: undefined, served: { group: 1, node: 1, revision: 1 } }, 0.4);
+  for (const code of ['unavailable', 'outcome-unknown', 'busy'] as const)
+    for (const tookMs of [0.4, 60_000]) requests.note(get, refusal(code, 'no quorum'), tookMs);
+  expect(activity.status()['vitals']).toMatchObject({ reads: [0, 1] });
+  expect(metrics.buckets('request_duration_seconds', { operation: 'get' }).at(-1)).toBe(7);
 });
 
 test('a change of members is a move, and a change of their order is not', () => {

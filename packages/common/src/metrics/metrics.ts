@@ -104,6 +104,12 @@ export const metricFamilies = {
     help: 'Latency of client requests, from arrival at this node to the reply.',
     labels: { operation: requestOperations },
   },
+  failed_request_duration_seconds: {
+    kind: 'histogram',
+    unit: 'seconds',
+    help: 'The part of request_duration_seconds with the outcome refused, unknown or busy.',
+    labels: { operation: requestOperations },
+  },
   stage_duration_seconds: {
     kind: 'histogram',
     unit: 'seconds',

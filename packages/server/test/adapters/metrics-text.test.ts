@@ -46,6 +46,7 @@ function filled(): MetricsRegistry {
   metrics.counter('watch_changes_sent_total').add(5);
   metrics.counter('watch_subscriptions_ended_total', { reason: 'compacted' }).add(1);
   metrics.counter('http_requests_total', { route: 'getKey', status: '200' }).add(1);
+  metrics.histogram('failed_request_duration_seconds', { operation: 'put' }).observe(0.001);
   metrics.counter('reads_deferred_total').add(1);
   metrics.counter('turns_cut_total').add(1);
   metrics.counter('frames_deferred_total').add(1);

@@ -26,6 +26,8 @@ import {
 
 type RequestOutcome = (typeof requestOutcomes)[number];
 
+const FAILURES: readonly RequestOutcome[] = ['refused', 'unknown', 'busy'];
+
 interface Handles {
   readonly count: Counter;
   readonly duration: Histogram;
@@ -37,11 +39,13 @@ export class RequestMetrics {
   constructor(metrics: Metrics) {
     for (const operation of requestOperations) {
       const ofOperation = new Map<RequestOutcome, Handles>();
+      const duration = metrics.histogram('request_duration_seconds', { operation });
+      const failedDuration = alsoAsFailed(duration, metrics, operation);
       for (const outcome of requestOutcomes) {
         const labels = { operation, outcome };
         ofOperation.set(outcome, {
           count: metrics.counter('requests_total', labels),
-          duration: metrics.histogram('request_duration_seconds', { operation }),
+          duration: FAILURES.includes(outcome) ? failedDuration : duration,
         });
       }
       this.#handles.set(operation, ofOperation);
@@ -85,6 +89,18 @@ export class RequestMetrics {
     handles?.count.add(count);
     handles?.duration.observe(tookMs / 1000, count);
   }
+}
+
+/** The first failure binds the second series, because most operations never fail. */
+function alsoAsFailed(duration: Histogram, metrics: Metrics, operation: RequestOperation): Histogram {
+  let failed: Histogram | undefined;
+  return {
+    observe(seconds, count) {
+      failed ??= metrics.histogram('failed_request_duration_seconds', { operation });
+      failed.observe(seconds, count);
+      duration.observe(seconds, count);
+    },
+  };
 }
 
 function operationOf(request: Exclude<GroupRequest, { type: 'execute' }>): RequestOperation {
