@@ -143,6 +143,34 @@ it('limits the number of streams, and frees the place of a reader that leaves', 
   await expect.poll(() => statusOf(api), POLL).toBe(200);
 });
 
+it('gives a token half of the streams that others leave free', async () => {
+  const credentials = ['Bearer a', 'Bearer b', 'Bearer c'];
+  const api = await serve({ credentials, limits: { httpEventStreamsMax: 4 } });
+  const streams: Response[] = [];
+  const open = async (token: string): Promise<number> => {
+    const response = await fetch(`${api.url}/v1/watch?key=k`, { headers: { authorization: `Bearer ${token}` } });
+    streams.push(response);
+    return response.status;
+  };
+  for (const [token, status] of [
+    ['a', 200],
+    ['a', 200],
+    ['a', 503],
+    ['b', 200],
+    ['b', 503],
+    ['c', 200],
+  ] as const)
+    expect(await open(token), `request ${streams.length}`).toBe(status);
+  for (const { body } of streams) await body?.cancel();
+  for (const token of 'aa') await expect.poll(() => open(token), POLL).toBe(200);
+});
+
+it('gives all streams to callers without a token', async () => {
+  const api = await serve({ limits: { httpEventStreamsMax: 2 } });
+  await watch(api, 'key=k');
+  expect(await statusOf(api)).toBe(200);
+});
+
 /** Each becomes an event of 6 MiB, so together they exceed the buffers of a socket. */
 async function writeLargeValues(key: string): Promise<void> {
   for (let n = 0; n < 3; n += 1) await cluster.client.put(key, new Uint8Array(2 ** 20));

@@ -5,6 +5,7 @@ import { once } from 'node:events';
 import type { IncomingHttpHeaders, OutgoingHttpHeaders } from 'node:http';
 import { createServer, request } from 'node:http';
 import type { AddressInfo } from 'node:net';
+import type { Client } from '@kvorum/client';
 import type { Limits, Timings } from '@kvorum/common';
 import { settingsWith } from '@kvorum/common';
 import type { TestCluster } from '@kvorum/testing/cluster';
@@ -37,6 +38,8 @@ export interface TestApi {
 }
 
 export interface TestApiOptions {
+  /** Values of the Authorization header that each get a client. Any other caller is anonymous. */
+  readonly credentials?: readonly string[];
   readonly routes?: readonly Route[];
   readonly limits?: Partial<Limits>;
   readonly timings?: Partial<Timings>;
@@ -44,14 +47,19 @@ export interface TestApiOptions {
 
 /** Each call stands for another node: it has a client of its own. */
 export async function serveApi(cluster: TestCluster, options: TestApiOptions = {}): Promise<TestApi> {
-  const { routes = [], limits = {}, timings } = options;
+  const { credentials = [], routes = [], limits = {}, timings } = options;
   const client = await cluster.connect();
+  const clients = new Map<string, Client>();
+  for (const credential of credentials) clients.set(credential, await cluster.connect());
   const errors: unknown[] = [];
   const api = new HttpApi({
     // The one client must outlive the test.
     settings: settingsWith({ limits, timings: { httpIdleMs: 3_600_000, ...timings } }),
     routes,
-    authenticate: () => ({ id: 'anonymous', connect: () => client }),
+    authenticate: ({ headers: { authorization = '' } }) => ({
+      id: clients.has(authorization) ? authorization : 'anonymous',
+      connect: () => clients.get(authorization) ?? client,
+    }),
     onError: (error) => errors.push(error),
   });
   const server = createServer((request, response) => api.serve(request, response));
