@@ -138,6 +138,18 @@ it('withdraws the claim of a request whose wait has ended', async () => {
   await held.release();
 });
 
+it('reports an unknown outcome if the wait ends while the claim is in flight', async () => {
+  // Opens the session, so that the claim is sent at once.
+  await one.client.put('in-flight', '');
+  cluster.partition([one.client], cluster.nodes);
+  const request: Request = ['POST', '/v1/locks/in-flight?wait=300ms&ttl=1h'];
+  const late = await send(one, 'in-flight', request).finally(() => cluster.heal());
+  expect(late).toMatchObject({ status: 504, json: { code: 'timeout', outcome: 'unknown' } });
+  const holders = async () => (await cluster.client.mutex('in-flight').state()).holders;
+  await expect.poll(holders, { timeout: 10_000 }).toHaveLength(1);
+  expect((await send(other, 'in-flight', request)).json).toMatchObject({ token: (await holders())[0]?.token });
+});
+
 it('executes concurrent requests once, and repeats the response after all nodes restart', async () => {
   const request: Request = ['POST', '/v1/add/counter?timeout=30s'];
   const answers = await Promise.all([one, other, one, other].map((api) => send(api, 'count', request)));

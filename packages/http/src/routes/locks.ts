@@ -1,7 +1,8 @@
 /**
  * Mutexes and semaphores.
  *
- * Invariant: the node renews a claim only while its request is open. It then hands the claim's lease over to the caller, or withdraws it.
+ * Invariant: the node renews a claim only while its request is open. It then hands the claim's lease over to the caller, or withdraws it,
+ * unless the group may have stored it for an idempotency key. That outcome is reported as unknown.
  */
 import type { HeldLock, Lock } from '@kvorum/client';
 import { handOverLease, KvorumError } from '@kvorum/client';
@@ -78,7 +79,7 @@ async function waitFor(lock: Lock, permits: number, waitMs: number, call: Call):
   try {
     held = await lock.acquire({ ...options, timeoutMs: waitMs, signal });
   } catch (error) {
-    const isLate = error instanceof KvorumError && error.code === 'timeout';
+    const isLate = error instanceof KvorumError && error.code === 'timeout' && error.outcome === 'not-applied';
     // A wait also times out during an outage, which the caller should be told instead.
     if (isLate && (await lock.state({ timeoutMs: options.timeoutMs, signal })).holders.length >= permits)
       return undefined;

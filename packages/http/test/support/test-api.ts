@@ -28,6 +28,8 @@ export interface Sent {
 }
 
 export interface TestApi {
+  /** The client of anonymous callers. */
+  readonly client: Client;
   readonly port: number;
   /** Without a final slash. */
   readonly url: string;
@@ -67,6 +69,7 @@ export async function serveApi(cluster: TestCluster, options: TestApiOptions = {
   await once(server.listen(0, '127.0.0.1'), 'listening');
   const { port } = server.address() as AddressInfo;
   return {
+    client,
     port,
     url: `http://127.0.0.1:${port}`,
     send: (method, path, sent) => send(port, method, path, sent),

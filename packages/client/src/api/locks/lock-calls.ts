@@ -80,7 +80,9 @@ async function acquire(lock: Definition, value: Uint8Array, options: AcquireOpti
     const isLate = cause instanceof KvorumError && (cause.code === 'timeout' || cause.code === 'unavailable');
     if (!isLate || timeoutMs === Infinity) throw cause;
     const message = `the lock was not acquired within ${timeoutMs} ms: ${cause.message}`;
-    throw new KvorumError('timeout', message, { cause, outcome: 'not-applied' });
+    // A claim with an idempotency key cannot always be withdrawn.
+    const outcome = options.idempotency === undefined ? 'not-applied' : cause.outcome;
+    throw new KvorumError('timeout', message, { cause, outcome });
   }
 }
 

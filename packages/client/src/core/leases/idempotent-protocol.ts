@@ -37,7 +37,10 @@ export function* grantIdempotently(
   return yield* keeper.hold(lease, ttlMs, requests.nowMs(), 'tracked');
 }
 
-/** The group stores the result of the first command that finds its claim holding the lock. */
+/**
+ * The group stores the result of the first command that finds its claim holding the lock. The outcome of an error is `unknown` if that
+ * may have happened, and otherwise the claim is withdrawn.
+ */
 export function* claimIdempotently(context: ClaimContext, spec: ClaimSpec): Steps<HeldClaim | undefined> {
   const { requests, random, keeper, draft } = context;
   const { name, ttlMs, permits, value, waits, idempotency } = spec;
@@ -45,26 +48,37 @@ export function* claimIdempotently(context: ClaimContext, spec: ClaimSpec): Step
   const id = drawLeaseId(random, group);
   const command = withIdempotency({ type: 'lock', key: name, lease: id, ttlMs, permits, value, waits }, idempotency);
   const repeatMs = Math.min(REPEAT_MS_MAX, ttlMs / REPEATS_PER_TTL_MIN);
+  let mayBeStored = false;
   const send: Action<ReplyOf<'claim' | 'acquired'>> = (timeoutMs, done) =>
     requests.send(command, ['claim', 'acquired'])(timeoutMs, (outcome) => {
-      if (outcome instanceof KvorumError && outcome.outcome === 'unknown') draft.abandon();
+      if (outcome instanceof KvorumError && outcome.outcome === 'unknown') {
+        mayBeStored = true;
+        draft.abandon();
+      }
       done(outcome);
     });
-  for (;;) {
-    try {
-      const reply = yield* perform(send);
-      if (reply.type === 'acquired') {
-        if (reply.lease === id) draft.abandon();
-        else draft.withdraw(() => undefined);
-        return { token: reply.token, lease: yield* keeper.hold(reply.lease, ttlMs, requests.nowMs(), 'tracked') };
+  try {
+    for (;;) {
+      try {
+        const reply = yield* perform(send);
+        if (reply.type === 'acquired') {
+          mayBeStored = true;
+          if (reply.lease === id) draft.abandon();
+          else draft.withdraw(() => undefined);
+          return { token: reply.token, lease: yield* keeper.hold(reply.lease, ttlMs, requests.nowMs(), 'tracked') };
+        }
+        if (reply.token === 0) return undefined;
+        mayBeStored = false;
+        draft.record(id, ttlMs);
+        yield* awaitChange(requests, { name, group, token: reply.token }, repeatMs);
+      } catch (error) {
+        if (!waits || !isPassing(error)) throw error;
+        yield* requests.pause(RETRY_PAUSE_MS);
       }
-      if (reply.token === 0) return undefined;
-      draft.record(id, ttlMs);
-      yield* awaitChange(requests, { name, group, token: reply.token }, repeatMs);
-    } catch (error) {
-      if (!waits || !isPassing(error)) throw error;
-      yield* requests.pause(RETRY_PAUSE_MS);
     }
+  } catch (cause) {
+    if (!(cause instanceof KvorumError)) throw cause;
+    throw new KvorumError(cause.code, cause.message, { cause, outcome: mayBeStored ? 'unknown' : 'not-applied' });
   }
 }
 
