@@ -31,6 +31,7 @@ interface GuardPorts {
   node(): Authenticator | undefined;
 }
 
+const STATUS_BY_CODE: Partial<Record<string, Refusal['status']>> = { forbidden: 403, unavailable: 503 };
 const BEARER = /^Bearer +([\w.~+/=-]+)$/i;
 const TLS_REQUIRED =
   'this server requires TLS; connect with wss:// or https:// and the CA certificate (--ca-file), or start a node with --security-dir';
@@ -64,7 +65,7 @@ export class RequestGuard {
     if (node === undefined) return { status: 503, reason: 'this node is just starting' };
     const refusal = node.authenticate(credential, action, request.socket.remoteAddress);
     if (refusal === undefined) return credential;
-    return { status: refusal.code === 'forbidden' ? 403 : 401, reason: refusal.message };
+    return { status: STATUS_BY_CODE[refusal.code] ?? 401, reason: refusal.message };
   }
 
   onHandshakeFailure(remote: string, reason: string): void {

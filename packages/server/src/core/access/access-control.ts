@@ -26,7 +26,7 @@ import type { Refused } from '../replies.ts';
 import type { ClientLink } from '../requests/gateway.ts';
 import type { NodeRecords } from '../storage/storage-ports.ts';
 import { adminAction, AuditLog } from './audit-log.ts';
-import { Authorizer } from './authorizer.ts';
+import { Authorizer, UNVERIFIABLE } from './authorizer.ts';
 import { appliedTable } from './replicated-table.ts';
 import { isEnforcedIn, TableCopy } from './table-copy.ts';
 import { TableFetcher } from './table-fetcher.ts';
@@ -158,7 +158,8 @@ export class AccessControl {
     if (refused !== undefined) {
       this.#audit.onDenial({ principal: this.#authorizer.describe(credential), remote }, action, refused);
     }
-    return refused;
+    // A client library asks the other nodes before it believes a refusal. An HTTP caller would discard a valid token.
+    return refused === UNVERIFIABLE && action === 'http' ? { ...refused, code: 'unavailable' } : refused;
   }
 
   /** The one check of every request. Returns its refusal, or undefined if it may be served. */

@@ -18,6 +18,10 @@ const NO_TOKEN = refusal(
   'this request needs a token, sent over TLS; use --ca-file and --token-file',
 );
 const UNKNOWN = refusal('unauthenticated', 'the token is unknown; ask an admin for one ("kvorum token create")');
+export const UNVERIFIABLE = refusal(
+  'unauthenticated',
+  'the token is unknown to this node, whose token table is stale because it cannot reach the metadata leader; use another node',
+);
 const REVOKED = refusal('unauthenticated', 'the token has been revoked; ask an admin for a new one');
 const STALE = refusal(
   'unauthenticated',
@@ -84,7 +88,10 @@ export class Authorizer {
 
   #identify(hash: string): Token | Refused {
     const token = this.#find(hash);
-    if (token === undefined) return this.#copy.table.revoked.includes(fingerprintOf(hash)) ? REVOKED : UNKNOWN;
+    if (token === undefined) {
+      if (this.#copy.table.revoked.includes(fingerprintOf(hash))) return REVOKED;
+      return this.#copy.isStale ? UNVERIFIABLE : UNKNOWN;
+    }
     if (token.expiresAtMs === undefined || this.#clock.wallMs() < token.expiresAtMs) return token;
     return refusal('unauthenticated', `token ${token.name} has expired; ask an admin for a new one`);
   }

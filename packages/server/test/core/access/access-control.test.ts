@@ -233,6 +233,15 @@ describe('a stale token table', () => {
     cluster.until(() => caller.outcome(localRead) === 'value');
   });
 
+  it('does not tell an HTTP caller that a token which it lacks is invalid', () => {
+    const cluster = withApp();
+    const codeOf = (action: 'http' | 'connect') => cluster.server(3).node.authenticate(token('new'), action)?.code;
+    expect(codeOf('http')).toBe('unauthenticated');
+    cluster.isolate(3);
+    cluster.run(STALENESS_MS + 600);
+    expect([codeOf('http'), codeOf('connect')]).toEqual(['unavailable', 'unauthenticated']);
+  });
+
   it('ends a backup that is in progress', () => {
     const cluster = withApp();
     const writer = new Caller(cluster, 1, app);
