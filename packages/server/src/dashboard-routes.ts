@@ -1,12 +1,13 @@
 /**
  * The dashboard's rows in the route table. The page needs no token; its data needs one of any role.
  */
+import type { IncomingMessage } from 'node:http';
 import type { ObservingNode } from '@kvorum/dashboard';
 import { ClusterObserver, dashboardPage } from '@kvorum/dashboard';
 import type { Route } from '@kvorum/http';
 import { route } from '@kvorum/http';
 
-export function dashboardRoutes(node: ObservingNode): Route[] {
+export function dashboardRoutes(node: ObservingNode, isReadOnly: (request: IncomingMessage) => boolean): Route[] {
   const page = dashboardPage();
   const observer = new ClusterObserver();
   const pageAt = (path: string, id: string): Route =>
@@ -32,9 +33,10 @@ export function dashboardRoutes(node: ObservingNode): Route[] {
       id: 'clusterView',
       summary: 'Describe the cluster as this node sees it',
       responses: { 200: { description: 'A `ClusterView`.', contentType: 'application/json' } },
-      handle: async ({ client }) => ({
+      handle: async ({ client, request }) => ({
         status: 200,
-        headers: { 'content-type': 'application/json' },
+        // In a header, because all viewers share the body.
+        headers: { 'content-type': 'application/json', 'kvorum-read-only': String(isReadOnly(request)) },
         body: await observer.view(node, client),
       }),
     }),

@@ -13,7 +13,7 @@ import type { Admit } from './adapters/http/api-mount.ts';
 import { dashboardRoutes } from './dashboard-routes.ts';
 
 export interface NodeApiParts extends DialingNode {
-  readonly node: DialingNode['node'] & ObservingNode;
+  readonly node: DialingNode['node'] & ObservingNode & { isReadOnly(credential: Credential): boolean };
   readonly settings: Settings;
   readonly logger: Logger;
   readonly metrics: Metrics;
@@ -29,9 +29,13 @@ export function createNodeApi(parts: NodeApiParts, admit: Admit): HttpApi {
     connect: () =>
       createClientOver(callerDialer(parts, credential, request.headers.authorization), [address], {}, WATCH_BUFFERS),
   });
+  const isReadOnly = (request: IncomingMessage): boolean => {
+    const admitted = admit(request);
+    return !('status' in admitted) && parts.node.isReadOnly(admitted);
+  };
   return new HttpApi({
     settings,
-    routes: dashboardRoutes(parts.node),
+    routes: dashboardRoutes(parts.node, isReadOnly),
     authenticate: (request) => {
       const admitted = admit(request);
       return 'status' in admitted ? admitted : callerOf(request, admitted);

@@ -39,7 +39,10 @@ export async function request(path: string, init: RequestInit): Promise<Response
   throw new ApiError(response.status, typeof body?.error === 'string' ? body.error : `HTTP ${response.status}`);
 }
 
+export function get(path: string, timeoutMs: number, signal: AbortSignal): Promise<Response> {
+  return request(path, { signal: AbortSignal.any([signal, AbortSignal.timeout(timeoutMs)]) });
+}
+
 export async function getJson<Body>(path: string, timeoutMs: number, signal: AbortSignal): Promise<Body> {
-  const response = await request(path, { signal: AbortSignal.any([signal, AbortSignal.timeout(timeoutMs)]) });
-  return (await response.json()) as Body;
+  return (await (await get(path, timeoutMs, signal)).json()) as Body;
 }

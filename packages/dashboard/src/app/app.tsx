@@ -43,7 +43,7 @@ function Dashboard({
   onToken,
 }: AppProps & { readonly onToken: (token: string | undefined) => void }): JSX.Element {
   const [theme, setTheme] = useTheme();
-  const { view, history, failure, refusal } = useCluster();
+  const { view, history, isReadOnly = false, failure, refusal } = useCluster();
   const hasToken = storedToken() !== undefined;
   return (
     <div class="page">
@@ -66,7 +66,7 @@ function Dashboard({
               </div>
               <div class="details">
                 <Events view={view} />
-                <KeyBrowser />
+                <KeyBrowser isReadOnly={isReadOnly} />
               </div>
             </>
           )}

@@ -5,7 +5,7 @@
  */
 import { useEffect, useState } from 'preact/hooks';
 import type { ClusterView } from '../view/cluster-view.ts';
-import { ApiError, getJson } from './api.ts';
+import { ApiError, get } from './api.ts';
 import type { History } from './history.ts';
 import { NO_HISTORY, record } from './history.ts';
 import { delay, whileVisible } from './while-visible.ts';
@@ -16,6 +16,8 @@ const TIMEOUT_MS = 1500;
 export interface ClusterState {
   readonly view?: ClusterView;
   readonly history: History;
+  /** Whether the token's role allows no writes. */
+  readonly isReadOnly?: boolean;
   /** Why the latest request failed. The view is then outdated. */
   readonly failure?: string;
   /** Why the node wants a token, or another one. Polling has stopped. */
@@ -31,8 +33,10 @@ export function useCluster(): ClusterState {
         while (!signal.aborted) {
           const interval = delay(POLL_INTERVAL_MS);
           try {
-            const view = await getJson<ClusterView>('/ui/api/cluster', TIMEOUT_MS, signal);
-            setState(({ history }) => ({ view, history: record(history, view) }));
+            const response = await get('/ui/api/cluster', TIMEOUT_MS, signal);
+            const view = (await response.json()) as ClusterView;
+            const isReadOnly = response.headers.get('kvorum-read-only') === 'true';
+            setState(({ history }) => ({ view, isReadOnly, history: record(history, view) }));
           } catch (error) {
             if (signal.aborted) return;
             if (error instanceof ApiError && (error.status === 401 || error.status === 403))

@@ -94,12 +94,23 @@ describePage('the dashboard', () => {
     await shows('.keys', 'This token may not list these keys');
   });
 
-  it('lets a reader list its prefix, and explains why it cannot write', async () => {
+  it('lets a reader list its prefix, and offers it no edits', async () => {
     await client.put('shop/total', '7');
     await signIn(await createToken({ name: 'shop', role: 'reader', prefixes: ['shop/'] }));
     await shows('.keys', 'This token may not list these keys');
     await fill(FILTER, 'shop/');
     await press('shop/total');
+    await shows('dialog', 'This token may only read');
+    expect(await texts('dialog button, .keys > header button')).toEqual(['Close']);
+    await page.keyboard.press('Escape');
+  });
+
+  it('explains why a writer cannot write outside its prefix', async () => {
+    await signIn(await createToken({ name: 'till', role: 'writer', prefixes: ['shop/'] }));
+    await fill(FILTER, 'shop/');
+    await shows('.keys tbody', 'shop/total');
+    await press('New key');
+    await fill('dialog input', 'elsewhere');
     await press('Save');
     await shows('dialog [role=alert]', 'This token may not write this key');
     await page.keyboard.press('Escape');

@@ -198,6 +198,11 @@ export class NodeCore {
     return this.#access.authenticate(credential, action, remote);
   }
 
+  /** Whether the credential is a token whose role allows no writes. @internal */
+  isReadOnly(credential: Credential): boolean {
+    return this.#access.isReadOnly(credential);
+  }
+
   /** A member's address in the layout; undefined while the failure detector suspects the member. @internal */
   addressOf(node: NodeId): Address | undefined {
     if (this.#local.groups?.suspects(node) === true) return undefined;

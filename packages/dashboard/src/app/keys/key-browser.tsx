@@ -13,7 +13,7 @@ import { useKeyPage } from './use-key-page.ts';
 
 const TYPING_PAUSE_MS = 200;
 
-export function KeyBrowser(): JSX.Element {
+export function KeyBrowser({ isReadOnly }: { readonly isReadOnly: boolean }): JSX.Element {
   const [typed, setTyped] = useState('');
   const [{ prefix, pages }, setQuery] = useState({ prefix: '', pages: [] as string[] });
   const [editing, setEditing] = useState<{ readonly entry?: Entry }>();
@@ -43,9 +43,11 @@ export function KeyBrowser(): JSX.Element {
             value={typed}
             onInput={(event) => setTyped(event.currentTarget.value)}
           />
-          <button disabled={statusOf(error) === 403} onClick={() => setEditing({})}>
-            New key
-          </button>
+          {!isReadOnly && (
+            <button disabled={statusOf(error) === 403} onClick={() => setEditing({})}>
+              New key
+            </button>
+          )}
         </div>
       </header>
       {error !== undefined && (
@@ -66,7 +68,14 @@ export function KeyBrowser(): JSX.Element {
         onPrevious={pages.length === 0 ? undefined : () => setQuery({ prefix, pages: pages.slice(0, -1) })}
         onNext={next === undefined ? undefined : () => setQuery({ prefix, pages: [...pages, next] })}
       />
-      {editing && <KeyEditor entry={editing.entry} prefix={prefix} onClose={() => setEditing(undefined)} />}
+      {editing && (
+        <KeyEditor
+          entry={editing.entry}
+          prefix={prefix}
+          isReadOnly={isReadOnly}
+          onClose={() => setEditing(undefined)}
+        />
+      )}
     </section>
   );
 }

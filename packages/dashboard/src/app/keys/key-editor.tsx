@@ -1,5 +1,5 @@
 /**
- * A dialog that creates, edits or deletes one key.
+ * A dialog that shows, creates, edits or deletes one key.
  *
  * State: the draft, and the base, which is the stored state that the user has seen. A write succeeds only if the key is still at the
  * base. After a conflict the draft stays, and the stored value is shown and becomes the base.
@@ -18,10 +18,11 @@ interface Props {
   readonly entry: Entry | undefined;
   /** The start of a new key's name. */
   readonly prefix: string;
+  readonly isReadOnly: boolean;
   readonly onClose: () => void;
 }
 
-export function KeyEditor({ entry, prefix, onClose }: Props): JSX.Element {
+export function KeyEditor({ entry, prefix, isReadOnly, onClose }: Props): JSX.Element {
   const dialog = useRef<HTMLDialogElement>(null);
   const [name, setName] = useState(prefix);
   const [draft, setDraft] = useState(() => draftOf(entry?.value ?? fromText('')));
@@ -83,6 +84,7 @@ export function KeyEditor({ entry, prefix, onClose }: Props): JSX.Element {
           <textarea
             class="mono"
             rows={8}
+            readOnly={isReadOnly}
             spellcheck={false}
             value={draft.text}
             onInput={(event) => setDraft({ ...draft, text: event.currentTarget.value })}
@@ -94,18 +96,22 @@ export function KeyEditor({ entry, prefix, onClose }: Props): JSX.Element {
           </div>
         )}
         <p class="muted">
-          {base === undefined
-            ? 'Saving succeeds only if the key does not exist.'
-            : 'Saving succeeds only at this version, and removes any TTL or lease from the key.'}
+          {isReadOnly
+            ? 'This token may only read.'
+            : base === undefined
+              ? 'Saving succeeds only if the key does not exist.'
+              : 'Saving succeeds only at this version, and removes any TTL or lease from the key.'}
         </p>
         <div class="row">
-          <button class="primary" aria-disabled={phase === 'writing'}>
-            Save
-          </button>
+          {!isReadOnly && (
+            <button class="primary" aria-disabled={phase === 'writing'}>
+              Save
+            </button>
+          )}
           <button type="button" onClick={() => dialog.current?.close()}>
-            Cancel
+            {isReadOnly ? 'Close' : 'Cancel'}
           </button>
-          {base && (
+          {base && !isReadOnly && (
             <button
               type="button"
               class="danger"

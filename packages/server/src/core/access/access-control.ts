@@ -162,6 +162,10 @@ export class AccessControl {
     return refused === UNVERIFIABLE && action === 'http' ? { ...refused, code: 'unavailable' } : refused;
   }
 
+  isReadOnly(credential: Credential): boolean {
+    return this.#authorizer.isReadOnly(credential);
+  }
+
   /** The one check of every request. Returns its refusal, or undefined if it may be served. */
   authorize(link: ClientLink, body: RequestBody): Refused | undefined {
     const { credential } = link;

@@ -71,6 +71,12 @@ export class Authorizer {
     }
   }
 
+  /** Whether the credential is a token whose role allows no writes. */
+  isReadOnly(credential: Credential): boolean {
+    const token = credential.type === 'token' ? this.#find(credential.hash) : undefined;
+    return token !== undefined && !includes(token.role, 'writer');
+  }
+
   /** Names the credential for the log. */
   describe(credential: Credential): string {
     if (credential.type === 'anonymous') return 'anonymous client';
