@@ -40,7 +40,7 @@ export class RequestMetrics {
     for (const operation of requestOperations) {
       const ofOperation = new Map<RequestOutcome, Handles>();
       const duration = metrics.histogram('request_duration_seconds', { operation });
-      const failedDuration = alsoAsFailed(duration, metrics, operation);
+      const failedDuration = both(duration, metrics.histogram('failed_request_duration_seconds', { operation }));
       for (const outcome of requestOutcomes) {
         const labels = { operation, outcome };
         ofOperation.set(outcome, {
@@ -91,14 +91,11 @@ export class RequestMetrics {
   }
 }
 
-/** The first failure binds the second series, because most operations never fail. */
-function alsoAsFailed(duration: Histogram, metrics: Metrics, operation: RequestOperation): Histogram {
-  let failed: Histogram | undefined;
+function both(first: Histogram, second: Histogram): Histogram {
   return {
-    observe(seconds, count) {
-      failed ??= metrics.histogram('failed_request_duration_seconds', { operation });
-      failed.observe(seconds, count);
-      duration.observe(seconds, count);
+    observe(value, count) {
+      first.observe(value, count);
+      second.observe(value, count);
     },
   };
 }
