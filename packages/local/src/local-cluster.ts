@@ -188,8 +188,10 @@ export class LocalCluster {
       const ended = this.#servers.find((server) => server.ended);
       if (ended !== undefined) throw new Error(explainEnd(ended));
       if (performance.now() > deadline) {
-        const logs = this.#servers.map((server) => server.logFile).join(', ');
-        throw new Error(`the servers are not ready after ${START_TIMEOUT_MS / 1000} s; see ${logs}`);
+        const logs = this.#servers.map(({ logFile, lastWords }) => `\n  ${logFile}: ${lastWords || 'no output'}`);
+        throw new Error(
+          `the servers are not ready after ${START_TIMEOUT_MS / 1000} s; their logs say:${logs.join('')}`,
+        );
       }
       await delay(LOOK_MS);
     }
