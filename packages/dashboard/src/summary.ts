@@ -58,7 +58,7 @@ function viewNode(
     address: formatAddress(address),
     zone,
     leaving,
-    leads: groups.filter(({ leader }) => leader === id).length,
+    leads: groups.filter(({ leader, state }) => leader === id && state === 'ok').length,
     holds: groups.filter(({ members }) => members.includes(id)).length,
     ...(answer?.status === undefined
       ? { silence: { reason: answer?.trouble ?? 'no answer', forMs: ageMs } }

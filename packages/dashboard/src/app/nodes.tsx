@@ -75,8 +75,8 @@ function NodeRow({ node, history }: { readonly node: NodeView; readonly history:
       ))}
       {silence && (
         <td class="reason muted" colSpan={COLUMNS.length} title={silence.reason}>
+          {silence.forMs >= 1000 && `silent for at least ${formatDuration(silence.forMs)} · `}
           {silence.reason}
-          {silence.forMs >= 1000 && ` · silent for at least ${formatDuration(silence.forMs)}`}
         </td>
       )}
     </tr>

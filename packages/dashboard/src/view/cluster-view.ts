@@ -40,7 +40,7 @@ export interface NodeView {
   readonly zone?: string | undefined;
   /** Why its replicas are moving to other nodes. */
   readonly leaving?: 'drained' | 'dead' | 'lost' | undefined;
-  /** The number of groups that it leads, and that it is a member of. */
+  /** The number of serving groups that it leads, and of groups that it is a member of. */
   readonly leads: number;
   readonly holds: number;
   /** Exactly one of `report` and `silence` is present. */
