@@ -30,6 +30,8 @@ export class Uploads {
       if (Number(declared) > bytesMax) throw tooLarge(bytesMax);
       if (encoding.toLowerCase() !== 'identity')
         throw new HttpError(415, 'bad-request', 'Content-Encoding is not supported; send the body without it');
+      if (request.headers['content-range'] !== undefined)
+        throw badRequest('Content-Range is not supported; send the whole body in one request');
       if (expect !== undefined && request.httpVersion === '1.1') response.writeContinue();
       const capacityMax = declared === undefined ? bytesMax : Number(declared);
       let buffer: Buffer | undefined;

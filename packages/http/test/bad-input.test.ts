@@ -114,6 +114,8 @@ it('refuses a body that would be ignored or misread', async () => {
   expect(await api.send('POST', '/v1/add/a', { body: 'delta=5' })).toMatchObject({ status: 400 });
   const headers = { 'content-encoding': 'gzip' };
   expect(await api.send('PUT', '/v1/kv/a', { body: 'v', headers })).toMatchObject({ status: 415 });
+  const partial = { body: 'v', headers: { 'content-range': 'bytes 6-6/11' } };
+  expect(await api.send('PUT', '/v1/kv/a', partial)).toMatchObject({ status: 400 });
 });
 
 it.each([{}, { 'transfer-encoding': 'chunked' }, { connection: 'close' }])(
