@@ -50,7 +50,7 @@ describe('a cluster of three', () => {
 
   it.each([
     ['/nothing', 'GET', 404, /nothing at \/nothing.*\/healthz.*\/status/],
-    ['/', 'GET', 404, /nothing at \//],
+    ['/', 'GET', 404, /nothing at \/;.*dashboard at \/ui\//],
     ['/client', 'GET', 404, /\/client/],
     ['/status', 'POST', 405, /\/status.*GET/],
     ['/healthz', 'DELETE', 405, /\/healthz.*GET/],

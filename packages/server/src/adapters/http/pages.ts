@@ -37,7 +37,7 @@ export function answerHttp(
 ): void {
   const [path = '/', query = ''] = (request.url ?? '/').split('?');
   if (!paths.includes(path)) {
-    const known = `${paths.slice(0, -1).join(', ')} or ${paths.at(-1) ?? ''}`;
+    const known = `${paths.join(', ')}, the dashboard at /ui/ or the API at /v1/openapi.json`;
     send(response, errorPage(404, `there is nothing at ${path}; try ${known}`));
   } else if (request.method !== 'GET' && request.method !== 'HEAD') {
     response.setHeader('allow', 'GET, HEAD');

@@ -15,7 +15,7 @@ import { fingerprintOf, initialAdmin } from './token-table.ts';
 
 const NO_TOKEN = refusal(
   'unauthenticated',
-  'this request needs a token, sent over TLS; use --ca-file and --token-file',
+  'this request needs a token, sent over TLS; use --ca-file and --token-file, or the header "Authorization: Bearer TOKEN"',
 );
 const UNKNOWN = refusal('unauthenticated', 'the token is unknown; ask an admin for one ("kvorum token create")');
 export const UNVERIFIABLE = refusal(
