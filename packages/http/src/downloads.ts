@@ -6,7 +6,7 @@
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { errorReply, HttpError } from './errors.ts';
-import type { Reply } from './reply.ts';
+import type { Headers, Reply } from './reply.ts';
 import { commonHeaders } from './reply.ts';
 import { hasBody, SMALL_BODY_BYTES } from './uploads.ts';
 
@@ -14,6 +14,7 @@ import { hasBody, SMALL_BODY_BYTES } from './uploads.ts';
 const SLOW_AFTER_MS = 1000;
 /** How long the rest of a refused body is read and discarded. */
 const LINGER_MS = 2000;
+const JOINED_BYTES_MAX = 1024;
 
 export class Downloads {
   readonly #budgetBytes: number;
@@ -37,11 +38,13 @@ export class Downloads {
       }
       this.#hold(response, bytes);
     }
-    const head: Record<string, string> = { ...commonHeaders, ...headers };
-    if (status !== 204 && status !== 304) head['content-length'] = String(bytes);
+    const head = withCommonHeaders(headers);
+    if (status !== 204 && status !== 304) head.push('content-length', String(bytes));
     response.writeHead(status, head);
-    if (request.complete || !hasBody(request)) response.end(body);
-    else linger(request, response, body);
+    if (!request.complete && hasBody(request)) linger(request, response, body);
+    // Node.js sends a string in one buffer with the head, and bytes in a second one.
+    else if (typeof body === 'object' && bytes <= JOINED_BYTES_MAX) response.end(latin1(body), 'latin1');
+    else response.end(body);
   }
 
   #makeRoom(bytes: number): boolean {
@@ -67,6 +70,18 @@ export class Downloads {
     this.#heldBytes -= this.#unread.get(response)?.bytes ?? 0;
     this.#unread.delete(response);
   }
+}
+
+/** Names and values in turn, which Node.js takes faster than an object. */
+function withCommonHeaders(headers: Headers): string[] {
+  const head: string[] = [];
+  for (const name in commonHeaders) if (!(name in headers)) head.push(name, commonHeaders[name] as string);
+  for (const name in headers) head.push(name, headers[name] as string);
+  return head;
+}
+
+function latin1(bytes: Uint8Array): string {
+  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('latin1');
 }
 
 /** Closing a connection that is still sending resets it, and many clients would then lose the reply (RFC 9112, 9.6). */

@@ -260,8 +260,18 @@ function tooManyClients(limit: number): Refusal {
 }
 
 function askedBy(request: IncomingMessage, upgrade: boolean): Asked {
-  const { host: hosts = [], origin: origins = [] } = request.headersDistinct;
+  const [hosts, origins] = [valuesOf(request, 'host'), valuesOf(request, 'origin')];
   return { method: request.method ?? '', target: request.url ?? '', hosts, origins, upgrade };
+}
+
+/** Every value of one header. `headersDistinct` would build a list for each header of each request. */
+function valuesOf({ rawHeaders }: IncomingMessage, name: string): string[] {
+  const values: string[] = [];
+  for (let at = 0; at < rawHeaders.length; at += 2) {
+    const given = rawHeaders[at] as string;
+    if (given.length === name.length && given.toLowerCase() === name) values.push(rawHeaders[at + 1] as string);
+  }
+  return values;
 }
 
 function spokenAt(path: string, handlers: WebHandlers): ProtocolRange {
