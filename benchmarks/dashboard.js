@@ -1,6 +1,7 @@
 /**
  * The CPU time that one dashboard viewer costs each node of an idle cluster: `npm run bench -- dashboard`.
- * It alternates periods with and without a viewer, who polls the first node as the page does. The goal is under 2 % of a core.
+ * It alternates periods with and without a viewer, who polls the first node and follows its keys as the page does.
+ * The goal is under 2 % of a core.
  */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -37,7 +38,9 @@ try {
   const viewed = [];
   for (let time = 0; time < Number(flags.times); time += 1) {
     idle.push(await cpuShares(() => undefined));
+    const browser = await browseKeys(address);
     viewed.push(await cpuShares(poll));
+    await browser.cancel();
   }
   say(`${flags.nodes} nodes, ${flags.partitions} partitions; a view has ${(await poll()).length} bytes`);
   for (const place of servers.keys()) {
@@ -73,6 +76,12 @@ async function untilHealthy(poll) {
     if (polls === FORM_POLLS_MAX) throw new Error('the cluster did not become healthy');
     await delay(POLL_MS);
   }
+}
+
+/** Lists a page of keys and returns the stream of their changes. */
+async function browseKeys(address) {
+  await (await fetch(`http://${address}/v1/kv?prefix=&limit=10`)).text();
+  return (await fetch(`http://${address}/v1/watch?prefix=`)).body;
 }
 
 /** The share of a core that each server uses while `poll` is called at the page's rate. */

@@ -23,11 +23,12 @@ const { values: flags } = parseArgs({
     connections: { type: 'string', default: '64' },
     turns: { type: 'string', default: '5' },
     seconds: { type: 'string', default: '3' },
+    'warm-up': { type: 'string', default: '15' },
   },
 });
 
-async function measure({ name, url }, operation) {
-  const load = ['--threads', '1', '--connections', flags.connections, '--duration', `${flags.seconds}s`];
+async function measure({ name, url }, operation, seconds) {
+  const load = ['--threads', '1', '--connections', flags.connections, '--duration', `${seconds}s`];
   const { stdout } = await promisify(execFile)('wrk', [...load, '--script', SCRIPT, url, '--', name, operation]);
   const result = JSON.parse(stdout.trim().split('\n').at(-1));
   if (result.errors > 0) throw new Error(`${result.errors} ${operation}s failed at ${name}`);
@@ -39,7 +40,7 @@ async function compare(sides, pids, operation) {
   // The first turn warms up. For puts it also writes the keys that the gets read.
   for (let turn = 0; turn <= Number(flags.turns); turn += 1) {
     for (const place of turn % 2 === 0 ? [0, 1] : [1, 0]) {
-      const result = await measure(sides[place], operation);
+      const result = await measure(sides[place], operation, turn === 0 ? flags['warm-up'] : flags.seconds);
       if (turn > 0) turns[place].push(result);
       await untilQuiet(pids);
     }
