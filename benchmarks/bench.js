@@ -1,5 +1,5 @@
 /**
- * What a cluster on this machine can do: `npm run bench`, and beside other stores `npm run bench -- --against etcd,redis`. `--help` has the rest.
+ * What a cluster on this machine can do: `npm run bench -- throughput`, and beside other stores `npm run bench -- --against etcd,redis`. `--help` has the rest.
  *
  * Every flag that takes a list is a dimension: each combination is a row. The servers, and the clients that load them, are processes that
  * share this machine. Stores work in turns, so that a machine whose speed drifts is as fast for one as for the other; figures are medians of the
@@ -16,7 +16,7 @@ import { names, numbers } from '../simulations/dist/lab/flags.js';
 import { Driver, failuresOf, quantile } from './driver.js';
 import { lineChart } from './line-chart.js';
 
-const flags = new Command('npm run bench --')
+const flags = new Command('npm run bench -- throughput')
   .description('Measures throughput, latency and cost of a cluster on this machine.')
   .option(
     '--operations <names>',
@@ -36,7 +36,7 @@ const flags = new Command('npm run bench --')
   .option('--clients <list>', 'processes that load the servers', numbers(1, 64), [1])
   .option(
     '--connected <list>',
-    'clients in each of them, which take turns; each has its own connection to every server',
+    'clients in each of them, which share the operations; each has its own connection to every server',
     numbers(1, 10_000),
     [1],
   )
@@ -162,12 +162,14 @@ async function measureShape(shape) {
   process.once('exit', clean);
   const stores = [];
   const drivers = [];
+  const fillers = [];
   try {
     for (const name of ['kvorum', ...flags.against]) {
       const { start } = await import(`./stores/${name}.js`);
       const store = await start(directory, { ...shape, connected: shape.clients * Math.max(...flags.connected) });
       stores.push(store);
       for (const client of store.clients) drivers.push(await Driver.start(store, client, shape.clients));
+      fillers.push(drivers.at(-store.clients.length));
     }
     const loads = [
       ...combinations(dimensions, ['keys', 'valueBytes', 'connected', 'outstanding', 'rate', 'operation']),
@@ -188,7 +190,7 @@ async function measureShape(shape) {
     let filled = '';
     for (const load of loads) {
       const { keys, valueBytes } = load;
-      if (filled !== `${keys} ${valueBytes}`) for (const driver of drivers) await driver.fill({ keys, valueBytes });
+      if (filled !== `${keys} ${valueBytes}`) for (const driver of fillers) await driver.fill({ keys, valueBytes });
       filled = `${keys} ${valueBytes}`;
       for (const store of stores) await store.tidy?.();
       await measureLoad(

@@ -31,14 +31,13 @@ export class Driver {
     return this.#client.name;
   }
 
-  can({ operation, rate, connected = 1 }) {
-    const isPlain = rate === undefined && connected === 1;
-    return this.#client.operations.includes(operation) && (isPlain || this.#client.program === undefined);
+  can({ operation, rate }) {
+    return this.#client.operations.includes(operation) && (rate === undefined || this.#client.program === undefined);
   }
 
   /** Has all keys there; whoever else loads the same servers finds them, too. */
   async fill(load) {
-    if (this.#client.program === undefined) await this.#processes[0].run({ operation: 'fill', ...load });
+    await this.#processes[0].run({ operation: 'fill', ...load });
   }
 
   /** Shares the load among the processes. */

@@ -4,11 +4,12 @@
  * those before; how long one took is counted from when it should have begun, so that a store that stands still is not spared
  * (Gil Tene calls the other way coordinated omission).
  */
+import { randomFillSync } from 'node:crypto';
 import { performance, PerformanceObserver } from 'node:perf_hooks';
 import { setTimeout as delay } from 'node:timers/promises';
 
 const [store, servers] = process.argv.slice(2);
-const { connect } = await import(`./stores/${store}.js`);
+const { connect } = await import(URL.canParse(store) ? store : `./stores/${store}.js`);
 const clients = [];
 /** Of the operations of a mixed load. */
 const READ_SHARE = 0.9;
@@ -74,6 +75,10 @@ function nextClient() {
   return clients[turn];
 }
 
+function randomValue(bytes) {
+  return randomFillSync(new Uint8Array(bytes));
+}
+
 /** With `zipf` the n-th key is asked for 1/n times as often as the first. */
 function chooser({ keys, zipf }) {
   return zipf ? () => `key-${Math.floor(keys ** Math.random()) - 1}` : () => `key-${Math.floor(Math.random() * keys)}`;
@@ -92,7 +97,7 @@ class Results {
 
 /** Puts each key once. */
 async function fill({ keys, valueBytes }) {
-  const value = new Uint8Array(valueBytes).fill(65);
+  const value = randomValue(valueBytes);
   let next = 0;
   const loop = async () => {
     for (let key = next; key < keys; key = next) {
@@ -105,14 +110,16 @@ async function fill({ keys, valueBytes }) {
 }
 
 async function closedLoop(load) {
-  const [results, key, value] = [new Results(), chooser(load), new Uint8Array(load.valueBytes).fill(65)];
+  const [results, key, value] = [new Results(), chooser(load), randomValue(load.valueBytes)];
   const operation = operations[load.operation];
   const startMs = performance.now();
   const endMs = startMs + load.ms;
-  const loop = async () => {
+  const loop = async (_, caller) => {
+    // With fewer callers than clients, they take turns so that every connection is used.
+    const own = load.outstanding < clients.length ? undefined : clients[caller % clients.length];
     for (let now = performance.now(); now < endMs;) {
       try {
-        await operation(nextClient(), key(), value);
+        await operation(own ?? nextClient(), key(), value);
         const done = performance.now();
         results.latencies.push(done - now);
         now = done;
@@ -128,7 +135,7 @@ async function closedLoop(load) {
 }
 
 async function openLoop(load) {
-  const [results, key, value] = [new Results(), chooser(load), new Uint8Array(load.valueBytes).fill(65)];
+  const [results, key, value] = [new Results(), chooser(load), randomValue(load.valueBytes)];
   const operation = operations[load.operation];
   const startMs = performance.now();
   const endMs = startMs + load.ms;

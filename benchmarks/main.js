@@ -8,7 +8,8 @@ import { fileURLToPath } from 'node:url';
 const COUNT_ALLOCATIONS = ['--expose-gc', '--min-semi-space-size=256', '--max-semi-space-size=256'];
 
 const benchmarks = new Map([
-  ['throughput', { file: 'bench.js', summary: 'rate, latency and CPU time of a cluster, also beside etcd (default)' }],
+  ['headline', { file: 'headline.js', summary: 'independent clients, beside etcd and a WebSocket echo (default)' }],
+  ['throughput', { file: 'bench.js', summary: 'rate, latency and CPU time for any combination of loads' }],
   ['compare', { file: 'compare.js', summary: 'this checkout against another built one, in alternating turns' }],
   ['coordination', { file: 'coordination.js', summary: 'watches, locks, transactions, TTLs and leases, beside etcd' }],
   ['http', { file: 'http.js', summary: "puts and gets over HTTP with wrk, beside etcd's gateway" }],
@@ -30,16 +31,16 @@ const usage = `Usage: npm run bench -- [SUBCOMMAND] [FLAGS]
 
 ${[...benchmarks].map(([name, { summary }]) => `  ${name.padEnd(16)}${summary}`).join('\n')}
 
-"npm run bench -- throughput --help" lists the flags of the default. docs/benchmarks.md has the results and their commands.
+Flags without a subcommand are those of "throughput". docs/benchmarks.md has the results and their commands.
 `;
 
 function main(args) {
-  const [first = '-'] = args;
+  const [first = 'headline', ...rest] = args;
   if (first === '--help' || first === '-h') {
     process.stdout.write(usage);
     return 0;
   }
-  const [name, ...flags] = first.startsWith('-') ? ['throughput', ...args] : args;
+  const [name, ...flags] = first.startsWith('-') ? ['throughput', ...args] : [first, ...rest];
   const benchmark = benchmarks.get(name);
   if (benchmark === undefined) {
     process.stderr.write(`there is no benchmark "${name}"\n\n${usage}`);

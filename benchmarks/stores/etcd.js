@@ -41,7 +41,7 @@ export async function start(directory, { nodes }) {
   const go = { name: 'etcd, client in Go', program, servers: urls, operations };
   const leader = await leaderOf(urls);
   // Spares the others passing requests on; the client does not do that by itself.
-  const atLeader = { ...go, name: 'etcd, client in Go, leader only', servers: [leader] };
+  const atLeader = { ...go, name: 'etcd, client in Go, leader only', servers: [leader], isAtLeader: true };
   return {
     pids: servers.map(({ pid }) => pid),
     clients: [
