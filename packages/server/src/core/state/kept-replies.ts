@@ -2,7 +2,8 @@
  * The replies that a session keeps for retries. Commands that were written one after the other are one range, however many they are: of a block of puts
  * that is its first sequence, its last, and a version.
  *
- * Invariant: the ranges are in the order of their sequences, and apart.
+ * State: the ranges, and the run: the latest range of writes, kept in plain fields because most sessions have no other. Invariant: the
+ * ranges are in the order of their sequences, apart, and before the run.
  */
 import type { CommandResult } from '@kvorum/common';
 import { copyBytes, decodeAll, readCommandResult, writeCommandResult, Writer } from '@kvorum/common';
@@ -23,6 +24,10 @@ const REPLY_BYTES = 32;
 
 export class KeptReplies {
   readonly #ranges: Range[] = [];
+  /** The run has the sequences from `#runFirst` up to but excluding `#runEnd`; the first was written with `#runVersion`. */
+  #runFirst = 0;
+  #runEnd = 0;
+  #runVersion = 0;
   #bytes = 0;
 
   /** What they count against limits. */
@@ -31,6 +36,8 @@ export class KeptReplies {
   }
 
   get(sequence: number): CommandResult | undefined {
+    if (sequence >= this.#runFirst && sequence < this.#runEnd)
+      return { type: 'written', version: this.#runVersion + (sequence - this.#runFirst) };
     const range = this.#rangeOf(sequence);
     return range && resultAt(range, sequence);
   }
@@ -43,6 +50,8 @@ export class KeptReplies {
 
   /** Of a sequence that has none. */
   add(sequence: number, result: CommandResult): void {
+    if (result.type === 'written' && this.#addToRun(sequence, result.version)) return;
+    this.#endRun();
     const place = this.#placeOf(sequence);
     const before = place > 0 ? this.#ranges[place - 1] : undefined;
     const kept = copyOf(result);
@@ -51,7 +60,33 @@ export class KeptReplies {
     this.#bytes += bytesOf(kept);
   }
 
+  /** Returns false if a reply with a higher sequence is kept. */
+  #addToRun(sequence: number, version: number): boolean {
+    const length = this.#runEnd - this.#runFirst;
+    if (length === 0 || sequence !== this.#runEnd || version !== this.#runVersion + length) {
+      this.#endRun();
+      if (this.#placeOf(sequence) < this.#ranges.length) return false;
+      this.#runFirst = sequence;
+      this.#runVersion = version;
+    }
+    this.#runEnd = sequence + 1;
+    this.#bytes += REPLY_BYTES;
+    return true;
+  }
+
+  #endRun(): void {
+    if (this.#runFirst === this.#runEnd) return;
+    const result = { type: 'written', version: this.#runVersion } as const;
+    this.#ranges.push({ first: this.#runFirst, last: this.#runEnd - 1, result });
+    this.#runFirst = this.#runEnd;
+  }
+
   forgetBelow(floor: number): void {
+    const forgotten = Math.max(0, Math.min(floor, this.#runEnd) - this.#runFirst);
+    this.#runFirst += forgotten;
+    this.#runVersion += forgotten;
+    this.#bytes -= forgotten * REPLY_BYTES;
+    if (this.#ranges.length === 0) return;
     for (const { first, last, result } of this.#ranges.splice(0, this.#placeOf(floor)))
       this.#bytes -= (last - first + 1) * bytesOf(result);
     const [range] = this.#ranges;
@@ -66,6 +101,8 @@ export class KeptReplies {
     for (const range of this.#ranges)
       for (let sequence = range.first; sequence <= range.last; sequence += 1)
         yield [sequence, resultAt(range, sequence)];
+    for (let sequence = this.#runFirst; sequence < this.#runEnd; sequence += 1)
+      yield [sequence, this.get(sequence) as CommandResult];
   }
 
   #rangeOf(sequence: number): Range | undefined {

@@ -17,12 +17,16 @@ interface Session {
   readonly id: number;
   /** The principal that opened it; 0 for an anonymous client. */
   readonly owner: number;
-  /** Revision and lease time of its last use; the order of revisions is the order of eviction. */
+  /** The number of its last use, which gives the order of eviction. It is not stored: the revisions have the same order. */
+  use: number;
+  /** Revision and lease time of its last use. */
   usedRevision: number;
   usedMs: number;
   /** Replies below it are forgotten. */
   floor: number;
   readonly replies: KeptReplies;
+  /** Whether it is among the changes since the last flush. */
+  isChanged: boolean;
 }
 
 /** What a session says about a command that is about to be executed. */
@@ -57,8 +61,15 @@ export const notAdmitted: { readonly [T in Exclude<Admission['type'], 'execute' 
 };
 
 export class Sessions {
-  /** Least recently used first. */
   readonly #byId = new Map<number, Session>();
+  /**
+   * The sessions as they were when this was sorted, the least recently used one last. Keeping them in order would cost every command, so
+   * entries that were used since are passed over, and the list is sorted again when it has run out.
+   */
+  #byUse: { readonly session: Session; readonly use: number }[] = [];
+  #lastUse = 0;
+  /** No session was last used before this lease time. */
+  #oldestUseMs = 0;
   /** Ids of sessions that changed or went since the last flush. */
   #changed = new Set<number>();
   readonly #limits: Limits;
@@ -66,7 +77,7 @@ export class Sessions {
   readonly #evicted: Counter;
   readonly #expired: Counter;
   #replyBytes = 0;
-  /** The one that was used last, if it is there and noted as changed: the other commands of its block look nothing up. */
+  /** The one that was used last, if it is there: the other commands of its block look nothing up. */
   #latest: Session | undefined;
 
   constructor({ limits, timings }: Settings, metrics: Metrics) {
@@ -80,6 +91,7 @@ export class Sessions {
     const sessions = new Sessions(settings, metrics);
     const loaded = records.map(decodeSession).sort((a, b) => a.usedRevision - b.usedRevision);
     for (const session of loaded) {
+      session.use = sessions.#lastUse += 1;
       sessions.#byId.set(session.id, session);
       sessions.#replyBytes += session.replies.bytes;
     }
@@ -95,10 +107,12 @@ export class Sessions {
     const session: Session = {
       id: revision,
       owner,
+      use: (this.#lastUse += 1),
       usedRevision: revision,
       usedMs: leaseMs,
       floor: 0,
       replies: new KeptReplies(),
+      isChanged: true,
     };
     this.#byId.set(session.id, session);
     this.#latest = session;
@@ -160,8 +174,11 @@ export class Sessions {
 
   /** Drops the sessions that were not used for too long. */
   expire(leaseMs: number): void {
-    for (const session of this.#byId.values()) {
-      if (session.usedMs + this.#timings.sessionIdleMs >= leaseMs) return;
+    const idleSinceMs = leaseMs - this.#timings.sessionIdleMs;
+    while (this.#oldestUseMs < idleSinceMs) {
+      const session = this.#leastRecentlyUsed();
+      this.#oldestUseMs = session?.usedMs ?? leaseMs;
+      if (session === undefined || session.usedMs >= idleSinceMs) return;
       this.#expired.add(1);
       this.#drop(session);
     }
@@ -175,10 +192,10 @@ export class Sessions {
   takeChanges(): { readonly id: number; readonly record: Uint8Array | undefined }[] {
     const changes = [...this.#changed].map((id) => {
       const session = this.#byId.get(id);
+      if (session !== undefined) session.isChanged = false;
       return { id, record: session === undefined ? undefined : encodeSession(session) };
     });
     this.#changed = new Set();
-    this.#latest = undefined;
     return changes;
   }
 
@@ -187,13 +204,24 @@ export class Sessions {
   }
 
   #touch(session: Session, revision: number, leaseMs: number): void {
+    session.use = this.#lastUse += 1;
     session.usedRevision = revision;
     session.usedMs = leaseMs;
-    if (session === this.#latest) return;
-    this.#changed.add(session.id);
     this.#latest = session;
-    this.#byId.delete(session.id);
-    this.#byId.set(session.id, session);
+    if (!session.isChanged) this.#changed.add(session.id);
+    session.isChanged = true;
+  }
+
+  #leastRecentlyUsed(): Session | undefined {
+    for (let last = this.#byUse.at(-1); last !== undefined; last = this.#byUse.at(-1)) {
+      const { session, use } = last;
+      if (session.use === use && this.#byId.has(session.id)) return session;
+      this.#byUse.pop();
+    }
+    this.#byUse = [...this.#byId.values()]
+      .map((session) => ({ session, use: session.use }))
+      .sort((a, b) => b.use - a.use);
+    return this.#byUse.at(-1)?.session;
   }
 
   #forgetBelow(session: Session, floor: number): void {
@@ -208,7 +236,7 @@ export class Sessions {
   #evict(): void {
     const { sessionsPerGroupMax, sessionReplyBytesMax } = this.#limits;
     while (this.#byId.size > sessionsPerGroupMax || this.#replyBytes > sessionReplyBytesMax) {
-      const session = this.#byId.values().next().value as Session;
+      const session = this.#leastRecentlyUsed() as Session;
       mark('session-evicted');
       this.#evicted.add(1);
       this.#drop(session);
@@ -220,6 +248,8 @@ export class Sessions {
     this.#byId.delete(session.id);
     this.#changed.add(session.id);
     this.#replyBytes -= session.replies.bytes;
+    // `#byUse` may still refer to it.
+    session.replies.forgetBelow(Infinity);
   }
 }
 
@@ -240,11 +270,12 @@ function encodeSession(session: Session): Uint8Array {
 
 function decodeSession(record: Uint8Array): Session {
   return decodeAll(record, (reader) => {
-    const head = { id: reader.uint(), usedRevision: reader.uint(), usedMs: reader.uint(), floor: reader.uint() };
+    const [id, usedRevision, usedMs, floor] = [reader.uint(), reader.uint(), reader.uint(), reader.uint()];
     const replies = new KeptReplies();
     for (const [sequence, result] of reader.list(REPLIES_MAX, (r) => [r.uint(), readCommandResult(r)] as const)) {
       replies.add(sequence, result);
     }
-    return { ...head, replies, owner: reader.remaining > 0 ? reader.uint() : 0 };
+    const owner = reader.remaining > 0 ? reader.uint() : 0;
+    return { id, owner, use: 0, usedRevision, usedMs, floor, replies, isChanged: false };
   });
 }

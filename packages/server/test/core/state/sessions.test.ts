@@ -1,5 +1,6 @@
 import type { CommandResult } from '@kvorum/common';
-import { defaultLimits, defaultSettings, defaultTimings, MetricsRegistry } from '@kvorum/common';
+import { defaultLimits, defaultSettings, defaultTimings, MetricsRegistry, settingsWith } from '@kvorum/common';
+import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { expectMark } from '../../../../common/test/expect-mark.ts';
 import { Sessions } from '../../../src/core/state/sessions.ts';
@@ -247,4 +248,44 @@ it('a reply to a command that its client gave up meanwhile takes no room from th
     expect(sessions.admit(1, sequence + 2, sequence + 1, sequence, 0).type).toBe('execute');
     sessions.remember(1, sequence, written(sequence));
   }
+});
+
+it('evicts and expires exactly the sessions that a list in order of use would', () => {
+  const settings = settingsWith({ limits: { sessionsPerGroupMax: 5 } });
+  const idleMs = settings.timings.sessionIdleMs;
+  const step = fc.record({ kind: fc.constantFrom('open', 'use', 'use', 'reload'), pick: fc.nat(), fifths: fc.nat(3) });
+  const property = fc.property(fc.array(step, { maxLength: 80, size: 'max' }), (steps) => {
+    let sessions = new Sessions(settings, new MetricsRegistry());
+    const records = new Map<number, Uint8Array>();
+    let model: { id: number; usedMs: number }[] = [];
+    let nowMs = 0;
+    for (const [place, { kind, pick, fifths }] of steps.entries()) {
+      const revision = place + 1;
+      nowMs += (fifths * idleMs) / 5;
+      sessions.expire(nowMs);
+      model = model.filter(({ usedMs }) => usedMs + idleMs >= nowMs);
+      const id = kind === 'open' ? revision : model[pick % model.length]?.id;
+      if (kind !== 'reload' && id !== undefined) {
+        if (kind === 'open') sessions.open(id, nowMs);
+        else sessions.admit(id, revision, 0, revision, nowMs);
+        model = [...model.filter((each) => each.id !== id), { id, usedMs: nowMs }].slice(-5);
+      }
+      for (const change of sessions.takeChanges()) {
+        if (change.record === undefined) records.delete(change.id);
+        else records.set(change.id, change.record);
+      }
+      if (kind === 'reload') sessions = Sessions.load([...records.values()], settings, new MetricsRegistry());
+      expect(new Set(records.keys())).toEqual(new Set(model.map((each) => each.id)));
+    }
+  });
+  fc.assert(property, { seed: 1, numRuns: 200 });
+});
+
+it('evicts in order of use, also if the revisions of a protocol without a log do not have that order', () => {
+  const sessions = new Sessions(settingsWith({ limits: { sessionsPerGroupMax: 2 } }), new MetricsRegistry());
+  sessions.open(1025, 0);
+  sessions.open(2049, 0);
+  sessions.admit(1025, 1, 0, 2, 0);
+  sessions.open(3073, 0);
+  expect([1025, 2049].map((id) => sessions.admit(id, 2, 0, 3, 0).type)).toEqual(['execute', 'expired']);
 });
