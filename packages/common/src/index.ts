@@ -39,3 +39,4 @@ export * from './timings.ts';
 export type { Change } from './watch/changes.ts';
 export { changeKinds, decodeChanges, encodeChanges } from './watch/changes.ts';
 export * from './watch/watch-protocol.ts';
+export * from './short-message.ts';

@@ -6,7 +6,7 @@
  */
 import dns from 'node:dns';
 import type { ClientRequest, IncomingMessage } from 'node:http';
-import type { LookupFunction } from 'node:net';
+import type { LookupFunction, Socket } from 'node:net';
 import { isIP } from 'node:net';
 import type { Address, Connection, ConnectionHandlers, Dialer, ErrorCode, NodeIdentity } from '@kvorum/common';
 import {
@@ -14,9 +14,11 @@ import {
   clientProtocols,
   formatAddress,
   FRAME_BYTES_MAX,
+  frameShortMessage,
   HostResolver,
   identityHeaders,
   readIdentityHeaders,
+  SHORT_MESSAGE_BYTES_MAX,
 } from '@kvorum/common';
 import type { ClientOptions, RawData } from 'ws';
 import { WebSocket } from 'ws';
@@ -189,6 +191,8 @@ class WsConnection implements Connection {
   /** Undefined until the host name is resolved. */
   #handshakeTimer: NodeJS.Timeout | undefined;
   #cancelLookup: (() => void) | undefined;
+  /** What the WebSocket runs on, if its frames have a mask of zero. */
+  #unmaskedStream: Socket | undefined;
   #opened = false;
   #closeReason: string | undefined;
 
@@ -221,7 +225,10 @@ class WsConnection implements Connection {
     const socket = new WebSocket(url, clientProtocols.subprotocols, all);
     this.socket = socket;
     if (isIP(address.host) !== 0) this.#limitHandshake(handshakeTimeoutMs);
-    socket.on('upgrade', (response) => (this.identity = readIdentityHeaders(response.headers)));
+    socket.on('upgrade', (response) => {
+      this.identity = readIdentityHeaders(response.headers);
+      if (all.generateMask !== undefined) this.#unmaskedStream = response.socket;
+    });
     socket.on('open', () => {
       this.#opened = true;
       clearTimeout(this.#handshakeTimer);
@@ -244,7 +251,9 @@ class WsConnection implements Connection {
   }
 
   send(frame: Uint8Array): void {
-    this.socket.send(frame, noop);
+    const stream = this.#unmaskedStream;
+    if (stream === undefined || frame.length > SHORT_MESSAGE_BYTES_MAX) this.socket.send(frame, noop);
+    else if (this.socket.readyState === WebSocket.OPEN) stream.write(frameShortMessage(frame, true, allocate));
   }
 
   backlogBytes(): number {
@@ -287,6 +296,10 @@ class WsConnection implements Connection {
     if (!this.#opened) this.dialTrouble ??= { reason: explainClose(code, reason), refused: false };
     this.#handlers.onClose(this.#closeReason ?? explainClose(code, reason));
   }
+}
+
+function allocate(bytes: number): Uint8Array {
+  return Buffer.allocUnsafe(bytes);
 }
 
 /** Send errors are followed by a close. */

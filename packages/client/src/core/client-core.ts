@@ -252,7 +252,7 @@ export class ClientCore {
       this.#routes.refresh();
       this.#onClusterMismatch(this.#clusterMismatch);
     } else {
-      this.#deadlines.scheduleSweep();
+      this.#deadlines.watch(task);
       this.#attempt(task);
     }
   }

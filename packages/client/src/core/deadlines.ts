@@ -2,8 +2,10 @@
  * Enforces every time limit of a task with one periodic sweep, instead of a timer per task: the limit on queueing, the deadline, the
  * fallback to a weaker read, the attempt timeout and the hedging delay. The sweep also detects unresponsive nodes and refused credentials.
  *
- * State: whether a sweep is scheduled. Invariant: at most one sweep is scheduled, and one always is while a task is in flight.
+ * State: the time of the next sweep. Invariants: at most one sweep is scheduled, and one always is while a task is in flight; sweeps are
+ * rare while every task is too young for any limit, since a client with few calls in flight would sweep as often as it calls.
  */
+import type { CancelTimer } from '@kvorum/common';
 import type { Channels } from './channels.ts';
 import type { Hedges } from './hedges.ts';
 import type { PathContext } from './path-context.ts';
@@ -23,7 +25,7 @@ export class Deadlines {
   readonly #retries: Retries;
   readonly #hedges: Hedges;
   readonly #successors: Successors;
-  #isScheduled = false;
+  #next: { readonly atMs: number; readonly cancel: CancelTimer } | undefined;
 
   constructor({ ports, routes, channels, tasks, retries }: PathContext, hedges: Hedges) {
     this.#ports = ports;
@@ -35,18 +37,38 @@ export class Deadlines {
     this.#successors = new Successors(ports, routes);
   }
 
-  scheduleSweep(): void {
-    if (this.#isScheduled) return;
-    this.#isScheduled = true;
-    const { clock, timings } = this.#ports;
-    const sweep = (): void => {
-      this.#isScheduled = false;
-      this.#sweep();
-      if (this.#tasks.size > 0) this.scheduleSweep();
-    };
-    // Deferred until pending input is read: a process that was paused must not mistake unread replies for silence.
-    clock.setTimer(timings.sweepMs, () => clock.defer(sweep));
+  /** Schedules a sweep in time for a new task. */
+  watch(task: Task): void {
+    this.#scheduleSweep(this.#firstLimitMs(task), task.startMs);
   }
+
+  /**
+   * No limit of the task is reached before this time. A read of any member may be hedged at once.
+   * A node that was silent before, and refused credentials, are also noticed only then.
+   */
+  #firstLimitMs({ startMs, deadlineMs, freshness }: Task): number {
+    const { overdueMsMin, attemptTimeoutMs } = this.#ports.timings;
+    return freshness === undefined
+      ? startMs + Math.min(overdueMsMin, attemptTimeoutMs, (deadlineMs - startMs) / 2)
+      : startMs;
+  }
+
+  #scheduleSweep(limitMs: number, nowMs: number): void {
+    const { clock, timings } = this.#ports;
+    const delayMs = Math.max(timings.sweepMs, Math.floor(limitMs - nowMs));
+    if (this.#next !== undefined && this.#next.atMs <= nowMs + delayMs) return;
+    this.#next?.cancel();
+    // Deferred until pending input is read: a process that was paused must not mistake unread replies for silence.
+    this.#next = { atMs: nowMs + delayMs, cancel: clock.setTimer(delayMs, () => clock.defer(this.#onDue)) };
+  }
+
+  readonly #onDue = (): void => {
+    this.#next?.cancel();
+    this.#next = undefined;
+    this.#sweep();
+    const limitMs = this.#tasks.values().reduce((first, task) => Math.min(first, this.#firstLimitMs(task)), Infinity);
+    if (limitMs < Infinity) this.#scheduleSweep(limitMs, this.#ports.clock.monotonicMs());
+  };
 
   #sweep(): void {
     this.#successors.seek();

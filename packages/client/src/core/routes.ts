@@ -108,6 +108,7 @@ export class Routes {
   /** Set while the cluster refuses the client's credentials. Undefined before the first layout. */
   get denial(): Denial | undefined {
     if (this.#layout === undefined) return undefined;
+    for (const link of this.#nodeLinks.values()) if (link.connected) return undefined;
     const known = (address: Address) => this.#links.get(formatAddress(address)) ?? { failedDial: undefined };
     return denialOf(
       this.#layout.nodes.map(({ address }) => known(address)),

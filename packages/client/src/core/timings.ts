@@ -47,7 +47,7 @@ export const defaultClientTimings = {
   latencyAgeMsMax: 10_000,
   /** What a node that was never asked may take. */
   unknownLatencyMs: 250,
-  /** How often deadlines are looked at, and reads that take longer than usual. */
+  /** How often deadlines are checked, and reads that take longer than usual, once a call is old enough for a limit. */
   sweepMs: 25,
   /** Hints to a new leader that are followed, and lost sessions that are replaced, without a pause. */
   attemptsAtOnceMax: 2,

@@ -19,7 +19,7 @@ import {
   KvorumError,
   operationsIn,
 } from '@kvorum/common';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { expectMark } from '../../../common/test/expect-mark.ts';
 import type { Freshness, Seen } from '../../src/core/index.ts';
 import { ClientCore, defaultClientTimings } from '../../src/core/index.ts';
@@ -721,4 +721,25 @@ describe('the gets of a turn', () => {
   it.each([0, 1])('fail where a node gives every request %i values', (count) => {
     expect(ask(four, () => served(1, count)).outcomes).toEqual(four.map(() => 'bad-request'));
   });
+});
+
+it('sweeps rarely while calls are answered soon, and still meets a short deadline', () => {
+  const clock = new ManualClock();
+  let isSilent = false;
+  const { core } = answering(clock, [1], (node) => (isSilent ? undefined : served(node)), { delayMs: () => 10 });
+  const get = { type: 'get', key: encodeUtf8('k') } as const;
+  const again = (): void => void (isSilent || core.submit(get, 5000, again));
+  again();
+  clock.advance(200);
+  const timers = vi.spyOn(clock, 'setTimer');
+  clock.advance(1000);
+  expect(timers.mock.calls.filter(([delayMs]) => delayMs >= defaultClientTimings.sweepMs).length).toBeLessThanOrEqual(
+    12,
+  );
+
+  isSilent = true;
+  const outcomes: unknown[] = [];
+  core.submit(get, 20, (outcome) => outcomes.push(outcome));
+  clock.advance(defaultClientTimings.sweepMs);
+  expect(outcomes).toMatchObject([{ code: 'unavailable' }]);
 });

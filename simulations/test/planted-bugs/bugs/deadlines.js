@@ -95,8 +95,8 @@ export const deadlineBugs = [
     scenario: 'chaos-3',
     edits: [
       {
-        at: 'Deadlines.scheduleSweep',
-        find: 'clock.setTimer(timings.sweepMs, ',
+        at: 'Deadlines.#scheduleSweep',
+        find: 'clock.setTimer(delayMs, ',
         replace: 'clock.setTimer(40 * timings.sweepMs, ',
       },
     ],
