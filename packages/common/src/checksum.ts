@@ -1,8 +1,18 @@
 /**
  * CRC-32 (IEEE 802.3, reflected, polynomial 0xEDB88320) over stored records: detects torn and flipped bytes, proves
- * nothing about intent. Here rather than from node:zlib because the simulated disk and the real one share the record
- * format of server/core, which knows no node:*.
+ * nothing about intent. The simulated disk and the real one share the record format of server/core, which imports no
+ * node:*, so it is implemented here, and a host may lend a faster implementation for long records.
  */
+
+/** Below this length, the call into native code costs more than it saves. */
+const NATIVE_BYTES_MIN = 256;
+
+let native: ((bytes: Uint8Array) => number) | undefined;
+
+/** `implementation` must compute the same function, as `crc32` of node:zlib does. Undefined restores the own one. @internal */
+export function useNativeCrc32(implementation: ((bytes: Uint8Array) => number) | undefined): void {
+  native = implementation;
+}
 
 /**
  * Table k gives the effect of a byte that is followed by k more: eight bytes are taken in one step (Kounavis and Berry, "A
@@ -37,6 +47,7 @@ const [t0, t1, t2, t3, t4, t5, t6, t7] = tables as [
 
 /** The checksum of the bytes between these places, an unsigned 32-bit integer. crc32 of "123456789" is 0xCBF43926. */
 export function crc32(bytes: Uint8Array, from = 0, to = bytes.length): number {
+  if (to - from >= NATIVE_BYTES_MIN && native !== undefined) return native(bytes.subarray(from, to));
   let crc = ~0;
   const blocksEnd = to - ((to - from) & 7);
   let i = from;

@@ -4,8 +4,16 @@
 import { hostname } from 'node:os';
 import path from 'node:path';
 import { setFlagsFromString } from 'node:v8';
+import { crc32 } from 'node:zlib';
 import type { Address } from '@kvorum/common';
-import { defaultTimings, formatAddress, isWildcard, MetricsRegistry, settingsWith } from '@kvorum/common';
+import {
+  defaultTimings,
+  formatAddress,
+  isWildcard,
+  MetricsRegistry,
+  settingsWith,
+  useNativeCrc32,
+} from '@kvorum/common';
 import type { DataDirectory } from './adapters/storage/data-directory.ts';
 import { claimDirectory } from './adapters/storage/data-directory.ts';
 import { checkDataFormat, raiseDataFormat } from './adapters/storage/format-file.ts';
@@ -80,6 +88,7 @@ setFlagsFromString('--heap-growing-percent=200');
 // threads also takes longer than collecting.
 setFlagsFromString('--semi-space-growth-factor=16');
 setFlagsFromString('--no-parallel-scavenge');
+useNativeCrc32(crc32);
 
 /** Ends the process once the reason is written; the node does nothing more from here on. */
 function fail({ message, fields }: Failure): void {
