@@ -95,10 +95,10 @@ class Results {
   }
 }
 
-/** Puts each key once. */
-async function fill({ keys, valueBytes }) {
+/** Puts each key from `from` on once. */
+async function fill({ from = 0, keys, valueBytes }) {
   const value = randomValue(valueBytes);
-  let next = 0;
+  let next = from;
   const loop = async () => {
     for (let key = next; key < keys; key = next) {
       next += 1;

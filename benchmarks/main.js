@@ -14,6 +14,7 @@ const benchmarks = new Map([
   ['coordination', { file: 'coordination.js', summary: 'watches, locks, transactions, TTLs and leases, beside etcd' }],
   ['http', { file: 'http.js', summary: "puts and gets over HTTP with wrk, beside etcd's gateway" }],
   ['micro', { file: 'micro.js', summary: 'time and allocations of each stage of a put', node: COUNT_ALLOCATIONS }],
+  ['large', { file: 'large.js', summary: 'memory while much data is loaded, and gets over all of it' }],
   ['steady', { file: 'steady.js', summary: 'memory, disk and write amplification under sustained load' }],
   ['overload', { file: 'overload.js', summary: 'errors, elections and memory beside a misbehaving client' }],
   ['start', { file: 'start.js', summary: 'restart time with much data' }],

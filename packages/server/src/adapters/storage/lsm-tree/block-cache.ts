@@ -1,13 +1,20 @@
 /**
  * Blocks that were read lately, up to so many bytes. State: those of the present time and of the one before it; once the present has half
- * of the room, a new one begins, and what was not read since is forgotten.
+ * of the room, a new one begins, and what was not read since is forgotten. A block is admitted at its second miss: among far more blocks
+ * than fit, most are not read again in time, and fresh memory for each costs more than reading it.
  */
+import { Arena } from '@kvorum/common';
 import { Block } from './block.ts';
+import type { Found } from './sorted-table.ts';
 
 /** More than a table has. */
 const PLACES_MAX = 2 ** 26;
 /** Blocks share pieces of memory: each for itself would cost more to make than to read. */
 const PIECE_BYTES = 256 * 1024;
+/** One miss is remembered for so many bytes of the cache, which is about one for each block of a generation. */
+const BYTES_PER_MISS = 8 * 1024;
+/** Spreads the blocks of successive tables over the slots. */
+const TABLE_STRIDE = 7919;
 
 export class BlockCache {
   readonly #bytesMax: number;
@@ -16,13 +23,36 @@ export class BlockCache {
   #presentBytes = 0;
   #piece = new Uint8Array(0);
   #pieceEnd = 0;
+  /** The names of blocks that were missed lately. A later one takes the slot of an earlier one. */
+  readonly #missed: Float64Array;
+  readonly #scratch = new Uint8Array(PIECE_BYTES / 4);
+  readonly #values = new Arena();
 
   constructor(bytesMax: number) {
     this.#bytesMax = bytesMax;
+    this.#missed = new Float64Array(Math.ceil(bytesMax / BYTES_PER_MISS) + 1);
+  }
+
+  /** Looks for the key in a block of so many bytes. If the block is not cached, `read` fetches it into the memory that it is given. */
+  find(table: number, place: number, bytes: number, key: Uint8Array, read: (into: Uint8Array) => Block): Found {
+    const cached = this.get(table, place);
+    if (cached !== undefined) return cached.find(key);
+    if (this.#admits(table, place) || bytes > this.#scratch.length)
+      return this.#add(table, place, read(this.#memoryFor(bytes))).find(key);
+    const found = read(this.#scratch.subarray(0, bytes)).find(key);
+    return found instanceof Uint8Array ? this.#values.copy(found) : found;
+  }
+
+  #admits(table: number, place: number): boolean {
+    const name = table * PLACES_MAX + place;
+    const slot = (table * TABLE_STRIDE + place) % this.#missed.length;
+    const wasMissed = this.#missed[slot] === name;
+    this.#missed[slot] = name;
+    return wasMissed;
   }
 
   /** For a block that is about to be read. */
-  memoryFor(bytes: number): Uint8Array {
+  #memoryFor(bytes: number): Uint8Array {
     if (bytes > PIECE_BYTES / 4) return new Uint8Array(bytes);
     if (this.#pieceEnd + bytes > this.#piece.length) {
       this.#piece = new Uint8Array(PIECE_BYTES);
@@ -39,12 +69,12 @@ export class BlockCache {
     const past = this.#past.get(name);
     if (past === undefined) return undefined;
     // What it shares its memory with is about to be forgotten.
-    const bytes = this.memoryFor(past.bytes.length);
+    const bytes = this.#memoryFor(past.bytes.length);
     bytes.set(past.bytes);
-    return this.add(table, place, new Block(bytes));
+    return this.#add(table, place, new Block(bytes));
   }
 
-  add(table: number, place: number, block: Block): Block {
+  #add(table: number, place: number, block: Block): Block {
     if (this.#presentBytes + block.bytes.length > this.#bytesMax / 2) {
       this.#past = this.#present;
       this.#present = new Map();

@@ -79,6 +79,18 @@ export class Block implements SortedTable {
     return place < 0 ? ~place : place;
   }
 
+  /** The place of the last record whose key is not higher; -1 if there is none. Most tables hold few groups, so most keys lie outside. */
+  floorOf(key: Uint8Array): number {
+    if (this.length === 0 || this.#compare(key, 0) < 0) return -1;
+    if (this.#compare(key, this.length - 1) >= 0) return this.length - 1;
+    const place = this.placeOf(key);
+    return place < 0 ? ~place - 1 : place;
+  }
+
+  #compare(key: Uint8Array, place: number): number {
+    return compareKey(key, this.bytes, this.#startOf(place) + HEAD_BYTES, this.valueStart(place));
+  }
+
   /** Of its record; where there is none, the complement (`~`) of the place that it would have. */
   placeOf(key: Uint8Array): number {
     const { bytes } = this;

@@ -36,6 +36,9 @@ const PART_BYTES = 128 * 1024;
 /** So much is synced at a time: a disk that has a large file to write keeps commits of the log waiting. */
 const SYNC_BYTES = 4 * 1024 * 1024;
 
+/** The margin on the estimated size of an index. */
+const INDEX_SLACK = 1.15;
+
 const LENGTH_AT = 6;
 const CHECKSUM_AT = 10;
 const REMOVED_AT = 14;
@@ -89,17 +92,19 @@ export class DiskTable implements SortedTable {
     if (this.#users === 0) this.#view.close();
   }
 
-  find(key: Uint8Array): Found {
+  find(key: Uint8Array, hash: number): Found {
     const index = this.#readIndex();
-    const found = index.placeOf(key);
-    const place = found < 0 ? ~found - 1 : found;
+    const place = index.floorOf(key);
     if (place < 0) return undefined;
     const filterStart = index.valueStart(place) + FILTER_AT;
-    if (!mayHave(fnv1a(key), index.bytes, filterStart, index.valueEnd(place))) return undefined;
-    const { number } = this.summary;
-    const memoryFor = (length: number): Uint8Array => this.#cache.memoryFor(length);
-    const block = this.#cache.get(number, place) ?? this.#cache.add(number, place, this.#read(place, memoryFor));
-    return block.find(key);
+    if (!mayHave(hash, index.bytes, filterStart, index.valueEnd(place))) return undefined;
+    return this.#findInBlock(place, key);
+  }
+
+  #findInBlock(place: number, key: Uint8Array): Found {
+    const index = this.#readIndex();
+    const bytes = u32At(index.bytes, index.valueStart(place) + LENGTH_AT);
+    return this.#cache.find(this.summary.number, place, bytes, key, (into) => this.#read(place, () => into));
   }
 
   *inOrder(range: KeyRange, reverse: boolean): Iterable<RecordSpan> {
@@ -162,8 +167,7 @@ export class TableWriter {
   readonly #files: StorageFiles;
   readonly #number: number;
   readonly #file: FreshFile;
-  readonly #indexWriter = new Writer();
-  readonly #index = new BlockWriter(this.#indexWriter);
+  readonly #index: BlockWriter;
   #part = new Writer();
   /** Where the part begins in the file. */
   #partAt = 0;
@@ -174,14 +178,16 @@ export class TableWriter {
   #hasRemoved = false;
   #hashes: number[] = [];
 
-  private constructor(files: StorageFiles, number: number, file: FreshFile) {
+  private constructor(files: StorageFiles, number: number, file: FreshFile, indexBytes: number) {
+    this.#index = new BlockWriter(new Writer(new Uint8Array(Math.ceil(indexBytes * INDEX_SLACK))));
     this.#files = files;
     this.#number = number;
     this.#file = file;
   }
 
-  static async create(files: StorageFiles, number: number): Promise<TableWriter> {
-    return new TableWriter(files, number, await files.make(tableName(number)));
+  /** `indexBytes` is an estimate. The index is about 2 % of the table, and to grow it by doubling would take three times that. */
+  static async create(files: StorageFiles, number: number, indexBytes = 0): Promise<TableWriter> {
+    return new TableWriter(files, number, await files.make(tableName(number)), indexBytes);
   }
 
   get hasPart(): boolean {
@@ -227,8 +233,8 @@ export class TableWriter {
   /** All of it is on disk when it returns. */
   async finish(): Promise<{ readonly summary: TableSummary; readonly index: Block }> {
     await this.writePart();
-    const written = copyBytes(this.#index.finish());
-    this.#indexWriter.release();
+    const view = this.#index.finish();
+    const written = view.buffer.byteLength > view.length * INDEX_SLACK ** 2 ? copyBytes(view) : view;
     const summary = {
       number: this.#number,
       indexAt: this.#partAt,

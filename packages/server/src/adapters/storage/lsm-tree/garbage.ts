@@ -2,6 +2,7 @@
  * Estimates how much of a tree a full compaction would drop, by checking a sample of its records. The estimate needs no stored
  * statistics, so it is as good after a restart, and for tables that any version wrote.
  */
+import { fnv1a } from '@kvorum/common';
 import { setImmediate } from 'node:timers/promises';
 import type { RecordSpan } from '../../../core/index.ts';
 import { storedBytes } from './block.ts';
@@ -37,7 +38,7 @@ export async function estimateGarbage(
       const record = table.recordAt((sample * GOLDEN_RATIO) % 1);
       const { key, isRemoved } = record;
       if (isRemoved) tombstones += bytesPerSample / storedBytes(record);
-      if (isRemoved || isObsolete(record) || newer.some((each) => each.find(key) !== undefined))
+      if (isRemoved || isObsolete(record) || newer.some((each) => each.find(key, fnv1a(key)) !== undefined))
         bytes += bytesPerSample;
       await setImmediate();
     }

@@ -6,6 +6,7 @@
  * what a reader began to read stays as it was; a file that the journal does not name is not needed.
  */
 import type { KeyRange } from '@kvorum/common';
+import { fnv1a } from '@kvorum/common';
 import type { RecordSpan, StateRecord, StateSnapshot } from '../../../core/index.ts';
 import { CorruptRecord, inOneOrder } from '../../../core/index.ts';
 import { NoRoom } from '../disk-room.ts';
@@ -117,8 +118,9 @@ export class LsmTree {
 
   /** Throws CorruptRecord. */
   get(key: Uint8Array): Uint8Array | undefined {
+    const hash = fnv1a(key);
     for (const table of this.#all) {
-      const found = table.find(key);
+      const found = table.find(key, hash);
       if (found !== undefined) return found === REMOVED ? undefined : found;
     }
     return undefined;
@@ -225,7 +227,7 @@ export class LsmTree {
   /** Of what the later records are the first. */
   async #moveToDisk(recent: readonly Iterable<RecordSpan>[]): Promise<void> {
     while (this.#tables.length >= TABLES_MAX && this.#merging !== undefined) await this.#merging;
-    const table = await this.#write(async (writer) => {
+    const table = await this.#write(0, async (writer) => {
       for (const record of merged(recent, false)) {
         writer.add(record);
         if (writer.hasPart) await writer.writePart();
@@ -236,10 +238,10 @@ export class LsmTree {
     this.#mergeTables();
   }
 
-  async #write(write: (writer: TableWriter) => Promise<void>): Promise<DiskTable> {
+  async #write(indexBytes: number, write: (writer: TableWriter) => Promise<void>): Promise<DiskTable> {
     const number = this.#nextNumber;
     this.#nextNumber += 1;
-    const writer = await TableWriter.create(this.#files, number);
+    const writer = await TableWriter.create(this.#files, number, indexBytes);
     try {
       await write(writer);
       const { summary, index } = await writer.finish();
@@ -274,7 +276,8 @@ export class LsmTree {
 
   async #merge(tables: readonly DiskTable[]): Promise<void> {
     const hasOldest = tables.at(-1) === this.#tables.at(-1);
-    const table = await this.#write((writer) =>
+    const indexBytes = tables.reduce((sum, { summary }) => sum + summary.indexBytes, 0);
+    const table = await this.#write(indexBytes, (writer) =>
       mergeTables(tables, writer, (record) => {
         if (this.#isClosed) throw new Closed();
         // With the oldest there is nothing that a removed key would have to hide.

@@ -16,7 +16,8 @@ export interface SortedTable {
   readonly recordBytes: number;
   /** The record at this fraction of that space, from 0 up to but excluding 1. */
   recordAt(fraction: number): RecordSpan;
-  find(key: Uint8Array): Found;
+  /** `hash` is the `fnv1a` of the key, for the filters of all tables. */
+  find(key: Uint8Array, hash: number): Found;
   /** Those whose keys are in the range, removed ones too; `reverse`: the last one first. */
   inOrder(range: KeyRange, reverse: boolean): Iterable<RecordSpan>;
 }
