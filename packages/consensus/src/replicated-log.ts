@@ -219,6 +219,13 @@ export interface ReplicatedLog<T extends LogTypes> {
   readonly hasQuorum: boolean;
   /** Decided and other entries of [from, to), not compacted. */
   entries(from: number, to: number): readonly Entry[];
+  /**
+   * Whether the input may wait for the next step, because it leads to no message and no outcome. At a follower it may still make entries
+   * applicable. Delaying an input is always safe; the next heartbeat round bounds the delay. Default: false. @internal
+   */
+  canDefer?(input: Input<T>): boolean;
+  /** Whether a heartbeat round with the replies of the last one would change nothing, if that one had no effects. Default: false. @internal */
+  readonly isSettled?: boolean;
   /** Undefined if the members are fixed. @internal */
   readonly reconfiguration?: Reconfigurable;
 }

@@ -180,6 +180,22 @@ export class ConfigurationChain implements ReplicatedLog<ChainTypes>, Reconfigur
     return number >= this.configuration.number && coversStart && this.#instance.isPlausible(proof);
   }
 
+  canDefer(input: Input<ChainTypes>): boolean {
+    if (this.#isChanging || (input.type !== 'message' && input.type !== 'persisted')) return false;
+    const own = this.#forInstance(input);
+    return own !== undefined && this.#instance.canDefer(own);
+  }
+
+  get isSettled(): boolean {
+    return !this.#isChanging && this.#instance.isSettled;
+  }
+
+  get #isChanging(): boolean {
+    return (
+      this.#next !== undefined || this.configuration.number !== this.#established || this.#isFirstRound || this.isSealed
+    );
+  }
+
   step(inputs: readonly Input<ChainTypes>[]): Effects<ChainTypes> {
     // Configurations change first, so that all effects of the instance belong to one of them.
     if (this.#isAtSeal) this.#enterByEntries([]);

@@ -38,6 +38,11 @@ export class Follower {
     this.#recovering = recovering;
   }
 
+  /** Whether it has nothing to ask for again. */
+  get isSettled(): boolean {
+    return !this.#recovering && this.#behindAt === undefined;
+  }
+
   onPrepare(from: NodeId, message: MessageOf<'prepare'>): void {
     const state = this.#state;
     const order = compareBallots(message.ballot, state.promisedBallot);

@@ -27,6 +27,8 @@ export class LeaderElection {
   #patience: number;
   /** A new leader showed itself since the last round ended; its answer to this round may be older. */
   #newLeaderSince = false;
+  /** The leader that the answers of the last round showed at work. */
+  #confirmedBallot: Ballot | undefined;
 
   /**
    * `priority` is 1 to `members`, the highest for the member that is preferred as leader. `promised` is the promise on
@@ -50,6 +52,11 @@ export class LeaderElection {
 
   get happy(): boolean {
     return this.#happy;
+  }
+
+  /** Whether it is happy because of the last round's answers, and not only because a leader is new. */
+  get isSettled(): boolean {
+    return this.#confirmedBallot === this.#leaderBallot && this.#happy;
   }
 
   /** Whether a majority, this node included, answered in the last round and knows no higher leader: it would follow. */
@@ -88,6 +95,7 @@ export class LeaderElection {
     this.#hasFollowers = !stalled && this.#isMajority(followers.length);
     if (this.elected && !this.#hasFollowers) this.#yield(answers);
     this.#happy = this.#seesLeader(answers);
+    this.#confirmedBallot = this.#newLeaderSince ? undefined : this.#leaderBallot;
     this.#newLeaderSince = false;
     if (stalled) {
       mark('stalled-disk');

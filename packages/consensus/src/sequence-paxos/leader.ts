@@ -91,6 +91,29 @@ export class Leader {
     return this.#phase.type === 'accepting';
   }
 
+  /** Whether every member is synchronized and has answered everything, so that there is nothing to repeat. */
+  get isSettled(): boolean {
+    if (this.#phase.type !== 'accepting' || this.#reads.waiting) return false;
+    return [...this.#phase.progress.values()].every((each) => each.stage === 'accepting' && each.inFlight.length === 0);
+  }
+
+  /** Whether its own WAL write cannot make anything applicable yet, because no follower has accepted more than that. */
+  get awaitsFollowers(): boolean {
+    if (this.#phase.type !== 'accepting' || this.#majority === 1) return false;
+    const { applicableIndex, decidedIndex } = this.#state;
+    if (decidedIndex > applicableIndex) return false;
+    for (const each of this.#phase.progress.values())
+      if (each.stage !== 'accepting' || each.acceptedIndex > applicableIndex) return false;
+    return true;
+  }
+
+  /** Whether the answer decides nothing new, and no entry waits for it to open the member's window. */
+  isRedundant(from: NodeId, { acceptedIndex }: MessageOf<'accepted'>): boolean {
+    const member = this.#member(from);
+    const { decidedIndex, log } = this.#state;
+    return member?.stage === 'accepting' && acceptedIndex <= decidedIndex && member.sentIndex === log.length;
+  }
+
   /** Its own promise is persisted before the first prepare leaves, so it counts when the first answer arrives. */
   start(): void {
     this.#state.promise(this.ballot);

@@ -147,6 +147,22 @@ export class SequencePaxos implements ReplicatedLog<SequencePaxosTypes> {
     return isPlausible(proof, maxBallot(this.#election.leaderBallot, this.promisedBallot));
   }
 
+  /** @internal */
+  canDefer(input: SequencePaxosInput): boolean {
+    if (this.#learner !== undefined) return false;
+    const role = this.#role;
+    if (input.type === 'persisted') return role.kind === 'follower' || role.awaitsFollowers;
+    if (input.type !== 'message') return false;
+    const { from, message } = input;
+    if (role.kind === 'follower') return message.type === 'decide';
+    return message.type === 'accepted' && role.isRedundant(from, message);
+  }
+
+  /** @internal */
+  get isSettled(): boolean {
+    return this.#election.isSettled && this.#learner === undefined && this.#role.isSettled;
+  }
+
   /** Names the nodes that may follow the leader without a vote. @internal */
   setNewcomers(newcomers: readonly NodeId[]): void {
     this.#newcomers = newcomers;

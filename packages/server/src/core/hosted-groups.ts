@@ -168,6 +168,7 @@ export class HostedGroups {
       metrics: measures.metrics,
       sendToLeader: (request, waiter) => this.router.submitInternal(request, waiter),
       schedule: () => loop.schedule(),
+      onWatched: (group) => loop.wake(group),
     });
 
     this.#dispatcher = new PeerDispatcher(ports, options, {
@@ -341,11 +342,19 @@ export class HostedGroups {
       stateStorage,
       createMachine,
     };
-    const host: ReplicaHost = { wake: (id) => this.#loop.wake(id), onEvent: (id, event) => this.#onEvent(id, event) };
+    const host: ReplicaHost = {
+      wake: (id) => this.#loop.wake(id),
+      wakeToWrite: (id) => this.#loop.wakeToWrite(id),
+      onEvent: (id, event) => this.#onEvent(id, event),
+    };
+    const isObserved = (): boolean => this.watches.isWatched(group);
     const replica =
       group === METADATA_GROUP
         ? new GroupReplica(protocol, context, host)
-        : this.watches.openGroup(group, (changes) => new GroupReplica(protocol, { ...context, changes }, host));
+        : this.watches.openGroup(
+            group,
+            (changes) => new GroupReplica(protocol, { ...context, changes, isObserved }, host),
+          );
     this.#balancer.onOpened(replica);
     return replica;
   }
@@ -382,7 +391,7 @@ export class HostedGroups {
     const byGroup = answersByGroup(replies);
     for (const [group, replica] of this.replicas) {
       if (replica.leader === 0) this.#options.measures.leaderless.add(roundSeconds);
-      replica.input({ type: 'heartbeat-round', answers: byGroup.get(group) ?? new Map(), stalled });
+      replica.onHeartbeatRound(byGroup.get(group) ?? new Map(), stalled, nowMs);
     }
     this.#balancer.onHeartbeatRound();
     this.router.onHeartbeatRound();

@@ -23,6 +23,8 @@ class CommitBatch {
   readonly receipts = new Map<GroupReplica, unknown>();
   readonly messages: { readonly replica: GroupReplica; readonly outgoing: Outgoing }[] = [];
   readonly callbacks: (() => void)[] = [];
+  /** The groups that have more to write once this is on disk. */
+  readonly waiting = new Set<GroupId>();
   /** When its first write was added, then when it was given to the storage. */
   sinceMs = 0;
 
@@ -83,6 +85,12 @@ export class NodeLoop {
   wake(group: GroupId): void {
     this.#awake.add(group);
     this.schedule();
+  }
+
+  /** The same for a step that only leads to a WAL write. That cannot start before the commit in flight ends, so inputs gather until then. */
+  wakeToWrite(group: GroupId): void {
+    if (this.#committing === undefined) this.wake(group);
+    else this.#committing.waiting.add(group);
   }
 
   schedule(): void {
@@ -228,6 +236,7 @@ export class NodeLoop {
     const isOpen = (replica: GroupReplica): boolean => this.#ports.replica(replica.group) === replica;
     for (const { replica, outgoing } of batch.messages) if (isOpen(replica)) this.#sendOf(replica, outgoing);
     for (const [replica, receipt] of batch.receipts) if (isOpen(replica)) replica.input({ type: 'persisted', receipt });
+    for (const group of batch.waiting) this.#awake.add(group);
     for (const callback of batch.callbacks) callback();
     // One turn for this and for all else that has come meanwhile.
     this.schedule();

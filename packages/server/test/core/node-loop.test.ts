@@ -321,3 +321,20 @@ it('a turn that has spent its time leaves the remaining groups to the next one, 
   expect(rig.sent).toEqual(['2: 1.a', '2: 2.b 1.c']);
   expect(rig.metrics.value('turns_cut_total')).toBe(1);
 });
+
+it('steps a group that only has something to write once the commit in flight has ended', () => {
+  const rig = new Rig();
+  const steps = (): number => rig.groups.get(2)?.script.steps.length ?? 0;
+  const before = steps();
+  rig.turn(1, { persist: persist(1, 1, 0) });
+  for (let input = 0; input < 3; input += 1) {
+    rig.loop.wakeToWrite(2);
+    rig.clock.settle();
+  }
+  expect(steps()).toBe(before);
+  rig.finishCommit();
+  expect(steps()).toBe(before + 1);
+  rig.loop.wakeToWrite(2);
+  rig.clock.settle();
+  expect(steps()).toBe(before + 2);
+});

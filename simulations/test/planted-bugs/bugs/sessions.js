@@ -121,8 +121,8 @@ export const sessionBugs = [
     edits: [
       {
         at: 'LogReplica.step',
-        find: 'if (this.#applier.apply(nowMs, share))',
-        replace: 'this.#state.nowMs = Math.floor(nowMs); if (this.#applier.apply(nowMs, share))',
+        find: 'if (!this.#canApplyLater(inputs) &&',
+        replace: 'this.#state.nowMs = Math.floor(nowMs); if (!this.#canApplyLater(inputs) &&',
       },
       {
         at: 'GroupState.#timeAfter',

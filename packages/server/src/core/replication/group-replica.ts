@@ -2,7 +2,7 @@
  * One group as its node sees it: whatever protocol it runs, requests go in with somebody who waits for each, messages and
  * writes with what became of them, and once a turn all of it is one step of the protocol.
  *
- * State: the inputs of this turn and who waits for which ticket. Invariant: each request is answered once, at the latest when
+ * State: the inputs since the last step, and who waits for which ticket. Invariant: each request is answered once, at the latest when
  * the replica is closed.
  */
 import type { GroupId, GroupLayout, GroupReply, GroupRequest, LogFields, NodeId, Writer } from '@kvorum/common';
@@ -35,6 +35,8 @@ export interface Waiter {
 export interface ReplicaHost {
   /** The replica has something to do at the end of this turn. */
   wake(group: GroupId): void;
+  /** The replica has something to write, and needs no step before the WAL can take it. @internal */
+  wakeToWrite?(group: GroupId): void;
   onEvent(group: GroupId, event: ReplicaEvent): void;
 }
 
@@ -42,6 +44,9 @@ interface Waiting {
   readonly waiter: Waiter;
   readonly request: GroupRequest;
 }
+
+/** Bounds the frames that deferred messages keep in memory. */
+const DEFERRED_INPUTS_MAX = 16;
 
 export class GroupReplica extends DeprecatedGroupView {
   readonly group: GroupId;
@@ -56,6 +61,8 @@ export class GroupReplica extends DeprecatedGroupView {
   /** As of its last turn, for all peers that ask before the next. */
   #heartbeat: Uint8Array | undefined;
   #inputs: ReplicaInput[] = [];
+  /** Whether an input has asked for a step. */
+  #isAwake = false;
   #waiting = new NumberMap<Waiting>();
   #lastTicket = 0;
 
@@ -138,16 +145,28 @@ export class GroupReplica extends DeprecatedGroupView {
     this.input({ type: 'request', ticket, request });
   }
 
-  /** Is taken at the end of this turn. */
+  /** The replica takes it with its next step. Its urgency decides when that is. */
   input(input: ReplicaInput): void {
-    this.#inputs.push(input);
+    const inputs = this.#inputs.push(input);
+    if (this.#isAwake) return;
+    const urgency = this.#replica.urgencyOf?.(input) ?? 'now';
+    if (urgency === 'next-step' && inputs <= DEFERRED_INPUTS_MAX) return;
+    if (urgency !== 'now' && this.#host.wakeToWrite !== undefined) return this.#host.wakeToWrite(this.group);
+    this.#isAwake = true;
     this.#host.wake(this.group);
+  }
+
+  /** Steps the replica, unless it has been idle since the last round. That also ends the wait of deferred inputs. */
+  onHeartbeatRound(answers: ReadonlyMap<NodeId, Uint8Array>, stalled: boolean, nowMs: number): void {
+    const round = { type: 'heartbeat-round', answers, stalled } as const;
+    if (this.#inputs.length > 0 || this.#replica.canSkip?.(round, nowMs) !== true) this.input(round);
   }
 
   /** Ends a turn at that time of the monotonic clock: one step of the protocol with all that came in, then the answers. */
   turn(nowMs: number, share = 1): ReplicaEffects {
     const inputs = this.#inputs;
     this.#inputs = [];
+    this.#isAwake = false;
     this.#heartbeat = undefined;
     const effects = this.#replica.step(inputs, nowMs, share);
     for (const { ticket, reply } of effects.outcomes) {

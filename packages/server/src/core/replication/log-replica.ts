@@ -43,6 +43,7 @@ import { GroupState, storedApplied } from '../state/group-state.ts';
 import type { LogWrite, StateRecord } from '../storage/storage-ports.ts';
 import { Applier } from './applier.ts';
 import { assign } from './assignment.ts';
+import { IdleRounds } from './idle-rounds.ts';
 import { LogClock } from './log-clock.ts';
 import type { LogProtocol } from './log-protocol.ts';
 import { encodeOpaque, recoverLog, writeHardState } from './log-protocol.ts';
@@ -60,6 +61,7 @@ import type {
   ReplicaInput,
   ReplicaSeat,
   Traits,
+  Urgency,
 } from './replication-protocol.ts';
 import { silenceMsMax, tickInMs } from './ticker.ts';
 import { TimeEstimate } from './time-estimate.ts';
@@ -74,6 +76,11 @@ export const logTraits: Traits = {
 
 /** The usual reason for an unknown outcome. */
 const LEADER_CHANGED = 'the leader changed';
+/** A longer message carries entries. */
+const SHORT_MESSAGE_BYTES_MAX = 32;
+const APPLIED_TOGETHER = 8;
+
+const none: readonly never[] = [];
 
 export class LogReplica<T extends LogTypes> implements Replica, AppliedState, LogView {
   readonly #seat: ReplicaSeat;
@@ -83,6 +90,7 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
   readonly #log: ReplicatedLog<T>;
   readonly #state: GroupState;
   readonly #clock: LogClock;
+  readonly #idleRounds: IdleRounds;
   readonly #now = new TimeEstimate();
   readonly #proposals: Proposals;
   readonly #applier: Applier<T>;
@@ -100,8 +108,8 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
 
   // Collected during a step.
   #inputs: Input<T>[] = [];
-  #outcomes: Outcome[] = [];
-  #events: ReplicaEvent[] = [];
+  readonly #outcomes: Outcome[] = [];
+  readonly #events: ReplicaEvent[] = [];
 
   constructor(protocol: LogProtocol<T>, seat: ReplicaSeat) {
     const { group, self, members, settings, metrics, stateStorage, isLearner, incarnation } = seat;
@@ -119,6 +127,7 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
     const learnerRun = isLearner ? incarnation : undefined;
     this.#log = protocol.create({ self, members, established: seat.configuration ?? 0, limits, recovered, learnerRun });
     this.#clock = new LogClock(settings.timings, seat.clock.monotonicMs());
+    this.#idleRounds = new IdleRounds(settings.timings, () => this.#isSettled);
     const sink: ReplySink = { served: () => this.#served(), reply: (ticket, reply) => this.#reply(ticket, reply) };
     this.#applier = new Applier(seat, this.#log, this.#state, this.#proposals, sink);
     this.#reads = new ReadQueue(seat, this.#state, sink, this.#now);
@@ -314,7 +323,7 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
     this.#accountTime(effects, nowMs);
     this.#onProposalOutcomes(effects);
     for (const event of effects.events) this.#onEvent(event);
-    if (this.#applier.apply(nowMs, share)) this.#events.push({ type: 'applied' });
+    if (!this.#canApplyLater(inputs) && this.#applier.apply(nowMs, share)) this.#events.push({ type: 'applied' });
     this.#clock.onTurnEnd(this.#log.hasQuorum || this.#followsServingLeader(nowMs));
     this.#now.update(this.#state.applied, nowMs);
     this.#onReadOutcomes(effects);
@@ -322,7 +331,70 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
     if (this.#state.installedProof !== undefined && this.#log.applicableIndex >= this.#state.applied.index) {
       this.#state.noteInstalled();
     }
-    return this.#takeEffects(effects, nowMs);
+    const taken = this.#takeEffects(effects, nowMs);
+    this.#idleRounds.onStep(inputs, taken, nowMs);
+    return taken;
+  }
+
+  urgencyOf(input: ReplicaInput): Urgency {
+    const log = this.#log;
+    if (log.canDefer === undefined || (!log.leading && this.#isAwaited)) return 'now';
+    switch (input.type) {
+      case 'request':
+        return log.leading && input.request.type === 'execute' ? 'next-write' : 'now';
+      case 'persisted':
+        return log.canDefer(input) ? 'next-step' : 'now';
+      case 'message': {
+        if (input.body.length > SHORT_MESSAGE_BYTES_MAX) return log.seesLeader && !log.leading ? 'next-write' : 'now';
+        const message = this.#peek(input.body);
+        return message !== undefined && log.canDefer({ type: 'message', from: input.from, message })
+          ? 'next-step'
+          : 'now';
+      }
+      default:
+        return 'now';
+    }
+  }
+
+  /** Undefined for a malformed message, which its step reports. */
+  #peek(body: Uint8Array): T['message'] | undefined {
+    try {
+      return decodeAll(body, this.#codec.readMessage);
+    } catch (error) {
+      if (error instanceof DecodeError) return undefined;
+      throw error;
+    }
+  }
+
+  canSkip(round: Extract<ReplicaInput, { type: 'heartbeat-round' }>, nowMs: number): boolean {
+    return this.#idleRounds.repeats(round, nowMs);
+  }
+
+  get #isSettled(): boolean {
+    return !this.#isCandidate && !this.#reads.hasLocalReaders && !this.#hasDeadlines && this.#log.isSettled === true;
+  }
+
+  /** Then steps keep the account of outages by which leases are extended, and the estimate of log time. */
+  get #hasDeadlines(): boolean {
+    return silenceMsMax(this.#state.machine, this.#state.applied) > 0;
+  }
+
+  /** A follower that nobody waits for applies several entries at a time, which finds the group's state in the CPU cache. */
+  #canApplyLater(inputs: readonly ReplicaInput[]): boolean {
+    const log = this.#log;
+    if (log.canDefer === undefined || log.leading || this.#isAwaited || this.#applier.isBehind) return false;
+    const isFew = log.applicableIndex - this.#state.applied.index < APPLIED_TOGETHER;
+    return (
+      isFew &&
+      inputs.every(({ type }) => type === 'message' || type === 'persisted') &&
+      log.reconfiguration?.isSealed !== true
+    );
+  }
+
+  /** Whether a reader, a watch, a deadline or a proposal from before a leadership transfer waits for this follower to apply entries. */
+  get #isAwaited(): boolean {
+    const isRead = this.#reads.hasLocalReaders || this.#reads.isWaiting;
+    return isRead || this.#proposals.pendingBytes > 0 || (this.#seat.isObserved?.() ?? true) || this.#hasDeadlines;
   }
 
   /** Hands the queued reads and writes to the log. */
@@ -567,13 +639,12 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
   }
 
   #takeEffects(effects: Effects<T>, nowMs: number): ReplicaEffects {
-    const outcomes = this.#outcomes;
-    const events = this.#events;
+    // Most steps have neither, and a new list in this long-lived object is work for the garbage collector.
+    const outcomes = this.#outcomes.length === 0 ? none : this.#outcomes.splice(0);
+    const events = this.#events.length === 0 ? none : this.#events.splice(0);
     const canPropose = !this.#isParking && (this.#proposals.hasQueued || this.#reads.hasQueued);
     const isAtSeal = this.#log.reconfiguration?.onApplied(this.#state.applied.index) === true;
     const again = canPropose || isAtSeal || this.#applier.isBehind || this.#reads.isBehind;
-    this.#outcomes = [];
-    this.#events = [];
     const persist = effects.persist && { write: this.#logWrite(effects.persist), receipt: effects.persist.receipt };
     const { send, sendAfterPersist } = effects;
     return { persist, send, sendAfterPersist, outcomes, events, again, wakeAtMs: nowMs + this.#tickInMs(nowMs) };

@@ -61,6 +61,7 @@ export class ReadQueue {
   /** In order of read index. */
   readonly #confirmed: ConfirmedBatch[] = [];
   #localReads: LocalRead[] = [];
+  #roundsSinceLocalRead = Infinity;
 
   #bytesThisTurn = 0;
   #isBehind = false;
@@ -83,11 +84,22 @@ export class ReadQueue {
     return this.#isBehind;
   }
 
+  /** Whether clients read locally here. The wait of every pending local read falls within that time. */
+  get hasLocalReaders(): boolean {
+    return this.#roundsSinceLocalRead <= this.#seat.settings.timings.localReadRoundsMax;
+  }
+
+  /** Whether a confirmed read waits for entries to be applied. */
+  get isWaiting(): boolean {
+    return this.#confirmed.length > 0;
+  }
+
   addLinearizable(ticket: number, operations: number): void {
     if (this.#admit(ticket, operations)) this.#openBatch.push({ ticket, operations });
   }
 
   addLocal(ticket: number, operations: number, minRevision: Version): void {
+    this.#roundsSinceLocalRead = 0;
     const roundsLeft = this.#seat.settings.timings.localReadRoundsMax;
     if (this.#admit(ticket, operations)) this.#localReads.push({ ticket, operations, minRevision, roundsLeft });
   }
@@ -112,12 +124,13 @@ export class ReadQueue {
   serve(): void {
     this.#bytesThisTurn = 0;
     this.#isBehind = false;
-    while (this.#confirmed[0] !== undefined && this.#serveBatch(this.#confirmed[0])) this.#confirmed.shift();
+    while (this.isWaiting && this.#serveBatch(this.#confirmed[0] as ConfirmedBatch)) this.#confirmed.shift();
     this.#serveLocalReads();
   }
 
   /** Times out local reads, so that their clients can try a replica that lags less. */
   onHeartbeatRound(): void {
+    this.#roundsSinceLocalRead += 1;
     for (const read of this.#localReads) read.roundsLeft -= 1;
     const expired = this.#localReads.filter(({ roundsLeft }) => roundsLeft <= 0);
     if (expired.length === 0) return;

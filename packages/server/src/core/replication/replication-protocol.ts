@@ -112,6 +112,8 @@ export function unknownProtocol(layout: Layout, node: NodeId, known: ProtocolTab
 
 /** What a replica is given: its place in the group and the storage it starts from. It writes through its effects only. */
 export interface ReplicaSeat {
+  /** Whether something on this node follows the applied state, so that a follower must apply entries at once. Default: true. @internal */
+  readonly isObserved?: () => boolean;
   readonly group: GroupId;
   readonly self: NodeId;
   /** In order of preference as leader. This node is among them, unless it is a newcomer to the group. */
@@ -210,12 +212,22 @@ export interface ReplicaEffects {
   readonly wakeAtMs?: number;
 }
 
+/**
+ * When an input needs a step: in this turn, when the WAL can take the next write, or only when something else needs one.
+ * @internal
+ */
+export type Urgency = 'now' | 'next-write' | 'next-step';
+
 export interface Replica {
   /**
    * Takes the inputs of one turn, in order, and returns what is to be done about all of them. `share`: its part of the work that the node does for
    * its groups in this turn, where that takes long; default: all of it.
    */
   step(inputs: readonly ReplicaInput[], nowMs: number, share?: number): ReplicaEffects;
+  /** Default: `now`. @internal */
+  urgencyOf?(input: ReplicaInput): Urgency;
+  /** Whether a step with only this heartbeat round would change nothing, so that it can be left out. Default: false. @internal */
+  canSkip?(round: Extract<ReplicaInput, { type: 'heartbeat-round' }>, nowMs: number): boolean;
   /** Takes the group's entry in a layout that is on disk. Omit it if the protocol's members are fixed. */
   assign?(layout: GroupLayout): void;
   /** False for a newcomer, a removed replica, and one that has missed the end of its configuration. Default: true. */

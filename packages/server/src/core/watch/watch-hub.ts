@@ -50,6 +50,8 @@ export interface WatchHost {
   sendToLeader(request: GroupRequest, waiter: Waiter): void;
   /** Has `endTurn` called, unless a turn is running. */
   schedule(): void;
+  /** The group has its first watch, so its replica must apply what it has deferred. */
+  onWatched?(group: GroupId): void;
 }
 
 export class WatchHub implements WatchOwner {
@@ -104,6 +106,10 @@ export class WatchHub implements WatchOwner {
     group.endAll(this.#whyNotServed(id));
   }
 
+  isWatched(id: GroupId): boolean {
+    return this.#groups.get(id)?.isWatched === true;
+  }
+
   /** The group has applied entries in this turn. */
   onApplied(id: GroupId): void {
     const group = this.#groups.get(id);
@@ -130,6 +136,7 @@ export class WatchHub implements WatchOwner {
       const group = this.#isMember(id) ? this.#groups.get(id) : undefined;
       if (group === undefined) watch.end(id, this.#whyNotServed(id));
       else {
+        if (!group.isWatched) this.#host.onWatched?.(id);
         group.add(watch, from, now, settings.timings.watchStartMsMax);
         this.#wake(group);
       }

@@ -1,0 +1,140 @@
+/** Three replicas of Sequence Paxos that are stepped only when they ask for it. */
+import type { GroupReply, GroupRequest, NodeId } from '@kvorum/common';
+import { defaultTimings, equalBytes, Writer } from '@kvorum/common';
+import { beforeEach, expect, it } from 'vitest';
+import { GroupReplica } from '../../../src/core/replication/group-replica.ts';
+import { sequencePaxos } from '../../../src/core/replication/protocols.ts';
+import { b, seatOf } from '../values.ts';
+
+const MEMBERS = [1, 2, 3];
+
+class Member {
+  readonly replica: GroupReplica;
+  isAwake = false;
+  isObserved = false;
+  steps = 0;
+  /** Replaced only by a different one, as on a link. */
+  heartbeat: Uint8Array = new Uint8Array();
+
+  constructor(self: NodeId) {
+    const seat = seatOf(1, { self, members: MEMBERS, isObserved: () => this.isObserved });
+    this.replica = new GroupReplica(sequencePaxos, seat, {
+      wake: () => (this.isAwake = true),
+      onEvent: () => undefined,
+    });
+  }
+
+  get applied(): unknown {
+    return this.replica.describe()['appliedIndex'];
+  }
+}
+
+let members: Map<NodeId, Member>;
+let nowMs: number;
+const at = (node: NodeId): Member => members.get(node) as Member;
+const takeSteps = (): number[] => MEMBERS.map((node) => [at(node).steps, (at(node).steps = 0)][0] as number);
+
+function settle(): void {
+  for (let awake; (awake = [...members.keys()].findLast((node) => at(node).isAwake)) !== undefined;) {
+    const member = at(awake);
+    member.isAwake = false;
+    member.steps += 1;
+    const { persist, send, sendAfterPersist } = member.replica.turn(nowMs);
+    if (persist !== undefined) member.replica.input({ type: 'persisted', receipt: persist.receipt });
+    for (const { to, message } of [...send, ...sendAfterPersist]) {
+      const writer = new Writer();
+      member.replica.writeMessage(writer, message);
+      members.get(to)?.replica.input({ type: 'message', from: awake, body: writer.finish() });
+    }
+  }
+}
+
+function rounds(count: number): void {
+  const alive = [...members.keys()];
+  for (let round = 0; round < count; round += 1) {
+    nowMs += defaultTimings.heartbeatRoundMs;
+    for (const member of members.values()) {
+      const heartbeat = member.replica.heartbeat() as Uint8Array;
+      if (!equalBytes(heartbeat, member.heartbeat)) member.heartbeat = heartbeat;
+    }
+    for (const node of alive) {
+      const answers = new Map(alive.filter((other) => other !== node).map((other) => [other, at(other).heartbeat]));
+      at(node).replica.onHeartbeatRound(answers, false, nowMs);
+    }
+    settle();
+  }
+}
+
+function ask(node: NodeId, request: GroupRequest): GroupReply | undefined {
+  let answer: GroupReply | undefined;
+  at(node).replica.submit(request, { reply: (reply) => (answer = reply) });
+  settle();
+  return answer;
+}
+
+const write = (node = 1): GroupReply | undefined => ask(node, { type: 'open-session', group: 1 });
+const readLocally = (node: NodeId): GroupReply | undefined =>
+  ask(node, { type: 'local-read', group: 1, query: { type: 'get', key: b('k') } });
+
+beforeEach(() => {
+  nowMs = 0;
+  members = new Map(MEMBERS.map((node) => [node, new Member(node)]));
+  rounds(6);
+  takeSteps();
+});
+
+it('decides a write in two steps of the leader and one of each follower', () => {
+  expect(write()).toMatchObject({ type: 'session' });
+  expect(takeSteps()).toEqual([2, 1, 1]);
+});
+
+it('lets followers apply at the next heartbeat round at the latest', () => {
+  write();
+  expect(MEMBERS.map((node) => at(node).applied)).toEqual([1, 0, 0]);
+  rounds(1);
+  expect(MEMBERS.map((node) => at(node).applied)).toEqual([1, 1, 1]);
+});
+
+it('keeps a follower within a few entries of a busy leader', () => {
+  for (let entries = 1; entries <= 50; entries += 1) {
+    write();
+    expect(at(2).applied).toBeGreaterThanOrEqual(entries - 8);
+  }
+});
+
+it('applies at once where a watch follows the state', () => {
+  at(2).isObserved = true;
+  write();
+  expect([at(2).applied, at(3).applied]).toEqual([1, 0]);
+});
+
+it('applies before a local read, and at once while such reads go on', () => {
+  write();
+  expect(readLocally(2)).toMatchObject({ served: { revision: 1 } });
+  write();
+  expect(at(2).applied).toBe(2);
+  rounds(defaultTimings.localReadRoundsMax + 1);
+  write();
+  expect(at(2).applied).toBe(2);
+});
+
+it('steps an idle replica about once a second', () => {
+  rounds(90);
+  expect(takeSteps()).toEqual([10, 10, 10]);
+});
+
+it.each([0, 3, 7])('replaces a leader that falls silent after %i skipped rounds in two rounds', (skipped) => {
+  rounds(skipped);
+  members.delete(1);
+  rounds(2);
+  expect(write([2, 3].find((node) => at(node).replica.serves))).toMatchObject({ type: 'session' });
+});
+
+it('does not skip the round that would show a new leader to be gone', () => {
+  at(1).replica.input({ type: 'transfer-leader', to: 2 });
+  settle();
+  expect(at(2).replica.serves).toBe(true);
+  members.delete(2);
+  rounds(3);
+  expect(write([1, 3].find((node) => at(node).replica.serves))).toMatchObject({ type: 'session' });
+});
