@@ -84,7 +84,9 @@ function upgrade(path: string, protocol: string, caller: Caller, headers: Record
 it('has no route that the table lacks', async () => {
   const { status, body } = await cluster.https(port, '/other', callers.admin);
   expect(status).toBe(404);
-  expect(body.match(/\/\w+/g)).toEqual(['/other', ...PROBES, '/status', '/metrics']);
+  // The tests of the HTTP API cover who may use these.
+  const api = ['/ui/', '/v1/openapi.json'];
+  expect(body.match(/\/[\w/.]+/g)).toEqual(['/other', ...PROBES, '/status', '/metrics', ...api]);
 });
 
 it.each(Object.keys(EXPECTED) as (keyof typeof EXPECTED)[])(
