@@ -54,7 +54,7 @@ export class LeaderElection {
     return this.#happy;
   }
 
-  /** Whether it is happy because of the last round's answers, and not only because a leader is new. */
+  /** Whether it is happy because of the last round's answers, and not only because a leader is new. @internal */
   get isSettled(): boolean {
     return this.#confirmedBallot === this.#leaderBallot && this.#happy;
   }

@@ -87,7 +87,10 @@ export class NodeLoop {
     this.schedule();
   }
 
-  /** The same for a step that only leads to a WAL write. That cannot start before the commit in flight ends, so inputs gather until then. */
+  /**
+   * The same for a step that only leads to a WAL write. That cannot start before the commit in flight ends, so inputs gather until then.
+   * @internal
+   */
   wakeToWrite(group: GroupId): void {
     if (this.#committing === undefined) this.wake(group);
     else this.#committing.waiting.add(group);

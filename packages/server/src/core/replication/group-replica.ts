@@ -148,15 +148,14 @@ export class GroupReplica extends DeprecatedGroupView {
   /** The replica takes it with its next step. Its urgency decides when that is. */
   input(input: ReplicaInput): void {
     const inputs = this.#inputs.push(input);
-    if (this.#isAwake) return;
-    const urgency = this.#replica.urgencyOf?.(input) ?? 'now';
+    const urgency = this.#isAwake ? 'now' : (this.#replica.urgencyOf?.(input) ?? 'now');
     if (urgency === 'next-step' && inputs <= DEFERRED_INPUTS_MAX) return;
     if (urgency !== 'now' && this.#host.wakeToWrite !== undefined) return this.#host.wakeToWrite(this.group);
     this.#isAwake = true;
     this.#host.wake(this.group);
   }
 
-  /** Steps the replica, unless it has been idle since the last round. That also ends the wait of deferred inputs. */
+  /** Steps the replica, unless it has been idle since the last round. That also ends the wait of deferred inputs. @internal */
   onHeartbeatRound(answers: ReadonlyMap<NodeId, Uint8Array>, stalled: boolean, nowMs: number): void {
     const round = { type: 'heartbeat-round', answers, stalled } as const;
     if (this.#inputs.length > 0 || this.#replica.canSkip?.(round, nowMs) !== true) this.input(round);

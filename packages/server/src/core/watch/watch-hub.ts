@@ -106,6 +106,7 @@ export class WatchHub implements WatchOwner {
     group.endAll(this.#whyNotServed(id));
   }
 
+  /** @internal */
   isWatched(id: GroupId): boolean {
     return this.#groups.get(id)?.isWatched === true;
   }
