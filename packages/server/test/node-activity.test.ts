@@ -39,7 +39,7 @@ test('the vitals leave out requests that failed', () => {
   const { metrics, activity } = rig();
   const requests = new RequestMetrics(metrics);
   const get = { type: 'read', group: 1, query: { type: 'get', key: Uint8Array.of(1) } } as const;
-  requests.note(get, { type: 'value', found: undefined, served: { group: 1, node: 1, revision: 1 } }, 0.4);
+  requests.note(get, { type: 'value', found: undefined, served: { node: 1, ballot: 1, revision: 1 } }, 0.4);
   for (const code of ['unavailable', 'outcome-unknown', 'busy'] as const)
     for (const tookMs of [0.4, 60_000]) requests.note(get, refusal(code, 'no quorum'), tookMs);
   expect(activity.status()['vitals']).toMatchObject({ reads: [0, 1] });

@@ -74,7 +74,14 @@ function ask(node: NodeId, request: GroupRequest): GroupReply | undefined {
 
 const write = (node = 1): GroupReply | undefined => ask(node, { type: 'open-session', group: 1 });
 const readLocally = (node: NodeId): GroupReply | undefined =>
-  ask(node, { type: 'local-read', group: 1, query: { type: 'get', key: b('k') } });
+  ask(node, {
+    type: 'local-read',
+    group: 1,
+    floor: undefined,
+    ageMsMax: undefined,
+    after: undefined,
+    query: { type: 'get', key: b('k') },
+  });
 
 beforeEach(() => {
   nowMs = 0;
