@@ -36,9 +36,6 @@ const PART_BYTES = 128 * 1024;
 /** So much is synced at a time: a disk that has a large file to write keeps commits of the log waiting. */
 const SYNC_BYTES = 4 * 1024 * 1024;
 
-/** The margin on the estimated size of an index. */
-const INDEX_SLACK = 1.15;
-
 const LENGTH_AT = 6;
 const CHECKSUM_AT = 10;
 const REMOVED_AT = 14;
@@ -167,7 +164,8 @@ export class TableWriter {
   readonly #files: StorageFiles;
   readonly #number: number;
   readonly #file: FreshFile;
-  readonly #index: BlockWriter;
+  readonly #indexWriter = new Writer();
+  readonly #index = new BlockWriter(this.#indexWriter);
   #part = new Writer();
   /** Where the part begins in the file. */
   #partAt = 0;
@@ -178,16 +176,14 @@ export class TableWriter {
   #hasRemoved = false;
   #hashes: number[] = [];
 
-  private constructor(files: StorageFiles, number: number, file: FreshFile, indexBytes: number) {
-    this.#index = new BlockWriter(new Writer(new Uint8Array(Math.ceil(indexBytes * INDEX_SLACK))));
+  private constructor(files: StorageFiles, number: number, file: FreshFile) {
     this.#files = files;
     this.#number = number;
     this.#file = file;
   }
 
-  /** `indexBytes` is an estimate. The index is about 2 % of the table, and to grow it by doubling would take three times that. */
-  static async create(files: StorageFiles, number: number, indexBytes = 0): Promise<TableWriter> {
-    return new TableWriter(files, number, await files.make(tableName(number)), indexBytes);
+  static async create(files: StorageFiles, number: number): Promise<TableWriter> {
+    return new TableWriter(files, number, await files.make(tableName(number)));
   }
 
   get hasPart(): boolean {
@@ -233,8 +229,8 @@ export class TableWriter {
   /** All of it is on disk when it returns. */
   async finish(): Promise<{ readonly summary: TableSummary; readonly index: Block }> {
     await this.writePart();
-    const view = this.#index.finish();
-    const written = view.buffer.byteLength > view.length * INDEX_SLACK ** 2 ? copyBytes(view) : view;
+    const written = copyBytes(this.#index.finish());
+    this.#indexWriter.release();
     const summary = {
       number: this.#number,
       indexAt: this.#partAt,

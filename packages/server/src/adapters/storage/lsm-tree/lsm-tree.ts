@@ -227,7 +227,7 @@ export class LsmTree {
   /** Of what the later records are the first. */
   async #moveToDisk(recent: readonly Iterable<RecordSpan>[]): Promise<void> {
     while (this.#tables.length >= TABLES_MAX && this.#merging !== undefined) await this.#merging;
-    const table = await this.#write(0, async (writer) => {
+    const table = await this.#write(async (writer) => {
       for (const record of merged(recent, false)) {
         writer.add(record);
         if (writer.hasPart) await writer.writePart();
@@ -238,10 +238,10 @@ export class LsmTree {
     this.#mergeTables();
   }
 
-  async #write(indexBytes: number, write: (writer: TableWriter) => Promise<void>): Promise<DiskTable> {
+  async #write(write: (writer: TableWriter) => Promise<void>): Promise<DiskTable> {
     const number = this.#nextNumber;
     this.#nextNumber += 1;
-    const writer = await TableWriter.create(this.#files, number, indexBytes);
+    const writer = await TableWriter.create(this.#files, number);
     try {
       await write(writer);
       const { summary, index } = await writer.finish();
@@ -276,8 +276,7 @@ export class LsmTree {
 
   async #merge(tables: readonly DiskTable[]): Promise<void> {
     const hasOldest = tables.at(-1) === this.#tables.at(-1);
-    const indexBytes = tables.reduce((sum, { summary }) => sum + summary.indexBytes, 0);
-    const table = await this.#write(indexBytes, (writer) =>
+    const table = await this.#write((writer) =>
       mergeTables(tables, writer, (record) => {
         if (this.#isClosed) throw new Closed();
         // With the oldest there is nothing that a removed key would have to hide.
