@@ -1,7 +1,8 @@
 /**
  * A replica of a group whose protocol is a replicated log. Each step decodes the turn's inputs, proposes the queued writes, steps the
  * `ReplicatedLog`, applies the decided entries and serves reads. A leader with nothing to propose may tick (ticker.ts).
- * `Proposals`, `Applier` and `ReadQueue` hold the requests meanwhile.
+ * `Proposals`, `Applier` and `ReadQueue` hold the requests meanwhile. Inputs that nobody waits for get no step of their own, and a
+ * follower may apply later: see "When a group is stepped" in docs/internals/architecture.md.
  *
  * State: the inputs and effects of the current step, and an election or leadership transfer in progress. Invariant: each proposal is
  * answered once. It gets its result if this replica led without interruption until the proposal was decided, or transferred leadership
@@ -77,7 +78,8 @@ export const logTraits: Traits = {
 /** The usual reason for an unknown outcome. */
 const LEADER_CHANGED = 'the leader changed';
 /** A longer message carries entries. */
-const SHORT_MESSAGE_BYTES_MAX = 32;
+const CONTROL_MESSAGE_BYTES_MAX = 32;
+/** The entries that a follower lets gather while nothing waits for them. */
 const APPLIED_TOGETHER = 8;
 
 const none: readonly never[] = [];
@@ -345,7 +347,7 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
       case 'persisted':
         return log.canDefer(input) ? 'next-step' : 'now';
       case 'message': {
-        if (input.body.length > SHORT_MESSAGE_BYTES_MAX) return log.seesLeader && !log.leading ? 'next-write' : 'now';
+        if (input.body.length > CONTROL_MESSAGE_BYTES_MAX) return log.seesLeader && !log.leading ? 'next-write' : 'now';
         const message = this.#peek(input.body);
         return message !== undefined && log.canDefer({ type: 'message', from: input.from, message })
           ? 'next-step'
