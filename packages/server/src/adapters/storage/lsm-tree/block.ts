@@ -18,6 +18,20 @@ export function storedBytes({ start, end }: RecordSpan): number {
   return HEAD_BYTES + end - start + 4;
 }
 
+export function writeRecord(writer: Writer, { bytes, start, valueStart, end, isRemoved }: RecordSpan): void {
+  const head = isRemoved ? (valueStart - start) | REMOVED_BIT : valueStart - start;
+  writer
+    .u8(head >>> 8)
+    .u8(head)
+    .part(bytes, start, end);
+}
+
+/** The key of the record with which the bytes begin. */
+export function firstKeyOf(bytes: Uint8Array): Uint8Array {
+  const head = ((bytes[0] as number) << 8) | (bytes[1] as number);
+  return bytes.subarray(HEAD_BYTES, HEAD_BYTES + (head & ~REMOVED_BIT));
+}
+
 /** Writes a block behind what the writer has already. */
 export class BlockWriter {
   readonly #writer: Writer;
@@ -34,13 +48,9 @@ export class BlockWriter {
   }
 
   /** Takes records in order. */
-  add({ bytes, start, valueStart, end, isRemoved }: RecordSpan): void {
+  add(record: RecordSpan): void {
     this.#starts.push(this.bytes);
-    const head = isRemoved ? (valueStart - start) | REMOVED_BIT : valueStart - start;
-    this.#writer
-      .u8(head >>> 8)
-      .u8(head)
-      .part(bytes, start, end);
+    writeRecord(this.#writer, record);
   }
 
   /** Returns the block: a view. */

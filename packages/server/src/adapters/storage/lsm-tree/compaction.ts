@@ -4,8 +4,10 @@
  */
 import { setImmediate } from 'node:timers/promises';
 import { RecordSpan } from '../../../core/index.ts';
-import type { DiskTable, IndexedBlock, TableWriter } from './disk-table.ts';
+import type { DiskTable } from './disk-table.ts';
 import { compareRecords } from './sorted-table.ts';
+import type { IndexedBlock } from './table-format.ts';
+import type { TableWriter } from './table-writer.ts';
 
 const WIDTH_MIN = 14;
 /** So many records or blocks are looked at before other work has its turn, though nothing is to be written. */

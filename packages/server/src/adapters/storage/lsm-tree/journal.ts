@@ -11,7 +11,7 @@ import { findFrame, frameAt, isCutShort, writeFrame } from '../frames.ts';
 import type { StorageFile, StorageFiles } from '../storage-files.ts';
 import { numberedName, writeAll } from '../storage-files.ts';
 import type { Block } from './block.ts';
-import type { TableSummary } from './disk-table.ts';
+import type { TableSummary } from './table-format.ts';
 import { allKeys } from './sorted-table.ts';
 
 const JOURNAL_NAME = /^journal-(\d{12})$/;

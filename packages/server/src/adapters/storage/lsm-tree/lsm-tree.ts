@@ -15,21 +15,25 @@ import type { Block } from './block.ts';
 import { blockInOrder, blockOf } from './block.ts';
 import { BlockCache } from './block-cache.ts';
 import { mergeTables, tablesToMerge } from './compaction.ts';
-import type { TableSummary } from './disk-table.ts';
-import { DiskTable, tableName, TableWriter } from './disk-table.ts';
+import type { TableCaches } from './disk-table.ts';
+import { DiskTable } from './disk-table.ts';
 import type { Garbage } from './garbage.ts';
 import { bytesOf, estimateGarbage } from './garbage.ts';
 import { Journal, journalsIn, readJournal } from './journal.ts';
+import { PageCache } from './page-cache.ts';
 import { Serial } from './serial.ts';
 import type { SortedTable } from './sorted-table.ts';
 import { allKeys, merged, REMOVED } from './sorted-table.ts';
+import type { TableSummary } from './table-format.ts';
+import { tableName } from './table-format.ts';
+import { TableWriter } from './table-writer.ts';
 
 export interface TreeOptions {
   /** Makes a random number of 32 bits. */
   readonly newId: () => number;
   /** Of records that are in no table yet. */
   readonly memoryBytesMax: number;
-  /** Of what was read lately. */
+  /** Of the blocks that were read lately. Index pages take up to half as much again. */
   readonly cacheBytesMax: number;
   /** Records that nobody asks for any more. */
   readonly isObsolete: (record: RecordSpan) => boolean;
@@ -52,7 +56,7 @@ const OWN_NAME = /^(?:journal-|table-|fresh$)/;
 export class LsmTree {
   readonly #files: StorageFiles;
   readonly #options: TreeOptions;
-  readonly #cache: BlockCache;
+  readonly #caches: TableCaches;
   /** In no table on disk; the newest first. */
   #recent: readonly Block[];
   #tables: readonly DiskTable[];
@@ -74,10 +78,10 @@ export class LsmTree {
   private constructor(files: StorageFiles, options: TreeOptions, nextNumber: number, stored?: StoredTree) {
     this.#files = files;
     this.#options = options;
-    this.#cache = new BlockCache(options.cacheBytesMax);
+    this.#caches = { blocks: new BlockCache(options.cacheBytesMax), pages: new PageCache(options.cacheBytesMax / 2) };
     this.#nextNumber = nextNumber;
     this.#recent = [blockOf(stored?.records ?? [])];
-    this.#tables = (stored?.tables ?? []).map((summary) => new DiskTable(files, summary, this.#cache));
+    this.#tables = (stored?.tables ?? []).map((summary) => new DiskTable(files, summary, this.#caches));
     this.#all = [...this.#recent, ...this.#tables];
   }
 
@@ -242,11 +246,14 @@ export class LsmTree {
     const number = this.#nextNumber;
     this.#nextNumber += 1;
     const writer = await TableWriter.create(this.#files, number);
+    let table: DiskTable | undefined;
     try {
       await write(writer);
-      const { summary, index } = await writer.finish();
-      return new DiskTable(this.#files, summary, this.#cache, index);
+      table = new DiskTable(this.#files, await writer.finish(), this.#caches);
+      await table.loadIndex();
+      return table;
     } catch (error) {
+      table?.release();
       await writer.giveUp();
       throw error;
     }

@@ -1,0 +1,133 @@
+/** Writes a table file, in parts between which other work of the node has its turn. table-format.ts describes the file. */
+import { crc32 } from 'node:zlib';
+import { copyBytes, fnv1a, Writer } from '@kvorum/common';
+import { RecordSpan } from '../../../core/index.ts';
+import { asNoRoom } from '../disk-room.ts';
+import type { FreshFile, StorageFiles } from '../storage-files.ts';
+import { writeAll } from '../storage-files.ts';
+import { BlockWriter, firstKeyOf } from './block.ts';
+import { filterOf } from './bloom-filter.ts';
+import { IndexWriter } from './index-writer.ts';
+import type { BlockFacts, IndexedBlock, TableSummary } from './table-format.ts';
+import { tableName, writeIndexValue } from './table-format.ts';
+
+/** A block ends with the record that makes it as large. */
+const BLOCK_BYTES = 4 * 1024;
+/** So much is written at a time. */
+const PART_BYTES = 128 * 1024;
+/** So much is synced at a time: a disk that has a large file to write keeps commits of the log waiting. */
+const SYNC_BYTES = 4 * 1024 * 1024;
+
+/** Writes a table. Rejects with NoRoom where there is none for it. */
+export class TableWriter {
+  readonly #files: StorageFiles;
+  readonly #number: number;
+  readonly #file: FreshFile;
+  readonly #index: IndexWriter;
+  #part = new Writer();
+  /** Where the part begins in the file. */
+  #partAt = 0;
+  #syncedTo = 0;
+  #block = new BlockWriter(this.#part);
+  /** Of the block that is being made. */
+  #firstKey: Uint8Array | undefined;
+  #hasRemoved = false;
+  #hashes: number[] = [];
+
+  private constructor(files: StorageFiles, number: number, file: FreshFile) {
+    this.#files = files;
+    this.#number = number;
+    this.#file = file;
+    this.#index = new IndexWriter(files, `${tableName(number)}-index`);
+  }
+
+  static async create(files: StorageFiles, number: number): Promise<TableWriter> {
+    return new TableWriter(files, number, await files.make(tableName(number)));
+  }
+
+  get hasPart(): boolean {
+    return this.#part.length >= PART_BYTES;
+  }
+
+  /** Takes records in order, each key once. */
+  add(record: RecordSpan): void {
+    this.#firstKey ??= copyBytes(record.key);
+    this.#hasRemoved ||= record.isRemoved;
+    this.#hashes.push(fnv1a(record.bytes, record.start, record.valueStart));
+    this.#block.add(record);
+    if (this.#block.bytes >= BLOCK_BYTES) this.#endBlock();
+  }
+
+  /** Whether it can take a block as it is, and leave none behind that stays small. */
+  canTake({ block }: IndexedBlock): boolean {
+    const isBetween = this.#firstKey === undefined || this.#block.bytes >= BLOCK_BYTES / 4;
+    return isBetween && block.bytes.length >= BLOCK_BYTES / 2;
+  }
+
+  /** Takes all records of one at once, as they stand in another table. */
+  addBlock(indexed: IndexedBlock): void {
+    const { bytes } = indexed.block;
+    this.#endBlock();
+    this.#part.raw(bytes);
+    this.#noteBlock(firstKeyOf(bytes), bytes.length, indexed);
+  }
+
+  async writePart(): Promise<void> {
+    this.#endBlock();
+    const part = this.#part;
+    const { written } = part;
+    this.#part = new Writer();
+    this.#block = new BlockWriter(this.#part);
+    await this.#append(written);
+    part.release();
+    await this.#index.spill();
+  }
+
+  /** All of it is on disk when it returns. */
+  async finish(): Promise<TableSummary> {
+    await this.writePart();
+    const indexAt = this.#partAt;
+    const indexChecksum = await this.#index.finish((part) => this.#append(part));
+    await this.#file.sync();
+    await this.#file.close();
+    await this.#files.syncNames();
+    return { number: this.#number, indexAt, indexBytes: this.#partAt - indexAt, indexChecksum };
+  }
+
+  /** Gives back what room it has taken. */
+  async giveUp(): Promise<void> {
+    await this.#index.discard();
+    await this.#file.close();
+    await this.#files.remove(tableName(this.#number));
+  }
+
+  #endBlock(): void {
+    if (this.#firstKey === undefined) return;
+    const block = this.#block.finish();
+    const indexed = { checksum: crc32(block), hasRemoved: this.#hasRemoved, filter: filterOf(this.#hashes) };
+    this.#noteBlock(this.#firstKey, block.length, indexed);
+    this.#firstKey = undefined;
+    this.#hasRemoved = false;
+    this.#hashes = [];
+  }
+
+  /** The part ends with the block. */
+  #noteBlock(firstKey: Uint8Array, length: number, facts: BlockFacts): void {
+    const position = this.#partAt + this.#part.length - length;
+    const entry = new Writer().raw(firstKey);
+    writeIndexValue(entry, position, length, facts);
+    this.#index.add(new RecordSpan().moveTo(entry.memory, 0, firstKey.length, entry.length, false));
+    entry.release();
+    this.#block = new BlockWriter(this.#part);
+  }
+
+  async #append(bytes: Uint8Array): Promise<void> {
+    await writeAll(this.#file, bytes, this.#partAt).catch((error: unknown) => {
+      throw asNoRoom(error);
+    });
+    this.#partAt += bytes.length;
+    if (this.#partAt - this.#syncedTo < SYNC_BYTES) return;
+    await this.#file.sync();
+    this.#syncedTo = this.#partAt;
+  }
+}
