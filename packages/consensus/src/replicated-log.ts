@@ -25,12 +25,17 @@ export interface LogTypes {
   readonly proof: unknown;
 }
 
+/** The part that a message plays in replicating entries under a stable leader. @internal */
+export type MessagePurpose = 'entries' | 'acknowledgement' | 'decision' | 'other';
+
 /** How a protocol's own values stand in frames and records. Every `read` throws a DecodeError rather than return nonsense. */
 export interface LogCodec<T extends LogTypes> {
   writeMessage(writer: Writer, message: T['message']): void;
   readonly readMessage: (reader: Reader) => T['message'];
   /** Those that it brings. */
   readonly entriesIn: (message: T['message']) => readonly Entry[];
+  /** Reads only the head of a message. Default: `other`. @internal */
+  readonly readPurpose?: (reader: Reader) => MessagePurpose;
   writeHardState(writer: Writer, hardState: T['hardState']): void;
   readHardState(reader: Reader): T['hardState'];
   writeHeartbeat(writer: Writer, heartbeat: T['heartbeat']): void;
@@ -219,11 +224,10 @@ export interface ReplicatedLog<T extends LogTypes> {
   readonly hasQuorum: boolean;
   /** Decided and other entries of [from, to), not compacted. */
   entries(from: number, to: number): readonly Entry[];
-  /**
-   * Whether the input may wait for the next step, because it leads to no message and no outcome. At a follower it may still make entries
-   * applicable. Delaying an input is always safe; the next heartbeat round bounds the delay. Default: false. @internal
-   */
+  /** Whether a leader's input may wait for the next step, because it leads to no message and no outcome. Default: false. @internal */
   canDefer?(input: Input<T>): boolean;
+  /** Whether it follows a live leader, so that decisions and its own writes only make entries applicable. Default: false. @internal */
+  readonly isFollowing?: boolean;
   /** Whether a heartbeat round with the replies of the last one would change nothing, if that one had no effects. Default: false. @internal */
   readonly isSettled?: boolean;
   /** Undefined if the members are fixed. @internal */

@@ -237,7 +237,9 @@ function writeServed(writer: Writer, { node, ballot, revision, ageMs }: Served):
 }
 
 function readServed(reader: Reader): Served {
-  const served = { node: reader.uint(), ballot: reader.uint(), revision: reader.uint() };
+  const node = reader.uint();
+  const ballot = reader.uint();
+  const revision = reader.uint();
   const age = reader.uint();
-  return age === 0 ? served : { ...served, ageMs: age - 1 };
+  return age === 0 ? { node, ballot, revision } : { node, ballot, revision, ageMs: age - 1 };
 }

@@ -8,7 +8,7 @@ import type { Reader, Writer } from '@kvorum/common';
 import { DecodeError, EPOCH_MAX, readKind } from '@kvorum/common';
 import type { Entry } from '../entry.ts';
 import { readEntries, writeEntries } from '../entry.ts';
-import type { Configuration, LogCodec } from '../replicated-log.ts';
+import type { Configuration, LogCodec, MessagePurpose } from '../replicated-log.ts';
 import type { Ballot } from '../sequence-paxos/ballot.ts';
 import { sequencePaxosCodec as plain } from '../sequence-paxos/codec.ts';
 import type { Message } from '../sequence-paxos/messages.ts';
@@ -57,6 +57,7 @@ export const chainCodec: LogCodec<ChainTypes> = {
     return message;
   },
   entriesIn,
+  readPurpose,
   writeHardState(writer, hardState) {
     plain.writeHardState(writer, hardState);
     appendConfiguration(writer, hardState.configuration);
@@ -94,6 +95,17 @@ function entriesIn(message: ChainMessage): readonly Entry[] {
   if (message.type === 'configured') return plain.entriesIn(message.message);
   if (message.type === 'decided') return message.entries;
   return message.type === 'catch-up' || message.type === 'compacted' ? [] : plain.entriesIn(message);
+}
+
+function readPurpose(reader: Reader): MessagePurpose {
+  let type = readKind(reader, kinds);
+  if (type === 'configured') {
+    reader.uint(EPOCH_MAX);
+    type = readKind(reader, messageKinds);
+  }
+  if (type === 'accept') return 'entries';
+  if (type === 'accepted') return 'acknowledgement';
+  return type === 'decide' ? 'decision' : 'other';
 }
 
 function writeChainMessage(writer: Writer, message: ChainMessage): void {

@@ -186,6 +186,10 @@ export class ConfigurationChain implements ReplicatedLog<ChainTypes>, Reconfigur
     return own !== undefined && this.#instance.canDefer(own);
   }
 
+  get isFollowing(): boolean {
+    return !this.#isChanging && this.#instance.isFollowing;
+  }
+
   get isSettled(): boolean {
     return !this.#isChanging && this.#instance.isSettled;
   }

@@ -149,13 +149,15 @@ export class SequencePaxos implements ReplicatedLog<SequencePaxosTypes> {
 
   /** @internal */
   canDefer(input: SequencePaxosInput): boolean {
-    if (this.#learner !== undefined) return false;
     const role = this.#role;
-    if (input.type === 'persisted') return role.kind === 'follower' || role.awaitsFollowers;
-    if (input.type !== 'message') return false;
-    const { from, message } = input;
-    if (role.kind === 'follower') return message.type === 'decide';
-    return message.type === 'accepted' && role.isRedundant(from, message);
+    if (role.kind !== 'leader') return false;
+    if (input.type === 'persisted') return role.awaitsFollowers;
+    return input.type === 'message' && input.message.type === 'accepted' && role.isRedundant(input.from, input.message);
+  }
+
+  /** @internal */
+  get isFollowing(): boolean {
+    return this.#role.kind === 'follower' && this.#learner === undefined && this.seesLeader;
   }
 
   /** @internal */

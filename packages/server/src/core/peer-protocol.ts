@@ -22,6 +22,7 @@ import {
   writeGroupRequest,
   writeLayout,
 } from '@kvorum/common';
+import { extended } from './extended.ts';
 import type { CommitCount } from './membership/peer-commits.ts';
 import type { StateRecord } from './storage/storage-ports.ts';
 
@@ -250,7 +251,7 @@ function readPeerMessage(reader: Reader, before: readonly GroupHeartbeat[]): Pee
       const { request } = forward;
       if (request.type !== 'execute' && request.type !== 'open-session')
         throw new DecodeError('a read has no principal');
-      return { ...forward, request: { ...request, principal } };
+      return { ...forward, request: extended(request, { principal }) };
     }
     case 'forwarded':
       return { type, id: reader.uint(), reply: readGroupReply(reader) };

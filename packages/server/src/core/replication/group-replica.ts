@@ -8,6 +8,7 @@
 import type { GroupId, GroupLayout, GroupReply, GroupRequest, LogFields, NodeId, Writer } from '@kvorum/common';
 import { hostsOf, isRead, NumberMap, operationsIn } from '@kvorum/common';
 import type { Term } from '@kvorum/consensus';
+import { extended } from '../extended.ts';
 import type { ReadBudget } from '../read-budget.ts';
 import { noAnswer } from '../replies.ts';
 import { DeprecatedGroupView } from './deprecated-group-view.ts';
@@ -74,11 +75,12 @@ export class GroupReplica extends DeprecatedGroupView {
     this.hosts = seat.members;
     this.protocol = protocol;
     this.#host = host;
-    this.#replica = protocol.open({
-      ...seat,
-      awaited: (ticket) => this.#awaited(ticket),
-      budgetOf: (ticket) => this.#waiting.get(ticket)?.waiter.budget,
-    });
+    this.#replica = protocol.open(
+      extended(seat, {
+        awaited: (ticket: number) => this.#awaited(ticket),
+        budgetOf: (ticket: number) => this.#waiting.get(ticket)?.waiter.budget,
+      }),
+    );
     // What it found on disk may leave something to do.
     host.wake(this.group);
   }

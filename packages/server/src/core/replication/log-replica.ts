@@ -1,8 +1,7 @@
 /**
  * A replica of a group whose protocol is a replicated log. Each step decodes the turn's inputs, proposes the queued writes, steps the
  * `ReplicatedLog`, applies the decided entries and serves reads. A leader with nothing to propose may tick (ticker.ts).
- * `Proposals`, `Applier` and `ReadQueue` hold the requests meanwhile. Inputs that nobody waits for get no step of their own, and a
- * follower may apply later: see "When a group is stepped" in docs/internals/architecture.md.
+ * `Proposals`, `Applier` and `ReadQueue` hold the requests meanwhile. Inputs that nobody waits for get no step of their own (deferral.ts).
  *
  * State: the inputs and effects of the current step, and an election or leadership transfer in progress. Invariant: each proposal is
  * answered once. It gets its result if this replica led without interruption until the proposal was decided, or transferred leadership
@@ -44,6 +43,7 @@ import { GroupState, storedApplied } from '../state/group-state.ts';
 import type { LogWrite, StateRecord } from '../storage/storage-ports.ts';
 import { Applier } from './applier.ts';
 import { assign } from './assignment.ts';
+import { Deferral } from './deferral.ts';
 import { IdleRounds } from './idle-rounds.ts';
 import { LogClock } from './log-clock.ts';
 import type { LogProtocol } from './log-protocol.ts';
@@ -77,10 +77,6 @@ export const logTraits: Traits = {
 
 /** The usual reason for an unknown outcome. */
 const LEADER_CHANGED = 'the leader changed';
-/** A longer message carries entries. */
-const CONTROL_MESSAGE_BYTES_MAX = 32;
-/** The entries that a follower lets gather while nothing waits for them. */
-const APPLIED_TOGETHER = 8;
 
 const none: readonly never[] = [];
 
@@ -92,6 +88,7 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
   readonly #log: ReplicatedLog<T>;
   readonly #state: GroupState;
   readonly #clock: LogClock;
+  readonly #deferral: Deferral<T>;
   readonly #idleRounds: IdleRounds;
   readonly #now = new TimeEstimate();
   readonly #proposals: Proposals;
@@ -129,6 +126,7 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
     const learnerRun = isLearner ? incarnation : undefined;
     this.#log = protocol.create({ self, members, established: seat.configuration ?? 0, limits, recovered, learnerRun });
     this.#clock = new LogClock(settings.timings, seat.clock.monotonicMs());
+    this.#deferral = new Deferral(this.#log, this.#codec, () => this.#isAwaited);
     this.#idleRounds = new IdleRounds(settings.timings, () => this.#isSettled);
     const sink: ReplySink = { served: () => this.#served(), reply: (ticket, reply) => this.#reply(ticket, reply) };
     this.#applier = new Applier(seat, this.#log, this.#state, this.#proposals, sink);
@@ -325,7 +323,8 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
     this.#accountTime(effects, nowMs);
     this.#onProposalOutcomes(effects);
     for (const event of effects.events) this.#onEvent(event);
-    if (!this.#canApplyLater(inputs) && this.#applier.apply(nowMs, share)) this.#events.push({ type: 'applied' });
+    const canApplyLater = !this.#applier.isBehind && this.#deferral.canApplyLater(inputs, this.#state.applied.index);
+    if (!canApplyLater && this.#applier.apply(nowMs, share)) this.#events.push({ type: 'applied' });
     this.#clock.onTurnEnd(this.#log.hasQuorum || this.#followsServingLeader(nowMs));
     this.#now.update(this.#state.applied, nowMs);
     this.#onReadOutcomes(effects);
@@ -334,38 +333,13 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
       this.#state.noteInstalled();
     }
     const taken = this.#takeEffects(effects, nowMs);
+    this.#deferral.onStepEnd();
     this.#idleRounds.onStep(inputs, taken, nowMs);
     return taken;
   }
 
   urgencyOf(input: ReplicaInput): Urgency {
-    const log = this.#log;
-    if (log.canDefer === undefined || (!log.leading && this.#isAwaited)) return 'now';
-    switch (input.type) {
-      case 'request':
-        return log.leading && input.request.type === 'execute' ? 'next-write' : 'now';
-      case 'persisted':
-        return log.canDefer(input) ? 'next-step' : 'now';
-      case 'message': {
-        if (input.body.length > CONTROL_MESSAGE_BYTES_MAX) return log.seesLeader && !log.leading ? 'next-write' : 'now';
-        const message = this.#peek(input.body);
-        return message !== undefined && log.canDefer({ type: 'message', from: input.from, message })
-          ? 'next-step'
-          : 'now';
-      }
-      default:
-        return 'now';
-    }
-  }
-
-  /** Undefined for a malformed message, which its step reports. */
-  #peek(body: Uint8Array): T['message'] | undefined {
-    try {
-      return decodeAll(body, this.#codec.readMessage);
-    } catch (error) {
-      if (error instanceof DecodeError) return undefined;
-      throw error;
-    }
+    return this.#deferral.urgencyOf(input);
   }
 
   canSkip(round: Extract<ReplicaInput, { type: 'heartbeat-round' }>, nowMs: number): boolean {
@@ -379,18 +353,6 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
   /** Then steps keep the account of outages by which leases are extended, and the estimate of log time. */
   get #hasDeadlines(): boolean {
     return silenceMsMax(this.#state.machine, this.#state.applied) > 0;
-  }
-
-  /** A follower that nobody waits for applies several entries at a time, which finds the group's state in the CPU cache. */
-  #canApplyLater(inputs: readonly ReplicaInput[]): boolean {
-    const log = this.#log;
-    if (log.canDefer === undefined || log.leading || this.#isAwaited || this.#applier.isBehind) return false;
-    const isFew = log.applicableIndex - this.#state.applied.index < APPLIED_TOGETHER;
-    return (
-      isFew &&
-      inputs.every(({ type }) => type === 'message' || type === 'persisted') &&
-      log.reconfiguration?.isSealed !== true
-    );
   }
 
   /** Whether a reader, a watch, a deadline or a proposal from before a leadership transfer waits for this follower to apply entries. */

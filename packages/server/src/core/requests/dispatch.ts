@@ -8,6 +8,7 @@ import type { GroupRequest, Layout, PeerTransport, RequestBody } from '@kvorum/c
 import { clusterVersionOf } from '@kvorum/common';
 import type { AccessControl } from '../access/access-control.ts';
 import type { ControlPlane } from '../changes/control-plane.ts';
+import { extended } from '../extended.ts';
 import type { Admission } from '../membership/admission.ts';
 import type { LocalNode } from '../membership/local-node.ts';
 import { refusal, wrongGroup } from '../replies.ts';
@@ -89,5 +90,5 @@ export class RequestDispatcher {
 /** Binds a request that uses a session to its sender. The log of cluster version 1 cannot hold a principal. */
 function withPrincipal(request: GroupRequest, principal: number, layout: Layout): GroupRequest {
   if (principal === 0 || clusterVersionOf(layout) < 2) return request;
-  return request.type === 'execute' || request.type === 'open-session' ? { ...request, principal } : request;
+  return request.type === 'execute' || request.type === 'open-session' ? extended(request, { principal }) : request;
 }

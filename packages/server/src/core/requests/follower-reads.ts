@@ -10,6 +10,7 @@ import { isReadReply } from '@kvorum/common';
 import type { Instant } from '../instant.ts';
 import { elapsedMsAtMost, instantOf } from '../instant.ts';
 import { noAnswer } from '../replies.ts';
+import { extended } from '../extended.ts';
 import type { Waiter } from '../replication/group-replica.ts';
 import type { RouterHost } from './router-host.ts';
 
@@ -111,7 +112,7 @@ export class FollowerReads {
     const ageMs = Math.ceil(this.#ageMs(known.sent));
     const reply = (answer: GroupReply): void => {
       const isKnown = isReadReply(answer) && answer.served.revision >= known.revision;
-      waiter.reply(isKnown ? { ...answer, served: { ...answer.served, ageMs } } : answer);
+      waiter.reply(isKnown ? { ...answer, served: extended(answer.served, { ageMs }) } : answer);
     };
     return { reply, isAbandoned: () => waiter.isAbandoned?.() === true, budget: waiter.budget };
   }

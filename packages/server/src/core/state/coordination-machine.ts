@@ -71,6 +71,8 @@ export class CoordinationMachine implements StateMachine {
   readonly #changes: ChangeSink;
   readonly #load: () => Parts;
   #parts: Parts;
+  /** Nothing has a deadline, and only keys are unflushed. Puts keep it so, and then an entry touches no other part. */
+  #hasOnlyKeys = false;
 
   /** Throws CorruptRecord or UnknownFormat. */
   constructor(group: GroupId, storage: AppliedStateStorage, { cache, metrics, changes = unwatched }: MachineOptions) {
@@ -93,6 +95,7 @@ export class CoordinationMachine implements StateMachine {
     const { type } = cursor;
     if (type === 'put' || type === 'cas' || type === 'cas-version') return this.#parts.keys.apply(cursor, version);
     if (context.workBytes > workBytesMax(type)) return { type: 'not-executed', ...tooMuchWork };
+    this.#hasOnlyKeys = false;
     return this.#execute(
       cursor.decode() as Exclude<Command, { type: 'put' | 'cas' | 'cas-version' }>,
       version,
@@ -165,11 +168,14 @@ export class CoordinationMachine implements StateMachine {
   }
 
   expire(context: ApplyContext): void {
+    if (this.#hasOnlyKeys) return;
     this.#parts.expirer.expire(context);
     this.#parts.results.expire(context);
+    this.#hasOnlyKeys = this.#unflushedSideBytes === 0 && this.dueInMs(context) === Infinity;
   }
 
   dueInMs(now: LogTime): number {
+    if (this.#hasOnlyKeys) return Infinity;
     return Math.min(this.#parts.expirer.dueInMs(now), this.#parts.results.dueInMs(now));
   }
 
@@ -187,9 +193,13 @@ export class CoordinationMachine implements StateMachine {
   }
 
   get unflushedBytes(): number {
+    return this.#parts.keys.unflushedBytes + (this.#hasOnlyKeys ? 0 : this.#unflushedSideBytes);
+  }
+
+  get #unflushedSideBytes(): number {
     const { keys, leases, results } = this.#parts;
     const ofLeases = keys.leased.unflushedBytes + leases.table.unflushedBytes;
-    return keys.unflushedBytes + ofLeases + keys.timers.unflushedBytes + results.unflushedBytes;
+    return ofLeases + keys.timers.unflushedBytes + results.unflushedBytes;
   }
 
   startFlush(): Flush {
@@ -213,6 +223,7 @@ export class CoordinationMachine implements StateMachine {
   }
 
   restore(): void {
+    this.#hasOnlyKeys = false;
     this.#parts = this.#load();
   }
 }

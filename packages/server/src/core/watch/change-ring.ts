@@ -7,6 +7,7 @@
  */
 import type { FloorReason, Version, WatchTarget, Writer } from '@kvorum/common';
 import { Arena, changeKinds } from '@kvorum/common';
+import { BufferRuns } from '../storage/buffer-runs.ts';
 import { compareKey, countBefore } from '../storage/key-order.ts';
 import type { ChangeSink } from './change-sink.ts';
 
@@ -50,6 +51,7 @@ export class ChangeRing implements ChangeSink {
   /** For each buffer, the number of runs of records that refer to it. A run has one source. */
   readonly #pins = new Map<ArrayBufferLike, number>();
   #pinnedBytes = 0;
+  #runs = new BufferRuns();
   #copies = new Arena();
   #floor: Version = 0;
   #floorReason: FloorReason = 'restarted';
@@ -115,7 +117,10 @@ export class ChangeRing implements ChangeSink {
     if (this.bytes <= bytesMax) return;
     while (this.bytes > bytesMax) this.#dropOldest();
     this.#floorReason = 'overtaken';
-    if (this.#length === 0) this.#copies = new Arena();
+    if (this.#length === 0) {
+      this.#runs = new BufferRuns();
+      this.#copies = new Arena();
+    }
     let capacity = this.#sources.length;
     while (capacity > CAPACITY_MIN && this.#length < capacity / 4) capacity /= 2;
     if (capacity < this.#sources.length) this.#resize(capacity);
@@ -210,18 +215,19 @@ export class ChangeRing implements ChangeSink {
     token: Version,
   ): void {
     if (this.#length === this.#sources.length) this.#resize(2 * this.#length);
-    if (this.#length === 0 || this.#sources[this.#slotOf(this.end - 1)] !== source) this.#pin(source.buffer);
+    if (this.#runs.moveTo(source)) this.#pin(source.buffer);
+    const { bytes, offset } = this.#runs;
     const slot = this.#slotOf(this.end);
     const numbers = this.#numbers;
     const at = slot * FIELDS;
     numbers[at + REVISION] = revision;
     numbers[at + KIND] = kind;
-    numbers[at + KEY_START] = keyStart;
-    numbers[at + KEY_END] = keyEnd;
-    numbers[at + VALUE_START] = valueStart;
-    numbers[at + VALUE_END] = valueEnd;
+    numbers[at + KEY_START] = offset + keyStart;
+    numbers[at + KEY_END] = offset + keyEnd;
+    numbers[at + VALUE_START] = offset + valueStart;
+    numbers[at + VALUE_END] = offset + valueEnd;
     numbers[at + TOKEN] = token;
-    this.#sources[slot] = source;
+    this.#sources[slot] = bytes;
     this.#length += 1;
   }
 

@@ -8,6 +8,7 @@
  */
 import type { Version } from '@kvorum/common';
 import { bytesToMapKey, fnv1a, Writer } from '@kvorum/common';
+import { BufferRuns } from '../../storage/buffer-runs.ts';
 import { compareKey, countBefore } from '../../storage/key-order.ts';
 import { RecordSpan } from '../../storage/record-span.ts';
 import { sealAt } from '../../storage/sealed-record.ts';
@@ -41,7 +42,7 @@ const removal: KeyRecord = { version: REMOVED, value: new Uint8Array() };
 export class Overlay {
   readonly #keys = new Writer(new Uint8Array(KEY_BYTES_MIN));
   readonly #pieces: Uint8Array[] = [];
-  #lastPiece: Uint8Array | undefined;
+  readonly #runs = new BufferRuns();
   /** By number: the latest of each key in the table, in the order in which the keys were first changed; behind them those that were appended since. */
   #changes = new Int32Array((SLOTS_MIN / 2) * FIELDS);
   #versions = new Float64Array(SLOTS_MIN / 2);
@@ -83,13 +84,13 @@ export class Overlay {
   ): void {
     const change = this.#count + this.#appended;
     if (change === this.#versions.length) this.#grow();
-    if (piece !== this.#lastPiece) this.#pieces.push((this.#lastPiece = piece));
+    if (this.#runs.moveTo(piece)) this.#pieces.push(this.#runs.bytes);
     const at = change * FIELDS;
     this.#changes[at + KEY_START] = this.#keys.length;
     this.#changes[at + KEY_END] = this.#keys.part(key, keyStart, keyEnd).length;
     this.#changes[at + PIECE] = this.#pieces.length - 1;
-    this.#changes[at + START] = start;
-    this.#changes[at + END] = end;
+    this.#changes[at + START] = this.#runs.offset + start;
+    this.#changes[at + END] = this.#runs.offset + end;
     this.#versions[change] = version;
     this.#appended += 1;
     if (this.#appended === APPENDED_MAX) this.#index();
