@@ -3,7 +3,7 @@
  *
  * Callers who write again as soon as they have their answer would drift apart: each node's answer is spread over all nodes anew, until frames and commits
  * are much smaller than they could be. So what they ask lingers for the answers that are still under way, and leaves with what those lead to. Gets never
- * linger, nor do a few callers or very many bytes; only an answer begins the wait.
+ * linger, nor do very many bytes, and a few callers only while the servers are congested; only an answer begins the wait.
  *
  * State: the blocks that have not left, and how many are awaited. Invariants: the blocks of a group leave in the order of their commands; none lingers
  * longer than the answer before it took; a block that was awaited in vain holds up no other one.
@@ -11,14 +11,19 @@
 import type { CancelTimer, Clock } from '@kvorum/common';
 import type { Destination } from './blocks.ts';
 import { Blocks } from './blocks.ts';
+import { Congestion } from './congestion.ts';
 import type { Freshness } from './levels.ts';
 import type { Block, Call } from './task.ts';
 import type { ClientTimings } from './timings.ts';
+
+/** Congested servers take tens of milliseconds, so a shorter delay would gather little. */
+const CONGESTED_LINGER_MS_MAX = 50;
 
 export class Batcher {
   readonly #clock: Clock;
   readonly #timings: ClientTimings;
   readonly #begin: (block: Block) => void;
+  readonly #congestion = new Congestion();
   #commands: Blocks;
   #gets: Blocks;
   /** Blocks of commands that have left since that moment, and have not ended, and their commands. */
@@ -106,9 +111,8 @@ export class Batcher {
   }
 
   #endTurn(): void {
-    const lingers = this.#lingers();
-    if (lingers) this.#cancelLinger ??= this.#limitLinger();
-    else this.#releaseCommands();
+    const lingers = this.#linger();
+    if (!lingers) this.#releaseCommands();
     this.#releaseGets();
     const flushes = this.#flushes ?? [];
     this.#flushes = undefined;
@@ -118,19 +122,31 @@ export class Batcher {
     for (const flush of flushes) flush();
   }
 
-  #lingers(): boolean {
-    const { lingerCommandsMin, lingerCallersMin, lingerBytesMax, lingerBytesPerBlock } = this.#timings;
+  /** Begins or continues the batching delay, and returns whether the commands wait. */
+  #linger(): boolean {
+    const { lingerBytesMax, lingerBytesPerBlock } = this.#timings;
     const { all, calls, weight } = this.#commands;
+    const tookMs = this.#ended === 0 ? 0 : this.#clock.monotonicMs() - this.#endedLeftMs;
+    const isCongested = this.#ended > 0 && this.#congestion.note(tookMs);
     if (this.#awaited === 0 || weight > lingerBytesMax + all.length * lingerBytesPerBlock) return false;
     if (this.#cancelLinger !== undefined) return true;
-    const haveAllComeBack = this.#ended >= lingerCommandsMin && calls >= this.#ended;
-    return haveAllComeBack && calls + this.#awaitedCommands >= lingerCallersMin;
+    const lingerMs = calls < this.#ended ? 0 : this.#lingerMsMax(isCongested);
+    if (lingerMs > 0) this.#cancelLinger = this.#limitLinger(Math.min(tookMs, lingerMs));
+    return lingerMs > 0;
   }
 
-  #limitLinger(): CancelTimer {
-    const tookMs = this.#clock.monotonicMs() - this.#endedLeftMs;
-    const { lingerMsMax, lingerMsPerBlock } = this.#timings;
-    const lingerMs = Math.min(tookMs, lingerMsMax + this.#awaited * lingerMsPerBlock);
+  /** 0 if these callers do not wait. */
+  #lingerMsMax(isCongested: boolean): number {
+    const { lingerCommandsMin, lingerCallersMin, lingerMsMax, lingerMsPerBlock, lingerBytesPerBlock } = this.#timings;
+    const { calls, weight } = this.#commands;
+    const callers = calls + this.#awaitedCommands;
+    if (callers >= lingerCallersMin)
+      return this.#ended >= lingerCommandsMin ? lingerMsMax + this.#awaited * lingerMsPerBlock : 0;
+    const areSmall = weight <= calls * lingerBytesPerBlock;
+    return isCongested && areSmall && callers >= lingerCommandsMin ? CONGESTED_LINGER_MS_MAX : 0;
+  }
+
+  #limitLinger(lingerMs: number): CancelTimer {
     return this.#clock.setTimer(Math.max(1, Math.ceil(lingerMs)), () => {
       this.#awaited = 0;
       this.#awaitedCommands = 0;
