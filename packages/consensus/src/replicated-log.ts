@@ -34,6 +34,8 @@ export interface LogCodec<T extends LogTypes> {
   readonly readMessage: (reader: Reader) => T['message'];
   /** Those that it brings. */
   readonly entriesIn: (message: T['message']) => readonly Entry[];
+  /** Whether two heartbeats differ in their progress at most. Default: false. @internal */
+  readonly isSameVote?: (one: T['heartbeat'], other: T['heartbeat']) => boolean;
   /** Reads only the head of a message. Default: `other`. @internal */
   readonly readPurpose?: (reader: Reader) => MessagePurpose;
   writeHardState(writer: Writer, hardState: T['hardState']): void;
@@ -228,7 +230,9 @@ export interface ReplicatedLog<T extends LogTypes> {
   canDefer?(input: Input<T>): boolean;
   /** Whether it follows a live leader, so that decisions and its own writes only make entries applicable. Default: false. @internal */
   readonly isFollowing?: boolean;
-  /** Whether a heartbeat round with the replies of the last one would change nothing, if that one had no effects. Default: false. @internal */
+  /** Whether a heartbeat round with the votes of the last one has nothing to do but to time entries in flight. Default: false. @internal */
+  readonly isSteady?: boolean;
+  /** Whether it is steady, and no entry is in flight. Default: false. @internal */
   readonly isSettled?: boolean;
   /** Undefined if the members are fixed. @internal */
   readonly reconfiguration?: Reconfigurable;

@@ -10,6 +10,7 @@ import type { Entry } from '../entry.ts';
 import { readEntries, writeEntries } from '../entry.ts';
 import type { Configuration, LogCodec, MessagePurpose } from '../replicated-log.ts';
 import type { Ballot } from '../sequence-paxos/ballot.ts';
+import { sameBallot } from '../sequence-paxos/ballot.ts';
 import { sequencePaxosCodec as plain } from '../sequence-paxos/codec.ts';
 import type { Message } from '../sequence-paxos/messages.ts';
 import { messageKinds, readMessage, readMessageBody, writeMessage } from '../sequence-paxos/messages.ts';
@@ -71,6 +72,11 @@ export const chainCodec: LogCodec<ChainTypes> = {
     const heartbeat = plain.readHeartbeat(reader);
     return reader.remaining === 0 ? heartbeat : { ...heartbeat, configuration: reader.uint(EPOCH_MAX) };
   },
+  isSameVote: (one, other) =>
+    one.configuration === other.configuration &&
+    one.happy === other.happy &&
+    sameBallot(one.ballot, other.ballot) &&
+    sameBallot(one.leaderBallot, other.leaderBallot),
   writeProof(writer, proof) {
     plain.writeProof(writer, proof);
     appendConfiguration(writer, proof.configuration);

@@ -190,6 +190,10 @@ export class ConfigurationChain implements ReplicatedLog<ChainTypes>, Reconfigur
     return !this.#isChanging && this.#instance.isFollowing;
   }
 
+  get isSteady(): boolean {
+    return !this.#isChanging && this.#instance.isSteady;
+  }
+
   get isSettled(): boolean {
     return !this.#isChanging && this.#instance.isSettled;
   }

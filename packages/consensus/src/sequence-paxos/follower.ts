@@ -39,7 +39,7 @@ export class Follower {
   }
 
   /** Whether it has nothing to ask for again. */
-  get isSettled(): boolean {
+  get isSteady(): boolean {
     return !this.#recovering && this.#behindAt === undefined;
   }
 

@@ -91,10 +91,16 @@ export class Leader {
     return this.#phase.type === 'accepting';
   }
 
-  /** Whether every member is synchronized and has answered everything, so that there is nothing to repeat. */
-  get isSettled(): boolean {
+  /** Whether every member is synchronized and was making progress at the last round, and no read may have to be asked again. */
+  get isSteady(): boolean {
     if (this.#phase.type !== 'accepting' || this.#reads.waiting) return false;
-    return [...this.#phase.progress.values()].every((each) => each.stage === 'accepting' && each.inFlight.length === 0);
+    return [...this.#phase.progress.values()].every((each) => each.stage === 'accepting' && each.stalledRounds === 0);
+  }
+
+  /** Whether a member owes an answer. */
+  get hasInFlight(): boolean {
+    if (this.#phase.type !== 'accepting') return true;
+    return [...this.#phase.progress.values()].some((each) => each.stage !== 'accepting' || each.inFlight.length > 0);
   }
 
   /** Whether its own WAL write cannot make anything applicable yet, because no follower has accepted more than that. */

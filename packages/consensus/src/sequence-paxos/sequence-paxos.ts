@@ -161,8 +161,13 @@ export class SequencePaxos implements ReplicatedLog<SequencePaxosTypes> {
   }
 
   /** @internal */
+  get isSteady(): boolean {
+    return this.#election.isSettled && this.#learner === undefined && this.#role.isSteady;
+  }
+
+  /** @internal */
   get isSettled(): boolean {
-    return this.#election.isSettled && this.#learner === undefined && this.#role.isSettled;
+    return this.isSteady && (this.#role.kind === 'follower' || !this.#role.hasInFlight);
   }
 
   /** Names the nodes that may follow the leader without a vote. @internal */

@@ -157,10 +157,10 @@ export class GroupReplica extends DeprecatedGroupView {
     this.#host.wake(this.group);
   }
 
-  /** Steps the replica, unless it has been idle since the last round. That also ends the wait of deferred inputs. @internal */
+  /** Steps the replica, unless the round is redundant. That also ends the wait of deferred inputs. @internal */
   onHeartbeatRound(answers: ReadonlyMap<NodeId, Uint8Array>, stalled: boolean, nowMs: number): void {
     const round = { type: 'heartbeat-round', answers, stalled } as const;
-    if (this.#inputs.length > 0 || this.#replica.canSkip?.(round, nowMs) !== true) this.input(round);
+    if (this.#isAwake || this.#replica.skipsRound?.(round, this.#inputs.length > 0, nowMs) !== true) this.input(round);
   }
 
   /** Ends a turn at that time of the monotonic clock: one step of the protocol with all that came in, then the answers. */

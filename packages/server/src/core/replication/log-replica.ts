@@ -44,14 +44,15 @@ import type { LogWrite, StateRecord } from '../storage/storage-ports.ts';
 import { Applier } from './applier.ts';
 import { assign } from './assignment.ts';
 import { Deferral } from './deferral.ts';
-import { IdleRounds } from './idle-rounds.ts';
 import { LogClock } from './log-clock.ts';
 import type { LogProtocol } from './log-protocol.ts';
 import { encodeOpaque, recoverLog, writeHardState } from './log-protocol.ts';
 import { compactionIndex } from './log-retention.ts';
+import { PeerHeartbeats } from './peer-heartbeats.ts';
 import { canLoad, checkEntry } from './peer-input.ts';
 import { noTime, Proposals } from './proposals.ts';
 import { ReadQueue } from './read-queue.ts';
+import { RedundantRounds } from './redundant-rounds.ts';
 import type {
   AppliedState,
   LogView,
@@ -89,15 +90,14 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
   readonly #state: GroupState;
   readonly #clock: LogClock;
   readonly #deferral: Deferral<T>;
-  readonly #idleRounds: IdleRounds;
+  readonly #rounds: RedundantRounds;
   readonly #now = new TimeEstimate();
   readonly #proposals: Proposals;
   readonly #applier: Applier<T>;
   readonly #reads: ReadQueue;
   /** Holds the payloads of the log's entries. */
   readonly #arena = new Arena({ inOrder: true });
-  /** Each member's last heartbeat, so that an unchanged one is not decoded again. */
-  readonly #heartbeats = new Map<NodeId, { readonly body: Uint8Array; readonly heartbeat: T['heartbeat'] }>();
+  readonly #heartbeats: PeerHeartbeats<T>;
 
   #isLearner: boolean;
   /** While this replica is a candidate: the heartbeat rounds for which requests still wait for its election. Otherwise 0. */
@@ -127,7 +127,13 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
     this.#log = protocol.create({ self, members, established: seat.configuration ?? 0, limits, recovered, learnerRun });
     this.#clock = new LogClock(settings.timings, seat.clock.monotonicMs());
     this.#deferral = new Deferral(this.#log, this.#codec, () => this.#isAwaited);
-    this.#idleRounds = new IdleRounds(settings.timings, () => this.#isSettled);
+    this.#heartbeats = new PeerHeartbeats(this.#codec);
+    this.#rounds = new RedundantRounds(settings.timings, {
+      isSteady: () => this.#isSteady,
+      isIdle: () => this.#isSteady && !this.#hasDeadlines && this.#log.isSettled === true,
+      decidedIndex: () => this.#log.decidedIndex,
+      hasSameVote: (from, body) => this.#heartbeats.hasSameVote(from, body),
+    });
     const sink: ReplySink = { served: () => this.#served(), reply: (ticket, reply) => this.#reply(ticket, reply) };
     this.#applier = new Applier(seat, this.#log, this.#state, this.#proposals, sink);
     this.#reads = new ReadQueue(seat, this.#state, sink, this.#now);
@@ -334,7 +340,7 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
     }
     const taken = this.#takeEffects(effects, nowMs);
     this.#deferral.onStepEnd();
-    this.#idleRounds.onStep(inputs, taken, nowMs);
+    this.#rounds.onStep(inputs, taken, nowMs);
     return taken;
   }
 
@@ -342,12 +348,12 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
     return this.#deferral.urgencyOf(input);
   }
 
-  canSkip(round: Extract<ReplicaInput, { type: 'heartbeat-round' }>, nowMs: number): boolean {
-    return this.#idleRounds.repeats(round, nowMs);
+  skipsRound(round: Extract<ReplicaInput, { type: 'heartbeat-round' }>, hasInputs: boolean, nowMs: number): boolean {
+    return this.#rounds.skips(round, hasInputs, nowMs);
   }
 
-  get #isSettled(): boolean {
-    return !this.#isCandidate && !this.#reads.hasLocalReaders && !this.#hasDeadlines && this.#log.isSettled === true;
+  get #isSteady(): boolean {
+    return !this.#isCandidate && this.#successor === 0 && !this.#reads.hasLocalReaders && this.#log.isSteady === true;
   }
 
   /** Then steps keep the account of outages by which leases are extended, and the estimate of log time. */
@@ -457,7 +463,7 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
       case 'heartbeat-round': {
         const replies = new Map<NodeId, T['heartbeat']>();
         for (const [from, body] of input.answers) {
-          this.#tryDecode(from, () => replies.set(from, this.#readHeartbeat(from, body)));
+          this.#tryDecode(from, () => replies.set(from, this.#heartbeats.read(from, body)));
         }
         this.#inputs.push({ type: 'heartbeat-round', replies, stalled: input.stalled });
         this.#onRoundEnd();
@@ -469,7 +475,7 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
         return;
       case 'heartbeat-news':
         this.#tryDecode(input.from, () => {
-          const heartbeat = this.#readHeartbeat(input.from, input.body);
+          const heartbeat = this.#heartbeats.read(input.from, input.body);
           this.#inputs.push({ type: 'heartbeat-news', from: input.from, heartbeat });
         });
         return;
@@ -509,15 +515,6 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
         if (kind === 'command') checkEntry(this.#seat.group, payload);
       this.#inputs.push({ type: 'message', from, message });
     });
-  }
-
-  #readHeartbeat(from: NodeId, body: Uint8Array): T['heartbeat'] {
-    let last = this.#heartbeats.get(from);
-    if (last?.body !== body) {
-      last = { body, heartbeat: decodeAll(body, this.#codec.readHeartbeat) };
-      this.#heartbeats.set(from, last);
-    }
-    return last.heartbeat;
   }
 
   /** Runs `decode`. A malformed message is dropped and reported as an event. */

@@ -226,8 +226,8 @@ export interface Replica {
   step(inputs: readonly ReplicaInput[], nowMs: number, share?: number): ReplicaEffects;
   /** Default: `now`. @internal */
   urgencyOf?(input: ReplicaInput): Urgency;
-  /** Whether a step with only this heartbeat round would change nothing, so that it can be left out. Default: false. @internal */
-  canSkip?(round: Extract<ReplicaInput, { type: 'heartbeat-round' }>, nowMs: number): boolean;
+  /** Returns true if the replica needs no step for this heartbeat round. `hasInputs`: other inputs wait for one. Default: false. @internal */
+  skipsRound?(round: Extract<ReplicaInput, { type: 'heartbeat-round' }>, hasInputs: boolean, nowMs: number): boolean;
   /** Takes the group's entry in a layout that is on disk. Omit it if the protocol's members are fixed. */
   assign?(layout: GroupLayout): void;
   /** False for a newcomer, a removed replica, and one that has missed the end of its configuration. Default: true. */
