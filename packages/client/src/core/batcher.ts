@@ -30,9 +30,10 @@ export class Batcher {
   #awaited = 0;
   #awaitedCommands = 0;
   #awaitedFromMs = -Infinity;
-  /** Commands that have ended in this turn, and when the last of them had left. */
+  /** Commands that have ended in this turn, and when and over which link the last of them had left. */
   #ended = 0;
   #endedLeftMs = 0;
+  #endedLink: object | undefined;
   /** Undefined while nothing lingers. */
   #cancelLinger: CancelTimer | undefined;
   /** Undefined while the end of this turn is not waited for. */
@@ -57,7 +58,8 @@ export class Batcher {
     this.#awaitEndOfTurn();
   }
 
-  onEnded({ calls, leftMs }: Block): void {
+  /** `link` is that of the block's last attempt. */
+  onEnded({ calls, leftMs }: Block, link?: object): void {
     if (isGet(calls[0] as Call)) return;
     if (leftMs >= this.#awaitedFromMs) {
       this.#awaited -= 1;
@@ -65,6 +67,7 @@ export class Batcher {
     }
     this.#ended += calls.length;
     this.#endedLeftMs = leftMs;
+    this.#endedLink = link;
     this.#awaitEndOfTurn();
   }
 
@@ -117,6 +120,7 @@ export class Batcher {
     const flushes = this.#flushes ?? [];
     this.#flushes = undefined;
     this.#ended = 0;
+    this.#endedLink = undefined;
     // Callers of what ended at once have asked again.
     if (this.#gets.calls > 0 || (!lingers && this.#commands.calls > 0)) this.#awaitEndOfTurn();
     for (const flush of flushes) flush();
@@ -127,7 +131,7 @@ export class Batcher {
     const { lingerBytesMax, lingerBytesPerBlock } = this.#timings;
     const { all, calls, weight } = this.#commands;
     const tookMs = this.#ended === 0 ? 0 : this.#clock.monotonicMs() - this.#endedLeftMs;
-    const isCongested = this.#ended > 0 && this.#congestion.note(tookMs);
+    const isCongested = this.#endedLink !== undefined && this.#congestion.note(this.#endedLink, tookMs);
     if (this.#awaited === 0 || weight > lingerBytesMax + all.length * lingerBytesPerBlock) return false;
     if (this.#cancelLinger !== undefined) return true;
     const lingerMs = calls < this.#ended ? 0 : this.#lingerMsMax(isCongested);

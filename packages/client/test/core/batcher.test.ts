@@ -20,8 +20,8 @@ class Rig {
     return this;
   }
 
-  answer(place: number): this {
-    this.batcher.onEnded(this.left[place] as Block);
+  answer(place: number, link?: object): this {
+    this.batcher.onEnded(this.left[place] as Block, link);
     return this;
   }
 
@@ -88,5 +88,38 @@ describe('callers who write again at once', () => {
     const rig = underWay(30).answer(0);
     rig.after(0);
     expect(rig.add(1, 30).after(0)).toEqual([30]);
+  });
+});
+
+describe('a few callers who write again at once', () => {
+  const [near, far] = [{}, {}];
+
+  /** One write over the near link took `usualMs`. Then two blocks of three have been in flight for `tookMs`. */
+  function afterLatencies(usualMs: number, tookMs: number): Rig {
+    const rig = new Rig().add(1, 1);
+    rig.after(0);
+    rig.after(usualMs);
+    rig.answer(0, near).add(1, 3).add(2, 3).after(0);
+    rig.after(tookMs);
+    return rig;
+  }
+
+  it('leave together while their server is congested', () => {
+    const rig = afterLatencies(4, 40);
+    expect(rig.answer(1, near).add(1, 3).after(0)).toEqual([]);
+    expect(rig.answer(2, near).add(1, 3).after(0)).toEqual([6]);
+  });
+
+  it('wait no longer than 50 ms', () => {
+    const rig = afterLatencies(4, 900);
+    rig.answer(1, near).add(1, 3).after(0);
+    expect([rig.after(49), rig.after(1)]).toEqual([[], [3]]);
+  });
+
+  it('do not wait for a server that is always slow, nor after a short delay, nor with large values', () => {
+    expect(afterLatencies(30, 40).answer(1, near).add(1, 3).after(0)).toEqual([3]);
+    expect(afterLatencies(4, 40).answer(1, far).add(1, 3).after(0)).toEqual([3]);
+    expect(afterLatencies(1, 9).answer(1, near).add(1, 3).after(0)).toEqual([3]);
+    expect(afterLatencies(4, 40).answer(1, near).add(1, 3, { weight: 4096 }).after(0)).toEqual([3]);
   });
 });
