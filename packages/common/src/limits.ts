@@ -134,7 +134,7 @@ export const defaultLimits = {
   flushBytesPerNode: 24 * 1024 * 1024,
   /** Size at which the memtable of an LSM tree becomes a table on disk. */
   memoryTableBytes: 1024 * 1024,
-  /** Cache of LSM blocks. */
+  /** Cache of LSM blocks. Index pages take up to half as much again. */
   blockCacheBytes: 64 * 1024 * 1024,
   /** Cache of small, recently read records, per node. */
   recordCacheBytes: 16 * 1024 * 1024,
