@@ -3,9 +3,8 @@
  * machine whose speed drifts is as fast for one as for the others. Every figure is the median of the turns.
  */
 import { spawnSync } from 'node:child_process';
-import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
+import { mkdirSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { Command } from 'commander';
@@ -13,6 +12,7 @@ import { PARTITIONS_MAX } from '@kvorum/common';
 import { outputFile, positiveInteger } from '../simulations/dist/cli/flag-values.js';
 import { numbers } from '../simulations/dist/lab/flags.js';
 import { Driver, failuresOf, quantile } from './driver.js';
+import { temporaryDirectory } from './processes.js';
 import * as echo from './stores/echo.js';
 import * as etcd from './stores/etcd.js';
 import * as kvorum from './stores/kvorum.js';
@@ -45,9 +45,7 @@ const flags = new Command('npm run bench -- headline')
   .parse()
   .opts();
 
-for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => process.exit(1));
-const directory = mkdtempSync(path.join(tmpdir(), 'kvorum-bench-'));
-process.once('exit', () => rmSync(directory, { recursive: true, force: true, maxRetries: 3 }));
+const directory = temporaryDirectory();
 
 const chosen = (flags.rows?.map((row) => loads[row - 1]) ?? loads).map((load) => ({
   valueBytes: 100,

@@ -2,16 +2,17 @@
  * Much data: `npm run bench -- large`. Loads three servers and reports their memory as the data grows, then measures random gets. With
  * `--baseline`, another checkout gets the same data, and the two take turns at the gets.
  */
-import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { createReadStream, mkdirSync, readdirSync } from 'node:fs';
 import path from 'node:path';
+import { finished } from 'node:stream/promises';
 import { pathToFileURL } from 'node:url';
 import { Command } from 'commander';
 import { positiveInteger } from '../simulations/dist/cli/flag-values.js';
 import { Driver, quantile } from './driver.js';
-import { untilQuiet, usageOf } from './processes.js';
+import { temporaryDirectory, untilQuiet, usageOf } from './processes.js';
 
 const STAGES = 10;
+const WARM_UP_TURNS = 3;
 const MEMORY_WATCH_MS = 250;
 
 const flags = new Command('npm run bench -- large')
@@ -24,15 +25,13 @@ const flags = new Command('npm run bench -- large')
   .parse()
   .opts();
 
-for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => process.exit(1));
-const directory = mkdtempSync(path.join(tmpdir(), 'kvorum-bench-'));
-process.once('exit', () => rmSync(directory, { recursive: true, force: true, maxRetries: 3 }));
+const directory = temporaryDirectory();
 
 const { keys, valueBytes } = flags;
 const sides = [await load('this checkout', path.join(import.meta.dirname, '..'))];
 if (flags.baseline !== undefined) sides.push(await load(flags.baseline, flags.baseline));
-// The first two turns warm up.
-for (let turn = -2; turn < flags.turns; turn += 1) {
+await cacheTables();
+for (let turn = -WARM_UP_TURNS; turn < flags.turns; turn += 1) {
   for (const { driver, rates } of turn % 2 === 0 ? sides : sides.toReversed()) {
     const { perSecond } = await driver.measure({ operation: 'get', outstanding: 1000, keys, valueBytes, ms: 2000 });
     if (turn >= 0) rates.push(perSecond);
@@ -64,6 +63,15 @@ async function load(name, checkout) {
   }
   await untilQuiet(store.pids, store.postponesMs);
   return { name, store, driver, rates: [] };
+}
+
+/** Reads the tables once. Otherwise the checkout that was loaded last has more of its data in the page cache. */
+async function cacheTables() {
+  for (const name of readdirSync(directory, { recursive: true })) {
+    if (!path.basename(name).startsWith('table-')) continue;
+    // A compaction may have removed it meanwhile.
+    await finished(createReadStream(path.join(directory, name)).resume()).catch(() => undefined);
+  }
 }
 
 /** Of the largest server. */

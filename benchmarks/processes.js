@@ -1,7 +1,9 @@
 /** The processes of a benchmark: their start and end, and what they have used, as Linux counts it. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { readFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 
 /** Processor time comes in hundredths of a second. */
@@ -12,6 +14,14 @@ const running = new Set();
 process.prependListener('exit', () => {
   for (const child of running) child.kill('SIGKILL');
 });
+
+/** Makes a directory that is removed when this process ends, also by a signal. */
+export function temporaryDirectory() {
+  for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => process.exit(1));
+  const directory = mkdtempSync(path.join(tmpdir(), 'kvorum-bench-'));
+  process.once('exit', () => rmSync(directory, { recursive: true, force: true, maxRetries: 3 }));
+  return directory;
+}
 
 /** Starts a server that ends with this process at the latest. */
 export function startServer(program, args, options) {
