@@ -121,8 +121,8 @@ export const sessionBugs = [
     edits: [
       {
         at: 'LogReplica.step',
-        find: 'if (!this.#canApplyLater(inputs) &&',
-        replace: 'this.#state.nowMs = Math.floor(nowMs); if (!this.#canApplyLater(inputs) &&',
+        find: 'if (!canApplyLater &&',
+        replace: 'this.#state.nowMs = Math.floor(nowMs); if (!canApplyLater &&',
       },
       {
         at: 'GroupState.#timeAfter',

@@ -160,7 +160,7 @@ export class GroupReplica extends DeprecatedGroupView {
   /** Steps the replica, unless the round is redundant. That also ends the wait of deferred inputs. @internal */
   onHeartbeatRound(answers: ReadonlyMap<NodeId, Uint8Array>, stalled: boolean, nowMs: number): void {
     const round = { type: 'heartbeat-round', answers, stalled } as const;
-    if (this.#isAwake || this.#replica.skipsRound?.(round, this.#inputs.length > 0, nowMs) !== true) this.input(round);
+    if (this.#isAwake || this.#replica.canSkip?.(round, nowMs, this.#inputs.length > 0) !== true) this.input(round);
   }
 
   /** Ends a turn at that time of the monotonic clock: one step of the protocol with all that came in, then the answers. */

@@ -348,7 +348,7 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
     return this.#deferral.urgencyOf(input);
   }
 
-  skipsRound(round: Extract<ReplicaInput, { type: 'heartbeat-round' }>, hasInputs: boolean, nowMs: number): boolean {
+  canSkip(round: Extract<ReplicaInput, { type: 'heartbeat-round' }>, nowMs: number, hasInputs = false): boolean {
     return this.#rounds.skips(round, hasInputs, nowMs);
   }
 

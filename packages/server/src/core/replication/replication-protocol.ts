@@ -226,8 +226,8 @@ export interface Replica {
   step(inputs: readonly ReplicaInput[], nowMs: number, share?: number): ReplicaEffects;
   /** Default: `now`. @internal */
   urgencyOf?(input: ReplicaInput): Urgency;
-  /** Returns true if the replica needs no step for this heartbeat round. `hasInputs`: other inputs wait for one. Default: false. @internal */
-  skipsRound?(round: Extract<ReplicaInput, { type: 'heartbeat-round' }>, hasInputs: boolean, nowMs: number): boolean;
+  /** Asked once for each heartbeat round: whether it needs no step. `hasInputs`: other inputs wait for one. Default: false. @internal */
+  canSkip?(round: Extract<ReplicaInput, { type: 'heartbeat-round' }>, nowMs: number, hasInputs?: boolean): boolean;
   /** Takes the group's entry in a layout that is on disk. Omit it if the protocol's members are fixed. */
   assign?(layout: GroupLayout): void;
   /** False for a newcomer, a removed replica, and one that has missed the end of its configuration. Default: true. */

@@ -1,7 +1,7 @@
 /** Three replicas of Sequence Paxos that are stepped only when they ask for it. */
 import type { GroupReply, GroupRequest, NodeId } from '@kvorum/common';
 import { defaultTimings, equalBytes, Writer } from '@kvorum/common';
-import { beforeEach, expect, it } from 'vitest';
+import { beforeEach, expect, it, vi } from 'vitest';
 import { GroupReplica } from '../../../src/core/replication/group-replica.ts';
 import { sequencePaxos } from '../../../src/core/replication/protocols.ts';
 import { b, seatOf } from '../values.ts';
@@ -144,4 +144,44 @@ it('does not skip the round that would show a new leader to be gone', () => {
   members.delete(2);
   rounds(3);
   expect(write([1, 3].find((node) => at(node).replica.serves))).toMatchObject({ type: 'session' });
+});
+
+/** Returns the steps that the rounds took. */
+function busyRounds(count: number): number[] {
+  const steps = MEMBERS.map(() => 0);
+  for (let round = 0; round < count; round += 1) {
+    write();
+    write();
+    for (const member of members.values()) member.steps = 0;
+    rounds(1);
+    for (const [node, member] of members) steps[node - 1] = (steps[node - 1] as number) + member.steps;
+  }
+  return steps;
+}
+
+it('steps a busy replica in every fifth round, and in the first one without progress', () => {
+  expect(busyRounds(23)).toEqual([4, 4, 4]);
+  rounds(2);
+  expect(MEMBERS.map((node) => at(node).applied)).toEqual([46, 46, 46]);
+});
+
+it.each([1, 2, 3, 4, 5])('replaces a leader that falls silent after %i busy rounds in two rounds', (busy) => {
+  busyRounds(busy);
+  write();
+  members.delete(1);
+  rounds(2);
+  expect(write([2, 3].find((node) => at(node).replica.serves))).toMatchObject({ type: 'session' });
+});
+
+it('repairs a follower that hears only heartbeats for a while, although the group is busy', () => {
+  const { replica } = at(3);
+  const input = replica.input.bind(replica);
+  const deaf = vi.spyOn(replica, 'input').mockImplementation((each) => {
+    if (each.type !== 'message') input(each);
+  });
+  // More entries than the leader sends without an answer.
+  busyRounds(40);
+  deaf.mockRestore();
+  busyRounds(2);
+  expect(replica.log?.logLength).toBe(84);
 });
