@@ -39,4 +39,6 @@ export * from './timings.ts';
 export type { Change } from './watch/changes.ts';
 export { changeKinds, decodeChanges, encodeChanges } from './watch/changes.ts';
 export * from './watch/watch-protocol.ts';
+export * from './frame-meter.ts';
 export * from './short-message.ts';
+export * from './whole-messages.ts';

@@ -34,3 +34,19 @@ export function frameShortMessage(
   frame.set(message, headBytes);
   return frame;
 }
+
+/**
+ * Where the message begins, if the chunk is exactly one binary frame of less than 64 KiB that needs no unmasking; otherwise 0.
+ * `isFromDialler`: the frame must have a mask.
+ * @internal
+ */
+export function messageStartIn(chunk: Uint8Array, isFromDialler: boolean): number {
+  if (chunk.length < 2 || chunk[0] !== FINAL_BINARY) return 0;
+  const shortLength = (chunk[1] as number) ^ (isFromDialler ? MASKED : 0);
+  const lengthEnd = shortLength <= SHORT_LENGTH_MAX ? 2 : 4;
+  const start = lengthEnd + (isFromDialler ? MASK_BYTES : 0);
+  if (shortLength > SHORT_LENGTH_MAX + 1 || start > chunk.length) return 0;
+  for (let at = lengthEnd; at < start; at += 1) if (chunk[at] !== 0) return 0;
+  const length = lengthEnd === 2 ? shortLength : ((chunk[2] as number) << 8) | (chunk[3] as number);
+  return start + length === chunk.length ? start : 0;
+}

@@ -19,6 +19,7 @@ import {
   identityHeaders,
   readIdentityHeaders,
   SHORT_MESSAGE_BYTES_MAX,
+  shortcutWholeMessages,
 } from '@kvorum/common';
 import type { ClientOptions, RawData } from 'ws';
 import { WebSocket } from 'ws';
@@ -228,6 +229,7 @@ class WsConnection implements Connection {
     socket.on('upgrade', (response) => {
       this.identity = readIdentityHeaders(response.headers);
       if (all.generateMask !== undefined) this.#unmaskedStream = response.socket;
+      socket.prependOnceListener('open', () => shortcutWholeMessages(socket, response.socket, true));
     });
     socket.on('open', () => {
       this.#opened = true;

@@ -1,10 +1,9 @@
 /** The limits that the adapters put on sockets and frames, on a manual clock. */
 import { PassThrough, Writable } from 'node:stream';
-import { defaultSettings, defaultTimings, MetricsRegistry, settingsWith } from '@kvorum/common';
+import { defaultSettings, defaultTimings, FrameMeter, MetricsRegistry, settingsWith } from '@kvorum/common';
 import { ManualClock, Noise } from '@kvorum/testing';
 import { describe, expect, it } from 'vitest';
 import { SocketBudget } from '../../src/adapters/http/socket-budget.ts';
-import { FrameMeter } from '../../src/adapters/websocket/frame-meter.ts';
 import type { FrameSource } from '../../src/adapters/websocket/frame-scheduler.ts';
 import { FrameScheduler } from '../../src/adapters/websocket/frame-scheduler.ts';
 import { PeerOutbox } from '../../src/adapters/websocket/peer-outbox.ts';

@@ -5,10 +5,9 @@
 import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
 import type { Clock, Connection, Counter, Credential, Metrics, Settings, Timings } from '@kvorum/common';
-import { clientProtocols } from '@kvorum/common';
+import { clientProtocols, FrameMeter, shortcutWholeMessages } from '@kvorum/common';
 import type { RawData, WebSocket } from 'ws';
 import type { ClientLink } from '../../core/index.ts';
-import { FrameMeter } from './frame-meter.ts';
 import type { FrameSource } from './frame-scheduler.ts';
 import { FrameScheduler } from './frame-scheduler.ts';
 import type { FrameSender } from './unfinished-frames.ts';
@@ -77,6 +76,7 @@ export class WsClientGateway {
       this.#scheduler.onClose(source);
       handlers.onClientClose(link);
     });
+    shortcutWholeMessages(socket, stream, false);
     this.#limitUnfinishedFrames(socket, stream);
     this.#limitPongs(socket);
   }

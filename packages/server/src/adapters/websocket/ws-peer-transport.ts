@@ -22,7 +22,7 @@ import type {
   Settings,
   Timings,
 } from '@kvorum/common';
-import { formatAddress, FRAME_BYTES_MAX, nodeName } from '@kvorum/common';
+import { formatAddress, FRAME_BYTES_MAX, nodeName, shortcutWholeMessages } from '@kvorum/common';
 import { WebSocket } from 'ws';
 import type { NodeTls } from '../tls/node-tls.ts';
 import { HandshakeFailure } from '../tls/tls-errors.ts';
@@ -242,6 +242,7 @@ export class WsPeerTransport implements PeerTransport {
       socket.terminate();
       return;
     }
+    shortcutWholeMessages(socket, request.socket, false);
     this.#admit(link, peer, socket, () => {
       link.address = peer.address;
       this.#adopt(link, peer, socket, request.socket, link.id);
@@ -292,6 +293,7 @@ export class WsPeerTransport implements PeerTransport {
           : `it is not ${nodeName(link.id)}`;
       // The cluster version may have risen during the handshake.
       if (answer !== undefined && refusal === undefined && !this.#isOutdated(socket)) {
+        shortcutWholeMessages(socket, answered.socket, true);
         this.#admit(link, answer, socket, () => this.#adopt(link, answer, socket, answered.socket, self.node));
         return;
       }

@@ -12,6 +12,7 @@ const MASK_BYTES = 4;
 const LENGTH_16 = 126;
 const LENGTH_64 = 127;
 
+/** @internal */
 export class FrameMeter {
   /** The earlier fragments of the current message. */
   #fragmentBytes = 0;

@@ -1,0 +1,47 @@
+/**
+ * A shortcut for the usual read of a WebSocket: a chunk that is exactly one binary message. It goes straight to the `message` listeners,
+ * past the two streams through which it would reach ws. Every other chunk takes that way, so ws still validates all that is unusual.
+ *
+ * State: the position of ws within the framing. Invariant: messages keep their order, because the shortcut is taken only while the stream
+ * flows with an empty buffer and ws is between two messages.
+ */
+import { FrameMeter } from './frame-meter.ts';
+import { messageStartIn } from './short-message.ts';
+
+/** The part of a `net.Socket` that the shortcut uses. @internal */
+export interface ChunkStream {
+  readonly readableFlowing: boolean | null;
+  readonly readableLength: number;
+  push(chunk: Uint8Array | null): boolean;
+  on(event: 'data', listener: (chunk: Uint8Array) => void): unknown;
+}
+
+/** The part of a WebSocket of ws that the shortcut uses. @internal */
+export interface MessageEmitter {
+  readonly readyState: number;
+  emit(event: 'message', message: Uint8Array, isBinary: true): unknown;
+}
+
+const OPEN = 1;
+
+/** Must be called in the turn in which the WebSocket opens. `isDialler`: this end dialled. @internal */
+export function shortcutWholeMessages(socket: MessageEmitter, stream: ChunkStream, isDialler: boolean): void {
+  const meter = new FrameMeter();
+  const push = stream.push.bind(stream);
+  // ws closes only after the current callback if a chunk was invalid.
+  let isUnchecked = false;
+  const onChecked = (): void => void (isUnchecked = false);
+  stream.on('data', (chunk) => {
+    meter.feed(chunk);
+    isUnchecked = true;
+    void Promise.resolve().then(onChecked);
+  });
+  stream.push = (chunk) => {
+    const isNext = stream.readableFlowing === true && stream.readableLength === 0 && meter.unfinishedBytes === 0;
+    if (chunk === null || !isNext || isUnchecked || socket.readyState !== OPEN) return push(chunk);
+    const start = messageStartIn(chunk, !isDialler);
+    if (start === 0) return push(chunk);
+    socket.emit('message', chunk.subarray(start), true);
+    return true;
+  };
+}
