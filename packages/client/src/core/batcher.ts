@@ -16,8 +16,8 @@ import type { Freshness } from './levels.ts';
 import type { Block, Call } from './task.ts';
 import type { ClientTimings } from './timings.ts';
 
-/** Congested servers take tens of milliseconds, so a shorter delay would gather little. */
-const CONGESTED_LINGER_MS_MAX = 50;
+/** A few callers wait only if their deadlines leave so many times the longest delay. */
+const DEADLINE_MARGIN = 10;
 
 export class Batcher {
   readonly #clock: Clock;
@@ -58,8 +58,7 @@ export class Batcher {
     this.#awaitEndOfTurn();
   }
 
-  /** `link` is that of the block's last attempt. */
-  onEnded({ calls, leftMs }: Block, link?: object): void {
+  onEnded({ calls, leftMs, servedOver }: Block): void {
     if (isGet(calls[0] as Call)) return;
     if (leftMs >= this.#awaitedFromMs) {
       this.#awaited -= 1;
@@ -67,7 +66,7 @@ export class Batcher {
     }
     this.#ended += calls.length;
     this.#endedLeftMs = leftMs;
-    this.#endedLink = link;
+    this.#endedLink = servedOver;
     this.#awaitEndOfTurn();
   }
 
@@ -114,7 +113,9 @@ export class Batcher {
   }
 
   #endTurn(): void {
-    const lingers = this.#linger();
+    const tookMs = this.#ended === 0 ? 0 : this.#clock.monotonicMs() - this.#endedLeftMs;
+    const isCongested = this.#endedLink !== undefined && this.#congestion.note(this.#endedLink, tookMs);
+    const lingers = this.#linger(tookMs, isCongested);
     if (!lingers) this.#releaseCommands();
     this.#releaseGets();
     const flushes = this.#flushes ?? [];
@@ -126,28 +127,35 @@ export class Batcher {
     for (const flush of flushes) flush();
   }
 
-  /** Begins or continues the batching delay, and returns whether the commands wait. */
-  #linger(): boolean {
-    const { lingerBytesMax, lingerBytesPerBlock } = this.#timings;
+  /** Begins or continues the batching delay, and returns whether the commands wait. `tookMs` is the latency of this turn's last answer. */
+  #linger(tookMs: number, isCongested: boolean): boolean {
+    const { lingerBytesMax, lingerBytesPerBlock, lingerCallersMin } = this.#timings;
     const { all, calls, weight } = this.#commands;
-    const tookMs = this.#ended === 0 ? 0 : this.#clock.monotonicMs() - this.#endedLeftMs;
-    const isCongested = this.#endedLink !== undefined && this.#congestion.note(this.#endedLink, tookMs);
     if (this.#awaited === 0 || weight > lingerBytesMax + all.length * lingerBytesPerBlock) return false;
+    const areFew = calls + this.#awaitedCommands < lingerCallersMin;
+    if (areFew && this.#hasNearDeadline()) return false;
     if (this.#cancelLinger !== undefined) return true;
-    const lingerMs = calls < this.#ended ? 0 : this.#lingerMsMax(isCongested);
-    if (lingerMs > 0) this.#cancelLinger = this.#limitLinger(Math.min(tookMs, lingerMs));
-    return lingerMs > 0;
+    const lingerMs = areFew ? this.#lingerMsOfFew(isCongested) : this.#lingerMsOfMany();
+    if (lingerMs === 0 || calls < this.#ended) return false;
+    this.#cancelLinger = this.#limitLinger(Math.min(tookMs, lingerMs));
+    return true;
   }
 
-  /** 0 if these callers do not wait. */
-  #lingerMsMax(isCongested: boolean): number {
-    const { lingerCommandsMin, lingerCallersMin, lingerMsMax, lingerMsPerBlock, lingerBytesPerBlock } = this.#timings;
+  #lingerMsOfMany(): number {
+    const { lingerCommandsMin, lingerMsMax, lingerMsPerBlock } = this.#timings;
+    return this.#ended >= lingerCommandsMin ? lingerMsMax + this.#awaited * lingerMsPerBlock : 0;
+  }
+
+  #lingerMsOfFew(isCongested: boolean): number {
+    const { lingerCommandsMin, lingerBytesPerBlock, congestedLingerMsMax } = this.#timings;
     const { calls, weight } = this.#commands;
-    const callers = calls + this.#awaitedCommands;
-    if (callers >= lingerCallersMin)
-      return this.#ended >= lingerCommandsMin ? lingerMsMax + this.#awaited * lingerMsPerBlock : 0;
-    const areSmall = weight <= calls * lingerBytesPerBlock;
-    return isCongested && areSmall && callers >= lingerCommandsMin ? CONGESTED_LINGER_MS_MAX : 0;
+    const isWorthIt = calls + this.#awaitedCommands >= lingerCommandsMin && weight <= calls * lingerBytesPerBlock;
+    return isCongested && isWorthIt ? congestedLingerMsMax : 0;
+  }
+
+  #hasNearDeadline(): boolean {
+    const nearMs = this.#clock.monotonicMs() + DEADLINE_MARGIN * this.#timings.congestedLingerMsMax;
+    return this.#commands.all.some(({ earliestMs }) => earliestMs < nearMs);
   }
 
   #limitLinger(lingerMs: number): CancelTimer {

@@ -33,7 +33,15 @@ export class Blocks {
       latest.deadlineMs = Math.max(latest.deadlineMs, deadlineMs);
       latest.weight += weight;
     } else {
-      const block = { calls: [call], freshness, earliestMs: deadlineMs, deadlineMs, weight, leftMs: Infinity };
+      const block = {
+        calls: [call],
+        freshness,
+        earliestMs: deadlineMs,
+        deadlineMs,
+        weight,
+        leftMs: Infinity,
+        servedOver: undefined,
+      };
       this.#latest[group] = block;
       this.all.push(block);
     }

@@ -297,7 +297,7 @@ export class ClientCore {
   }
 
   #onEnded(task: Task): void {
-    if (task.block !== undefined) this.#batcher.onEnded(task.block, task.link);
+    if (task.block !== undefined) this.#batcher.onEnded(task.block);
     if (this.#waitingForLayout.size > 0) this.#waitingForLayout.delete(task);
   }
 

@@ -7,7 +7,9 @@
 const FACTOR = 3;
 /** Shorter latencies vary that much without any queue. */
 const LATENCY_MS_MIN = 10;
-const DRIFT = 1 / 512;
+const DRIFT = 1 / 256;
+/** Congestion can last for minutes, but a server that has become permanently slower must cease to count. */
+const CONGESTED_DRIFT = 1 / 32_768;
 
 export class Congestion {
   readonly #shortestMs = new WeakMap<object, number>();
@@ -15,7 +17,8 @@ export class Congestion {
   /** Takes the latency of a write over this link, and returns whether most of it was spent in queues. */
   note(link: object, latencyMs: number): boolean {
     const shortestMs = Math.min(this.#shortestMs.get(link) ?? Infinity, latencyMs);
-    this.#shortestMs.set(link, shortestMs + DRIFT * (latencyMs - shortestMs));
-    return latencyMs >= Math.max(LATENCY_MS_MIN, FACTOR * shortestMs);
+    const isCongested = latencyMs >= Math.max(LATENCY_MS_MIN, FACTOR * shortestMs);
+    this.#shortestMs.set(link, shortestMs + (isCongested ? CONGESTED_DRIFT : DRIFT) * (latencyMs - shortestMs));
+    return isCongested;
   }
 }

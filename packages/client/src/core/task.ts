@@ -59,6 +59,8 @@ export interface Block {
   deadlineMs: number;
   weight: number;
   leftMs: number;
+  /** The link that brought its results, if the first attempt did. Only then is its latency that of a write. */
+  servedOver: NodeLink | undefined;
 }
 
 /** The part of a group's channel that a task uses. */

@@ -17,6 +17,8 @@ export const defaultClientTimings = {
   lingerBytesMax: 64 * 1024,
   lingerMsPerBlock: 0.1,
   lingerBytesPerBlock: 1024,
+  /** Fewer callers linger only while a server is congested. It then takes tens of milliseconds, so a shorter delay would gather little. */
+  congestedLingerMsMax: 50,
   /** Commands whose deadlines are no further apart can be one block. */
   sharedDeadlineMsMax: 20,
   /** A leader that is silent for less has no successor yet: about an election timeout. */

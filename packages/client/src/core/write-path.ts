@@ -82,6 +82,7 @@ export class WritePath {
   #onAnswer(task: Task, { calls }: BlockRequest, channel: GroupChannel, node: NodeId, answer: Answer): void {
     // Deliver results before clearing the attempt: a callback may cancel a later command, which must still count as sent.
     const hasResults = answer.type === 'reply' && answer.body.type === 'results';
+    if (hasResults && task.attempts === 1 && task.block !== undefined) task.block.servedOver = task.link;
     const refusals = hasResults ? this.#onResults(task, calls, channel, answer.body) : [];
     const [refused] = refusals;
     if (!isUnderWay(task)) return;

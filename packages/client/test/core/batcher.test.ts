@@ -2,6 +2,7 @@ import { ManualClock } from '@kvorum/testing';
 import { describe, expect, it } from 'vitest';
 import type { Block } from '../../src/core/task.ts';
 import { Batcher } from '../../src/core/batcher.ts';
+import { Congestion } from '../../src/core/congestion.ts';
 import { defaultClientTimings } from '../../src/core/timings.ts';
 
 class Rig {
@@ -21,7 +22,7 @@ class Rig {
   }
 
   answer(place: number, link?: object): this {
-    this.batcher.onEnded(this.left[place] as Block, link);
+    this.batcher.onEnded({ ...(this.left[place] as Block), servedOver: link as Block['servedOver'] });
     return this;
   }
 
@@ -111,9 +112,19 @@ describe('a few callers who write again at once', () => {
   });
 
   it('wait no longer than 50 ms', () => {
-    const rig = afterLatencies(4, 900);
+    const rig = afterLatencies(4, 200);
     rig.answer(1, near).add(1, 3).after(0);
     expect([rig.after(49), rig.after(1)]).toEqual([[], [3]]);
+  });
+
+  it('leave at once with a call whose deadline is near', () => {
+    const rig = afterLatencies(4, 40);
+    expect(rig.answer(1, near).add(1, 3).after(0)).toEqual([]);
+    expect(rig.add(2, 1, { deadlineMs: 200 }).after(0)).toEqual([3, 1]);
+  });
+
+  it('do not wait after a retried or refused write', () => {
+    expect(afterLatencies(4, 40).answer(1).add(1, 3).after(0)).toEqual([3]);
   });
 
   it('do not wait for a server that is always slow, nor after a short delay, nor with large values', () => {
@@ -122,4 +133,11 @@ describe('a few callers who write again at once', () => {
     expect(afterLatencies(1, 9).answer(1, near).add(1, 3).after(0)).toEqual([3]);
     expect(afterLatencies(4, 40).answer(1, near).add(1, 3, { weight: 4096 }).after(0)).toEqual([3]);
   });
+});
+
+it('a server counts as congested for thousands of slow writes, but not permanently', () => {
+  const [congestion, link] = [new Congestion(), {}];
+  congestion.note(link, 2);
+  const verdicts = Array.from({ length: 20_000 }, () => congestion.note(link, 60));
+  expect(verdicts.indexOf(false)).toBeGreaterThan(10_000);
 });

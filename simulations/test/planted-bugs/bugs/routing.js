@@ -245,7 +245,7 @@ export const routingBugs = [
     area: 'client',
     wrong: 'Commands never linger, so that frames and commits become small.',
     scenario: 'many-callers',
-    edits: [{ at: 'Batcher.#endTurn', find: 'this.#linger()', replace: 'false' }],
+    edits: [{ at: 'Batcher.#endTurn', find: 'this.#linger(tookMs, isCongested)', replace: 'false' }],
   },
   {
     name: 'cancelled-means-not-applied',

@@ -11,7 +11,7 @@ import type { Timings } from '@kvorum/common';
 import type { Elapsed } from '../state/batch.ts';
 
 export class LogClock {
-  /** Longer between two turns: this node stood still. Each heartbeat round brings a turn. */
+  /** Longer between two turns: this node stood still. Heartbeat rounds bring turns in time: see redundant-rounds.ts. */
   readonly #stoodStillMs: number;
   #lastEntryMs: number;
   #lastTurnMs: number;

@@ -349,7 +349,7 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
   }
 
   canSkip(round: Extract<ReplicaInput, { type: 'heartbeat-round' }>, nowMs: number, hasInputs = false): boolean {
-    return this.#rounds.skips(round, hasInputs, nowMs);
+    return this.#rounds.trySkip(round, hasInputs, nowMs);
   }
 
   get #isSteady(): boolean {

@@ -4,8 +4,8 @@
  * 1. Idle: a round without effects is a fixed point, so the same answers would have none again.
  * 2. Busy: a replica that has decided entries since the last round has nothing to repair, if its members vote as before.
  *
- * State: the last round that was stepped, until something disturbs the group. Invariant: an idle replica skips for at most `idleMsMax`, so
- * that its `LogClock` can tell an idle node from a paused one; a busy one for `BUSY_ROUNDS_MAX`, so that its leader finds a stalled follower.
+ * State: the last round that was stepped, until something disturbs the group. Invariants: a replica skips for at most `idleMsMax` after a step,
+ * so that its `LogClock` can tell an idle node from a paused one; a busy one for `BUSY_ROUNDS_MAX`, so that its leader finds a stalled follower.
  */
 import type { NodeId, Timings } from '@kvorum/common';
 import type { ReplicaEffects, ReplicaInput } from './replication-protocol.ts';
@@ -30,6 +30,7 @@ export class RedundantRounds {
   /** Until then, rule 1 applies to that round. */
   #idleUntilMs = 0;
   #busyRoundsLeft = 0;
+  #stepMs = 0;
   /** At the last round, stepped or not. */
   #decidedIndex = 0;
 
@@ -40,6 +41,7 @@ export class RedundantRounds {
   }
 
   onStep(inputs: readonly ReplicaInput[], effects: ReplicaEffects, nowMs: number): void {
+    this.#stepMs = nowMs;
     this.#idleUntilMs = 0;
     for (const input of inputs) {
       if (input.type === 'heartbeat-news') this.#last = undefined;
@@ -52,13 +54,15 @@ export class RedundantRounds {
     for (const { type } of effects.events) if (type !== 'applied') this.#last = undefined;
   }
 
-  /** `hasInputs`: deferred inputs wait for a step. */
-  skips({ answers, stalled }: Round, hasInputs: boolean, nowMs: number): boolean {
+  /** Returns false if the round needs a step. `hasInputs`: deferred inputs wait for one. */
+  trySkip({ answers, stalled }: Round, hasInputs: boolean, nowMs: number): boolean {
     const last = this.#last;
     if (last?.stalled !== stalled || last.answers.size !== answers.size) return false;
     if (nowMs < this.#idleUntilMs) return !hasInputs && hasSameAnswers(last, answers);
     const decidedIndex = this.#host.decidedIndex();
-    if (decidedIndex === this.#decidedIndex || this.#busyRoundsLeft === 0 || !this.#host.isSteady()) return false;
+    const isRecent = nowMs - this.#stepMs < this.#idleMsMax;
+    if (!isRecent || decidedIndex === this.#decidedIndex || this.#busyRoundsLeft === 0 || !this.#host.isSteady())
+      return false;
     for (const [from, body] of answers)
       if (!last.answers.has(from) || !this.#host.hasSameVote(from, body)) return false;
     this.#decidedIndex = decidedIndex;

@@ -52,7 +52,7 @@ export class DiskTable implements SortedTable {
     return block.recordAt((position - this.#positionOf(place)) / block.bytes.length);
   }
 
-  /** For as long as somebody reads it, though it may not be needed any more. */
+  /** Keeps the file open for a reader, also after a compaction has replaced it. */
   retain(): void {
     this.#users += 1;
   }
@@ -85,7 +85,7 @@ export class DiskTable implements SortedTable {
     const to = range.end === undefined ? index.length : index.countBefore(range.end);
     for (let taken = 0; taken < to - from; taken += 1) {
       const place = reverse ? to - 1 - taken : from + taken;
-      // Who reads many blocks once would drive out those that are read again and again.
+      // A scan adds nothing to the caches, since it would evict the hot blocks.
       const block = this.#cache.get(this.summary.number, place) ?? this.#read(index.passingPageOf(place), place);
       yield* block.inOrder(range, reverse);
     }

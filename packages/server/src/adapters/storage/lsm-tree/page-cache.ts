@@ -15,7 +15,9 @@ interface Slot {
 
 export class PageCache {
   readonly #bytesMax: number;
-  readonly #slots = new Set<Slot>();
+  #slots: Slot[] = [];
+  /** The slots before this position have been evicted. */
+  #oldest = 0;
   #bytes = 0;
 
   constructor(bytesMax: number) {
@@ -25,13 +27,18 @@ export class PageCache {
   /** Stores the page in `pages`, and evicts the oldest ones to make room. */
   add(pages: Pages, number: number, page: Block): void {
     this.#bytes += page.bytes.length;
-    for (const oldest of this.#slots) {
-      if (this.#bytes <= this.#bytesMax) break;
-      this.#slots.delete(oldest);
-      this.#bytes -= oldest.bytes;
-      oldest.pages[oldest.number] = undefined;
-    }
-    this.#slots.add({ pages, number, bytes: page.bytes.length });
+    while (this.#bytes > this.#bytesMax && this.#oldest < this.#slots.length) this.#evictOldest();
+    this.#slots.push({ pages, number, bytes: page.bytes.length });
     pages[number] = page;
+  }
+
+  #evictOldest(): void {
+    const { pages, number, bytes } = this.#slots[this.#oldest] as Slot;
+    pages[number] = undefined;
+    this.#bytes -= bytes;
+    this.#oldest += 1;
+    if (this.#oldest < this.#slots.length / 2) return;
+    this.#slots = this.#slots.slice(this.#oldest);
+    this.#oldest = 0;
   }
 }

@@ -1,5 +1,5 @@
 /**
- * The index of a table, which has an entry for each block. On disk it is one block with one checksum, and takes about 2 % of the table.
+ * The index of a table, which has an entry for each block. On disk it is one block with one checksum, and takes 2 % of the table, or more with long keys.
  * It is read in pages, so that memory does not grow with the data.
  *
  * State: the directory, with the first key of each page, where its entries begin, and the running checksum before its entries and before

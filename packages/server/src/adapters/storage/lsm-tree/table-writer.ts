@@ -13,9 +13,9 @@ import { tableName, writeIndexValue } from './table-format.ts';
 
 /** A block ends with the record that makes it as large. */
 const BLOCK_BYTES = 4 * 1024;
-/** So much is written at a time. */
+/** The bytes of one write. */
 const PART_BYTES = 128 * 1024;
-/** So much is synced at a time: a disk that has a large file to write keeps commits of the log waiting. */
+/** The bytes between two fsyncs. A disk that syncs a large file delays WAL writes. */
 const SYNC_BYTES = 4 * 1024 * 1024;
 
 /** Writes a table. Rejects with NoRoom where there is none for it. */
@@ -94,7 +94,7 @@ export class TableWriter {
     return { number: this.#number, indexAt, indexBytes: this.#partAt - indexAt, indexChecksum };
   }
 
-  /** Gives back what room it has taken. */
+  /** Removes the unfinished files. */
   async giveUp(): Promise<void> {
     await this.#index.discard();
     await this.#file.close();
