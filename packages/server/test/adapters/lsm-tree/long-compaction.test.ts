@@ -118,13 +118,28 @@ class Run {
     }
   }
 
+  get paused(): number {
+    return this.#files.paused.length;
+  }
+
+  async tables(): Promise<number> {
+    return (await this.#files.names()).filter((name) => name.startsWith('table-')).length;
+  }
+
+  async endNewerCompactions(): Promise<void> {
+    while (this.paused > 1) {
+      this.#files.paused.pop()?.();
+      await setImmediate();
+    }
+  }
+
   /** Ends all compactions; a full one must then leave a single table. */
   async finish(): Promise<void> {
     await this.#await(this.#tree.compact());
     while (this.#files.paused.length > 0) await this.take({ type: 'end-compaction' });
     this.#check();
     this.#closeSnapshots();
-    expect((await this.#files.names()).filter((name) => name.startsWith('table-'))).toHaveLength(1);
+    expect(await this.tables()).toBe(1);
     await this.take({ type: 'lose-power' });
   }
 
@@ -190,4 +205,18 @@ it('a tree agrees with its model when flushes overtake a compaction', async () =
   });
   await fc.assert(property, { seed: 1, numRuns: 40, endOnFailure: true });
   expect(overtakingFlushes).toBeGreaterThan(300);
+});
+
+it('compacts new tables beside a compaction that does not end, so that no write waits for it', async () => {
+  const run = new Run();
+  await run.open();
+  await run.take({ type: 'write', from: 0, count: KEYS, isDelete: false, isInOrder: true });
+  await run.take({ type: 'start-full-compaction' });
+  for (let from = 0; from < 150; from += 1) {
+    await run.take({ type: 'write', from, count: 8, isDelete: from % 3 === 0, isInOrder: true });
+    await run.endNewerCompactions();
+  }
+  expect(run.paused).toBe(1);
+  expect(await run.tables()).toBeLessThan(30);
+  await run.finish();
 });

@@ -21,6 +21,7 @@ import type { Garbage } from './garbage.ts';
 import { bytesOf, estimateGarbage } from './garbage.ts';
 import { Journal, journalsIn, readJournal } from './journal.ts';
 import { PageCache } from './page-cache.ts';
+import { RunningMerges } from './running-merges.ts';
 import { Serial } from './serial.ts';
 import type { SortedTable } from './sorted-table.ts';
 import { allKeys, merged, REMOVED } from './sorted-table.ts';
@@ -41,8 +42,8 @@ export interface TreeOptions {
   readonly onFailure: (error: Error) => void;
 }
 
-/** With more of them commits wait until some are merged. */
-const TABLES_MAX = 40;
+/** With so many tables waiting for a compaction, commits wait until a running one has ended. */
+const WAITING_TABLES_MAX = 26;
 /** What is in memory of a commit takes in that of the one before unless it is so many times larger. */
 const MEMORY_RATIO = 4;
 /** Of what the memory holds: a journal that had to be begun again for each few records would write more than they are. */
@@ -71,8 +72,7 @@ export class LsmTree {
   /** Set once a write of the journal has failed. */
   #journalFailure: Error | undefined;
   #committedBytes = 0;
-  /** Settles when tables are merged. */
-  #merging: Promise<void> | undefined;
+  readonly #merges = new RunningMerges<DiskTable>();
   #isClosed = false;
 
   private constructor(files: StorageFiles, options: TreeOptions, nextNumber: number, stored?: StoredTree) {
@@ -215,14 +215,14 @@ export class LsmTree {
     await this.#commits.run(async () => {
       if (!this.#isClosed && bytesOf(this.#recent) > 0) await this.#moveToDisk(this.#recent.map(recordsOf));
     });
-    while (this.#merging !== undefined) await this.#merging;
+    while (this.#merges.size > 0) await this.#merges.next();
     if (!this.#isClosed && this.#tables.length > 0) await this.#startMerge(this.#tables);
   }
 
   async close(): Promise<void> {
     this.#isClosed = true;
     await this.#commits.drained();
-    await this.#merging;
+    while (this.#merges.size > 0) await this.#merges.next();
     await this.#journalWrites.drained();
     await this.#journal?.close();
     for (const table of this.#tables) table.release();
@@ -230,7 +230,8 @@ export class LsmTree {
 
   /** Of what the later records are the first. */
   async #moveToDisk(recent: readonly Iterable<RecordSpan>[]): Promise<void> {
-    while (this.#tables.length >= TABLES_MAX && this.#merging !== undefined) await this.#merging;
+    while (this.#merges.size > 0 && this.#merges.freeOf(this.#tables).length >= WAITING_TABLES_MAX)
+      await this.#merges.next();
     const table = await this.#write(async (writer) => {
       for (const record of merged(recent, false)) {
         writer.add(record);
@@ -260,8 +261,8 @@ export class LsmTree {
   }
 
   #mergeTables(): void {
-    if (this.#merging !== undefined || this.#isClosed) return;
-    const count = tablesToMerge(this.#tables.map(({ recordBytes }) => recordBytes));
+    if (this.#merges.isFull || this.#isClosed) return;
+    const count = tablesToMerge(this.#merges.freeOf(this.#tables).map(({ recordBytes }) => recordBytes));
     if (count === 0) return;
     this.#startMerge(this.#tables.slice(0, count)).catch((error: unknown) => {
       // Where there is no room for it, the next table makes another attempt.
@@ -269,13 +270,10 @@ export class LsmTree {
     });
   }
 
-  /** Only while no other merge runs. Closing the tree aborts it without an error. */
+  /** None of the tables may be in another merge. Closing the tree aborts it without an error. */
   async #startMerge(tables: readonly DiskTable[]): Promise<void> {
-    const merge = this.#merge(tables).finally(() => (this.#merging = undefined));
-    this.#merging = merge.then(
-      () => this.#mergeTables(),
-      () => undefined,
-    );
+    const merge = this.#merge(tables);
+    this.#merges.add(tables, merge, () => this.#mergeTables());
     await merge.catch((error: unknown) => {
       if (!(error instanceof Closed)) throw error;
     });
