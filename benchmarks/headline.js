@@ -6,11 +6,11 @@ import { spawnSync } from 'node:child_process';
 import { mkdirSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import path from 'node:path';
-import { pathToFileURL } from 'node:url';
 import { Command } from 'commander';
 import { PARTITIONS_MAX } from '@kvorum/common';
 import { outputFile, positiveInteger } from '../simulations/dist/cli/flag-values.js';
 import { numbers } from '../simulations/dist/lab/flags.js';
+import { builtCheckout, storeModuleOf } from './checkouts.js';
 import { Driver, failuresOf, quantile } from './driver.js';
 import { temporaryDirectory } from './processes.js';
 import * as echo from './stores/echo.js';
@@ -19,13 +19,17 @@ import * as kvorum from './stores/kvorum.js';
 
 const NODES = 3;
 const WARM_UP_MS = 3000;
+/** The JIT compiler is busy for most of the first ten seconds of load. */
+const FIRST_WARM_UP_MS = 12_000;
+const METHOD = `Each store warms up for ${FIRST_WARM_UP_MS / 1000} s before the first row, and for ${WARM_UP_MS / 1000} s before the others.
+Ratios are taken within each turn. CPU time is per operation, for all three servers together.`;
 
 /** `outstanding` counts the calls in flight of all clients. Large values come last, because they stay in the store. */
 const loads = [
   { name: 'put, 16 clients, 1 in flight each', operation: 'put', connected: 16, outstanding: 16 },
   { name: 'put, 200 clients, 1 each', operation: 'put', connected: 200, outstanding: 200 },
-  { name: 'linearizable get, 200 clients, 1 each', operation: 'get', connected: 200, outstanding: 200 },
   { name: 'put, 100 clients, 10 each', operation: 'put', connected: 100, outstanding: 1000 },
+  { name: 'linearizable get, 200 clients, 1 each', operation: 'get', connected: 200, outstanding: 200 },
   { name: 'put, 1 client, 1,000 in flight', operation: 'put', connected: 1, outstanding: 1000 },
   { name: 'put, 1 client, 1 in flight', operation: 'put', connected: 1, outstanding: 1 },
   { name: 'linearizable get, 1 client, 1 in flight', operation: 'get', connected: 1, outstanding: 1 },
@@ -35,12 +39,22 @@ const loads = [
 const flags = new Command('npm run bench -- headline')
   .description('Measures Kvorum beside etcd, if that is installed, and beside a bare WebSocket echo.')
   .option('--rows <list>', `the rows to measure, of 1 to ${loads.length}`, numbers(1, loads.length))
-  .option('--baseline <checkout...>', 'measure beside these built checkouts instead')
-  .option('--partitions <list>', 'with several, measure the first beside the others', numbers(1, PARTITIONS_MAX), [12])
+  .option(
+    '--baseline <checkout...>',
+    'measure beside these built checkouts, instead of etcd and the echo',
+    (text, others = []) => [...others, builtCheckout(text)],
+  )
+  .option(
+    '--partitions <list>',
+    'numbers of partitions; the first is compared with any others',
+    numbers(1, PARTITIONS_MAX),
+    [12],
+  )
   .option('--keys <n>', 'different keys', positiveInteger, 100_000)
   .option('--turns <n>', 'of each row', positiveInteger, 5)
   .option('--turn-ms <ms>', 'the length of a turn', positiveInteger, 2000)
   .option('--json <file>', 'write all figures', outputFile)
+  .addHelpText('after', `\nRows:\n${loads.map(({ name }, place) => `  ${place + 1}  ${name}\n`).join('')}\n${METHOD}`)
   .allowExcessArguments(false)
   .parse()
   .opts();
@@ -53,11 +67,22 @@ const chosen = (flags.rows?.map((row) => loads[row - 1]) ?? loads).map((load) =>
   ms: flags.turnMs,
   ...load,
 }));
+process.stderr.write('starting and filling the stores\n');
 const sides = [];
 for (const contender of await contenders()) sides.push(await startSide(contender));
 
-print(['Load', 'Store', 'ops/s', 'Kvorum ÷ this (range)', 'p50 ms', 'p99 ms', 'Client, server CPU µs', 'Failed']);
-print(['---', '---', ...Array(6).fill('--:')]);
+print([
+  'Load',
+  'Store',
+  'ops/s',
+  'Kvorum ÷ this (range)',
+  'p50 ms',
+  'p99 ms',
+  'Client CPU µs',
+  'Server CPU µs',
+  'Failed',
+]);
+print(['---', '---', ...Array(7).fill('--:')]);
 const rows = [];
 for (const load of chosen) rows.push(...(await measure(load)));
 if (flags.json !== undefined) await writeFile(flags.json, `${JSON.stringify(rows, null, 1)}\n`);
@@ -68,7 +93,7 @@ async function contenders() {
   const [partitions, ...otherPartitions] = flags.partitions;
   const others = otherPartitions.map((count) => ({ name: `${count} partitions`, ...kvorum, partitions: count }));
   for (const checkout of flags.baseline ?? []) {
-    const module = pathToFileURL(path.resolve(checkout, 'benchmarks/stores/kvorum.js')).href;
+    const module = storeModuleOf(checkout);
     others.push({ name: path.basename(path.resolve(checkout)), ...(await import(module)), partitions, module });
   }
   if (others.length === 0) {
@@ -93,7 +118,7 @@ async function startSide({ start, name, module, partitions }) {
 async function measure(load) {
   for (const { store, driver } of sides) {
     await store.tidy?.();
-    await driver.measure({ ...load, ms: WARM_UP_MS }, true);
+    await driver.measure({ ...load, ms: load === chosen[0] ? FIRST_WARM_UP_MS : WARM_UP_MS }, true);
   }
   const turns = new Map(sides.map((side) => [side, []]));
   for (let turn = 0; turn < flags.turns; turn += 1)
@@ -117,7 +142,8 @@ function report(load, store, turns, ownTurns) {
     turns === ownTurns ? '' : `${show(median(ratios), 2)} (${range})`,
     show(row.medianMs, 2),
     show(row.p99Ms, 1),
-    `${show(row.clientUs, 1)}, ${show(row.serversUs, 1)}`,
+    show(row.clientUs, 1),
+    show(row.serversUs, 1),
     failed.join(', ') || '0',
   ]);
   return { load: load.name, store, ...row, ratio: median(ratios), failures };

@@ -5,9 +5,9 @@
 import { createReadStream, mkdirSync, readdirSync } from 'node:fs';
 import path from 'node:path';
 import { finished } from 'node:stream/promises';
-import { pathToFileURL } from 'node:url';
 import { Command } from 'commander';
 import { positiveInteger } from '../simulations/dist/cli/flag-values.js';
+import { builtCheckout, storeModuleOf } from './checkouts.js';
 import { Driver, quantile } from './driver.js';
 import { temporaryDirectory, untilQuiet, usageOf } from './processes.js';
 
@@ -19,7 +19,7 @@ const flags = new Command('npm run bench -- large')
   .description('Measures memory while much data is loaded, and gets over all of it.')
   .option('--keys <n>', 'different keys', positiveInteger, 10_000_000)
   .option('--value-bytes <n>', 'of each value', positiveInteger, 100)
-  .option('--baseline <checkout>', 'also measure this built checkout')
+  .option('--baseline <checkout>', 'also measure this built checkout', builtCheckout)
   .option('--turns <n>', 'of gets, 2 s each', positiveInteger, 5)
   .allowExcessArguments(false)
   .parse()
@@ -46,7 +46,7 @@ for (const { name, rates, store, driver } of sides) {
 }
 
 async function load(name, checkout) {
-  const module = pathToFileURL(path.resolve(checkout, 'benchmarks/stores/kvorum.js')).href;
+  const module = storeModuleOf(checkout);
   const own = path.join(directory, encodeURIComponent(name).replaceAll('.', '_'));
   mkdirSync(own);
   const store = await (await import(module)).start(own, { nodes: 3, partitions: 12 });
@@ -54,12 +54,14 @@ async function load(name, checkout) {
   for (let stage = 1; stage <= STAGES; stage += 1) {
     const [from, to] = [stage - 1, stage].map((each) => Math.round((keys * each) / STAGES));
     const startMs = performance.now();
-    let peakMiB = 0;
+    let peakMiB = residentMiB(store);
     const watch = setInterval(() => (peakMiB = Math.max(peakMiB, residentMiB(store))), MEMORY_WATCH_MS);
     await driver.fill({ from, keys: to, valueBytes });
     clearInterval(watch);
     const perSecond = Math.round(((to - from) * 1000) / (performance.now() - startMs));
-    say(`${name}: ${((to * valueBytes) / 1e9).toFixed(1)} GB of values, ${perSecond} puts/s, peak RSS ${peakMiB} MiB`);
+    say(
+      `${name}: ${to} keys, ${((to * valueBytes) / 1e9).toFixed(1)} GB of values, ${perSecond} puts/s, peak RSS ${peakMiB} MiB`,
+    );
   }
   await untilQuiet(store.pids, store.postponesMs);
   return { name, store, driver, rates: [] };
