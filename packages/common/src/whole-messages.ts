@@ -24,17 +24,22 @@ export interface MessageEmitter {
 
 const OPEN = 1;
 
-/** Must be called in the turn in which the WebSocket opens. `isDialler`: this end dialled. @internal */
-export function shortcutWholeMessages(socket: MessageEmitter, stream: ChunkStream, isDialler: boolean): void {
+/** Must be called in the turn in which the WebSocket opens. `isDialler`: this end dialled. `afterCallback` is `queueMicrotask`. @internal */
+export function shortcutWholeMessages(
+  socket: MessageEmitter,
+  stream: ChunkStream,
+  isDialler: boolean,
+  afterCallback: (callback: () => void) => void,
+): void {
   const meter = new FrameMeter();
   const push = stream.push.bind(stream);
-  // ws closes only after the current callback if a chunk was invalid.
+  // If a chunk was invalid, ws closes only after the current callback.
   let isUnchecked = false;
   const onChecked = (): void => void (isUnchecked = false);
   stream.on('data', (chunk) => {
     meter.feed(chunk);
     isUnchecked = true;
-    void Promise.resolve().then(onChecked);
+    afterCallback(onChecked);
   });
   stream.push = (chunk) => {
     const isNext = stream.readableFlowing === true && stream.readableLength === 0 && meter.unfinishedBytes === 0;

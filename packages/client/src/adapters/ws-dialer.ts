@@ -229,7 +229,7 @@ class WsConnection implements Connection {
     socket.on('upgrade', (response) => {
       this.identity = readIdentityHeaders(response.headers);
       if (all.generateMask !== undefined) this.#unmaskedStream = response.socket;
-      socket.prependOnceListener('open', () => shortcutWholeMessages(socket, response.socket, true));
+      socket.prependOnceListener('open', () => shortcutWholeMessages(socket, response.socket, true, queueMicrotask));
     });
     socket.on('open', () => {
       this.#opened = true;

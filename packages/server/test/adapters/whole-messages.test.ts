@@ -58,7 +58,7 @@ async function receive(seed: number, hasShortcut: boolean) {
   const seen = { events: [] as string[], chunks: 0 };
   const socket = await new Promise<WebSocket>((resolve) => {
     new WebSocketServer({ noServer: true }).handleUpgrade(request, stream, head, (opened) => {
-      if (hasShortcut) shortcutWholeMessages(opened, stream, false);
+      if (hasShortcut) shortcutWholeMessages(opened, stream, false, queueMicrotask);
       stream.on('data', () => (seen.chunks += 1));
       opened.on('message', (data: Buffer, isBinary) => seen.events.push(`${isBinary} ${data.length} ${crc32(data)}`));
       opened.on('ping', () => seen.events.push('ping'));

@@ -76,7 +76,7 @@ export class WsClientGateway {
       this.#scheduler.onClose(source);
       handlers.onClientClose(link);
     });
-    shortcutWholeMessages(socket, stream, false);
+    shortcutWholeMessages(socket, stream, false, queueMicrotask);
     this.#limitUnfinishedFrames(socket, stream);
     this.#limitPongs(socket);
   }

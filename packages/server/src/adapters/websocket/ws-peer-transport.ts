@@ -242,7 +242,7 @@ export class WsPeerTransport implements PeerTransport {
       socket.terminate();
       return;
     }
-    shortcutWholeMessages(socket, request.socket, false);
+    shortcutWholeMessages(socket, request.socket, false, queueMicrotask);
     this.#admit(link, peer, socket, () => {
       link.address = peer.address;
       this.#adopt(link, peer, socket, request.socket, link.id);
@@ -293,7 +293,7 @@ export class WsPeerTransport implements PeerTransport {
           : `it is not ${nodeName(link.id)}`;
       // The cluster version may have risen during the handshake.
       if (answer !== undefined && refusal === undefined && !this.#isOutdated(socket)) {
-        shortcutWholeMessages(socket, answered.socket, true);
+        shortcutWholeMessages(socket, answered.socket, true, queueMicrotask);
         this.#admit(link, answer, socket, () => this.#adopt(link, answer, socket, answered.socket, self.node));
         return;
       }
