@@ -15,7 +15,7 @@ export const defaultClientTimings = {
   /** No longer than that, and not once they weigh so much that a frame and a commit cost little beside them; more for each block, which is work for a group. */
   lingerMsMax: 5,
   lingerBytesMax: 64 * 1024,
-  lingerMsPerBlock: 0.1,
+  lingerMsPerBlock: 0.4,
   lingerBytesPerBlock: 1024,
   /** Fewer callers linger only while a server is congested. It then takes tens of milliseconds, so a shorter delay would gather little. */
   congestedLingerMsMax: 50,
