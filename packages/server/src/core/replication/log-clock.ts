@@ -11,7 +11,7 @@ import type { Timings } from '@kvorum/common';
 import type { Elapsed } from '../state/batch.ts';
 
 export class LogClock {
-  /** Longer between two turns: this node stood still. Heartbeat rounds bring turns in time: see redundant-rounds.ts. */
+  /** A longer gap between two turns means that this node was paused. redundant-rounds.ts keeps normal gaps shorter. */
   readonly #stoodStillMs: number;
   #lastEntryMs: number;
   #lastTurnMs: number;
