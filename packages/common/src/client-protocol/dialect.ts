@@ -4,6 +4,7 @@
  */
 import type { ReplyBody, RequestBody } from './client-protocol.ts';
 import { protocol10 } from './protocol-10.ts';
+import { protocol11 } from './protocol-11.ts';
 
 /** @internal */
 export interface Dialect {
@@ -23,5 +24,6 @@ const current: Dialect = {
 
 /** The dialect of a connection's negotiated version. @internal */
 export function dialectOf(protocolVersion: number | undefined): Dialect {
-  return protocolVersion === 10 ? protocol10 : current;
+  if (protocolVersion === 10) return protocol10;
+  return protocolVersion === 11 ? protocol11 : current;
 }
