@@ -13,8 +13,8 @@ const layout: Layout = {
 const silent = new KvorumError('unavailable', 'it does not answer');
 const finalized: ReplyBody = { type: 'layout', layout: { ...layout, clusterVersion: 2 } };
 
-function statusAt(clusterVersion: number): ReplyBody {
-  return { type: 'status', json: JSON.stringify({ node: 1, clusterVersion, clusterVersionMax: 2 }) };
+function statusAt(clusterVersion: number, clusterVersionMax = 2, node = 1): ReplyBody {
+  return { type: 'status', json: JSON.stringify({ node, clusterVersion, clusterVersionMax }) };
 }
 
 function finalize(answer: (node: number, request: string) => ReplyBody | KvorumError) {
@@ -30,6 +30,17 @@ it('proposes nothing while a member is silent', async () => {
   });
   await expect(result).rejects.toThrow('cannot reach n3; start every member');
   await expect(result).rejects.toMatchObject({ code: 'unavailable', outcome: 'not-applied' });
+  expect([...requests]).toEqual(['status']);
+});
+
+it.each([1, 2])('asks no member to finalize version %i while one runs an older release', async (version) => {
+  const requests = new Set<string>();
+  const result = finalize((node, request) => {
+    requests.add(request);
+    return request === 'status' ? statusAt(version, node === 2 ? 2 : 3, node) : finalized;
+  });
+  await expect(result).rejects.toThrow('an older release still runs on n2;');
+  await expect(result).rejects.toMatchObject({ code: 'unsupported-version', outcome: 'not-applied' });
   expect([...requests]).toEqual(['status']);
 });
 

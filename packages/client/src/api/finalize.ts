@@ -1,10 +1,12 @@
 /**
- * The client's side of finalizing an upgrade: checks that every member is up, then asks each until all have the new cluster version.
+ * The client's side of finalizing an upgrade: checks that every member is up and upgraded, then asks each until all have the new cluster
+ * version.
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Layout, NodeLayout, ReplyBody, RequestBody } from '@kvorum/common';
 import { clusterVersionOf, KvorumError, nodeName } from '@kvorum/common';
 import type { ClientCore } from '../core/index.ts';
+import type { NodeStatus } from './node-status.ts';
 import { parseNodeStatus } from './node-status.ts';
 
 /** The result of `cluster.finalize`. */
@@ -37,10 +39,12 @@ export async function finalizeUpgrade(
     Promise.all(nodes.map(({ address }) => new Promise<Answer>((done) => core.ask(address, body, attemptMs, done))));
 
   const nodes = members();
-  const statuses = await askAll(nodes, { type: 'status' });
+  const statusAnswers = await askAll(nodes, { type: 'status' });
+  const statuses = statusAnswers.flatMap((answer) => statusOf(answer) ?? []);
+  requireSameSupport(statuses);
   const wasFinal = statuses.some(isFinal);
   // The members would need a while to suspect a peer that has just stopped.
-  if (!wasFinal) requireAllUp(nodes, statuses);
+  if (!wasFinal) requireAllUp(nodes, statusAnswers);
 
   let mayBeProposed = false;
   const failure = ({ code, message }: Pick<KvorumError, 'code' | 'message'>): KvorumError =>
@@ -67,11 +71,23 @@ export async function finalizeUpgrade(
   throw failure({ code: 'cancelled', message: 'finalize was cancelled' });
 }
 
+function statusOf(answer: Answer): NodeStatus | undefined {
+  return !(answer instanceof KvorumError) && answer.type === 'status' ? parseNodeStatus(answer.json) : undefined;
+}
+
+/** A member of an older release would answer for its own newest version: it would report success, or even propose that version. */
+function requireSameSupport(statuses: readonly NodeStatus[]): void {
+  const supportedBy = ({ clusterVersionMax = 1 }: NodeStatus): number => clusterVersionMax;
+  const newest = Math.max(...statuses.map(supportedBy));
+  const outdated = statuses.filter((status) => supportedBy(status) < newest).map(({ node }) => nodeName(node));
+  if (outdated.length === 0) return;
+  const message = `an older release still runs on ${outdated.join(', ')}; upgrade every member, then finalize again`;
+  throw new KvorumError('unsupported-version', message);
+}
+
 /** Whether the node already runs at the highest cluster version that it supports. */
-function isFinal(answer: Answer): boolean {
-  const status =
-    !(answer instanceof KvorumError) && answer.type === 'status' ? parseNodeStatus(answer.json) : undefined;
-  return status?.clusterVersion !== undefined && status.clusterVersion === status.clusterVersionMax;
+function isFinal({ clusterVersion, clusterVersionMax }: NodeStatus): boolean {
+  return clusterVersion !== undefined && clusterVersion === clusterVersionMax;
 }
 
 function requireAllUp(nodes: readonly NodeLayout[], answers: readonly Answer[]): void {
