@@ -136,10 +136,10 @@ describe('kvorum local', () => {
     return expected;
   }
 
-  it('finalizes a cluster of b16603c', () => {
-    const expected = unpack('format-4', at('.'));
+  it.each([4, 5])('finalizes a cluster of format %i', (format) => {
+    const expected = unpack(`format-${format}`, at('.'));
     expect(local('count')).toBe(`${Object.keys(expected).length}\n`);
-    for (const node of [1, 2, 3]) expect(readFileSync(at(`n${node}/FORMAT`), 'utf8')).toBe('5\n');
+    for (const node of [1, 2, 3]) expect(readFileSync(at(`n${node}/FORMAT`), 'utf8')).toBe('6\n');
   });
 
   it('migrates the folders of ffc11a1 once, keeps them, and recovers from interruptions', async () => {

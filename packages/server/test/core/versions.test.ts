@@ -1,31 +1,34 @@
 import type { Layout } from '@kvorum/common';
 import { describe, expect, it } from 'vitest';
 import { UnknownFormat } from '../../src/core/index.ts';
-import { versionOf } from '../../src/core/versions/cluster-version.ts';
+import { NEWEST_VERSION, versionOf } from '../../src/core/versions/cluster-version.ts';
 import { gate } from '../../src/core/versions/feature-gate.ts';
 import { finalize } from '../../src/core/versions/finalize.ts';
 import { layoutOf } from './values.ts';
 
+const { number: newest, peerProtocol } = NEWEST_VERSION;
+
 describe('finalize at n1', () => {
-  function attempt({ layout = layoutOf(2), protocolOfN3 = 10, suspected = 0 }) {
+  function attempt({ layout = layoutOf(2), protocolOfN3 = peerProtocol, suspected = 0 }) {
     const proposed: Layout[] = [];
     const reply = finalize(
       { self: 1, layout, suspects: (node) => node === suspected, proposeLayout: (next) => proposed.push(next) },
-      { protocolVersionOf: (node) => (node === 3 ? protocolOfN3 : 10) },
+      { protocolVersionOf: (node) => (node === 3 ? protocolOfN3 : peerProtocol) },
     );
     return { reply, proposed };
   }
 
-  it('proposes the next epoch when every member supports the version', () => {
-    const layout = layoutOf(2);
+  it.each([1, 2])('proposes the newest version from version %i when every member supports it', (from) => {
+    const layout = { ...layoutOf(2), ...(from > 1 && { clusterVersion: from }) };
     expect(attempt({ layout })).toMatchObject({
       reply: { code: 'outcome-unknown' },
-      proposed: [{ ...layout, epoch: layout.epoch + 1, clusterVersion: 2 }],
+      proposed: [{ ...layout, epoch: layout.epoch + 1, clusterVersion: newest }],
     });
   });
 
   it.each([
     [{ protocolOfN3: 9 }, 'unsupported-version'],
+    [{ protocolOfN3: 10 }, 'unsupported-version'],
     [{ protocolOfN3: 0 }, 'unavailable'],
     [{ suspected: 3 }, 'unavailable'],
   ])('proposes nothing with %o', (state, code) => {
@@ -35,7 +38,7 @@ describe('finalize at n1', () => {
   });
 
   it('succeeds again in a finalized cluster, even with a member down', () => {
-    const layout = { ...layoutOf(2), clusterVersion: 2 };
+    const layout = { ...layoutOf(2), clusterVersion: newest };
     expect(attempt({ layout, protocolOfN3: 0 })).toEqual({ reply: { type: 'layout', layout }, proposed: [] });
   });
 });
@@ -49,5 +52,5 @@ it('refuses an operation that is newer than the cluster version, and names the n
 });
 
 it('refuses a cluster version that is newer than the binary', () => {
-  expect(() => versionOf({ ...layoutOf(2), clusterVersion: 3 })).toThrow(UnknownFormat);
+  expect(() => versionOf({ ...layoutOf(2), clusterVersion: newest + 1 })).toThrow(UnknownFormat);
 });

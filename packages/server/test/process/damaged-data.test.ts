@@ -5,6 +5,7 @@ import { spawnSync } from 'node:child_process';
 import { chownSync, cpSync, readdirSync, readFileSync, rmSync, statSync, truncateSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { beforeAll, describe, expect, it } from 'vitest';
+import { DATA_FORMAT } from '../../src/adapters/storage/format-file.ts';
 import { sharedBench, testBench } from './support/bench.ts';
 import { Cluster } from './support/cluster.ts';
 import { flipBitAt, flipByte, flipLastBit, makeNewer, OwnRecord, StateRecord } from './support/damage.ts';
@@ -311,10 +312,10 @@ describe('of another version', () => {
     const cluster = copyOf(template, testBench());
     const directory = directoryOf(cluster);
     const file = path.join(directory, 'FORMAT');
-    expect(readFileSync(file, 'utf8')).toBe('5\n');
-    writeFileSync(file, '6\n');
-    await refused(cluster, `the data directory ${directory} has format 6`, 5);
-    writeFileSync(file, '5\n');
+    expect(readFileSync(file, 'utf8')).toBe(`${DATA_FORMAT}\n`);
+    writeFileSync(file, `${DATA_FORMAT + 1}\n`);
+    await refused(cluster, `the data directory ${directory} has format ${DATA_FORMAT + 1}`, DATA_FORMAT);
+    writeFileSync(file, `${DATA_FORMAT}\n`);
     cluster.start(0);
     await cluster.healthy();
   });
@@ -323,7 +324,7 @@ describe('of another version', () => {
     const cluster = copyOf(template, testBench());
     const directory = directoryOf(cluster);
     writeFileSync(path.join(directory, 'FORMAT'), '3\n');
-    await refused(cluster, `the data directory ${directory} has format 3`, 5);
+    await refused(cluster, `the data directory ${directory} has format 3`, DATA_FORMAT);
   });
 
   it('in one of its records: the node says both formats and stops', async () => {
