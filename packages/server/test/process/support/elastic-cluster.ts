@@ -104,8 +104,12 @@ export class ElasticCluster {
   }
 
   /** Starts a server and waits until it is a spare. */
-  async spare(contact: Server, ...flags: string[]): Promise<Server> {
-    const spare = await this.#start(['-s', contact.address, ...flags]);
+  spare(contact: Server, ...flags: string[]): Promise<Server> {
+    return this.spareOf(Release.current, contact, ...flags);
+  }
+
+  async spareOf(release: Release, contact: Server, ...flags: string[]): Promise<Server> {
+    const spare = await this.#start(['-s', contact.address, ...flags], release);
     await until('spare', WAIT_MS_MAX, async () => (await spare.process.status()).state === 'spare');
     return spare;
   }
