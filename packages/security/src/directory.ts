@@ -39,8 +39,11 @@ export async function initDirectory(directory: string, options: HostOptions): Pr
   return issue(directory, requests, options);
 }
 
+/** Adds hosts. They get the alternative names that the existing hosts share, and those in `altNames`. */
 export async function issueHosts(directory: string, options: HostOptions): Promise<IssuedHost[]> {
-  return issue(directory, newHosts(directory, options), options);
+  loadAuthority(directory);
+  const altNames = [...sharedAltNames(directory), ...(options.altNames ?? [])];
+  return issue(directory, newHosts(directory, { ...options, altNames }), options);
 }
 
 /** Replaces the key and certificate of the given hosts, or of all. They keep their names, unless `altNames` is given. */
@@ -52,7 +55,7 @@ export async function renewHosts(directory: string, options: Partial<HostOptions
     if (!existsSync(path.join(folder, FILES.nodeCert))) {
       throw new SetupError(`${folder} holds no certificate to renew; use "kvorum security issue" to add a host`);
     }
-    const names = namesOf(readCertificates(folder, FILES.nodeCert)[0].toString());
+    const names = namesIn(folder);
     return { folder, names: altNames === undefined ? names : distinct([...names.slice(0, 1), ...altNames]) };
   });
   if (requests.length === 0) {
@@ -69,6 +72,17 @@ export function createAdminToken(directory: string): void {
   );
   const token = newToken();
   write(directory, { [FILES.adminToken]: `${token}\n`, [FILES.adminHash]: hashLine(token) });
+}
+
+/** The host's own name comes first. */
+function namesIn(folder: string): string[] {
+  return namesOf(readCertificates(folder, FILES.nodeCert)[0].toString());
+}
+
+function sharedAltNames(directory: string): string[] {
+  const hosts = hostFolders(directory).map(namesIn);
+  const altNames = new Set(hosts.flatMap((names) => names.slice(1)));
+  return [...altNames].filter((name) => hosts.every((names) => names.includes(name)));
 }
 
 function newHosts(directory: string, { hosts, altNames = [] }: HostOptions): Request[] {

@@ -26,7 +26,7 @@ A secured three-node cluster on this machine; start a server for each of the thr
 `;
 
 const rotationSteps = `
-After each step, copy the host folders to their hosts and send SIGHUP to every server:
+After each step, copy the host folders to their hosts and wait until every server has reloaded them:
   1. kvorum security rotate-ca DIR            also give the new DIR/ca.crt to every client
   2. kvorum security renew DIR
   3. kvorum security rotate-ca DIR --finish
@@ -67,7 +67,11 @@ function createProgram(): Command {
   const newHosts = 'names or IP addresses of the hosts, as clients and peers reach them';
 
   issuing('init', 'creates a CA, an admin token and a folder for each host', newHosts).action(init);
-  issuing('issue', 'adds a folder for each further host', newHosts).action(issue);
+  issuing(
+    'issue',
+    'adds a folder for each further host, with the alternative names that the others share',
+    newHosts,
+  ).action(issue);
   issuing('renew', 'replaces the keys and certificates of hosts', 'hosts to renew (default: all)').action(renew);
   command('rotate-ca', 'replaces the CA without downtime')
     .option('--finish', 'stop trusting the old CA')
@@ -99,12 +103,12 @@ async function issue(directory: string, flags: HostFlags): Promise<void> {
 
 async function renew(directory: string, flags: Partial<HostFlags> & Pick<HostFlags, 'days'>): Promise<void> {
   const hosts = await renewHosts(directory, { ...flags, notAfter: inDays(flags.days) });
-  print(...hosts.map(describe), '', 'Copy each host its own folder, and send SIGHUP to its servers.');
+  print(...hosts.map(describe), '', 'Copy each host its own folder. Its servers load the new files within seconds.');
 }
 
 async function rotate(directory: string, { finish }: { readonly finish?: boolean }): Promise<void> {
   const bundle = path.join(directory, FILES.caCert);
-  const install = `Copy each host its own folder, send SIGHUP to every server, and give ${bundle} to every client.`;
+  const install = `Copy each host its own folder, wait until every server has reloaded it, and give ${bundle} to every client.`;
   if (finish === true) {
     finishRotation(directory);
     print('Removed the old CA from every ca.crt.', install);

@@ -143,3 +143,12 @@ test('an intermediate CA issues a certificate with the given dates', async () =>
   expect(leaf.checkIssued(new X509Certificate(intermediate.cert))).toBe(true);
   expect(new X509Certificate(intermediate.cert).checkIssued(new X509Certificate(root.cert))).toBe(true);
 });
+
+test.each(['a', 'a,b'])('issue keeps the alternative names of init --hosts %s', async (hosts) => {
+  await run('init', '--hosts', hosts, '--alt-names', '*.db.example,127.0.0.1');
+  await run('issue', '--hosts', '0-first', '--alt-names', 'own.example');
+  await run('issue', '--hosts', 'd');
+  const shared = 'DNS:*.db.example, IP Address:127.0.0.1';
+  expect(certificate('0-first/node.crt').subjectAltName).toBe(`DNS:0-first, ${shared}, DNS:own.example`);
+  expect(certificate('d/node.crt').subjectAltName).toBe(`DNS:d, ${shared}`);
+});
