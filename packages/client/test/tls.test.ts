@@ -52,6 +52,14 @@ it('presents the token over TLS, and does not show it when inspected', async () 
   expect(inspect(client, { depth: Infinity, showHidden: true, getters: true })).not.toContain(token);
 });
 
+it('trusts an intermediate CA without its root, and no other CA of that root', async () => {
+  const [issuing, sibling] = [await createAuthority({ issuer: ca }), await createAuthority({ issuer: ca })];
+  const { cert, key } = await issueCertificate(issuing, { names: ['127.0.0.1'] });
+  const { name: servers } = await start({ tls: { cert: cert + issuing.cert + ca.cert, key } });
+  await open({ servers, tls: { ca: issuing.cert } });
+  await expect(open({ servers, tls: { ca: sibling.cert } })).rejects.toThrow('not signed by a trusted CA');
+});
+
 it('takes the files from the variables, which tls: false ignores', async () => {
   vi.stubEnv('KVORUM_CA_FILE', caFile);
   vi.stubEnv('KVORUM_TOKEN_FILE', tokenFile);

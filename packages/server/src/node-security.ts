@@ -21,6 +21,7 @@ export async function loadSecurity(
   ports: { readonly logger: Logger; readonly metrics: Metrics },
 ): Promise<NodeSecurity> {
   const certificates = await CertificateStore.open(flags, host, ports);
+  certificates.watch();
   return {
     mode: flags.isTransitional ? 'transitional' : 'secured',
     initialAdminHash: flags.adminHashFile === undefined ? undefined : readAdminHash(flags.adminHashFile),

@@ -106,8 +106,11 @@ function secureContextOf(ca?: Source, cert?: Source, key?: Source): () => Secure
   const refresh = (): SecureContext => {
     const options = { ca: ca?.(), cert: cert?.(), key: key?.() };
     const pems = Object.values(options).join();
+    // A CA that the user names is trusted even if it is an intermediate.
+    const allowPartialTrustChain = ca !== undefined;
     try {
-      if (pems !== current?.pems) current = { pems, context: createSecureContext(options) };
+      if (pems !== current?.pems)
+        current = { pems, context: createSecureContext({ ...options, allowPartialTrustChain }) };
     } catch (error) {
       if (current === undefined) throw invalid(`cannot use the certificate with its key: ${(error as Error).message}`);
     }

@@ -1,4 +1,4 @@
-/** A real server and its certificate files: at start, and on SIGHUP. */
+/** A real server and its certificate files: at start, and when they change. */
 import { once } from 'node:events';
 import { cpSync, existsSync } from 'node:fs';
 import type { IncomingMessage } from 'node:http';
@@ -29,7 +29,6 @@ it('a server answers to the names in its current certificate', async () => {
   };
   expect(await isMisdirected('a.db.test')).toBe(true);
   cpSync(renewed.directory, host.directory, { recursive: true });
-  server.signal('SIGHUP');
   await server.logged(/^reloaded the certificates/);
   expect(await isMisdirected('a.db.test')).toBe(false);
   expect(await isMisdirected('other.test')).toBe(true);

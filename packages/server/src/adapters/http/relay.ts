@@ -3,24 +3,28 @@
  * piped both ways, so the client verifies the identity of the target itself, and backpressure works end to end.
  *
  * The target comes from the layout, never from the request, and a relayed request is not relayed again. A client that came over TLS is
- * relayed over TLS, with its own token and without this node's certificate, so the relay lends it no rights.
+ * relayed over TLS, with its own token and without this node's certificate, so the relay lends it no rights. Only for a
+ * client with a node certificate, which has every right already, does the relay present its own.
  */
 import type { IncomingMessage } from 'node:http';
 import { connect } from 'node:net';
 import type { Duplex } from 'node:stream';
-import type { SecureContext } from 'node:tls';
-import type { Address } from '@kvorum/common';
+import type { Address, Credential } from '@kvorum/common';
 import { CLIENT_PATH, formatAddress } from '@kvorum/common';
 import { connectTls } from '../tls/connect-tls.ts';
+import type { Certificates } from '../tls/load-certificates.ts';
 import { isNetworkError, reasonOf } from '../tls/tls-errors.ts';
 import { lookup } from '../websocket/open-websocket.ts';
 
+/** Names the host of the node certificate that a relay stands in for. */
+export const RELAYED_FOR = 'x-kvorum-relayed-for';
 const PASSED_ON = ['connection', 'upgrade', 'sec-websocket-key', 'sec-websocket-version', 'sec-websocket-protocol'];
 
 interface RelayOptions {
   readonly target: Address;
+  readonly caller: Credential;
   /** Undefined for a plaintext client. */
-  readonly secureContext: SecureContext | undefined;
+  readonly certificates: Certificates | undefined;
   /** How long the target may take to answer. */
   readonly timeoutMs: number;
   readonly keepAliveMs: number;
@@ -29,7 +33,8 @@ interface RelayOptions {
 }
 
 export function relay(request: IncomingMessage, client: Duplex, options: RelayOptions): void {
-  const { target, secureContext, timeoutMs, keepAliveMs, onUnreachable } = options;
+  const { target, caller, certificates, timeoutMs, keepAliveMs, onUnreachable } = options;
+  const secureContext = caller.type === 'node' ? certificates?.nodeContext : certificates?.relayContext;
   const upstream = secureContext
     ? connectTls(target, secureContext, lookup)
     : connect({ ...target, lookup, noDelay: true });
@@ -58,6 +63,7 @@ export function relay(request: IncomingMessage, client: Duplex, options: RelayOp
   const headers = PASSED_ON.map((name) => `${name}: ${String(request.headers[name] ?? '')}`);
   const { authorization } = request.headers;
   if (secureContext !== undefined && authorization !== undefined) headers.push(`authorization: ${authorization}`);
+  if (caller.type === 'node') headers.push(`${RELAYED_FOR}: ${caller.host ?? 'an unnamed host'}`);
   upstream.write([`GET ${CLIENT_PATH} HTTP/1.1`, `host: ${formatAddress(target)}`, ...headers, '', ''].join('\r\n'));
   client.pipe(upstream).pipe(client, { end: false });
 }

@@ -12,6 +12,7 @@ import { isValidFor, namesOf } from '../tls/certificate-names.ts';
 import type { NodeTls } from '../tls/node-tls.ts';
 import { readPeerHeaders } from '../websocket/peer-handshake.ts';
 import type { Refusal } from './origin-check.ts';
+import { RELAYED_FOR } from './relay.ts';
 
 type Action = 'connect' | 'monitor' | 'http';
 type Cause = 'plaintext' | 'handshake' | 'certificate' | 'header';
@@ -32,6 +33,7 @@ interface GuardPorts {
 }
 
 const STATUS_BY_CODE: Partial<Record<string, Refusal['status']>> = { forbidden: 403, unavailable: 503 };
+const HOST_LENGTH_MAX = 253;
 const BEARER = /^Bearer +([\w.~+/=-]+)$/i;
 const TLS_REQUIRED =
   'this server requires TLS; connect with wss:// or https:// and the CA certificate (--ca-file), or start a node with --security-dir';
@@ -85,12 +87,14 @@ export class RequestGuard {
     switch (presented.type) {
       case 'none':
         return { type: 'anonymous' };
-      case 'node':
-        return {
-          type: 'node',
-          host: namesOf(presented.certificate)[0],
-          mayClaim: (host) => isValidFor(presented.certificate, host),
-        };
+      case 'node': {
+        const [name] = namesOf(presented.certificate);
+        const relayedFor = request.headersDistinct[RELAYED_FOR]?.join().slice(0, HOST_LENGTH_MAX);
+        // The certificate is the relay's, so the client must not join under its names.
+        if (relayedFor !== undefined)
+          return { type: 'node', host: `${relayedFor}, relayed by ${name ?? 'a node'}`, mayClaim: () => false };
+        return { type: 'node', host: name, mayClaim: (host) => isValidFor(presented.certificate, host) };
+      }
       case 'rejected':
         return this.#refuse(request, 'certificate', { status: 401, reason: presented.reason });
     }

@@ -70,10 +70,6 @@ export interface WebServer {
 
 const ANONYMOUS: Credential = { type: 'anonymous' };
 const API_IS_OFF = 'this node serves no HTTP API and no dashboard; start it without --no-http-api';
-const NO_RELAY_FOR_CERTIFICATES: Refusal = {
-  status: 502,
-  reason: 'cannot relay a client certificate; connect to that node directly, or use a token',
-};
 
 /** Rejects when the port cannot be listened on. */
 export async function checkIsFree(at: Address): Promise<void> {
@@ -150,14 +146,20 @@ export async function listen(at: Address, handlers: WebHandlers): Promise<WebSer
     const refusal = refusalOf(request, handlers);
     if (refusal !== undefined) return refuse(socket, refusal);
     if (target !== undefined && 'status' in target) return refuse(socket, target);
-    if (target !== undefined && caller.type === 'node') return refuse(socket, NO_RELAY_FOR_CERTIFICATES);
     budget.onUpgraded(acceptedOf(request), target === undefined ? 1 : 2);
     const isEncrypted = socket instanceof TLSSocket;
     if (guard !== undefined && !isEncrypted) plaintext.add(socket.once('close', () => plaintext.delete(socket)));
     if (target !== undefined) {
       const onUnreachable = (reason: string): void => refuse(socket, { status: 502, reason });
-      const secureContext = isEncrypted ? guard?.tls.certificates.current.relayContext : undefined;
-      return relay(request, socket, { target, secureContext, timeoutMs: headersTimeoutMs, keepAliveMs, onUnreachable });
+      const certificates = isEncrypted ? guard?.tls.certificates.current : undefined;
+      return relay(request, socket, {
+        target,
+        caller,
+        certificates,
+        timeoutMs: headersTimeoutMs,
+        keepAliveMs,
+        onUnreachable,
+      });
     }
     sockets.handleUpgrade(request, socket, head, (websocket) => {
       if (pathOf(request) === PEER_PATH) {

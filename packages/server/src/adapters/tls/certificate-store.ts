@@ -1,5 +1,5 @@
 /**
- * Holds the certificates that new connections use, reloads them, and reports their expiry.
+ * Holds the certificates that new connections use, reloads them when their files change, and reports their expiry.
  *
  * Invariants: `current` has passed every check of `loadCertificates`, so a failed reload changes nothing. Reloads run one at a time.
  * Established connections are not touched.
@@ -7,7 +7,9 @@
 import type { Logger, Metrics } from '@kvorum/common';
 import type { CertificateFiles, Certificates } from './load-certificates.ts';
 import { loadCertificates } from './load-certificates.ts';
+import { stampOf } from './security-file.ts';
 
+const POLL_INTERVAL_MS = 1000;
 const HOUR_MS = 3_600_000;
 const WARN_BEFORE_EXPIRY_MS = 30 * 24 * HOUR_MS;
 const WARN_INTERVAL_MS = 6 * HOUR_MS;
@@ -22,18 +24,25 @@ export class CertificateStore {
   readonly #host: string;
   readonly #ports: StorePorts;
   #current: Certificates;
+  /** Taken before `current` was read, so that a change during the read is not missed. */
+  #loadedStamp: string;
+  #polledStamp: string;
+  /** Why the files cannot be loaded. It is reported once per change of the files. */
+  #failure: string | undefined;
   #reloading = Promise.resolve();
 
   /** `host` is the one that the node advertises. Rejects with `UnusableSecurityFile`. */
   static async open(files: CertificateFiles, host: string, ports: StorePorts): Promise<CertificateStore> {
-    return new CertificateStore(files, host, ports, await loadCertificates(files, host));
+    const stamp = await stampOf(pathsOf(files));
+    return new CertificateStore(files, host, ports, await loadCertificates(files, host), stamp);
   }
 
-  private constructor(files: CertificateFiles, host: string, ports: StorePorts, loaded: Certificates) {
+  private constructor(files: CertificateFiles, host: string, ports: StorePorts, loaded: Certificates, stamp: string) {
     this.files = files;
     this.#host = host;
     this.#ports = ports;
     this.#current = loaded;
+    this.#loadedStamp = this.#polledStamp = stamp;
     this.#watchExpiry();
   }
 
@@ -41,21 +50,50 @@ export class CertificateStore {
     return this.#current;
   }
 
-  /** Never rejects: the outcome is logged and counted. */
+  /** Reloads whether or not the files have changed. Never rejects: the outcome is logged and counted. */
   reload(): Promise<void> {
-    this.#reloading = this.#reloading.then(() => this.#reload());
+    return this.#enqueue((stamp) => {
+      this.#failure = undefined;
+      return this.#reload(stamp);
+    });
+  }
+
+  /** Polls until the process ends. File system events would miss a swapped symbolic link, and changes on a network volume. */
+  watch(): void {
+    setTimeout(() => void this.poll().then(() => this.watch()), POLL_INTERVAL_MS).unref();
+  }
+
+  /**
+   * Reloads changed files once two polls in a row have found them the same, so that a copy in progress can finish. A failed reload is
+   * repeated, because a certificate may become valid by itself.
+   */
+  poll(): Promise<void> {
+    return this.#enqueue(async (stamp) => {
+      const isSettled = stamp === this.#polledStamp;
+      this.#polledStamp = stamp;
+      if (!isSettled) this.#failure = undefined;
+      else if (stamp !== this.#loadedStamp) await this.#reload(stamp);
+    });
+  }
+
+  #enqueue(step: (stamp: string) => Promise<void>): Promise<void> {
+    this.#reloading = this.#reloading.then(() => stampOf(pathsOf(this.files))).then(step);
     return this.#reloading;
   }
 
-  async #reload(): Promise<void> {
+  async #reload(stamp: string): Promise<void> {
     const { logger, metrics } = this.#ports;
     try {
       this.#current = await loadCertificates(this.files, this.#host);
     } catch (error) {
+      const { message } = error as Error;
+      if (message === this.#failure) return;
+      this.#failure = message;
       metrics.counter('tls_reloads_total', { outcome: 'failed' }).add(1);
-      logger.error(`certificate reload failed, and the previous certificates stay in use: ${(error as Error).message}`);
+      logger.error(`certificate reload failed, and the previous certificates stay in use: ${message}`);
       return;
     }
+    this.#loadedStamp = stamp;
     const { certificate, authorities, expiresAtMs } = this.#current;
     metrics.counter('tls_reloads_total', { outcome: 'ok' }).add(1);
     logger.info(
@@ -78,9 +116,13 @@ export class CertificateStore {
       const expiresAtMs = this.#current.expiresAtMs[certificate];
       metrics.gauge('tls_certificate_expiry_time_seconds', { certificate }).set(expiresAtMs / 1000);
       const leftMs = expiresAtMs - Date.now();
-      const advice = `at ${new Date(expiresAtMs).toISOString()}; renew it and send SIGHUP`;
+      const advice = `at ${new Date(expiresAtMs).toISOString()}; renew it`;
       if (leftMs < 0) logger.error(`new connections fail: ${subjects[certificate]} expired ${advice}`);
       else if (leftMs < WARN_BEFORE_EXPIRY_MS) logger.warn(`${subjects[certificate]} expires ${advice}`);
     }
   }
+}
+
+function pathsOf({ certFile, keyFile, caFile }: CertificateFiles): string[] {
+  return [certFile, keyFile, caFile];
 }

@@ -53,12 +53,13 @@ export async function loadCertificates(files: CertificateFiles, host: string): P
   const flaw = flawOf(certificate, host, files.peerNames);
   if (flaw !== undefined) throw new UnusableSecurityFile(`the certificate ${certFile} ${flaw}`);
 
-  const trust = { ...PROTOCOL, ca: authorities.map(String) };
+  // Every CA in the bundle is trusted, even an intermediate without its root.
+  const trust = { ...PROTOCOL, ca: authorities.map(String), allowPartialTrustChain: true };
   const options = { ...trust, cert: chain.join(''), key: key.export({ type: 'pkcs8', format: 'pem' }) };
   const issuers = await verifyChain(options).catch((error: unknown) => {
     throw new UnusableSecurityFile(
       `the certificate ${certFile} cannot be verified with the CA bundle ${caFile}: ${reasonOf(error as Error)}; ` +
-        'the bundle must hold the valid root CA that signed it, and intermediate CAs must follow the certificate in its file',
+        'the bundle must hold a valid CA of its chain, and the CAs below that one must follow the certificate in its file',
     );
   });
   const node = Date.parse(certificate.validTo);

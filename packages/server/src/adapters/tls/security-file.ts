@@ -2,6 +2,7 @@
  * Reads the small files that secure a node.
  */
 import { readFileSync, statSync } from 'node:fs';
+import { stat } from 'node:fs/promises';
 
 const FILE_BYTES_MAX = 4 * 2 ** 20;
 const CAUSES: Readonly<Record<string, string>> = {
@@ -24,6 +25,17 @@ export function readSecurityFile(file: string, role: string): string {
     const { code = '', message } = error as NodeJS.ErrnoException;
     throw new UnusableSecurityFile(`cannot read the ${role} ${file}: ${CAUSES[code] ?? message}`);
   }
+}
+
+/** Changes when one of the files is written, replaced or removed, or when a symbolic link on its path leads elsewhere. */
+export async function stampOf(files: readonly string[]): Promise<string> {
+  const stamps = files.map((file) =>
+    stat(file, { bigint: true }).then(
+      ({ dev, ino, size, mtimeNs, ctimeNs }) => [dev, ino, size, mtimeNs, ctimeNs].join(),
+      () => 'unreadable',
+    ),
+  );
+  return (await Promise.all(stamps)).join(' ');
 }
 
 /** The SHA-256 hash of the first admin token, in hex. */

@@ -6,7 +6,7 @@
  */
 import type { Socket } from 'node:net';
 import type { Server, TLSSocket } from 'node:tls';
-import { createServer } from 'node:tls';
+import { createHandshakeServer } from './handshake-server.ts';
 import type { Certificates } from './load-certificates.ts';
 import { isNetworkError, reasonOf } from './tls-errors.ts';
 
@@ -57,7 +57,7 @@ export class TlsAcceptor {
     const { current } = this.#options.certificates;
     const known = this.#servers.get(current);
     if (known !== undefined) return known;
-    const server = createServer({ ...current.options, requestCert: true, rejectUnauthorized: false });
+    const server = createHandshakeServer(current.options);
     server.on('secureConnection', (stream) => {
       const finish = this.#handshakes.get(endpointsOf(stream));
       if (finish === undefined) stream.destroy();

@@ -3,12 +3,13 @@
  */
 import { Duplex } from 'node:stream';
 import type { DetailedPeerCertificate, SecureContextOptions, TLSSocket } from 'node:tls';
-import { connect, createServer } from 'node:tls';
+import { connect } from 'node:tls';
+import { createHandshakeServer } from './handshake-server.ts';
 
-/** Resolves to the certificates that vouch for the node's, up to the root. Rejects with OpenSSL's reason. */
+/** Resolves to the certificates that vouch for the node's, up to the trusted CA. Rejects with OpenSSL's reason. */
 export async function verifyChain(options: SecureContextOptions): Promise<DetailedPeerCertificate[]> {
   const [near, far] = streamPair();
-  const server = createServer({ ...options, requestCert: true, rejectUnauthorized: false });
+  const server = createHandshakeServer(options);
   const client = connect({ ...options, socket: near, rejectUnauthorized: true, checkServerIdentity: () => undefined });
   try {
     const accepted = await new Promise<TLSSocket>((resolve, reject) => {

@@ -1,12 +1,12 @@
 /** A node's certificate files: which are accepted, how the others are reported, and what a reload does. */
 import { createPrivateKey, X509Certificate } from 'node:crypto';
-import { appendFileSync, cpSync, rmSync, writeFileSync } from 'node:fs';
+import { appendFileSync, cpSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { MetricsRegistry } from '@kvorum/common';
 import { createAuthority } from '@kvorum/security';
 import { ListLogger } from '@kvorum/testing';
 import fc from 'fast-check';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { hasPeerName, isValidFor } from '../../../src/adapters/tls/certificate-names.ts';
 import { CertificateStore } from '../../../src/adapters/tls/certificate-store.ts';
 import type { CertificateFiles } from '../../../src/adapters/tls/load-certificates.ts';
@@ -72,6 +72,18 @@ describe('at start', () => {
     expect(expiresAtMs.ca).toBe(notAfter.setMilliseconds(0));
   });
 
+  it('an intermediate CA alone is accepted, unless it has expired', async () => {
+    const load = async (notAfter: Date) => {
+      const intermediate = await createAuthority({ issuer: ca.identity, notBefore: inDays(-5), notAfter });
+      const host = await ca.host({}, intermediate);
+      writeFileSync(host.caFile, intermediate.cert);
+      return loadCertificates(host, HOST);
+    };
+    const notAfter = inDays(100);
+    expect((await load(notAfter)).expiresAtMs.ca).toBe(notAfter.setMilliseconds(0));
+    await expect(load(inDays(-1))).rejects.toThrow('certificate has expired');
+  });
+
   it('the admin hash may come from sha256sum or Windows, and a token in its place is not echoed', async () => {
     const file = path.join((await ca.host()).directory, 'hash');
     const read = (text: string): string => {
@@ -124,6 +136,57 @@ describe('the store', () => {
       expect.stringContaining(`${host.certFile} expires at`),
       expect.stringMatching(/reloaded the certificates.*trusted CAs: 1/),
     ]);
+  });
+
+  async function poll(store: CertificateStore, times: number): Promise<string> {
+    for (let count = 0; count < times; count += 1) await store.poll();
+    return store.current.certificate.toString().trim();
+  }
+
+  it('follows a swapped symbolic link to its folder, every time', async () => {
+    const first = await ca.host();
+    const link = `${first.directory}-link`;
+    symlinkSync(first.directory, link);
+    const linked = (file: File): string => path.join(link, path.basename(first[file]));
+    const files = { certFile: linked('certFile'), keyFile: linked('keyFile'), caFile: linked('caFile') };
+    const { store, logger } = await open({ ...first, ...files });
+    for (const next of [await ca.host(), first]) {
+      symlinkSync(next.directory, `${link}.new`);
+      renameSync(`${link}.new`, link);
+      expect(await poll(store, 4)).toBe(next.cert.trim());
+    }
+    expect(logger.lines).toHaveLength(2);
+  });
+
+  it('waits for the second file of a pair, and reports a lasting mismatch once', async () => {
+    const [host, next] = [await ca.host(), await ca.host()];
+    const { store, logger } = await open(host);
+    writeFileSync(host.certFile, next.cert);
+    await poll(store, 1);
+    expect(logger.lines).toEqual([]);
+    expect(await poll(store, 3)).toBe(host.cert.trim());
+    expect(logger.lines).toEqual([expect.stringContaining('does not match')]);
+    writeFileSync(host.keyFile, next.key);
+    expect(await poll(store, 2)).toBe(next.cert.trim());
+  });
+
+  it('notices a change of the CA bundle alone', async () => {
+    const host = await ca.host();
+    const { store } = await open(host);
+    appendFileSync(host.caFile, (await createAuthority()).cert);
+    await poll(store, 2);
+    expect(store.current.authorities).toHaveLength(2);
+  });
+
+  it('loads a certificate once it has become valid', async () => {
+    const [host, next] = [await ca.host(), await ca.host()];
+    const { store } = await open(host);
+    cpSync(next.directory, host.directory, { recursive: true });
+    const now = vi.spyOn(Date, 'now').mockReturnValue(inDays(-1).getTime());
+    onTestFinished(() => now.mockRestore());
+    expect(await poll(store, 2)).toBe(host.cert.trim());
+    now.mockRestore();
+    expect(await poll(store, 1)).toBe(next.cert.trim());
   });
 
   it('keeps its certificates if a reload fails', async () => {

@@ -1,6 +1,6 @@
 /** The port of a node with certificates: who gets in as whom, what the others are told, and the relay. */
 import { once } from 'node:events';
-import { cpSync } from 'node:fs';
+import { cpSync, writeFileSync } from 'node:fs';
 import type { IncomingMessage } from 'node:http';
 import http from 'node:http';
 import https from 'node:https';
@@ -8,6 +8,7 @@ import { connect } from 'node:net';
 import { text } from 'node:stream/consumers';
 import tls from 'node:tls';
 import { CLIENT_PATH, CLIENT_SUBPROTOCOL, identityHeaders, MetricsRegistry, settingsWith } from '@kvorum/common';
+import { createAuthority } from '@kvorum/security';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { WebSocket } from 'ws';
 import { SocketBudget } from '../../../src/adapters/http/socket-budget.ts';
@@ -201,6 +202,20 @@ describe('a transitional port', () => {
   });
 });
 
+it('a node that trusts an intermediate CA admits its certificates, and no others of the root', async () => {
+  const underIntermediate = async () => {
+    const issuer = await createAuthority({ issuer: ca.identity });
+    const files = await ca.host({}, issuer);
+    writeFileSync(files.caFile, issuer.cert);
+    return { ...files, ca: issuer.cert, cert: files.cert + issuer.cert };
+  };
+  const [own, sibling] = [await underIntermediate(), await underIntermediate()];
+  const end = await End.start(own);
+  const trusting = (caller: Caller) => ({ ...caller, ca: own.ca, allowPartialTrustChain: true });
+  await expectEcho(await opened(end, trusting(own)));
+  for (const other of [sibling, host]) expect(await open(end, trusting(other))).toMatch(/^401/);
+});
+
 describe('the relay', () => {
   async function via(target: End, caller: Caller): Promise<WebSocket | string> {
     const handlers = { identity: () => ({ clusterId: CLUSTER, node: 1 }), addressOf: () => target.address };
@@ -217,7 +232,18 @@ describe('the relay', () => {
   it("does not lend the client this node's certificate", async () => {
     const target = await End.start(host);
     expect(await via(target, anonymous)).toMatch(/^401/);
-    expect(await via(target, host)).toMatch(/^502 cannot relay a client certificate/);
+    expect(await via(target, { ...host, ...bearer('other') })).toMatch(/^401/);
+    expect(await via(target, foreign)).toMatch(/^401/);
+    expect(await via(target, { ...anonymous, headers: { 'x-kvorum-relayed-for': HOST } })).toMatch(/^401/);
+    expect(target.credentials).toEqual([]);
+  });
+
+  it("vouches for a node certificate, which cannot join as the relay's host", async () => {
+    const target = await End.start(host);
+    await expectEcho((await via(target, misnamed)) as WebSocket);
+    const [credential] = target.credentials;
+    expect(credential).toMatchObject({ type: 'node', host: `elsewhere.test, relayed by ${HOST}` });
+    expect(credential?.type === 'node' && credential.mayClaim(HOST)).toBe(false);
   });
 
   it('relays plaintext to an open node, but never a client that came over TLS', async () => {
