@@ -22,6 +22,7 @@ import { RequestCall } from './request-call.ts';
 import type { Route } from './route.ts';
 import { Router } from './router.ts';
 import { apiRoutes } from './routes/index.ts';
+import { reconnectReply } from './routes/watch.ts';
 import { hasBody, Uploads } from './uploads.ts';
 
 /** @internal */
@@ -95,6 +96,7 @@ export class HttpApi {
       const { method = '', url = '' } = request;
       const mark = url.indexOf('?');
       const match = this.#router.find(method, mark < 0 ? url : url.slice(0, mark));
+      if ('allow' in match) return this.#finish(response, undefined, { status: 204, headers: { allow: match.allow } });
       route = match.route;
       const caller = route.isPublic === true ? undefined : this.#options.authenticate(request);
       if (caller !== undefined && 'status' in caller) throw refusalError(caller);
@@ -113,11 +115,15 @@ export class HttpApi {
     } catch (error) {
       if (!isExpected(error) && !response.destroyed) this.#options.onError(error);
       if (response.headersSent) response.destroy();
-      else reply = errorReply(error);
+      else reply = reconnectReply(request, error) ?? errorReply(error);
     }
     if (pooled !== undefined) this.#pool.release(pooled);
+    this.#finish(response, route, reply);
+  }
+
+  #finish(response: ServerResponse, route: Route | undefined, reply: Reply | undefined): void {
     if (this.#closing !== undefined) response.shouldKeepAlive = false;
-    if (reply !== undefined) this.#downloads.send(request, response, reply);
+    if (reply !== undefined) this.#downloads.send(response.req, response, reply);
     if (response.headersSent) this.#options.onAnswered?.(route, response.statusCode);
     this.#running -= 1;
     if (this.#running === 0) this.#onDrained?.();

@@ -5,9 +5,18 @@ import type { Reply } from './reply.ts';
 import { json } from './reply.ts';
 import type { ResponseSpec, Route } from './route.ts';
 import { route } from './route.ts';
+import type { JsonSchema } from './schema.ts';
+
+interface ResponseSchema {
+  readonly properties?: Readonly<Record<string, JsonSchema>>;
+  readonly items?: JsonSchema;
+  readonly enum?: readonly string[];
+}
 
 const PATH_PARAMETER = /\{(\w+)(\*?)\}/;
 const STRING = { type: 'string' };
+const BINARY = { type: 'string', format: 'binary' };
+const BINARY_TYPE = 'application/octet-stream';
 const ERROR = { $ref: '#/components/schemas/Error' };
 
 const errorSchema = {
@@ -15,7 +24,7 @@ const errorSchema = {
   properties: {
     error: { type: 'string', description: 'The cause and the remedy, for people.' },
     code: { type: 'string', description: 'A stable code, for programs.' },
-    outcome: { enum: ['not-applied', 'unknown'], description: 'Whether a write may have taken effect.' },
+    outcome: { type: 'string', description: 'Whether a write may have taken effect: not-applied or unknown.' },
   },
   required: ['error', 'code', 'outcome'],
 };
@@ -58,7 +67,8 @@ function documentOf(routes: readonly Route[]): object {
       title: 'Kvorum HTTP API',
       version: '1',
       description:
-        'A linearizable key-value store. Every node answers every request. Each GET operation also answers HEAD.',
+        'A linearizable key-value store. Every node answers every request. Each GET operation also answers HEAD. ' +
+        'A later release may add fields to a response.',
     },
     servers: [{ url: '/' }],
     // A cluster without certificates needs no token.
@@ -85,7 +95,7 @@ function operationOf(row: Route): object {
     parameters: parametersOf(row),
     requestBody:
       body === 'bytes'
-        ? { content: { 'application/octet-stream': {} } }
+        ? { content: { [BINARY_TYPE]: { schema: BINARY } } }
         : body && { required: true, content: { 'application/json': { schema: body.json } } },
     responses: {
       ...Object.fromEntries(errors),
@@ -114,7 +124,21 @@ function responseOf(spec: ResponseSpec, isError: boolean): object {
   return {
     description,
     headers: headers && mapValues(headers, (description) => ({ description, schema: STRING })),
-    content: contentType && { [contentType]: { schema } },
+    content: contentType && {
+      [contentType]: { schema: contentType === BINARY_TYPE ? BINARY : schema && extensible(schema) },
+    },
+  };
+}
+
+/** A later release may add fields and values to a response, and a generated client must not refuse them. */
+function extensible(schema: JsonSchema): JsonSchema {
+  const { properties, items, enum: values } = schema as ResponseSchema;
+  return {
+    ...schema,
+    additionalProperties: undefined,
+    properties: properties && mapValues(properties, extensible),
+    items: items && extensible(items),
+    ...(values && { enum: undefined, description: `One of ${values.join(', ')}. A later release may add others.` }),
   };
 }
 

@@ -8,13 +8,19 @@ import { textOf } from './parameters.ts';
 const DEPTH_MAX = 8;
 /** More than the largest transaction has. */
 const VALUES_MAX = 32 * 1024;
+/** The 64-bit fields, where their number may be beyond 2^53. JSON.parse would round it, so it is put in quotes. */
+const LARGE_INTEGER = /("(?:delta|min|max)"\s*:\s*)(-?[1-9]\d{15,18})(?=\s*[,}])/g;
 const [QUOTE, BACKSLASH, COMMA, OPEN_ARRAY, CLOSE_ARRAY, OPEN_OBJECT, CLOSE_OBJECT] = Buffer.from('"\\,[]{}');
 
 export function parseJson(bytes: Uint8Array): unknown {
   if (!isUtf8(bytes)) throw badRequest('the body is not UTF-8; send JSON, with binary data in base64');
   checkStructure(bytes);
   try {
-    return JSON.parse(textOf(bytes).replace(/^\uFEFF/, ''));
+    return JSON.parse(
+      textOf(bytes)
+        .replace(/^\uFEFF/, '')
+        .replace(LARGE_INTEGER, '$1"$2"'),
+    );
   } catch (error) {
     throw badRequest(`the body is not valid JSON: ${(error as Error).message}`);
   }

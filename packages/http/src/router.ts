@@ -24,8 +24,8 @@ export class Router {
     }
   }
 
-  /** Throws a 400, 404 or 405. */
-  find(method: string, path: string): Match {
+  /** For OPTIONS, returns the methods of the path. Throws a 400, 404 or 405. */
+  find(method: string, path: string): Match | { readonly allow: string } {
     if (path.includes('#')) throw badRequest('the path contains #; write it as %23');
     // The router decodes a path as UTF-8. Encoded once more, the parameter comes back as it was sent.
     const encoded = path.includes('%') ? path.replaceAll('%', '%25') : path;
@@ -35,6 +35,7 @@ export class Router {
     }
     const allow = METHODS.filter((each) => this.#router.find(each, encoded) !== null).join(', ');
     if (allow === '') throw notFound(`there is nothing at ${quote(path)}; /v1/openapi.json lists the routes`);
+    if (method === 'OPTIONS') return { allow };
     throw new HttpError(405, 'method-not-allowed', `${quote(path)} does not answer ${method}; use ${allow}`, { allow });
   }
 }

@@ -46,20 +46,20 @@ export const base64: Schema<Uint8Array> = {
   },
 };
 
-/** A JSON number loses precision beyond 2^53, so larger integers are strings. */
+/** Also accepts a string of digits, for languages whose numbers lose precision beyond 2^53. */
 export const int64: Schema<bigint> = {
-  json: { anyOf: [{ type: 'integer' }, { type: 'string', pattern: '^-?[0-9]{1,19}$' }] },
+  json: { type: 'integer', format: 'int64' },
   parse(value, where) {
     const isInteger = typeof value === 'string' ? /^-?\d{1,19}$/.test(value) : Number.isSafeInteger(value);
     const parsed = isInteger ? BigInt(value as string | number) : undefined;
     if (parsed !== undefined && BigInt.asIntN(64, parsed) === parsed) return parsed;
-    throw badRequest(`${where} must be a 64-bit integer (in a JSON body, a string if it is beyond 2^53)`);
+    throw badRequest(`${where} must be a 64-bit integer`);
   },
 };
 
 export function integer(minimum = 0, maximum = Number.MAX_SAFE_INTEGER): Schema<number> {
   return scalar(
-    { type: 'integer', minimum, maximum },
+    { type: 'integer', format: maximum < 2 ** 31 ? 'int32' : 'int64', minimum, maximum },
     `an integer from ${minimum} to ${maximum}`,
     (value) => typeof value === 'number' && Number.isInteger(value) && value >= minimum && value <= maximum,
   );

@@ -30,6 +30,13 @@ export class Uploads {
       if (Number(declared) > bytesMax) throw tooLarge(bytesMax);
       if (encoding.toLowerCase() !== 'identity')
         throw new HttpError(415, 'bad-request', 'Content-Encoding is not supported; send the body without it');
+      // Node.js removes only the chunked coding.
+      if ((request.headers['transfer-encoding'] ?? 'chunked').toLowerCase() !== 'chunked')
+        throw new HttpError(
+          501,
+          'unsupported',
+          'Transfer-Encoding must be chunked alone; send the body without another coding',
+        );
       if (request.headers['content-range'] !== undefined)
         throw badRequest('Content-Range is not supported; send the whole body in one request');
       if (expect !== undefined && request.httpVersion === '1.1') response.writeContinue();

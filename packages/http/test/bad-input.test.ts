@@ -94,7 +94,7 @@ it.each([
   ['both key and keyBase64', operation('"type":"get","key":"a","keyBase64":"YQ=="')],
   ['standard base64', operation('"type":"get","keyBase64":"Y Q"')],
   ['which delete does not take', operation('"type":"delete","key":"a","ttlMs":1000')],
-  ['64-bit', operation('"type":"add","key":"n","delta":9007199254740993')],
+  ['64-bit', operation('"type":"add","key":"n","delta":9223372036854775808')],
 ])('refuses a transaction: %s', async (reason, body) => {
   const error = expect.stringContaining(reason) as string;
   expect(await api.send('POST', '/v1/txn', { body })).toMatchObject({ status: 400, json: { error } });
@@ -116,6 +116,17 @@ it('refuses a body that would be ignored or misread', async () => {
   expect(await api.send('PUT', '/v1/kv/a', { body: 'v', headers })).toMatchObject({ status: 415 });
   const partial = { body: 'v', headers: { 'content-range': 'bytes 6-6/11' } };
   expect(await api.send('PUT', '/v1/kv/a', partial)).toMatchObject({ status: 400 });
+});
+
+it.each(['gzip, chunked', 'identity, chunked'])('refuses the transfer coding %s', async (coding) => {
+  const answer = await api.send('PUT', '/v1/kv/a', { body: 'v', headers: { 'transfer-encoding': coding } });
+  expect(answer).toMatchObject({ status: 501, json: { code: 'unsupported', outcome: 'not-applied' } });
+});
+
+it('answers OPTIONS with the methods of the path', async () => {
+  const allow = 'GET, HEAD, PUT, DELETE';
+  expect(await api.send('OPTIONS', '/v1/kv/a?any=1')).toMatchObject({ status: 204, headers: { allow } });
+  expect(await api.send('OPTIONS', '/v1/nothing')).toMatchObject({ status: 404 });
 });
 
 it.each([{}, { 'transfer-encoding': 'chunked' }, { connection: 'close' }])(

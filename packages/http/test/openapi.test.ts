@@ -19,7 +19,7 @@ interface Operation {
   readonly responses: Record<string, { readonly headers?: object; readonly content?: Content }>;
 }
 
-const ajv = new Ajv2020();
+const ajv = new Ajv2020({ formats: { int32: true, int64: true } });
 const validator = new Validator();
 /** As `operationId status`. */
 const seen = new Set<string>();
@@ -46,6 +46,19 @@ afterAll(async () => {
 function expectToFit(schema: object | undefined, value: unknown, what: string): void {
   const validate = ajv.compile(schema ?? false);
   expect(validate(value) || validate.errors, what).toBe(true);
+}
+
+/** The document allows fields of later releases, but must list all fields of this one. */
+function closed(schema: object | undefined): object {
+  return JSON.parse(JSON.stringify(schema), (_name, part: unknown) =>
+    part instanceof Object && 'properties' in part ? { ...part, additionalProperties: false } : part,
+  ) as object;
+}
+
+/** Every object in `value`, at any depth. */
+function partsOf(value: unknown): Record<string, unknown>[] {
+  if (typeof value !== 'object' || value === null) return [];
+  return [value as Record<string, unknown>, ...Object.values(value).flatMap(partsOf)];
 }
 
 /** Sends a request such as `GET /v1/kv/a`, and checks it and its response against the document. */
@@ -75,7 +88,7 @@ async function check(line: string, status: number, sent: Sent = {}): Promise<Rec
   seen.add(`${operationId} ${status}`);
   if (type !== 'application/json') return {};
   const body = JSON.parse(answer.text) as Record<string, string>;
-  expectToFit(response?.content?.[type]?.schema, body, line);
+  expectToFit(closed(response?.content?.[type]?.schema), body, line);
   return body;
 }
 
@@ -92,6 +105,36 @@ it('is a valid OpenAPI 3.1 document', () => {
   expect(validation).toEqual({ valid: true });
   expect(validator.version).toBe('3.1');
   expect(new Set(operations.map(({ operationId }) => operationId)).size).toBe(operations.length);
+});
+
+it('gives generators a schema for every body, and describes values as binary', () => {
+  const bodies = partsOf(operations).flatMap(({ content }) => Object.entries((content ?? {}) as Content));
+  expect(bodies.filter(([, { schema }]) => schema === undefined)).toEqual([]);
+  const value = ['application/octet-stream', { schema: { type: 'string', format: 'binary' } }];
+  expect(bodies.filter(([type]) => type === value[0])).toEqual([value, value]);
+});
+
+it('gives 64 bits to every integer that can be large, and uses no unions', () => {
+  const parts = partsOf(operations);
+  const large = parts.filter(({ type, maximum }) => type === 'integer' && !(Number(maximum) < 2 ** 31));
+  expect(new Set(large.map(({ format }) => format))).toEqual(new Set(['int64']));
+  expect(parts.filter((part) => 'anyOf' in part || 'oneOf' in part)).toEqual([]);
+});
+
+it('lets responses gain fields and values', () => {
+  const parts = partsOf(operations.map(({ responses }) => responses));
+  expect(parts.filter((part) => 'additionalProperties' in part || 'enum' in part)).toEqual([]);
+});
+
+it.each(['9007199254740993', '-9223372036854775808', '"9007199254740993"'])('takes the int64 %s exactly', async (n) => {
+  const text = JSON.stringify(`{"delta":${n}}`);
+  const add = `{"type":"add","key":"{n}1","min":${n},"max" : ${n} ,"delta":${n}}`;
+  const body = `{"operations":[${add},{"type":"put","key":"{n}2","value":${text}}]}`;
+  expect(await api.send('POST', '/v1/txn', { body })).toMatchObject({ status: 200 });
+  expect((await api.send('GET', '/v1/kv?prefix={n}')).json).toMatchObject({
+    entries: [{ value: n.replaceAll('"', '') }, { value: JSON.parse(text) as string }],
+  });
+  await api.send('DELETE', '/v1/kv?prefix={n}');
 });
 
 it('has no path that the guide lacks', () => {
@@ -126,12 +169,7 @@ it('describes the responses of every route', async () => {
 
   await check('POST /v1/add/n?delta=-2', 200);
   await check('POST /v1/add/a', 409);
-  const steps = [
-    { type: 'put', valueBase64: 'MQ==' },
-    { type: 'add', delta: '2' },
-    { type: 'get' },
-    { type: 'delete' },
-  ];
+  const steps = [{ type: 'put', valueBase64: 'MQ==' }, { type: 'add', delta: 2 }, { type: 'get' }, { type: 'delete' }];
   await check('POST /v1/txn', 200, { json: { operations: steps.map((step) => ({ ...step, key: 't' })) } });
   await check('POST /v1/txn', 200, { json: { checks: [{ key: 'b', absent: true }] } });
   await check('POST /v1/txn', 409, { json: { operations: [{ type: 'add', key: 'a' }] } });

@@ -135,6 +135,18 @@ it('answers with JSON if the watch cannot start', async () => {
   await api.close();
 });
 
+it.each([{ accept: 'text/event-stream' }, { 'last-event-id': 'reset' }])(
+  'tells an EventSource to reconnect instead of giving it a 503, with %j',
+  async (headers) => {
+    const api = await serve({ limits: { httpEventStreamsMax: 1 } });
+    await watch(api, 'key=k');
+    const answer = await api.send('GET', '/v1/watch?key=k', { headers });
+    expect(answer).toMatchObject({ status: 200, headers: { 'content-type': 'text/event-stream' } });
+    expect(answer.text).toMatch(/^retry: 1000\n: .*limit of 1 event streams.*\n$/);
+    expect(await api.send('GET', '/v1/watch?unknown=1', { headers })).toMatchObject({ status: 400 });
+  },
+);
+
 it('limits the number of streams, and frees the place of a reader that leaves', async () => {
   const api = await serve({ limits: { httpEventStreamsMax: 1 } });
   const reader = await watch(api, 'key=k');

@@ -8,7 +8,7 @@ import { described, int64, integer, object, string } from '../schema.ts';
 import { beforeWrite, keyHeaders } from '../session.ts';
 import { expiryOptions, expiryQuery, guardOptions, versionHeaders, writeQuery } from './options.ts';
 
-const delta = parsed('A 64-bit integer, which may be negative. Default: 1.', { type: 'integer' }, (text, name) =>
+const delta = parsed('A 64-bit integer, which may be negative. Default: 1.', int64.json, (text, name) =>
   int64.parse(text, name),
 );
 

@@ -32,7 +32,7 @@ const operation = described(
       keepTtl: boolean,
     },
   ),
-  '`put` needs a value. `add` takes `delta` (default 1), `min` and `max`. Both take one of `ttlMs`, `lease` and `keepTtl`.',
+  '`put` needs a value. `add` takes `delta` (default 1), `min` and `max`, each also as a string of digits. Both take one of `ttlMs`, `lease` and `keepTtl`.',
 );
 
 const expiryFields = ['ttlMs', 'lease', 'keepTtl'];

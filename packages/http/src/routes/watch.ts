@@ -4,17 +4,21 @@
  * Invariant: from the first event on, the last id that a reader has seen resumes the stream at any node without a gap or a duplicate,
  * or else with a `reset`.
  */
+import type { IncomingMessage } from 'node:http';
 import type { Watch, WatchEvent, WatchOptions } from '@kvorum/client';
 import { DEFAULT_TIMEOUT_MS, KvorumError } from '@kvorum/client';
 import type { Settings } from '@kvorum/common';
-import { badRequest } from '../errors.ts';
+import { badRequest, errorReply } from '../errors.ts';
 import type { ServerEvent } from '../event-streams.ts';
 import { EventStreams } from '../event-streams.ts';
 import { bytesField } from '../json-bytes.ts';
 import * as parameter from '../parameters.ts';
+import type { Reply } from '../reply.ts';
 import type { QueryOf, Route } from '../route.ts';
 import { route } from '../route.ts';
 
+const PATH = '/v1/watch';
+const RECONNECT_MS = 1000;
 /** Node.js accepts 16 KiB of headers. A cursor grows with the partitions and, until `synced`, with the length of the keys. */
 const ID_CHARACTERS_MAX = 14_000;
 /** Stands for a cursor that would not fit into a request. A stream that resumes from it starts over. */
@@ -35,7 +39,7 @@ export function watchRoute(settings: Settings): Route {
   const streams = new EventStreams(settings);
   return route({
     method: 'GET',
-    path: '/v1/watch',
+    path: PATH,
     id: 'watch',
     summary: 'Follow the changes of a key or prefix',
     query,
@@ -71,6 +75,20 @@ export function watchRoute(settings: Settings): Route {
       return undefined;
     },
   });
+}
+
+/**
+ * An EventSource reconnects when a stream ends, but closes permanently at any status other than 200. So instead of a 503 it gets a
+ * stream that ends at once, with the reason in a comment. Undefined for other requests and other errors.
+ */
+export function reconnectReply({ method, url = '', headers }: IncomingMessage, error: unknown): Reply | undefined {
+  const reconnects = headers.accept === 'text/event-stream' || Boolean(headers['last-event-id']);
+  if (!reconnects || method !== 'GET' || !url.startsWith(`${PATH}?`)) return undefined;
+  const refusal = errorReply(error);
+  if (refusal.status !== 503) return undefined;
+  // No empty line follows, because it would make some readers forget the last event's id.
+  const body = `retry: ${RECONNECT_MS}\n: ${String(refusal.body)}`;
+  return { status: 200, headers: { ...refusal.headers, 'content-type': 'text/event-stream' }, body };
 }
 
 function selectionOf({ key, prefix }: QueryOf<typeof query>): WatchOptions {
