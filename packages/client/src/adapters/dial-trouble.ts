@@ -20,6 +20,9 @@ export interface DialTrouble {
 /** What ws says when the other end does not speak websocket as it should. */
 const foreignHandshake = /^(?:Parse Error|Invalid Upgrade header|Invalid Sec-WebSocket|Server sent|Unexpected server)/;
 
+const NO_UPGRADE =
+  'a proxy dropped the WebSocket upgrade; configure it to use HTTP/1.1 and to forward the Upgrade and Connection headers';
+
 export function explainDialError(error: Error, localPort: number | undefined): DialTrouble {
   const code = 'code' in error && typeof error.code === 'string' ? error.code : '';
   switch (code) {
@@ -54,17 +57,37 @@ export function explainDialError(error: Error, localPort: number | undefined): D
 
 /** `body` is what a server said that answered the handshake with an http status, if it is one of ours. */
 export function explainStatus(status: number, body: string): DialTrouble {
-  const said = /^[\x20-\x7e]{1,300}$/.test(body) && !body.startsWith('<') ? body : '';
+  // The second form is that of releases before 0.3.
+  if (/without its WebSocket upgrade|there is nothing at \/client;/.test(body))
+    return { reason: NO_UPGRADE, refused: true };
+  const said = /^[\x20-\x7e]{1,300}$/.test(body) ? body : '';
+  if (status === 502 && said.startsWith('cannot relay')) return { reason: said, refused: true, targetIsDown: true };
+  // A server refuses with a sentence in plain text, and only with these statuses.
+  if (/^(?:$|<|\{)/.test(body) || ![400, 401, 403, 404, 421, 426, 503].includes(status))
+    return explainProxy(status, body);
   const requiresTls = status >= 400 && status < 500 && /\bTLS\b/.test(said);
   if (status === 401 || status === 403 || requiresTls) {
     return { reason: `access denied${said && `: ${said}`}`, refused: true, isDenied: true };
   }
   if (status === 426) return explainOtherVersion(said);
   if (status === 421) return { reason: `the server rejected the host name${said && `: ${said}`}`, refused: true };
-  if (status === 502 && said.startsWith('cannot relay')) return { reason: said, refused: true, targetIsDown: true };
   if (status === 503)
     return { reason: `the server is not accepting connections${said && `: ${said}`}`, refused: false };
   return { reason: `not a Kvorum server (HTTP status ${status})`, refused: true };
+}
+
+/** An answer that no Kvorum server gives. The title of an HTML page often has the cause. */
+function explainProxy(status: number, body: string): DialTrouble {
+  const title = /<(?:title|h1)>(?:\d{3} )?([\w .,'-]{1,100})</i.exec(body)?.[1];
+  const answered = `answered with HTTP status ${status}${title === undefined ? '' : ` (${title})`}`;
+  if (status >= 502 && status <= 504)
+    return { reason: `a proxy ${answered}; check that it can reach a running node`, refused: false };
+  if (status === 401 || status === 403 || status === 407)
+    return { reason: `a proxy or web server ${answered}; check its access rules`, refused: true, isDenied: true };
+  return {
+    reason: `a proxy or web server ${answered}; check the address, whether it needs TLS, and that it forwards WebSockets`,
+    refused: status < 500 && status !== 408 && status !== 429,
+  };
 }
 
 /** A server that refuses a version says which one it speaks. */

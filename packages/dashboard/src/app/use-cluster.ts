@@ -5,7 +5,7 @@
  */
 import { useEffect, useState } from 'preact/hooks';
 import type { ClusterView } from '../view/cluster-view.ts';
-import { ApiError, get } from './api.ts';
+import { ApiError, get, ProxyError } from './api.ts';
 import type { History } from './history.ts';
 import { NO_HISTORY, record } from './history.ts';
 import { delay, whileVisible } from './while-visible.ts';
@@ -41,8 +41,7 @@ export function useCluster(): ClusterState {
             if (signal.aborted) return;
             if (error instanceof ApiError && (error.status === 401 || error.status === 403))
               return setState({ history: NO_HISTORY, refusal: error.message });
-            const failure = error instanceof ApiError ? `gives no view: ${error.message}` : 'does not answer';
-            setState((last) => ({ ...last, failure }));
+            setState((last) => ({ ...last, failure: explain(error) }));
           }
           await interval;
         }
@@ -50,4 +49,9 @@ export function useCluster(): ClusterState {
     [],
   );
   return state;
+}
+
+function explain(error: unknown): string {
+  if (error instanceof ProxyError) return `cannot be reached: ${error.message}`;
+  return error instanceof ApiError ? `gives no view: ${error.message}` : 'does not answer';
 }

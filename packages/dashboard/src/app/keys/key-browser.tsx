@@ -1,7 +1,7 @@
 /** Keys by prefix, a page at a time. State: the prefix, the names of the pages up to the shown one, and the key being edited. */
 import type { JSX } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
-import { ApiError, statusOf } from '../api.ts';
+import { ApiError, ProxyError, statusOf } from '../api.ts';
 import { Badge } from '../badge.tsx';
 import { formatBytes } from '../format.ts';
 import { Pager } from '../pager.tsx';
@@ -118,6 +118,7 @@ function KeyTable({
 }
 
 function explain(error: unknown): string {
+  if (error instanceof ProxyError) return `Keys cannot be listed: ${error.message}.`;
   if (!(error instanceof ApiError)) return 'Keys cannot be listed: the node does not answer.';
   return error.status === 403
     ? `This token may not list these keys (${error.message}). If it is limited to prefixes, enter one as the filter.`

@@ -6,12 +6,11 @@
  */
 import type { JSX } from 'preact';
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
-import { ApiError } from '../api.ts';
 import { BytesText } from './bytes-text.tsx';
 import type { Bytes } from './bytes.ts';
 import { fromHex, fromText, toHex, toText } from './bytes.ts';
 import type { Entry, Stored } from './key-api.ts';
-import { readKey, swapKey } from './key-api.ts';
+import { explainWriteError, readKey, swapKey } from './key-api.ts';
 
 interface Props {
   /** Absent for a new key. */
@@ -43,7 +42,7 @@ export function KeyEditor({ entry, prefix, isReadOnly, onClose }: Props): JSX.El
       setBase(stored);
       setProblem(<Conflict stored={stored} isNew={base === undefined} />);
     } catch (error) {
-      setProblem(explain(error));
+      setProblem(explainWriteError(error));
     } finally {
       setPhase('editing');
     }
@@ -146,11 +145,4 @@ function Conflict({ stored, isNew }: { readonly stored: Stored | undefined; read
 function draftOf(value: Bytes): { readonly text: string; readonly isHex: boolean } {
   const text = toText(value);
   return { text: text ?? toHex(value), isHex: text === undefined };
-}
-
-function explain(error: unknown): string {
-  if (error instanceof ApiError && error.status === 403) return `This token may not write this key: ${error.message}`;
-  if (error instanceof ApiError && (error.status < 500 || error.status === 503))
-    return `Nothing was written: ${error.message}`;
-  return 'The write was not confirmed and may have been applied. Trying again is safe: it cannot be applied twice.';
 }

@@ -31,7 +31,9 @@ export function readRefusal(request: ClientRequest, response: IncomingMessage, d
     request.destroy();
     const said = body.trim();
     const readable = /^[\x20-\x7e]{1,500}$/.test(said) && !said.startsWith('<');
-    const reason = readable ? said : `not a Kvorum server (http status ${response.statusCode ?? 0})`;
+    const status = response.statusCode ?? 0;
+    const other = status >= 502 && status <= 504 ? 'a proxy cannot reach the node' : 'not a Kvorum server';
+    const reason = readable ? said : `${other} (http status ${status})`;
     done({ reason, code: readable ? codeOf(response.statusCode, reason) : undefined });
   });
 }
