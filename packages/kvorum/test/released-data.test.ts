@@ -9,9 +9,10 @@ import { LocalCluster } from '@kvorum/local';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { temporaryDirectory } from '../../cli/test/temporary-directory.ts';
 import type { Contents } from '../../migrate/test/fixture.ts';
-import { fingerprint, hex, unpack } from '../../migrate/test/fixture.ts';
+import { extract, fingerprint, fixturePath, hex, unpack } from '../../migrate/test/fixture.ts';
 
 const PROGRAM = fileURLToPath(new URL('../bin/kvorum.js', import.meta.url));
+const YEAR_MS = 365 * 24 * 60 * 60 * 1000;
 let cwd: string;
 const at = (name: string) => path.join(cwd, '.kvorum/local', name);
 beforeEach(() => {
@@ -47,7 +48,7 @@ async function served(
   }
 }
 
-it.each([4, 5])('opens directories of format %i, with a session token of format 1', async (format) => {
+it.each([4, 5, 6])('opens directories of format %i, with a session token of format 1', async (format) => {
   const expected = unpack(`format-${format}`, at('.'));
   expect(readdirSync(at('n1/state')).join()).toContain('table-');
   expect(await served(at('.'), { after: readFileSync(at('session-token'), 'utf8') })).toEqual(expected);
@@ -69,7 +70,6 @@ it('restores a backup of format 1', async () => {
 });
 
 describe('the fixture with TTLs, leases and locks', () => {
-  const YEAR_MS = 365 * 24 * 60 * 60 * 1000;
   const withoutLeased = (contents: Contents): Contents =>
     Object.fromEntries(Object.entries(contents).filter(([key]) => !Buffer.from(key, 'hex').includes('/leased/')));
 
@@ -127,6 +127,51 @@ it('repeats the responses that the fixture holds for idempotency keys', async ()
     }
   };
   expect(await served(at('.'), { prepare })).toEqual(expected);
+});
+
+describe('the data of release bef07cfe', () => {
+  const TTL_KEYS = ['ttl/1', 'ttl/2', '{t}/ttl'];
+
+  function expectedValues(counter: number): Map<string, string> {
+    const values = new Map<string, string>();
+    for (let i = 0; i < 3000; i += 1) {
+      const key = [`k${i}`, `{u${i % 7}}/${i}`, Uint8Array.of(255, 0, i >> 8, i & 255)][i % 3] ?? '';
+      if (i % 10 !== 0) values.set(hex(Buffer.from(key)), hex(Uint8Array.of(0, 254, i >> 8, i & 255)));
+    }
+    const texts = {
+      'ttl/1': 'one',
+      'ttl/2': 'two',
+      '{t}/ttl': 'three',
+      '{t}/note': 'txn',
+      '{t}/counter': `${counter}`,
+    };
+    for (const [key, text] of Object.entries(texts)) values.set(hex(Buffer.from(key)), hex(Buffer.from(text)));
+    return values;
+  }
+
+  async function expectTtls(client: Client): Promise<void> {
+    for (const key of TTL_KEYS) expect(((await client.ttl(key))?.expiresInMs ?? 0) / YEAR_MS).toBeCloseTo(1);
+  }
+
+  it('opens whole after replica moves and a kill, and finalizes', async () => {
+    extract('bef07cfe-killed', cwd);
+    for (const place of [0, 1, 2, 3]) renameSync(path.join(cwd, `d2500${place}`), at(`n${place + 1}`));
+    const prepare = async (client: Client): Promise<void> => {
+      expect(await client.verify()).toMatchObject({ keys: 2705, differing: 0 });
+      expect(readFileSync(at('n4/FORMAT'), 'utf8')).toBe('5\n');
+      expect(await client.cluster.finalize()).toEqual({ clusterVersion: 3, changed: true });
+      await expectTtls(client);
+    };
+    expect(valuesOf(await served(at('.'), { prepare }))).toEqual(expectedValues(42));
+  });
+
+  it('restores whole from a backup', async () => {
+    const prepare = async (client: Client): Promise<void> => {
+      expect(await client.restore(() => createReadStream(fixturePath('bef07cfe.backup')))).toBe(2705);
+      await expectTtls(client);
+    };
+    expect(valuesOf(await served(at('.'), { prepare }))).toEqual(expectedValues(41));
+  });
 });
 
 describe('kvorum local', () => {

@@ -9,10 +9,15 @@ export type Contents = Record<string, { version: number; value: string }>;
 
 export const hex = (bytes: Uint8Array) => Buffer.from(bytes).toString('hex');
 
+export const fixturePath = (file: string) => fileURLToPath(new URL(`../../../fixtures/${file}`, import.meta.url));
+
+export function extract(name: string, directory: string): void {
+  execFileSync('tar', ['-xzf', fixturePath(`${name}.tar.gz`), '-C', directory]);
+}
+
 /** Returns the keys that the fixture holds. */
 export function unpack(name: string, directory: string): Contents {
-  const archive = fileURLToPath(new URL(`../../../fixtures/${name}.tar.gz`, import.meta.url));
-  execFileSync('tar', ['-xzf', archive, '-C', directory]);
+  extract(name, directory);
   return JSON.parse(readFileSync(path.join(directory, 'expected.json'), 'utf8')) as Contents;
 }
 
