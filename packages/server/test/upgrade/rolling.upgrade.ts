@@ -1,10 +1,11 @@
 /**
- * The procedure of docs/operations/upgrades.md, on real servers and clients of the previous release and of this checkout.
+ * The procedure of docs/operations/upgrades.md, on real servers and clients of this checkout and of earlier releases.
  */
 import { cpSync, readFileSync, rmSync } from 'node:fs';
 import path from 'node:path';
 import { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
+import type { Client } from '@kvorum/client';
 import { formatAddress } from '@kvorum/common';
 import { checkHistory } from '@kvorum/linearizability';
 import { beforeAll, expect, it } from 'vitest';
@@ -16,10 +17,12 @@ import { loadClient, RecordedLoad } from '../process/support/recorded-load.ts';
 import { Release } from '../process/support/release.ts';
 
 const { current } = Release;
+const OPERATIONS_PER_STEP = 1000;
 let previous: Release;
+let oldest: Release;
 
 beforeAll(async () => {
-  previous = await Release.build('b16603c');
+  [previous, oldest] = await Promise.all([Release.previous(), Release.oldest()]);
 });
 
 const seed = (cluster: Cluster) => formatAddress(cluster.address(0));
@@ -27,8 +30,8 @@ const directory = (cluster: Cluster, place: number) => cluster.bench.directory(`
 const formats = (cluster: Cluster) =>
   cluster.servers.map((_, place) => Number(readFileSync(path.join(directory(cluster, place), 'FORMAT'), 'utf8')));
 const admin = (cluster: Cluster, ...args: string[]) => current.kvorum('cluster', ...args, '-s', seed(cluster));
-const status = async (cluster: Cluster): Promise<unknown> =>
-  JSON.parse((await admin(cluster, 'status', '--json')).output);
+const status = async (cluster: Cluster, release = current): Promise<unknown> =>
+  JSON.parse((await release.kvorum('cluster', 'status', '--json', '-s', seed(cluster))).output);
 
 function start(cluster: Cluster, place: number, release: Release, ...flags: string[]) {
   return (cluster.servers[place] = cluster.bench.startScript(
@@ -57,45 +60,94 @@ async function connect(cluster: Cluster, release: Release, after?: string) {
   return client;
 }
 
+/** Puts the cluster under load from two clients of each release. */
+async function startLoad(cluster: Cluster) {
+  const releases = [oldest, oldest, previous, previous, current, current];
+  const clients = await Promise.all(releases.map((release) => connect(cluster, release)));
+  const load = new RecordedLoad(clients.map(loadClient), { keys: 25, pauseMs: 1 });
+  cluster.bench.atEnd(() => load.stop());
+  await load.progress(OPERATIONS_PER_STEP, 60_000);
+  return {
+    step: async (place: number, release: Release) => {
+      await restart(cluster, place, release);
+      await load.progress(OPERATIONS_PER_STEP, 60_000);
+    },
+    check: async () => {
+      await load.stop();
+      print(
+        `${load.calls.length} operations, ${load.unanswered} failed, the longest took ${Math.round(load.longestMs)} ms`,
+      );
+      expect(load.unanswered).toBe(0);
+      expect(checkHistory(load.calls).verdict).toBe('linearizable');
+      expect((await cluster.statuses()).map(({ badFrames }) => badFrames)).toEqual([0, 0, 0]);
+    },
+  };
+}
+
+/** Starts a watch, a lease and a lock. The returned function checks that they are intact. */
+async function coordinate(client: Client) {
+  const watch = client.watch({ key: 'watched' });
+  const lease = await client.lease({ ttlMs: 30_000 });
+  await client.put('leased', 'v', { lease });
+  await client.put('expiring', 'v', { ttlMs: 3_600_000 });
+  const held = await client.mutex('lock', { ttlMs: 30_000 }).acquire();
+  return async () => {
+    expect(await client.leases.get(lease.id)).toMatchObject({ keyCount: 1 });
+    expect((await client.ttl('expiring'))?.expiresInMs).toBeLessThan(3_600_000);
+    await client.atomic().put('{lock}/a', '1').add('{lock}/b', 1).commit();
+    await client.put('{lock}/a', '2', { guard: held });
+    await client.put('watched', 'v');
+    for await (const event of watch) if (event.type === 'put') return expect(event.text).toBe('v');
+    expect.unreachable('the watch ended');
+  };
+}
+
 it('upgrades node by node under load, with one rollback', async () => {
   const cluster = await form(previous, previous, previous);
-  const clients = [previous, previous, previous, previous, previous, previous, current, current];
-  const connected = await Promise.all(clients.map((release) => connect(cluster, release)));
-  const load = new RecordedLoad(connected.map(loadClient), { keys: 25, pauseMs: 1 });
-  cluster.bench.atEnd(() => load.stop());
-  const step = async (place: number, release: Release) => {
-    await restart(cluster, place, release);
-    await load.progress(2000, 60_000);
-  };
-  await load.progress(1000);
-  expect(await status(cluster)).toMatchObject({ clusterVersion: 1, upgrade: 'none', releases: { n1: '0.1.0' } });
+  const expectCoordination = await coordinate(await connect(cluster, previous));
+  const { step, check } = await startLoad(cluster);
+  expect(await status(cluster)).toMatchObject({ clusterVersion: 2, upgrade: 'none', releases: { n1: '0.2.0' } });
+  expect(await admin(cluster, 'finalize')).toEqual({ status: 0, output: 'OK the cluster version is already 2\n' });
 
   await step(0, current);
   await step(1, current);
   await step(0, previous);
   await step(2, current);
-  expect(await status(cluster)).toMatchObject({ clusterVersion: 1, upgrade: 'in-progress' });
-  const early = await admin(cluster, 'finalize', '--json');
-  expect(JSON.parse(early.output)).toMatchObject({ error: { code: 'unsupported-version', outcome: 'not-applied' } });
-  expect(early.status).toBe(2);
+  for (const release of [previous, current]) {
+    expect(await status(cluster, release)).toMatchObject({ clusterVersion: 2, upgrade: 'in-progress' });
+    const early = await release.kvorum('cluster', 'finalize', '--json', '-s', seed(cluster));
+    expect(JSON.parse(early.output)).toMatchObject({ error: { code: 'unsupported-version', outcome: 'not-applied' } });
+    expect(early.status).toBe(2);
+  }
   await step(0, current);
-  expect(await status(cluster)).toMatchObject({ clusterVersion: 1, upgrade: 'ready' });
-  expect(formats(cluster)).toEqual([4, 4, 4]);
-
-  expect(await admin(cluster, 'finalize')).toEqual({ status: 0, output: 'OK the cluster version is now 2\n' });
+  expect(await status(cluster)).toMatchObject({ clusterVersion: 2, upgrade: 'ready' });
   expect(formats(cluster)).toEqual([5, 5, 5]);
-  expect(await admin(cluster, 'finalize')).toEqual({ status: 0, output: 'OK the cluster version is already 2\n' });
-  await step(1, current);
-  expect(await status(cluster)).toMatchObject({ clusterVersion: 2, upgrade: 'none' });
 
-  await load.stop();
-  print(
-    `${load.calls.length} operations, ${load.unanswered} failed, the longest took ${Math.round(load.longestMs)} ms`,
-  );
-  expect(load.unanswered).toBe(0);
-  expect(checkHistory(load.calls).verdict).toBe('linearizable');
-  expect((await cluster.statuses()).map(({ badFrames }) => badFrames)).toEqual([0, 0, 0]);
+  expect(await admin(cluster, 'finalize')).toEqual({ status: 0, output: 'OK the cluster version is now 3\n' });
+  expect(formats(cluster)).toEqual([6, 6, 6]);
+  expect(await admin(cluster, 'finalize')).toEqual({ status: 0, output: 'OK the cluster version is already 3\n' });
+  await step(1, current);
+  for (const release of [previous, current])
+    expect(await status(cluster, release)).toMatchObject({ clusterVersion: 3, upgrade: 'none' });
+
+  await check();
+  await expectCoordination();
   expect(await previous.kvorum('client', '-s', seed(cluster), 'verify')).toMatchObject({ status: 0 });
+});
+
+it('upgrades directly from the oldest release under load, with one rollback', async () => {
+  const cluster = await form(oldest, oldest, oldest);
+  await expectEveryCall(cluster, current, oldest);
+  const { step, check } = await startLoad(cluster);
+  await step(0, current);
+  await step(1, current);
+  await step(0, oldest);
+  await step(2, current);
+  await step(0, current);
+  expect(formats(cluster)).toEqual([4, 4, 4]);
+  expect(await admin(cluster, 'finalize')).toEqual({ status: 0, output: 'OK the cluster version is now 3\n' });
+  expect(formats(cluster)).toEqual([6, 6, 6]);
+  await check();
 });
 
 it('replaces a node with either binary before finalize, and rolls the replacement back', async () => {
@@ -110,8 +162,7 @@ it('replaces a node with either binary before finalize, and rolls the replacemen
     const { node } = await cluster.server(2).status();
     await cluster.server(2).end('SIGKILL');
     rmSync(directory(cluster, 2), { recursive: true });
-    const recovered = replacement === previous ? /votes in all of its groups/ : /voting resumed in all groups/;
-    await start(cluster, 2, replacement, '--replace', `n${node}`).logged(recovered, 60_000);
+    await start(cluster, 2, replacement, '--replace', `n${node}`).logged(/voting resumed in all groups/, 60_000);
     await restart(cluster, 2, previous);
   }
   expect(await (await connect(cluster, current)).verify()).toMatchObject({ keys: 1, differing: 0 });
@@ -123,17 +174,18 @@ it('finalizes only with every member up, and refuses the previous binary afterwa
   await cluster.server(2).end('SIGTERM');
   const refused = await admin(cluster, 'finalize', '--timeout', '1500');
   expect(refused.output).toMatch(/cannot reach n\d; start every member/);
-  expect(formats(cluster)).toEqual([4, 4, 4]);
+  expect(formats(cluster)).toEqual([5, 5, 5]);
   const copy = cluster.bench.directory('before-finalize');
   cpSync(directory(cluster, 2), copy, { recursive: true });
   await restart(cluster, 2, current);
-  expect(await admin(cluster, 'finalize')).toMatchObject({ status: 0 });
+  const finalized = await previous.kvorum('cluster', 'finalize', '-s', seed(cluster));
+  expect(finalized).toEqual({ status: 0, output: 'OK the cluster version is now 3\n' });
 
   await cluster.server(2).end('SIGTERM');
   for (const [dataDir, reason] of [
-    [directory(cluster, 2), /has format 5/],
-    [copy, /cluster version 2, and this node's binary supports only 1/],
-    [cluster.bench.directory('empty'), /cluster version 2, and this node's binary supports only 1/],
+    [directory(cluster, 2), /has format 6/],
+    [copy, /cluster version 3, and this node's binary supports only 2/],
+    [cluster.bench.directory('empty'), /cluster version 3, and this node's binary supports only 2/],
   ] as const) {
     const server = start(cluster, 2, previous, '--data-dir', dataDir);
     expect(await server.exit()).toMatchObject({ code: 1 });
@@ -141,7 +193,7 @@ it('finalizes only with every member up, and refuses the previous binary afterwa
   }
   // A member that missed the decision learns of it from its peers.
   const late = start(cluster, 2, current, '--data-dir', copy);
-  await until('cluster version 2', 15_000, async () => (await late.status()).clusterVersion === 2);
+  await until('cluster version 3', 15_000, async () => (await late.status()).clusterVersion === 3);
   await cluster.healthy();
 });
 
@@ -153,9 +205,17 @@ it('does not bootstrap a new cluster with the previous binary', async () => {
   expect(server.output).toContain('install the release of Kvorum that the other nodes run');
 });
 
-it.each(['new client, old servers', 'old client, new servers'])('serves every call: %s', async (name) => {
-  const [ofClient, ofServers] = name.startsWith('new') ? [current, previous] : [previous, current];
-  const cluster = await form(ofServers, ofServers, ofServers);
+it('serves every call of the current client on servers of the previous release', async () => {
+  await expectEveryCall(await form(previous, previous, previous), current, previous);
+});
+
+it('serves every call of the older clients on current servers', async () => {
+  const cluster = await form(current, current, current);
+  for (const release of [oldest, previous]) await expectEveryCall(cluster, release, current);
+});
+
+/** The cluster is empty before and after. */
+async function expectEveryCall(cluster: Cluster, ofClient: Release, ofServers: Release) {
   const client = await connect(cluster, ofClient);
   await client.put('a', '1');
   expect(await client.cas('a', { expected: '1' }, '2')).toMatchObject({ applied: true });
@@ -171,4 +231,5 @@ it.each(['new client, old servers', 'old client, new servers'])('serves every ca
   expect(await client.restore(() => Readable.from([backup]))).toBe(2);
   expect(await client.count()).toBe(2);
   expect((await ofClient.kvorum('client', '-s', seed(cluster), 'status')).output).toContain('3 of 3 up');
-});
+  for (const key of ['a', 'b']) await client.delete(key);
+}

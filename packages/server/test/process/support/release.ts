@@ -20,8 +20,18 @@ export class Release {
     this.#root = root;
   }
 
+  /** Release 0.2.0. */
+  static previous(): Promise<Release> {
+    return Release.#build('bef07cfe');
+  }
+
+  /** The oldest release whose clients and clusters are supported. */
+  static oldest(): Promise<Release> {
+    return Release.#build('b16603c');
+  }
+
   /** Builds the commit with its own lock file, and keeps the result for the next run. */
-  static async build(commit: string): Promise<Release> {
+  static async #build(commit: string): Promise<Release> {
     const root = path.join(ROOT, '.kvorum', 'releases', commit);
     const built = path.join(root, 'BUILT');
     if (!existsSync(built)) {
@@ -33,8 +43,10 @@ export class Release {
         },
       );
       await run('tar', ['-xf', 'source.tar'], { cwd: root });
-      await run('npm', ['ci', '--ignore-scripts', '--prefer-offline'], { cwd: root });
-      await run('npm', ['run', 'build'], { cwd: root });
+      await run('npm', ['ci', '--ignore-scripts', '--prefer-offline', '--no-audit'], { cwd: root });
+      // The two steps of `npm run build`, without type checking, which does not affect the output.
+      await run(process.execPath, ['node_modules/typescript/bin/tsc', '--build', '--noCheck'], { cwd: root });
+      await run(process.execPath, ['scripts/bundle.js'], { cwd: root });
       writeFileSync(built, '');
     }
     return new Release(root);
