@@ -9,6 +9,9 @@
  * Szekeres, "Recovering Shared Objects Without Stable Storage", DISC 2017).
  *
  * At least a majority must remember everything: what was chosen is in one of their logs. So of more there is no way back.
+ *
+ * A newcomer has never voted in this configuration. It only has to rule out that it voted in the next one, so it needs no more than a
+ * majority: that intersects the quorum of any decided stop-sign. The member that it replaces may be dead.
  */
 import type { NodeId } from '@kvorum/common';
 import { majorityOf } from '../quorum.ts';
@@ -25,6 +28,7 @@ const PATIENCE_ROUNDS = 30;
 export class Learner {
   readonly #others: readonly NodeId[];
   readonly #majority: number;
+  readonly #answersMin: number;
   readonly #run: number;
   readonly #answers = new Map<NodeId, Recalled>();
   /** Of the leader that it follows. */
@@ -35,6 +39,8 @@ export class Learner {
   /** `run`: a number that this member never had before, so that no answer to an earlier question counts. */
   constructor(others: readonly NodeId[], members: number, run: number) {
     this.#majority = majorityOf(members);
+    const isNewcomer = others.length === members;
+    this.#answersMin = isNewcomer ? this.#majority : others.length;
     this.#others = others;
     this.#run = run;
   }
@@ -92,7 +98,7 @@ export class Learner {
   /** The highest ballot that anybody has promised, and how much its leader has sent at the most; undefined while that is not known. */
   #highest(): { readonly ballot: Ballot; readonly sentLength: number } | undefined {
     const whole = [...this.#answers.values()].filter((answer) => answer.isWhole);
-    if (this.#answers.size < this.#others.length || whole.length < this.#majority) return undefined;
+    if (this.#answers.size < this.#answersMin || whole.length < this.#majority) return undefined;
     const { ballot } = whole.reduce((a, b) => (compareBallots(b.ballot, a.ballot) > 0 ? b : a));
     // Of one that does not lead any more nobody can tell what it has sent.
     const { sentLength = Infinity } =
