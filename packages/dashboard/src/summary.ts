@@ -22,7 +22,7 @@ export interface Observation {
 }
 
 export function summarize({ own, layout, answers, events, nowMs }: Observation): ClusterView {
-  const state = own.state === 'forming' || own.state === 'spare' ? own.state : 'member';
+  const state = own.state === 'forming' || own.state === 'spare' || own.state === 'removed' ? own.state : 'member';
   const spares = answers.flatMap(({ status }) => status?.spares ?? []).map(({ address }) => address);
   const base = {
     seenFrom: { id: state === 'member' ? own.node : 0, address: own.address, state } as const,

@@ -157,12 +157,13 @@ export class ServerProcess {
   /** Whether `cluster drain` or self-healing has removed the node. It then only directs clients to the members. @internal */
   async isRemoved(): Promise<boolean> {
     const status = await this.status();
-    return status?.state === 'spare' && status.node !== 0;
+    return status?.state === 'removed' || (status?.state === 'spare' && status.node !== 0);
   }
 
   /** Whether the node knows the cluster and is no member of it. @internal */
   async isSpare(): Promise<boolean> {
-    return (await this.status())?.state === 'spare';
+    const status = await this.status();
+    return status?.state === 'spare' || status?.state === 'removed';
   }
 
   async status(): Promise<Status | undefined> {

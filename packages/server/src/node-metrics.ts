@@ -5,7 +5,7 @@ import type { Gauge, Metrics, NodeId } from '@kvorum/common';
 import { marksPassed, nodeName } from '@kvorum/common';
 import type { NodeView } from './node-view.ts';
 
-const states = ['forming', 'spare', 'member', 'stopping'] as const;
+const states = ['forming', 'spare', 'member', 'removed', 'stopping'] as const;
 type State = (typeof states)[number];
 
 export class NodeMetrics {

@@ -8,7 +8,9 @@ import type { Node } from './core/index.ts';
 export interface NodeView {
   readonly node: NodeId;
   readonly clusterId: string;
-  readonly state: 'forming' | 'spare' | 'member';
+  readonly state: 'forming' | 'spare' | 'member' | 'removed';
+  /** Why the node does not get into its cluster. */
+  readonly joinProblem?: string | undefined;
   readonly groups: readonly GroupLeader[];
 }
 

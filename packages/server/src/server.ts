@@ -17,6 +17,7 @@ import {
 import type { DataDirectory } from './adapters/storage/data-directory.ts';
 import { claimDirectory } from './adapters/storage/data-directory.ts';
 import { checkDataFormat, raiseDataFormat } from './adapters/storage/format-file.ts';
+import { fileDisposal } from './adapters/storage/removed-data.ts';
 import type { Storages } from './adapters/storage/storages.ts';
 import { openStorages } from './adapters/storage/storages.ts';
 import { systemClock } from './adapters/process/system-clock.ts';
@@ -155,6 +156,7 @@ async function startServer(flags: ServerFlags, logger: ThrottledLogger): Promise
       logStorage: storages.log,
       stateStorage: storages.state,
       nodeRecords: storages.records,
+      disposal: fileDisposal(directory.path, storages, logger, onStorageFailure),
       metrics,
     },
     {
@@ -297,14 +299,10 @@ function pageSources({ loop }: ProcessMetrics, collect: () => void): PageSources
         turnMsMax: settings.timings.turnMsMax,
         storageFailure: running.storageFailure,
       }),
-    readiness: () => readinessChecks({ state: running.node && viewOf(running.node).state, stopping }),
+    readiness: () => readinessChecks({ state: undefined, ...(running.node && viewOf(running.node)), stopping }),
     health: () => {
       const view = running.node && viewOf(running.node);
-      return healthChecks(
-        running.node?.healthy === true,
-        view?.groups ?? [],
-        view?.state === 'spare' && view.node !== 0,
-      );
+      return healthChecks(running.node?.healthy === true, view?.groups ?? [], view);
     },
     status: () => ({ ...running.node?.status(), pid: process.pid, droppedPeerFrames: running.transport?.dropped }),
     metrics: () => {

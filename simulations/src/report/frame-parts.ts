@@ -82,6 +82,10 @@ function peerPart(message: Exclude<PeerMessage, { type: 'commits' }>, { from, to
       return part('layout', NO_GROUP, 'a spare is waiting');
     case 'disk-full':
       return part('layout', NO_GROUP, 'disk full');
+    case 'silence-request':
+      return part('heartbeat', NO_GROUP, 'silence request');
+    case 'silence-reply':
+      return part('heartbeat', NO_GROUP, 'silence reply');
     case 'snapshot-request':
       return part('snapshot', message.group, `snapshot request, part ${message.part}`);
     case 'snapshot-retain':

@@ -494,6 +494,7 @@ export class World {
         logStorage: machine.disk.logStorage(disk),
         stateStorage: machine.disk.stateStorage(disk),
         nodeRecords: machine.disk.nodeRecords(disk),
+        disposal: { setAside: () => true, purge: () => undefined },
         metrics: machine.metrics,
       },
       {

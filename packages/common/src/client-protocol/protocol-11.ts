@@ -1,5 +1,5 @@
 /**
- * The dialect of client protocol 11, spoken by release 0.2.0.
+ * The dialect of client protocol 11, spoken by release 0.2.0. It knows the layout formats up to 3.
  */
 import type { ReplyBody, RequestBody } from './client-protocol.ts';
 
@@ -9,5 +9,8 @@ export const protocol11 = {
   upgradeRequest: (request: RequestBody): RequestBody =>
     request.type === 'check-in' ? { ...request, clusterVersionMax: 2 } : request,
 
-  downgradeReply: (reply: ReplyBody): ReplyBody => reply,
+  downgradeReply: (reply: ReplyBody): ReplyBody =>
+    reply.type === 'layout' && reply.layout?.removed
+      ? { ...reply, layout: { ...reply.layout, removed: undefined } }
+      : reply,
 };

@@ -8,7 +8,14 @@ import { DecodeError, OtherFormat } from '../codec.ts';
 import type { Address, GroupId, NodeId } from '../ids.ts';
 import { isHost } from '../ids.ts';
 import { NODES_MAX, PARTITIONS_MAX } from '../limits.ts';
-import { hasExtension, readExtension, writeExtension } from './layout-extension.ts';
+import {
+  hasExtension,
+  NAME_BYTES_MAX,
+  readExtension,
+  readRemoved,
+  writeExtension,
+  writeRemoved,
+} from './layout-extension.ts';
 import type { Layout, Routing } from './layout.ts';
 import { EPOCH_MAX } from './layout.ts';
 
@@ -16,8 +23,9 @@ const UNVERSIONED_FORMAT = 1;
 /** Adds the cluster version. */
 const VERSIONED_FORMAT = 2;
 /** Adds the fields of layout-extension.ts. */
-const LAYOUT_FORMAT = 3;
-const NAME_BYTES_MAX = 64;
+const EXTENDED_FORMAT = 3;
+/** Adds the removed nodes. */
+const LAYOUT_FORMAT = 4;
 
 const routings: readonly Routing[] = ['key', 'tag'];
 
@@ -32,9 +40,9 @@ export function readAddress(reader: Reader): Address {
 }
 
 export function writeLayout(writer: Writer, layout: Layout): void {
-  const isExtended = hasExtension(layout);
-  if (layout.clusterVersion === undefined) writer.u8(UNVERSIONED_FORMAT);
-  else writer.u8(isExtended ? LAYOUT_FORMAT : VERSIONED_FORMAT).uint(layout.clusterVersion);
+  const format = formatOf(layout);
+  writer.u8(format);
+  if (layout.clusterVersion !== undefined) writer.uint(layout.clusterVersion);
   writer.text(layout.clusterId).uint(layout.epoch, EPOCH_MAX).u8(routings.indexOf(layout.routing));
   writer.list(layout.nodes, (w, node) => {
     w.uint(node.id);
@@ -46,7 +54,14 @@ export function writeLayout(writer: Writer, layout: Layout): void {
       .text(group.protocol)
       .list(group.members, (inner, member) => inner.uint(member));
   });
-  if (isExtended && layout.clusterVersion !== undefined) writeExtension(writer, layout);
+  if (format >= EXTENDED_FORMAT) writeExtension(writer, layout);
+  if (format === LAYOUT_FORMAT) writeRemoved(writer, layout.removed ?? []);
+}
+
+function formatOf(layout: Layout): number {
+  if (layout.clusterVersion === undefined) return UNVERSIONED_FORMAT;
+  if (layout.removed !== undefined) return LAYOUT_FORMAT;
+  return hasExtension(layout) ? EXTENDED_FORMAT : VERSIONED_FORMAT;
 }
 
 /** Throws a DecodeError for what is no layout, or not one that a cluster can have. */
@@ -70,7 +85,8 @@ export function readLayout(reader: Reader): Layout {
       members: r.list(NODES_MAX, (inner) => inner.uint()),
     })),
   };
-  const layout = format === LAYOUT_FORMAT ? readExtension(reader, base) : base;
+  const extended = format >= EXTENDED_FORMAT ? readExtension(reader, base) : base;
+  const layout = format === LAYOUT_FORMAT ? { ...extended, removed: readRemoved(reader) } : extended;
   const problem = layoutProblem(layout);
   if (problem !== undefined) throw new DecodeError(problem);
   return layout;

@@ -1,17 +1,20 @@
 /**
- * The fields that layout format 3 appends to format 2: zones, configurations, and the change in progress. Stateless.
+ * The fields that layout format 3 appends to format 2: zones, configurations, and the change in progress. Format 4 also appends the
+ * removed nodes. Stateless.
  *
  * Invariant: an absent field is encoded as zero or as empty text and is absent again after decoding, so equal layouts have equal bytes.
  */
 import type { Reader, Writer } from '../codec.ts';
 import { readKind } from '../key-value/fields.ts';
 import { NODES_MAX, ZONE_BYTES_MAX } from '../limits.ts';
-import type { GroupLayout, Layout, NodeLayout } from './layout.ts';
+import type { GroupLayout, Layout, NodeLayout, RemovedNode } from './layout.ts';
 import { EPOCH_MAX } from './layout.ts';
 
+export const NAME_BYTES_MAX = 64;
 const FAILURE_BYTES_MAX = 1024;
 
-const leavingKinds = ['none', 'drained', 'dead', 'lost'] as const;
+const removalReasons = ['drained', 'dead', 'lost'] as const;
+const leavingKinds = ['none', ...removalReasons] as const;
 const moveKinds = ['none', 'planned', 'copying', 'cancelled'] as const;
 
 export function hasExtension({ nodeIds, goal, failure, nodes, groups }: Layout): boolean {
@@ -44,6 +47,14 @@ export function readExtension(reader: Reader, base: Layout): Layout {
   const goal = reader.bool() && { rebalance: reader.bool(), ...field('replication', reader.uint(NODES_MAX)) };
   const failure = field('failure', reader.text(FAILURE_BYTES_MAX));
   return { ...base, nodes, groups, ...field('nodeIds', nodeIds), ...field('goal', goal), ...failure };
+}
+
+export function writeRemoved(writer: Writer, removed: readonly RemovedNode[]): void {
+  writer.list(removed, (w, { instance, reason }) => w.text(instance).u8(removalReasons.indexOf(reason)));
+}
+
+export function readRemoved(reader: Reader): RemovedNode[] {
+  return reader.list(NODES_MAX, (r) => ({ instance: r.text(NAME_BYTES_MAX), reason: readKind(r, removalReasons) }));
 }
 
 function readNode(reader: Reader, node: NodeLayout): NodeLayout {

@@ -46,6 +46,12 @@ export interface NodeLayout {
   readonly leaving?: 'drained' | 'dead' | 'lost' | undefined;
 }
 
+/** A former member. It may run again, and then needs to know why it was removed. */
+export interface RemovedNode {
+  readonly instance: string;
+  readonly reason: NonNullable<NodeLayout['leaving']>;
+}
+
 /** The goal of the change in progress. Its moves are in the groups. */
 export interface ChangeGoal {
   /** Whether replicas move to even out the nodes. Otherwise only those of leaving nodes move. */
@@ -76,6 +82,8 @@ export interface Layout {
   readonly goal?: ChangeGoal | undefined;
   /** Why the last change was cancelled or rolled back, with the remedy. The next change clears it. */
   readonly failure?: string | undefined;
+  /** The latest removals, oldest first, without nodes that were added again. Absent if there are none, and before cluster version 3. */
+  readonly removed?: readonly RemovedNode[] | undefined;
 }
 
 /** Epochs up to here are read, and none above it is made. */

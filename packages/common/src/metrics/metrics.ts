@@ -56,7 +56,7 @@ export const metricFamilies = {
     kind: 'gauge',
     unit: 'none',
     help: 'Lifecycle state of the node: 1 for the current state, 0 for the others.',
-    labels: { state: ['forming', 'spare', 'member', 'stopping'] },
+    labels: { state: ['forming', 'spare', 'member', 'removed', 'stopping'] },
   },
   loop_utilization_ratio: {
     kind: 'gauge',

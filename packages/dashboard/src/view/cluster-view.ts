@@ -10,7 +10,7 @@ export interface ClusterView {
   readonly seenFrom: {
     readonly id: number;
     readonly address: string;
-    readonly state: 'forming' | 'spare' | 'member';
+    readonly state: 'forming' | 'spare' | 'member' | 'removed';
   };
   /** By the clock of that node. */
   readonly takenAtMs: number;

@@ -7,6 +7,7 @@ import type { NodeMeasures } from './node-measures.ts';
 import type { ControlMessage } from './peer-protocol.ts';
 import type { ProtocolTable } from './replication/replication-protocol.ts';
 import type { StateMachineFactory } from './state/state-machine.ts';
+import type { Disposal } from './storage/disposal.ts';
 import type { AppliedStateStorage, ReplicatedLogStorage } from './storage/storage-ports.ts';
 
 export interface HostPorts {
@@ -16,6 +17,8 @@ export interface HostPorts {
   readonly transport: PeerTransport;
   readonly logStorage: ReplicatedLogStorage;
   readonly stateStorage: AppliedStateStorage;
+  /** Without it, a removed node keeps the data that it would set aside. @internal */
+  readonly disposal?: Disposal;
 }
 
 export interface HostOptions {

@@ -4,6 +4,7 @@
  */
 import type { Address, CheckInState, GroupId, GroupLayout, Layout, NodeId, NodeLayout } from '@kvorum/common';
 import { METADATA_GROUP, nodeName } from '@kvorum/common';
+import { removalOf } from './changes/roster.ts';
 import { GroupNews } from './group-news.ts';
 import type { HostOptions, HostPorts } from './host-options.ts';
 import { establish } from './membership/established.ts';
@@ -71,6 +72,7 @@ export class HostedGroups {
       ports,
       {
         self,
+        instance: options.instance,
         create: (group) => this.#createReplica(group),
         onClosed: (group) => this.#onClosed(group),
         whenCommitted: (done) => loop.whenCommitted(done),
@@ -192,6 +194,15 @@ export class HostedGroups {
     return this.#set.replicas;
   }
 
+  /** Whether the disk holds data of a group that this node no longer hosts. */
+  get hasLeftovers(): boolean {
+    return this.#set.hasLeftovers;
+  }
+
+  get heartbeats(): Pick<Heartbeats, 'need' | 'silentForMs' | 'answerOf'> {
+    return this.#heartbeats;
+  }
+
   get heartbeatDelayMs(): number {
     return this.#heartbeats.delayMs;
   }
@@ -242,9 +253,10 @@ export class HostedGroups {
     const { clusterId, nodes, groups, nodeIds } = this.layout;
     this.#connect(this.layout);
     const size = `${nodes.length} nodes, ${groups.length - 1} partitions`;
+    const outside = removalOf(this.layout, this.#options.instance) === 'dead' ? 'waits as a spare' : 'can be stopped';
     const role = this.isNamed
       ? `this is ${nodeName(this.self)}`
-      : `${nodeName(this.self)} was removed, and this server can be stopped`;
+      : `${nodeName(this.self)} was removed, and this server ${outside}`;
     this.#ports.logger.info(`cluster ${clusterId} ${nodeIds === undefined ? 'is formed:' : 'has'} ${size}; ${role}`);
     this.#heartbeats.start(this.#ports.random);
   }

@@ -217,9 +217,9 @@ export class NodeCore {
   /** The report that answers a `status` request. */
   status(): Record<string, unknown> {
     const { transport, logStorage } = this.#ports;
-    const resources = { spares: this.#control.spares, diskFull: logStorage.isFull, security: this.#access.status };
+    const resources = { joinProblem: this.#joiner.problem, diskFull: logStorage.isFull, security: this.#access.status };
     const status = nodeStatus(this.#local, this.#options, this.#gateway, transport, resources);
-    return { ...status, ...this.#options.observer?.status() };
+    return { ...status, ...this.#control.status, ...this.#options.observer?.status() };
   }
 
   /** Updates the gauges. */

@@ -32,12 +32,21 @@ export interface GroupHeartbeat {
   readonly body: Uint8Array;
 }
 
-/** The messages of the control plane. They need cluster version 2. */
+/** The time since a node last answered the sender's heartbeats. */
+export interface Silence {
+  readonly node: NodeId;
+  readonly ms: number;
+}
+
+/** The messages of the control plane. They need cluster version 2, and those about silence need 3. */
 export type ControlMessage =
   /** This spare has just sent me its join request. */
   | { readonly type: 'spare'; readonly spare: Pick<NodeLayout, 'instance' | 'address' | 'zone'> }
   /** My disk is full. To the members of the metadata group, each round. */
-  | { readonly type: 'disk-full' };
+  | { readonly type: 'disk-full' }
+  /** The coordinator suspects these nodes, and asks when the receiver last reached them. */
+  | { readonly type: 'silence-request'; readonly nodes: readonly NodeId[] }
+  | { readonly type: 'silence-reply'; readonly silences: readonly Silence[] };
 
 export type PeerMessage =
   | ControlMessage
@@ -136,6 +145,8 @@ const kinds = [
   'disk-full',
   // A `forward` whose request has a principal. It needs cluster version 2.
   'forward-as',
+  'silence-request',
+  'silence-reply',
 ] as const;
 
 /** How often a node can be started, far beyond any that is. */
@@ -186,6 +197,12 @@ export function writePeerMessage(writer: Writer, message: PeerMessage): void {
     case 'spare':
       writeAddress(writer.text(message.spare.instance), message.spare.address);
       writer.text(message.spare.zone ?? '');
+      return;
+    case 'silence-request':
+      writer.list(message.nodes, (w, node) => w.uint(node));
+      return;
+    case 'silence-reply':
+      writer.list(message.silences, (w, { node, ms }) => w.uint(node).uint(ms));
       return;
     case 'layout':
       writeLayout(writer, message.layout);
@@ -260,6 +277,10 @@ function readPeerMessage(reader: Reader, before: readonly GroupHeartbeat[]): Pee
       return { type };
     case 'spare':
       return { type, spare: { instance: reader.text(64), address: readAddress(reader), ...readZone(reader) } };
+    case 'silence-request':
+      return { type, nodes: reader.list(NODES_MAX, (r) => r.uint()) };
+    case 'silence-reply':
+      return { type, silences: reader.list(NODES_MAX, (r) => ({ node: r.uint(), ms: r.uint() })) };
     case 'layout':
       return { type, layout: readLayout(reader) };
     case 'snapshot-request':

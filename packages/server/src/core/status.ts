@@ -4,7 +4,6 @@
 import type { PeerTransport, SecurityStatus } from '@kvorum/common';
 import { clusterVersionOf, formatAddress } from '@kvorum/common';
 import type { Ballot } from '@kvorum/consensus';
-import type { Spare } from './changes/roster.ts';
 import type { LocalNode } from './membership/local-node.ts';
 import type { NodeOptions } from './node-options.ts';
 import type { Gateway } from './requests/gateway.ts';
@@ -12,17 +11,17 @@ import { restoreMarkerOf } from './state/key-value/restorable-machine.ts';
 import { NEWEST_VERSION } from './versions/cluster-version.ts';
 
 interface OtherParts {
-  readonly spares: readonly Spare[] | undefined;
+  readonly joinProblem: string | undefined;
   readonly diskFull: boolean;
   readonly security: SecurityStatus;
 }
 
 export function nodeStatus(
-  { identity, state, role, groups, knownLayout }: LocalNode,
+  { identity, state, role, isRemoved, groups, knownLayout }: LocalNode,
   options: Pick<NodeOptions, 'address' | 'release' | 'zone'>,
   gateway: Pick<Gateway, 'connections' | 'badFrames'>,
   transport: Pick<PeerTransport, 'protocolVersionOf'>,
-  { spares, diskFull, security }: OtherParts,
+  { joinProblem, diskFull, security }: OtherParts,
 ): Record<string, unknown> {
   const formation = state.type === 'new' ? state.formation : undefined;
   const { node, clusterId, instance, incarnation } = identity;
@@ -32,7 +31,8 @@ export function nodeStatus(
     instance,
     address: formatAddress(options.address),
     zone: options.zone,
-    state: role === 'new' || role === 'joining' ? 'forming' : role,
+    state: role === 'new' || role === 'joining' ? 'forming' : isRemoved ? 'removed' : role,
+    joinProblem,
     release: options.release,
     clusterVersion: knownLayout && clusterVersionOf(knownLayout),
     clusterVersionMax: NEWEST_VERSION.number,
@@ -50,7 +50,6 @@ export function nodeStatus(
       suspected: groups.suspects(entry.id),
       peerProtocol: transport.protocolVersionOf?.(entry.id) || undefined,
     })),
-    spares: spares?.map((spare) => ({ ...spare, address: formatAddress(spare.address) })),
     heartbeatDelayMs: groups?.heartbeatDelayMs,
     diskStalled: groups?.isDiskStalled ?? false,
     diskFull,

@@ -280,7 +280,7 @@ describe('probes', () => {
       },
       /no leader in groups 3, 7/,
     ],
-    ['/healthz', { health: () => healthChecks(false, [], true) }, /has been removed from the cluster/],
+    ['/healthz', { health: () => healthChecks(false, [], { state: 'removed' }) }, /has been removed from the cluster/],
     ['/healthz', { health: () => healthChecks(false, []) }, /not a member of a cluster yet/],
   ])('%s answers 503 with the reason otherwise', async (path, pages, reason) => {
     const at = await serve(fakeNode({ ...well, ...pages }));

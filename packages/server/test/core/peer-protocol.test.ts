@@ -40,6 +40,8 @@ const message: fc.Arbitrary<PeerMessage> = fc.oneof(
   }),
   fc.record({ type: type('snapshot-retain'), group, index: uint }),
   fc.record({ type: type('disk-full') }),
+  fc.record({ type: type('silence-request'), nodes: fc.array(uint) }),
+  fc.record({ type: type('silence-reply'), silences: fc.array(fc.record({ node: uint, ms: uint })) }),
   fc.record({
     type: type('spare'),
     spare: fc.record(
@@ -82,7 +84,7 @@ describe('peer messages', () => {
       expect(decodePeerFrame(encode(sent))).toEqual(sent);
     });
     fc.assert(property, { seed: 20260101, numRuns: 400 });
-    expect(seen.size).toBe(14);
+    expect(seen.size).toBe(16);
   });
 
   it('read the same whatever their sender said before, and keep what it says again', () => {

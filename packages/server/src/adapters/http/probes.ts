@@ -32,26 +32,33 @@ export function livenessChecks({ sinceTurnMs, turnMsMax, storageFailure }: Liven
   ];
 }
 
-export interface Readiness {
+export interface Membership {
   /** Undefined until the data on disk has been read. */
-  readonly state: 'forming' | 'spare' | 'member' | undefined;
+  readonly state: 'forming' | 'spare' | 'member' | 'removed' | undefined;
+  /** Why the node does not get into its cluster. */
+  readonly joinProblem?: string | undefined;
+}
+
+export interface Readiness extends Membership {
   readonly stopping: boolean;
 }
 
-export function readinessChecks({ state, stopping }: Readiness): readonly Check[] {
+export function readinessChecks({ state, joinProblem, stopping }: Readiness): readonly Check[] {
   return [
     { name: 'log', trouble: state === undefined ? 'the log has not been read yet' : undefined },
-    { name: 'member', trouble: troubleOfState(state) },
+    { name: 'member', trouble: troubleOfState({ state, joinProblem }) },
     { name: 'serving', trouble: stopping ? 'the server is shutting down' : undefined },
   ];
 }
 
-function troubleOfState(state: Readiness['state']): string | undefined {
+function troubleOfState({ state, joinProblem }: Membership): string | undefined {
   switch (state) {
     case undefined:
       return 'the server is just starting';
     case 'forming':
-      return 'the cluster is still waiting for nodes to join';
+      return joinProblem ?? 'the cluster is still waiting for nodes to join';
+    case 'removed':
+      return 'the node has been removed from the cluster, and can be stopped';
     case 'spare':
       return 'the cluster does not include this node, which is a spare; "kvorum cluster add" makes it a member';
     case 'member':
@@ -66,16 +73,15 @@ export interface GroupLeader {
   readonly learner?: boolean;
 }
 
-export function healthChecks(healthy: boolean, groups: readonly GroupLeader[], isRemoved = false): readonly Check[] {
-  if (isRemoved)
-    return [{ name: 'leaders', trouble: 'the node has been removed from the cluster, and can be stopped' }];
+export function healthChecks(healthy: boolean, groups: readonly GroupLeader[], node?: Membership): readonly Check[] {
+  if (node?.state === 'removed') return [{ name: 'leaders', trouble: troubleOfState(node) }];
   const leaderless = groups.filter(({ leader }) => leader === 0).map(({ group }) => group);
   const named = `no leader in group${leaderless.length === 1 ? '' : 's'} ${leaderless.join(', ')}`;
   const isLearner = groups.some(({ learner }) => learner === true);
   const other = isLearner
     ? 'the node is recovering lost state from its peers'
     : 'the node is not a member of a cluster yet';
-  const trouble = leaderless.length === 0 ? other : named;
+  const trouble = [leaderless.length === 0 ? other : named, node?.joinProblem ?? []].flat().join('; ');
   return [{ name: 'leaders', trouble: healthy ? undefined : trouble }];
 }
 

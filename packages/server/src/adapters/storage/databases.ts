@@ -64,6 +64,8 @@ export interface OwnState extends AppliedStateStorage {
   /** A random number that tells it from those of other nodes; undefined before it has one. */
   readonly id: number | undefined;
   setId(id: number, done: () => void): void;
+  /** Removes the records of deleted replicas from the files, however few they are. May reject with NoRoom. */
+  purge(): Promise<void>;
   close(): Promise<void>;
 }
 
@@ -264,6 +266,10 @@ class TreeStateStorage implements OwnState {
 
   setId(id: number, done: () => void): void {
     this.#commits.add([{ key: idKey, value: seal(ID_FORMAT, (writer) => writer.u32(id)) }], done);
+  }
+
+  purge(): Promise<void> {
+    return this.#tree.compact();
   }
 
   get(group: GroupId, key: Uint8Array): Uint8Array | undefined {

@@ -20,7 +20,7 @@ export interface StorageOptions {
 }
 
 interface Commit {
-  readonly writes: readonly LogWrite[];
+  readonly write: () => Promise<void>;
   readonly askedMs: number;
   readonly done: () => void;
 }
@@ -90,7 +90,16 @@ export class LogStorage implements ReplicatedLogStorage {
     const both = writes.find(({ append, records }) => append !== undefined && records !== undefined);
     if (both !== undefined)
       throw new Error(`group ${both.group} writes both records and log entries; a group may use only one kind`);
-    this.#commits.push({ writes, askedMs: this.#clock.monotonicMs(), done });
+    this.#enqueue(() => this.#write(writes), done);
+  }
+
+  /** Removes the files with the entries of deleted replicas. */
+  purge(done: () => void): void {
+    this.#enqueue(() => this.#room.write(() => this.#log.purge()), done);
+  }
+
+  #enqueue(write: Commit['write'], done: () => void): void {
+    this.#commits.push({ write, askedMs: this.#clock.monotonicMs(), done });
     if (this.#commits.length === 1) this.#work = this.#writeAll();
   }
 
@@ -105,7 +114,7 @@ export class LogStorage implements ReplicatedLogStorage {
   async #writeAll(): Promise<void> {
     for (let next = this.#commits[0]; next !== undefined; next = this.#commits[0]) {
       try {
-        await this.#write(next.writes);
+        await next.write();
       } catch (error) {
         // Those that wait are never written: what this one left behind is not known.
         this.#onFailure(error as Error);

@@ -16,7 +16,7 @@ export const STORAGE_FILE = /^(?:(?:segment|journal|table)-\d+|fresh)$/;
 /** Returns the folders that now hold the files. */
 export function setPartsAside(directory: string): string[] {
   const parts = PARTS.map((name) => path.join(directory, name)).filter((part) => existsSync(part));
-  const name = unusedName([directory, ...parts]);
+  const name = unusedName('damaged', [directory, ...parts]);
   const common = path.join(directory, name);
   mkdirSync(common, { mode: 0o700 });
   const inside: string[] = [];
@@ -28,9 +28,9 @@ export function setPartsAside(directory: string): string[] {
   return isUsed ? [common, ...inside] : inside;
 }
 
-function unusedName(parents: readonly string[]): string {
+export function unusedName(prefix: string, parents: readonly string[]): string {
   for (let number = 1; ; number += 1) {
-    const name = `damaged-${number}`;
+    const name = `${prefix}-${number}`;
     if (!parents.some((parent) => existsSync(path.join(parent, name)))) return name;
   }
 }

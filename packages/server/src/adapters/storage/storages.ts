@@ -23,6 +23,8 @@ export interface Storages {
   readonly records: NodeRecords;
   /** Takes down what is only worth looking at when somebody asks. */
   collect(): void;
+  /** Removes what deleted replicas have left in the files. Waits for disk space if it needs some. */
+  purge(): Promise<void>;
   close(): Promise<void>;
 }
 
@@ -68,6 +70,10 @@ export async function openStorages(
     state,
     records,
     collect: () => log.collect(),
+    purge: async () => {
+      await room.write(() => state.purge());
+      await new Promise<void>((done) => log.purge(done));
+    },
     close: async () => {
       await log.close();
       await Promise.all([own.close(), state.close()]);

@@ -27,6 +27,8 @@ export interface ChangeView {
   readonly isDown: IsDown;
   /** Whether the node reports a full disk. A drain gives it no replica. Default: no node does. */
   readonly isFull?: (node: NodeId) => boolean;
+  /** The spares that a recovery may use. Default: none. */
+  readonly spares?: readonly Spare[];
 }
 
 const CANCELLED =
@@ -56,7 +58,7 @@ export function applyChange(layout: Layout, change: ResolvedChange, view: Change
     case 'cancel':
       return { layout: cancelChange(layout, CANCELLED) ?? layout };
     case 'recover':
-      return recover(layout, change, isDown);
+      return recover(layout, change, isDown, view.spares ?? []);
   }
 }
 

@@ -6,6 +6,7 @@
  */
 import type { Counter, Gauge, GroupLayout, Layout, Logger, Metrics, Move, NodeId, NodeLayout } from '@kvorum/common';
 import { formatAddress, hostsOf, nodeName } from '@kvorum/common';
+import { removalOf } from './roster.ts';
 
 const whyLeaving: Readonly<Record<NonNullable<NodeLayout['leaving']>, string>> = {
   drained: 'is being drained; its replicas move to other nodes',
@@ -43,8 +44,9 @@ export class ChangeLog {
       this.#onNode(former, node, epoch);
     }
     for (const group of layout.groups) this.#onGroup(before.groups[group.id] ?? group, group, self, epoch);
-    for (const { id } of before.nodes)
-      if (!layout.nodes.some((node) => node.id === id)) this.#onRemoved(id, self, epoch);
+    for (const { id, instance } of before.nodes)
+      if (!layout.nodes.some((node) => node.id === id))
+        this.#onRemoved(id, id === self ? nextStep(layout, instance) : '', epoch);
     if (layout.failure !== undefined && layout.failure !== before.failure) {
       this.#logger.warn(`the change was stopped: ${layout.failure}`, { event: 'change.stopped', epoch });
     } else if (before.goal !== undefined && layout.goal === undefined && layout.failure === undefined) {
@@ -67,10 +69,8 @@ export class ChangeLog {
     this.#logger[level](`${peer} ${whyLeaving[leaving]}`, { event: `node.${leaving}`, epoch, peer });
   }
 
-  #onRemoved(node: NodeId, self: NodeId, epoch: number): void {
+  #onRemoved(node: NodeId, remark: string, epoch: number): void {
     const peer = nodeName(node);
-    const remark =
-      node === self ? '; this server can be stopped, and until then it directs clients to the members' : '';
     this.#logger.info(`${peer} was removed from the cluster${remark}`, { event: 'node.removed', epoch, peer });
   }
 
@@ -94,6 +94,12 @@ export class ChangeLog {
       this.#logger.info(message, { event: 'move.started', epoch, group });
     }
   }
+}
+
+function nextStep(layout: Layout, instance: string): string {
+  return removalOf(layout, instance) === 'dead'
+    ? '; this server waits as a spare'
+    : '; this server can be stopped, and until then it directs clients to the members';
 }
 
 function names(nodes: readonly NodeId[]): string {

@@ -5,7 +5,7 @@
  * State: the timers of the requests in flight. Invariants: each request is answered once; a change is reported as started only once its
  * layout is durable; each attempt applies the change to the latest known layout, which is safe because changes are idempotent.
  */
-import type { Address, CancelTimer, Clock, ClusterChange, NodeId, ReplyBody, Timings } from '@kvorum/common';
+import type { Address, CancelTimer, Clock, ClusterChange, Layout, NodeId, ReplyBody, Timings } from '@kvorum/common';
 import { clusterVersionOf, METADATA_GROUP } from '@kvorum/common';
 import { layoutRecord } from '../membership/identity.ts';
 import type { LocalNode } from '../membership/local-node.ts';
@@ -26,6 +26,7 @@ export interface ChangeHost {
   readonly arrivals: Arrivals;
   /** The advertised address of this node. */
   readonly address: Address;
+  spares(layout: Layout): readonly Spare[];
   /** Only the members of the metadata group hear of full disks. Clients prefer its leader. */
   isFull(node: NodeId): boolean;
 }
@@ -116,6 +117,7 @@ export class ChangeRequests {
     const result = applyChange(groups.layout, change, {
       isDown: (node) => groups.suspects(node) && !arrivals.has(node),
       isFull: (node) => this.#host.isFull(node),
+      spares: this.#host.spares(groups.layout),
     });
     if ('refusal' in result) return answer(refusal(result.refusal.code, result.refusal.message));
     const { layout } = result;

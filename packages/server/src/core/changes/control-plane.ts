@@ -5,7 +5,7 @@
  * Invariant: at cluster version 1 it sends and proposes nothing.
  */
 import type { Address, ClusterChange, Layout, Metrics, NodeId, ReplyBody, Settings } from '@kvorum/common';
-import { clusterVersionOf, EPOCH_MAX, METADATA_GROUP } from '@kvorum/common';
+import { clusterVersionOf, EPOCH_MAX, formatAddress, METADATA_GROUP } from '@kvorum/common';
 import type { ControlMessage } from '../peer-protocol.ts';
 import type { HostedGroups } from '../hosted-groups.ts';
 import type { LocalNode } from '../membership/local-node.ts';
@@ -14,11 +14,13 @@ import { Arrivals } from './arrivals.ts';
 import { ChangeLog } from './change-log.ts';
 import { ChangeRequests } from './change-requests.ts';
 import { Coordinator } from './coordinator.ts';
+import { IdleChange } from './idle-change.ts';
 import { LayoutProbe } from './layout-probe.ts';
 import { NodeCaller } from './node-caller.ts';
 import { proposeLayout } from './propose-layout.ts';
 import type { Spare } from './roster.ts';
 import { Spares } from './spares.ts';
+import { Witnesses } from './witnesses.ts';
 
 type ControlPorts = Pick<NodePorts, 'clock' | 'dialer' | 'logger' | 'logStorage'>;
 type ControlOptions = Pick<NodeOptions, 'address' | 'zone'>;
@@ -40,8 +42,9 @@ export class ControlPlane {
   readonly #arrivals: Arrivals;
   readonly #probe: LayoutProbe;
   readonly #log: ChangeLog;
+  readonly #idle: IdleChange;
   /** Undefined until the node is a member. */
-  #current: { isProposingZone: boolean; readonly coordinator: Coordinator } | undefined;
+  #current: { isProposingZone: boolean; readonly coordinator: Coordinator; readonly witnesses: Witnesses } | undefined;
 
   constructor(ports: ControlPorts, options: ControlOptions, host: ControlHost) {
     const { local, settings, metrics } = host;
@@ -56,23 +59,35 @@ export class ControlPlane {
       caller: this.#caller,
       arrivals: this.#arrivals,
       address: options.address,
+      spares: (layout) => this.#spares.waiting(layout),
       isFull: (node) => this.#current?.coordinator.isFull(node) ?? false,
     });
     this.#spares = new Spares(ports.clock, timings);
     this.#probe = new LayoutProbe(ports.clock, timings, this.#caller, (layout) => local.groups?.adoptLayout(layout));
     this.#log = new ChangeLog(ports.logger, metrics);
+    this.#idle = new IdleChange(ports.clock);
   }
 
-  /** The spares that self-healing may use; undefined unless the node is a member. */
-  get spares(): readonly Spare[] | undefined {
+  /** The control plane's fields of the status report. Only a member has them. */
+  get status(): Record<string, unknown> {
     const layout = this.#member?.layout;
-    return layout && this.#spares.waiting(layout);
+    if (layout === undefined) return {};
+    const describe = (node: Spare): object => ({ ...node, address: formatAddress(node.address) });
+    return {
+      spares: this.#spares.waiting(layout).map(describe),
+      removed: this.#spares.retired(layout).map(describe),
+      changeIdleMs: this.#idle.ms,
+    };
   }
 
   /** The node has opened its replicas, for the first time or again. */
   start(groups: HostedGroups): void {
-    const coordinator = new Coordinator(this.#ports, this.#host.settings, groups, this.#spares, this.#arrivals);
-    this.#current = { isProposingZone: false, coordinator };
+    const { settings } = this.#host;
+    const send: ControlHost['send'] = (to, message) => this.#host.send(to, message);
+    const witnesses = new Witnesses(this.#ports.clock, settings.timings, groups, send);
+    const observations = { spares: this.#spares, arrivals: this.#arrivals, witnesses };
+    const coordinator = new Coordinator(this.#ports, settings, groups, observations);
+    this.#current = { isProposingZone: false, coordinator, witnesses };
   }
 
   stop(): void {
@@ -82,14 +97,14 @@ export class ControlPlane {
 
   collectMetrics(): void {
     const layout = this.#host.local.groups?.layout;
-    if (layout !== undefined) this.#log.collect(layout, this.spares?.length ?? 0);
+    if (layout !== undefined) this.#log.collect(layout, this.#spares.waiting(layout).length);
   }
 
   onChangeRequest(change: ClusterChange, dryRun: boolean, reply: (body: ReplyBody) => void): void {
     this.#requests.serve(change, dryRun, reply);
   }
 
-  /** A spare has sent its join request to this node. Any member may become the coordinator, so all are told. */
+  /** A spare or a removed node has sent its join request to this node. Any member may become the coordinator, so all are told. */
   onSpare(spare: Spare): void {
     const member = this.#member;
     if (member === undefined) return;
@@ -98,8 +113,16 @@ export class ControlPlane {
   }
 
   onMessage(from: NodeId, message: ControlMessage): void {
-    if (message.type === 'spare') this.#spares.note(message.spare);
-    else this.#current?.coordinator.onDiskFull(from);
+    switch (message.type) {
+      case 'spare':
+        return this.#spares.note(message.spare);
+      case 'disk-full':
+        return this.#current?.coordinator.onDiskFull(from);
+      case 'silence-request':
+        return this.#current?.witnesses.onRequest(from, message.nodes);
+      case 'silence-reply':
+        return this.#current?.witnesses.onReply(from, message.silences);
+    }
   }
 
   onHandshake(address: Address): void {
@@ -119,6 +142,7 @@ export class ControlPlane {
       this.#tell(member, member.layout.groups[METADATA_GROUP]?.members ?? [], { type: 'disk-full' });
     }
     this.#arrivals.onHeartbeatRound(member);
+    this.#idle.onHeartbeatRound(member);
     this.#recordZone(member);
     this.#current?.coordinator.onHeartbeatRound();
     this.#probe.onHeartbeatRound(member);

@@ -11,14 +11,15 @@ import type { IsDown } from './moves.ts';
 import { cancelMove, EVACUATE, hasQuorum, hasStarted, newcomersOf, replan, without } from './moves.ts';
 import { refuseUnsupported } from './refusal.ts';
 import type { Spare } from './roster.ts';
-import { leavingNodes, markNodes, nextEpoch, sampleDown } from './roster.ts';
+import { leavingNodes, markNodes, nextEpoch, removeNodes, sampleDown } from './roster.ts';
+import { takeBack } from './take-back.ts';
 import { Vacancies } from './vacancies.ts';
 
 export interface CoordinatorView {
-  /** Whether the node is suspected. */
+  /** Whether the node is suspected, and no other member reaches it either. */
   readonly isDown: IsDown;
-  /** Whether the node has reported a full disk. It takes no replica, but counts towards quorums. Default: no node has. */
-  readonly isFull?: (node: NodeId) => boolean;
+  /** Whether the node has a full disk or no link to the coordinator. It takes no replica, but counts towards quorums. Default: none has. */
+  readonly isUnfit?: (node: NodeId) => boolean;
   /** Whether the node has been silent for longer than a brief stall. Default: no node has. */
   readonly isLost?: (node: NodeId) => boolean;
   /** Whether the node has been silent for `--dead-after`. */
@@ -32,12 +33,13 @@ export interface CoordinatorView {
 export function coordinate(layout: Layout, view: CoordinatorView): Layout | undefined {
   if (refuseUnsupported(layout) !== undefined) return undefined;
   const dead = new Set(layout.nodes.map(({ id }) => id).filter((id) => view.isDead(id)));
-  if (dead.size === 0 && layout.goal === undefined && leavingNodes(layout).size === 0) return undefined;
-  const isSilent = sampleDown(layout, (node) => dead.has(node) || view.isDown(node));
-  const isDown = sampleDown(layout, (node) => isSilent(node) || view.isFull?.(node) === true);
-
   const kept = keepRolledBackMembers(layout);
-  const healed = heal(kept, dead, view.spares, isDown, isSilent);
+  const grown = takeBack(kept, view.spares);
+  if (dead.size === 0 && grown.goal === undefined && leavingNodes(layout).size === 0) return undefined;
+  const isSilent = sampleDown(layout, (node) => dead.has(node) || view.isDown(node));
+  const isDown = sampleDown(layout, (node) => isSilent(node) || view.isUnfit?.(node) === true);
+
+  const healed = heal(grown, dead, view.spares, isDown, isSilent);
   const isLost = (node: NodeId): boolean => view.isLost?.(node) === true;
   let next = removeEmptyNodes(cancelStalledRebuilds(cancelFutileMoves(healed, isSilent), isLost, isDown));
   if (healed !== kept || needsPlan(next, isDown) || needsOtherTarget(next, isDown))
@@ -84,7 +86,7 @@ function removeEmptyNodes(layout: Layout): Layout {
   for (const { members, move } of layout.groups) {
     for (const node of [...members, ...(move?.members ?? [])]) empty.delete(node);
   }
-  return empty.size === 0 ? layout : { ...layout, nodes: layout.nodes.filter(({ id }) => !empty.has(id)) };
+  return removeNodes(layout, empty);
 }
 
 /** Whether a group lacks a move that it needs and can have: its last move was cancelled, or a target has become available. */

@@ -15,8 +15,15 @@ import { newcomersOf } from './moves.ts';
 import { proposeLayout } from './propose-layout.ts';
 import { rollBack } from './roll-back.ts';
 import type { Spares } from './spares.ts';
+import type { Witnesses } from './witnesses.ts';
 
 type CoordinatorPorts = Pick<NodePorts, 'clock' | 'logger'>;
+
+interface Observations {
+  readonly spares: Spares;
+  readonly arrivals: Arrivals;
+  readonly witnesses: Witnesses;
+}
 
 /** A node reports a full disk in every heartbeat round. After so many rounds without a report, it has space again. */
 const FULL_DISK_ROUNDS = 10;
@@ -27,6 +34,7 @@ export class Coordinator {
   readonly #groups: HostedGroups;
   readonly #spares: Spares;
   readonly #arrivals: Arrivals;
+  readonly #witnesses: Witnesses;
   /** When each node last reported a full disk. */
   readonly #fullMs = new Map<NodeId, number>();
   #leadingSinceMs: number | undefined;
@@ -34,12 +42,18 @@ export class Coordinator {
   /** The last input for which there was nothing to do. */
   #idleInput = '';
 
-  constructor(ports: CoordinatorPorts, settings: Settings, groups: HostedGroups, spares: Spares, arrivals: Arrivals) {
+  constructor(
+    ports: CoordinatorPorts,
+    settings: Settings,
+    groups: HostedGroups,
+    { spares, arrivals, witnesses }: Observations,
+  ) {
     this.#ports = ports;
     this.#settings = settings;
     this.#groups = groups;
     this.#spares = spares;
     this.#arrivals = arrivals;
+    this.#witnesses = witnesses;
   }
 
   onDiskFull(node: NodeId): void {
@@ -71,18 +85,20 @@ export class Coordinator {
     // A rollback frees space at its target. Healing would fill it again at once, whereas an operator may have made room.
     const isHealing = layout.goal === undefined || layout.nodes.some(({ leaving }) => leaving === 'dead');
     const fullForMs = isHealing ? timings.fullDiskPauseMs : this.#reportIntervalMs;
-    const down = ids.filter((id) => !groups.answers(id) && !this.#arrivals.has(id));
-    const full = ids.filter((id) => this.#msSince(this.#fullMs.get(id)) < fullForMs);
+    const suspects = ids.filter((id) => !groups.answers(id) && !this.#arrivals.has(id));
+    this.#witnesses.ask(suspects);
+    const down = suspects.filter((id) => !this.#witnesses.reach(id));
+    const unfit = ids.filter((id) => suspects.includes(id) || this.#msSince(this.#fullMs.get(id)) < fullForMs);
     // A new leader may have been cut off itself, so its suspicions count only after its links have had time to return.
     const mayJudge = timings.deadAfterMs > 0 && leadingMs >= Math.min(timings.deadAfterMs, timings.lostAfterMs);
-    const dead = mayJudge ? down.filter((id) => groups.missedForMs(id) >= timings.deadAfterMs) : [];
-    const lost = mayJudge ? down.filter((id) => groups.missedForMs(id) >= timings.lostAfterMs) : [];
-    const spares = this.#spares.waiting(layout);
+    const dead = mayJudge ? down.filter((id) => this.#witnesses.silentForMs(id) >= timings.deadAfterMs) : [];
+    const lost = mayJudge ? down.filter((id) => this.#witnesses.silentForMs(id) >= timings.lostAfterMs) : [];
+    const spares = mayJudge ? this.#spares.waiting(layout) : [];
 
     const input = [
       layout.epoch,
       down.join(),
-      full.join(),
+      unfit.join(),
       lost.join(),
       dead.join(),
       spares.map(({ instance }) => instance).join(),
@@ -90,7 +106,7 @@ export class Coordinator {
     if (input === this.#idleInput) return undefined;
     const next = coordinate(layout, {
       isDown: (node) => down.includes(node),
-      isFull: (node) => full.includes(node),
+      isUnfit: (node) => unfit.includes(node),
       isLost: (node) => lost.includes(node),
       isDead: (node) => dead.includes(node),
       spares,

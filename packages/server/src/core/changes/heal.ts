@@ -4,11 +4,11 @@
  * Invariant: a node is marked `dead` only if live nodes can take all its replicas, so healing never lowers a group's size.
  */
 import type { Layout, NodeId, NodeLayout } from '@kvorum/common';
-import { NODES_MAX } from '@kvorum/common';
 import type { IsDown } from './moves.ts';
 import { hasQuorum, intendedMembers } from './moves.ts';
 import type { Spare } from './roster.ts';
-import { addNode, isMember, markNodes, targetNodes } from './roster.ts';
+import { addNode, markNodes, targetNodes, usableSpares } from './roster.ts';
+import { restoreSpread } from './take-back.ts';
 import { Vacancies } from './vacancies.ts';
 
 /**
@@ -22,7 +22,11 @@ export function heal(
   isDown: IsDown,
   isSilent: IsDown,
 ): Layout {
-  let healed = markNodes(layout, undefined, ({ id, leaving }) => leaving === 'dead' && !isSilent(id));
+  const returned = layout.nodes.filter(({ id, leaving }) => leaving === 'dead' && !isSilent(id));
+  let healed = restoreSpread(
+    markNodes(layout, undefined, (node) => returned.includes(node)),
+    returned,
+  );
   for (const node of layout.nodes) if (dead.has(node.id)) healed = giveUp(healed, node, spares, isDown, isSilent);
   return healed;
 }
@@ -42,8 +46,7 @@ function giveUp(layout: Layout, node: NodeLayout, spares: readonly Spare[], isDo
   if (node.leaving !== undefined && hasTargets(layout)) return layout;
   // A cancellation clears the mark, but the spare stays a member.
   if (layout.failure !== undefined && hasRoomFor(layout, node.id, isDown) && hasTargets(marked)) return marked;
-  const unused = layout.nodes.length < NODES_MAX ? spares.filter((spare) => !isMember(layout, spare)) : [];
-  const spare = unused.find(({ zone }) => zone === node.zone) ?? unused[0];
+  const [spare] = usableSpares(layout, spares, [node.zone]);
   const healed = spare === undefined ? marked : addNode(marked, spare);
   return hasTargets(healed) ? healed : layout;
 }

@@ -8,14 +8,15 @@ import type { IsDown } from './moves.ts';
 import { hasQuorum, hasStarted, replan, replicationOf, without } from './moves.ts';
 import type { ChangeOutcome, Refused } from './refusal.ts';
 import { nodeNames, refuse, refuseUnknown } from './refusal.ts';
-import { markNodes, nextEpoch, targetNodes } from './roster.ts';
+import type { Spare } from './roster.ts';
+import { addNode, markNodes, nextEpoch, targetNodes, usableSpares } from './roster.ts';
 
 type Recover = Extract<ClusterChange, { type: 'recover' }>;
 
 const JUMP = 2 ** 20;
 const RETRY = 'run "kvorum cluster recover" again';
 
-export function recover(layout: Layout, change: Recover, isDown: IsDown): ChangeOutcome {
+export function recover(layout: Layout, change: Recover, isDown: IsDown, spares: readonly Spare[]): ChangeOutcome {
   const refused = refuseRecovery(layout, change, isDown);
   if (refused !== undefined) return refused;
 
@@ -27,9 +28,17 @@ export function recover(layout: Layout, change: Recover, isDown: IsDown): Change
   // A drain in progress is abandoned, because the survivors may be needed.
   const undrained = markNodes({ ...layout, groups }, undefined, ({ leaving }) => leaving === 'drained');
   const marked = markNodes(undrained, 'lost', ({ id }) => change.lost.includes(id));
-  const replication = Math.max(1, Math.min(replicationOf(layout), targetNodes(marked, isDown).size));
-  const planned = replan(without(marked, 'failure'), { rebalance: false, replication }, isDown);
+  const missing = Math.max(0, replicationOf(layout) - targetNodes(marked, isDown).size);
+  const lostZones = layout.nodes.filter(({ id }) => change.lost.includes(id)).map(({ zone }) => zone);
+  const grown = usableSpares(marked, spares, lostZones).slice(0, missing).reduce(addNode, marked);
+  const replication = Math.max(1, Math.min(replicationOf(layout), targetNodes(grown, isDown).size));
+  const planned = replan(without(grown, 'failure'), { rebalance: false, replication }, isDown);
   return { layout: nextEpoch(layout, planned, JUMP) };
+}
+
+/** Whether the group has been recovered since it had this configuration. */
+export function isRecoveredSince({ configuration = 0 }: GroupLayout, former: number): boolean {
+  return Math.floor(configuration / JUMP) > Math.floor(former / JUMP);
 }
 
 function restart(group: GroupLayout, members: readonly NodeId[], revision: number): GroupLayout {

@@ -1,10 +1,10 @@
 /**
- * Adds and marks the nodes of a layout. Stateless; only `nextEpoch` changes the epoch.
+ * Adds, marks and removes the nodes of a layout. Stateless; only `nextEpoch` changes the epoch.
  *
  * Invariant: a node id is never used twice, because `nodeIds` is recorded before any node is removed.
  */
 import type { Address, Layout, NodeId, NodeLayout } from '@kvorum/common';
-import { EPOCH_MAX } from '@kvorum/common';
+import { clusterVersionOf, EPOCH_MAX, NODES_MAX } from '@kvorum/common';
 import type { IsDown } from './moves.ts';
 import { without } from './moves.ts';
 
@@ -32,7 +32,37 @@ export function isMember({ nodes }: Layout, { instance }: Spare): boolean {
 export function addNode(layout: Layout, { instance, address, zone }: Spare): Layout {
   const { founders, last } = nodeIdsOf(layout);
   const node = { id: last + 1, address, instance, ...(zone !== undefined && zone !== '' && { zone }) };
-  return { ...layout, nodes: [...layout.nodes, node], nodeIds: { founders, last: node.id } };
+  const grown = { ...without(layout, 'removed'), nodes: [...layout.nodes, node], nodeIds: { founders, last: node.id } };
+  const removed = layout.removed?.filter((former) => former.instance !== instance) ?? [];
+  return removed.length === 0 ? grown : { ...grown, removed };
+}
+
+/** Removes these leaving nodes, and records why. */
+export function removeNodes(layout: Layout, ids: ReadonlySet<NodeId>): Layout {
+  if (ids.size === 0) return layout;
+  const shrunk = { ...layout, nodes: layout.nodes.filter(({ id }) => !ids.has(id)) };
+  if (clusterVersionOf(layout) < 3) return shrunk;
+  const latest = layout.nodes.flatMap(({ id, instance, leaving: reason }) =>
+    ids.has(id) && reason ? { instance, reason } : [],
+  );
+  return { ...shrunk, removed: [...(layout.removed ?? []), ...latest].slice(-NODES_MAX) };
+}
+
+/** Why the node with this data directory was removed; undefined if the layout has no record of that. */
+export function removalOf({ removed }: Layout, instance: string): NodeLayout['leaving'] {
+  return removed?.find((former) => former.instance === instance)?.reason;
+}
+
+/** Whether only an operator may make this former member a member again. A node that self-healing removed is a spare. */
+export function isRetired(layout: Layout, instance: string): boolean {
+  return (removalOf(layout, instance) ?? 'dead') !== 'dead';
+}
+
+/** The spares that the layout has room for, those of the given zones first. */
+export function usableSpares(layout: Layout, spares: readonly Spare[], zones: readonly Spare['zone'][] = []): Spare[] {
+  const rank = ({ zone }: Spare): number => Number(!zones.includes(zone));
+  const unused = spares.filter((spare) => !isMember(layout, spare));
+  return unused.sort((a, b) => rank(a) - rank(b)).slice(0, NODES_MAX - layout.nodes.length);
 }
 
 /** Sets or clears the `leaving` mark of the matching nodes. Returns the same layout if none changes. */

@@ -1,5 +1,5 @@
 /**
- * The spares that a member has heard of, directly or through another member.
+ * The spares and the running removed nodes that a member has heard of, directly or through another member.
  *
  * State: each spare with the time of its last join request. Invariants: a spare counts only while it keeps checking in; there is at most
  * one per address, and at most `NODES_MAX` in all.
@@ -7,6 +7,7 @@
 import type { Clock, Layout, Timings } from '@kvorum/common';
 import { formatAddress, NODES_MAX } from '@kvorum/common';
 import type { Spare } from './roster.ts';
+import { isRetired } from './roster.ts';
 
 export class Spares {
   readonly #clock: Pick<Clock, 'monotonicMs'>;
@@ -29,8 +30,17 @@ export class Spares {
     this.#heard.set(address, { spare: heard, atMs: this.#clock.monotonicMs() });
   }
 
-  /** Forgets the spares that have fallen silent or have become members, and returns the others. */
   waiting(layout: Layout): Spare[] {
+    return this.#outside(layout).filter(({ instance }) => !isRetired(layout, instance));
+  }
+
+  /** The removed nodes that still run and are no spares. */
+  retired(layout: Layout): Spare[] {
+    return this.#outside(layout).filter(({ instance }) => isRetired(layout, instance));
+  }
+
+  /** Forgets the nodes that have fallen silent or have become members, and returns the others. */
+  #outside(layout: Layout): Spare[] {
     for (const [key, { spare, atMs }] of this.#heard) {
       const isSilent = this.#clock.monotonicMs() - atMs > this.#silenceMsMax;
       if (isSilent || layout.nodes.some(({ instance }) => instance === spare.instance)) this.#heard.delete(key);

@@ -7,6 +7,7 @@
 import type { CheckInState, ReplyBody } from '@kvorum/common';
 import { clusterVersionOf } from '@kvorum/common';
 import type { ControlPlane } from '../changes/control-plane.ts';
+import { isRetired } from '../changes/roster.ts';
 import type { NodeOptions } from '../node-options.ts';
 import type { Bootstrap } from './bootstrap.ts';
 import type { CheckIn } from './formation.ts';
@@ -63,7 +64,7 @@ export class Admission {
     // A layout of cluster version 1 has no zones. The node records its own after the upgrade.
     const sender = { instance, address, ...(zone !== undefined && clusterVersionOf(groups.layout) >= 2 && { zone }) };
     if (!isMember && replaces !== undefined) return groups.replaceNode(replaces, sender);
-    if (!isMember && volunteers === true) this.#control.onSpare(sender);
+    if (!isMember && (volunteers === true || isRetired(groups.layout, instance))) this.#control.onSpare(sender);
     groups.noteAddress(instance, address);
     return undefined;
   }

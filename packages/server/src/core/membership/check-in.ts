@@ -21,6 +21,7 @@ type CheckedIn = Extract<ReplyBody, { type: 'checked-in' }>;
 
 /** Attempts between two log lines about the same trouble. */
 const ATTEMPTS_PER_WARNING = 25;
+const FAILURES_KEPT_MAX = 3;
 
 export interface CheckInHost {
   request(): Extract<RequestBody, { type: 'check-in' }>;
@@ -37,6 +38,10 @@ export class CheckInLoop {
   readonly #targets: () => readonly Address[];
   /** Asked before it is the turn of another one. */
   #next: Address | undefined;
+  /** Asked after the next failure, before it is the turn of another one. */
+  #fallback: Address | undefined;
+  /** By address, since the last answer. */
+  readonly #failures = new Map<string, string>();
   #target: Address | undefined;
   #turns = 0;
   #attempts = 0;
@@ -70,6 +75,18 @@ export class CheckInLoop {
     if (this.#target === undefined) this.start();
   }
 
+  /** Why no node has answered since the last one did; undefined after an answer. */
+  get problem(): string | undefined {
+    return (
+      [...this.#failures].map(([where, trouble]) => `cannot join through ${where}: ${trouble}`).join('; ') || undefined
+    );
+  }
+
+  /** Asks there if the next request fails, so that a series of dead nodes cannot keep this one silent. */
+  fallBackTo(target: Address): void {
+    this.#fallback = target;
+  }
+
   /** Cuts the pause before the next request short, down to the pause after a failure. */
   hurry(): void {
     const isPausing = this.#target !== undefined && this.#connection === undefined && !this.#stopped;
@@ -94,7 +111,8 @@ export class CheckInLoop {
       this.#cancelTimer?.();
       this.#connection?.close('the join request is finished');
       this.#connection = undefined;
-      if (trouble !== undefined) this.#report(target, trouble, code);
+      if (trouble === undefined) this.#failures.clear();
+      else this.#onFailure(target, trouble, code);
       if (againMs !== undefined) {
         this.#cancelTimer = this.#clock.setTimer(againMs, () => this.start());
         return;
@@ -135,8 +153,11 @@ export class CheckInLoop {
     return targets[(this.#turns - 1) % targets.length];
   }
 
-  #report(target: Address, trouble: string, code: ErrorCode | undefined): void {
+  #onFailure(target: Address, trouble: string, code: ErrorCode | undefined): void {
     const where = formatAddress(target);
+    this.#next ??= this.#fallback;
+    this.#fallback = undefined;
+    if (this.#failures.size < FAILURES_KEPT_MAX || this.#failures.has(where)) this.#failures.set(where, trouble);
     if (code === 'unsupported-version') {
       // It may be about to be upgraded, and be the only one that this node knows.
       this.#logger.error(

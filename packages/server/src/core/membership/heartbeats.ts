@@ -32,6 +32,8 @@ export class Heartbeats {
   readonly #incarnations = new Map<NodeId, number>();
   /** When it was suspected last. */
   readonly #suspectedMs = new Map<NodeId, number>();
+  /** When each peer last answered a request. */
+  readonly #answeredMs = new Map<NodeId, number>();
   readonly #timings: Timings;
   /** The one under way. */
   #round = 0;
@@ -68,6 +70,11 @@ export class Heartbeats {
   missedForMs(peer: NodeId): number {
     const sinceMs = this.#suspectedMs.get(peer);
     return sinceMs === undefined || !this.suspects.has(peer) ? 0 : this.#clock.monotonicMs() - sinceMs;
+  }
+
+  /** The time since the peer last answered a request; Infinity if it never did. */
+  silentForMs(peer: NodeId): number {
+    return this.#clock.monotonicMs() - (this.#answeredMs.get(peer) ?? -Infinity);
   }
 
   /** The latest of the peer. */
@@ -132,6 +139,7 @@ export class Heartbeats {
       return;
     }
     const nowMs = this.#clock.monotonicMs();
+    this.#answeredMs.set(from, nowMs);
     if (message.round === this.#round) this.#host.onRoundTrip?.(nowMs - this.#roundStartedMs);
     const isBack = this.#detector.onReply(from, message.round, nowMs);
     if (isBack) this.#logger.info(`node ${nodeName(from)} is back`, { event: 'peer.back', peer: nodeName(from) });

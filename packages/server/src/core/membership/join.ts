@@ -1,6 +1,7 @@
 /**
  * Sends this node's join requests and acts on the replies: the node becomes a member or a spare, retries, or is rejected. A member also
- * sends join requests, to report a new address or to learn whether it has been removed. A removed node keeps sending them, for fresh layouts.
+ * sends join requests, to report a new address or to learn whether it has been removed. A removed node keeps sending them: for fresh
+ * layouts, and so that the members know that it runs.
  *
  * State: the request loop, and the warnings already logged. Invariants: the node enters only a layout that lists its own data directory;
  * with seeds, it persists which cluster it waits for before it asks to be counted in that cluster.
@@ -37,6 +38,8 @@ export class Joiner {
   #loop: CheckInLoop | undefined;
   #hasWarnedOfCycle = false;
   #lastDeferral = '';
+  /** Why the latest reply did not let this node in. */
+  #obstacle: string | undefined;
 
   constructor(ports: JoinPorts, options: NodeCoreOptions, host: JoinHost) {
     this.#ports = ports;
@@ -48,6 +51,12 @@ export class Joiner {
   /** The address of the request that is in flight or awaits a retry; undefined while idle. */
   get target(): Address | undefined {
     return this.#loop?.target;
+  }
+
+  /** Why this node does not get into its cluster; undefined while nothing is known to be wrong. */
+  get problem(): string | undefined {
+    // A member that reaches its peers does not depend on its join requests.
+    return this.#local.groups?.healthy === true ? undefined : (this.#loop?.problem ?? this.#obstacle);
   }
 
   start(): void {
@@ -99,7 +108,7 @@ export class Joiner {
     // A bootstrap node is looking for an existing cluster, so it omits the id of its own.
     const known = clusterId === '' || state.type === 'new' ? undefined : clusterId;
     const replaces = state.type === 'member' ? undefined : this.#options.replaces;
-    const volunteers = identity.node === 0 && replaces === undefined && !this.#ports.logStorage.isFull;
+    const volunteers = this.#local.mayVolunteer && replaces === undefined && !this.#ports.logStorage.isFull;
     return { type: 'check-in', instance, clusterId: known, address, protocol, replaces, zone, volunteers };
   }
 
@@ -127,6 +136,7 @@ export class Joiner {
   #onReply({ clusterId, node, state: outcome }: JoinReply, from: Address): RetryMs {
     const { timings } = this.#host;
     const { type } = this.#local.state;
+    this.#obstacle = undefined;
     if (this.#isNewClusterOfFirstSeed(clusterId, from)) {
       this.#waitFor(clusterId, () => this.ask(from));
       return undefined;
@@ -234,6 +244,7 @@ export class Joiner {
         if (state.type !== 'spare') this.#warnOfSpare(layout, predecessor, from);
       });
     }
+    this.#loop?.fallBackTo(from);
     return spareCheckInMs;
   }
 
@@ -258,21 +269,22 @@ export class Joiner {
   }
 
   #warnOfCycle(from: Address): void {
-    if (this.#hasWarnedOfCycle) return;
-    this.#hasWarnedOfCycle = true;
     const { remedyForCircle } = this.#local.contacts;
-    this.#ports.logger.warn(`this node and ${formatAddress(from)} are waiting for each other: ${remedyForCircle}`);
+    this.#obstacle = `this node and ${formatAddress(from)} are waiting for each other: ${remedyForCircle}`;
+    if (!this.#hasWarnedOfCycle) this.#ports.logger.warn(this.#obstacle);
+    this.#hasWarnedOfCycle = true;
   }
 
   #onDeferred(reason: string, from: Address): void {
-    if (this.#lastDeferral === reason) return;
+    this.#obstacle = `${formatAddress(from)} cannot admit this node yet: ${reason}`;
+    if (this.#lastDeferral !== reason) this.#ports.logger.warn(`${this.#obstacle}; retrying`);
     this.#lastDeferral = reason;
-    this.#ports.logger.warn(`${formatAddress(from)} cannot admit this node yet: ${reason}; retrying`);
   }
 
   #onRejected(reason: string, from: Address): RetryMs {
     const message = `${formatAddress(from)} refused this node: ${reason}`;
     if (this.#mayTryOthers(from)) {
+      this.#obstacle = message;
       // A node of another cluster has taken over the address of one of this cluster's nodes.
       this.#ports.logger.warn(`${message}; trying the other nodes`, { event: 'check-in.refused' });
       return this.#host.timings.checkInRetryMs;

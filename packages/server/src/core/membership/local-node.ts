@@ -7,6 +7,7 @@
  */
 import type { Address, Layout, Logger, NodeId } from '@kvorum/common';
 import { formatAddress } from '@kvorum/common';
+import { removalOf } from '../changes/roster.ts';
 import type { HostedGroups } from '../hosted-groups.ts';
 import type { NodeOptions, NodePorts } from '../node-options.ts';
 import type { NodeRecord, NodeRecords } from '../storage/storage-ports.ts';
@@ -60,10 +61,24 @@ export class LocalNode {
     return this.#state;
   }
 
-  /** A member that was removed from the layout is reported as a spare. It still receives layouts, and may be added again. */
+  /** A member that was removed from the layout has the role of a spare. It still receives layouts, and may be added again. */
   get role(): NodeState['type'] {
     const state = this.#state;
     return state.type === 'member' && !state.groups.isNamed ? 'spare' : state.type;
+  }
+
+  /** Whether the node was removed, and only an operator may add it again. A node that self-healing removed is a spare instead. */
+  get isRemoved(): boolean {
+    const { groups } = this;
+    return groups?.isNamed === false && removalOf(groups.layout, this.#identity.instance) !== 'dead';
+  }
+
+  /** Whether self-healing may make this node a member: it never was one, or self-healing removed it and its replicas are gone. */
+  get mayVolunteer(): boolean {
+    const { groups } = this;
+    return groups === undefined
+      ? this.#identity.node === 0
+      : !groups.isNamed && !this.isRemoved && !groups.hasLeftovers;
   }
 
   /** Undefined unless the node is a member. */

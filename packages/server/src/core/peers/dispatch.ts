@@ -127,6 +127,8 @@ export class PeerDispatcher {
         return;
       case 'spare':
       case 'disk-full':
+      case 'silence-request':
+      case 'silence-reply':
         this.#options.control?.onMessage(from, message);
         return;
     }

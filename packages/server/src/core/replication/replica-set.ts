@@ -3,10 +3,13 @@
  *
  * State: the open replicas, the groups with data to delete, and whether the layout is on disk. Invariants: a replica is opened, assigned
  * or deleted only under a layout that is on disk, and only after every write of the group's previous replica; data is deleted only once
- * a configuration without this node is established, and never if the replica has got beyond that configuration.
+ * a configuration without this node is established, and never if the replica has got beyond that configuration. A removed node
+ * deletes all its data, but first sets aside what may hold writes that a recovery lost.
  */
 import type { GroupId, GroupLayout, Layout, NodeId } from '@kvorum/common';
-import { hostsOf } from '@kvorum/common';
+import { clusterVersionOf, hostsOf } from '@kvorum/common';
+import { isRecoveredSince } from '../changes/recover.ts';
+import { removalOf } from '../changes/roster.ts';
 import type { HostPorts } from '../host-options.ts';
 import { reconcile } from '../membership/reconcile.ts';
 import { storedApplied } from '../state/group-state.ts';
@@ -14,10 +17,11 @@ import { isTombstone, tombstoneWrite } from '../storage/tombstone.ts';
 import type { GroupReplica } from './group-replica.ts';
 import { storedConfiguration } from './protocols.ts';
 
-type SetPorts = Pick<HostPorts, 'logStorage' | 'stateStorage' | 'logger'>;
+type SetPorts = Pick<HostPorts, 'logStorage' | 'stateStorage' | 'logger' | 'disposal'>;
 
 export interface ReplicaSetHost {
   readonly self: NodeId;
+  readonly instance: string;
   create(layout: GroupLayout): GroupReplica;
   onClosed(group: GroupId): void;
   /** Calls back once every WAL write of the replicas so far is on disk. */
@@ -36,6 +40,7 @@ export class ReplicaSet {
   #isDurable = true;
   /** Whether writes are being drained or data is being deleted. */
   #isBusy = false;
+  #isPurged = false;
   #stopped = false;
 
   /** The layout must be on disk. */
@@ -47,6 +52,11 @@ export class ReplicaSet {
 
   get replicas(): ReadonlyMap<GroupId, GroupReplica> {
     return this.#replicas;
+  }
+
+  /** Whether the disk holds data of a group without an open replica. */
+  get hasLeftovers(): boolean {
+    return this.#closed.size > 0;
   }
 
   /** Reads the logs and states. Throws CorruptRecord, UnknownFormat or UnknownProtocol if one is unusable. */
@@ -82,22 +92,57 @@ export class ReplicaSet {
   wipe(done: () => void): void {
     this.#stopped = false;
     this.#isBusy = true;
-    this.#drain(() => this.#delete([...this.#closed], done));
+    this.#drain(() => {
+      if (this.#predatesRecovery()) this.#ports.disposal?.setAside();
+      this.#delete([...this.#closed], done);
+    });
   }
 
   /** Deletes what is obsolete, then opens what is missing. */
   #settle(): void {
     if (this.#isBusy || this.#stopped || !this.#isDurable) return;
-    if (this.#missing().length === 0 && this.#obsolete().length === 0) return;
+    if (this.#missing().length === 0 && this.#obsolete().length === 0) return this.#purgeIfRemoved();
     this.#isBusy = true;
     const layout = this.#layout;
     const isCurrent = (): boolean => !this.#stopped && this.#layout === layout;
     const end = (): void => {
       this.#isBusy = false;
-      if (isCurrent()) for (const group of this.#missing()) this.#open(group);
-      else this.#settle();
+      if (!isCurrent()) return this.#settle();
+      for (const group of this.#missing()) this.#open(group);
+      this.#purgeIfRemoved();
     };
-    this.#drain(() => (isCurrent() ? this.#delete(this.#obsolete(), end) : end()));
+    this.#drain(() => (isCurrent() && this.#secureLeftovers() ? this.#delete(this.#obsolete(), end) : end()));
+  }
+
+  /** A node that has been added again is not removed, although its id is: `wipe` deals with its data. */
+  get #isRemoved(): boolean {
+    return !this.#layout.nodes.some(({ instance }) => instance === this.#host.instance);
+  }
+
+  /** Before cluster version 3, a removed node cannot tell why it was removed, and keeps its data. */
+  get #isReleased(): boolean {
+    return this.#isRemoved && clusterVersionOf(this.#layout) >= 3;
+  }
+
+  /** Sets the data of a removed node aside, unless the cluster is known to have all its writes. Returns false if that fails. */
+  #secureLeftovers(): boolean {
+    if (!this.#isReleased || [...this.#closed].every((id) => this.#isHalfDeleted(id))) return true;
+    const reason = removalOf(this.#layout, this.#host.instance) ?? 'lost';
+    return (reason !== 'lost' && !this.#predatesRecovery()) || this.#ports.disposal?.setAside() === true;
+  }
+
+  #predatesRecovery(): boolean {
+    return this.#layout.groups.some((group) => {
+      const log = this.#closed.has(group.id) ? this.#ports.logStorage.readLog(group.id) : undefined;
+      if (log === undefined || isTombstone(log) || group.recovery === undefined) return false;
+      return isRecoveredSince(group, storedConfiguration(group.id, log));
+    });
+  }
+
+  #purgeIfRemoved(): void {
+    if (!this.#isRemoved || this.hasLeftovers || this.#isPurged) return;
+    this.#isPurged = true;
+    this.#ports.disposal?.purge();
   }
 
   /** An empty commit completes after all earlier ones, including flushes and snapshot installations. */
@@ -111,8 +156,9 @@ export class ReplicaSet {
     return reconcile(this.#assigned.values(), this.#layout, this.#host.self).open;
   }
 
-  /** A node that the cluster has given up keeps its data, which may hold writes that a recovery lost. */
+  /** A node that is marked as lost keeps its data until it is removed. */
   #obsolete(): GroupId[] {
+    if (this.#isReleased) return [...this.#closed];
     const { self } = this.#host;
     const { nodes, groups } = this.#layout;
     const isInService = nodes.some(({ id, leaving }) => id === self && leaving !== 'lost');

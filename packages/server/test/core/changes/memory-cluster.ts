@@ -44,6 +44,8 @@ export class Server {
   running: Node | undefined;
   /** Whether it was last started with certificates. Two such servers use TLS. */
   hasTls = false;
+  /** The calls of its disposal port. */
+  readonly disposed: string[] = [];
 
   get node(): Node {
     if (this.running === undefined) throw new Error('the server is down');
@@ -131,6 +133,10 @@ export class MemoryCluster {
         clock,
         random: countingRandom(1000 * this.#starts),
         digest: murmurDigest,
+        disposal: {
+          setAside: () => server.disposed.push('set aside') > 0,
+          purge: () => void server.disposed.push('purge'),
+        },
         transport: { ...transport, send, isSecure },
         dialer: { dial: (address, handlers) => this.#dial(server, clock, address, handlers) },
       },
@@ -170,10 +176,12 @@ export class MemoryCluster {
 
   /** Cuts or restores the peer links of a member. */
   isolate(node: number, isIsolated = true): void {
-    for (const peer of this.ids.filter((id) => id !== node)) {
-      this.#network.link(node, peer).silent = isIsolated;
-      this.#network.link(peer, node).silent = isIsolated;
-    }
+    for (const peer of this.ids.filter((id) => id !== node)) this.cut(node, peer, isIsolated);
+  }
+
+  cut(node: number, peer: number, isCut = true): void {
+    this.#network.link(node, peer).silent = isCut;
+    this.#network.link(peer, node).silent = isCut;
   }
 
   /** Gives a killed server an empty disk. */

@@ -87,7 +87,7 @@ export async function mergeTables(
     if (first?.record === undefined) return;
     const { record, block } = first;
     const isWhole = first.isAtBlock && block !== undefined && isApart(first, sources) && writer.canTake(block);
-    if (isWhole && isNeeded(record) && isNeeded(lastOf(block))) {
+    if (isWhole && areAllNeeded(record, lastOf(block), isNeeded)) {
       writer.addBlock(block);
       first.nextBlock();
     } else {
@@ -113,6 +113,11 @@ function firstOf(sources: readonly Source[]): Source | undefined {
     else if (order === 0) source.nextRecord();
   }
   return first;
+}
+
+/** Judges a block by its ends, unless their keys differ in the first byte: a whole obsolete key space may then lie between them. */
+function areAllNeeded(first: RecordSpan, last: RecordSpan, isNeeded: (record: RecordSpan) => boolean): boolean {
+  return first.bytes[first.start] === last.bytes[last.start] && isNeeded(first) && isNeeded(last);
 }
 
 function lastOf({ block }: IndexedBlock): RecordSpan {

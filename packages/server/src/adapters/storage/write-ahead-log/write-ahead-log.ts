@@ -134,6 +134,23 @@ export class WriteAheadLog {
     return length;
   }
 
+  /** Removes the files with the entries of groups that have none left. Counts as a commit, and rejects like one. */
+  async purge(): Promise<void> {
+    const unchanged = { hardState: undefined, compactedIndex: undefined, append: undefined };
+    await this.#beginCleanSegment();
+    await this.commit([...this.#groups.keys()].map((group) => ({ group, ...unchanged })));
+    await this.#beginCleanSegment();
+  }
+
+  /** A reused file would keep old entries behind its header. */
+  async #beginCleanSegment(): Promise<void> {
+    const removeFree = (): Promise<unknown> =>
+      Promise.all(this.#free.splice(0).map((name) => this.#files.remove(name)));
+    await removeFree();
+    await this.#beginSegment(0);
+    await removeFree();
+  }
+
   async close(): Promise<void> {
     await this.#fresh;
     await this.#file?.close();

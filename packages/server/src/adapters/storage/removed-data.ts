@@ -1,0 +1,69 @@
+/**
+ * Disposes of the files of a node that was removed from its cluster. Stateless.
+ */
+import { closeSync, copyFileSync, fsyncSync, linkSync, mkdirSync, openSync, rmSync } from 'node:fs';
+import path from 'node:path';
+import type { Logger } from '@kvorum/common';
+import type { Disposal } from '../../core/storage/disposal.ts';
+import { DATA_PARTS, namesIn } from './data-parts.ts';
+import { STORAGE_FILE, unusedName } from './set-aside.ts';
+import type { Storages } from './storages.ts';
+import { syncDirectory } from './sync-directory.ts';
+
+export function fileDisposal(
+  directory: string,
+  storages: Pick<Storages, 'purge'>,
+  logger: Logger,
+  onFailure: (error: Error) => void,
+): Disposal {
+  return {
+    setAside: () => {
+      const copy = path.join(directory, unusedName('removed', [directory]));
+      const risk = 'this node was removed, and its data may hold writes that the cluster has lost';
+      try {
+        copyDataDirectory(directory, copy);
+      } catch (error) {
+        rmSync(copy, { recursive: true, force: true });
+        logger.error(`${risk}; cannot set it aside in ${copy}: ${(error as Error).message}`, { event: 'data.kept' });
+        return false;
+      }
+      logger.warn(`${risk}; it is set aside in ${copy}, which you can delete`, { event: 'data.set-aside' });
+      return true;
+    },
+    purge: () => {
+      const onErased = (): void => logger.info('the replicas of this node are erased', { event: 'data.erased' });
+      storages.purge().then(onErased, onFailure);
+    },
+  };
+}
+
+/** Synchronous, so that no compaction replaces a journal or its tables meanwhile. */
+function copyDataDirectory(directory: string, copy: string): void {
+  mkdirSync(copy, { mode: 0o700 });
+  for (const part of DATA_PARTS) {
+    const [from, to] = [path.join(directory, part), path.join(copy, part)];
+    mkdirSync(to, { mode: 0o700 });
+    for (const name of namesIn(from).filter((each) => STORAGE_FILE.test(each) && each !== 'fresh'))
+      keepFile(path.join(from, name), path.join(to, name));
+    syncDirectory(to);
+  }
+  keepFile(path.join(directory, 'FORMAT'), path.join(copy, 'FORMAT'));
+  syncDirectory(copy);
+  syncDirectory(directory);
+}
+
+/** A table never changes, so a hard link keeps it without taking disk space. */
+function keepFile(from: string, to: string): void {
+  try {
+    if (path.basename(from).startsWith('table-')) return linkSync(from, to);
+  } catch {
+    // The part is on another volume, or the file system has no links.
+  }
+  copyFileSync(from, to);
+  const descriptor = openSync(to, 'r+');
+  try {
+    fsyncSync(descriptor);
+  } finally {
+    closeSync(descriptor);
+  }
+}

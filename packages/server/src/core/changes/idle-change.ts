@@ -1,0 +1,31 @@
+/**
+ * Measures for how long this node has seen no progress of a change, so that a single status request can tell a stalled change from a slow
+ * one. Progress is a new layout, or a part of a snapshot that this node receives.
+ */
+import type { Clock } from '@kvorum/common';
+import type { HostedGroups } from '../hosted-groups.ts';
+
+export class IdleChange {
+  readonly #clock: Pick<Clock, 'monotonicMs'>;
+  /** Undefined while no change is in progress. */
+  #latest: { readonly epoch: number; readonly copiedBytes: number; readonly atMs: number } | undefined;
+
+  constructor(clock: Pick<Clock, 'monotonicMs'>) {
+    this.#clock = clock;
+  }
+
+  get ms(): number | undefined {
+    return this.#latest && Math.round(this.#clock.monotonicMs() - this.#latest.atMs);
+  }
+
+  onHeartbeatRound(member: Pick<HostedGroups, 'layout' | 'copiedBytesOf'>): void {
+    const { epoch, goal, groups } = member.layout;
+    if (goal === undefined && groups.every(({ move }) => move === undefined)) {
+      this.#latest = undefined;
+      return;
+    }
+    const copiedBytes = groups.reduce((sum, { id }) => sum + (member.copiedBytesOf(id) ?? 0), 0);
+    if (this.#latest?.epoch !== epoch || this.#latest.copiedBytes !== copiedBytes)
+      this.#latest = { epoch, copiedBytes, atMs: this.#clock.monotonicMs() };
+  }
+}
