@@ -1,11 +1,13 @@
 /**
- * Lists routes, metrics and JSON fields by querying real servers: a cluster of one, a server that waits for its peers, and
- * a cluster of two that runs a register protocol.
+ * Lists routes, metrics and JSON fields by querying real servers: a cluster of one, its spare, a server that waits for its
+ * peers, a cluster of two that runs a register protocol, and a secured cluster of one.
  */
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import type { ClientCommands } from './flags.ts';
+import type { OpenApiDocument } from './openapi.ts';
+import { listOperations } from './openapi.ts';
 import type { Program } from './program.ts';
 import { run, TIMEOUT_MS, withServer } from './program.ts';
 
@@ -46,7 +48,9 @@ export async function listOutputs(kvorum: Program, { commandTable }: ClientComma
       ...jsonFields('json cluster finalize', JSON.parse(run(kvorum, ['cluster', 'finalize', '-s', address, '--json']))),
       ...clientFields(kvorum, address, script),
       ...(await httpSurface(address)),
+      ...listOperations((await (await fetch(`http://${address}/v1/openapi.json`)).json()) as OpenApiDocument),
       ...inspectFields(kvorum, 'formed').filter((field) => field.endsWith('.usedBy')),
+      ...(await changeFields(kvorum, address)),
     ];
   });
   const forming = await withServer(kvorum, ['--data-dir', 'forming'], async (address) => [
@@ -62,7 +66,42 @@ export async function listOutputs(kvorum: Program, { commandTable }: ClientComma
         return httpSurface(address);
       }),
   );
-  return [...formed, ...forming, ...pair, ...inspectFields(kvorum, 'formed'), ...labFields(kvorum)];
+  const tokens = await tokenFields(kvorum);
+  return [...formed, ...forming, ...pair, ...tokens, ...inspectFields(kvorum, 'formed'), ...labFields(kvorum)];
+}
+
+/** Runs each command, such as `cluster add`, with `--json` and the `flags`. */
+function commandFields(kvorum: Program, commands: readonly string[], flags: readonly string[]): string[] {
+  return commands.flatMap((command) => {
+    const words = command.split(' ');
+    const output = run(kvorum, [...words, ...flags, '--json', '--timeout', `${TIMEOUT_MS}`]);
+    return [...jsonFields(`json ${words.slice(0, 2).join(' ')}`, JSON.parse(output))];
+  });
+}
+
+function changeFields(kvorum: Program, member: string): Promise<string[]> {
+  return withServer(kvorum, ['-s', member, '--data-dir', 'spare'], async (spare) => {
+    const state = async () => ((await (await fetch(`http://${spare}/status`)).json()) as { state?: string }).state;
+    while ((await state()) !== 'spare') await setTimeout(POLL_MS);
+    const commands = [
+      'cluster status',
+      `cluster add ${spare} --yes`,
+      'cluster set replication 1 --dry-run',
+      'cluster drain n2 --dry-run',
+      'cluster rebalance --dry-run',
+      'cluster cancel --dry-run',
+    ];
+    return commandFields(kvorum, commands, ['-s', member]);
+  });
+}
+
+function tokenFields(kvorum: Program): Promise<string[]> {
+  run(kvorum, ['security', 'init', 'certs', '--hosts', '127.0.0.1']);
+  const hostFolder = ['--security-dir', path.join('certs', '127.0.0.1')];
+  const commands = ['token create app --role writer --prefix app/ --expires 1d', 'token list', 'token revoke app'];
+  return withServer(kvorum, ['--cluster-size', '1', '--data-dir', 'secured', ...hostFolder], (address) =>
+    Promise.resolve(commandFields(kvorum, commands, ['-s', address, ...hostFolder])),
+  );
 }
 
 /** Bounded by the lifetime of the server. */
