@@ -32,7 +32,12 @@ describe('a Host', () => {
     ['db.internal:45678', 200],
     ['DB.internal', 200],
     ['proxy.example', 200],
+    ['localhost.', 200],
+    ['db.internal.:45678', 200],
     // names of others
+    ['evil.example.', 421],
+    ['db.internal..', 421],
+    ['.', 421],
     ['evil.example', 421],
     ['evil.example:45678', 421],
     ['127.evil.example', 421],
@@ -43,7 +48,6 @@ describe('a Host', () => {
     ['notdb.internal', 421],
     ['sub.db.internal', 421],
     // what only some take for an address
-    ['localhost.', 421],
     ['127.0.0.1.', 421],
     ['127.1', 421],
     ['0x7f.0.0.1', 421],
@@ -113,6 +117,7 @@ describe('an Origin', () => {
     ['of the same host behind TLS', own, [`https://${own}`], 200],
     ['of the same name', 'db.internal', ['http://db.internal'], 200],
     ['of the same IPv6 address', '[::1]:45678', ['http://[::1]:45678'], 200],
+    ['whose final dot a proxy removed from Host', 'db.internal', ['http://db.internal.'], 200],
     // a page of another one
     ['of another loopback address', own, ['http://127.0.0.2:45678'], 403],
     ['of another address', own, ['http://10.1.2.3:45678'], 403],
@@ -120,7 +125,6 @@ describe('an Origin', () => {
     ['without the port', own, ['http://127.0.0.1'], 403],
     ['of localhost, asking the address', own, ['http://localhost:45678'], 403],
     ['of the address, asking localhost', 'localhost:45678', [`http://${own}`], 403],
-    ['of another name that is allowed', 'db.internal', ['http://proxy.example'], 403],
     ['of somebody else', own, ['https://evil.example'], 403],
     ['of nobody in particular', own, ['null'], 403],
     ['of a file', own, ['file://'], 403],
@@ -130,7 +134,6 @@ describe('an Origin', () => {
     ['that ends like it', own, [`http://evil.example/http://${own}`], 403],
     ['with a user', own, [`http://user@${own}`], 403],
     ['with a path', own, [`http://${own}/`], 403],
-    ['with a dot at the end', 'localhost', ['http://localhost.'], 403],
     ['in capitals', own, [`HTTP://${own}`], 403],
     ['that is empty', own, [''], 403],
     ['that is there twice', own, [`http://${own}`, `http://${own}`], 403],
@@ -148,5 +151,36 @@ describe('an Origin', () => {
     for (const method of ['GET', 'HEAD']) {
       expect(ask({ hosts: [host], origins, method })).toBe(status === 403 ? 200 : status);
     }
+  });
+});
+
+describe('behind a proxy that rewrites Host', () => {
+  const page = 'https://proxy.example:8443';
+  const acts = [{ method: 'PUT' }, { method: 'DELETE' }, { method: 'POST' }, { upgrade: true }];
+  const all = (status: number): number[] => acts.map(() => status);
+
+  describe.each(['127.0.0.1:45678', 'db.internal', 'proxy.example'])('to %s', (host) => {
+    it.each<[string, string, Partial<Asked>, number[]]>([
+      ['the own page', page, { fetchSite: 'same-origin' }, all(200)],
+      ['the own page at an address', 'https://10.1.2.3', { fetchSite: 'same-origin' }, all(200)],
+      ['the dashboard without TLS', 'http://10.1.2.3:8080', { hasCustomHeader: true }, all(200)],
+      ['an allowed name, which proves nothing without a preflight', page, {}, [200, 200, 403, 403]],
+      ['another port of the name', page, { fetchSite: 'same-site' }, all(403)],
+      ['the default port of the name', 'https://proxy.example', { fetchSite: 'same-site' }, all(403)],
+      ['another site', 'https://evil.example', { fetchSite: 'cross-site' }, all(403)],
+      ['another site without TLS', 'http://evil.example', {}, all(403)],
+      ['a rebound name', 'http://evil.example', { fetchSite: 'same-origin', hasCustomHeader: true }, all(403)],
+    ])('%s', (_what, origin, headers, statuses) => {
+      expect(acts.map((act) => ask({ hosts: [host], origins: [origin], ...headers, ...act }))).toEqual(statuses);
+    });
+  });
+
+  it('a Host with another port of the same name is no rewrite', () => {
+    expect(ask({ method: 'PUT', hosts: ['proxy.example:45678'], origins: [page] })).toBe(403);
+  });
+
+  it('HTTP/1.0 needs no Host, and its Origin is still checked', () => {
+    const old = { method: 'PUT', hosts: [], isHostOptional: true };
+    expect([ask(old), ask({ ...old, origins: ['http://evil.example'] })]).toEqual([200, 403]);
   });
 });

@@ -144,16 +144,15 @@ describe('Host and Origin', () => {
 
   it.each([
     ['no Host', 'GET /status HTTP/1.1\r\nConnection: close\r\n\r\n', /^HTTP\/1\.1 400 [\s\S]*no Host header/],
-    ['no Host in HTTP/1.0', 'GET /status HTTP/1.0\r\n\r\n', /^HTTP\/1\.1 400 [\s\S]*no Host header/],
     [
       'two Hosts',
       'GET /status HTTP/1.1\r\nHost: 127.0.0.1\r\nhost: evil.example\r\nConnection: close\r\n\r\n',
       /^HTTP\/1\.1 400 [\s\S]*more than one Host/,
     ],
     [
-      'a target with a host',
+      'a target with another host',
       'GET http://evil.example/status HTTP/1.1\r\nHost: 127.0.0.1\r\nConnection: close\r\n\r\n',
-      /^HTTP\/1\.1 400 [\s\S]*must be a path/,
+      /^HTTP\/1\.1 421 [\s\S]*host name evil\.example/,
     ],
     [
       'two Origins',

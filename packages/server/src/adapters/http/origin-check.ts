@@ -4,8 +4,8 @@
  *
  * So every request says by `Host` whom it wants, and only a name that this server goes by is taken: an IP literal, which
  * nobody can rebind, `localhost`, and the names it was given. A request that acts (an upgrade, or another method than GET and
- * HEAD) and comes from a page, which the browser tells by `Origin`, must come from a page of that same host. Programs send
- * no `Origin`.
+ * HEAD) and comes from a page, which the browser tells by `Origin`, must come from a page of this server, at its own address or
+ * behind a proxy. Programs send no `Origin`.
  */
 import { isIP, isIPv4, isIPv6 } from 'node:net';
 
@@ -18,53 +18,93 @@ export interface Asked {
   readonly hosts: readonly string[];
   readonly origins: readonly string[];
   readonly upgrade: boolean;
+  /** True for HTTP/1.0, which no browser speaks. */
+  readonly isHostOptional?: boolean;
+  /** The `Sec-Fetch-Site` header. Browsers send it only over TLS and to loopback. */
+  readonly fetchSite?: string | undefined;
+  /** Whether the request has `X-Requested-With`, as the dashboard's have. */
+  readonly hasCustomHeader?: boolean;
 }
 
 export interface Refusal {
-  readonly status: 400 | 401 | 403 | 404 | 421 | 426 | 502 | 503;
+  readonly status: 400 | 401 | 403 | 404 | 417 | 421 | 426 | 502 | 503;
   readonly reason: string;
 }
 
 /** Is asked for names in lower case. */
 export type HostNames = Pick<ReadonlySet<string>, 'has'>;
 
+interface Host {
+  /** In canonical form. */
+  readonly name: string;
+  readonly port: string | undefined;
+}
+
 /** A name or an address in brackets, and perhaps a port; no user, no path, nothing around it. */
-const HOST = /^(?<name>\[[0-9A-Fa-f:.]{2,45}\]|[0-9A-Za-z._-]{1,253})(?::(?<port>\d{1,5}))?$/;
+const HOST = /^(\[[0-9A-Fa-f:.]{2,45}\]|[0-9A-Za-z._-]{1,253}\.?)(?::(\d{1,5}))?$/;
 
 /** Why the request is refused; undefined: it is welcome. @internal */
 export function refusalByOrigin(asked: Asked, names: HostNames): Refusal | undefined {
   // A target with a host of its own would overrule the header that is checked here (RFC 9112, 3.2.2).
   if (!asked.target.startsWith('/'))
     return { status: 400, reason: 'the request target must be a path, such as /status' };
-  const [host, ...more] = asked.hosts;
-  if (host === undefined) return { status: 400, reason: 'the request has no Host header' };
-  if (more.length > 0) return { status: 400, reason: 'the request has more than one Host header' };
-  const parsed = HOST.exec(host)?.groups;
-  const name = parsed?.['name']?.toLowerCase();
-  if (name === undefined || Number(parsed?.['port'] ?? 1) > 65535) {
-    return { status: 400, reason: 'the Host header is not HOST or HOST:PORT' };
+  const [header, ...more] = asked.hosts;
+  if (header === undefined) {
+    if (asked.isHostOptional === true) return refusalOfPage(asked, undefined, names);
+    return { status: 400, reason: 'the request has no Host header, which HTTP/1.1 requires; add one' };
   }
-  if (!isAddress(name) && name !== 'localhost' && !names.has(name)) {
+  if (more.length > 0) return { status: 400, reason: 'the request has more than one Host header' };
+  const host = parseHost(header);
+  if (host === undefined) return { status: 400, reason: 'the Host header is not HOST or HOST:PORT' };
+  if (!isAccepted(host, names)) {
     return {
       status: 421,
-      reason: `this server does not accept the host name ${name}; to allow it, start the server with --allowed-host ${name}`,
+      reason: `this server does not accept the host name ${host.name}; to allow it, start the server with --allowed-host ${host.name}`,
     };
   }
-  return refusalOfPage(asked, host);
+  return refusalOfPage(asked, host, names);
 }
 
-function refusalOfPage({ method, upgrade, origins }: Asked, host: string): Refusal | undefined {
+function refusalOfPage(asked: Asked, host: Host | undefined, names: HostNames): Refusal | undefined {
+  const { method, upgrade, origins } = asked;
   if (origins.length === 0 || (!upgrade && (method === 'GET' || method === 'HEAD'))) return undefined;
-  const [origin] = origins;
-  if (origins.length === 1 && (origin === `http://${host}` || origin === `https://${host}`)) return undefined;
-  return { status: 403, reason: `cross-origin requests are not allowed; the origin must be http://${host}` };
+  const page = parseHost(/^https?:\/\/(.*)$/.exec(origins.join())?.[1] ?? '');
+  // A proxy that rewrites Host hides a rebound name, which then shows only in Origin.
+  const isNamed = page !== undefined && isAccepted(page, names);
+  if (isNamed && isSameOrigin(asked, page, host, names)) return undefined;
+  const remedy = isNamed ? 'let it forward the Host header unchanged' : 'pass its name to --allowed-host';
+  return {
+    status: 403,
+    reason: `cross-origin requests are not allowed; if the page comes from this server through a proxy, ${remedy}`,
+  };
 }
 
-function isAddress(name: string): boolean {
-  return name.startsWith('[') ? isIPv6(name.slice(1, -1)) : isIPv4(name);
+/** Whether the browser sent the request to the origin of its page. A proxy may have changed Host since. */
+function isSameOrigin(asked: Asked, page: Host, host: Host | undefined, names: HostNames): boolean {
+  if (asked.fetchSite !== undefined) return asked.fetchSite === 'same-origin';
+  if (page.name === host?.name && page.port === host.port) return true;
+  // A page of another origin can send a custom header, PUT or DELETE only after a CORS preflight, which this server never grants.
+  if (asked.hasCustomHeader === true) return true;
+  const isOtherPort = page.name === host?.name && host.port !== undefined;
+  return (asked.method === 'PUT' || asked.method === 'DELETE') && names.has(page.name) && !isOtherPort;
 }
 
-/** The names of a server in the form that the check compares: those that are no addresses, in lower case. */
+function parseHost(text: string): Host | undefined {
+  const [, name, port] = HOST.exec(text) ?? [];
+  return name === undefined || Number(port) > 65535 ? undefined : { name: canonical(name), port };
+}
+
+/** In lower case, and without the final dot of a fully qualified name. An address takes no such dot. */
+function canonical(name: string): string {
+  return (name.endsWith('.') && !isIPv4(name.slice(0, -1)) ? name.slice(0, -1) : name).toLowerCase();
+}
+
+function isAccepted({ name }: Host, names: HostNames): boolean {
+  const isAddress = name.startsWith('[') ? isIPv6(name.slice(1, -1)) : isIPv4(name);
+  return isAddress || name === 'localhost' || names.has(name);
+}
+
+/** The names of a server in the form that the check compares: those that are no addresses, in canonical form. */
 export function hostNames(names: readonly string[]): ReadonlySet<string> {
-  return new Set(names.filter((name) => isIP(name) === 0).map((name) => name.toLowerCase()));
+  return new Set(names.filter((name) => isIP(name) === 0).map(canonical));
 }

@@ -35,11 +35,13 @@ export function answerHttp(
   sources: PageSources,
   checkMonitor: () => Refusal | undefined,
 ): void {
-  const [path = '/', query = ''] = (request.url ?? '/').split('?');
+  const [asked = '/', query = ''] = (request.url ?? '/').split('?');
+  // HAProxy's health check is `OPTIONS /` unless it is given a path.
+  const path = asked === '/' && (request.method === 'OPTIONS' || request.method === 'HEAD') ? '/readyz' : asked;
   if (!paths.includes(path)) {
     const known = `${paths.join(', ')}, the dashboard at /ui/ or the API at /v1/openapi.json`;
     send(response, errorPage(404, `there is nothing at ${path}; try ${known}`));
-  } else if (request.method !== 'GET' && request.method !== 'HEAD') {
+  } else if (request.method !== 'GET' && request.method !== 'HEAD' && request.method !== 'OPTIONS') {
     response.setHeader('allow', 'GET, HEAD');
     send(response, errorPage(405, `${path} answers GET only`));
   } else {
@@ -47,6 +49,10 @@ export function answerHttp(
     if (refusal !== undefined) return sendError(response, refusal.status, refusal.reason);
     send(response, pageAt(path, new URLSearchParams(query).has('verbose'), sources));
   }
+}
+
+export function isPage(path: string): boolean {
+  return paths.includes(path);
 }
 
 export function sendError(response: ServerResponse, status: number, reason: string): void {

@@ -27,10 +27,11 @@ import type { Asked, HostNames, Refusal } from './origin-check.ts';
 import { refusalByOrigin } from './origin-check.ts';
 import type { PageSources } from './pages.ts';
 import { answerHttp, sendError } from './pages.ts';
+import { ParseErrors } from './parse-errors.ts';
 import { relay } from './relay.ts';
 import type { RequestGuard } from './request-guard.ts';
 import type { SocketBudget } from './socket-budget.ts';
-import { WebRequest } from './web-request.ts';
+import { pathOf, WebRequest } from './web-request.ts';
 
 export interface WebHandlers {
   readonly settings: Settings;
@@ -70,6 +71,14 @@ export interface WebServer {
 
 const ANONYMOUS: Credential = { type: 'anonymous' };
 const API_IS_OFF = 'this node serves no HTTP API and no dashboard; start it without --no-http-api';
+/** Not 426, which released clients take for another protocol version. */
+const NO_UPGRADE: Refusal = {
+  status: 400,
+  reason:
+    'the request reached this server without its WebSocket upgrade; a proxy in between must use HTTP/1.1 and forward the ' +
+    'Upgrade and Connection headers',
+};
+const UNKNOWN_EXPECTATION: Refusal = { status: 417, reason: 'the Expect header must be 100-continue; omit it' };
 
 /** Rejects when the port cannot be listened on. */
 export async function checkIsFree(at: Address): Promise<void> {
@@ -101,14 +110,19 @@ export async function listen(at: Address, handlers: WebHandlers): Promise<WebSer
     return 'status' in caller || budget.admitApiClient(acceptedOf(request), limit) ? caller : tooManyClients(limit);
   };
   const api = loadApi && new ApiMount(() => loadApi(admit));
-  const onRequest = (request: IncomingMessage, response: ServerResponse): void => {
+  const parseErrors = new ParseErrors();
+  const onRequest = (request: WebRequest, response: ServerResponse, unmet?: Refusal): void => {
     const accepted = acceptedOf(request);
     if (!budget.admitRequest(accepted)) return;
     response.on('close', () => budget.onAnswered(accepted));
-    const refusal = guard?.checkTransport(request) ?? refusalByOrigin(askedBy(request, false), handlers.hostNames);
+    parseErrors.onRequest(response);
+    request.toOriginForm();
+    const refusal =
+      guard?.checkTransport(request) ?? refusalByOrigin(askedBy(request, false), handlers.hostNames) ?? unmet;
     if (api !== undefined && isApiRequest(request)) return api.serve(request, response, refusal);
     // No page takes a body, so none may hold the connection.
     if (request.headers['content-length'] ?? request.headers['transfer-encoding']) response.shouldKeepAlive = false;
+    if ([CLIENT_PATH, PEER_PATH].includes(pathOf(request))) return refuseInText(response, refusal ?? NO_UPGRADE);
     if (refusal !== undefined) return sendError(response, refusal.status, refusal.reason);
     if (isApiRequest(request)) return sendError(response, 404, API_IS_OFF);
     answerHttp(request, response, handlers.pages, () => {
@@ -118,6 +132,8 @@ export async function listen(at: Address, handlers: WebHandlers): Promise<WebSer
   };
   // The API asks for a body only once it has accepted the head of the request.
   const server = createServer(options, onRequest).on('checkContinue', onRequest);
+  server.on('checkExpectation', (request, response) => onRequest(request, response, UNKNOWN_EXPECTATION));
+  server.on('clientError', (error, socket) => parseErrors.onError(error, socket));
   let clientConnections = 0;
   const sockets = new WebSocketServer({
     noServer: true,
@@ -191,7 +207,7 @@ export async function listen(at: Address, handlers: WebHandlers): Promise<WebSer
 }
 
 /** Puts TLS between the port and the HTTP parser. Returns the accepted socket under each stream, which is the one that the budget counts. */
-function acceptTls(server: Server, guard: RequestGuard): WeakMap<Duplex, Socket> {
+function acceptTls(server: Server<typeof WebRequest>, guard: RequestGuard): WeakMap<Duplex, Socket> {
   const onFailure = (remote: string, reason: string): void => guard.onHandshakeFailure(remote, reason);
   const acceptor = new TlsAcceptor({ certificates: guard.tls.certificates, onFailure });
   const acceptedUnder = new WeakMap<Duplex, Socket>();
@@ -231,7 +247,7 @@ function relayTargetOf(request: IncomingMessage, handlers: WebHandlers): Address
 }
 
 /** Who asks for a websocket. It comes first, so that a stranger learns nothing about the cluster. A peer needs no credential afterwards. */
-function callerOf(request: IncomingMessage, { guard, hostNames }: WebHandlers): Credential | Refusal {
+function callerOf(request: WebRequest, { guard, hostNames }: WebHandlers): Credential | Refusal {
   const path = pathOf(request);
   const unwelcome = guard?.checkTransport(request) ?? refusalByOrigin(askedBy(request, true), hostNames);
   if (unwelcome !== undefined) return unwelcome;
@@ -261,9 +277,18 @@ function tooManyClients(limit: number): Refusal {
   return { status: 503, reason: `this server has its limit of ${limit} connections` };
 }
 
-function askedBy(request: IncomingMessage, upgrade: boolean): Asked {
-  const [hosts, origins] = [valuesOf(request, 'host'), valuesOf(request, 'origin')];
-  return { method: request.method ?? '', target: request.url ?? '', hosts, origins, upgrade };
+function askedBy(request: WebRequest, upgrade: boolean): Asked {
+  const { method = '', url: target = '', authority, httpVersion, headers } = request;
+  return {
+    method,
+    target,
+    hosts: authority === undefined ? valuesOf(request, 'host') : [authority],
+    origins: valuesOf(request, 'origin'),
+    upgrade,
+    isHostOptional: httpVersion === '1.0',
+    fetchSite: headers['sec-fetch-site'],
+    hasCustomHeader: headers['x-requested-with'] !== undefined,
+  };
 }
 
 /** Every value of one header. `headersDistinct` would build a list for each header of each request. */
@@ -305,6 +330,7 @@ function refuse(socket: Duplex, { status, reason }: Refusal): void {
   socket.end(`${head.join('\r\n')}\r\n\r\n${body}`);
 }
 
-function pathOf(request: IncomingMessage): string {
-  return (request.url ?? '/').split('?')[0] ?? '/';
+/** For a WebSocket client, which expects the same body as from `refuse`. */
+function refuseInText(response: ServerResponse, { status, reason }: Refusal): void {
+  response.writeHead(status, { 'content-type': 'text/plain', 'x-content-type-options': 'nosniff' }).end(`${reason}\n`);
 }
