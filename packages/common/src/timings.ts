@@ -119,6 +119,8 @@ export const defaultTimings = {
   /** How often the process looks whether it stood still, and how much room its disk has. */
   loopWatchMs: 250,
   diskWatchMs: 10_000,
+  /** How often the server checks that its data directory is still there. */
+  directoryWatchMs: 500,
 };
 
 export type Timings = { readonly [Name in keyof typeof defaultTimings]: number };

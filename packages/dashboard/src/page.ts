@@ -1,7 +1,7 @@
 /**
  * Serves a built page under `/ui/`. The build has hashed the names of its assets and compressed them.
  *
- * State: the files of the page's directory, read on the first request.
+ * State: the files of the page's directory, read at once, because an upgrade may replace them while the server runs.
  * Invariant: a request only selects among those files, so its path never reaches the file system.
  */
 import { readdirSync, readFileSync } from 'node:fs';
@@ -37,11 +37,10 @@ const SECURITY_HEADERS = {
 
 /** @internal */
 export class Page {
-  readonly #directory: string;
-  #files: ReadonlyMap<string, Buffer> | undefined;
+  readonly #files: ReadonlyMap<string, Buffer> | undefined;
 
   constructor(directory: URL) {
-    this.#directory = fileURLToPath(directory);
+    this.#files = readFiles(fileURLToPath(directory));
   }
 
   /** Answers a request for which {@link isPageRequest} holds. */
@@ -52,7 +51,7 @@ export class Page {
     // The location is relative, so that it also holds behind a proxy that adds a path prefix.
     if (!target.startsWith(ROOT)) return sendText(response, 302, `see ${ROOT}`, { Location: `.${ROOT}` });
 
-    const files = this.#read();
+    const files = this.#files;
     if (files === undefined)
       return sendText(response, 500, 'the files of the dashboard cannot be read; reinstall, or run "npm run build"');
     const name = target.slice(ROOT.length) || INDEX;
@@ -72,15 +71,13 @@ export class Page {
     });
     response.end(body);
   }
+}
 
-  #read(): ReadonlyMap<string, Buffer> | undefined {
-    try {
-      return (this.#files ??= new Map(
-        readdirSync(this.#directory).map((name) => [name, readFileSync(path.join(this.#directory, name))]),
-      ));
-    } catch {
-      return undefined;
-    }
+function readFiles(directory: string): ReadonlyMap<string, Buffer> | undefined {
+  try {
+    return new Map(readdirSync(directory).map((name) => [name, readFileSync(path.join(directory, name))]));
+  } catch {
+    return undefined;
   }
 }
 

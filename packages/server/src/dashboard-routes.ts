@@ -7,8 +7,10 @@ import { ClusterObserver, dashboardPage } from '@kvorum/dashboard';
 import type { Route } from '@kvorum/http';
 import { route } from '@kvorum/http';
 
+/** Reads its files as the server starts. */
+const page = dashboardPage();
+
 export function dashboardRoutes(node: ObservingNode, isReadOnly: (request: IncomingMessage) => boolean): Route[] {
-  const page = dashboardPage();
   const observer = new ClusterObserver();
   const pageAt = (path: string, id: string): Route =>
     route({

@@ -30,6 +30,8 @@ export interface ServerFlags {
   readonly zone?: string;
   /** How long a node may be down before its replicas are rebuilt elsewhere; 0 for never, undefined for the default. */
   readonly deadAfterMs?: number;
+  /** How long the server keeps serving after a stop signal, while its probes fail. */
+  readonly shutdownDelayMs?: number;
   readonly host: string;
   /** Where others reach this server; without a port, at the one it listens on. */
   readonly advertise: Advertised | undefined;
@@ -70,6 +72,7 @@ type Derived =
   | 'heartbeatRoundMs'
   | 'electionTimeoutMs'
   | 'deadAfterMs'
+  | 'shutdownDelayMs'
   | 'security'
   | 'formationGiven';
 
@@ -82,6 +85,7 @@ interface RawFlags extends Omit<ServerFlags, Derived>, SecurityOptions {
   readonly heartbeatRound: number;
   readonly electionTimeout?: number;
   readonly deadAfter?: number;
+  readonly shutdownDelay?: number;
 }
 
 const REPLICATION_DEFAULT = 3;
@@ -140,6 +144,7 @@ function combine(command: Command): ServerFlags {
     allowedHost: allowedHosts = [],
     peerDelay: peerDelays = [],
     deadAfter: deadAfterMs,
+    shutdownDelay: shutdownDelayMs,
     ...others
   } = raw;
   const { heartbeatRound: heartbeatRoundMs, electionTimeout: electionTimeoutMs = heartbeatRoundMs, ...rest } = others;
@@ -166,6 +171,7 @@ function combine(command: Command): ServerFlags {
     electionTimeoutMs,
     formationGiven,
     ...(deadAfterMs !== undefined && { deadAfterMs }),
+    ...(shutdownDelayMs !== undefined && { shutdownDelayMs }),
   };
   const security = securityFlags(raw);
   return { ...rest, advertise: raw.advertise, ...derived, ...(security !== undefined && { security }) };
@@ -238,7 +244,7 @@ A further server waits as a spare, until it is added or a dead node's replicas n
 Restart a stopped node with the same command; it finds its data in --data-dir.
 kvorum server inspect DIR summarizes a data directory and checks it for corruption.
 kvorum server repair DIR makes a node with corrupt data recover from its peers.
-http://HOST:PORT/livez, /readyz, /healthz and /status report health; /metrics serves Prometheus metrics.
+http://HOST:PORT/livez, /readyz, /servingz, /healthz and /status report health; /metrics serves Prometheus metrics.
 `;
 
 /** Of this package; the file stands beside dist and src. */

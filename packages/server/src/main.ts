@@ -1,12 +1,15 @@
 /**
  * The server's program. The flags come first: whoever asks for help, or gave a wrong one, need not wait for the rest to load.
  */
+import { catchSignals } from './signals.ts';
+
 export async function main(): Promise<void> {
   if (process.argv[2] === 'inspect') {
     await (await import('./inspect.ts')).main();
   } else if (process.argv[2] === 'repair') {
     await (await import('./repair.ts')).main();
   } else {
+    catchSignals();
     await import('./command-line.ts');
     await import('./server.ts');
   }

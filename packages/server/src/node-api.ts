@@ -1,5 +1,5 @@
 /**
- * Assembles the HTTP API of a node. The server loads this file on the first request that needs it.
+ * Assembles the HTTP API of a node. A server with --no-http-api does not load this file.
  */
 import type { IncomingMessage } from 'node:http';
 import { createClientOver } from '@kvorum/client';

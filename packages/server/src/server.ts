@@ -1,5 +1,5 @@
 /**
- * The server's composition root: wiring, signals, the end.
+ * The server's composition root: it opens the data directory and the port, and wires the node to its adapters.
  */
 import { hostname } from 'node:os';
 import path from 'node:path';
@@ -14,8 +14,8 @@ import {
   settingsWith,
   useNativeCrc32,
 } from '@kvorum/common';
-import type { DataDirectory } from './adapters/storage/data-directory.ts';
 import { claimDirectory } from './adapters/storage/data-directory.ts';
+import { watchDirectory } from './adapters/storage/directory-watch.ts';
 import { checkDataFormat, raiseDataFormat } from './adapters/storage/format-file.ts';
 import { fileDisposal } from './adapters/storage/removed-data.ts';
 import type { Storages } from './adapters/storage/storages.ts';
@@ -26,12 +26,10 @@ import type { ProcessMetrics } from './adapters/process/process-metrics.ts';
 import { watchProcess } from './adapters/process/process-metrics.ts';
 import { sha256Digest } from './adapters/process/sha256-digest.ts';
 import { systemRandom } from './adapters/process/system-random.ts';
-import type { Admit, Api } from './adapters/http/api-mount.ts';
 import { metricsText } from './adapters/http/metrics-text.ts';
 import type { HostNames } from './adapters/http/origin-check.ts';
 import { hostNames } from './adapters/http/origin-check.ts';
 import type { PageSources } from './adapters/http/pages.ts';
-import { healthChecks, livenessChecks, readinessChecks } from './adapters/http/probes.ts';
 import { RequestGuard } from './adapters/http/request-guard.ts';
 import { SocketBudget } from './adapters/http/socket-budget.ts';
 import type { WebServer } from './adapters/http/web-server.ts';
@@ -52,10 +50,14 @@ import type { ServerFlags } from './flags.ts';
 import { exposureWarning, packageVersion } from './flags.ts';
 import { flags } from './command-line.ts';
 import { NodeActivity } from './node-activity.ts';
+import type { NodeApiParts } from './node-api.ts';
 import { NodeMetrics } from './node-metrics.ts';
+import { nodeProbes } from './node-probes.ts';
 import type { NodeSecurity } from './node-security.ts';
 import { loadSecurity } from './node-security.ts';
 import { viewOf } from './node-view.ts';
+import { Shutdown } from './shutdown.ts';
+import { signalActions } from './signals.ts';
 import type { Failure } from './start-failure.ts';
 import { describeFailure, describeStorageFailure } from './start-failure.ts';
 
@@ -80,7 +82,7 @@ const running: {
   storages?: Storages;
   storageFailure?: string;
 } = {};
-let stopping = false;
+const shutdown = new Shutdown(logger, writer, settings.timings);
 
 // V8 would go through all objects several times a second: what the log and the state hold outside of its heap comes and goes fast, and is large
 // beside the little that is in it.
@@ -92,24 +94,17 @@ setFlagsFromString('--no-parallel-scavenge');
 useNativeCrc32(crc32);
 
 /** Ends the process once the reason is written; the node does nothing more from here on. */
-function fail({ message, fields }: Failure): void {
+function fail(failure: Failure): void {
   running.node?.stop();
-  process.exitCode = 1;
-  logger.error(message, fields);
-  if (stopping) return;
-  stopping = true;
-  logger.flush();
-  setTimeout(() => process.exit(), settings.timings.lastLinesMs).unref();
-  writer.end(() => process.exit());
+  shutdown.fail(failure);
 }
 
 // Whoever reads the log may go away, which is no reason to stop.
 for (const stream of [process.stdout, process.stderr]) stream.on('error', () => undefined);
-// A closed terminal or a log rotation must not take a node down.
-process.on('SIGHUP', () => {
+signalActions.reload = () => {
   if (running.security !== undefined) void running.security.certificates.reload();
   else logger.info('SIGHUP: ignored; SIGTERM stops the server', { event: 'signal.ignored' });
-});
+};
 process.on('uncaughtException', (error) => fail(describeFailure(error, flags)));
 
 startServer(flags, logger).catch((error: unknown) => fail(describeFailure(error, flags)));
@@ -135,6 +130,10 @@ async function startServer(flags: ServerFlags, logger: ThrottledLogger): Promise
     clock: systemClock,
     metrics,
     ...settings,
+  });
+  watchDirectory(directory.path, settings.timings.directoryWatchMs, (error) => {
+    running.storageFailure = error.message;
+    fail(describeFailure(error, flags));
   });
   // The node checks this too, but by then the port is open.
   if (security === undefined) checkMayRunOpen(storages.records);
@@ -195,11 +194,7 @@ async function startServer(flags: ServerFlags, logger: ThrottledLogger): Promise
   node.start();
   warnOfIgnoredFlags(flags, node);
   if (security !== undefined) logSecurity(security);
-  const stop = (signal: NodeJS.Signals): void => void shutDown(signal, { node, transport, web, storages, directory });
-  process.on('SIGINT', stop);
-  process.on('SIGTERM', stop);
-  // Started by a program rather than by a person: ends with it.
-  process.once('disconnect', () => stop('SIGTERM'));
+  shutdown.onStarted({ node, transport, web, storages, directory }, flags.shutdownDelayMs ?? 0);
 }
 
 function fullDisk(directory: string): string {
@@ -232,6 +227,8 @@ async function startWeb(
   processMetrics: ProcessMetrics,
 ): Promise<WebServer> {
   const nodeMetrics = new NodeMetrics(metrics, packageVersion(), flags.metricsDebug === true);
+  // Loaded now, because an upgrade may replace the program's files before the first request comes.
+  const api = flags.httpApi === false ? undefined : await import('./node-api.ts');
   const clients = new WsClientGateway(systemClock, metrics, settings);
   const web: WebServer = await listen(
     { host: flags.host, port: flags.port },
@@ -242,13 +239,13 @@ async function startWeb(
       addressOf: (id) => running.node?.addressOf(id),
       hostNames: acceptedHostNames(flags, security),
       guard: security && new RequestGuard(security.tls, { logger, metrics, node: () => running.node }),
-      loadApi: flags.httpApi === false ? undefined : loadApi,
+      createApi: api && ((admit) => api.createNodeApi(apiParts(), admit)),
       pages: pageSources(processMetrics, () => {
         processMetrics.collect();
         running.storages?.collect();
         running.transport?.collect();
         running.node?.collectMetrics();
-        nodeMetrics.collect(running.node && viewOf(running.node), web.clientConnections, stopping);
+        nodeMetrics.collect(running.node && viewOf(running.node), web.clientConnections, shutdown.hasBegun);
       }),
       onClient: (socket, stream, credential) => {
         if (running.node === undefined) socket.terminate();
@@ -266,16 +263,11 @@ async function startWeb(
   );
   return web;
 
-  async function loadApi(admit: Admit): Promise<Api> {
-    const { createNodeApi } = await import('./node-api.ts').catch((error: Error) => {
-      const remedy = 'if Kvorum was reinstalled or upgraded, restart this node';
-      logger.error(`cannot load the HTTP API: ${error.message}; ${remedy}`, { event: 'http.failed' });
-      throw error;
-    });
+  function apiParts(): NodeApiParts {
     // The node is created in the turn in which the port opens.
     const node = running.node as Node;
     const address = advertisedAddress(flags, web.address);
-    return createNodeApi({ node, address, tls: security?.tls, settings, logger, metrics }, admit);
+    return { node, address, tls: security?.tls, settings, logger, metrics };
   }
 }
 
@@ -291,19 +283,9 @@ function socketBudget({ connectionsMax }: ServerFlags): SocketBudget {
   return budget;
 }
 
-function pageSources({ loop }: ProcessMetrics, collect: () => void): PageSources {
+function pageSources(processMetrics: ProcessMetrics, collect: () => void): PageSources {
   return {
-    liveness: () =>
-      livenessChecks({
-        sinceTurnMs: loop.sinceTurnMs,
-        turnMsMax: settings.timings.turnMsMax,
-        storageFailure: running.storageFailure,
-      }),
-    readiness: () => readinessChecks({ state: undefined, ...(running.node && viewOf(running.node)), stopping }),
-    health: () => {
-      const view = running.node && viewOf(running.node);
-      return healthChecks(running.node?.healthy === true, view?.groups ?? [], view);
-    },
+    ...nodeProbes(running, processMetrics, settings.timings, () => shutdown.hasBegun),
     status: () => ({ ...running.node?.status(), pid: process.pid, droppedPeerFrames: running.transport?.dropped }),
     metrics: () => {
       collect();
@@ -318,40 +300,6 @@ function warnOfIgnoredFlags(flags: ServerFlags, { formed }: Node): void {
     `the cluster already exists, with ${formed.nodes} nodes and ${formed.partitions} partitions; --cluster-size, --replication and ` +
       '--partitions count only when a cluster is formed. "kvorum cluster" changes its nodes and its replication factor',
   );
-}
-
-interface Parts {
-  readonly node: Node;
-  readonly transport: WsPeerTransport;
-  readonly web: WebServer;
-  readonly storages: Pick<Storages, 'log' | 'close'>;
-  readonly directory: DataDirectory;
-}
-
-async function shutDown(signal: NodeJS.Signals, parts: Parts): Promise<void> {
-  if (stopping) return;
-  stopping = true;
-  logger.info(`${signal}: shuts down`);
-  await parts.web.drainApi(settings.timings.shutdownMsMax);
-  await new Promise<void>((resolve) => {
-    const timer = setTimeout(resolve, settings.timings.shutdownMsMax);
-    parts.node.prepareToStop(() => {
-      clearTimeout(timer);
-      resolve();
-    });
-  });
-  // What is left takes as long as the disk does. Whoever does not want to wait for that sends the signal again.
-  process.removeAllListeners('SIGINT').removeAllListeners('SIGTERM');
-  parts.node.stop();
-  parts.transport.close();
-  parts.web.close();
-  // What waits for room was promised to nobody.
-  if (!parts.storages.log.isFull) await parts.storages.close();
-  parts.directory.release();
-  logger.flush();
-  // A write that failed meanwhile has set the exit code.
-  setTimeout(() => process.exit(), settings.timings.lastLinesMs).unref();
-  writer.end(() => process.exit());
 }
 
 /** Where others reach this node: a wildcard address is no use to them. */

@@ -100,6 +100,13 @@ export const serverOptions: readonly ServerOption[] = [
     parse: values.deadAfter,
   },
   {
+    name: 'shutdown-delay',
+    kind: 'text',
+    argument: 'duration',
+    help: 'how long to keep serving after SIGTERM or SIGINT while the probes fail, so that a load balancer can take the node out, such as 5s (default: 0s)',
+    parse: values.shutdownDelay,
+  },
+  {
     name: 'host',
     kind: 'text',
     argument: 'host',

@@ -16,6 +16,7 @@ export interface Advertised {
 const TIME_MS_MIN = 10;
 const DEAD_AFTER_MS_MIN = 1000;
 const DEAD_AFTER_MS_MAX = 365 * 24 * 3_600_000;
+const SHUTDOWN_DELAY_MS_MAX = 3_600_000;
 const UNIT_MS: Readonly<Record<string, number>> = { ms: 1, s: 1000, m: 60_000, h: 3_600_000, d: 24 * 3_600_000 };
 const ALLOWED_HOSTS_MAX = 100;
 const PEER_DELAY_MS_MAX = 60_000;
@@ -42,12 +43,24 @@ export function zone(text: string): string {
 /** In milliseconds; 0 for `off`. */
 export function deadAfter(text: string): number {
   if (text === 'off') return 0;
-  const [, amount, unit = ''] = /^(\d+(?:\.\d+)?)(ms|s|m|h|d)$/.exec(text) ?? [];
-  const ms = Math.round(Number(amount) * (UNIT_MS[unit] ?? NaN));
+  const ms = durationMs(text);
   if (ms >= DEAD_AFTER_MS_MIN && ms <= DEAD_AFTER_MS_MAX) return ms;
   throw new InvalidArgumentError(
     'It must be off, or a duration from 1s to 365d with its unit, for example 90s, 5m or 1h.',
   );
+}
+
+/** In milliseconds. */
+export function shutdownDelay(text: string): number {
+  const ms = text === '0' ? 0 : durationMs(text);
+  if (ms <= SHUTDOWN_DELAY_MS_MAX) return ms;
+  throw new InvalidArgumentError('It must be a duration from 0s to 1h with its unit, for example 500ms or 5s.');
+}
+
+/** NaN for text that is not a duration. */
+function durationMs(text: string): number {
+  const [, amount, unit = ''] = /^(\d+(?:\.\d+)?)(ms|s|m|h|d)$/.exec(text) ?? [];
+  return Math.round(Number(amount) * (UNIT_MS[unit] ?? NaN));
 }
 
 export function address(text: string): Address {

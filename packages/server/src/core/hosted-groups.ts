@@ -14,6 +14,7 @@ import { LeaderBalancer } from './membership/leader-balancer.ts';
 import { LearnerGroups } from './membership/learner-groups.ts';
 import { reconcile } from './membership/reconcile.ts';
 import { isLayoutChange } from './membership/replicated-layout.ts';
+import { NodeFitness } from './node-fitness.ts';
 import type { NodeLoop } from './node-loop.ts';
 import type { PeerMessage } from './peer-protocol.ts';
 import { PeerDispatcher } from './peers/dispatch.ts';
@@ -40,6 +41,8 @@ export class HostedGroups {
   readonly router: Router;
   readonly exports: Exports;
   readonly watches: WatchHub;
+  /** @internal */
+  readonly fitness: NodeFitness;
   readonly #ports: HostPorts;
   readonly #options: HostOptions;
   readonly #loop: NodeLoop;
@@ -67,6 +70,7 @@ export class HostedGroups {
     this.#options = options;
     this.#loop = loop;
     this.#lastRoundMs = clock.monotonicMs();
+    this.fitness = new NodeFitness(clock, settings.timings, this);
     this.#eventLog = new GroupNews(logger, this);
     this.#set = new ReplicaSet(
       ports,
@@ -401,6 +405,7 @@ export class HostedGroups {
     const roundSeconds = (nowMs - this.#lastRoundMs) / 1000;
     this.#lastRoundMs = nowMs;
     const byGroup = answersByGroup(replies);
+    this.fitness.onHeartbeatRound(byGroup, nowMs);
     for (const [group, replica] of this.replicas) {
       if (replica.leader === 0) this.#options.measures.leaderless.add(roundSeconds);
       replica.onHeartbeatRound(byGroup.get(group) ?? new Map(), stalled, nowMs);

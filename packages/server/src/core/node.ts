@@ -63,6 +63,7 @@ export class NodeCore {
   readonly #access: AccessControl;
   readonly #requests: RequestDispatcher;
   readonly #gateway: Gateway;
+  #isStopAnnounced = false;
 
   /**
    * Reads the node records. Throws CorruptRecord or UnknownFormat for unusable records, and InvalidSettings, UnknownProtocol or
@@ -217,7 +218,12 @@ export class NodeCore {
   /** The report that answers a `status` request. */
   status(): Record<string, unknown> {
     const { transport, logStorage } = this.#ports;
-    const resources = { joinProblem: this.#joiner.problem, diskFull: logStorage.isFull, security: this.#access.status };
+    const resources = {
+      joinProblem: this.#joiner.problem,
+      diskFull: logStorage.isFull,
+      stopping: this.#isStopAnnounced,
+      security: this.#access.status,
+    };
     const status = nodeStatus(this.#local, this.#options, this.#gateway, transport, resources);
     return { ...status, ...this.#control.status, ...this.#options.observer?.status() };
   }
@@ -256,6 +262,11 @@ export class NodeCore {
     this.#access.stop();
     this.#local.groups?.stop();
     this.#local.become({ type: 'stopping' });
+  }
+
+  /** Marks the status as `stopping`, so that `cluster can-stop` no longer counts on this node. @internal */
+  announceStop(): void {
+    this.#isStopAnnounced = true;
   }
 
   /**

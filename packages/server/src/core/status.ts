@@ -13,6 +13,7 @@ import { NEWEST_VERSION } from './versions/cluster-version.ts';
 interface OtherParts {
   readonly joinProblem: string | undefined;
   readonly diskFull: boolean;
+  readonly stopping: boolean;
   readonly security: SecurityStatus;
 }
 
@@ -21,7 +22,7 @@ export function nodeStatus(
   options: Pick<NodeOptions, 'address' | 'release' | 'zone'>,
   gateway: Pick<Gateway, 'connections' | 'badFrames'>,
   transport: Pick<PeerTransport, 'protocolVersionOf'>,
-  { joinProblem, diskFull, security }: OtherParts,
+  { joinProblem, diskFull, stopping, security }: OtherParts,
 ): Record<string, unknown> {
   const formation = state.type === 'new' ? state.formation : undefined;
   const { node, clusterId, instance, incarnation } = identity;
@@ -53,6 +54,9 @@ export function nodeStatus(
     heartbeatDelayMs: groups?.heartbeatDelayMs,
     diskStalled: groups?.isDiskStalled ?? false,
     diskFull,
+    stopping,
+    reachesQuorum: groups?.fitness.reachesQuorum,
+    caughtUpSinceStart: groups?.fitness.hasCaughtUp,
     security,
     clients: gateway.connections,
     badFrames: gateway.badFrames + (groups?.badFrames ?? 0),
@@ -63,6 +67,7 @@ export function nodeStatus(
       configuration: replica.log?.configuration?.number,
       voters: replica.log?.configuration?.members,
       voting: replica.isVoter,
+      caughtUp: replica.members.includes(node) ? groups?.fitness.isCaughtUp(replica) : undefined,
       acceptedBallot: ballotFields(replica.log?.acceptedBallot),
       copiedBytes: groups?.copiedBytesOf(replica.group),
       ...replica.describe(),

@@ -11,6 +11,7 @@ import { peerProtocolsAt } from '../../src/adapters/websocket/peer-handshake.ts'
 export const quietPages: PageSources = {
   liveness: () => [],
   readiness: () => [],
+  serving: () => [],
   health: () => [],
   status: () => ({ state: 'member' }),
   metrics: () => '',

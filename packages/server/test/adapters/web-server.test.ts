@@ -6,9 +6,8 @@ import type { Address } from '@kvorum/common';
 import { CLIENT_PATH, CLIENT_PROTOCOL_VERSION, CLIENT_SUBPROTOCOL } from '@kvorum/common';
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { WebSocket } from 'ws';
-import type { Api } from '../../src/adapters/http/api-mount.ts';
 import type { PageSources } from '../../src/adapters/http/pages.ts';
-import { healthChecks, livenessChecks, readinessChecks } from '../../src/adapters/http/probes.ts';
+import { healthChecks, livenessChecks, readinessChecks, servingChecks } from '../../src/adapters/http/probes.ts';
 import type { WebServer } from '../../src/adapters/http/web-server.ts';
 import { listen } from '../../src/adapters/http/web-server.ts';
 import { PEER_PATH, PEER_PROTOCOL_VERSION, PEER_SUBPROTOCOL } from '../../src/adapters/websocket/peer-handshake.ts';
@@ -191,16 +190,6 @@ it('a refused upgrade is over, also for a client that keeps its half of the conn
   await lost;
 });
 
-it('an API that cannot be loaded fails the request, and is loaded again by the next', async () => {
-  const api: Api = { serve: (_request, response) => void response.end(), close: () => Promise.resolve() };
-  const loadApi = vi.fn<() => Promise<Api>>().mockRejectedValueOnce(new Error('gone')).mockResolvedValue(api);
-  const address = await serve({ ...fakeNode(), loadApi });
-  const { status, body } = await ask(address, '/v1/kv/k');
-  expect(status).toBe(503);
-  expect(JSON.parse(body)).toMatchObject({ code: 'unavailable', outcome: 'not-applied' });
-  expect((await ask(address, '/v1/kv/k')).status).toBe(200);
-});
-
 describe('another protocol version', () => {
   const client = CLIENT_PROTOCOL_VERSION;
   const peer = PEER_PROTOCOL_VERSION;
@@ -226,6 +215,7 @@ describe('probes', () => {
   const well: PageSources = {
     liveness: () => livenessChecks({ sinceTurnMs: 4999, turnMsMax: 5000, storageFailure: undefined }),
     readiness: () => readinessChecks({ state: 'member', stopping: false }),
+    serving: () => servingChecks({ reachesQuorum: true, caughtUpSinceStart: true }),
     health: () => healthChecks(true, [{ group: 1, leader: 2 }]),
     status: () => ({}),
     metrics: () => 'kvorum_up 1\n',
@@ -234,6 +224,7 @@ describe('probes', () => {
   it.each<[string, string]>([
     ['/livez', 'live'],
     ['/readyz', 'ready'],
+    ['/servingz', 'serving'],
     ['/healthz', 'healthy'],
   ])('%s answers 200 when all is well', async (path, name) => {
     const at = await serve(fakeNode(well));

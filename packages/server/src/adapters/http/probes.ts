@@ -1,14 +1,22 @@
 /**
- * How the node is, for those who start and stop it and send it traffic. Three questions with three answers:
- * /livez: would starting it again help? It says nothing of other nodes, since that never helps against a lost majority.
- * /readyz: should it be sent requests? A group without a leader does not make it unready: it says so better than a closed port.
- * /healthz: has every group of this node a leader?
+ * The checks of the four probes. Pure functions.
+ * /livez: would a restart help? It ignores the other nodes, because a restart never restores a lost majority.
+ * /readyz: is the node a member that takes requests? It ignores the other nodes too.
+ * /servingz: should a load balancer send requests here? The node is ready, and can get them to a quorum.
+ * /healthz: can the node stand in for another one? Each of its groups has a leader, and it is caught up.
  */
 
 export interface Check {
   readonly name: string;
   /** What is wrong; undefined: nothing. */
   readonly trouble: string | undefined;
+}
+
+export interface ProbeSources {
+  liveness(): readonly Check[];
+  readiness(): readonly Check[];
+  serving(): readonly Check[];
+  health(): readonly Check[];
 }
 
 export interface ProbeAnswer {
@@ -47,8 +55,12 @@ export function readinessChecks({ state, joinProblem, stopping }: Readiness): re
   return [
     { name: 'log', trouble: state === undefined ? 'the log has not been read yet' : undefined },
     { name: 'member', trouble: troubleOfState({ state, joinProblem }) },
-    { name: 'serving', trouble: stopping ? 'the server is shutting down' : undefined },
+    shutdownCheck(stopping),
   ];
+}
+
+export function shutdownCheck(stopping: boolean): Check {
+  return { name: 'serving', trouble: stopping ? 'the server is shutting down' : undefined };
 }
 
 function troubleOfState({ state, joinProblem }: Membership): string | undefined {
@@ -66,26 +78,71 @@ function troubleOfState({ state, joinProblem }: Membership): string | undefined 
   }
 }
 
-export interface GroupLeader {
+export interface Service {
+  readonly reachesQuorum?: boolean;
+  readonly caughtUpSinceStart?: boolean;
+  readonly diskFull?: boolean;
+}
+
+/**
+ * Only the first catch-up counts: it keeps a disruption budget from releasing the next pod too early. A node that falls behind later,
+ * or that cannot catch up because its disk is full, still forwards requests to the leaders.
+ */
+export function servingChecks({ reachesQuorum, caughtUpSinceStart, diskFull }: Service): readonly Check[] {
+  const isCatchingUp = reachesQuorum === true && caughtUpSinceStart !== true && diskFull !== true;
+  return [
+    { name: 'quorum', trouble: reachesQuorum === true ? undefined : 'the node reaches no quorum' },
+    { name: 'caught-up', trouble: isCatchingUp ? 'the node is still catching up after its start' : undefined },
+  ];
+}
+
+/** `expiresAtMs` is undefined on a node without certificates. */
+export function certificateCheck(
+  expiresAtMs: { readonly node: number; readonly ca: number } | undefined,
+  nowMs: number,
+): Check {
+  const { node = Infinity, ca = Infinity } = expiresAtMs ?? {};
+  const [subject, atMs] = node <= ca ? ['the certificate of the node', node] : ['the CA certificate', ca];
+  const trouble = atMs < nowMs ? `${subject} expired at ${new Date(atMs).toISOString()}; renew it` : undefined;
+  return { name: 'certificate', trouble };
+}
+
+export interface GroupHealth {
   readonly group: number;
   /** 0: none is known. */
   readonly leader: number;
   readonly learner?: boolean;
+  /** Absent where the node is not a member, as during a move. */
+  readonly caughtUp?: boolean;
 }
 
-export function healthChecks(healthy: boolean, groups: readonly GroupLeader[], node?: Membership): readonly Check[] {
+/** A group without a leader is left to `healthChecks`. */
+export function catchUpCheck(groups: readonly GroupHealth[]): Check {
+  const behind = groups.filter(({ leader, caughtUp }) => leader !== 0 && caughtUp === false);
+  return {
+    name: 'caught-up',
+    trouble: behind.length === 0 ? undefined : `the node has not caught up in ${nameGroups(behind)}`,
+  };
+}
+
+function nameGroups(groups: readonly GroupHealth[]): string {
+  return `group${groups.length === 1 ? '' : 's'} ${groups.map(({ group }) => group).join(', ')}`;
+}
+
+export function healthChecks(healthy: boolean, groups: readonly GroupHealth[], node?: Membership): readonly Check[] {
   if (node?.state === 'removed') return [{ name: 'leaders', trouble: troubleOfState(node) }];
-  const leaderless = groups.filter(({ leader }) => leader === 0).map(({ group }) => group);
-  const named = `no leader in group${leaderless.length === 1 ? '' : 's'} ${leaderless.join(', ')}`;
+  const leaderless = groups.filter(({ leader }) => leader === 0);
   const isLearner = groups.some(({ learner }) => learner === true);
   const other = isLearner
     ? 'the node is recovering lost state from its peers'
     : 'the node is not a member of a cluster yet';
-  const trouble = [leaderless.length === 0 ? other : named, node?.joinProblem ?? []].flat().join('; ');
+  const trouble = [leaderless.length === 0 ? other : `no leader in ${nameGroups(leaderless)}`, node?.joinProblem ?? []]
+    .flat()
+    .join('; ');
   return [{ name: 'leaders', trouble: healthy ? undefined : trouble }];
 }
 
-/** `name` is what a node for which all is well is called: live, ready, healthy. */
+/** `name` is what a node for which all is well is called: live, ready, serving, healthy. */
 export function answerProbe(name: string, checks: readonly Check[], verbose: boolean): ProbeAnswer {
   const troubles = checks.flatMap(({ trouble }) => trouble ?? []);
   const well = troubles.length === 0;

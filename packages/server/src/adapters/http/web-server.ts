@@ -22,7 +22,7 @@ import { WebSocketServer } from 'ws';
 import { TlsAcceptor } from '../tls/tls-acceptor.ts';
 import { PEER_PATH } from '../websocket/peer-handshake.ts';
 import type { Admit, Api } from './api-mount.ts';
-import { ApiMount, isApiRequest } from './api-mount.ts';
+import { isApiRequest } from './api-mount.ts';
 import type { Asked, HostNames, Refusal } from './origin-check.ts';
 import { refusalByOrigin } from './origin-check.ts';
 import type { PageSources } from './pages.ts';
@@ -41,8 +41,8 @@ export interface WebHandlers {
   readonly guard?: RequestGuard | undefined;
   readonly pages: PageSources;
   readonly budget: SocketBudget;
-  /** Loads the HTTP API and the dashboard. Undefined if they are turned off. */
-  readonly loadApi?: ((admit: Admit) => Promise<Api>) | undefined;
+  /** Called at the first request for the HTTP API or the dashboard. Undefined if they are turned off. */
+  readonly createApi?: ((admit: Admit) => Api) | undefined;
   /** Undefined while the node is starting. */
   identity(): NodeIdentity | undefined;
   /** Where the layout has a member that is not suspected. */
@@ -64,6 +64,8 @@ export interface WebServer {
   readonly clientConnections: number;
   /** Closes the websockets and relays that are not encrypted. */
   closePlaintext(): void;
+  /** Closes each connection after its next reply, so that a client behind a TCP load balancer moves to another node. */
+  endKeepAlive(): void;
   /** Refuses further API requests, and gives those in flight `graceMs` to finish. */
   drainApi(graceMs: number): Promise<void>;
   close(): void;
@@ -89,7 +91,7 @@ export async function checkIsFree(at: Address): Promise<void> {
 
 /** Rejects when the port cannot be listened on. */
 export async function listen(at: Address, handlers: WebHandlers): Promise<WebServer> {
-  const { budget, guard, loadApi } = handlers;
+  const { budget, guard, createApi } = handlers;
   const { headersTimeoutMs, httpIdleMs, httpTransferMsMax, keepAliveMs } = handlers.settings.timings;
   const options = {
     IncomingMessage: WebRequest,
@@ -109,7 +111,8 @@ export async function listen(at: Address, handlers: WebHandlers): Promise<WebSer
     const limit = clientLimit(handlers);
     return 'status' in caller || budget.admitApiClient(acceptedOf(request), limit) ? caller : tooManyClients(limit);
   };
-  const api = loadApi && new ApiMount(() => loadApi(admit));
+  let api: Api | undefined;
+  let keepsAlive = true;
   const parseErrors = new ParseErrors();
   const onRequest = (request: WebRequest, response: ServerResponse, unmet?: Refusal): void => {
     const accepted = acceptedOf(request);
@@ -119,7 +122,9 @@ export async function listen(at: Address, handlers: WebHandlers): Promise<WebSer
     request.toOriginForm();
     const refusal =
       guard?.checkTransport(request) ?? refusalByOrigin(askedBy(request, false), handlers.hostNames) ?? unmet;
-    if (api !== undefined && isApiRequest(request)) return api.serve(request, response, refusal);
+    if (!keepsAlive) response.shouldKeepAlive = false;
+    if (createApi !== undefined && isApiRequest(request))
+      return (api ??= createApi(admit)).serve(request, response, refusal);
     // No page takes a body, so none may hold the connection.
     if (request.headers['content-length'] ?? request.headers['transfer-encoding']) response.shouldKeepAlive = false;
     if ([CLIENT_PATH, PEER_PATH].includes(pathOf(request))) return refuseInText(response, refusal ?? NO_UPGRADE);
@@ -197,6 +202,7 @@ export async function listen(at: Address, handlers: WebHandlers): Promise<WebSer
     closePlaintext: () => {
       for (const socket of plaintext) socket.destroy();
     },
+    endKeepAlive: () => void (keepsAlive = false),
     drainApi: async (graceMs) => api?.close(graceMs),
     close: () => {
       budget.close();

@@ -44,10 +44,14 @@ function registerProtocol<T extends RegisterTypes>(protocol: RegisterProtocol<T>
 
 const emptyPayload = encodeBatch({ elapsedMs: 0, outageMs: 0, commands: [] });
 
+const leaderIndexIn = ({ leading, decidedIndex }: RaftTypes['heartbeat']): number | undefined =>
+  leading ? decidedIndex : undefined;
+
 const raft = logProtocol<RaftTypes>({
   name: 'raft',
   format: 1,
   codec: raftCodec,
+  leaderIndexIn,
   create: (options) => new Raft({ ...options, emptyPayload }),
 });
 
@@ -55,6 +59,7 @@ const multiPaxos = logProtocol<MultiPaxosTypes>({
   name: 'multi-paxos',
   format: 1,
   codec: multiPaxosCodec,
+  leaderIndexIn,
   create: (options) => new MultiPaxos(options),
 });
 

@@ -14,6 +14,7 @@ import { noAnswer } from '../replies.ts';
 import { DeprecatedGroupView } from './deprecated-group-view.ts';
 import type {
   AppliedState,
+  LogPosition,
   LogView,
   Replica,
   ReplicaEffects,
@@ -117,6 +118,11 @@ export class GroupReplica extends DeprecatedGroupView {
 
   heartbeat(): Uint8Array | undefined {
     return (this.#heartbeat ??= this.#replica.heartbeat());
+  }
+
+  /** Undefined unless the round's answers show how far the leader is. @internal */
+  position(answers: ReadonlyMap<NodeId, Uint8Array>): LogPosition | undefined {
+    return this.#replica.position?.(answers);
   }
 
   describe(): LogFields {

@@ -55,6 +55,7 @@ import { ReadQueue } from './read-queue.ts';
 import { RedundantRounds } from './redundant-rounds.ts';
 import type {
   AppliedState,
+  LogPosition,
   LogView,
   Outcome,
   Replica,
@@ -185,6 +186,19 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
   heartbeat(): Uint8Array | undefined {
     if (this.#isLearner || this.#log.reconfiguration?.isOutdated === true) return undefined;
     return encodeOpaque((writer) => this.#codec.writeHeartbeat(writer, this.#log.heartbeat()));
+  }
+
+  position(answers: ReadonlyMap<NodeId, Uint8Array>): LogPosition | undefined {
+    const leaderIndex = this.#leaderIndex(answers);
+    return leaderIndex === undefined ? undefined : { leaderIndex, appliedIndex: this.#state.applied.index };
+  }
+
+  #leaderIndex(answers: ReadonlyMap<NodeId, Uint8Array>): number | undefined {
+    if (!this.healthy) return undefined;
+    if (this.#log.leading || this.#protocol.leaderIndexIn === undefined) return this.#log.decidedIndex;
+    const body = answers.get(this.leader);
+    const heartbeat = body && this.#heartbeats.peek(body);
+    return heartbeat === undefined ? undefined : this.#protocol.leaderIndexIn(heartbeat, this.#log);
   }
 
   describe(): LogFields {

@@ -25,10 +25,16 @@ export class PeerHeartbeats<T extends LogTypes> {
   hasSameVote(from: NodeId, body: Uint8Array): boolean {
     const last = this.#last.get(from);
     if (last === undefined || last.body === body) return last !== undefined;
+    const heartbeat = this.peek(body);
+    return heartbeat !== undefined && this.#codec.isSameVote?.(last.heartbeat, heartbeat) === true;
+  }
+
+  /** Decodes a heartbeat without remembering it. Undefined for a malformed one. */
+  peek(body: Uint8Array): T['heartbeat'] | undefined {
     try {
-      return this.#codec.isSameVote?.(last.heartbeat, decodeAll(body, this.#codec.readHeartbeat)) === true;
+      return decodeAll(body, this.#codec.readHeartbeat);
     } catch (error) {
-      if (error instanceof DecodeError) return false;
+      if (error instanceof DecodeError) return undefined;
       throw error;
     }
   }

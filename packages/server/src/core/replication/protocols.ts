@@ -4,7 +4,7 @@
 import type { GroupId } from '@kvorum/common';
 import { METADATA_PROTOCOL } from '@kvorum/common';
 import type { ChainTypes, LogTypes } from '@kvorum/consensus';
-import { chainCodec, ConfigurationChain } from '@kvorum/consensus';
+import { chainCodec, ConfigurationChain, sameBallot, ZERO_BALLOT } from '@kvorum/consensus';
 import type { StoredLog } from '../storage/storage-ports.ts';
 import type { LogProtocol } from './log-protocol.ts';
 import { readHardState } from './log-protocol.ts';
@@ -22,6 +22,11 @@ const chain: LogProtocol<ChainTypes> = {
   format: 1,
   codec: chainCodec,
   hasLearners: true,
+  leaderIndexIn: ({ ballot, leadingDecidedIndex }, { logLength, reconfiguration }) => {
+    if (leadingDecidedIndex > 0) return leadingDecidedIndex;
+    // A leader in its prepare phase reports 0 too. Its log is empty only if it has synchronized this replica with an empty one.
+    return logLength === 0 && sameBallot(reconfiguration?.acceptedBallot ?? ZERO_BALLOT, ballot) ? 0 : undefined;
+  },
   create: (options) => new ConfigurationChain(options),
 };
 

@@ -218,6 +218,13 @@ export interface ReplicaEffects {
  */
 export type Urgency = 'now' | 'next-write' | 'next-step';
 
+/** @internal */
+export interface LogPosition {
+  /** The leader's decided index. */
+  readonly leaderIndex: number;
+  readonly appliedIndex: number;
+}
+
 export interface Replica {
   /**
    * Takes the inputs of one turn, in order, and returns what is to be done about all of them. `share`: its part of the work that the node does for
@@ -228,6 +235,8 @@ export interface Replica {
   urgencyOf?(input: ReplicaInput): Urgency;
   /** Asked once for each heartbeat round: whether it needs no step. `hasInputs`: other inputs wait for one. Default: false. @internal */
   canSkip?(round: Extract<ReplicaInput, { type: 'heartbeat-round' }>, nowMs: number, hasInputs?: boolean): boolean;
+  /** Undefined unless the round's answers show how far the leader is. Default: undefined. @internal */
+  position?(answers: ReadonlyMap<NodeId, Uint8Array>): LogPosition | undefined;
   /** Takes the group's entry in a layout that is on disk. Omit it if the protocol's members are fixed. */
   assign?(layout: GroupLayout): void;
   /** False for a newcomer, a removed replica, and one that has missed the end of its configuration. Default: true. */

@@ -1,0 +1,55 @@
+/**
+ * Notices that the data directory of a running server was removed, emptied, replaced or unmounted. Writes to open files still succeed
+ * then, but a restart would not find them.
+ *
+ * State: the inode of each part when the watch began. Invariant: at most one check is in flight, so a hung disk costs one thread.
+ */
+import { statSync } from 'node:fs';
+import { readdir, stat } from 'node:fs/promises';
+import path from 'node:path';
+import { DATA_PARTS } from './data-parts.ts';
+import { DirectoryUnusable } from './directory-unusable.ts';
+
+/** Any other error, such as a lack of file descriptors, says nothing about the directory. */
+const GONE_CODES = ['ENOENT', 'ENOTDIR', 'ESTALE'];
+
+/** Each part has one of these files at all times, and appends to it. */
+const APPENDED_NAME = /^(?:segment|journal)-/;
+
+/** To be called once the storage is open. Calls `onGone` at most once. */
+export function watchDirectory(
+  directory: string,
+  intervalMs: number,
+  onGone: (error: DirectoryUnusable) => void,
+): void {
+  const parts = DATA_PARTS.map((name) => path.join(directory, name));
+  const inodes = parts.map((part) => statSync(part, { bigint: true }).ino);
+  const check = async (): Promise<void> => {
+    for (const [at, part] of parts.entries()) {
+      const fate = await fateOf(part, inodes[at]);
+      if (fate === undefined) continue;
+      return onGone(
+        new DirectoryUnusable(
+          `the data directory is gone: ${part} was ${fate} while the server ran, so the server stops. If the directory was moved or ` +
+            'unmounted, put it back and start again; otherwise start with an empty --data-dir and --replace NODE, or restore a backup',
+        ),
+      );
+    }
+    timer.refresh();
+  };
+  const timer = setTimeout(() => void check(), intervalMs).unref();
+}
+
+async function hasOpenFile(part: string): Promise<boolean> {
+  return (await readdir(part)).some((name) => APPENDED_NAME.test(name));
+}
+
+async function fateOf(part: string, inode: bigint | undefined): Promise<string | undefined> {
+  try {
+    if ((await stat(part, { bigint: true })).ino !== inode) return 'replaced';
+    // A listing may miss both the old and the new file of a rotation, so only a second one counts.
+    return (await hasOpenFile(part)) || (await hasOpenFile(part)) ? undefined : 'emptied';
+  } catch (error) {
+    return GONE_CODES.includes((error as NodeJS.ErrnoException).code ?? '') ? 'removed' : undefined;
+  }
+}

@@ -1,0 +1,105 @@
+/**
+ * What the probes ask of a member: whether it reaches a quorum, and which of its replicas are caught up. Heartbeat rounds supply the
+ * evidence, so a probe sends no message. Nothing in the node depends on the answers.
+ *
+ * State: the catch-up of each replica, when a quorum last answered, and whether the node has caught up since it started. Invariant:
+ * evidence expires, so a node that was paused or cut off must prove both again.
+ */
+import type { Clock, GroupId, Layout, NodeId, Timings } from '@kvorum/common';
+import { CatchUp } from './replication/catch-up.ts';
+import type { GroupReplica } from './replication/group-replica.ts';
+
+export interface FitnessHost {
+  readonly self: NodeId;
+  readonly layout: Layout;
+  readonly replicas: ReadonlyMap<GroupId, GroupReplica>;
+  readonly heartbeatDelayMs: number;
+  answers(node: NodeId): boolean;
+  copiedBytesOf(group: GroupId): number | undefined;
+}
+
+type Answers = ReadonlyMap<NodeId, Uint8Array>;
+
+/** Evidence outlasts an election or a few missed heartbeats, also when the rounds have grown longer than configured. */
+const EVIDENCE_ROUNDS = 20;
+const EVIDENCE_LONG_ROUNDS = 3;
+const NO_ANSWERS: Answers = new Map();
+
+export class NodeFitness {
+  readonly #clock: Pick<Clock, 'monotonicMs'>;
+  readonly #timings: Timings;
+  readonly #host: FitnessHost;
+  readonly #progress = new WeakMap<GroupReplica, { readonly catchUp: CatchUp; reportedMs: number }>();
+  #quorumMs = -Infinity;
+  #hasCaughtUp = false;
+
+  constructor(clock: Pick<Clock, 'monotonicMs'>, timings: Timings, host: FitnessHost) {
+    this.#clock = clock;
+    this.#timings = timings;
+    this.#host = host;
+  }
+
+  /** Whether a majority of at least one group answers. The loss of one group must not take every node out of service. */
+  get reachesQuorum(): boolean {
+    return this.#isFresh(this.#quorumMs, this.#clock.monotonicMs());
+  }
+
+  /** Whether the node has been caught up, in all its groups that had a quorum, at some time since it started. */
+  get hasCaughtUp(): boolean {
+    return this.#hasCaughtUp;
+  }
+
+  /** A replica without a log has nothing to catch up with. */
+  isCaughtUp(replica: GroupReplica): boolean {
+    if (replica.log === undefined) return true;
+    const progress = this.#progress.get(replica);
+    return progress?.catchUp.isCaughtUp === true && this.#isFresh(progress.reportedMs, this.#clock.monotonicMs());
+  }
+
+  onHeartbeatRound(byGroup: ReadonlyMap<GroupId, Answers>, nowMs: number): void {
+    const host = this.#host;
+    let isBehind = false;
+    for (const { id, members } of host.layout.groups) {
+      const replica = host.replicas.get(id);
+      const answers = byGroup.get(id) ?? NO_ANSWERS;
+      if (replica !== undefined) this.#track(replica, answers, nowMs);
+      // Once a round has found a quorum, only the first catch-up needs the other groups.
+      if (this.#quorumMs === nowMs && this.#hasCaughtUp) continue;
+      const own = members.includes(host.self) ? replica : undefined;
+      // A learner sends no heartbeat for its group, and is part of no quorum.
+      const votes = (node: NodeId): boolean =>
+        own?.log === undefined
+          ? host.answers(node)
+          : node === host.self
+            ? own.heartbeat() !== undefined
+            : answers.has(node);
+      if (2 * members.filter(votes).length <= members.length) continue;
+      this.#quorumMs = nowMs;
+      isBehind ||= own !== undefined && !this.isCaughtUp(own);
+    }
+    this.#hasCaughtUp ||= this.#quorumMs === nowMs && !isBehind;
+  }
+
+  #track(replica: GroupReplica, answers: Answers, nowMs: number): void {
+    if (this.#host.copiedBytesOf(replica.group) !== undefined) {
+      this.#progress.delete(replica);
+      return;
+    }
+    const position = replica.position(answers);
+    if (position === undefined) return;
+    let progress = this.#progress.get(replica);
+    if (progress === undefined || !this.#isFresh(progress.reportedMs, nowMs)) {
+      progress = { catchUp: new CatchUp(), reportedMs: nowMs };
+      this.#progress.set(replica, progress);
+    }
+    progress.reportedMs = nowMs;
+    progress.catchUp.onRound(position.leaderIndex, position.appliedIndex);
+  }
+
+  #isFresh(atMs: number, nowMs: number): boolean {
+    const { heartbeatRoundMs } = this.#timings;
+    return (
+      nowMs - atMs <= Math.max(EVIDENCE_ROUNDS * heartbeatRoundMs, EVIDENCE_LONG_ROUNDS * this.#host.heartbeatDelayMs)
+    );
+  }
+}

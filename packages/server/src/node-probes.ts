@@ -1,0 +1,56 @@
+/**
+ * Collects the facts that the probes judge. adapters/http/probes.ts has the checks. Stateless.
+ */
+import type { Timings } from '@kvorum/common';
+import type { Check, ProbeSources } from './adapters/http/probes.ts';
+import {
+  catchUpCheck,
+  certificateCheck,
+  healthChecks,
+  livenessChecks,
+  readinessChecks,
+  servingChecks,
+  shutdownCheck,
+} from './adapters/http/probes.ts';
+import type { ProcessMetrics } from './adapters/process/process-metrics.ts';
+import type { Node } from './core/index.ts';
+import type { NodeSecurity } from './node-security.ts';
+import type { NodeView } from './node-view.ts';
+import { viewOf } from './node-view.ts';
+
+/** Each part is absent until it has started. */
+interface ProbedParts {
+  readonly node?: Node;
+  readonly security?: NodeSecurity;
+  readonly storageFailure?: string;
+}
+
+export function nodeProbes(
+  parts: ProbedParts,
+  { loop }: ProcessMetrics,
+  { turnMsMax }: Timings,
+  isStopping: () => boolean,
+): ProbeSources {
+  const look = (): NodeView | undefined => parts.node && viewOf(parts.node);
+  const readiness = (view: NodeView | undefined): readonly Check[] =>
+    readinessChecks({ state: undefined, ...view, stopping: isStopping() });
+  const certificate = (): Check => certificateCheck(parts.security?.certificates.current.expiresAtMs, Date.now());
+  return {
+    liveness: () => livenessChecks({ sinceTurnMs: loop.sinceTurnMs, turnMsMax, storageFailure: parts.storageFailure }),
+    readiness: () => readiness(look()),
+    serving: () => {
+      const view = look();
+      return [...readiness(view), ...(view?.state === 'member' ? servingChecks(view) : []), certificate()];
+    },
+    health: () => {
+      const view = look();
+      const groups = view?.groups ?? [];
+      return [
+        ...healthChecks(parts.node?.healthy === true, groups, view),
+        catchUpCheck(groups),
+        certificate(),
+        shutdownCheck(isStopping()),
+      ];
+    },
+  };
+}
