@@ -3,14 +3,11 @@
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Refusal } from './origin-check.ts';
-import type { Check } from './probes.ts';
+import type { Check, ProbeSources } from './probes.ts';
 import { answerProbe } from './probes.ts';
 
 /** Where the pages get what they say from. */
-export interface PageSources {
-  liveness(): readonly Check[];
-  readiness(): readonly Check[];
-  health(): readonly Check[];
+export interface PageSources extends ProbeSources {
   status(): Record<string, unknown>;
   /** In the text format of Prometheus. */
   metrics(): string;
@@ -19,7 +16,7 @@ export interface PageSources {
 const JSON_TYPE = 'application/json';
 const METRICS_TYPE = 'text/plain; version=0.0.4; charset=utf-8';
 /** Open to everyone. Every other page is for monitors. */
-const probes = ['/livez', '/readyz', '/healthz'];
+const probes = ['/livez', '/readyz', '/servingz', '/healthz'];
 const paths = [...probes, '/status', '/metrics'];
 
 interface Page {
@@ -65,6 +62,8 @@ function pageAt(path: string, verbose: boolean, sources: PageSources): Page {
       return probePage('live', sources.liveness(), verbose);
     case '/readyz':
       return probePage('ready', sources.readiness(), verbose);
+    case '/servingz':
+      return probePage('serving', sources.serving(), verbose);
     case '/healthz':
       return probePage('healthy', sources.health(), verbose);
     case '/metrics':
