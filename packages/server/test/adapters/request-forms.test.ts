@@ -24,7 +24,7 @@ const echo: Api = {
 
 /** Sends the bytes, and returns all that the server sends until it closes the connection. */
 async function exchange(sent: string, handlers: Partial<WebHandlers> = {}): Promise<string> {
-  const node = { ...fakeNode({}, ['db.example.']), loadApi: () => Promise.resolve(echo), ...handlers };
+  const node = { ...fakeNode({}, ['db.example.']), createApi: () => echo, ...handlers };
   const web = await listen({ host: '127.0.0.1', port: 0 }, node);
   onTestFinished(() => web.close());
   const socket = connect(web.address.port, web.address.host);
