@@ -5,7 +5,7 @@ import { lstat, open, stat } from 'node:fs/promises';
 import type { Readable } from 'node:stream';
 import { addAbortSignal } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
-import type { Client } from '@kvorum/client';
+import type { Client, TokenReport } from '@kvorum/client';
 import { writeNewFile } from '@kvorum/client/new-file';
 import { KvorumError } from '@kvorum/common';
 import type { ClaimableOutput } from './claimable-output.ts';
@@ -30,16 +30,29 @@ export interface BackupContext {
 const STANDARD_INPUT = new Set(['-', '/dev/stdin', '/dev/fd/0', '/proc/self/fd/0']);
 const STANDARD_OUTPUT = new Set(['-', '/dev/stdout', '/dev/fd/1', '/proc/self/fd/1']);
 
-export async function saveBackup(client: Client, file: string, context: BackupContext): Promise<Result> {
+/** The file "-" is standard output or standard input. */
+export interface BackupCommand {
+  readonly file: string;
+  /** Present for --no-tokens. */
+  readonly tokens?: false;
+}
+
+export async function saveBackup(
+  client: Client,
+  { file, tokens }: BackupCommand,
+  context: BackupContext,
+): Promise<Result> {
   const { timeoutMs, signal } = context;
   let keys = 0;
   let bytes = 0;
+  let report: TokenReport | undefined;
+  const onTokens = (each: TokenReport): void => void (report = each);
   const onProgress = (saved: number): void => {
     keys = saved;
     context.onProgress(`backup: ${keys} keys`);
   };
   async function* chunks(): AsyncGenerator<Uint8Array, void, undefined> {
-    for await (const chunk of client.backup({ timeoutMs, signal, onProgress })) {
+    for await (const chunk of client.backup({ timeoutMs, signal, onProgress, tokens, onTokens })) {
       bytes += chunk.length;
       yield chunk;
     }
@@ -49,7 +62,7 @@ export async function saveBackup(client: Client, file: string, context: BackupCo
   } catch (error) {
     throw explain(error, `cannot write ${file}`);
   }
-  return { type: 'saved', file, keys, bytes };
+  return { type: 'saved', file, keys, bytes, tokens: report };
 }
 
 async function writeTo(
@@ -66,13 +79,21 @@ async function writeTo(
   await writeNewFile(file, chunks);
 }
 
-export async function restoreBackup(client: Client, file: string, context: BackupContext): Promise<Result> {
+export async function restoreBackup(
+  client: Client,
+  { file, tokens }: BackupCommand,
+  context: BackupContext,
+): Promise<Result> {
   const { timeoutMs, signal } = context;
   const name = file === '-' ? 'standard input' : file;
   const onProgress = (restored: number): void => context.onProgress(`restore: ${restored} keys`);
+  let report: TokenReport | undefined;
+  const onTokens = (each: TokenReport): void => void (report = each);
   try {
-    const keys = await readFrom(file, context, (read) => client.restore(read, { timeoutMs, signal, onProgress }));
-    return { type: 'restored', file, keys };
+    const keys = await readFrom(file, context, (read) =>
+      client.restore(read, { timeoutMs, signal, onProgress, tokens, onTokens }),
+    );
+    return { type: 'restored', file, keys, tokens: report };
   } catch (error) {
     if (!(error instanceof KvorumError)) throw explain(error, `cannot read ${name}`);
     const { code, message, outcome } = error;

@@ -107,9 +107,9 @@ export async function execute(
       await layoutOf(client, call);
       return runLeaseCommand(client, command, { signal: call.signal, timeoutMs: call.timeoutMs });
     case 'backup':
-      return saveBackup(client, command.file, options);
+      return saveBackup(client, command, options);
     case 'restore':
-      return restoreBackup(client, command.file, options);
+      return restoreBackup(client, command, options);
     case 'verify': {
       const onProgress = (keys: number): void => options.onProgress(`verify: ${keys} keys`);
       const { timeoutMs, signal } = options;

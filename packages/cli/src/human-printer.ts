@@ -3,6 +3,7 @@
  */
 import type { GroupStatus } from '@kvorum/client';
 import { METADATA_GROUP, nodeName } from '@kvorum/common';
+import { tokenCounts, tokenNotices } from './access/token-report.ts';
 import type { ClusterView, GroupView, NodeView } from './cluster-view.ts';
 import { countLed, groupTroubles } from './cluster-view.ts';
 import { hexHash } from './json-printer.ts';
@@ -67,11 +68,15 @@ export class HumanPrinter implements Printer {
         return;
       case 'saved': {
         const place = result.file === '-' ? 'on standard output' : `in ${result.file}`;
-        output.printLine(`${paint('green', 'OK')} ${result.keys} keys, ${result.bytes} bytes ${place}`);
+        output.printLine(
+          `${paint('green', 'OK')} ${result.keys} keys${tokenCounts(result.tokens)}, ${result.bytes} bytes ${place}`,
+        );
+        for (const line of tokenNotices(result.tokens)) output.notice(line);
         return;
       }
       case 'restored':
-        output.printLine(`${paint('green', 'OK')} ${result.keys} keys`);
+        output.printLine(`${paint('green', 'OK')} ${result.keys} keys${tokenCounts(result.tokens)}`);
+        for (const line of tokenNotices(result.tokens)) output.notice(line);
         return;
       case 'counted':
         output.printLine(String(result.count));

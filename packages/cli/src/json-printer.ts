@@ -60,9 +60,9 @@ export function resultToJson(result: Result): Record<string, unknown> {
         version: result.version,
       };
     case 'saved':
-      return { command: 'backup', file: result.file, keys: result.keys, bytes: result.bytes };
+      return { command: 'backup', file: result.file, keys: result.keys, bytes: result.bytes, tokens: result.tokens };
     case 'restored':
-      return { command: 'restore', file: result.file, keys: result.keys };
+      return { command: 'restore', file: result.file, keys: result.keys, tokens: result.tokens };
     case 'finalized':
       return { command: 'finalize', clusterVersion: result.clusterVersion, changed: result.changed };
     case 'token':

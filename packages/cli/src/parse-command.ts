@@ -5,6 +5,7 @@ import type { Fallback, ReadLevel } from '@kvorum/client';
 import { fallbacks, levelNames, parseLevel } from '@kvorum/client';
 import type { Flags, Given } from './command-arguments.ts';
 import { checkCount, splitFlags, unquoteFlags, wholeNumber } from './command-arguments.ts';
+import type { BackupCommand } from './backup-file.ts';
 import type { CommandName, CommandSpec } from './command-spec.ts';
 import { usageOf } from './command-spec.ts';
 import { commandTable, findCommand } from './command-table.ts';
@@ -80,8 +81,7 @@ export type ParsedCommand = CommonFlags &
     | HoldCommand
     | ObserveCommand
     | { readonly name: 'where'; readonly key: Word }
-    /** The file "-" is standard output or standard input. */
-    | { readonly name: 'backup' | 'restore'; readonly file: string }
+    | ({ readonly name: 'backup' | 'restore' } & BackupCommand)
     | { readonly name: 'status' | 'nodes' | 'groups' | 'token' | 'verify' }
     | { readonly name: 'exit' }
     | { readonly name: 'node' | 'group'; readonly id: number }
@@ -207,7 +207,7 @@ function build(name: WithOneForm, operands: readonly Word[], flags: Flags): Comm
       return { name, ...writeOf(first, flags), delta: operands[1] === undefined ? 1n : counterDelta(operands[1].text) };
     case 'backup':
     case 'restore':
-      return { name, file: fileNameOf(first) };
+      return { name, file: fileNameOf(first), ...(flags.has('--no-tokens') && { tokens: false }) };
     case 'status':
     case 'nodes':
     case 'groups':

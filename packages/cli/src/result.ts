@@ -2,7 +2,7 @@
  * What commands give, before it is shown.
  */
 import type { GroupId, NodeId, Version } from '@kvorum/common';
-import type { ReadLevel, ServedBy, Verification } from '@kvorum/client';
+import type { ReadLevel, ServedBy, Verification, TokenReport } from '@kvorum/client';
 import type { ClusterView, GroupView, NodeView } from './cluster-view.ts';
 import { exitStatus } from './exit-status.ts';
 import type { Report } from './report.ts';
@@ -42,8 +42,19 @@ export type Result =
       readonly existed: boolean;
       readonly version: Version;
     }
-  | { readonly type: 'saved'; readonly file: string; readonly keys: number; readonly bytes: number }
-  | { readonly type: 'restored'; readonly file: string; readonly keys: number }
+  | {
+      readonly type: 'saved';
+      readonly file: string;
+      readonly keys: number;
+      readonly bytes: number;
+      readonly tokens?: TokenReport | undefined;
+    }
+  | {
+      readonly type: 'restored';
+      readonly file: string;
+      readonly keys: number;
+      readonly tokens?: TokenReport | undefined;
+    }
   | ({ readonly type: 'verified' } & Verification)
   | { readonly type: 'counted'; readonly count: number }
   | { readonly type: 'finalized'; readonly clusterVersion: number; readonly changed: boolean }

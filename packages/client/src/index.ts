@@ -28,10 +28,17 @@ export type { Codec } from './api/buckets/codecs.ts';
 export { bytes, json, text } from './api/buckets/codecs.ts';
 export { InvalidValueError } from './api/buckets/invalid-value-error.ts';
 export type * from './api/buckets/standard-schema.ts';
-export type { CreatedToken, EnforceResult, RevokeResult, TokenRequest, Tokens } from './api/access/access.ts';
+export type {
+  CreatedToken,
+  EnforceResult,
+  RevokeResult,
+  TokenReport,
+  TokenRequest,
+  Tokens,
+} from './api/access/access.ts';
 export { handOverLease } from './api/leases/lease-handle.ts';
 export { hideTokens } from './api/secret.ts';
-export type { BackupOptions } from './api/backup.ts';
+export type { BackupOptions, BackupTokenOptions } from './api/backup.ts';
 export type {
   ChangeOptions,
   ChangePlan,
@@ -60,7 +67,17 @@ export { SystemClock } from './adapters/system-clock.ts';
 export { SystemRandom } from './adapters/system-random.ts';
 export { WsDialer } from './adapters/ws-dialer.ts';
 export type { DialCredentials, WsDialerOptions } from './adapters/ws-dialer.ts';
-export type { Address, ErrorCode, Layout, Outcome, Role, SecurityStatus, TokenInfo, Version } from '@kvorum/common';
+export type {
+  Address,
+  ErrorCode,
+  Layout,
+  Outcome,
+  Role,
+  SecurityStatus,
+  SkippedToken,
+  TokenInfo,
+  Version,
+} from '@kvorum/common';
 export { KvorumError, limits } from '@kvorum/common';
 export type {
   Lease,

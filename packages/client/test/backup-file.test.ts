@@ -58,6 +58,16 @@ it('only a block with a TTL has format 2, which it states as a header does', asy
   expect(bytesOf(blocks).includes('kvorum backup\x02')).toBe(false);
 });
 
+it('only a backup with tokens has format 3, and it is truncated without them', async () => {
+  const token = { name: 'app', role: 'reader', prefixes: [], createdAtMs: 1, hash: 'ab'.repeat(32) } as const;
+  const tokens = { tokens: [token], revoked: [7], seeded: [8] };
+  const keys = blocks.slice(0, -1);
+  const whole = bytesOf([...keys, { type: 'end', groups: 2, keys: 3, tokens }]);
+  expect(await checkBackup(chunks(whole))).toMatchObject({ keys: 3, tokens });
+  expect([whole, bytesOf(blocks)].map((bytes) => bytes.includes('kvorum backup\x03'))).toEqual([true, false]);
+  await expect(checkBackup(chunks(bytesOf(keys)))).rejects.toThrow('truncated');
+});
+
 it('a group that broke off and began again counts from there', async () => {
   const facts = await checkBackup(chunks(bytesOf(blocks)));
   expect(facts).toEqual({ clusterId: 'c', madeMs: 5, keys: 3, revision: 9, sections: new Set([2, 3]) });

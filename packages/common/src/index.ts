@@ -1,5 +1,22 @@
-export type { AccessReply, AccessRequest, TokenTableReply } from './access/access-protocol.ts';
-export { readTokenInfo, writeTokenInfo } from './access/access-protocol.ts';
+export type {
+  AccessReply,
+  AccessRequest,
+  TokenMerge,
+  TokenMergeReply,
+  TokenSetReply,
+  TokenTableReply,
+} from './access/access-protocol.ts';
+export type { HashedToken, TokenSet } from './access/token-set.ts';
+export {
+  fingerprintOf,
+  readTokenInfo,
+  readTokenSet,
+  revocationsOf,
+  REVOKED_TOKENS_MAX,
+  SEEDED_TOKENS_MAX,
+  writeTokenInfo,
+  writeTokenSet,
+} from './access/token-set.ts';
 export * from './access/tokens.ts';
 export * from './arena.ts';
 export * from './checksum.ts';

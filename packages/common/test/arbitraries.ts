@@ -273,9 +273,19 @@ const grant = {
   expiresAtMs: fc.option(uint, { nil: undefined }),
 };
 
+const tokenSet = fc.record({
+  tokens: fc.array(
+    fc.record({ ...grant, name: fc.constant('app'), hash: fc.constant('ab'.repeat(32)), createdAtMs: uint }),
+    { maxLength: 3 },
+  ),
+  revoked: fc.array(uint, { maxLength: 3 }),
+  seeded: fc.array(uint, { maxLength: 3 }),
+});
+
 const accessRequest: fc.Arbitrary<AccessRequest> = fc.oneof(
   fc.record({ type: fc.constant('create' as const), hash: text, ...grant }),
-  fc.record({ type: fc.constantFrom('list' as const, 'enforce' as const) }),
+  fc.record({ type: fc.constantFrom('list' as const, 'enforce' as const, 'backup' as const) }),
+  fc.record({ type: fc.constant('restore' as const), dryRun: fc.boolean(), set: tokenSet }),
   fc.record({ type: fc.constant('revoke' as const), name: text }),
   fc.record({ type: fc.constant('fetch' as const), clusterId: text, version: uint }),
 );
@@ -310,6 +320,19 @@ const replyBody: fc.Arbitrary<ReplyBody> = fc.oneof(
     weight: 1,
   },
   { arbitrary: fc.record({ type: fc.constant('token-table' as const), ageMs: uint, table: bytes }), weight: 1 },
+  { arbitrary: fc.record({ type: fc.constant('token-set' as const), set: tokenSet }), weight: 1 },
+  {
+    arbitrary: fc.record({
+      type: fc.constant('token-merge' as const),
+      version: uint,
+      revoked: fc.array(text, { maxLength: 3 }),
+      skipped: fc.array(fc.record({ name: text, reason: fc.constantFrom('revoked', 'name-taken', 'maybe-revoked') }), {
+        maxLength: 3,
+      }),
+      senderName: fc.constantFrom(undefined, 'revoked-1'),
+    }),
+    weight: 1,
+  },
   {
     arbitrary: fc.record({ type: fc.constant('layout' as const), layout: fc.option(layout, { nil: undefined }) }),
     weight: 1,

@@ -13,6 +13,7 @@ import { showBytes } from '../show-bytes.ts';
 import type { Paint } from '../style.ts';
 import { alignColumns } from '../table.ts';
 import { UsageError } from '../words.ts';
+import { FIRST_ADMIN, FIRST_ADMIN_ADVICE } from './token-report.ts';
 
 export interface CreateFlags {
   readonly role: Role;
@@ -61,9 +62,11 @@ export async function listTokens({ client, output, json, signal }: ClusterComman
 export async function revokeToken(context: ClusterCommandContext, name: string): Promise<number> {
   const { client, output, json, signal } = context;
   const { existed } = await client.tokens.revoke(name, { signal });
-  if (json) output.printJson({ command: 'token revoke', name, existed });
+  const hint = existed && name === FIRST_ADMIN ? FIRST_ADMIN_ADVICE : undefined;
+  if (json) output.printJson({ command: 'token revoke', name, existed, hint });
   else if (existed) output.printLine(`${output.paintData('green', 'OK')} revoked the token ${name}`);
   else output.notice(`there is no token ${name}; "kvorum token list" shows the names`);
+  if (!json && hint !== undefined) output.notice(hint);
   return existed ? exitStatus.done : exitStatus.mismatch;
 }
 

@@ -5,9 +5,11 @@ import { setMaxListeners } from 'node:events';
 import type { Address } from '@kvorum/common';
 import { formatAddress, KvorumError, METADATA_GROUP } from '@kvorum/common';
 import { defaultClientTimings } from '../core/index.ts';
+import type { TokenReport } from './access/access.ts';
+import { prepareTokenRestore, saveTokens } from './access/token-backup.ts';
 import { enforceSecurity } from './access/token-management.ts';
-import { checkSignal } from './arguments.ts';
-import type { BackupOptions } from './backup.ts';
+import { checkSignal, describe } from './arguments.ts';
+import type { BackupOptions, BackupTokenOptions } from './backup.ts';
 import { backupOf } from './backup.ts';
 import type { Client } from './client.ts';
 import { clusterChanges } from './cluster/cluster-changes.ts';
@@ -23,6 +25,7 @@ import { countKeys } from './range-reads.ts';
 import { fenceForRestore } from './restore-fence.ts';
 import type { RestoreTarget } from './restore.ts';
 import { restoreInto, verifyBackup } from './restore.ts';
+import { withRetries } from './retry.ts';
 import { settleOnce } from './settle-once.ts';
 import { warnOfUnknownOptions } from './unknown-options.ts';
 import type { Verification } from './verify.ts';
@@ -56,23 +59,36 @@ export async function clusterContext(context: ClientContext, options: ClusterOpt
 
 export async function* backUp(
   context: ClientContext,
-  options: BackupOptions,
+  options: BackupTokenOptions,
 ): AsyncGenerator<Uint8Array, void, undefined> {
   warnOfUnknownOptions.backup(options);
+  const wantsTokens = checkTokens(options);
   const { clusterId } = context.core.layout ?? (await context.ready(options));
-  yield* backupOf(context.core, clusterId, await context.dataGroups(options), backupSettings(context, options));
+  const settings = backupSettings(context, options);
+  yield* backupOf(context.core, clusterId, await context.dataGroups(options), settings, async () => {
+    const { set, report } = await withRetries(settings, async () =>
+      saveTokens(await clusterContext(context, options), wantsTokens),
+    );
+    reportTokens(report, options);
+    return set;
+  });
 }
 
 export async function restore(
   context: ClientContext,
   read: () => AsyncIterable<Uint8Array>,
-  options: BackupOptions,
+  options: BackupTokenOptions,
 ): Promise<number> {
   warnOfUnknownOptions.restore(options);
   const { core } = context;
-  const { timeoutMs, signal, onProgress } = backupSettings(context, options);
+  const wantsTokens = checkTokens(options);
+  const settings = backupSettings(context, options);
+  const { timeoutMs, signal, onProgress } = settings;
   const backup = await verifyBackup(read, signal);
   const layout = core.layout ?? (await context.ready(options));
+  const tokens = await withRetries(settings, async () =>
+    prepareTokenRestore(await clusterContext(context, options), backup.tokens, wantsTokens),
+  );
   core.goBeyond(backup.revision);
   await withCommands(core, { timeoutMs, signal }, (execute) => {
     const target: RestoreTarget = {
@@ -80,10 +96,24 @@ export async function restore(
       execute,
       countKeys: () => countKeys(context, { timeoutMs, signal }),
       fence: (groups) => fenceForRestore(execute, groups, backup, context.clock.wallMs()),
+      mergeTokens: () => tokens.merge(),
     };
     return restoreInto(target, backup, onProgress);
   });
+  reportTokens(await tokens.finish(), options);
   return backup.keys;
+}
+
+function checkTokens({ tokens = true }: BackupTokenOptions): boolean {
+  if (typeof tokens === 'boolean') return tokens;
+  throw new KvorumError('bad-request', `tokens must be true or false; got ${describe(tokens)}`);
+}
+
+function reportTokens(report: TokenReport | undefined, { onTokens }: BackupTokenOptions): void {
+  if (report === undefined) return;
+  if (onTokens !== undefined) onTokens(report);
+  else if (report.status === 'omitted' && report.reason !== 'not-requested')
+    process.emitWarning(report.message, { type: 'KvorumWarning', code: 'KVORUM_TOKENS_OMITTED' });
 }
 
 export async function verify(context: ClientContext, options: BackupOptions): Promise<Verification> {

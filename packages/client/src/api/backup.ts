@@ -1,9 +1,11 @@
 /**
  * Backups: all groups one after the other, each as it was at one revision. A key is saved with its remaining TTL. Leased keys are left out.
+ * The tokens are read last, so that a revocation during the backup counts.
  */
-import type { GroupId, Version } from '@kvorum/common';
+import type { GroupId, TokenSet, Version } from '@kvorum/common';
 import { KvorumError } from '@kvorum/common';
 import type { ClientCore } from '../core/index.ts';
+import type { TokenReport } from './access/access.ts';
 import type { BackupEntry, Block } from './backup-file.ts';
 import { encodeBlock, readBlocks } from './backup-file.ts';
 import type { ExportSettings } from './export-group.ts';
@@ -20,6 +22,17 @@ export interface BackupOptions {
   readonly onProgress?: ((keys: number) => void) | undefined;
 }
 
+/** Options of `backup` and `restore`. */
+export interface BackupTokenOptions extends BackupOptions {
+  /** Whether to include the tokens and revocations, which needs the role `admin` or a node certificate. Default: true. */
+  readonly tokens?: boolean | undefined;
+  /**
+   * Called once, near the end, unless neither the cluster nor the backup has tokens. Default: emits a process warning if tokens
+   * were left out unasked.
+   */
+  readonly onTokens?: ((report: TokenReport) => void) | undefined;
+}
+
 /** As the client fills them in. */
 interface Settings extends ExportSettings {
   readonly onProgress: (keys: number) => void;
@@ -31,6 +44,7 @@ export async function* backupOf(
   clusterId: string,
   groups: readonly GroupId[],
   settings: Settings,
+  readTokens: () => Promise<TokenSet | undefined>,
 ): AsyncGenerator<Uint8Array, void, undefined> {
   yield encodeBlock({ type: 'begin', clusterId, madeMs: Date.now() });
   let keys = 0;
@@ -54,7 +68,7 @@ export async function* backupOf(
       }
     }
   }
-  yield encodeBlock({ type: 'end', groups: groups.length, keys });
+  yield encodeBlock({ type: 'end', groups: groups.length, keys, tokens: await readTokens() });
 }
 
 /** No lease survives a restore, and a key whose TTL has run out is about to be removed. */
@@ -69,6 +83,7 @@ export interface BackupFacts {
   readonly keys: number;
   /** Present if a key has a TTL. */
   readonly hasTtls?: true;
+  readonly tokens?: TokenSet;
   /** The highest of all groups: what is written later must be above it. */
   readonly revision: Version;
   /** Which of the blocks `group` begin what counts, by their number. */
@@ -119,5 +134,13 @@ export async function checkBackup(chunks: AsyncIterable<Uint8Array>): Promise<Ba
   if (end.keys !== keys || end.groups !== sections.size)
     refuse(`found ${keys} keys in ${sections.size} groups, expected ${end.keys} in ${end.groups}`);
   const { clusterId, madeMs } = begin;
-  return { clusterId, madeMs, keys, revision, sections, ...(hasTtls && { hasTtls }) };
+  return {
+    clusterId,
+    madeMs,
+    keys,
+    revision,
+    sections,
+    ...(hasTtls && { hasTtls }),
+    ...(end.tokens && { tokens: end.tokens }),
+  };
 }

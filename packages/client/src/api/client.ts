@@ -4,7 +4,7 @@
  */
 import type { Address, GroupId, Layout, NodeId } from '@kvorum/common';
 import type { EnforceResult, Tokens } from './access/access.ts';
-import type { BackupOptions } from './backup.ts';
+import type { BackupOptions, BackupTokenOptions } from './backup.ts';
 import type { Buckets } from './buckets/buckets.ts';
 import type { ClusterChanges, ClusterOptions } from './cluster/cluster.ts';
 import type { Verification } from './verify.ts';
@@ -177,26 +177,27 @@ export interface Client
   /**
    * Streams a backup of all keys while the cluster keeps serving. Each group is a point-in-time snapshot, taken one
    * after another, that includes every write acknowledged before the call. Keys keep their remaining TTL; leased keys
-   * and locks are left out.
+   * and locks are left out. An admin's backup also holds the tokens' hashes and the revocations.
    *
    * @returns The chunks of a backup file, for {@link restore}.
    * @throws `unavailable` if a group stays unreachable after retries.
    */
-  backup(options?: BackupOptions): AsyncIterableIterator<Uint8Array>;
+  backup(options?: BackupTokenOptions): AsyncIterableIterator<Uint8Array>;
   /**
    * Restores a backup into an empty cluster of any size. Every key gets a higher version than it had in the backup.
    * Calling it again with the same backup resumes an interrupted restore (from cluster version 2) and preserves keys
    * written or deleted in between. A cluster without keys is always restored from the start. A new restore ends the
-   * cluster's leases and locks, and resets its watches.
+   * cluster's leases and locks, and resets its watches. An admin's restore ends by merging the backup's tokens and
+   * revocations into a secured cluster, which may revoke this client's own token.
    *
    * @param read - Opens the backup. It is called twice, because the whole backup is verified before anything is
    *   written.
    * @returns The number of keys in the backup.
    * @throws `bad-request` if the backup is corrupt, or the cluster has keys and no resumable restore of this backup;
-   *   `unsupported-version` for an unknown backup format, or for TTLs below cluster version 2. The outcome `unknown`
-   *   means that some keys may have been written.
+   *   `unsupported-version` for an unknown backup format, for TTLs below cluster version 2, or for tokens below 3;
+   *   `too-large` if the tokens do not fit. The outcome `unknown` means that some keys may have been written.
    */
-  restore(read: () => AsyncIterable<Uint8Array>, options?: BackupOptions): Promise<number>;
+  restore(read: () => AsyncIterable<Uint8Array>, options?: BackupTokenOptions): Promise<number>;
   /**
    * Checks that all replicas of each group hold identical data, while the cluster keeps serving. Retries transient
    * errors.

@@ -10,7 +10,7 @@ import type { Tokens } from './access/access.ts';
 import { tokenManagement } from './access/token-management.ts';
 import { backUp, clusterCalls, clusterContext, inspect, restore, verify } from './administration.ts';
 import { keyBytes } from './arguments.ts';
-import type { BackupOptions } from './backup.ts';
+import type { BackupOptions, BackupTokenOptions } from './backup.ts';
 import type { FormatOptions } from './buckets/bucket-format.ts';
 import type { Bucket } from './buckets/buckets.ts';
 import { ClientBucket } from './buckets/client-bucket.ts';
@@ -200,11 +200,11 @@ export class NetworkClient implements Client {
 
   // ---- administration ----
 
-  backup(options: BackupOptions = {}): AsyncIterableIterator<Uint8Array> {
+  backup(options: BackupTokenOptions = {}): AsyncIterableIterator<Uint8Array> {
     return backUp(this.#context, options);
   }
 
-  restore(read: () => AsyncIterable<Uint8Array>, options: BackupOptions = {}): Promise<number> {
+  restore(read: () => AsyncIterable<Uint8Array>, options: BackupTokenOptions = {}): Promise<number> {
     return restore(this.#context, read, options);
   }
 

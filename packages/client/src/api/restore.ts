@@ -21,6 +21,8 @@ export interface RestoreTarget {
   readonly execute: Execute;
   countKeys(): Promise<number>;
   fence(groups: readonly GroupId[]): Promise<void>;
+  /** Runs after the last key and before the markers are cleared, so that a rerun repeats it. */
+  mergeTokens?(): Promise<void>;
 }
 
 export interface VerifiedBackup extends BackupFacts {
@@ -70,9 +72,13 @@ export async function restoreInto(
       : 'run the restore again with the same backup to complete it';
   const write = (marked?: MarkedGroups): Promise<void> =>
     writeKeys(target, backup, marked, (keys) => onProgress((done += keys)));
+  const finish = async (marked: MarkedGroups): Promise<void> => {
+    await target.mergeTokens?.();
+    await markers.finish(marked);
+  };
   try {
     if (found === undefined) return await write();
-    if (found.size > 0 && !found.has(FIRST_GROUP)) return await markers.finish(found);
+    if (found.size > 0 && !found.has(FIRST_GROUP)) return await finish(found);
     // Markers are set only after all groups are fenced, so a resumed restore ends no lease that was granted since.
     if (found.size === 0) await target.fence(groups);
     const { digest, clusterId, madeMs, keys } = backup;
@@ -83,7 +89,7 @@ export async function restoreInto(
       await write(marked);
       obstacle = whyIncomplete(marked, await markers.read());
     }
-    if (obstacle === undefined) return await markers.finish(marked);
+    if (obstacle === undefined) return await finish(marked);
     remedy = '"status" shows whether a restore is unfinished';
     throw new KvorumError('bad-request', obstacle);
   } catch (error) {

@@ -5,6 +5,17 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { KvorumError } from '@kvorum/common';
 import type { ExportSettings } from './export-group.ts';
 
+/** Runs `attempt` until it succeeds, or until {@link pauseBeforeRetry} rejects. */
+export async function withRetries<Result>(settings: ExportSettings, attempt: () => Promise<Result>): Promise<Result> {
+  for (let count = 1; ; count += 1) {
+    try {
+      return await attempt();
+    } catch (error) {
+      await pauseBeforeRetry(error, count, settings);
+    }
+  }
+}
+
 /** Resolves when the next attempt is due. Rejects with `error` if it is permanent or `attempt`, counted from 1, was the last. */
 export async function pauseBeforeRetry(
   error: unknown,

@@ -4,7 +4,7 @@
  */
 import { KvorumError } from '@kvorum/common';
 import { describe } from './arguments.ts';
-import type { BackupOptions } from './backup.ts';
+import type { BackupOptions, BackupTokenOptions } from './backup.ts';
 import type { SchemaBucketOptions, UpdateOptions } from './buckets/buckets.ts';
 import type { ConnectOptions } from './client.ts';
 import type { ChangeOptions, ClusterOptions } from './cluster/cluster.ts';
@@ -46,7 +46,8 @@ const bucket: Names<SchemaBucketOptions<unknown, unknown>> = {
   ttlMs: true,
   onInvalid: true,
 };
-const backup: Names<BackupOptions> = { signal: true, timeoutMs: true, onProgress: true };
+const verify: Names<BackupOptions> = { signal: true, timeoutMs: true, onProgress: true };
+const backup: Names<BackupTokenOptions> = { ...verify, tokens: true, onTokens: true };
 const cluster: Names<ClusterOptions> = { signal: true, timeoutMs: true };
 const change: Names<ChangeOptions> = { ...cluster, onProgress: true };
 const watch: Names<WatchOptions> = { key: true, prefix: true, from: true, start: true, signal: true };
@@ -135,7 +136,7 @@ export const warnOfUnknownOptions = {
   delete: checkOf('delete', { ...guarded, ...internal }),
   backup: checkOf('backup', backup),
   restore: checkOf('restore', backup),
-  verify: checkOf('verify', backup),
+  verify: checkOf('verify', verify),
   ready: checkOf('ready', call),
   inspect: checkOf('inspect', call),
   finalize: checkOf('cluster.finalize', call),

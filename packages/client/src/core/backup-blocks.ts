@@ -4,9 +4,21 @@
  *
  * Format 2 adds blocks of entries with TTLs. Such a block starts like a header of format 2, while the file's header stays at format 1.
  * So a backup without TTLs is a backup of format 1, and an older client refuses any other by its format, before it restores anything.
+ *
+ * Format 3 adds an end block with the tokens and revocations, marked in the same way. A backup cannot lose them and still look complete.
  */
-import type { GroupId, PageEntry, Reader, Version } from '@kvorum/common';
-import { crc32, DecodeError, FRAME_BYTES_MAX, KvorumError, PAGE_KEYS_MAX, readKind, Writer } from '@kvorum/common';
+import type { GroupId, PageEntry, Reader, TokenSet, Version } from '@kvorum/common';
+import {
+  crc32,
+  DecodeError,
+  FRAME_BYTES_MAX,
+  KvorumError,
+  PAGE_KEYS_MAX,
+  readKind,
+  readTokenSet,
+  Writer,
+  writeTokenSet,
+} from '@kvorum/common';
 
 export type Block =
   | { readonly type: 'begin'; readonly clusterId: string; readonly madeMs: number }
@@ -15,13 +27,14 @@ export type Block =
   | { readonly type: 'entries'; readonly entries: readonly BackupEntry[] }
   /** The group is complete, as it was at this revision. */
   | { readonly type: 'group-end'; readonly revision: Version; readonly keys: number }
-  | { readonly type: 'end'; readonly groups: number; readonly keys: number };
+  | { readonly type: 'end'; readonly groups: number; readonly keys: number; readonly tokens?: TokenSet | undefined };
 
 export type BackupEntry = PageEntry & { readonly value: Uint8Array };
 
 const MAGIC = 'kvorum backup';
 const HEADER_FORMAT = 1;
 const TTL_FORMAT = 2;
+const TOKENS_FORMAT = 3;
 const kinds = ['begin', 'group', 'entries', 'group-end', 'end'] as const;
 export const HEAD_BYTES = 8;
 
@@ -29,6 +42,8 @@ export function encodeBlock(block: Block): Uint8Array {
   const writer = new Writer();
   if (block.type === 'entries' && block.entries.some(({ expiresInMs }) => expiresInMs !== undefined))
     writeEntriesWithTtls(writer, block.entries);
+  else if (block.type === 'end' && block.tokens !== undefined)
+    writeTokenSet(writeMark(writer, TOKENS_FORMAT).uint(block.groups).uint(block.keys), block.tokens);
   else writeBlock(writer, block);
   const body = writer.finish();
   return new Writer().u32(body.length).u32(crc32(body)).raw(body).finish();
@@ -55,14 +70,17 @@ function writeBlock(writer: Writer, block: Block): void {
   }
 }
 
+function writeMark(writer: Writer, format: number): Writer {
+  return writer.u8(kinds.indexOf('begin')).text(MAGIC).uint(format);
+}
+
 function writeEntry(writer: Writer, { key, version, value }: BackupEntry): void {
   writer.bytes(key).uint(version).bytes(value);
 }
 
 /** A TTL of 0 stands for none: a backup leaves out the keys that are due. */
 function writeEntriesWithTtls(writer: Writer, entries: readonly BackupEntry[]): void {
-  writer.u8(kinds.indexOf('begin')).text(MAGIC).uint(TTL_FORMAT);
-  writer.list(entries, (w, entry) => {
+  writeMark(writer, TTL_FORMAT).list(entries, (w, entry) => {
     writeEntry(w, entry);
     w.uint(entry.expiresInMs ?? 0);
   });
@@ -85,8 +103,10 @@ export function readBlock(reader: Reader): Block {
       if (reader.text(MAGIC.length) !== MAGIC) throw new DecodeError('missing backup signature');
       const format = reader.uint();
       if (format === TTL_FORMAT) return { type: 'entries', entries: reader.list(PAGE_KEYS_MAX, readEntryWithTtl) };
+      if (format === TOKENS_FORMAT)
+        return { type: 'end', groups: reader.uint(), keys: reader.uint(), tokens: readTokenSet(reader) };
       if (format !== HEADER_FORMAT) {
-        const message = `the backup has format ${format}; this version of Kvorum reads formats ${HEADER_FORMAT} and ${TTL_FORMAT}`;
+        const message = `the backup has format ${format}; this version of Kvorum reads formats ${HEADER_FORMAT} to ${TOKENS_FORMAT}`;
         throw new KvorumError('unsupported-version', message);
       }
       return { type, clusterId: reader.text(64), madeMs: reader.uint() };

@@ -5,10 +5,18 @@
  */
 import type { Reader, Writer } from '../codec.ts';
 import { readKind } from '../key-value/fields.ts';
-import type { TokenInfo } from './tokens.ts';
-import { roles, TOKEN_PREFIXES_MAX, TOKEN_TABLE_BYTES_MAX, TOKENS_MAX } from './tokens.ts';
-
-type TokenGrant = Omit<TokenInfo, 'createdAtMs'>;
+import type { TokenGrant, TokenSet } from './token-set.ts';
+import {
+  readGrant,
+  readTokenInfo,
+  readTokenSet,
+  TEXT_BYTES_MAX,
+  writeGrant,
+  writeTokenInfo,
+  writeTokenSet,
+} from './token-set.ts';
+import type { SkippedToken, TokenInfo } from './tokens.ts';
+import { TOKEN_TABLE_BYTES_MAX, TOKENS_MAX } from './tokens.ts';
 
 /** @internal */
 export type AccessRequest =
@@ -19,7 +27,11 @@ export type AccessRequest =
   /** Ends the transitional mode on every node, permanently. */
   | { readonly type: 'enforce' }
   /** A node without peer links asks a member for the token table. It has the table of `version`, or 0. */
-  | { readonly type: 'fetch'; readonly clusterId: string; readonly version: number };
+  | { readonly type: 'fetch'; readonly clusterId: string; readonly version: number }
+  /** Reads the tokens with their hashes, and the revocations. */
+  | { readonly type: 'backup' }
+  /** Merges the result of `backup` into the token table. */
+  | { readonly type: 'restore'; readonly dryRun: boolean; readonly set: TokenSet };
 
 /** The token table after the request, without the hashes. @internal */
 export interface AccessReply {
@@ -38,9 +50,29 @@ export interface TokenTableReply {
   readonly table: Uint8Array;
 }
 
-const accessKinds = ['create', 'list', 'revoke', 'enforce', 'fetch'] as const;
-/** Bounds decoding only, so that an invalid name or hash gets a refusal that explains it. */
-const TEXT_BYTES_MAX = 1024;
+/** The reply to `backup`. @internal */
+export interface TokenSetReply {
+  readonly type: 'token-set';
+  readonly set: TokenSet;
+}
+
+/** What a merge does besides adding tokens. @internal */
+export interface TokenMerge {
+  /** The names of the cluster's tokens that the backup revokes. */
+  readonly revoked: readonly string[];
+  readonly skipped: readonly SkippedToken[];
+  /** Present if the sender's token is among the revoked. It stays valid under this name, briefly, until the sender revokes it. */
+  readonly senderName: string | undefined;
+}
+
+/** The reply to `restore`. @internal */
+export interface TokenMergeReply extends TokenMerge {
+  readonly type: 'token-merge';
+  readonly version: number;
+}
+
+const accessKinds = ['create', 'list', 'revoke', 'enforce', 'fetch', 'backup', 'restore'] as const;
+const skipReasons = ['revoked', 'name-taken', 'maybe-revoked'] as const;
 
 export function writeAccessRequest(writer: Writer, request: AccessRequest): void {
   writer.u8(accessKinds.indexOf(request.type));
@@ -54,8 +86,12 @@ export function writeAccessRequest(writer: Writer, request: AccessRequest): void
     case 'fetch':
       writer.text(request.clusterId).uint(request.version);
       return;
+    case 'restore':
+      writeTokenSet(writer.bool(request.dryRun), request.set);
+      return;
     case 'list':
     case 'enforce':
+    case 'backup':
       return;
   }
 }
@@ -69,8 +105,11 @@ export function readAccessRequest(reader: Reader): AccessRequest {
       return { type, name: reader.text(TEXT_BYTES_MAX) };
     case 'fetch':
       return { type, clusterId: reader.text(64), version: reader.uint() };
+    case 'restore':
+      return { type, dryRun: reader.bool(), set: readTokenSet(reader) };
     case 'list':
     case 'enforce':
+    case 'backup':
       return { type };
   }
 }
@@ -92,28 +131,18 @@ export function readTokenTableReply(reader: Reader): TokenTableReply {
   return { type: 'token-table', ageMs: reader.uint(), table: reader.bytes(TOKEN_TABLE_BYTES_MAX) };
 }
 
-/** @internal */
-export function writeTokenInfo(writer: Writer, token: TokenInfo): void {
-  writeGrant(writer, token);
-  writer.uint(token.createdAtMs);
+export function writeTokenMergeReply(writer: Writer, { version, revoked, skipped, senderName }: TokenMergeReply): void {
+  writer.uint(version).list(revoked, (w, name) => w.text(name));
+  writer.list(skipped, (w, { name, reason }) => w.text(name).u8(skipReasons.indexOf(reason)));
+  writer.text(senderName ?? '');
 }
 
-/** @internal */
-export function readTokenInfo(reader: Reader): TokenInfo {
-  return { ...readGrant(reader), createdAtMs: reader.uint() };
-}
-
-function writeGrant(writer: Writer, { name, role, prefixes, expiresAtMs }: TokenGrant): void {
-  writer.text(name).u8(roles.indexOf(role));
-  writer.list(prefixes, (w, prefix) => w.bytes(prefix)).bool(expiresAtMs !== undefined);
-  if (expiresAtMs !== undefined) writer.uint(expiresAtMs);
-}
-
-function readGrant(reader: Reader): TokenGrant {
+export function readTokenMergeReply(reader: Reader): TokenMergeReply {
   return {
-    name: reader.text(TEXT_BYTES_MAX),
-    role: readKind(reader, roles),
-    prefixes: reader.list(TOKEN_PREFIXES_MAX, (r) => r.keptBytes(TOKEN_TABLE_BYTES_MAX)),
-    ...(reader.bool() && { expiresAtMs: reader.uint() }),
+    type: 'token-merge',
+    version: reader.uint(),
+    revoked: reader.list(TOKENS_MAX, (r) => r.text(TEXT_BYTES_MAX)),
+    skipped: reader.list(TOKENS_MAX, (r) => ({ name: r.text(TEXT_BYTES_MAX), reason: readKind(r, skipReasons) })),
+    senderName: reader.text(TEXT_BYTES_MAX) || undefined,
   };
 }

@@ -21,6 +21,16 @@ export interface TokenInfo {
   readonly createdAtMs: number;
 }
 
+/** A token of a backup that a restore has not added. */
+export interface SkippedToken {
+  readonly name: string;
+  /**
+   * `revoked`: the cluster has revoked it. `name-taken`: the cluster has another token of that name. `maybe-revoked`: the cluster has
+   * revoked more tokens than it remembers.
+   */
+  readonly reason: 'revoked' | 'name-taken' | 'maybe-revoked';
+}
+
 /** What the other end of a connection has presented. */
 export type Credential =
   | { readonly type: 'anonymous' }

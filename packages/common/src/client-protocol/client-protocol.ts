@@ -5,7 +5,13 @@
  * Invariants: a frame is a list of messages, and a reply repeats the id of its request. Ids increase on a connection; an id that
  * does not is a duplicate, and the node closes the connection.
  */
-import type { AccessReply, AccessRequest, TokenTableReply } from '../access/access-protocol.ts';
+import type {
+  AccessReply,
+  AccessRequest,
+  TokenMergeReply,
+  TokenSetReply,
+  TokenTableReply,
+} from '../access/access-protocol.ts';
 import type { ErrorCode } from '../errors.ts';
 import type { Address, GroupId, NodeId } from '../ids.ts';
 import type { CommandBlock } from '../key-value/command-block.ts';
@@ -200,6 +206,8 @@ export type ReplyBody =
   | GroupReply
   | AccessReply
   | TokenTableReply
+  | TokenSetReply
+  | TokenMergeReply
   | WatchReply
   /** `layout` is undefined until the cluster is bootstrapped. */
   | { readonly type: 'layout'; readonly layout: Layout | undefined }

@@ -1,10 +1,11 @@
 /**
- * The dialect of client protocol 11, spoken by release 0.2.0. It knows the layout formats up to 3.
+ * The dialect of client protocol 11, spoken by release 0.2.0. It knows the layout formats up to 3, and cannot back up or restore tokens.
  */
 import type { ReplyBody, RequestBody } from './client-protocol.ts';
 
 export const protocol11 = {
-  supports: (): boolean => true,
+  supports: (body: RequestBody): boolean =>
+    body.type !== 'access' || !['backup', 'restore'].includes(body.request.type),
 
   upgradeRequest: (request: RequestBody): RequestBody =>
     request.type === 'check-in' ? { ...request, clusterVersionMax: 2 } : request,

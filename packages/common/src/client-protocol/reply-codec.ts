@@ -6,10 +6,13 @@
  */
 import {
   readAccessReply,
+  readTokenMergeReply,
   readTokenTableReply,
   writeAccessReply,
+  writeTokenMergeReply,
   writeTokenTableReply,
 } from '../access/access-protocol.ts';
+import { readTokenSet, writeTokenSet } from '../access/token-set.ts';
 import { DecodeError, Reader, Writer } from '../codec.ts';
 import { errorCodes } from '../errors.ts';
 import { readTtlAnswer, writeTtlAnswer } from '../key-value/expiry.ts';
@@ -43,6 +46,8 @@ const replyKinds = [
   'lock-state',
   'watched',
   'expiring-page',
+  'token-set',
+  'token-merge',
 ] as const;
 
 export function encodeReplies(replies: readonly Reply[]): Uint8Array {
@@ -70,6 +75,12 @@ export function writeReply(writer: Writer, reply: Reply): void {
       return;
     case 'token-table':
       writeTokenTableReply(writer.u8(replyKinds.indexOf(body.type)), body);
+      return;
+    case 'token-set':
+      writeTokenSet(writer.u8(replyKinds.indexOf(body.type)), body.set);
+      return;
+    case 'token-merge':
+      writeTokenMergeReply(writer.u8(replyKinds.indexOf(body.type)), body);
       return;
     case 'watched':
       writeWatchReply(writer.u8(replyKinds.indexOf(body.type)), body);
@@ -146,6 +157,8 @@ export function readGroupReply(reader: Reader): GroupReply {
     case 'checked-in':
     case 'access':
     case 'token-table':
+    case 'token-set':
+    case 'token-merge':
     case 'watched':
       throw new DecodeError(`${body.type} is not a group's reply`);
     default:
@@ -195,6 +208,10 @@ function readReplyBody(reader: Reader): ReplyBody {
       return readAccessReply(reader);
     case 'token-table':
       return readTokenTableReply(reader);
+    case 'token-set':
+      return { type, set: readTokenSet(reader) };
+    case 'token-merge':
+      return readTokenMergeReply(reader);
     case 'watched':
       return readWatchReply(reader);
   }

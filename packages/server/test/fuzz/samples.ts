@@ -196,6 +196,11 @@ export function accessRequest(target: Target): AccessRequest {
     revoke: () => ({ name }),
     enforce: () => ({}),
     fetch: () => ({ clusterId: layout.clusterId, version: 0 }),
+    backup: () => ({}),
+    restore: () => ({
+      dryRun: false,
+      set: { tokens: [{ ...grant, hash: hashOf(sequence), createdAtMs: 1 }], revoked: [sequence], seeded: [] },
+    }),
   });
 }
 

@@ -1,8 +1,9 @@
 /**
  * Real servers open the stored fixture of a secured cluster, with certificates of a new CA. See fixtures/README.md.
  */
-import { mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
-import { expect, it } from 'vitest';
+import { createReadStream, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { buffer } from 'node:stream/consumers';
+import { expect, it, vi } from 'vitest';
 import type { Contents } from '../../../migrate/test/fixture.ts';
 import { hex, unpack } from '../../../migrate/test/fixture.ts';
 import { freePort, testBench } from './support/bench.ts';
@@ -43,4 +44,11 @@ it('keeps the tokens, the enforcement, the sessions and the keys', async () => {
   for await (const { key, version, value } of client.scan()) found[hex(key)] = { version, value: hex(value) };
   expect(found).toEqual(expected);
   expect((await cluster.status(first)).groups.map(({ sessions }) => sessions)).toEqual([0, 1, 1, 1]);
+
+  // The cluster is not finalized, so the previous release must be able to read its backups.
+  const onTokens = vi.fn();
+  expect((await buffer(client.backup({ onTokens }))).includes('kvorum backup\x03')).toBe(false);
+  expect(onTokens.mock.calls).toMatchObject([[{ status: 'omitted', reason: 'not-finalized' }]]);
+  const withTokens = new URL('../../../../fixtures/backup-3.kvorum', import.meta.url);
+  await expect(client.restore(() => createReadStream(withTokens))).rejects.toThrow(/cluster finalize.*--no-tokens/);
 });

@@ -1,7 +1,7 @@
 /**
  * The public types of token management.
  */
-import type { Role, TokenInfo } from '@kvorum/common';
+import type { Role, SkippedToken, TokenInfo } from '@kvorum/common';
 import type { ClusterOptions } from '../cluster/cluster.ts';
 
 /** The argument of `tokens.create`. */
@@ -27,6 +27,27 @@ export interface RevokeResult {
   readonly existed: boolean;
 }
 
+/** What a backup or a restore has done about tokens. */
+export type TokenReport =
+  | { readonly status: 'saved'; readonly tokens: number; readonly revocations: number }
+  | {
+      readonly status: 'restored';
+      /** How many of the backup's tokens the cluster has now. */
+      readonly tokens: number;
+      readonly revocations: number;
+      /** The names of the cluster's tokens that the backup has revoked. */
+      readonly revoked: readonly string[];
+      readonly skipped: readonly SkippedToken[];
+      /** Whether this client's token is among the revoked, so that its further calls fail. */
+      readonly ownTokenRevoked: boolean;
+    }
+  | {
+      readonly status: 'omitted';
+      readonly reason: 'not-requested' | 'not-admin' | 'not-secured' | 'not-finalized' | 'not-in-backup';
+      /** The reason and its consequence, for people. */
+      readonly message: string;
+    };
+
 /** The result of `cluster.enforceSecurity`. */
 export interface EnforceResult {
   /** False if security was enforced already. */
@@ -46,6 +67,9 @@ export interface Tokens {
   create(request: TokenRequest, options?: ClusterOptions): Promise<CreatedToken>;
   /** Lists the tokens, including expired ones, without their secrets. */
   list(options?: ClusterOptions): Promise<readonly TokenInfo[]>;
-  /** Deletes a token. Nodes close the connections that use it. */
+  /**
+   * Deletes a token. Nodes close the connections that use it. After revoking the first admin token, also delete
+   * `admin.token.sha256` from the host folders, or a new cluster that starts with them accepts that token.
+   */
   revoke(name: string, options?: ClusterOptions): Promise<RevokeResult>;
 }

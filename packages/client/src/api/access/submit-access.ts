@@ -5,7 +5,7 @@
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import type { AccessReply, AccessRequest, Address, NodeLayout, ReplyBody } from '@kvorum/common';
-import { formatAddress, KvorumError, nodeName } from '@kvorum/common';
+import { formatAddress, isSameAddress, KvorumError, nodeName } from '@kvorum/common';
 import type { ClusterContext } from '../cluster/survey.ts';
 import { ask, statusAt } from '../cluster/survey.ts';
 import type { NodeStatus } from '../node-status.ts';
@@ -15,7 +15,19 @@ const PAUSE_MS = 50;
 /** A node that takes longer to learn a change is cut off from the metadata group. */
 const SPREAD_MS_MAX = 2000;
 
-export async function submitAccess(context: ClusterContext, request: AccessRequest): Promise<AccessReply> {
+export function submitAccess(context: ClusterContext, request: AccessRequest): Promise<AccessReply> {
+  return submitFor('access', context, request);
+}
+
+/** Resolves with a reply of this type. `first` is the member to begin with. */
+export async function submitFor<Type extends ReplyBody['type']>(
+  type: Type,
+  context: ClusterContext,
+  request: AccessRequest,
+  first?: Address,
+): Promise<Extract<ReplyBody, { type: Type }>> {
+  const isChange = request.type !== 'list' && request.type !== 'backup';
+  const rank = ({ address }: NodeLayout): number => (first !== undefined && isSameAddress(address, first) ? 0 : 1);
   const deadlineMs = performance.now() + context.timeoutMs;
   const attemptMs = Math.min(context.timeoutMs, ATTEMPT_MS_MAX);
   let mayBeProposed = false;
@@ -25,15 +37,15 @@ export async function submitAccess(context: ClusterContext, request: AccessReque
   for (;;) {
     const refusals: KvorumError[] = [];
     let lost: KvorumError | undefined;
-    for (const { address } of membersOf(context)) {
+    for (const { address } of membersOf(context).toSorted((a, b) => rank(a) - rank(b))) {
       const reply = await ask(context, address, { type: 'access', request }, attemptMs).catch((error: unknown) => {
-        mayBeProposed ||= request.type !== 'list';
+        mayBeProposed ||= isChange;
         throw failure(error as KvorumError);
       });
-      if (!(reply instanceof KvorumError) && reply.type === 'access') return reply;
+      if (!(reply instanceof KvorumError) && reply.type === type) return reply as Extract<ReplyBody, { type: Type }>;
       const error = reply instanceof KvorumError ? reply : refusalOf(reply, address);
       const isLost = error === reply && error.code === 'unavailable';
-      mayBeProposed ||= request.type !== 'list' && error.outcome === 'unknown';
+      mayBeProposed ||= isChange && error.outcome === 'unknown';
       if (isLost) lost = error;
       else refusals.push(error);
       // Another member may have a newer token table.

@@ -179,6 +179,7 @@ export class AccessControl {
   onAccessRequest(link: ClientLink, request: AccessRequest, reply: (body: ReplyBody) => void): void {
     this.#requests.serve(
       request,
+      link.credential,
       () => this.#authorizer.authorize(link.credential, { type: 'access', request }),
       reply,
     );

@@ -4,6 +4,7 @@
  * Invariants: every decision is local, so it needs no quorum; no refusal quotes a token, a hash or a key.
  */
 import type { Clock, Credential, RequestBody } from '@kvorum/common';
+import { fingerprintOf } from '@kvorum/common';
 import type { SecurityOptions } from '../node-options.ts';
 import type { Refused } from '../replies.ts';
 import { refusal } from '../replies.ts';
@@ -11,7 +12,7 @@ import type { Rank } from './rules.ts';
 import { includes, isWithin, rankFor } from './rules.ts';
 import type { TableCopy } from './table-copy.ts';
 import type { Token } from './token-table.ts';
-import { fingerprintOf, initialAdmin } from './token-table.ts';
+import { initialAdmin } from './token-table.ts';
 
 const NO_TOKEN = refusal(
   'unauthenticated',

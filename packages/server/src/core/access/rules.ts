@@ -68,6 +68,8 @@ const accessRanks: Readonly<Record<AccessRequest['type'], Rank>> = {
   revoke: 'admin',
   enforce: 'admin',
   fetch: 'node',
+  backup: 'admin',
+  restore: 'admin',
 };
 
 const requestRules: Rules<RequestBody> = {

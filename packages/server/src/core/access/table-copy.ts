@@ -5,14 +5,14 @@
  * undone; a restart never makes the copy look younger than it is; a table counts only in the cluster that it came from.
  */
 import type { Clock, Timings } from '@kvorum/common';
-import { clusterVersionOf } from '@kvorum/common';
+import { clusterVersionOf, fingerprintOf } from '@kvorum/common';
 import { isReplacement } from '../membership/formation.ts';
 import type { LocalNode } from '../membership/local-node.ts';
 import type { NodePorts } from '../node-options.ts';
 import { readSealed, seal } from '../storage/sealed-record.ts';
 import type { NodeRecord, NodeRecords } from '../storage/storage-ports.ts';
 import type { Token, TokenTable } from './token-table.ts';
-import { encodeTable, fingerprintOf, NO_TABLE, readTable } from './token-table.ts';
+import { encodeTable, NO_TABLE, readTable } from './token-table.ts';
 
 const RECORD = 'access';
 const FORMAT = 1;

@@ -1,16 +1,17 @@
 /**
  * Serves authorized `access` requests, at any member. Stateless.
  *
- * Invariants: no reply to a client holds a hash; the sender is authorized again against the table that its request reads or edits,
+ * Invariants: only the replies to `fetch` and `backup` hold hashes; the sender is authorized again against the table that its request reads or edits,
  * so a revoked admin cannot use a lagging node to make itself a new token.
  */
-import type { AccessRequest, Clock, NodeId, ReplyBody, Settings } from '@kvorum/common';
+import type { AccessRequest, Clock, Credential, NodeId, ReplyBody, Settings, TokenMerge } from '@kvorum/common';
 import { clusterVersionOf, isTokenHash, nodeName, tokenProblem } from '@kvorum/common';
 import type { HostedGroups } from '../hosted-groups.ts';
 import type { LocalNode } from '../membership/local-node.ts';
 import type { Refused } from '../replies.ts';
 import { refusal } from '../replies.ts';
-import { gateTokens } from '../versions/feature-gate.ts';
+import { gateTokenBackup, gateTokens } from '../versions/feature-gate.ts';
+import { mergeTokens } from './merge-tokens.ts';
 import type { TableCopy } from './table-copy.ts';
 import type { TableStore } from './table-store.ts';
 import type { TokenTable } from './token-table.ts';
@@ -41,18 +42,26 @@ export class TokenRequests {
     this.#host = host;
   }
 
-  serve(request: AccessRequest, authorize: () => Refused | undefined, reply: (body: ReplyBody) => void): void {
+  serve(
+    request: AccessRequest,
+    sender: Credential,
+    authorize: () => Refused | undefined,
+    reply: (body: ReplyBody) => void,
+  ): void {
     const { local, store, copy } = this.#host;
     const member = local.groups;
     if (member?.isNamed !== true) return reply(NOT_A_MEMBER);
-    const gated = gateTokens(clusterVersionOf(member.layout));
+    const gate = request.type === 'backup' || request.type === 'restore' ? gateTokenBackup : gateTokens;
+    const gated = gate(clusterVersionOf(member.layout));
     if (gated !== undefined) return reply(gated);
     if (request.type === 'fetch') return reply(this.#fetch(request));
+    if (request.type === 'restore') return this.#restore(member, request, sender, authorize, reply);
     store.update(
       member,
       (table) => authorize() ?? this.#edit(table, request, member),
       (refused) => {
-        const { version, isEnforced, tokens } = copy.table;
+        const { version, isEnforced, tokens, revoked, seeded } = copy.table;
+        if (request.type === 'backup') return reply(refused ?? { type: 'token-set', set: { tokens, revoked, seeded } });
         // The encoder leaves the hashes out.
         reply(refused ?? { type: 'access', version, isEnforced, tokens });
       },
@@ -61,13 +70,14 @@ export class TokenRequests {
 
   #edit(
     table: TokenTable,
-    request: Exclude<AccessRequest, { type: 'fetch' }>,
+    request: Exclude<AccessRequest, { type: 'fetch' | 'restore' }>,
     member: HostedGroups,
   ): TokenTable | Refused {
     switch (request.type) {
       case 'create':
         return this.#create(table, request);
       case 'list':
+      case 'backup':
         return table;
       case 'revoke':
         return withoutToken(table, request.name);
@@ -83,6 +93,31 @@ export class TokenRequests {
       : "the token's hash must be a SHA-256 in lowercase hex";
     if (problem !== undefined) return refusal('bad-request', problem);
     return withToken(table, { name, role, prefixes, expiresAtMs, hash, createdAtMs: Math.floor(this.#clock.wallMs()) });
+  }
+
+  #restore(
+    member: HostedGroups,
+    { set, dryRun }: RequestOf<'restore'>,
+    sender: Credential,
+    authorize: () => Refused | undefined,
+    reply: (body: ReplyBody) => void,
+  ): void {
+    for (const token of set.tokens) {
+      const problem = tokenProblem(token, this.#settings.limits.keyBytesMax);
+      if (problem !== undefined) return reply(refusal('bad-request', `the token ${token.name} is invalid: ${problem}`));
+    }
+    const { store, copy } = this.#host;
+    const senderHash = sender.type === 'token' ? sender.hash : undefined;
+    let merge: TokenMerge;
+    const edit = (table: TokenTable): TokenTable | Refused => {
+      const result = authorize() ?? mergeTokens(table, set, senderHash, Math.floor(this.#clock.wallMs()));
+      if ('code' in result) return result;
+      merge = result.merge;
+      return dryRun ? table : result.table;
+    };
+    store.update(member, edit, (refused) =>
+      reply(refused ?? { type: 'token-merge', version: copy.table.version, ...merge }),
+    );
   }
 
   /** Enforcement would cut off a member that has no certificates. */

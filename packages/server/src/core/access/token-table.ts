@@ -4,51 +4,38 @@
  * Invariants: the table holds hashes, never tokens; names and hashes are unique; its encoding fits `TOKEN_TABLE_BYTES_MAX`. Edits are
  * idempotent: one that has nothing to do returns the same object. The caller numbers the versions.
  */
-import type { Reader, TokenInfo } from '@kvorum/common';
+import type { HashedToken, Reader, TokenSet } from '@kvorum/common';
 import {
   decodeAll,
   DecodeError,
-  isTokenHash,
-  isTokenName,
+  fingerprintOf,
   OtherFormat,
-  readTokenInfo,
+  readTokenSet,
+  REVOKED_TOKENS_MAX,
+  SEEDED_TOKENS_MAX,
   TOKEN_TABLE_BYTES_MAX,
   TOKENS_MAX,
   Writer,
-  writeTokenInfo,
+  writeTokenSet,
 } from '@kvorum/common';
 import type { Refused } from '../replies.ts';
 import { refusal } from '../replies.ts';
 
-export interface Token extends TokenInfo {
-  readonly hash: string;
-}
+export type Token = HashedToken;
 
-export interface TokenTable {
+export interface TokenTable extends TokenSet {
   /** Grows with each edit; 0 before the first. */
   readonly version: number;
   readonly isEnforced: boolean;
-  readonly tokens: readonly Token[];
-  /** The fingerprints of the latest revoked tokens, so that a delayed `create` cannot bring one back. */
-  readonly revoked: readonly number[];
-  /** The fingerprints of all initial admin tokens. Nodes keep their hashes in files, so these are never forgotten. */
-  readonly seeded: readonly number[];
 }
 
 export const NO_TABLE: TokenTable = { version: 0, isEnforced: false, tokens: [], revoked: [], seeded: [] };
 
 const FORMAT = 1;
-const REVOKED_MAX = 1024;
-const SEEDED_MAX = 256;
 /** Kept free by `create`, so that revoking and seeding always fit. */
 const RESERVED_BYTES = 16 * 1024;
 /** Versions stop growing here, which only a forged table can reach. */
 export const VERSION_MAX = 2 ** 52;
-
-/** The first 48 bits of a token's hash. It identifies a token, and never authenticates one. */
-export function fingerprintOf(hash: string): number {
-  return Number.parseInt(hash.slice(0, 12), 16);
-}
 
 export function initialAdmin(hash: string, createdAtMs: number): Token {
   return { name: 'admin', role: 'admin', prefixes: [], createdAtMs, hash };
@@ -78,13 +65,13 @@ export function withToken(table: TokenTable, token: Token): TokenTable | Refused
 export function withoutToken(table: TokenTable, name: string): TokenTable {
   const token = table.tokens.find((each) => each.name === name);
   if (token === undefined) return table;
-  const revoked = [...table.revoked, fingerprintOf(token.hash)].slice(-REVOKED_MAX);
+  const revoked = [...table.revoked, fingerprintOf(token.hash)].slice(-REVOKED_TOKENS_MAX);
   return { ...table, tokens: table.tokens.filter((each) => each !== token), revoked };
 }
 
 /** Adds the initial admin token in place of its namesake, unless the table has had it before. */
 export function withSeed(table: TokenTable, admin: Token): TokenTable {
-  if (hasSeen(table, admin.hash) || table.seeded.length === SEEDED_MAX) return table;
+  if (hasSeen(table, admin.hash) || table.seeded.length === SEEDED_TOKENS_MAX) return table;
   const rest = withoutToken(table, admin.name);
   if (rest.tokens.length === TOKENS_MAX) return table;
   return { ...rest, tokens: [...rest.tokens, admin], seeded: [...rest.seeded, fingerprintOf(admin.hash)] };
@@ -99,10 +86,9 @@ function hasSeen({ tokens, revoked, seeded }: TokenTable, hash: string): boolean
   return tokens.some((each) => each.hash === hash) || revoked.includes(fingerprint) || seeded.includes(fingerprint);
 }
 
-export function encodeTable({ version, isEnforced, tokens, revoked, seeded }: TokenTable): Uint8Array {
-  const writer = new Writer().u8(FORMAT).uint(version).bool(isEnforced);
-  writer.list(tokens, (w, token) => writeTokenInfo(w.text(token.hash), token));
-  for (const fingerprints of [revoked, seeded]) writer.list(fingerprints, (w, each) => w.uint(each));
+export function encodeTable(table: TokenTable): Uint8Array {
+  const writer = new Writer().u8(FORMAT).uint(table.version).bool(table.isEnforced);
+  writeTokenSet(writer, table);
   return writer.finish();
 }
 
@@ -113,9 +99,7 @@ export function readTable(reader: Reader): TokenTable {
   return {
     version: reader.uint(VERSION_MAX),
     isEnforced: reader.bool(),
-    tokens: reader.list(TOKENS_MAX, readToken),
-    revoked: reader.list(REVOKED_MAX, (r) => r.uint()),
-    seeded: reader.list(SEEDED_MAX, (r) => r.uint()),
+    ...readTokenSet(reader),
   };
 }
 
@@ -128,10 +112,4 @@ export function decodeTable(bytes: Uint8Array): TokenTable | undefined {
     if (error instanceof DecodeError) return undefined;
     throw error;
   }
-}
-
-function readToken(reader: Reader): Token {
-  const token = { hash: reader.text(64), ...readTokenInfo(reader) };
-  if (!isTokenHash(token.hash) || !isTokenName(token.name)) throw new DecodeError('a token is malformed');
-  return token;
 }

@@ -60,6 +60,11 @@ export function gateTokens(clusterVersion: number): GroupReply | undefined {
   return gateFeature('token management', 2, clusterVersion);
 }
 
+/** After a rollback, no client of that release could read a backup with tokens. */
+export function gateTokenBackup(clusterVersion: number): GroupReply | undefined {
+  return gateFeature('a backup or restore of tokens', 3, clusterVersion);
+}
+
 export function gateWatch(clusterVersion: number): GroupReply | undefined {
   return gateFeature('watch', 2, clusterVersion);
 }
