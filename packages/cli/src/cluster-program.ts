@@ -6,6 +6,7 @@ import { Argument, InvalidArgumentError } from 'commander';
 import type { ChangeRequest } from '@kvorum/client';
 import type { RunAction } from './admin-program.ts';
 import { runAdminProgram } from './admin-program.ts';
+import { runCanStop } from './cluster/can-stop-command.ts';
 import type { ChangeFlags, ClusterCommandContext } from './cluster/change-commands.ts';
 import { runChange, runRecover } from './cluster/change-commands.ts';
 import { printerOf } from './cluster/run-command.ts';
@@ -21,14 +22,15 @@ To upgrade a cluster, restart one node at a time with the new release, then fina
 previous release, and changes are refused. After finalizing, rollback is not possible.
 
 Exit status: 0 success; 1 usage error, the change is refused or not confirmed, or the output cannot be written; 2 a node or a
-quorum that the command needs does not answer, or runs an older release; 3 the change was cancelled or rolled back; 4 the outcome
-is unknown, so repeat the command; 5 access denied; 130 interrupted or detached.
+quorum that the command needs does not answer, or runs an older release; 3 the change was cancelled or rolled back, or the node
+cannot be stopped; 4 the outcome is unknown, so repeat the command; 5 access denied; 130 interrupted or detached.
 
 Examples:
   kvorum cluster status -s 10.0.0.1:45678
   kvorum cluster add 10.0.0.4:45678 10.0.0.5:45678 -s 10.0.0.1:45678
   kvorum cluster set replication 5 --dry-run
   kvorum cluster drain n2 --yes
+  kvorum cluster can-stop n3 --wait
   kvorum cluster finalize -s 10.0.0.1:45678
 `;
 
@@ -51,6 +53,12 @@ function addCommands(program: Command, run: RunAction): void {
     .command('status')
     .description('show health, versions, security, nodes, spares and the change in progress')
     .action(() => run(runStatus));
+  program
+    .command('can-stop')
+    .description('succeed only if every group keeps a caught-up majority without the node')
+    .argument('<NODE>', 'a name such as n3, or an address')
+    .option('--wait', 'wait until that is so, without a time limit')
+    .action((node: string, { wait = false }: { wait?: boolean }) => run((context) => runCanStop(context, node, wait)));
   changeCommand('add', 'make members of waiting spares, and move replicas onto them')
     .argument('<HOST:PORT...>', 'the address of a spare: a server that was started with -s MEMBER', collectServers)
     .action((addresses: string[], flags: ChangeFlags) => change({ type: 'add', addresses }, flags));

@@ -48,6 +48,7 @@ export class FakeClient implements Client {
     plan: unscripted,
     change: unscripted,
     progress: unscripted,
+    canStop: unscripted,
     planRecovery: unscripted,
     recover: unscripted,
   };

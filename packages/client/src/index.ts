@@ -51,6 +51,8 @@ export type {
   MoveProgress,
   NodePlan,
   RecoveryPlan,
+  StopBlocker,
+  StopVerdict,
 } from './api/cluster/cluster.ts';
 export type { GroupState, GroupView, NodeAnswer } from './api/cluster/group-views.ts';
 export { askNode, viewGroups } from './api/cluster/group-views.ts';

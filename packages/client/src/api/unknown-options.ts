@@ -147,6 +147,7 @@ export const warnOfUnknownOptions = {
   plan: checkOf('cluster.plan', cluster),
   change: checkOf('cluster.change', change),
   progress: checkOf('cluster.progress', cluster),
+  canStop: checkOf('cluster.canStop', cluster),
   planRecovery: checkOf('cluster.planRecovery', cluster),
   recover: checkOf('cluster.recover', change),
 };

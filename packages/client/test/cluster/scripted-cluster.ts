@@ -29,6 +29,8 @@ export class ScriptedCluster {
   failureOf: (group: number) => KvorumError | undefined = () => undefined;
   onChange: (node: NodeId) => ReplyBody | KvorumError = () => ({ type: 'layout', layout: this.current });
   reportOf: (node: NodeId, group: number) => Partial<GroupStatus> = () => ({});
+  /** Replaces fields of a node's status. */
+  fieldsOf: (node: NodeId) => object = () => ({});
   #cached: Layout;
 
   readonly api = clusterChanges(({ signal }) => {
@@ -70,6 +72,7 @@ export class ScriptedCluster {
       .filter(({ members }) => members.includes(node))
       .map(({ id, members }) => ({ group: id, leading: members[0] === node, ...this.reportOf(node, id) }));
     const nodes = [...this.down].map((id) => ({ id, suspected: true }));
-    return { type: 'status', json: JSON.stringify({ node, clusterId, epoch, nodes, groups }) };
+    const status = { node, clusterId, epoch, state: 'member', nodes, groups, ...this.fieldsOf(node) };
+    return { type: 'status', json: JSON.stringify(status) };
   }
 }

@@ -6,6 +6,7 @@ import type { NodeId } from '@kvorum/common';
 import { formatAddress, KvorumError, METADATA_GROUP, nodeName } from '@kvorum/common';
 import { warnOfUnknownOptions } from '../unknown-options.ts';
 import { awaitChange } from './await-change.ts';
+import { canStop } from './can-stop.ts';
 import { describePlan } from './change-plan.ts';
 import { describeProgress, quorumBlocker } from './change-progress.ts';
 import type { ClusterChanges, ClusterOptions, RecoveryPlan } from './cluster.ts';
@@ -42,6 +43,11 @@ export function clusterChanges(contextOf: (options: ClusterOptions) => Promise<C
     async progress(options = {}) {
       warnOfUnknownOptions.progress(options);
       return describeProgress(await survey(await contextOf(options)));
+    },
+
+    async canStop(node, options = {}) {
+      warnOfUnknownOptions.canStop(options);
+      return canStop(await contextOf(options), node);
     },
 
     async planRecovery(options = {}) {

@@ -98,6 +98,21 @@ export interface RecoveryPlan {
   readonly groups: readonly GroupRecoveryPlan[];
 }
 
+/** Why some groups have no caught-up majority without a node. */
+export interface StopBlocker {
+  readonly groups: readonly GroupId[];
+  readonly reason: string;
+}
+
+/** The result of `canStop`. */
+export interface StopVerdict {
+  /** True if there are no blockers. */
+  readonly canStop: boolean;
+  /** The nodes that the name or address stands for: none for a spare, and two if a lost node and its successor share the address. */
+  readonly nodes: readonly NodeId[];
+  readonly blockers: readonly StopBlocker[];
+}
+
 /**
  * Changes of a running cluster. They need cluster version 2 and Sequence Paxos. A refusal has the outcome `not-applied`, and its
  * message gives the reason and the remedy.
@@ -120,6 +135,14 @@ export interface ClusterChanges {
   change(request: ChangeRequest, options?: ChangeOptions): Promise<ChangePlan>;
   /** Asks all nodes for the state of the change in progress, and brings `client.layout` up to date. */
   progress(options?: ClusterOptions): Promise<ChangeProgress>;
+  /**
+   * Checks whether every group keeps a caught-up majority without the node, which may be down already. It reserves nothing: stop
+   * one node at a time.
+   *
+   * @param node - An id, a name ("n3") or an address.
+   * @throws `bad-request` if the cluster has no such node.
+   */
+  canStop(node: NodeId | string, options?: ClusterOptions): Promise<StopVerdict>;
   /**
    * Returns what {@link recover} would give up. Changes nothing.
    *

@@ -1,0 +1,42 @@
+import type { StopVerdict } from '@kvorum/client';
+import { KvorumError } from '@kvorum/client';
+import { expect, it, vi } from 'vitest';
+import { runCanStop } from '../src/cluster/can-stop-command.ts';
+import { runClusterCommand } from '../src/cluster/run-command.ts';
+import { Output } from '../src/output.ts';
+import { FakeClient } from './fake-client.ts';
+import { Streams } from './terminal.ts';
+
+const yes: StopVerdict = { canStop: true, nodes: [3], blockers: [] };
+const no: StopVerdict = { canStop: false, nodes: [3], blockers: [{ groups: [0, 1], reason: 'n2 does not answer' }] };
+
+async function run(answers: readonly (StopVerdict | KvorumError)[], { wait = false, json = false } = {}) {
+  const client = new FakeClient();
+  const canStop = vi.spyOn(client.cluster, 'canStop');
+  for (const answer of answers) {
+    if (answer instanceof KvorumError) canStop.mockRejectedValueOnce(answer);
+    else canStop.mockResolvedValueOnce(answer);
+  }
+  const streams = new Streams();
+  const output = new Output(streams.output, streams.error, {});
+  const context = { client, json, timeoutMs: 1000, input: streams.input, output, signal: new AbortController().signal };
+  const status = await runClusterCommand(context, (each) => runCanStop(each, 'n3', wait));
+  return { status, out: streams.out, err: streams.err };
+}
+
+it('answers by its exit status, and names the blockers', async () => {
+  expect(await run([yes])).toMatchObject({ status: 0, out: 'OK every group keeps a caught-up majority without n3\n' });
+  const refused = await run([no]);
+  expect(refused.status).toBe(3);
+  expect(refused.out).toContain('groups 0 1: n2 does not answer');
+  expect(JSON.parse((await run([no], { json: true })).out)).toEqual({ command: 'can-stop', ...no });
+});
+
+it('--wait outlasts refusals and silence, and shows each new reason once', async () => {
+  const { status, err } = await run([new KvorumError('unavailable', 'no server answers'), no, no, yes], { wait: true });
+  expect([status, err]).toEqual([0, 'waiting: no server answers\nwaiting: groups 0 1: n2 does not answer\n']);
+});
+
+it('--wait does not wait for a node that does not exist', async () => {
+  expect((await run([new KvorumError('bad-request', 'no such node')], { wait: true })).status).toBe(1);
+});
