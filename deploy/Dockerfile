@@ -20,7 +20,7 @@ EXPOSE 45678
 
 # The probe sends no secret, so it need not verify the certificate. It falls back to HTTP for an unsecured node.
 HEALTHCHECK --interval=10s --timeout=5s --start-period=60s \
-  CMD ["node", "-e", "const probe = (scheme) => require(scheme).get(scheme + '://localhost:45678/readyz', { rejectUnauthorized: false }, ({ statusCode }) => process.exit(statusCode === 200 ? 0 : 1)); probe('https').on('error', () => probe('http'))"]
+  CMD ["node", "-e", "const probe = (scheme) => require(scheme).get(scheme + '://localhost:45678/servingz', { rejectUnauthorized: false }, ({ statusCode }) => process.exit(statusCode === 200 ? 0 : 1)); probe('https').on('error', () => probe('http'))"]
 
 # No shell and no npx in between: node itself must receive the signal.
 STOPSIGNAL SIGTERM

@@ -12,7 +12,7 @@ spec:
     - name: kvorum
       port: 45678
 ---
-# The address for clients; it leads to ready pods only.
+# The address for clients; it leads only to pods that pass /servingz.
 apiVersion: v1
 kind: Service
 metadata:

@@ -7,13 +7,14 @@ metadata:
   name: kvorum
 spec:
   # At first, the number of --seeds, which never change. To grow, raise it and run "kvorum cluster add" for the new pods. Until then they
-  # are spares and not ready, which blocks rolling updates and evictions. To shrink, run "kvorum cluster drain" for the last pods first.
+  # are spares and not ready, which blocks evictions. To shrink, run "kvorum cluster drain" for the last pods first.
   replicas: 3
   serviceName: kvorum-peers
   # The cluster forms only when all seeds run at the same time.
   podManagementPolicy: Parallel
-  # Gives a restarted node time to catch up before a rolling update stops the next one.
-  minReadySeconds: 15
+  # Under Parallel, a RollingUpdate deletes a pod even while another is down. Run rollout.sh after each change of the template.
+  updateStrategy:
+    type: OnDelete
   selector:
     matchLabels:
       app.kubernetes.io/name: kvorum
@@ -68,6 +69,8 @@ spec:
             - --security-dir=/security
             # Only while you secure a cluster that already runs:
             # - --security-transition
+            # Serves until every proxy has dropped the pod from the Service.
+            - --shutdown-delay=5s
             - --advertise=$(POD).$(PEERS)
             - --seeds=kvorum-0.$(PEERS):45678,kvorum-1.$(PEERS):45678,kvorum-2.$(PEERS):45678
             # The server answers 421 to a Host header that it does not know.
@@ -85,7 +88,7 @@ spec:
           ports:
             - name: kvorum
               containerPort: 45678
-          # No probe uses /healthz: it fails on every node while a majority is lost.
+          # Only /livez may restart a pod: the other probes fail on every node while a majority is lost.
           startupProbe:
             httpGet: { path: /livez, port: kvorum, scheme: HTTPS }
             periodSeconds: 2
@@ -97,7 +100,7 @@ spec:
             timeoutSeconds: 5
             failureThreshold: 6
           readinessProbe:
-            httpGet: { path: /readyz, port: kvorum, scheme: HTTPS }
+            httpGet: { path: /servingz, port: kvorum, scheme: HTTPS }
             periodSeconds: 5
             timeoutSeconds: 5
           resources:
