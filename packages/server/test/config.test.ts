@@ -40,6 +40,7 @@ describe('the three sources', () => {
     replace: 'n3',
     zone: 'rack-1',
     'dead-after': '90s',
+    'shutdown-delay': '5s',
     host: '0.0.0.0',
     advertise: 'db-1:7000',
     'allowed-host': ['a.example', 'b.example'],

@@ -1,9 +1,11 @@
 /** What a real server says of itself to those who stop, start and scrape it. */
 import { describe, expect, it } from 'vitest';
 import { parseMetrics } from '../adapters/prometheus-text.ts';
+import { TestAuthority } from '../support/certificates.ts';
 import { sharedBench, testBench } from './support/bench.ts';
 import { Cluster } from './support/cluster.ts';
 import { until } from './support/deadline.ts';
+import { isPosix } from './support/platform.ts';
 import type { ServerProcess } from './support/server-process.ts';
 
 const LEADERLESS_MS_MAX = 10_000;
@@ -29,7 +31,8 @@ it('a lost majority makes the one that is left unhealthy, and neither dead nor u
   const bench = testBench();
   const cluster = await Cluster.form(bench, 3, ['--partitions', '2']);
   for (const server of cluster.servers) {
-    for (const path of ['/livez', '/readyz', '/healthz']) expect((await probe(server, path)).status).toBe(200);
+    for (const path of ['/livez', '/readyz', '/servingz', '/healthz'])
+      expect((await probe(server, path)).status).toBe(200);
   }
   const last = cluster.server(2);
   for (const place of [0, 1]) await cluster.server(place).end('SIGKILL');
@@ -37,6 +40,8 @@ it('a lost majority makes the one that is left unhealthy, and neither dead nor u
   expect(await probe(last, '/healthz')).toMatchObject({
     body: { healthy: false, reason: expect.stringMatching(/^no leader in group/) as string },
   });
+  await until('loss of the quorum', LEADERLESS_MS_MAX, async () => (await probe(last, '/servingz')).status === 503);
+  expect((await probe(last, '/servingz')).body).toEqual({ serving: false, reason: 'the node reaches no quorum' });
   expect(await probe(last, '/livez?verbose')).toEqual({
     status: 200,
     body: {
@@ -58,6 +63,25 @@ it('a lost majority makes the one that is left unhealthy, and neither dead nor u
       ],
     },
   });
+});
+
+it.runIf(isPosix)('an expired certificate fails /healthz and /servingz, and neither /livez nor /readyz', async () => {
+  const bench = testBench();
+  const { directory } = await (await TestAuthority.create(bench.directory('.'))).host();
+  const ageOnSignal = `process.on('SIGUSR2', () => { const { now } = Date; Date.now = () => now() + 1e12; })`;
+  const server = bench.startWith(
+    { nodeOptions: ['--import', `data:text/javascript,${encodeURIComponent(ageOnSignal)}`] },
+    ...['-p', '0', '--data-dir', bench.directory('node'), '--cluster-size', '1', '--partitions', '1'],
+    ...['--security-dir', directory, '--security-transition'],
+  );
+  await until('a healthy node', 20_000, () => server.healthy());
+  server.signal('SIGUSR2');
+  await until('expiry', 20_000, async () => !(await server.healthy()));
+  for (const path of ['/healthz', '/servingz'])
+    expect(await probe(server, path)).toMatchObject({
+      body: { reason: expect.stringMatching(/expired at/) as string },
+    });
+  for (const path of ['/livez', '/readyz']) expect((await probe(server, path)).status).toBe(200);
 });
 
 describe('/metrics of a server', () => {

@@ -1,0 +1,66 @@
+/** How a real server ends: by signals at any time, and when its data directory vanishes. */
+import { spawnSync } from 'node:child_process';
+import { rmSync } from 'node:fs';
+import path from 'node:path';
+import { describe, expect, it } from 'vitest';
+import { testBench } from './support/bench.ts';
+import { Cluster } from './support/cluster.ts';
+import { until } from './support/deadline.ts';
+import { isPosix } from './support/platform.ts';
+import { directoryOf, SMALL } from './support/stopped-cluster.ts';
+
+const WAIT_MS_MAX = 20_000;
+const AS_PROCESS_1 = ['unshare', '--pid', '--fork', '--mount-proc', '--kill-child'];
+const mayUnshare = spawnSync('unshare', [...AS_PROCESS_1.slice(1), 'true']).status === 0;
+
+const preload = (source: string): string[] => ['--import', `data:text/javascript,${encodeURIComponent(source)}`];
+
+it.runIf(isPosix)('--shutdown-delay serves while the probes fail, until the signal is repeated', async () => {
+  const cluster = await Cluster.form(testBench(), 1, [...SMALL, '--shutdown-delay', '1h']);
+  const server = cluster.server(0);
+  expect((await server.http('/servingz')).status).toBe(200);
+  server.signal('SIGTERM');
+  await server.logged(/shuts down in 3600 s/);
+  const statuses = ['/livez', '/readyz', '/servingz', '/healthz'].map(async (at) => (await server.http(at)).status);
+  expect(await Promise.all(statuses)).toEqual([200, 503, 503, 503]);
+  expect(await server.status()).toMatchObject({ stopping: true });
+  const put = await server.http('/v1/kv/key', 'PUT', WAIT_MS_MAX);
+  expect([put.ok, put.headers.get('connection')]).toEqual([true, 'close']);
+  await until('the end of the delay', WAIT_MS_MAX, () => {
+    if (server.lines.some(({ message }) => message === 'SIGTERM: shuts down')) return true;
+    server.signal('SIGTERM');
+    return false;
+  });
+  await server.exit();
+});
+
+describe.runIf(isPosix)('a SIGTERM during startup ends the server', () => {
+  const whileLocking = preload(`
+    import fs from 'node:fs';
+    import { syncBuiltinESMExports } from 'node:module';
+    const { linkSync } = fs;
+    fs.linkSync = (...args) => (process.kill(process.pid, 'SIGTERM'), linkSync(...args));
+    syncBuiltinESMExports();`);
+  const beforeMain = preload(`process.kill(process.pid, 'SIGTERM');`);
+
+  async function exitOf(wrapper: readonly string[], nodeOptions: readonly string[]) {
+    const bench = testBench();
+    const flags = ['-p', '0', '--data-dir', bench.directory('node'), '--cluster-size', '1'];
+    return bench.startWith({ wrapper, nodeOptions }, ...flags).exit(WAIT_MS_MAX);
+  }
+
+  it('while it opens its data', async () => {
+    expect(await exitOf([], whileLocking)).toEqual({ code: 0, signal: null });
+  });
+
+  it.runIf(mayUnshare).each(Object.entries({ whileLocking, beforeMain }))('as process 1: %s', async (_, options) => {
+    expect(await exitOf(AS_PROCESS_1, options)).toEqual({ code: 0, signal: null });
+  });
+});
+
+it.runIf(isPosix)('a server stops when its log is removed', async () => {
+  const cluster = await Cluster.form(testBench(), 1, SMALL);
+  rmSync(path.join(directoryOf(cluster), 'log'), { recursive: true, maxRetries: 5 });
+  expect(await cluster.server(0).exit()).toEqual({ code: 1, signal: null });
+  expect(cluster.server(0).output).toMatch(/the data directory is gone: .*log was (removed|emptied)/);
+});
