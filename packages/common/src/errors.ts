@@ -13,7 +13,7 @@ export type ErrorCode =
   | 'wrong-group'
   /** A queue is full. Reduce concurrency or retry later. */
   | 'busy'
-  /** A key, value or frame exceeds the limit that the message names. */
+  /** A key, value or frame exceeds the limit that the message names, or a write would add data to full disks. */
   | 'too-large'
   /** The request is invalid, such as one with an empty key. */
   | 'bad-request'
@@ -102,6 +102,9 @@ const facts: Record<ErrorCode, CodeFacts> = {
 
 /** In wire order: a code's place is its number in a frame, so new codes go to the end. */
 export const errorCodes = Object.keys(facts) as ErrorCode[];
+
+/** Begins the message of a `too-large` that is due to disk space. Clients of older releases could not decode a code of its own. @internal */
+export const DISK_REFUSAL = 'not enough disk space';
 
 export interface KvorumErrorOptions {
   readonly cause?: unknown;

@@ -129,6 +129,7 @@ async function startServer(flags: ServerFlags, logger: ThrottledLogger): Promise
   const storages = await openStorages(directory.path, events, {
     clock: systemClock,
     metrics,
+    logger,
     ...settings,
   });
   watchDirectory(directory.path, settings.timings.directoryWatchMs, (error) => {

@@ -81,6 +81,7 @@ function peerPart(message: Exclude<PeerMessage, { type: 'commits' }>, { from, to
     case 'spare':
       return part('layout', NO_GROUP, 'a spare is waiting');
     case 'disk-full':
+    case 'disk-space':
       return part('layout', NO_GROUP, 'disk full');
     case 'silence-request':
       return part('heartbeat', NO_GROUP, 'silence request');

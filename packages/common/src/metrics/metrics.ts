@@ -454,6 +454,24 @@ export const metricFamilies = {
     help: 'Free space on the file system of the data directory.',
     labels: {},
   },
+  disk_reserve_bytes: {
+    kind: 'gauge',
+    unit: 'bytes',
+    help: 'Disk space that the node keeps for deletes, compactions and restarts.',
+    labels: {},
+  },
+  disk_low: {
+    kind: 'gauge',
+    unit: 'none',
+    help: 'Whether free disk space has fallen below the reserve and has not recovered: 1 or 0.',
+    labels: {},
+  },
+  disk_reclaimed_bytes_total: {
+    kind: 'counter',
+    unit: 'bytes',
+    help: 'Disk space freed by compactions that ran to drop deleted and overwritten data.',
+    labels: {},
+  },
   disk_full: {
     kind: 'gauge',
     unit: 'none',

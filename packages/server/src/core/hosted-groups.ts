@@ -28,9 +28,11 @@ import type { ReplicaEvent } from './replication/replication-protocol.ts';
 import { UnknownProtocol } from './replication/replication-protocol.ts';
 import { SnapshotReceiver } from './replication/snapshot-receiver.ts';
 import { SnapshotSender } from './replication/snapshot-sender.ts';
+import { DiskGuard } from './requests/disk-guard.ts';
 import { Exports } from './requests/exports.ts';
 import { PeerReadBudgets } from './requests/peer-read-budgets.ts';
 import { Router } from './requests/router.ts';
+import { fitToVolume } from './storage/fit-to-volume.ts';
 import { WatchHub } from './watch/watch-hub.ts';
 
 /** Each incarnation numbers its snapshot transfers within its own range of this size. */
@@ -54,6 +56,7 @@ export class HostedGroups {
   readonly #sender: SnapshotSender;
   readonly #receiver: SnapshotReceiver;
   readonly #flusher: Flusher;
+  readonly #diskGuard: DiskGuard;
   readonly #dispatcher: PeerDispatcher;
   readonly #set: ReplicaSet;
   readonly #learning: LearnerGroups;
@@ -64,10 +67,12 @@ export class HostedGroups {
   /** Reads the logs and states of the groups. Throws CorruptRecord, UnknownFormat or UnknownProtocol if one is unusable. */
   constructor(ports: HostPorts, loop: NodeLoop, options: HostOptions) {
     const { clock, logger, stateStorage } = ports;
-    const { self, settings, incarnation, protocols, measures } = options;
+    const { self, incarnation, protocols, measures } = options;
+    const { space } = ports.logStorage;
+    const settings = fitToVolume(options.settings, space?.totalBytes, options.layout.groups.length);
     this.self = self;
     this.#ports = ports;
-    this.#options = options;
+    this.#options = { ...options, settings };
     this.#loop = loop;
     this.#lastRoundMs = clock.monotonicMs();
     this.fitness = new NodeFitness(clock, settings.timings, this);
@@ -108,7 +113,12 @@ export class HostedGroups {
     const liveness = new PeerLiveness(options, { heartbeats, replicas, layout, send });
     this.#heartbeats = heartbeats;
     this.#liveness = liveness;
-    this.#balancer = new LeaderBalancer(clock, settings.timings, { self, replicas, liveness });
+    this.#balancer = new LeaderBalancer(clock, settings.timings, {
+      self,
+      replicas,
+      liveness,
+      shouldHandOver: (replica) => this.#diskGuard.shouldHandOver(replica),
+    });
     this.#layouts = new LayoutManager(ports, options, {
       replicas,
       heartbeats,
@@ -135,6 +145,7 @@ export class HostedGroups {
       replica: (group) => replicas.get(group),
       isLayoutChange: (request) => isLayoutChange(request, layout().clusterId),
       isTrusted: (peer) => options.access?.isTrusted(peer) === true,
+      admit: (replica, request, waiter) => this.#diskGuard.submit(replica, request, waiter),
       readBudgetOf: (peer) => this.#readBudgets.of(peer),
       onForward: (reason, to) => {
         measures.forwards[reason].add(1);
@@ -154,6 +165,15 @@ export class HostedGroups {
     this.#receiver = new SnapshotReceiver(ports, snapshotHost, firstTransfer, settings, measures.metrics);
     const flusherHost = { replicas, retainFrom: (group: GroupId) => this.#sender.retainFrom(group) };
     this.#flusher = new Flusher(clock, stateStorage, flusherHost, settings, measures.checkpointDuration);
+    this.#diskGuard = new DiskGuard({
+      ...peers,
+      self,
+      space,
+      replicas,
+      layout,
+      flusher: this.#flusher,
+      isAvailable: (node) => liveness.isAvailable(node),
+    });
     this.exports = new Exports(
       stateStorage,
       clock,
@@ -183,6 +203,7 @@ export class HostedGroups {
       liveness,
       layouts: this.#layouts,
       router: this.router,
+      diskGuard: this.#diskGuard,
       sender: this.#sender,
       receiver: this.#receiver,
       send,
@@ -398,9 +419,13 @@ export class HostedGroups {
   #onHeartbeatRound(replies: HeartbeatReplies): void {
     this.#options.peerCommits.save();
     const stalled = this.#loop.onHeartbeatRound();
-    this.#isDiskStalled = stalled;
+    this.#isDiskStalled = stalled || this.#ports.logStorage.isFull;
+    this.#diskGuard.onHeartbeatRound();
     this.#eventLog.onHeartbeatRound(this.#loop.hungCommitMs);
-    this.#liveness.onRound(replies, !stalled && !this.#balancer.isLeaving && !this.#isCatchingUp());
+    this.#liveness.onRound(
+      replies,
+      !stalled && !this.#diskGuard.isLow && !this.#balancer.isLeaving && !this.#isCatchingUp(),
+    );
     const nowMs = this.#ports.clock.monotonicMs();
     const roundSeconds = (nowMs - this.#lastRoundMs) / 1000;
     this.#lastRoundMs = nowMs;

@@ -111,6 +111,8 @@ export class NodeLoop {
   /** A heartbeat round ended. Returns whether others should lead: the disk is full, or has not finished a commit for long. */
   onHeartbeatRound(): boolean {
     this.#commitRounds = this.#committing === undefined ? 0 : this.#commitRounds + 1;
+    // While only a flush waits for space, the WAL still takes the deletes that free some. disk-guard.ts decides who leads then.
+    if (this.#ports.storage.space !== undefined && this.#commitRounds <= 1) return false;
     return this.#ports.storage.isFull || this.#commitRounds > this.#ports.stalledCommitRoundsMax;
   }
 

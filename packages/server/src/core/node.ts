@@ -221,6 +221,7 @@ export class NodeCore {
     const resources = {
       joinProblem: this.#joiner.problem,
       diskFull: logStorage.isFull,
+      space: logStorage.space,
       stopping: this.#isStopAnnounced,
       security: this.#access.status,
     };

@@ -50,6 +50,8 @@ export type ControlMessage =
 
 export type PeerMessage =
   | ControlMessage
+  /** How much more the sender's disk can take. To the peers of its groups, each round while that is little. It needs cluster version 3. */
+  | { readonly type: 'disk-space'; readonly isLow: boolean; readonly spareBytes: number }
   /** Are you there? To every peer, each round. */
   | { readonly type: 'heartbeat-request'; readonly round: number }
   /**
@@ -147,6 +149,7 @@ const kinds = [
   'forward-as',
   'silence-request',
   'silence-reply',
+  'disk-space',
 ] as const;
 
 /** How often a node can be started, far beyond any that is. */
@@ -193,6 +196,9 @@ export function writePeerMessage(writer: Writer, message: PeerMessage): void {
       return;
     case 'layout-request':
     case 'disk-full':
+      return;
+    case 'disk-space':
+      writer.bool(message.isLow).uint(message.spareBytes);
       return;
     case 'spare':
       writeAddress(writer.text(message.spare.instance), message.spare.address);
@@ -275,6 +281,8 @@ function readPeerMessage(reader: Reader, before: readonly GroupHeartbeat[]): Pee
     case 'layout-request':
     case 'disk-full':
       return { type };
+    case 'disk-space':
+      return { type, isLow: reader.bool(), spareBytes: reader.uint() };
     case 'spare':
       return { type, spare: { instance: reader.text(64), address: readAddress(reader), ...readZone(reader) } };
     case 'silence-request':

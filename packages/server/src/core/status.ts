@@ -8,11 +8,13 @@ import type { LocalNode } from './membership/local-node.ts';
 import type { NodeOptions } from './node-options.ts';
 import type { Gateway } from './requests/gateway.ts';
 import { restoreMarkerOf } from './state/key-value/restorable-machine.ts';
+import type { DiskSpace } from './storage/storage-ports.ts';
 import { NEWEST_VERSION } from './versions/cluster-version.ts';
 
 interface OtherParts {
   readonly joinProblem: string | undefined;
   readonly diskFull: boolean;
+  readonly space: DiskSpace | undefined;
   readonly stopping: boolean;
   readonly security: SecurityStatus;
 }
@@ -22,7 +24,7 @@ export function nodeStatus(
   options: Pick<NodeOptions, 'address' | 'release' | 'zone'>,
   gateway: Pick<Gateway, 'connections' | 'badFrames'>,
   transport: Pick<PeerTransport, 'protocolVersionOf'>,
-  { joinProblem, diskFull, stopping, security }: OtherParts,
+  { joinProblem, diskFull, space, stopping, security }: OtherParts,
 ): Record<string, unknown> {
   const formation = state.type === 'new' ? state.formation : undefined;
   const { node, clusterId, instance, incarnation } = identity;
@@ -54,6 +56,7 @@ export function nodeStatus(
     heartbeatDelayMs: groups?.heartbeatDelayMs,
     diskStalled: groups?.isDiskStalled ?? false,
     diskFull,
+    diskLow: space?.isLow ?? false,
     stopping,
     reachesQuorum: groups?.fitness.reachesQuorum,
     caughtUpSinceStart: groups?.fitness.hasCaughtUp,

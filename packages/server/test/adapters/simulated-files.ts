@@ -208,6 +208,19 @@ export class SimulatedFiles implements StorageFiles {
     });
   }
 
+  isShared(name: string): Promise<boolean> {
+    const content = this.#content(name);
+    return this.#call(() => [...this.#directory.names.values()].filter((each) => each === content).length > 1);
+  }
+
+  truncate(name: string, bytes: number): Promise<void> {
+    return this.#call(() => {
+      const content = this.#content(name);
+      content.shown = Buffer.from(content.shown.subarray(0, bytes));
+      if (this.#noise.below(2) === 0) content.onDisk = Buffer.from(content.onDisk.subarray(0, bytes));
+    });
+  }
+
   syncNames(): Promise<void> {
     return this.#call(() => {
       if (this.#trouble.lie !== 'names') this.#directory.syncNames();

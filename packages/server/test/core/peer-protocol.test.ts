@@ -40,6 +40,7 @@ const message: fc.Arbitrary<PeerMessage> = fc.oneof(
   }),
   fc.record({ type: type('snapshot-retain'), group, index: uint }),
   fc.record({ type: type('disk-full') }),
+  fc.record({ type: type('disk-space'), isLow: fc.boolean(), spareBytes: fc.nat() }),
   fc.record({ type: type('silence-request'), nodes: fc.array(uint) }),
   fc.record({ type: type('silence-reply'), silences: fc.array(fc.record({ node: uint, ms: uint })) }),
   fc.record({
@@ -84,7 +85,7 @@ describe('peer messages', () => {
       expect(decodePeerFrame(encode(sent))).toEqual(sent);
     });
     fc.assert(property, { seed: 20260101, numRuns: 400 });
-    expect(seen.size).toBe(16);
+    expect(seen.size).toBe(17);
   });
 
   it('read the same whatever their sender said before, and keep what it says again', () => {

@@ -5,6 +5,7 @@
 import type { RecordSpan, StateRecord } from '../../core/index.ts';
 import type { DiskRoom } from './disk-room.ts';
 import type { LsmTree } from './lsm-tree/lsm-tree.ts';
+import type { TreeSpace } from './volume.ts';
 
 interface Write {
   readonly records: readonly StateRecord[];
@@ -19,12 +20,14 @@ export class CommitQueue {
   readonly #tree: Tree;
   readonly #room: DiskRoom;
   readonly #onFailure: (error: Error) => void;
+  readonly #space: TreeSpace | undefined;
   #waiting: Write[] = [];
   /** Also after a failure: nothing is written any more then. */
   #isBusy = false;
   #work: Promise<void> = Promise.resolve();
 
-  constructor(tree: Tree, room: DiskRoom, onFailure: (error: Error) => void) {
+  constructor(tree: Tree, room: DiskRoom, onFailure: (error: Error) => void, space?: TreeSpace) {
+    this.#space = space;
     this.#tree = tree;
     this.#room = room;
     this.#onFailure = onFailure;
@@ -68,6 +71,8 @@ export class CommitQueue {
         this.#onFailure(error as Error);
         return;
       }
+      // Until `done`, the node counts these bytes as still to be written.
+      if (this.#space !== undefined) await this.#space.measure();
       for (const { done } of writes) done();
     }
     this.#isBusy = false;

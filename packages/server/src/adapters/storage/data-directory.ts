@@ -18,9 +18,11 @@ import {
   writeFileSync,
 } from 'node:fs';
 import path from 'node:path';
+import { START_BYTES } from './ballast.ts';
 import { isOutOfDescriptors } from './descriptors.ts';
 import { DirectoryUnusable } from './directory-unusable.ts';
 import { refuseOtherFormats } from './format-file.ts';
+import { removeSpareFiles } from './start-space.ts';
 
 export { DirectoryUnusable };
 
@@ -47,9 +49,9 @@ export function claimDirectory(directory: string): DataDirectory {
     makeDirectory(directory);
     // Before the lock: a directory of another version stays untouched.
     refuseOtherFormats(directory);
-    checkRoom(directory);
     const unlockInSystem = lockInSystem(directory);
     try {
+      checkRoom(directory);
       const release = lockDirectory(directory);
       let isReleased = false;
       return {
@@ -116,12 +118,18 @@ function makeOne(directory: string): void {
 const FREE_BYTES_MIN = 1024 * 1024;
 
 function checkRoom(directory: string): void {
+  if (freeBytesIn(directory) >= FREE_BYTES_MIN || runningOwner(directory) !== undefined) return;
+  removeSpareFiles(directory);
+  const freeBytes = freeBytesIn(directory);
+  // A node with data has its WAL already, and needs less.
+  if (freeBytes >= (isThere(path.join(directory, 'log')) ? START_BYTES / 2 : FREE_BYTES_MIN)) return;
+  throw new DirectoryUnusable(unusable(directory, `there are only ${freeBytes} bytes left`, 'free some disk space'));
+}
+
+function freeBytesIn(directory: string): number {
   const { bavail, bsize, blocks } = statfsSync(directory);
-  // Some file systems of the network do not say.
-  if (blocks === 0 || bavail * bsize >= FREE_BYTES_MIN) return;
-  throw new DirectoryUnusable(
-    unusable(directory, `there are only ${bavail * bsize} bytes left`, 'free some disk space'),
-  );
+  // Some network file systems report no size.
+  return blocks === 0 ? Infinity : bavail * bsize;
 }
 
 /** What an operator can do about it; undefined when that is not known. */

@@ -20,6 +20,7 @@ import { compareKey, decodeLogHead, encodeLogHead, readSealed, RecordSpan, seal,
 import { CommitQueue } from './commit-queue.ts';
 import type { DiskRoom } from './disk-room.ts';
 import { LsmTree } from './lsm-tree/lsm-tree.ts';
+import type { ReclaimerHost } from './lsm-tree/reclaimer.ts';
 import { RECLAIM_INTERVAL_MS, Reclaimer } from './lsm-tree/reclaimer.ts';
 import { allKeys } from './lsm-tree/sorted-table.ts';
 import { openFiles, viewFiles } from './storage-files.ts';
@@ -42,6 +43,8 @@ export interface DatabaseOptions {
   readonly onFailure: (error: Error) => void;
   /** Nothing is written, and another process may work in the directory. */
   readonly readOnly?: boolean;
+  /** Default: the tree does not look at the free space. */
+  readonly host?: ReclaimerHost;
 }
 
 export interface OwnRecords {
@@ -70,12 +73,20 @@ export interface OwnState extends AppliedStateStorage {
 }
 
 /** Rejects with CorruptRecord or UnknownFormat. */
-export async function openState(directory: string, options: DatabaseOptions): Promise<OwnState> {
+export async function openState(directory: string, options: DatabaseOptions): Promise<OwnState & StateUpkeep> {
   const generations: Generations = new Map();
   const database = await openDatabase(path.join(directory, 'state'), options, (record) =>
     isOfFormerGeneration(record, generations),
   );
   return new TreeStateStorage(database, generations);
+}
+
+/** What the watch of the disk needs of the state. */
+export interface StateUpkeep {
+  readonly bytes: number;
+  readonly isCompacting: boolean;
+  /** Drops garbage if the volume is filling up. */
+  relieve(): Promise<void>;
 }
 
 /** A tree with its writer and its background work. */
@@ -88,7 +99,7 @@ interface Database {
 
 async function openDatabase(
   directory: string,
-  { limits, room, onFailure, readOnly = false }: DatabaseOptions,
+  { limits, room, onFailure, readOnly = false, host }: DatabaseOptions,
   isObsolete: (record: RecordSpan) => boolean,
 ): Promise<Database> {
   const options = {
@@ -97,12 +108,13 @@ async function openDatabase(
     cacheBytesMax: limits.blockCacheBytes,
     isObsolete,
     onFailure,
+    space: host?.space,
   };
   const tree = await (readOnly
     ? LsmTree.view(viewFiles(directory), options)
     : LsmTree.open(openFiles(directory), options));
-  const commits = new CommitQueue(tree, room, onFailure);
-  const reclaimer = new Reclaimer(tree);
+  const commits = new CommitQueue(tree, room, onFailure, host?.space);
+  const reclaimer = new Reclaimer(tree, host);
   const tick = (): void => void reclaimer.tick().catch(onFailure);
   const timer = readOnly ? undefined : setInterval(tick, RECLAIM_INTERVAL_MS).unref();
   const close = (): Promise<void> => {
@@ -238,7 +250,7 @@ type Generations = Map<GroupId, Generation>;
 
 const first: Generation = { current: 0, latest: 0 };
 
-class TreeStateStorage implements OwnState {
+class TreeStateStorage implements OwnState, StateUpkeep {
   readonly #tree: LsmTree;
   readonly #commits: CommitQueue;
   readonly #reclaimer: Reclaimer;
@@ -259,6 +271,18 @@ class TreeStateStorage implements OwnState {
     snapshot.close();
   }
 
+  get bytes(): number {
+    return this.#tree.bytes;
+  }
+
+  get isCompacting(): boolean {
+    return this.#tree.isCompacting || this.#reclaimer.isWorking;
+  }
+
+  relieve(): Promise<void> {
+    return this.#reclaimer.relieve();
+  }
+
   get id(): number | undefined {
     const record = this.#tree.get(idKey);
     return record && readSealed(record, 'the ID of the state', ID_FORMAT, (reader) => reader.u32());
@@ -269,7 +293,7 @@ class TreeStateStorage implements OwnState {
   }
 
   purge(): Promise<void> {
-    return this.#tree.compact();
+    return this.#tree.compact(0);
   }
 
   get(group: GroupId, key: Uint8Array): Uint8Array | undefined {

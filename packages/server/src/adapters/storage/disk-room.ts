@@ -19,11 +19,18 @@ export class DiskRoom {
   readonly #clock: Clock;
   readonly #retryMs: number;
   readonly #onChange: (isFull: boolean) => void;
+  readonly #makeRoom: () => Promise<boolean>;
   /** Writes that wait for room. */
   #waiting = 0;
 
-  /** `onChange` is told when writes begin to wait, and when none does any more. */
-  constructor(clock: Clock, retryMs: number, onChange: (isFull: boolean) => void) {
+  /** `onChange` is told when writes begin to wait, and when none does any more. `makeRoom` returns whether it freed space. */
+  constructor(
+    clock: Clock,
+    retryMs: number,
+    onChange: (isFull: boolean) => void,
+    makeRoom = () => Promise.resolve(false),
+  ) {
+    this.#makeRoom = makeRoom;
     this.#clock = clock;
     this.#retryMs = retryMs;
     this.#onChange = onChange;
@@ -35,7 +42,7 @@ export class DiskRoom {
 
   /** Makes the write, again and again while it rejects with {@link NoRoom}. Rejects as it does otherwise. */
   async write<Result>(attempt: () => Promise<Result>): Promise<Result> {
-    for (let isWaiting = false; ; isWaiting = true) {
+    for (let isWaiting = false; ;) {
       try {
         const result = await attempt();
         if (isWaiting) this.#count(-1);
@@ -43,7 +50,9 @@ export class DiskRoom {
       } catch (error) {
         if (!(error instanceof NoRoom)) throw error;
       }
+      if (await this.#makeRoom()) continue;
       if (!isWaiting) this.#count(1);
+      isWaiting = true;
       await new Promise<void>((resolve) => void this.#clock.setTimer(this.#retryMs, resolve));
     }
   }

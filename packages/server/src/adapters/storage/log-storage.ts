@@ -6,9 +6,11 @@
  * State: the commits that were asked for; the first is under way. What the log had come to is noted elsewhere soon after a commit:
  * from then on a log that ends earlier is known to be damaged.
  */
-import type { CancelTimer, Clock, Gauge, GroupId, Histogram, Limits, Metrics, Timings } from '@kvorum/common';
+import type { CancelTimer, Clock, Gauge, GroupId, Histogram, Limits, Logger, Metrics, Timings } from '@kvorum/common';
 import type { LogWrite, ReplicatedLogStorage, StateRecord, StoredLog } from '../../core/index.ts';
 import type { DiskRoom } from './disk-room.ts';
+import { NoRoom } from './disk-room.ts';
+import type { DiskWatch } from './disk-watch.ts';
 import type { RegisterStorage } from './databases.ts';
 import type { WriteAheadLog } from './write-ahead-log/write-ahead-log.ts';
 
@@ -17,15 +19,19 @@ export interface StorageOptions {
   readonly metrics: Metrics;
   readonly limits: Limits;
   readonly timings: Timings;
+  /** Told of low disk space and of reclaimed space. */
+  readonly logger?: Logger;
 }
 
 interface Commit {
   readonly write: () => Promise<void>;
-  readonly askedMs: number;
+  /** Undefined for upkeep, which must not count as a WAL write. */
+  readonly askedMs: number | undefined;
   readonly done: () => void;
 }
 
 export class LogStorage implements ReplicatedLogStorage {
+  readonly space: DiskWatch | undefined;
   readonly #log: WriteAheadLog;
   readonly #registers: RegisterStorage;
   readonly #room: DiskRoom;
@@ -39,6 +45,7 @@ export class LogStorage implements ReplicatedLogStorage {
   readonly #retainedBytes: Gauge;
   readonly #full: Gauge;
   readonly #commits: Commit[] = [];
+  #isShrinking = false;
   /** Settles when there is nothing left to write. */
   #work: Promise<void> = Promise.resolve();
   /** Undefined while nothing is to be noted. */
@@ -52,7 +59,9 @@ export class LogStorage implements ReplicatedLogStorage {
     note: () => void,
     onFailure: (error: Error) => void,
     { clock, metrics, timings }: StorageOptions,
+    space?: DiskWatch,
   ) {
+    this.space = space;
     this.#log = log;
     this.#registers = registers;
     this.#room = room;
@@ -98,8 +107,19 @@ export class LogStorage implements ReplicatedLogStorage {
     this.#enqueue(() => this.#room.write(() => this.#log.purge()), done);
   }
 
-  #enqueue(write: Commit['write'], done: () => void): void {
-    this.#commits.push({ write, askedMs: this.#clock.monotonicMs(), done });
+  /** Gives back some of the WAL's unused space, unless that needs more than there is. */
+  shrink(): void {
+    if (this.#isShrinking) return;
+    this.#isShrinking = true;
+    const shrink = (): Promise<void> =>
+      this.#log.shrink().catch((error: unknown) => {
+        if (!(error instanceof NoRoom)) throw error;
+      });
+    this.#enqueue(shrink, () => (this.#isShrinking = false), false);
+  }
+
+  #enqueue(write: Commit['write'], done: () => void, isTimed = true): void {
+    this.#commits.push({ write, askedMs: isTimed ? this.#clock.monotonicMs() : undefined, done });
     if (this.#commits.length === 1) this.#work = this.#writeAll();
   }
 
@@ -120,7 +140,7 @@ export class LogStorage implements ReplicatedLogStorage {
         this.#onFailure(error as Error);
         return;
       }
-      this.#syncDuration.observe((this.#clock.monotonicMs() - next.askedMs) / 1000);
+      if (next.askedMs !== undefined) this.#syncDuration.observe((this.#clock.monotonicMs() - next.askedMs) / 1000);
       next.done();
       // What it led to waits behind it.
       this.#commits.shift();
@@ -132,7 +152,9 @@ export class LogStorage implements ReplicatedLogStorage {
     const ofRegisters = writes.filter(({ records }) => records !== undefined);
     if (ofRegisters.length > 0) await new Promise<void>((done) => this.#registers.commit(ofRegisters, done));
     if (ofLogs.length === 0) return;
-    this.#commitBytes.observe(await this.#room.write(() => this.#log.commit(ofLogs)));
+    const bytes = await this.#room.write(() => this.#log.commit(ofLogs));
+    this.space?.log.charge(bytes);
+    this.#commitBytes.observe(bytes);
     this.#cancelNote ??= this.#clock.setTimer(this.#noteMs, () => {
       this.#cancelNote = undefined;
       this.#note();

@@ -52,7 +52,7 @@ function copyDataDirectory(directory: string, copy: string): void {
   syncDirectory(directory);
 }
 
-/** A table never changes, so a hard link keeps it without taking disk space. */
+/** A table that has hard links never changes, so a hard link keeps it without taking disk space. */
 function keepFile(from: string, to: string): void {
   try {
     if (path.basename(from).startsWith('table-')) return linkSync(from, to);

@@ -3,7 +3,7 @@
  */
 import { close, constants, existsSync, mkdirSync, openSync, readSync, write } from 'node:fs';
 import type { FileHandle } from 'node:fs/promises';
-import { open, readdir, rename, stat, unlink } from 'node:fs/promises';
+import { open, readdir, rename, stat, truncate, unlink } from 'node:fs/promises';
 import path from 'node:path';
 import { CorruptRecord } from '../../core/index.ts';
 import { asNoRoom } from './disk-room.ts';
@@ -21,11 +21,15 @@ export interface StorageFiles {
   open(name: string): Promise<StorageFile>;
   /** Makes an empty file. What is written to it is on disk once it was synced. */
   make(name: string): Promise<FreshFile>;
-  /** For a file that is never written again. What is read of it stays there, also when the file is removed. */
+  /** For bytes that are never written again. What is read of it stays there, also when the file is removed. */
   view(name: string): StorageView;
   /** Replaces what has the new name. */
   rename(from: string, to: string): Promise<void>;
   remove(name: string): Promise<void>;
+  /** Whether the file has another name, as in a copy that was made with hard links. */
+  isShared(name: string): Promise<boolean>;
+  /** Shortens a file. A power failure may undo that. */
+  truncate(name: string, bytes: number): Promise<void>;
   /** Until then a power failure may take back what was created, renamed and removed. */
   syncNames(): Promise<void>;
   /** How errors name a file. */
@@ -116,6 +120,8 @@ function filesOf(directory: string): StorageFiles {
       if (!canSyncDirectories()) await syncPath(pathOf(to), 'r+');
     },
     remove: (name) => unlink(pathOf(name)),
+    isShared: async (name) => (await stat(pathOf(name))).nlink > 1,
+    truncate: (name, bytes) => truncate(pathOf(name), bytes),
     syncNames: async () => {
       if (canSyncDirectories()) await syncPath(directory, 'r');
     },

@@ -3,16 +3,17 @@
  */
 import { randomInt } from 'node:crypto';
 import path from 'node:path';
-import type { Reader } from '@kvorum/common';
+import type { Limits, Reader } from '@kvorum/common';
 import type { AppliedStateStorage, NodeRecord, NodeRecords, ReplicatedLogStorage } from '../../core/index.ts';
 import { CorruptRecord, readSealed, seal } from '../../core/index.ts';
 import { isEmptyDirectory } from './data-parts.ts';
 import type { DatabaseOptions, OwnState } from './databases.ts';
-import { DiskRoom } from './disk-room.ts';
+import { DiskWatch } from './disk-watch.ts';
 import { openRecords, openState } from './databases.ts';
 import { refuseOtherFormats } from './format-file.ts';
 import type { StorageOptions } from './log-storage.ts';
 import { LogStorage } from './log-storage.ts';
+import { reclaimReports } from './reclaim-reports.ts';
 import { openFiles } from './storage-files.ts';
 import type { KnownLog } from './write-ahead-log/recovery.ts';
 import { WriteAheadLog } from './write-ahead-log/write-ahead-log.ts';
@@ -46,38 +47,63 @@ export async function openStorages(
   options: StorageOptions,
 ): Promise<Storages> {
   refuseOtherFormats(directory);
-  const room = new DiskRoom(options.clock, options.timings.fullDiskRetryMs, onFull);
-  const databaseOptions = { limits: options.limits, room, onFailure };
+  const disk = new DiskWatch(directory, options.timings.fullDiskRetryMs, onFull, options);
+  await disk.measure();
+  const { room } = disk;
+  const limits = fitFiles(options.limits, disk.totalBytes);
+  const databaseOptions = { limits, room, onFailure };
   // All three are read before a tree begins a new journal: a start that is refused leaves them as they were.
   const known = await checkTrees(directory, { ...databaseOptions, readOnly: true });
   const files = openFiles(path.join(directory, 'log'));
   const writeAheadLog = await WriteAheadLog.open(files, {
     known,
     newId: randomInt(1, 2 ** 32),
-    segmentBytes: options.limits.logSegmentBytes,
+    segmentBytes: limits.logSegmentBytes,
   });
   const own = await openRecords(directory, databaseOptions);
   const { records, registers } = own;
-  const state = await openState(directory, databaseOptions);
+  const host = { space: disk.state, makeRoom: () => disk.releaseBallast(), ...reclaimReports(directory, options) };
+  const state = await openState(directory, { ...databaseOptions, host });
   await claimState(directory, records, state);
   const note = (done = (): void => undefined): void => {
     records.write([logRecord(writeAheadLog.known)], done);
   };
   if (known === undefined) await new Promise<void>(note);
-  const log = new LogStorage(writeAheadLog, registers, room, note, onFailure, options);
+  const log = new LogStorage(writeAheadLog, registers, room, note, onFailure, options, disk);
+  disk.state.dataBytes = () => state.bytes;
+  disk.isCompacting = () => state.isCompacting;
+  await disk.start(() => {
+    state.relieve().catch(onFailure);
+    if (disk.isLow) log.shrink();
+  });
   return {
     log,
     state,
     records,
-    collect: () => log.collect(),
+    collect: () => {
+      log.collect();
+      disk.collect();
+    },
     purge: async () => {
       await room.write(() => state.purge());
       await new Promise<void>((done) => log.purge(done));
     },
     close: async () => {
+      await disk.stop();
       await log.close();
       await Promise.all([own.close(), state.close()]);
     },
+  };
+}
+
+/** Keeps WAL segments and journals small beside the reserve of a small volume. */
+function fitFiles(limits: Limits, volumeBytes: number): Limits {
+  const bytesMax = 2 ** Math.max(16, Math.floor(Math.log2(volumeBytes / 128)));
+  const { logSegmentBytes, memoryTableBytes } = limits;
+  return {
+    ...limits,
+    logSegmentBytes: Math.min(logSegmentBytes, bytesMax),
+    memoryTableBytes: Math.min(memoryTableBytes, bytesMax / 2),
   };
 }
 

@@ -138,7 +138,7 @@ export class ControlPlane {
   onHeartbeatRound(): void {
     const member = this.#member;
     if (member === undefined) return;
-    if (this.#ports.logStorage.isFull) {
+    if (this.#ports.logStorage.isFull || this.#ports.logStorage.space?.isLow === true) {
       this.#tell(member, member.layout.groups[METADATA_GROUP]?.members ?? [], { type: 'disk-full' });
     }
     this.#arrivals.onHeartbeatRound(member);

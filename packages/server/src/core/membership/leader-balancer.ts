@@ -15,6 +15,8 @@ export interface BalancerHost {
   readonly self: NodeId;
   readonly replicas: ReadonlyMap<GroupId, GroupReplica>;
   readonly liveness: PeerLiveness;
+  /** Whether any other member would be a better leader, because this node is low on disk space. */
+  shouldHandOver?(replica: GroupReplica): boolean;
 }
 
 export class LeaderBalancer {
@@ -83,7 +85,12 @@ export class LeaderBalancer {
     const nowMs = this.#clock.monotonicMs();
     let isInFlight = false;
     for (const replica of replicas.values()) {
-      const to = this.#preferredLeaders.successorOf(replica, liveness.replies, nowMs);
+      const to = this.#preferredLeaders.successorOf(
+        replica,
+        liveness.replies,
+        nowMs,
+        this.#host.shouldHandOver?.(replica),
+      );
       if (to !== undefined) replica.input({ type: 'transfer-leader', to });
       // The successor has not taken over yet, or this node has been elected and does not serve yet.
       const isBetweenLeaders = replica.term.node === self && !replica.serves && replica.leader !== 0;

@@ -81,11 +81,11 @@ export class PreferredLeaders {
     if (former.number > 0 && !succeeds) this.onTransferred(group, nowMs);
   }
 
-  /** Who is to take over the group from this node now; undefined for nobody. */
-  successorOf(led: LedGroup, answers: Answers, nowMs: number): NodeId | undefined {
+  /** Who is to take over the group from this node now; undefined for nobody. With `isUnfit`, any able member may. */
+  successorOf(led: LedGroup, answers: Answers, nowMs: number, isUnfit = false): NodeId | undefined {
     const { group, leader, members, protocol, serves } = led;
     if (protocol.traits.leader !== 'one' || !serves || leader !== this.#self) return undefined;
-    if (this.#isLeaving) {
+    if (this.#isLeaving || isUnfit) {
       // One after the other: who lacks much of the log is passed over by the leader.
       const able = members.filter((member) => member !== this.#self && this.#isAsWellPlaced(member, led, answers));
       return able[this.#rounds % able.length];

@@ -15,6 +15,7 @@ import { decodePeerFrame, SNAPSHOT_WINDOW } from '../peer-protocol.ts';
 import type { GroupReplica } from '../replication/group-replica.ts';
 import type { SnapshotReceiver } from '../replication/snapshot-receiver.ts';
 import type { SnapshotSender } from '../replication/snapshot-sender.ts';
+import type { DiskGuard } from '../requests/disk-guard.ts';
 import type { Router } from '../requests/router.ts';
 import type { PeerLiveness } from './liveness.ts';
 
@@ -27,6 +28,7 @@ export interface PeerHandlers {
   readonly liveness: PeerLiveness;
   readonly layouts: LayoutManager;
   readonly router: Router;
+  readonly diskGuard: DiskGuard;
   readonly sender: SnapshotSender;
   readonly receiver: SnapshotReceiver;
   send(to: NodeId, message: PeerMessage): void;
@@ -124,6 +126,9 @@ export class PeerDispatcher {
         return;
       case 'snapshot-lost':
         receiver.onLost(from, message);
+        return;
+      case 'disk-space':
+        this.#handlers.diskGuard.onReport(from, message);
         return;
       case 'spare':
       case 'disk-full':

@@ -33,6 +33,8 @@ export class Flusher {
   /** What each group had to write when that was last looked at, and the sum of it. */
   readonly #bytes: number[] = [];
   #allBytes = 0;
+  /** Of the transaction in flight. */
+  #writingBytes = 0;
   readonly #duration: Histogram;
   readonly #due = new Set<GroupId>();
   /** Groups that something was applied to in this interval. */
@@ -63,6 +65,17 @@ export class Flusher {
     this.#worthBytes = Math.min(limits.flushBytes, limits.unflushedBytesMax / 2);
     this.#nodeBytes = limits.flushBytesPerNode;
     this.#duration = duration;
+  }
+
+  /** About how much of what was applied is not in the state storage yet. */
+  get unwrittenBytes(): number {
+    return this.#allBytes + this.#writingBytes;
+  }
+
+  /** Has each log trimmed now, rather than after its next flush. */
+  trimLogs(): void {
+    for (const [group, replica] of this.#host.replicas)
+      if (replica.applied !== undefined) replica.input({ type: 'flushed', retainFrom: this.#host.retainFrom(group) });
   }
 
   onApplied(group: GroupId): void {
@@ -151,6 +164,7 @@ export class Flusher {
     for (const group of this.#due) {
       bytes += this.#unflushedBytes(group);
       if (mutations.length > 0 && bytes > this.#worthBytes) break;
+      this.#writingBytes = bytes;
       this.#due.delete(group);
       this.#unflushedSinceMs.delete(group);
       const replica = this.#host.replicas.get(group);
@@ -168,6 +182,7 @@ export class Flusher {
     const done = (): void => {
       // Who waits would write more, and the storages are being closed.
       if (this.#stopped) return;
+      this.#writingBytes = 0;
       for (const callback of flushed) callback();
       const told = this.#waiting.filter(({ groups }) => groups.size === 0);
       this.#waiting = this.#waiting.filter(({ groups }) => groups.size > 0);

@@ -9,6 +9,7 @@
  */
 import type {
   Answer,
+  ExecuteRequest,
   GroupLayout,
   GroupReply,
   GroupRequest,
@@ -40,6 +41,7 @@ import { notLeader, refusal } from '../replies.ts';
 import type { LoggedCommand } from '../state/batch.ts';
 import { isBlank } from '../state/batch.ts';
 import { GroupState, storedApplied } from '../state/group-state.ts';
+import { isRepeat } from '../state/growing-commands.ts';
 import type { LogWrite, StateRecord } from '../storage/storage-ports.ts';
 import { Applier } from './applier.ts';
 import { assign } from './assignment.ts';
@@ -308,6 +310,12 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
 
   query(query: Query): Answer {
     return this.#state.query(query, this.#now);
+  }
+
+  isRepeat(request: ExecuteRequest): boolean {
+    const { compactedIndex, logLength } = this.#log;
+    const from = Math.min(Math.max(this.#state.applied.index, compactedIndex), logLength);
+    return isRepeat(request, this.#state, this.#log.entries(from, logLength));
   }
 
   canInstall(index: number, proof: Uint8Array, records: readonly StateRecord[]): boolean {

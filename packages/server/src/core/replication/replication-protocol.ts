@@ -266,6 +266,8 @@ export interface AppliedState {
   /** The replica's estimate of the present log time, in which the deadlines of keys count. @internal */
   readonly logMs?: number;
   query(query: Query): Answer;
+  /** Whether every growing command of the request has been executed or is in the log, so that it adds no data. @internal */
+  isRepeat?(request: Extract<GroupRequest, { type: 'execute' }>): boolean;
   /** There are decided entries that it has not come to yet. */
   readonly isBehind: boolean;
   readonly hasUnflushed: boolean;

@@ -4,7 +4,7 @@
 import type { Clock, GroupId, GroupRequest, Layout, NodeId, Settings } from '@kvorum/common';
 import type { PeerMessage } from '../peer-protocol.ts';
 import type { ReadBudget } from '../read-budget.ts';
-import type { GroupReplica } from '../replication/group-replica.ts';
+import type { GroupReplica, Waiter } from '../replication/group-replica.ts';
 import type { ProtocolTable } from '../replication/replication-protocol.ts';
 
 export interface RouterHost {
@@ -27,6 +27,8 @@ export interface RouterHost {
   isTrusted?(peer: NodeId): boolean;
   /** Bounds the replies to the reads that a peer forwards. */
   readBudgetOf?(peer: NodeId): ReadBudget;
+  /** Hands a request to this node's replica, or refuses it for lack of disk space. Default: none is refused. */
+  admit?(replica: GroupReplica, request: GroupRequest, waiter: Waiter): void;
   /** For metrics, and so that the failure detector monitors the target. */
   onForward?(reason: ElsewhereReason, to: NodeId): void;
   onRedirect?(reason: ElsewhereReason): void;

@@ -85,7 +85,8 @@ export class Router {
     }
     // A candidate accepts requests too: waiting for its election is faster than a round of redirects.
     if (replica !== undefined && (replica.serves || replica.leader === this.#host.self)) {
-      replica.submit(request, waiter);
+      if (this.#host.admit === undefined) replica.submit(request, waiter);
+      else this.#host.admit(replica, request, waiter);
       return;
     }
     const reason = replica?.isVoter === true ? 'not-leader' : 'not-member';

@@ -192,6 +192,10 @@ export class CoordinationMachine implements StateMachine {
     };
   }
 
+  hasResult(name: string): boolean {
+    return this.#parts.results.get(name) !== undefined;
+  }
+
   get unflushedBytes(): number {
     return this.#parts.keys.unflushedBytes + (this.#hasOnlyKeys ? 0 : this.#unflushedSideBytes);
   }

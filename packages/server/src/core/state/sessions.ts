@@ -161,6 +161,10 @@ export class Sessions {
     return execute;
   }
 
+  hasReply(id: number, sequence: number): boolean {
+    return this.#find(id)?.replies.get(sequence) !== undefined;
+  }
+
   /** What came of a command that was admitted. */
   remember(id: number, sequence: number, result: CommandResult): void {
     const session = this.#find(id);

@@ -71,6 +71,8 @@ export interface StateMachine {
   dueInMs?(now: LogTime): number;
   /** The group was recovered and may have lost commands: ends every lease, and reports no change. */
   endLeases?(): void;
+  /** Whether a result is stored under this name of an idempotency key. @internal */
+  hasResult?(name: string): boolean;
   /** Figures for the status of the replica. */
   describe?(): LogFields;
   /** About how many bytes were changed since the last flush began. */

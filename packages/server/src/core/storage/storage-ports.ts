@@ -32,7 +32,21 @@ export interface StoredLog {
   readonly entries: readonly Entry[];
 }
 
+/** The disk space of a node. With several volumes, that of the one with the least to spare. */
+export interface DiskSpace {
+  /** Of the smallest volume. Infinity, like `freeBytes`, if the file system reports no size. */
+  readonly totalBytes: number;
+  /** Includes the reserve. It reflects every completed write of this node. */
+  readonly freeBytes: number;
+  /** The space that is kept for deletes, compactions and restarts. */
+  readonly reserveBytes: number;
+  /** The free space has fallen below the reserve, and has not yet risen well above it. */
+  readonly isLow: boolean;
+}
+
 export interface ReplicatedLogStorage {
+  /** Undefined for a storage without a limit. */
+  readonly space?: DiskSpace | undefined;
   /** Commits that are on disk, since the storage was made. It only grows, unless an older copy of the data takes their place. */
   readonly commitCount: number;
   /** What is to be written waits for room on the disk: others should lead. */

@@ -1,4 +1,4 @@
-/** Reads a table in a file that is never changed. table-format.ts describes the file. */
+/** Reads a table, whose bytes never change while it is open. table-format.ts describes the file. */
 import { setImmediate } from 'node:timers/promises';
 import { crc32 } from 'node:zlib';
 import type { KeyRange } from '@kvorum/common';
@@ -10,6 +10,7 @@ import type { BlockCache } from './block-cache.ts';
 import { mayHave } from './bloom-filter.ts';
 import type { PageCache } from './page-cache.ts';
 import type { Found, SortedTable } from './sorted-table.ts';
+import { allKeys } from './sorted-table.ts';
 import type { IndexedBlock, TableSummary } from './table-format.ts';
 import { CHECKSUM_AT, FILTER_AT, LENGTH_AT, positionAt, REMOVED_AT, tableName } from './table-format.ts';
 import { PAGE_ENTRIES, TableIndex } from './table-index.ts';
@@ -26,6 +27,9 @@ export class DiskTable implements SortedTable {
   readonly #cache: BlockCache;
   readonly #index: TableIndex;
   #users = 1;
+  #onClosed = (): void => undefined;
+  /** Resolves when the last user has released the table. */
+  readonly closed = new Promise<void>((resolve) => (this.#onClosed = resolve));
 
   constructor(files: StorageFiles, summary: TableSummary, { blocks, pages }: TableCaches) {
     const name = tableName(summary.number);
@@ -47,9 +51,37 @@ export class DiskTable implements SortedTable {
 
   recordAt(fraction: number): RecordSpan {
     const position = fraction * this.recordBytes;
-    const place = countBefore(this.#index.length, (each) => this.#positionOf(each) <= position) - 1;
+    const place = this.blockHolding(position);
     const block = this.#read(this.#index.passingPageOf(place), place);
     return block.recordAt((position - this.#positionOf(place)) / block.bytes.length);
+  }
+
+  get blocks(): number {
+    return this.#index.length;
+  }
+
+  /** The unused bytes between the last block and the index. */
+  get gapBytes(): number {
+    if (this.blocks === 0) return 0;
+    const last = this.blocks - 1;
+    const page = this.#index.passingPageOf(last);
+    const length = u32At(page.bytes, page.valueStart(last % PAGE_ENTRIES) + LENGTH_AT);
+    return this.summary.indexAt - this.#positionOf(last) - length;
+  }
+
+  /** The last block that begins at or before this offset of the file; -1 if there is none. */
+  blockHolding(position: number): number {
+    return countBefore(this.blocks, (each) => this.#positionOf(each) <= position) - 1;
+  }
+
+  /** The bytes of an index of only the first blocks, in parts. */
+  indexOf(blocks: number): Iterable<Uint8Array> {
+    return this.#index.prefix(blocks);
+  }
+
+  *recordsFrom(block: number): Iterable<RecordSpan> {
+    for (let place = block; place < this.blocks; place += 1)
+      yield* this.#read(this.#index.passingPageOf(place), place).inOrder(allKeys, false);
   }
 
   /** Keeps the file open for a reader, also after a compaction has replaced it. */
@@ -62,6 +94,7 @@ export class DiskTable implements SortedTable {
     if (this.#users > 0) return;
     this.#index.close();
     this.#view.close();
+    this.#onClosed();
   }
 
   find(key: Uint8Array, hash: number): Found {

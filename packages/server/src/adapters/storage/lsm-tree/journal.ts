@@ -104,6 +104,18 @@ export class Journal {
   }
 }
 
+/** Makes sure that a journal is on disk as it reads, which takes no new space. */
+export async function secureJournal(files: StorageFiles, number: number): Promise<string> {
+  const name = journalName(number);
+  const bytes = Buffer.allocUnsafeSlow(await files.size(name));
+  await files.read(name, bytes);
+  const file = await files.open(name);
+  await writeAll(file, bytes, 0);
+  await file.close();
+  await files.syncNames();
+  return name;
+}
+
 /** Throws CorruptRecord unless it is whole, but for a commit that was being written when the power went or the process was killed. */
 export async function readJournal(files: StorageFiles, number: number): Promise<StoredJournal> {
   const name = journalName(number);

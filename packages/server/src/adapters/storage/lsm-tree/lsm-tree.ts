@@ -11,6 +11,7 @@ import type { RecordSpan, StateRecord, StateSnapshot } from '../../../core/index
 import { CorruptRecord, inOneOrder } from '../../../core/index.ts';
 import { NoRoom } from '../disk-room.ts';
 import type { StorageFiles } from '../storage-files.ts';
+import type { TreeSpace } from '../volume.ts';
 import type { Block } from './block.ts';
 import { blockInOrder, blockOf } from './block.ts';
 import { BlockCache } from './block-cache.ts';
@@ -19,14 +20,15 @@ import type { TableCaches } from './disk-table.ts';
 import { DiskTable } from './disk-table.ts';
 import type { Garbage } from './garbage.ts';
 import { bytesOf, estimateGarbage } from './garbage.ts';
-import { Journal, journalsIn, readJournal } from './journal.ts';
+import { Journal, journalsIn, readJournal, secureJournal } from './journal.ts';
 import { PageCache } from './page-cache.ts';
 import { RunningMerges } from './running-merges.ts';
 import { Serial } from './serial.ts';
 import type { SortedTable } from './sorted-table.ts';
 import { allKeys, merged, REMOVED } from './sorted-table.ts';
 import type { TableSummary } from './table-format.ts';
-import { tableName } from './table-format.ts';
+import { fileBytesOf, tableName } from './table-format.ts';
+import { copyTail, trimFile, writeIndexAt } from './table-tail.ts';
 import { TableWriter } from './table-writer.ts';
 
 export interface TreeOptions {
@@ -40,6 +42,8 @@ export interface TreeOptions {
   readonly isObsolete: (record: RecordSpan) => boolean;
   /** Tables could not be merged, though there was room: nothing more must be written. */
   readonly onFailure: (error: Error) => void;
+  /** Bounds the compactions. Default: there is space for any. */
+  readonly space?: TreeSpace | undefined;
 }
 
 /** With so many tables waiting for a compaction, commits wait until a running one has ended. */
@@ -50,6 +54,11 @@ const MEMORY_RATIO = 4;
 const JOURNAL_PART_MIN = 1 / 16;
 /** Of what the memory holds: a larger commit in order is a table, and not written to the journal before. */
 const JOURNAL_PART_MAX = 1 / 4;
+
+/** A compaction in parts leaves a table alone that has a smaller share of garbage. */
+const GARBAGE_SHARE_MIN = 1 / 128;
+/** Each part becomes a table, so a table is not split into more. */
+const PARTS_MAX = 256;
 
 /** Others may keep something there, such as the system's lost+found. */
 const OWN_NAME = /^(?:journal-|table-|fresh$)/;
@@ -73,7 +82,14 @@ export class LsmTree {
   #journalFailure: Error | undefined;
   #committedBytes = 0;
   readonly #merges = new RunningMerges<DiskTable>();
+  readonly #compactions = new Serial();
+  /** The number of the table that is being compacted in parts. Merges take only newer ones. */
+  #shortening: number | undefined;
+  /** The journal that the tree was opened with, if there was no space for a new one. */
+  #formerJournal: string | undefined;
   #isClosed = false;
+  /** Ends the wait for the readers of a table. */
+  #stopWaiting = (): void => undefined;
 
   private constructor(files: StorageFiles, options: TreeOptions, nextNumber: number, stored?: StoredTree) {
     this.#files = files;
@@ -88,8 +104,17 @@ export class LsmTree {
   /** Throws CorruptRecord. */
   static async open(files: StorageFiles, options: TreeOptions): Promise<LsmTree> {
     const tree = await LsmTree.view(files, options);
-    const journal = await tree.#beginJournal(tree.#recent, tree.#tables);
-    const needed = new Set([journal.name, ...tree.#tables.map(({ summary }) => tableName(summary.number))]);
+    await tree.#beginJournal(tree.#recent, tree.#tables).catch(async (error: unknown) => {
+      const newest = error instanceof NoRoom ? Math.max(0, ...journalsIn(await files.names())) : 0;
+      if (newest === 0) throw error;
+      // Reads need no new journal, and the first commit begins one.
+      tree.#formerJournal = await secureJournal(files, newest);
+    });
+    for (const { summary } of tree.#tables) await trimFile(files, summary);
+    const needed = new Set([
+      tree.#journal?.name ?? tree.#formerJournal,
+      ...tree.#tables.map(({ summary }) => tableName(summary.number)),
+    ]);
     // The former process ended before it could remove the others.
     for (const name of await files.names()) if (OWN_NAME.test(name) && !needed.has(name)) await files.remove(name);
     return tree;
@@ -113,6 +138,10 @@ export class LsmTree {
   /** The space that all records take, garbage included. */
   get bytes(): number {
     return bytesOf(this.#all);
+  }
+
+  get isCompacting(): boolean {
+    return this.#merges.size > 0 || this.#shortening !== undefined;
   }
 
   /** About how much was committed since the tree was opened. */
@@ -203,14 +232,24 @@ export class LsmTree {
     const tables = this.#tables;
     for (const table of tables) table.retain();
     try {
-      return await estimateGarbage(this.#all, this.#options.isObsolete);
+      const { bytes, tombstones } = await estimateGarbage(this.#all, this.#options.isObsolete);
+      return { bytes: tables.reduce((sum, { gapBytes }) => sum + gapBytes, bytes), tombstones };
     } finally {
       for (const table of tables) table.release();
     }
   }
 
-  /** Rewrites everything committed so far as one table without garbage. Reads and commits go on meanwhile. May reject with NoRoom. */
-  async compact(): Promise<void> {
+  /**
+   * Rewrites everything committed so far without garbage: as one table if there is space for `liveBytes`, otherwise in parts. Reads and
+   * commits go on meanwhile. May reject with NoRoom.
+   */
+  compact(liveBytes = this.bytes): Promise<void> {
+    return this.#compactions.run(() =>
+      liveBytes > this.#scratchBytes ? this.#compactInParts() : this.#compactAtOnce(),
+    );
+  }
+
+  async #compactAtOnce(): Promise<void> {
     // A few tombstones in memory can shadow most of the tables.
     await this.#commits.run(async () => {
       if (!this.#isClosed && bytesOf(this.#recent) > 0) await this.#moveToDisk(this.#recent.map(recordsOf));
@@ -221,6 +260,8 @@ export class LsmTree {
 
   async close(): Promise<void> {
     this.#isClosed = true;
+    this.#stopWaiting();
+    await this.#compactions.drained();
     await this.#commits.drained();
     while (this.#merges.size > 0) await this.#merges.next();
     await this.#journalWrites.drained();
@@ -260,9 +301,20 @@ export class LsmTree {
     }
   }
 
+  get #scratchBytes(): number {
+    return this.#options.space?.scratchBytes ?? Infinity;
+  }
+
   #mergeTables(): void {
     if (this.#merges.isFull || this.#isClosed) return;
-    const count = tablesToMerge(this.#merges.freeOf(this.#tables).map(({ recordBytes }) => recordBytes));
+    const sizes: number[] = [];
+    let spaceBytes = this.#scratchBytes;
+    for (const { summary, recordBytes } of this.#merges.freeOf(this.#tables)) {
+      spaceBytes -= fileBytesOf(summary);
+      if (spaceBytes < 0 || summary.number === this.#shortening) break;
+      sizes.push(recordBytes);
+    }
+    const count = tablesToMerge(sizes);
     if (count === 0) return;
     this.#startMerge(this.#tables.slice(0, count)).catch((error: unknown) => {
       // Where there is no room for it, the next table makes another attempt.
@@ -281,9 +333,13 @@ export class LsmTree {
 
   async #merge(tables: readonly DiskTable[]): Promise<void> {
     const hasOldest = tables.at(-1) === this.#tables.at(-1);
+    const { space } = this.#options;
+    const largeBytes = (space?.reserveBytes ?? Infinity) / 2;
     const table = await this.#write((writer) =>
       mergeTables(tables, writer, (record) => {
         if (this.#isClosed) throw new Closed();
+        if (space !== undefined && writer.bytes > largeBytes && space.headroomBytes < 0)
+          throw new NoRoom('a large compaction must not use the reserve');
         // With the oldest there is nothing that a removed key would have to hide.
         return !((hasOldest && record.isRemoved) || this.#options.isObsolete(record));
       }),
@@ -296,6 +352,113 @@ export class LsmTree {
     });
     for (const { summary } of tables) await this.#files.remove(tableName(summary.number));
     for (const each of tables) each.release();
+    await space?.measure();
+  }
+
+  /** Goes from the oldest table to the newest, because a tombstone can go only after the values that it hides. */
+  async #compactInParts(): Promise<void> {
+    try {
+      for (const { summary } of [...this.#tables].reverse()) {
+        const find = (): DiskTable | undefined => this.#tables.find((each) => each.summary.number === summary.number);
+        this.#shortening = summary.number;
+        while (this.#merges.size > 0) await this.#merges.next();
+        const table = this.#isClosed ? undefined : find();
+        if (table === undefined) continue;
+        const garbage = await estimateGarbage([table], (record) => !this.#isNeeded(record, table));
+        const isWorthIt = garbage.bytes >= GARBAGE_SHARE_MIN * table.recordBytes;
+        for (let rest = find(); rest !== undefined && (isWorthIt || rest.gapBytes > 0); rest = find()) {
+          // Shortening a file with hard links would corrupt the copies.
+          const isShared = await this.#files.isShared(tableName(summary.number));
+          await (rest.gapBytes > 0 && !isShared ? this.#closeGap(rest) : this.#moveTail(rest, isShared));
+        }
+      }
+    } catch (error) {
+      if (!(error instanceof Closed)) throw error;
+    } finally {
+      this.#shortening = undefined;
+    }
+  }
+
+  /** Whether dropping this record of the table could change what a read returns. */
+  #isNeeded(record: RecordSpan, table: DiskTable): boolean {
+    if (this.#isClosed) throw new Closed();
+    if (this.#options.isObsolete(record)) return false;
+    const { key, isRemoved } = record;
+    const hash = fnv1a(key);
+    const own = this.#all.indexOf(table);
+    const isIn = (other: SortedTable): boolean => other.find(key, hash) !== undefined;
+    if (this.#all.some((other, place) => place < own && isIn(other))) return false;
+    return !isRemoved || this.#all.some((other, place) => place > own && isIn(other));
+  }
+
+  /** Moves the needed records of the last blocks to a new table. The old one gets an index without those blocks, at the end of its file. */
+  async #moveTail(table: DiskTable, movesAll: boolean): Promise<void> {
+    const { summary, recordBytes } = table;
+    await this.#options.space?.measure();
+    // The other half of the free space is for the index, unless that is larger.
+    const scratchBytes = this.#scratchBytes;
+    const partBytes = Math.min(scratchBytes, 1.5 * scratchBytes - summary.indexBytes);
+    const isWhole = movesAll || recordBytes + summary.indexBytes <= scratchBytes;
+    if (!isWhole && partBytes < recordBytes / PARTS_MAX) throw new NoRoom('no space for a part of a table');
+    const kept = isWhole ? 0 : Math.min(table.blockHolding(recordBytes - partBytes) + 1, table.blocks - 1);
+    const part = await this.#write((writer) =>
+      copyTail(table, kept, writer, (record) => this.#isNeeded(record, table)),
+    );
+    const parts = part.recordBytes > 0 ? [part] : [];
+    try {
+      const rest = kept > 0 ? await writeIndexAt(this.#files, table, kept, fileBytesOf(summary)) : undefined;
+      await this.#replace(table, rest, parts);
+    } catch (error) {
+      if (error instanceof NoRoom) await Promise.all([this.#discard(part), trimFile(this.#files, summary)]);
+      throw error;
+    }
+    if (parts.length === 0) await this.#discard(part);
+    if (kept === 0) await this.#files.remove(tableName(summary.number));
+    await this.#retire(table);
+  }
+
+  /** Moves the index to the end of the blocks, and frees the rest of the file. */
+  async #closeGap(table: DiskTable): Promise<void> {
+    const { summary, gapBytes, blocks } = table;
+    // The gap includes the former index, which was larger, so the new copy does not reach the one in use.
+    const rest = await writeIndexAt(this.#files, table, blocks, summary.indexAt - gapBytes);
+    await this.#replace(table, rest, []);
+    await this.#retire(table);
+    await trimFile(this.#files, rest);
+  }
+
+  /** Puts the shortened table and its parts in the place of the table. They have no key in common, so their order does not matter. */
+  async #replace(table: DiskTable, rest: TableSummary | undefined, parts: readonly DiskTable[]): Promise<void> {
+    const shortened = rest && new DiskTable(this.#files, rest, this.#caches);
+    const tables = shortened === undefined ? parts : [shortened, ...parts];
+    try {
+      await shortened?.loadIndex();
+      await this.#writeJournal(() =>
+        this.#beginJournal(
+          this.#recent,
+          this.#tables.flatMap((each) => (each === table ? tables : [each])),
+        ),
+      );
+    } catch (error) {
+      shortened?.release();
+      throw error;
+    }
+  }
+
+  /** Waits for the readers of a replaced table, such as a backup: its bytes must not change under them. */
+  async #retire(table: DiskTable): Promise<void> {
+    table.release();
+    await new Promise<void>((resolve) => {
+      this.#stopWaiting = resolve;
+      if (this.#isClosed) resolve();
+      void table.closed.then(resolve);
+    });
+    if (this.#isClosed) throw new Closed();
+  }
+
+  async #discard(table: DiskTable): Promise<void> {
+    table.release();
+    await this.#files.remove(tableName(table.summary.number));
   }
 
   /** From when it returns on, the tree has these tables. */
@@ -313,6 +476,7 @@ export class LsmTree {
     this.#journal = journal;
     this.#hold(recent, tables);
     await before?.remove(this.#files);
+    if (before === undefined && this.#formerJournal !== undefined) await this.#files.remove(this.#formerJournal);
     return journal;
   }
 
@@ -328,10 +492,7 @@ export class LsmTree {
     try {
       await this.#writeJournal(begin);
     } catch (error) {
-      if (error instanceof NoRoom) {
-        table.release();
-        await this.#files.remove(tableName(table.summary.number));
-      }
+      if (error instanceof NoRoom) await this.#discard(table);
       throw error;
     }
   }

@@ -1,8 +1,11 @@
 /**
  * Decides when a tree is compacted to drop its garbage. Compaction by table size alone never does that once writes stop, and
  * deletes add almost no size. Under write load the threshold is high, so that little is rewritten for each byte reclaimed.
+ * On a volume that is filling up, garbage is dropped as soon as it exceeds the space that is left above the reserve.
  */
 import { NoRoom } from '../disk-room.ts';
+import type { TreeSpace } from '../volume.ts';
+import type { Garbage } from './garbage.ts';
 import type { LsmTree } from './lsm-tree.ts';
 
 /** How often the owner calls {@link Reclaimer.tick}. */
@@ -19,11 +22,25 @@ const TOMBSTONES_MIN = 256;
 const BYTES_PER_TOMBSTONE = 4096;
 /** An attempt that fills the disk delays commits, so the next one waits for so many intervals. */
 const INTERVALS_AFTER_NO_ROOM = 12;
+/** Below the reserve, garbage of this share of the reserve is worth a compaction. */
+const RESERVE_SHARE_MIN = 1 / 16;
 
 type Tree = Pick<LsmTree, 'bytes' | 'committedBytes' | 'estimateGarbage' | 'compact'>;
 
+export interface ReclaimerHost {
+  readonly space: TreeSpace;
+  /** Returns whether it freed disk space. */
+  makeRoom(): Promise<boolean>;
+  onStarted(garbageBytes: number): void;
+  onReclaimed(bytes: number): void;
+  onNoRoom(garbageBytes: number): void;
+}
+
 export class Reclaimer {
   readonly #tree: Tree;
+  readonly #host: ReclaimerHost | undefined;
+  /** The tree's committed bytes when `relieve` last looked at it. */
+  #relievedAt = -Infinity;
   /** Of the tree at the last tick. */
   #committedBytes: number;
   /** The tree has not changed since it was last checked while idle. */
@@ -31,13 +48,19 @@ export class Reclaimer {
   #isWorking = false;
   #intervalsToWait = 0;
 
-  constructor(tree: Tree) {
+  constructor(tree: Tree, host?: ReclaimerHost) {
+    this.#host = host;
     this.#tree = tree;
     this.#committedBytes = tree.committedBytes;
   }
 
+  get isWorking(): boolean {
+    return this.#isWorking;
+  }
+
   /** Records have become obsolete without a commit. */
   onObsolete(): void {
+    this.#relievedAt = -Infinity;
     this.#isChecked = false;
   }
 
@@ -50,23 +73,51 @@ export class Reclaimer {
     if (this.#isChecked || this.#isWorking || this.#intervalsToWait > 0) return;
     const isIdle = committed < IDLE_BYTES_MAX;
     this.#isChecked = isIdle;
+    if (isIdle || this.#tree.bytes >= Math.min(WHEN_BUSY.bytes, this.#scarceBytes)) await this.#reclaim(isIdle);
+  }
+
+  /** Like `tick`, for a volume that is filling up. The owner calls it after each measurement of the free space. */
+  async relieve(): Promise<void> {
+    const { bytes, committedBytes } = this.#tree;
+    if (this.#isWorking || this.#intervalsToWait > 0 || bytes < this.#scarceBytes) return;
+    if (committedBytes - this.#relievedAt <= Math.max(0, this.#host?.space.headroomBytes ?? 0) / 8) return;
+    this.#relievedAt = committedBytes;
+    await this.#reclaim(false);
+  }
+
+  /** The garbage that the volume cannot afford. */
+  get #scarceBytes(): number {
+    const space = this.#host?.space;
+    return space === undefined ? Infinity : Math.max(space.headroomBytes, RESERVE_SHARE_MIN * space.reserveBytes);
+  }
+
+  async #reclaim(isIdle: boolean): Promise<void> {
     this.#isWorking = true;
-    try {
-      if (await this.#isWorthCompacting(isIdle)) await this.#tree.compact();
-    } catch (error) {
-      if (!(error instanceof NoRoom)) throw error;
-      this.#isChecked = false;
-      this.#intervalsToWait = INTERVALS_AFTER_NO_ROOM;
-    }
+    const garbage = await this.#tree.estimateGarbage();
+    if (this.#isWorthCompacting(garbage, isIdle)) await this.#compact(garbage.bytes);
     this.#isWorking = false;
   }
 
-  async #isWorthCompacting(isIdle: boolean): Promise<boolean> {
+  async #compact(garbageBytes: number): Promise<void> {
+    const { bytes, committedBytes } = this.#tree;
+    const isScarce = garbageBytes >= this.#scarceBytes;
+    this.#host?.onStarted(garbageBytes);
+    try {
+      await this.#tree.compact(bytes - garbageBytes);
+      this.#host?.onReclaimed(Math.max(0, bytes + this.#tree.committedBytes - committedBytes - this.#tree.bytes));
+    } catch (error) {
+      if (!(error instanceof NoRoom)) throw error;
+      this.onObsolete();
+      if ((await this.#host?.makeRoom()) === true) return;
+      this.#host?.onNoRoom(garbageBytes);
+      this.#intervalsToWait = isScarce ? 1 : INTERVALS_AFTER_NO_ROOM;
+    }
+  }
+
+  #isWorthCompacting(garbage: Garbage, isIdle: boolean): boolean {
     const { bytes } = this.#tree;
-    if (!isIdle && bytes < WHEN_BUSY.bytes) return false;
-    const garbage = await this.#tree.estimateGarbage();
     const threshold = isIdle ? WHEN_IDLE : WHEN_BUSY;
-    if (garbage.bytes >= Math.max(threshold.bytes, threshold.share * bytes)) return true;
+    if (garbage.bytes >= Math.min(this.#scarceBytes, Math.max(threshold.bytes, threshold.share * bytes))) return true;
     return isIdle && garbage.tombstones >= Math.max(TOMBSTONES_MIN, (bytes - garbage.bytes) / BYTES_PER_TOMBSTONE);
   }
 }

@@ -12,7 +12,7 @@ import { u32At } from './block.ts';
 export interface TableSummary {
   /** Of its file. */
   readonly number: number;
-  /** Where the index begins, and the blocks end. */
+  /** Where the index begins. The blocks end there, except while a compaction in parts shortens the table. */
   readonly indexAt: number;
   readonly indexBytes: number;
   readonly indexChecksum: number;
@@ -37,6 +37,10 @@ export const FILTER_AT = 15;
 
 export function tableName(number: number): string {
   return numberedName('table', number);
+}
+
+export function fileBytesOf({ indexAt, indexBytes }: TableSummary): number {
+  return indexAt + indexBytes;
 }
 
 export function writeIndexValue(writer: Writer, position: number, length: number, facts: BlockFacts): void {

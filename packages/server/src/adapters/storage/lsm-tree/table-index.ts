@@ -74,6 +74,23 @@ export class TableIndex {
     return this.#passing.page;
   }
 
+  /** The bytes of an index of only the first `length` blocks, in parts. Throws CorruptRecord. */
+  *prefix(length: number): Generator<Uint8Array, void, void> {
+    const offsets = new Writer();
+    let entries = new Writer();
+    for (let place = 0; place < length; place += PAGE_ENTRIES) {
+      const page = this.passingPageOf(place);
+      const start = this.#directory.starts[place / PAGE_ENTRIES] as number;
+      const count = Math.min(PAGE_ENTRIES, length - place);
+      for (let entry = 0; entry < count; entry += 1) offsets.u32(start + (entry === 0 ? 0 : page.valueEnd(entry - 1)));
+      entries.part(page.bytes, 0, page.valueEnd(count - 1));
+      if ((place / PAGE_ENTRIES + 1) % PAGES_PER_STEP !== 0) continue;
+      yield entries.finish();
+      entries = new Writer();
+    }
+    yield entries.raw(offsets.u32(length).finish()).finish();
+  }
+
   /** Frees the pages. */
   close(): void {
     this.#pages.fill(undefined);

@@ -45,6 +45,11 @@ export class TableWriter {
     return new TableWriter(files, number, await files.make(tableName(number)));
   }
 
+  /** The size of the file so far. */
+  get bytes(): number {
+    return this.#partAt;
+  }
+
   get hasPart(): boolean {
     return this.#part.length >= PART_BYTES;
   }

@@ -17,6 +17,11 @@ export function segmentName(segment: number): string {
   return numberedName('segment', segment);
 }
 
+/** The numbers of the segments among these files, in ascending order. */
+export function segmentsIn(names: readonly string[]): number[] {
+  return names.flatMap((name) => SEGMENT_NAME.exec(name)?.slice(1).map(Number) ?? []).sort((a, b) => a - b);
+}
+
 /** What was noted of the log in another place. */
 export interface KnownLog {
   /** The number that all its segments have. */
@@ -38,8 +43,7 @@ export interface RecoveredLog {
 
 /** Undefined for a directory without a log, where none is known. Throws CorruptRecord or UnknownFormat. */
 export async function recoverLog(files: StorageFiles, known: KnownLog | undefined): Promise<RecoveredLog | undefined> {
-  const names = await files.names();
-  const segments = names.flatMap((name) => SEGMENT_NAME.exec(name)?.slice(1).map(Number) ?? []).sort((a, b) => a - b);
+  const segments = segmentsIn(await files.names());
   const newest = segments.at(-1);
   const directory = files.pathOf('');
   if (newest === undefined) {

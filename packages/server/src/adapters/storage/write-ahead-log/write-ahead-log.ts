@@ -151,6 +151,24 @@ export class WriteAheadLog {
     await removeFree();
   }
 
+  /**
+   * Takes one step towards a log that is little larger than its live records, for a node that is low on disk space. Counts as a commit:
+   * one at a time. Rejects like {@link commit}.
+   */
+  async shrink(): Promise<void> {
+    for (const name of this.#free.splice(0)) await this.#files.remove(name);
+    let fileBytes = 0;
+    for (let segment = this.#oldest; segment <= this.#segment; segment += 1)
+      fileBytes += await this.#files.size(segmentName(segment));
+    if (fileBytes <= 2 * (this.retainedBytes + this.#segmentBytes)) return;
+    const { oldest } = this.#retention();
+    if (oldest > this.#oldest || oldest === this.#segment) return this.#beginSegment(0);
+    do {
+      this.#copiesOldest = true;
+      await this.commit([]);
+    } while (this.#retention().oldest === oldest);
+  }
+
   async close(): Promise<void> {
     await this.#fresh;
     await this.#file?.close();

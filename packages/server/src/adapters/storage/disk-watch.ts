@@ -1,0 +1,149 @@
+/**
+ * Watches the volumes of a data directory, and decides when the node is low on disk space.
+ *
+ * State: whether it is low, and since when a volume has been below its reserve. Invariant: the state ends only well above the reserve,
+ * so that it does not flap.
+ */
+import { existsSync, statSync } from 'node:fs';
+import path from 'node:path';
+import type { Clock, Logger, Metrics } from '@kvorum/common';
+import type { DiskSpace } from '../../core/index.ts';
+import { describeBytes } from '../../core/storage/describe-bytes.ts';
+import { Ballast, START_BYTES } from './ballast.ts';
+import { DiskRoom } from './disk-room.ts';
+import { Volume } from './volume.ts';
+
+const MIB = 1024 * 1024;
+const MEASURE_INTERVAL_MS = 250;
+/** Writes resume with this share of the reserve free above it. */
+const RESUME_SHARE = 1 / 4;
+/** For so long a compaction may be the cause of a shortage, or its cure. Writes are delayed meanwhile, and not refused. */
+const COMPACTION_GRACE_MS = 2000;
+const BALLAST_SHARE = 1 / 2;
+const BALLAST_BYTES_MAX = 32 * MIB;
+/** A volume with more free space gets no ballast yet. */
+const BALLAST_BELOW_BYTES = 4096 * MIB;
+
+interface WatchOptions {
+  readonly clock: Clock;
+  readonly metrics: Metrics;
+  readonly logger?: Logger;
+}
+
+export class DiskWatch implements DiskSpace {
+  readonly log: Volume;
+  readonly state: Volume;
+  readonly room: DiskRoom;
+  isCompacting: () => boolean = () => false;
+  readonly #volumes: readonly Volume[];
+  readonly #ballast: Ballast;
+  readonly #options: WatchOptions;
+  #isLow = false;
+  #belowSinceMs: number | undefined;
+  #timer: NodeJS.Timeout | undefined;
+  #work: Promise<void> | undefined;
+
+  /** `onFull` is told when writes begin to wait for space, and when none does any more. */
+  constructor(directory: string, retryMs: number, onFull: (isFull: boolean) => void, options: WatchOptions) {
+    const byDevice = new Map<number, Volume>();
+    const volumeOf = (part: string): Volume => {
+      const own = path.join(directory, part);
+      const { dev } = statSync(existsSync(own) ? own : directory);
+      if (!byDevice.has(dev)) byDevice.set(dev, new Volume(dev === statSync(directory).dev ? directory : own));
+      return byDevice.get(dev) as Volume;
+    };
+    this.log = volumeOf('log');
+    this.state = volumeOf('state');
+    this.#volumes = [...byDevice.values()];
+    this.#ballast = new Ballast(directory);
+    this.state.heldBytes = () => this.#ballast.bytes;
+    this.room = new DiskRoom(options.clock, retryMs, onFull, () => this.releaseBallast());
+    this.#options = options;
+  }
+
+  get totalBytes(): number {
+    return Math.min(this.log.totalBytes, this.state.totalBytes);
+  }
+
+  get freeBytes(): number {
+    return this.#tightest.freeBytes;
+  }
+
+  get reserveBytes(): number {
+    return this.#tightest.reserveBytes;
+  }
+
+  get isLow(): boolean {
+    return this.#isLow;
+  }
+
+  get #tightest(): Volume {
+    return this.log.headroomBytes < this.state.headroomBytes ? this.log : this.state;
+  }
+
+  async measure(): Promise<void> {
+    await Promise.all(this.#volumes.map((volume) => volume.measure()));
+  }
+
+  /** Returns whether that freed any space. */
+  releaseBallast(): Promise<boolean> {
+    return this.#ballast.release();
+  }
+
+  /** Calls `onMeasured` after each periodic measurement. */
+  async start(onMeasured: () => void): Promise<void> {
+    // Before replay can take the space that this start was given.
+    if (this.state.freeBytes < BALLAST_BELOW_BYTES) await this.#ballast.grow(START_BYTES);
+    await this.#check();
+    this.#timer = setInterval(() => {
+      this.#work ??= this.#check().then(() => {
+        this.#work = undefined;
+        if (this.#timer !== undefined) onMeasured();
+      });
+    }, MEASURE_INTERVAL_MS).unref();
+  }
+
+  async stop(): Promise<void> {
+    clearInterval(this.#timer);
+    this.#timer = undefined;
+    await this.#work;
+  }
+
+  collect(): void {
+    const { metrics } = this.#options;
+    metrics.gauge('disk_low').set(this.#isLow ? 1 : 0);
+    metrics.gauge('disk_reserve_bytes').set(this.reserveBytes);
+  }
+
+  async #check(): Promise<void> {
+    await this.measure();
+    const isLow = this.#shouldBeLow();
+    if (isLow !== this.#isLow) this.#report(isLow);
+    this.#isLow = isLow;
+    const { freeBytes, headroomBytes, reserveBytes } = this.state;
+    const bytes = Math.floor(Math.min(BALLAST_SHARE * reserveBytes, BALLAST_BYTES_MAX));
+    const mayGrow = !isLow && headroomBytes > 0 && freeBytes < BALLAST_BELOW_BYTES;
+    if (mayGrow && this.#ballast.bytes < bytes) await this.#ballast.grow(bytes);
+  }
+
+  #shouldBeLow(): boolean {
+    if (this.room.isFull) return true;
+    const { headroomBytes, reserveBytes } = this.#tightest;
+    const nowMs = this.#options.clock.monotonicMs();
+    this.#belowSinceMs = headroomBytes < 0 ? (this.#belowSinceMs ?? nowMs) : undefined;
+    if (this.#isLow) return headroomBytes < RESUME_SHARE * reserveBytes;
+    if (this.#belowSinceMs === undefined) return false;
+    return !this.isCompacting() || nowMs - this.#belowSinceMs >= COMPACTION_GRACE_MS;
+  }
+
+  #report(isLow: boolean): void {
+    const { directory, freeBytes, reserveBytes } = this.#tightest;
+    const figures = `${describeBytes(freeBytes)} free, the reserve is ${describeBytes(reserveBytes)}`;
+    const { logger } = this.#options;
+    if (isLow) {
+      const effect = 'writes that add data are refused unless a majority of their replicas has space';
+      const remedy = 'delete keys or free disk space, and they resume automatically';
+      logger?.warn(`low disk space in ${directory} (${figures}): ${effect}; ${remedy}`, { event: 'disk.low' });
+    } else logger?.info(`enough disk space in ${directory} again (${figures}): writes resume`, { event: 'disk.ok' });
+  }
+}

@@ -1,0 +1,71 @@
+/**
+ * The free space of one file system, and how it is shared between client writes, compactions and the reserve.
+ *
+ * State: the last measurement, less the WAL bytes written since. Invariant: the reserve is at most a tenth of the volume.
+ */
+import { statfs } from 'node:fs/promises';
+
+const MIB = 1024 * 1024;
+const RESERVE_SHARE_MAX = 1 / 10;
+/** A large volume that mostly holds other things needs no more than this, plus room to copy the index of the largest table. */
+const RESERVE_BYTES = 512 * MIB;
+const RESERVE_SHARE_OF_DATA = 1 / 16;
+
+/** What a tree knows of its volume. */
+export interface TreeSpace {
+  readonly reserveBytes: number;
+  /** The free space above the reserve; negative below it. */
+  readonly headroomBytes: number;
+  /** What one compaction may write. */
+  readonly scratchBytes: number;
+  measure(): Promise<void>;
+}
+
+export class Volume implements TreeSpace {
+  readonly directory: string;
+  /** Both are Infinity on a file system that reports no size. */
+  totalBytes = Infinity;
+  #freeBytes = Infinity;
+  /** All that was ever charged. */
+  #chargedBytes = 0;
+  /** The size of the trees on this volume. */
+  dataBytes: () => number = () => 0;
+  /** Space that the node holds and can give back at any time. */
+  heldBytes: () => number = () => 0;
+
+  constructor(directory: string) {
+    this.directory = directory;
+  }
+
+  get freeBytes(): number {
+    return Math.max(0, this.#freeBytes - this.#chargedBytes);
+  }
+
+  get reserveBytes(): number {
+    const needed = RESERVE_BYTES + RESERVE_SHARE_OF_DATA * this.dataBytes();
+    return Math.floor(Math.min(RESERVE_SHARE_MAX * this.totalBytes, needed));
+  }
+
+  get headroomBytes(): number {
+    return this.freeBytes - this.reserveBytes;
+  }
+
+  get scratchBytes(): number {
+    return Math.max(this.headroomBytes, Math.min(this.freeBytes, this.reserveBytes)) / 2;
+  }
+
+  /** Counts a write that is too frequent to be followed by a measurement. */
+  charge(bytes: number): void {
+    this.#chargedBytes += bytes;
+  }
+
+  /** Keeps the last figures if the directory cannot be read; the probes report that. */
+  async measure(): Promise<void> {
+    const [chargedBytes, heldBytes] = [this.#chargedBytes, this.heldBytes()];
+    const stats = await statfs(this.directory).catch(() => undefined);
+    if (stats === undefined || stats.blocks === 0) return;
+    this.totalBytes = stats.blocks * stats.bsize;
+    // What was charged during the call may be missing from its result, and stays deducted.
+    this.#freeBytes = stats.bavail * stats.bsize + Math.max(heldBytes, this.heldBytes()) + chargedBytes;
+  }
+}

@@ -1,0 +1,186 @@
+/**
+ * Keeps client writes out of the disk reserve. It decides before a write is proposed, so applying an entry never depends on local space.
+ *
+ * 1. Writes that add no data always pass, and so does everything for the metadata group.
+ * 2. A growing write is refused while a member is low on space and the others are no majority.
+ * 3. A leader that is low hands over if the others are a majority, and refuses otherwise.
+ * 4. A growing write is delayed as `busy` while writes that are not on disk yet would use up the space above the reserve.
+ * 5. A write is refused only after a quorum has confirmed the leader, and only if the group has not seen it before. So `not-applied`
+ *    also holds for earlier attempts.
+ *
+ * State: the peers' last reports, and the bytes of the growing writes that were admitted and that have completed.
+ */
+import type { ExecuteRequest, GroupId, GroupReply, GroupRequest, Layout, NodeId } from '@kvorum/common';
+import { clusterVersionOf, DISK_REFUSAL, METADATA_GROUP, nodeName } from '@kvorum/common';
+import type { PeerMessageOf } from '../peer-protocol.ts';
+import { refusal } from '../replies.ts';
+import type { Flusher } from '../replication/flusher.ts';
+import type { GroupReplica, Waiter } from '../replication/group-replica.ts';
+import { growingCommands } from '../state/growing-commands.ts';
+import { describeBytes } from '../storage/describe-bytes.ts';
+import type { DiskSpace } from '../storage/storage-ports.ts';
+
+type SpaceReport = PeerMessageOf<'disk-space'>;
+
+export interface DiskGuardHost {
+  readonly self: NodeId;
+  readonly space: DiskSpace | undefined;
+  readonly replicas: ReadonlyMap<GroupId, GroupReplica>;
+  readonly flusher: Pick<Flusher, 'unwrittenBytes' | 'flushAll' | 'trimLogs'>;
+  layout(): Layout;
+  isAlive(peer: NodeId): boolean;
+  /** Whether the peer could take over as leader. A node that is low on space says that it could not. */
+  isAvailable(peer: NodeId): boolean;
+  send(to: NodeId, report: SpaceReport): void;
+}
+
+/** More than any writer can use up between two measurements. A node with so much to spare checks and reports nothing. */
+const AMPLE_BYTES = 2 ** 30;
+/** Writes in flight may take this share of the reserve, so that the measured space does cross the reserve. */
+const OVERDRAFT_SHARE = 1 / 4;
+/** A write is stored in the WAL and in a table. */
+const COPIES = 2;
+/** A report counts for so many heartbeat rounds. */
+const REPORT_ROUNDS = 10;
+
+export class DiskGuard {
+  readonly #host: DiskGuardHost;
+  readonly #reports = new Map<NodeId, { report: SpaceReport; completedBytes: number; roundsLeft: number }>();
+  #admittedBytes = 0;
+  #completedBytes = 0;
+  #isAmple = false;
+  #wasLow = false;
+  #isFlushing = false;
+
+  constructor(host: DiskGuardHost) {
+    this.#host = host;
+  }
+
+  get isLow(): boolean {
+    return this.#host.space?.isLow === true;
+  }
+
+  /** Rule 3. */
+  shouldHandOver({ members, protocol }: GroupReplica): boolean {
+    if (!this.isLow || protocol.traits.leader !== 'one') return false;
+    return isMajority(
+      members,
+      (node) => node !== this.#host.self && this.#host.isAvailable(node) && !this.#isLow(node),
+    );
+  }
+
+  submit(replica: GroupReplica, request: GroupRequest, waiter: Waiter): void {
+    const isWatched = !this.#isAmple || this.isLow || this.#reports.size > 0;
+    if (!isWatched || this.#host.space === undefined || request.type !== 'execute' || request.group === METADATA_GROUP)
+      return replica.submit(request, waiter);
+    if (growingCommands(request.commands).next().done === true) return replica.submit(request, waiter);
+    const low = this.#blockingMembers(replica);
+    if (low.length > 0) return this.#refuse(replica, request, this.#refusalFor(low, request.group), waiter);
+    if (!this.#hasSpace(replica)) {
+      this.#flush();
+      return waiter.reply(refusal('busy', `group ${request.group} is nearly out of disk space; retry later`));
+    }
+    const { weight } = request.commands;
+    this.#admittedBytes += weight;
+    replica.submit(request, {
+      reply: (reply) => {
+        this.#completedBytes += weight;
+        waiter.reply(reply);
+      },
+    });
+  }
+
+  onReport(from: NodeId, report: SpaceReport): void {
+    this.#reports.set(from, { report, completedBytes: this.#completedBytes, roundsLeft: REPORT_ROUNDS });
+  }
+
+  onHeartbeatRound(): void {
+    for (const [peer, entry] of this.#reports) if ((entry.roundsLeft -= 1) < 0) this.#reports.delete(peer);
+    const { isLow } = this;
+    const spareBytes = this.#spareBytes;
+    // A log may date from a release that kept more of it.
+    if (isLow && !this.#wasLow) this.#host.flusher.trimLogs();
+    this.#wasLow = isLow;
+    this.#isAmple = spareBytes >= AMPLE_BYTES;
+    if (this.#isAmple) return;
+    if (spareBytes === 0 && !isLow) this.#flush();
+    if (clusterVersionOf(this.#host.layout()) < 3) return;
+    const peers = new Set([...this.#host.replicas.values()].flatMap(({ members }) => members));
+    peers.delete(this.#host.self);
+    for (const peer of peers) this.#host.send(peer, { type: 'disk-space', isLow, spareBytes });
+  }
+
+  /** What this node can still take, beyond what it has applied. */
+  get #spareBytes(): number {
+    const { space, flusher } = this.#host;
+    if (space === undefined) return Infinity;
+    const { freeBytes, reserveBytes, isLow } = space;
+    if (isLow || freeBytes < reserveBytes) return 0;
+    return Math.max(0, Math.floor(freeBytes - (1 - OVERDRAFT_SHARE) * reserveBytes - flusher.unwrittenBytes));
+  }
+
+  #isLow(node: NodeId): boolean {
+    return node === this.#host.self ? this.isLow : this.#reports.get(node)?.report.isLow === true;
+  }
+
+  #isUp(node: NodeId): boolean {
+    return node === this.#host.self || this.#host.isAlive(node);
+  }
+
+  /** Rules 2 and 3: the members whose disks stop growing writes; empty if none does. */
+  #blockingMembers(replica: GroupReplica): NodeId[] {
+    const { members } = replica;
+    const canGoOn = this.isLow
+      ? this.shouldHandOver(replica)
+      : isMajority(members, (node) => this.#isUp(node) && !this.#isLow(node));
+    return canGoOn ? [] : members.filter((node) => this.#isLow(node));
+  }
+
+  /** Rule 4. Every member may lead groups and admit writes at the same time, so each takes only its share of the space. */
+  #hasSpace({ members }: GroupReplica): boolean {
+    const fits = (spareBytes: number, completedBytes: number): boolean =>
+      COPIES * members.length * (this.#admittedBytes - completedBytes) < spareBytes;
+    const isShort = (node: NodeId): boolean => {
+      const entry = this.#reports.get(node);
+      return entry !== undefined && !fits(entry.report.spareBytes, entry.completedBytes);
+    };
+    if (!fits(this.#spareBytes, this.#completedBytes)) return false;
+    return !members.some(isShort) || isMajority(members, (node) => this.#isUp(node) && !isShort(node));
+  }
+
+  /** Rule 5. */
+  #refuse(replica: GroupReplica, request: ExecuteRequest, refused: GroupReply, waiter: Waiter): void {
+    if (replica.applied?.isRepeat === undefined) return waiter.reply(refused);
+    const reply = (confirmation: GroupReply): void => {
+      if (confirmation.type === 'refused') waiter.reply(confirmation);
+      else if (replica.applied?.isRepeat?.(request) === true) replica.submit(request, waiter);
+      else waiter.reply(refused);
+    };
+    replica.submit({ type: 'revision', group: request.group, atLeast: 0 }, { reply });
+  }
+
+  /** Clients of every release know `too-large`. They do not retry it, and they split a batch, so that its deletes succeed. */
+  #refusalFor(low: readonly NodeId[], group: GroupId): GroupReply {
+    const { self, space } = this.#host;
+    const describe = (node: NodeId): string =>
+      node === self && space !== undefined
+        ? `${nodeName(node)} (${describeBytes(space.freeBytes)} free, the reserve is ${describeBytes(space.reserveBytes)})`
+        : nodeName(node);
+    const disks = `${low.length === 1 ? 'the disk of' : 'the disks of'} ${low.map(describe).join(' and ')}`;
+    return refusal(
+      'too-large',
+      `${DISK_REFUSAL}: ${disks} ${low.length === 1 ? 'is' : 'are'} full, so group ${group} takes no writes that add data; ` +
+        'delete keys or free disk space, and writes resume automatically',
+    );
+  }
+
+  #flush(): void {
+    if (this.#isFlushing) return;
+    this.#isFlushing = true;
+    this.#host.flusher.flushAll(() => (this.#isFlushing = false));
+  }
+}
+
+function isMajority(members: readonly NodeId[], counts: (node: NodeId) => boolean): boolean {
+  return 2 * members.filter(counts).length > members.length;
+}
