@@ -5,6 +5,7 @@
 import type { GroupId, Layout, NodeId } from '@kvorum/common';
 import type { Client, GroupState, GroupView, NodeStatus } from '@kvorum/client';
 import { askNode, viewGroups } from '@kvorum/client';
+import { viewRisks } from './cluster/risks.ts';
 import type { VersionView } from './version-view.ts';
 import { viewVersions } from './version-view.ts';
 
@@ -27,6 +28,8 @@ export interface ClusterView {
   readonly versions: VersionView;
   readonly nodes: readonly NodeView[];
   readonly groups: readonly GroupView[];
+  /** The failures that the cluster would not survive or heal. */
+  readonly warnings: readonly string[];
 }
 
 export interface AskOptions {
@@ -54,7 +57,14 @@ export async function viewCluster(client: Client, layout: Layout, options: AskOp
     layout,
     answers.flatMap(({ status }) => status ?? []),
   );
-  return { clusterId: layout.clusterId, epoch: layout.epoch, versions, nodes, groups };
+  return {
+    clusterId: layout.clusterId,
+    epoch: layout.epoch,
+    versions,
+    nodes,
+    groups,
+    warnings: viewRisks(layout, answers, groups),
+  };
 }
 
 /** How many groups have a leader, or serve without one. */

@@ -145,7 +145,7 @@ function linesOf(result: ShownByLines, paint: Paint): string[] {
 }
 
 export function statusLines(
-  { clusterId, epoch, versions, nodes, groups }: ClusterView,
+  { clusterId, epoch, versions, nodes, groups, warnings }: ClusterView,
   paint: Paint,
   moreRows: readonly string[][] = [],
 ): string[] {
@@ -168,6 +168,7 @@ export function statusLines(
     ...versionRows(versions),
     ...(restore === undefined ? [] : restoreRows(restore)),
     ...moreRows,
+    ...warnings.map((warning) => ['warning', paint('yellow', warning)]),
   ]);
   return [...facts, ...groupTroubles(groups).map((trouble) => paint('red', trouble))];
 }

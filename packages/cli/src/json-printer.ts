@@ -90,7 +90,7 @@ export function resultToJson(result: Result): Record<string, unknown> {
       return { command: 'where', ...bytesToJson('key', result.key), hash: hexHash(hash), group, members, leader };
     }
     case 'status': {
-      const { clusterId, epoch, versions, nodes, groups } = result.view;
+      const { clusterId, epoch, versions, nodes, groups, warnings } = result.view;
       const up = nodes.filter((node) => node.status !== undefined).length;
       const withLeader = countLed(groups);
       return {
@@ -101,6 +101,7 @@ export function resultToJson(result: Result): Record<string, unknown> {
         nodes: { up, total: nodes.length },
         groups: { withLeader, total: groups.length },
         troubles: groupTroubles(groups),
+        warnings,
         ...versions,
         restore: viewRestore(groups),
       };

@@ -311,6 +311,7 @@ describe('--json', () => {
       nodes: { up: 3, total: 3 },
       groups: { withLeader: 3, total: 3 },
       troubles: [],
+      warnings: [],
     });
     expect(await json(client, ['where', 'a'])).toMatchObject({ hash: '3c2569b2', group: 1, leader: 1 });
     expect(await json(client, ['nodes'])).toMatchObject({ nodes: [{ id: 1, leads: [0, 1, 2] }, { id: 2 }, { id: 3 }] });

@@ -55,7 +55,7 @@ function warnings(nodes: readonly NodePlan[], moves: readonly GroupMove[]): stri
   return found;
 }
 
-export function recoveryLines({ clusterId, lost, groups }: RecoveryPlan): string[] {
+export function recoveryLines({ clusterId, lost, groups, spares = [] }: RecoveryPlan): string[] {
   const rows = groups.map(({ group, from, to, revision }) => {
     const ofKeys = revision === undefined ? 'ALL KEYS: no replica survives' : `writes after revision ${revision}`;
     return [String(group), names(from), names(to), group === METADATA_GROUP ? 'recent changes of the layout' : ofKeys];
@@ -64,6 +64,7 @@ export function recoveryLines({ clusterId, lost, groups }: RecoveryPlan): string
     `Plan: recover ${counted(groups.length, 'group')} of cluster ${clusterId} without a quorum`,
     '',
     ...lost.map(({ id, address }) => `${nodeName(id)} at ${address} does not answer, and is removed permanently.`),
+    ...spares.map((address) => `The spare at ${address} becomes a member.`),
     '',
     ...alignColumns([['GROUP', 'MEMBERS', 'RESTARTS ON', 'MAY BE LOST'], ...rows]),
     '',

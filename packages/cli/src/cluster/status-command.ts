@@ -21,10 +21,17 @@ interface Placement {
   /** The size of the smallest group. */
   readonly replication: number;
   readonly members: readonly Member[];
-  readonly spares: readonly { readonly address: string; readonly zone?: string | undefined }[];
+  readonly spares: readonly Outsider[];
+  /** The former members that still run and are no spares. */
+  readonly removed: readonly Outsider[];
   readonly change: ChangeProgress;
   /** The groups that `recover` has restarted. */
   readonly recovered: readonly GroupId[];
+}
+
+interface Outsider {
+  readonly address: string;
+  readonly zone?: string | undefined;
 }
 
 interface Member extends Pick<NodeLayout, 'id' | 'zone' | 'leaving'> {
@@ -77,12 +84,16 @@ function placementOf(layout: Layout, { nodes }: ClusterView, change: ChangeProgr
       leaders: leads.length,
     };
   });
-  const spares = new Map(nodes.flatMap(({ status }) => status?.spares ?? []).map((spare) => [spare.address, spare]));
-  for (const { address, up } of members) if (up) spares.delete(address);
+  const outsiders = (kind: 'spares' | 'removed'): Outsider[] => {
+    const found = new Map(nodes.flatMap(({ status }) => status?.[kind] ?? []).map((node) => [node.address, node]));
+    for (const { address, up } of members) if (up) found.delete(address);
+    return [...found.values()];
+  };
   return {
     replication: Math.min(...layout.groups.map((group) => group.members.length)),
     members,
-    spares: [...spares.values()],
+    spares: outsiders('spares'),
+    removed: outsiders('removed'),
     change,
     recovered: layout.groups.flatMap(({ id, recovery }) => (recovery === undefined ? [] : id)),
   };
@@ -103,7 +114,7 @@ function placementRows({ replication, change, recovered }: Placement, paint: Pai
   return rows;
 }
 
-function nodesTable({ members, spares }: Placement, paint: Paint): string[] {
+function nodesTable({ members, spares, removed }: Placement, paint: Paint): string[] {
   const stateOf = ({ up, leaving, trouble }: Member): string => {
     const notes = [leaving && leavingText[leaving], trouble].flatMap((note) => (note ? paint('yellow', note) : []));
     return [up ? paint('green', 'up') : paint('red', 'down'), ...notes].join(', ');
@@ -119,5 +130,6 @@ function nodesTable({ members, spares }: Placement, paint: Paint): string[] {
       stateOf(each),
     ]),
     ...spares.map(({ address, zone = '-' }) => ['-', address, zone, '-', '-', 'spare']),
+    ...removed.map(({ address, zone = '-' }) => ['-', address, zone, '-', '-', 'removed, can be stopped']),
   ]);
 }

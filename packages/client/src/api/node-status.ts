@@ -58,6 +58,7 @@ export interface NodeStatus {
   readonly clusterId: string;
   /** The address that the node advertises, as "HOST:PORT". */
   readonly address: string;
+  /** `forming`, `spare`, `member`, `removed` or `stopping`. */
   readonly state: string;
   /** The epoch of the node's layout. */
   readonly epoch: number;
@@ -81,6 +82,10 @@ export interface NodeStatus {
   readonly diskFull?: boolean;
   /** The spares that this member knows to be waiting. Absent before 0.2.0. */
   readonly spares?: readonly { readonly address: string; readonly zone: string | undefined }[];
+  /** The removed nodes that still run and are no spares, as far as this member knows. Absent before 0.3.0. */
+  readonly removed?: readonly { readonly address: string; readonly zone: string | undefined }[];
+  /** During a change: the time since this member last got a layout or a part of a snapshot. Absent before 0.3.0. */
+  readonly changeIdleMs?: number;
   /** Absent before 0.2.0. */
   readonly security?: SecurityStatus;
   readonly groups: readonly GroupStatus[];
@@ -117,12 +122,9 @@ export function parseNodeStatus(json: string): NodeStatus | undefined {
       .map((node) => number(node['id'])),
     diskStalled: parsed['diskStalled'] === true,
     ...(parsed['diskFull'] === true && { diskFull: true }),
-    ...(Array.isArray(parsed['spares']) && {
-      spares: records(parsed['spares']).map((spare) => ({
-        address: text(spare['address']),
-        zone: text(spare['zone']) || undefined,
-      })),
-    }),
+    ...(Array.isArray(parsed['spares']) && { spares: records(parsed['spares']).map(outsider) }),
+    ...(Array.isArray(parsed['removed']) && { removed: records(parsed['removed']).map(outsider) }),
+    ...numbersAt(parsed, ['changeIdleMs']),
     ...(isRecord(parsed['security']) && { security: securityStatus(parsed['security']) }),
     groups: records(parsed['groups']).map((group) => ({
       group: number(group['group']),
@@ -140,6 +142,10 @@ export function parseNodeStatus(json: string): NodeStatus | undefined {
     })),
     raw: parsed,
   };
+}
+
+function outsider(node: Record<string, unknown>): { address: string; zone: string | undefined } {
+  return { address: text(node['address']), zone: text(node['zone']) || undefined };
 }
 
 function securityStatus(security: Record<string, unknown>): SecurityStatus {

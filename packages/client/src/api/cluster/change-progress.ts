@@ -4,6 +4,7 @@
 import type { GroupLayout, Layout, Move, NodeId } from '@kvorum/common';
 import { METADATA_GROUP, nodeName } from '@kvorum/common';
 import type { ChangeProgress, MoveProgress } from './cluster.ts';
+import { stallBlocker } from './stall-blocker.ts';
 import type { Survey } from './survey.ts';
 
 /** A cancelled change has no goal, but its moves still have to end. */
@@ -15,7 +16,7 @@ export function describeProgress(survey: Survey): ChangeProgress {
   const { layout } = survey;
   const inProgress = isChanging(layout);
   const moves = layout.groups.flatMap((group) => (group.move ? describeMove(survey, group, group.move) : []));
-  const blockedBy = inProgress ? changeBlocker(survey, moves) : undefined;
+  const blockedBy = inProgress ? (changeBlocker(survey, moves) ?? stallBlocker(survey)) : undefined;
   return { inProgress, moves, blockedBy, failure: layout.failure };
 }
 

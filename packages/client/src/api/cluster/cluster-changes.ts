@@ -7,7 +7,7 @@ import { formatAddress, KvorumError, METADATA_GROUP, nodeName } from '@kvorum/co
 import { warnOfUnknownOptions } from '../unknown-options.ts';
 import { awaitChange } from './await-change.ts';
 import { canStop } from './can-stop.ts';
-import { describePlan } from './change-plan.ts';
+import { describePlan, hasNode } from './change-plan.ts';
 import { describeProgress, quorumBlocker } from './change-progress.ts';
 import type { ClusterChanges, ClusterOptions, RecoveryPlan } from './cluster.ts';
 import { fencingIntactGroups } from './recovery-fence.ts';
@@ -55,8 +55,9 @@ export function clusterChanges(contextOf: (options: ClusterOptions) => Promise<C
       const context = await contextOf(options);
       const survivors = await survey(context, LOST_AFTER_MS);
       const plan = requireLoss(survivors);
-      await submitChange(context, survivors, recoveryChange(survivors, plan), true);
-      return plan;
+      const planned = await submitChange(context, survivors, recoveryChange(survivors, plan), true);
+      const added = planned.nodes.filter(({ id }) => !hasNode(survivors.layout, id));
+      return added.length === 0 ? plan : { ...plan, spares: added.map(({ address }) => formatAddress(address)) };
     },
 
     async recover(confirmed, options = {}) {

@@ -96,6 +96,8 @@ export interface RecoveryPlan {
   readonly lost: readonly { readonly id: NodeId; readonly address: string }[];
   /** The groups without a quorum. */
   readonly groups: readonly GroupRecoveryPlan[];
+  /** The addresses of the waiting spares that become members, so that the replication factor stays. Absent if there are none. */
+  readonly spares?: readonly string[];
 }
 
 /** Why some groups have no caught-up majority without a node. */
