@@ -71,7 +71,7 @@ const PLAN = [
       'stood-still',
     ),
   },
-  { scenario: 'chaos-elastic', seeds: 16, 'require-operations': 4000 },
+  { scenario: 'chaos-elastic', seeds: 16, 'require-operations': 4000, 'require-counts': ['returns after a removal'] },
   { scenario: 'chaos-coordination', seeds: 12, 'require-counts': COORDINATION_EVENTS },
   { scenario: 'chaos-coordination', protocol: 'raft', seeds: 2 },
   { scenario: 'chaos-coordination', protocol: 'multi-paxos', seeds: 2 },

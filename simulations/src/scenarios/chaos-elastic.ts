@@ -33,13 +33,12 @@ import {
   shrunkLimits,
   SILENCE_MS,
 } from './chaos.ts';
-import { isLearner } from './crashes.ts';
 import { everyLevel, judgeLevels } from './levels.ts';
+import { awaitLearnt, cutOneLink, leaveAndReturn } from './outages.ts';
 
 const PROCESSES = 6;
 /** The replication factor at the end of a run. */
 const REPLICATION = 3;
-const LEARNT_MS_MAX = 15_000;
 const FULL_DISK_REPORT_MS = 2000;
 const losses = ['permanent-loss', 'permanent-loss', 'wiped-disk', 'torn-write', 'bit-flip', 'stale-data'] as const;
 
@@ -47,7 +46,7 @@ export const chaosElastic: Scenario = {
   ...elastic,
   name: 'chaos-elastic',
   summary:
-    'nodes are added, drained and lost, and changes are cancelled, amid all other faults and reads at every level',
+    'nodes are added, drained, lost and repaired, removed ones return, and changes are cancelled, amid all other faults and reads at every level',
   nodes: 3,
   seconds: 30,
   mixed: true,
@@ -86,6 +85,7 @@ export const chaosElastic: Scenario = {
       world.runFor(random.int(200, 2000));
       if (random.chance(0.8)) endSomeFaults(run);
       world.runFor(random.int(0, 1500));
+      if (random.chance(0.15) && !hasLoss(run, victim)) random.pick([cutOneLink, leaveAndReturn, leaveAndReturn])(run);
     }
 
     run.heal();
@@ -121,15 +121,18 @@ function lostNodes({ world, roster }: Run): NodeId[] {
     .map(({ id }) => id);
 }
 
+/** Whether the cluster has not got over the last loss of data. A damaged node that is outside could still be added. */
+function hasLoss(run: Run, victim: ProcessId): boolean {
+  const { world } = run;
+  return lostNodes(run).length > 0 || world.disk(victim).tearsOnce || world.up.some((up) => world.disk(up).damaged);
+}
+
 /** Makes a member lose data, unless the cluster has not got over the last loss yet. Returns the victim. */
 export function loseData(run: Run, last: ProcessId): ProcessId {
   const { world, roster, nemesis, random } = run;
   const loss = random.pick(losses);
   const [victim = last, witness = last] = random.shuffle(roster.members);
-  // A damaged node that is outside could still be added.
-  const hasLost =
-    lostNodes(run).length > 0 || world.disk(last).tearsOnce || world.up.some((up) => world.disk(up).damaged);
-  if (hasLost || world.sound.length <= REPLICATION + 1) return last;
+  if (hasLoss(run, last) || world.sound.length <= REPLICATION + 1) return last;
   if (loss === 'permanent-loss') nemesis.lose(victim);
   else if (loss === 'wiped-disk') nemesis.wipe(victim, witness);
   else if (loss === 'torn-write') nemesis.tearWrite(victim);
@@ -156,8 +159,7 @@ function restartStale(run: Run, victim: ProcessId): void {
   world.runFor(SILENCE_MS);
   world.start(victim);
   world.runFor(SILENCE_MS);
-  const hasLearnt = (): boolean => run.roster.isOutside(victim) || !isLearner(run, victim);
-  run.require(world.runUntil(hasLearnt, LEARNT_MS_MAX, 50), 'no progress of a node with a stale data directory');
+  awaitLearnt(run, victim);
 }
 
 /** Lets the cluster heal itself where it has enough nodes, then does the rest as an operator would. */

@@ -41,7 +41,7 @@ const furtherBugs = [
     bounds: { losses: 1 },
     wrong: 'A learner does not wait for the answers of all others.',
     edits: [
-      { at: 'Learner.#highest', find: 'this.#answers.size < this.#others.length', replace: 'this.#answers.size < 1' },
+      { at: 'Learner.#highest', find: 'this.#answers.size < this.#answersMin', replace: 'this.#answers.size < 1' },
       {
         at: 'Learner.#highest',
         find: 'whole.length < this.#majority',

@@ -256,6 +256,7 @@ function nextLayout({ mutator, layout, group }: Target): Layout {
     groups: layout.groups.map((each) => (each.id === group ? { ...each, ...fields } : each)),
     nodeIds: layout.nodeIds ?? { founders: 3, last: 3 },
     goal: { rebalance: true, replication: 3 },
+    ...(mutator.oneIn(2) && { removed: [{ instance: 'other', reason: 'dead' } as const] }),
   };
 }
 

@@ -1,7 +1,7 @@
 /**
  * Real servers grow, shrink, heal and recover, driven by `kvorum cluster` or by nobody.
  */
-import { rmSync, statfsSync, writeFileSync } from 'node:fs';
+import { readdirSync, readFileSync, rmSync, statfsSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { expect, it } from 'vitest';
 import { testBench } from './support/bench.ts';
@@ -11,8 +11,10 @@ import { smallDisk } from './support/disks.ts';
 import type { Server } from './support/elastic-cluster.ts';
 import { ElasticCluster, WAIT_MS_MAX } from './support/elastic-cluster.ts';
 import { growAndShrink } from './support/grow-and-shrink.ts';
+import { Release } from './support/release.ts';
 
 const MIB = 2 ** 20;
+const SECRET = 'a value that only members may keep';
 
 it('goes from 1 to 3 to 6 to 3 nodes under load, with kills during moves, and keeps no founder', async () => {
   const cluster = new ElasticCluster(testBench());
@@ -45,11 +47,31 @@ it('survives the loss of two of three nodes with a spare, and gives a removed no
   await expect(client.put('without', 'a quorum', { timeoutMs: 1000 })).rejects.toThrow();
 
   third.restart();
-  await first.settledOn([second, third, spare]);
-  await expectNoVote(first);
+  // The first node is a spare now, and replaces the second one under a new id.
+  expect((await third.settledOn([first, third, spare])).nodes.map(({ id }) => id)).not.toContain(1);
   await expectBulk(client);
-  // The second node has no replacement, because a former member does not volunteer.
-  await third.settledOn([second, third, spare]);
+});
+
+it('erases the values from the files of a drained node, and shows it as removed', async () => {
+  const cluster = new ElasticCluster(testBench());
+  const founder = await cluster.foundAlone();
+  const spare = await cluster.spare(founder);
+  const client = await cluster.connect(founder);
+  await client.put('key', SECRET);
+  await founder.change('add', spare.address);
+  await founder.change('drain', 'n1');
+  await founder.process.logged(/the replicas of this node are erased/);
+  expect(filesWith(founder.directory, SECRET)).toEqual([]);
+  expect(filesWith(spare.directory, SECRET)).not.toEqual([]);
+  expect(await (await fetch(`http://${founder.address}/readyz`)).text()).toMatch(/has been removed/);
+  await until('the removed node in the status', WAIT_MS_MAX, async () =>
+    new RegExp(`${founder.address} .* removed`).test((await spare.admin('status')).output),
+  );
+  await founder.kill();
+  founder.restart();
+  await founder.process.address();
+  await spare.change('add', founder.address);
+  expect(await client.get('key')).toMatchObject({ text: SECRET });
 });
 
 it('recovers from a lost majority, and gives the lost nodes no vote when they return together', async () => {
@@ -57,7 +79,7 @@ it('recovers from a lost majority, and gives the lost nodes no vote when they re
   const [first, second, survivor] = await cluster.foundThree();
   const client = await cluster.connect(survivor);
   const expectBulk = await writeBulk(client, 1);
-  const before = await client.put('key', 'before');
+  const before = await client.put('key', SECRET);
   // This waits until every replica has applied the writes.
   expect(await client.verify()).toMatchObject({ differing: 0 });
   const { clusterId } = await survivor.layout();
@@ -88,6 +110,12 @@ it('recovers from a lost majority, and gives the lost nodes no vote when they re
   for (const lost of [first, second]) {
     await lost.settledOn([survivor]);
     await expectNoVote(lost);
+    await lost.process.logged(/the replicas of this node are erased/);
+    expect(new Set(filesWith(lost.directory, SECRET).map((file) => file.split(path.sep)[0]))).toEqual(
+      new Set(['removed-1']),
+    );
+    const inspected = await Release.current.kvorum('server', 'inspect', path.join(lost.directory, 'removed-1'));
+    expect(inspected.status, inspected.output).toBe(0);
   }
   expect(await (await cluster.connect(first)).get('key')).toMatchObject({ text: 'after' });
 });
@@ -120,6 +148,18 @@ it('rolls an add back when the disk of the target fills up, and repeats it once 
   await expectBulk(client);
   expect(await client.verify()).toMatchObject({ differing: 0 });
 });
+
+/** Relative paths. */
+function filesWith(directory: string, text: string): string[] {
+  return readdirSync(directory, { recursive: true, encoding: 'utf8' }).filter((name) => {
+    try {
+      return readFileSync(path.join(directory, name)).includes(text);
+    } catch {
+      // It is a directory, or the server has removed it meanwhile.
+      return false;
+    }
+  });
+}
 
 async function expectNoVote(server: Server): Promise<void> {
   const { groups } = await server.process.status();

@@ -20,14 +20,15 @@ const LOG_LINES_SHOWN = 40;
 
 export class Server {
   readonly address: string;
+  readonly directory: string;
   /** The process that was started last. */
   process: ServerProcess;
   readonly #launch: (release: Release) => ServerProcess;
 
   constructor(bench: Bench, port: number, flags: readonly string[], release: Release) {
     this.address = `127.0.0.1:${port}`;
-    this.#launch = ({ server }) =>
-      bench.startScript(server, '-p', `${port}`, '--data-dir', bench.directory(`node-${port}`), ...flags);
+    this.directory = bench.directory(`node-${port}`);
+    this.#launch = ({ server }) => bench.startScript(server, '-p', `${port}`, '--data-dir', this.directory, ...flags);
     this.process = this.#launch(release);
   }
 
