@@ -37,7 +37,7 @@ export const string = scalar<string>(
 );
 
 export const base64: Schema<Uint8Array> = {
-  json: { type: 'string', contentEncoding: 'base64' },
+  json: { type: 'string', format: 'byte' },
   parse(value, where) {
     const bytes = typeof value === 'string' ? Buffer.from(value, 'base64') : undefined;
     // Buffer.from skips whatever is not base64.

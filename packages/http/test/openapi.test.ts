@@ -19,7 +19,7 @@ interface Operation {
   readonly responses: Record<string, { readonly headers?: object; readonly content?: Content }>;
 }
 
-const ajv = new Ajv2020({ formats: { int32: true, int64: true } });
+const ajv = new Ajv2020({ formats: { byte: true, int32: true, int64: true } });
 const validator = new Validator();
 /** As `operationId status`. */
 const seen = new Set<string>();
