@@ -50,6 +50,7 @@ export * from './number-map.ts';
 export * from './layout/placement.ts';
 export * from './layout/planner.ts';
 export * from './ports.ts';
+export * from './receipts.ts';
 export * from './settings.ts';
 export * from './smoothed-time.ts';
 export * from './timings.ts';

@@ -86,6 +86,8 @@ export const defaultLimits = {
   deferredReadsPerNodeMax: 32_768,
   /** Partly received frames of all clients. Beyond this, the server closes the sender that has been silent for the longest. */
   unfinishedFrameBytesMax: 64 * 1024 * 1024,
+  /** Progress that renews the timeout of an unfinished client frame or HTTP upload. A slower sender is disconnected. */
+  transferBytesMin: 16 * 1024,
   /** Size of a JSON body in the HTTP API. */
   httpJsonBytesMax: 4 * 1024 * 1024,
   /** Large request bodies that the HTTP API of a node holds, and likewise its large unread replies. Further ones get HTTP status 503. */

@@ -57,6 +57,11 @@ export interface PeerHandlers {
   onLinked(peer: NodeId): void;
   /** The link is lost, and nothing listens where the peer did: its process has ended. Adapters that cannot tell never call it. */
   onEnded(peer: NodeId): void;
+  /**
+   * Bulk data is moving over the link, so heartbeats may be queued behind it. `inbound`: bytes of the peer have arrived.
+   * `outbound`: the peer has confirmed that bytes of this node have. @internal
+   */
+  onProgress?(peer: NodeId, direction: 'inbound' | 'outbound'): void;
   /** The peer refuses this process because it knows another one with the same node id. */
   onDuplicate?(peer: NodeId, evidence: string): void;
 }
@@ -65,7 +70,7 @@ export interface PeerHandlers {
  * Frames between the nodes of one cluster. Delivery is best effort: a frame may be lost, repeated or overtaken, and is
  * never changed. The adapter proves cluster and node id before it hands over a frame, connects and reconnects by itself.
  *
- * A link over which nothing comes for `peerSilenceRoundsMax` heartbeat rounds, while something is sent in each, is given up, though no error was seen, and
+ * A link over which no byte comes for `peerSilenceRoundsMax` heartbeat rounds, while something is sent in each, is given up, though no error was seen, and
  * made again: frames get through both ways within three times as long. For a peer that does not read, frames of at most
  * `peerBacklogBytesMax` are kept, and the one that goes over it; those after them are dropped and counted in
  * `peer_frames_dropped_total`, until it reads again.
@@ -102,12 +107,19 @@ export interface Connection {
   send(frame: Uint8Array): void;
   /** Bytes handed to `send` that have not left yet. */
   backlogBytes(): number;
+  /** Tells the client that its requests are waiting for a slow link between nodes. @internal */
+  reportDelay?(): void;
   close(reason: string): void;
 }
 
 export interface ConnectionHandlers {
   onOpen(): void;
   onFrame(frame: Uint8Array): void;
+  /**
+   * The connection has advanced without completing a frame: a stage of the handshake has ended, or part of a frame has reached either
+   * end. `isDelayed`: the server has called `reportDelay` instead. @internal
+   */
+  onProgress?(isDelayed: boolean): void;
   /** Called once, after an error, a refusal or a close of either side; nothing is called afterwards. `code`: of a refusal that has one. */
   onClose(reason: string, code?: ErrorCode): void;
 }

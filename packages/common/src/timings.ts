@@ -9,7 +9,7 @@ export const defaultTimings = {
   electionTimeoutMs: 100,
   /** Added to the length of a round when a peer was suspected too early, and taken off again after calm rounds. */
   suspicionStepMs: 20,
-  /** The longest that a round may become, as a multiple of `heartbeatRoundMs`: nodes whose answers take longer do not serve. */
+  /** A round may grow to this multiple of `heartbeatRoundMs`, or to `electionTimeoutMs`. Nodes with a longer round trip do not serve. */
   suspicionFactorMax: 10,
   calmRounds: 100,
   /** A link to a peer over which nothing comes for so long is given up and made again; heartbeats are far denser. */
@@ -17,8 +17,8 @@ export const defaultTimings = {
   /** A link that broke is made again after so long: soon, then after longer and longer pauses. */
   redialMsMin: 50,
   redialMsMax: 1000,
-  /** Counted from when the host name is resolved. */
-  handshakeTimeoutMs: 1000,
+  /** For each stage of a peer's handshake, which takes up to two round trips. Counted from when the host name is resolved. */
+  handshakeTimeoutMs: 2000,
   /** A node that does not answer for so long loses its place to another process that has its data directory, or a copy of it. */
   claimAnswerMsMax: 2000,
   /** For so long a node at a new address keeps asking at its former one while that refuses connections. */
@@ -85,7 +85,7 @@ export const defaultTimings = {
   httpHeartbeatMs: 15_000,
   /** A client that has not sent its first frame by then is closed. */
   firstFrameTimeoutMs: 10_000,
-  /** A client frame must be complete this long after its first byte. */
+  /** An unfinished client frame must be completed, or grow by `transferBytesMin`, within this time. */
   frameTimeoutMs: 10_000,
   /** A deferred read is refused as `busy` after this time, well before its client gives up the attempt. */
   readWaitMsMax: 500,
@@ -103,6 +103,7 @@ export const defaultTimings = {
   checkInRetryMs: 200,
   formingCheckInMs: 50,
   spareCheckInMs: 2000,
+  /** For each stage of a request to another server: the handshakes, and the reply. */
   checkInAnswerMsMax: 2000,
   /** A write for which the disk had no room is tried again. */
   fullDiskRetryMs: 500,
@@ -124,3 +125,28 @@ export const defaultTimings = {
 };
 
 export type Timings = { readonly [Name in keyof typeof defaultTimings]: number };
+
+/** The longest round trip between nodes that the timings allow. @internal */
+export function roundTripMsMax({ suspicionFactorMax, heartbeatRoundMs, electionTimeoutMs }: Timings): number {
+  return Math.max(suspicionFactorMax * heartbeatRoundMs, electionTimeoutMs);
+}
+
+/** The timings of a server with these flags. Those that wait for another node grow with the longest round trip. @internal */
+export function timingsFor(heartbeatRoundMs: number, electionTimeoutMs: number): Timings {
+  const timings = { ...defaultTimings, heartbeatRoundMs, electionTimeoutMs };
+  const longestMs = roundTripMsMax(timings);
+  const factor = Math.max(1, longestMs / roundTripMsMax(defaultTimings));
+  for (const name of [
+    'handshakeTimeoutMs',
+    'claimAnswerMsMax',
+    'checkInAnswerMsMax',
+    'changeAnswerMsMax',
+    'watchStartMsMax',
+  ] as const)
+    timings[name] = Math.ceil(factor * timings[name]);
+  // The TLS handshake and the request take two round trips after the connection is accepted.
+  timings.headersTimeoutMs = Math.max(timings.headersTimeoutMs, 3 * longestMs);
+  timings.firstFrameTimeoutMs = Math.max(timings.firstFrameTimeoutMs, 2 * longestMs);
+  timings.peerSilenceRoundsMax = Math.max(timings.peerSilenceRoundsMax, Math.ceil((2 * longestMs) / heartbeatRoundMs));
+  return timings;
+}

@@ -24,12 +24,16 @@ export interface MessageEmitter {
 
 const OPEN = 1;
 
-/** Must be called in the turn in which the WebSocket opens. `isDialler`: this end dialled. `afterCallback` is `queueMicrotask`. @internal */
+/**
+ * Must be called in the turn in which the WebSocket opens. `isDialler`: this end dialled. `afterCallback` is `queueMicrotask`.
+ * `onRead` is called after the messages of each chunk, with its size and whether it ends within a message. @internal
+ */
 export function shortcutWholeMessages(
   socket: MessageEmitter,
   stream: ChunkStream,
   isDialler: boolean,
   afterCallback: (callback: () => void) => void,
+  onRead?: (bytes: number, isPartial: boolean) => void,
 ): void {
   const meter = new FrameMeter();
   const push = stream.push.bind(stream);
@@ -40,6 +44,7 @@ export function shortcutWholeMessages(
     meter.feed(chunk);
     isUnchecked = true;
     afterCallback(onChecked);
+    onRead?.(chunk.length, meter.unfinishedBytes > 0);
   });
   stream.push = (chunk) => {
     const isNext = stream.readableFlowing === true && stream.readableLength === 0 && meter.unfinishedBytes === 0;
@@ -47,6 +52,7 @@ export function shortcutWholeMessages(
     const start = messageStartIn(chunk, !isDialler);
     if (start === 0) return push(chunk);
     socket.emit('message', chunk.subarray(start), true);
+    onRead?.(chunk.length, false);
     return true;
   };
 }

@@ -6,7 +6,7 @@
  * Motivala, "SWIM", DSN 2002, section 4.3).
  *
  * Place in the data path: beside it; the node sends what `startRound` asks for and hands the replies of `endRound` to the
- * leader elections. Invariant: a peer is suspected exactly if it did not answer
+ * leader elections. Invariant: a peer is suspected exactly if it did not answer, and its link moved no bulk data,
  * within the last rounds, as many as are allowed, and not since.
  */
 import type { NodeId } from '@kvorum/common';
@@ -52,6 +52,8 @@ export class FailureDetector {
   readonly #suspects = new Set<NodeId>();
   /** For how many rounds each peer has not answered. */
   readonly #silentRounds = new Map<NodeId, number>();
+  /** When each peer last answered, or its link made progress. */
+  readonly #heardMs = new Map<NodeId, number>();
 
   constructor(peers: readonly NodeId[], options: FailureDetectorOptions) {
     this.#peers = peers;
@@ -65,6 +67,7 @@ export class FailureDetector {
       if (peers.includes(former) || distant.includes(former)) continue;
       this.#suspects.delete(former);
       this.#silentRounds.delete(former);
+      this.#heardMs.delete(former);
       this.#roundTrips.forget(former);
     }
     this.#peers = peers;
@@ -107,9 +110,22 @@ export class FailureDetector {
   /** A peer answered a request of `round`. Returns true when that ends a suspicion. */
   onReply(from: NodeId, round: number, nowMs: number): boolean {
     const isMeasured = this.#roundTrips.onAnswer(from, round, nowMs);
+    this.#heardMs.set(from, nowMs);
     if (round === this.#round) this.#alive.add(from);
     if (!this.#suspects.delete(from)) return false;
     if (isMeasured && round !== this.#round) this.#late.add(from);
+    return true;
+  }
+
+  /** Bulk data is moving over the link to the peer, which counts as an answer. Returns true when that ends a suspicion. @internal */
+  onProgress(from: NodeId, nowMs: number): boolean {
+    const gapMs = nowMs - (this.#heardMs.get(from) ?? -Infinity);
+    this.#heardMs.set(from, nowMs);
+    this.#alive.add(from);
+    this.need(from);
+    if (!this.#suspects.delete(from)) return false;
+    // A slow link delivers in bursts, such as TLS records, and a round must span the gap between two.
+    this.#roundTrips.note(from, gapMs);
     return true;
   }
 

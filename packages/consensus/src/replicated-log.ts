@@ -82,6 +82,8 @@ export type Input<T extends LogTypes> =
       readonly replies: ReadonlyMap<NodeId, T['heartbeat']>;
       /** This replica's disk does not finish its writes: another one should lead. */
       readonly stalled?: boolean;
+      /** The peers whose messages, in either direction, may still be queued on a slow link. Nothing is resent to them. @internal */
+      readonly delayed?: ReadonlySet<NodeId> | undefined;
     }
   /**
    * Ask this member to lead in this replica's place, if this replica leads and that member has all of the log but for what is on

@@ -37,7 +37,11 @@ export class RoundTrips {
 
   /** Returns whether the answer may tell how long the way is. */
   onAnswer(from: NodeId, round: number, nowMs: number): boolean {
-    const tookMs = nowMs - (this.#startedMs.get(round) ?? -Infinity);
+    return this.note(from, nowMs - (this.#startedMs.get(round) ?? -Infinity));
+  }
+
+  /** Takes a sample. Returns false if it is too long to count. */
+  note(from: NodeId, tookMs: number): boolean {
     if (tookMs > this.#msMax) return false;
     let peer = this.#byPeer.get(from);
     if (peer === undefined) this.#byPeer.set(from, (peer = { usual: new SmoothedTime(0), fastestMs: Infinity }));

@@ -12,6 +12,7 @@ import {
   isWildcard,
   MetricsRegistry,
   settingsWith,
+  timingsFor,
   useNativeCrc32,
 } from '@kvorum/common';
 import { claimDirectory } from './adapters/storage/data-directory.ts';
@@ -64,7 +65,7 @@ import { describeFailure, describeStorageFailure } from './start-failure.ts';
 const { heartbeatRoundMs, electionTimeoutMs, deadAfterMs = defaultTimings.deadAfterMs } = flags;
 const settings = settingsWith({
   limits: { clientConnectionsMax: flags.connectionsMax },
-  timings: { heartbeatRoundMs, electionTimeoutMs, deadAfterMs },
+  timings: { ...timingsFor(heartbeatRoundMs, electionTimeoutMs), deadAfterMs },
 });
 const terminal = process.stderr.isTTY;
 const writer = createLogger({

@@ -47,7 +47,7 @@ function smallestLimits(random: RandomStream): Limits {
   const retainedBytesMax = random.int(1, 2000);
   const smallest: Omit<
     Limits,
-    'clientConnectionsMax' | 'pendingConnectionsMax' | 'unfinishedFrameBytesMax' | `http${string}`
+    'clientConnectionsMax' | 'pendingConnectionsMax' | 'unfinishedFrameBytesMax' | 'transferBytesMin' | `http${string}`
   > = {
     keyBytesMax,
     valueBytesMax,

@@ -21,6 +21,8 @@ export class CatchUp {
   #received: Entry[] = [];
   /** Whether a request has been sent in this heartbeat round. */
   #hasAsked = false;
+  /** The node that was asked last. */
+  #source: NodeId = 0;
   #rounds = 0;
 
   constructor(state: ReplicaState, outbox: Outbox<ChainTypes>, partBytesMax: number) {
@@ -29,8 +31,9 @@ export class CatchUp {
     this.#partBytesMax = partBytesMax;
   }
 
-  /** `ahead` are the nodes that report a later configuration. They are asked in turn. */
-  onHeartbeatRound(ahead: readonly NodeId[]): void {
+  /** `ahead` are the nodes that report a later configuration. They are asked in turn, unless the last reply may still be in flight. */
+  onHeartbeatRound(ahead: readonly NodeId[], delayed?: ReadonlySet<NodeId>): void {
+    if (delayed?.has(this.#source) === true) return;
     this.#rounds += 1;
     this.#hasAsked = false;
     const next = ahead[this.#rounds % ahead.length];
@@ -41,6 +44,11 @@ export class CatchUp {
   onAhead(node: NodeId): void {
     if (this.#hasAsked) return;
     this.#hasAsked = true;
+    this.#ask(node);
+  }
+
+  #ask(node: NodeId): void {
+    this.#source = node;
     this.#outbox.send(node, { type: 'catch-up', from: this.#nextIndex() });
   }
 
@@ -76,12 +84,13 @@ export class CatchUp {
     if (known < 0 || known >= entries.length) return undefined;
     for (const entry of entries.slice(known)) this.#received.push(entry);
     if (isLast) return this.#received.splice(0);
-    this.#outbox.send(node, { type: 'catch-up', from: this.#nextIndex() });
+    this.#ask(node);
     return undefined;
   }
 
   /** The replica has entered a configuration, by whatever way. */
   reset(): void {
+    this.#source = 0;
     this.#received = [];
   }
 

@@ -226,7 +226,10 @@ export class ConfigurationChain implements ReplicatedLog<ChainTypes>, Reconfigur
     else if (input.type === 'snapshot-installed') this.#onSnapshot(input.index, input.proof);
     else if (input.type === 'heartbeat-round') {
       const ahead = [...input.replies].filter(([, { configuration = 0 }]) => this.#canCatchUpTo(configuration));
-      this.#catchUp.onHeartbeatRound(ahead.map(([node]) => node));
+      this.#catchUp.onHeartbeatRound(
+        ahead.map(([node]) => node),
+        input.delayed,
+      );
     }
   }
 

@@ -152,16 +152,17 @@ export class Follower {
   }
 
   /** Repeats what may have been lost, and notices from the leader's heartbeat that the end of a burst was. */
-  onHeartbeatRound(replies: ReadonlyMap<NodeId, GroupHeartbeat>): void {
+  onHeartbeatRound(replies: ReadonlyMap<NodeId, GroupHeartbeat>, delayed?: ReadonlySet<NodeId>): void {
     const state = this.#state;
     if (this.#recovering) {
       mark('recovering');
-      for (const member of this.#others) this.#ask(member);
+      for (const member of this.#others) if (delayed?.has(member) !== true) this.#ask(member);
       return;
     }
     const leader = replies.get(state.promisedBallot.node);
     if (leader === undefined) return;
     this.#learnDecided({ ballot: leader.ballot, decidedIndex: leader.leadingDecidedIndex });
+    if (delayed?.has(state.promisedBallot.node) === true) return;
     const behind = sameBallot(leader.ballot, state.promisedBallot) && leader.leadingDecidedIndex > state.decidedIndex;
     if (behind && this.#behindAt === state.log.length) {
       mark('left-behind-round');

@@ -24,6 +24,9 @@ import type { PersistReceipt, SequencePaxosTypes } from './types.ts';
 
 type MessageOf<T extends Message['type']> = Extract<Message, { type: T }>;
 
+/** Sending more than this twice costs a slow link more time than waiting for a stall does. */
+const LARGE_SYNC_BYTES = 64 * 1024;
+
 /** A member's promise, as far as its suffix has arrived. */
 interface Promised {
   readonly acceptedBallot: Ballot;
@@ -50,6 +53,8 @@ type Progress =
       /** acceptedIndex at the last round, and for how many rounds it has stood still with accepts unanswered. */
       acceptedAtRound: number;
       stalledRounds: number;
+      /** It lacked more than `LARGE_SYNC_BYTES`, and has not answered the accept-sync yet. */
+      isLargeSyncInFlight: boolean;
     };
 
 type Phase =
@@ -264,6 +269,7 @@ export class Leader {
       inFlight: [to],
       acceptedAtRound: 0,
       stalledRounds: 0,
+      isLargeSyncInFlight: !log.endsWithin(from, LARGE_SYNC_BYTES),
     });
   }
 
@@ -311,6 +317,7 @@ export class Leader {
     if (!sameBallot(message.ballot, this.ballot) || member?.stage !== 'accepting') return;
     // The log only grows within a ballot, so no member can have accepted more.
     if (message.acceptedIndex > this.#state.log.length) return;
+    member.isLargeSyncInFlight = false;
     member.acceptedIndex = Math.max(member.acceptedIndex, message.acceptedIndex);
     member.sentIndex = Math.max(member.sentIndex, member.acceptedIndex);
     while ((member.inFlight[0] ?? Infinity) <= member.acceptedIndex) member.inFlight.shift();
@@ -335,6 +342,13 @@ export class Leader {
   }
 
   onPrepareRequest(from: NodeId): void {
+    const member = this.#member(from);
+    // The request has probably crossed the accept-sync. If that is lost instead, the member stalls and is prepared then.
+    if (member?.stage === 'accepting' && member.isLargeSyncInFlight) return;
+    this.#prepareAgain(from);
+  }
+
+  #prepareAgain(from: NodeId): void {
     if (this.#phase.type === 'accepting' && this.#phase.progress.has(from)) {
       this.#phase.progress.set(from, { stage: 'preparing' });
     }
@@ -352,10 +366,11 @@ export class Leader {
     for (const member of this.#others) this.#outbox.sendAfterPersist(member, this.#prepare());
   }
 
-  /** Repeats what may have been lost since the last heartbeat round. */
-  onHeartbeatRound(): void {
+  /** Repeats what may have been lost since the last heartbeat round, except over links where it may still be queued. */
+  onHeartbeatRound(delayed?: ReadonlySet<NodeId>): void {
     if (this.#phase.type === 'preparing') {
       for (const member of this.#others) {
+        if (delayed?.has(member) === true) continue;
         const promise = this.#phase.promises.get(member);
         if (promise !== undefined && isComplete(promise)) continue;
         this.#outbox.sendAfterPersist(member, this.#prepare(promise && endOf(promise)));
@@ -363,9 +378,10 @@ export class Leader {
       return;
     }
     for (const [member, progress] of this.#phase.progress) {
+      if (delayed?.has(member) === true) continue;
       if (progress.stage === 'accepting' && !isStalled(progress, this.#limits.stalledAcceptRoundsMax)) continue;
       if (progress.stage === 'accepting') mark('replicate-stalled');
-      this.onPrepareRequest(member);
+      this.#prepareAgain(member);
     }
     if (this.#reads.onHeartbeatRound()) mark('read-round-repeated');
   }
@@ -397,7 +413,7 @@ export class Leader {
     const { log, decidedIndex } = this.#state;
     if (progress.sentIndex < log.compactedIndex) {
       mark('replicate-below-log');
-      return this.onPrepareRequest(member);
+      return this.#prepareAgain(member);
     }
     while (progress.sentIndex < log.length && progress.inFlight.length < this.#limits.acceptsInFlightMax) {
       const from = progress.sentIndex;

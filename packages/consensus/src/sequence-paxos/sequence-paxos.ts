@@ -232,7 +232,7 @@ export class SequencePaxos implements ReplicatedLog<SequencePaxosTypes> {
         if (this.#isHeartbeatPlausible(input.from, input.heartbeat)) this.#election.onNews(input.heartbeat);
         return;
       case 'heartbeat-round':
-        this.#onHeartbeatRound(input.replies, input.stalled ?? false);
+        this.#onHeartbeatRound(input.replies, input.stalled ?? false, input.delayed);
         return;
       case 'transfer-leader':
         if (this.#role.kind === 'leader') this.#role.transferTo(input.to);
@@ -369,14 +369,19 @@ export class SequencePaxos implements ReplicatedLog<SequencePaxosTypes> {
     this.#role.onSnapshotInstalled();
   }
 
-  #onHeartbeatRound(answers: ReadonlyMap<NodeId, GroupHeartbeat>, stalled: boolean): void {
+  #onHeartbeatRound(
+    answers: ReadonlyMap<NodeId, GroupHeartbeat>,
+    stalled: boolean,
+    delayed?: ReadonlySet<NodeId>,
+  ): void {
     const replies = new Map<NodeId, GroupHeartbeat>();
     for (const [from, answer] of answers) if (this.#isHeartbeatPlausible(from, answer)) replies.set(from, answer);
     const hadFollowers = this.#election.hasFollowers;
     this.#election.onHeartbeatRound(replies, stalled || this.#learner !== undefined || !this.#isVoter);
     if (this.#learner !== undefined) this.#ask(this.#learner);
     if (this.#role.kind === 'leader') this.#role.setNewcomers(this.#newcomers);
-    this.#role.onHeartbeatRound(replies);
+    if (this.#role.kind === 'leader') this.#role.onHeartbeatRound(delayed);
+    else this.#role.onHeartbeatRound(replies, delayed);
     if (this.#role.kind === 'leader') {
       if (hadFollowers && !this.#election.hasFollowers) this.#role.onQuorumLost();
       if (!this.#election.elected) this.#becomeFollower();

@@ -94,7 +94,7 @@ export abstract class TermLeader {
   protected abstract mayDecide(index: number): boolean;
 
   /** Looks for a majority, and repeats what may have been lost. */
-  onHeartbeatRound(replies: ReadonlyMap<NodeId, TermHeartbeat>): void {
+  onHeartbeatRound(replies: ReadonlyMap<NodeId, TermHeartbeat>, delayed?: ReadonlySet<NodeId>): void {
     const hadQuorum = this.hasQuorum;
     this.#roundsWithoutQuorum = replies.size + 1 >= this.#majority ? 0 : this.#roundsWithoutQuorum + 1;
     if (hadQuorum && !this.hasQuorum) {
@@ -102,6 +102,7 @@ export abstract class TermLeader {
       this.parts.outbox.emit({ type: 'quorum-lost', term: this.term });
     }
     for (const [member, progress] of this.#progress) {
+      if (delayed?.has(member) === true) continue;
       progress.onRound(this.parts.limits.stalledAcceptRoundsMax);
       const known = replies.get(member)?.decidedIndex;
       if (known !== undefined && progress.inFlight === 0) progress.decidedSent = known;

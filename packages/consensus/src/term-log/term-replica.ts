@@ -153,7 +153,7 @@ export abstract class TermReplica<
         if (this.#isKnownOrNear(input.from, input.heartbeat.term)) this.#onHeartbeat(input.from, input.heartbeat);
         return;
       case 'heartbeat-round':
-        this.#onHeartbeatRound(input.replies, input.stalled ?? false);
+        this.#onHeartbeatRound(input.replies, input.stalled ?? false, input.delayed);
         return;
       case 'transfer-leader':
         if (this.role.kind === 'leader') this.role.transferTo(input.to);
@@ -252,11 +252,15 @@ export abstract class TermReplica<
     this.#leader = leader.term;
   }
 
-  #onHeartbeatRound(answered: ReadonlyMap<NodeId, TermHeartbeat>, stalled: boolean): void {
+  #onHeartbeatRound(
+    answered: ReadonlyMap<NodeId, TermHeartbeat>,
+    stalled: boolean,
+    delayed?: ReadonlySet<NodeId>,
+  ): void {
     const replies = new Map([...answered].filter(([from, { term }]) => this.#isKnownOrNear(from, term)));
     for (const [from, heartbeat] of replies) this.#onHeartbeat(from, heartbeat);
     if (this.role.kind === 'leader') {
-      this.role.onHeartbeatRound(replies);
+      this.role.onHeartbeatRound(replies, delayed);
       // With a stalled disk it would hold everyone up.
       if (stalled) this.role.askMostMatched(replies.keys());
       if (this.isCutOff(this.role) || stalled) this.#follow();

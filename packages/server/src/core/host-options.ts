@@ -54,6 +54,8 @@ export interface HostOptions {
   readonly onLearnt: (groups: readonly GroupId[]) => void;
   /** A peer knows another process with this node's id. */
   readonly onDuplicate: (evidence: string) => void;
+  /** In this heartbeat round, requests have waited for a slow link to a peer. */
+  readonly onDelayed?: () => void;
   /** No peer answers heartbeats. The cluster may have replaced this node. */
   readonly onAlone: () => void;
   /** This node's decided log diverges from the leader's. */

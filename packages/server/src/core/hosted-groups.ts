@@ -62,6 +62,8 @@ export class HostedGroups {
   readonly #learning: LearnerGroups;
   readonly #readBudgets: PeerReadBudgets;
   #isDiskStalled = false;
+  /** Whether requests have waited for a slow link in this heartbeat round. */
+  #hasDelayedRequests = false;
   #lastRoundMs: number;
 
   /** Reads the logs and states of the groups. Throws CorruptRecord, UnknownFormat or UnknownProtocol if one is unusable. */
@@ -132,6 +134,7 @@ export class HostedGroups {
       send,
       incarnationOf: (node: NodeId) => heartbeats.incarnationOf(node),
       isAlive: (node: NodeId) => !this.suspects(node),
+      isDelayed: (node: NodeId) => heartbeats.slowLinks.isDelayed(node),
     };
     this.#readBudgets = new PeerReadBudgets(ports.transport, settings.limits);
     this.router = new Router({
@@ -151,6 +154,7 @@ export class HostedGroups {
         measures.forwards[reason].add(1);
         heartbeats.need(to);
       },
+      onDelayed: () => (this.#hasDelayedRequests = true),
       onRedirect: (reason) => measures.redirects[reason].add(1),
     });
 
@@ -411,6 +415,7 @@ export class HostedGroups {
       onFrame: (from, frame) => this.#dispatcher.onFrame(from, frame),
       onLinked: (peer) => this.#heartbeats.onLinked(peer),
       onEnded: (peer) => this.#heartbeats.onEnded(peer),
+      onProgress: (peer, direction) => this.#heartbeats.onProgress(peer, direction),
       onDuplicate: (peer, evidence) => this.#options.onDuplicate(`${nodeName(peer)} reports that ${evidence}`),
     });
   }
@@ -430,13 +435,23 @@ export class HostedGroups {
     const roundSeconds = (nowMs - this.#lastRoundMs) / 1000;
     this.#lastRoundMs = nowMs;
     const byGroup = answersByGroup(replies);
+    const { slowLinks } = this.#heartbeats;
+    const { delayed } = slowLinks;
+    this.#hasDelayedRequests = false;
     this.fitness.onHeartbeatRound(byGroup, nowMs);
     for (const [group, replica] of this.replicas) {
       if (replica.leader === 0) this.#options.measures.leaderless.add(roundSeconds);
-      replica.onHeartbeatRound(byGroup.get(group) ?? new Map(), stalled, nowMs);
+      let answers = byGroup.get(group) ?? new Map<NodeId, Uint8Array>();
+      if (delayed.size > 0) {
+        const { members, leader, term } = replica;
+        this.#hasDelayedRequests ||= leader === this.self && !slowLinks.hasPromptMajority(members, answers);
+        answers = slowLinks.withoutFloodedLeader(term.node, members, answers);
+      }
+      replica.onHeartbeatRound(answers, stalled, nowMs, delayed);
     }
     this.#balancer.onHeartbeatRound();
     this.router.onHeartbeatRound();
+    if (this.#hasDelayedRequests) this.#options.onDelayed?.();
     this.#sender.onHeartbeatRound();
     this.#receiver.onHeartbeatRound();
     this.exports.onHeartbeatRound();

@@ -381,6 +381,7 @@ export class NodeCore {
         // After a decided move, the peer is merely behind. The former process stops when it learns the layout.
         if (!this.#claim.hasMoved) this.#onDuplicate(evidence);
       },
+      onDelayed: () => this.#gateway.reportDelay(),
       onAlone: () => this.#joiner.startIfIdle(),
       onForgotten: (witness, count) => this.#recovery.onStaleData(groups, witness, count),
       onLearnt: (done) => this.#recovery.onCaughtUp(groups, done),

@@ -62,6 +62,7 @@ export function connectLocally(node: LocalEndpoint, credential: Credential, hand
     isEncrypted: credential.type !== 'anonymous',
     send: (frame) => pipe.send(frame),
     backlogBytes: () => pipe.bytes,
+    reportDelay: () => handlers.onProgress?.(true),
     close,
   });
   setImmediate(() => {

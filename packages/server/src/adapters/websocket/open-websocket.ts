@@ -21,13 +21,15 @@ interface Handshake {
   readonly headers?: Record<string, string>;
   /** Default: none; the caller closes the socket. */
   readonly timeoutMs?: number;
+  /** The TLS handshake has ended. */
+  readonly onSecured?: () => void;
   /** Undefined on an open node. */
   readonly tls: Pick<NodeTls, 'dial'> | undefined;
 }
 
 /** Throws if the address cannot be part of a URL. */
 export function openWebSocket(address: Address, handshake: Handshake): WebSocket {
-  const { path, subprotocols, headers = {}, timeoutMs, tls } = handshake;
+  const { path, subprotocols, headers = {}, timeoutMs, onSecured, tls } = handshake;
   let timer: NodeJS.Timeout | undefined;
   const startTimer = (): void => {
     if (timeoutMs === undefined || timer !== undefined) return;
@@ -46,6 +48,7 @@ export function openWebSocket(address: Address, handshake: Handshake): WebSocket
     const onOpen = (stream: Socket): void => {
       // The TLS handshake must not use up the time of the WebSocket handshake.
       timer?.refresh();
+      onSecured?.();
       done(null, stream);
     };
     abortDial = tls?.dial(address, { lookup: timedLookup, onOpen, onError: done });

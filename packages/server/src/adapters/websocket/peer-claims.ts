@@ -14,6 +14,7 @@ import type { PeerIdentity } from './peer-handshake.ts';
 /** Close codes from 4000 on belong to the application (RFC 6455, section 7.4.2). */
 export const DUPLICATE_NODE = 4409;
 
+const PING = 'claim';
 const SUPERSEDED_MAX = 16;
 const CLOSE_REASON_BYTES_MAX = 123;
 
@@ -25,6 +26,8 @@ export class PeerClaims {
   /** The run of the process that has sent frames last, and those before it. */
   #activeRun: string | undefined;
   #superseded: readonly string[] = [];
+  /** The timeouts of the pings in flight. */
+  readonly #timers = new Set<NodeJS.Timeout>();
 
   constructor(node: NodeId, answerMsMax: number) {
     this.#node = node;
@@ -34,6 +37,11 @@ export class PeerClaims {
   /** The address that the connected process advertises. */
   get address(): Address | undefined {
     return this.#holder?.socket.readyState === WebSocket.OPEN ? this.#holder.peer.address : undefined;
+  }
+
+  /** Bulk data is moving over the holder's link, and a ping or its pong may be queued behind it. */
+  onProgress(): void {
+    for (const timer of this.#timers) timer.refresh();
   }
 
   isHeldBy(peer: PeerIdentity): boolean {
@@ -48,7 +56,7 @@ export class PeerClaims {
     if (peer.run !== undefined && this.#superseded.includes(peer.run)) return done(`it was superseded by ${where}`);
     if (holder.socket.readyState !== WebSocket.OPEN || this.isHeldBy(peer)) return done(undefined);
     socket.pause();
-    ping(holder.socket, this.#answerMsMax, (isAlive) => {
+    ping(holder.socket, this.#answerMsMax, this.#timers, (isAlive) => {
       socket.resume();
       if (isAlive) done(`${where} still answers`);
       else if (this.#holder === holder) done(undefined);
@@ -77,19 +85,28 @@ function processOf({ run, address }: PeerIdentity): string {
   return run ?? formatAddress(address);
 }
 
-/** Only a pong counts: frames may have been waiting in a buffer since their sender ended. */
-function ping(socket: WebSocket, timeoutMs: number, done: (isAlive: boolean) => void): void {
+/** Only the pong to this ping counts: frames and receipts may have been waiting in a buffer since their sender ended. */
+function ping(
+  socket: WebSocket,
+  timeoutMs: number,
+  timers: Set<NodeJS.Timeout>,
+  done: (isAlive: boolean) => void,
+): void {
   let isSettled = false;
   const settle = (isAlive: boolean): void => {
     if (isSettled) return;
     isSettled = true;
     clearTimeout(timer);
+    timers.delete(timer);
     socket.off('pong', onPong).off('close', onSilence);
     done(isAlive);
   };
-  const onPong = (): void => settle(true);
+  const onPong = (payload: Buffer): void => {
+    if (payload.toString() === PING) settle(true);
+  };
   const onSilence = (): void => settle(false);
   // A pong that arrived while this process was busy is read first.
   const timer = setTimeout(() => setImmediate(onSilence), timeoutMs).unref();
-  socket.on('pong', onPong).on('close', onSilence).ping();
+  timers.add(timer);
+  socket.on('pong', onPong).on('close', onSilence).ping(PING);
 }

@@ -1,5 +1,5 @@
 /**
- * Bounds the memory of client frames that have arrived in part: each has a deadline, and all share a budget.
+ * Bounds the memory of client frames that have arrived in part: each has a deadline that progress renews, and all share a budget.
  *
  * State: the senders with an unfinished frame, the longest silent first. Invariant: their bytes total at most `unfinishedFrameBytesMax`.
  */
@@ -12,7 +12,9 @@ export interface FrameSender {
 
 interface Unfinished {
   bytes: number;
-  readonly cancelDeadline: CancelTimer;
+  /** Its size when the deadline was set. */
+  renewedAtBytes: number;
+  cancelDeadline: CancelTimer;
 }
 
 export class UnfinishedFrames {
@@ -34,7 +36,16 @@ export class UnfinishedFrames {
 
   /** The sender's current frame has grown to `bytes`. */
   grow(sender: FrameSender, bytes: number): void {
-    const frame = this.#senders.get(sender) ?? { bytes: 0, cancelDeadline: this.#setDeadline(sender) };
+    const frame = this.#senders.get(sender) ?? {
+      bytes: 0,
+      renewedAtBytes: bytes,
+      cancelDeadline: this.#setDeadline(sender),
+    };
+    if (bytes - frame.renewedAtBytes >= this.#settings.limits.transferBytesMin) {
+      frame.cancelDeadline();
+      frame.cancelDeadline = this.#setDeadline(sender);
+      frame.renewedAtBytes = bytes;
+    }
     this.#senders.delete(sender);
     this.#senders.set(sender, frame);
     this.#bytes += bytes - frame.bytes;

@@ -5,7 +5,14 @@
 import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
 import type { Clock, Connection, Counter, Credential, Metrics, Settings, Timings } from '@kvorum/common';
-import { clientProtocols, FrameMeter, shortcutWholeMessages } from '@kvorum/common';
+import {
+  atReceiptRate,
+  clientProtocols,
+  DELAY_NOTICE,
+  FrameMeter,
+  sendReceipt,
+  shortcutWholeMessages,
+} from '@kvorum/common';
 import type { RawData, WebSocket } from 'ws';
 import type { ClientLink } from '../../core/index.ts';
 import type { FrameSource } from './frame-scheduler.ts';
@@ -29,6 +36,7 @@ const UNSUPPORTED_DATA = 1003;
 const UNREAD_PONGS_MAX = 1000;
 
 export class WsClientGateway {
+  readonly #clock: Clock;
   readonly #timings: Timings;
   readonly #scheduler: FrameScheduler;
   readonly #unfinished: UnfinishedFrames;
@@ -36,6 +44,7 @@ export class WsClientGateway {
   readonly #slowReaders: Counter;
 
   constructor(clock: Clock, metrics: Metrics, settings: Settings) {
+    this.#clock = clock;
     this.#timings = settings.timings;
     this.#scheduler = new FrameScheduler(clock, metrics, settings);
     this.#unfinished = new UnfinishedFrames(clock, metrics, settings);
@@ -53,6 +62,7 @@ export class WsClientGateway {
       isEncrypted: stream instanceof TLSSocket,
       send: (frame) => sendWhole(socket, stream, frame, false),
       backlogBytes: () => socket.bufferedAmount,
+      reportDelay: () => sendReceipt(socket, DELAY_NOTICE),
       close: (reason) => this.#close(socket, POLICY_VIOLATION, reason),
     });
     const source: FrameSource = {
@@ -60,7 +70,10 @@ export class WsClientGateway {
       pause: () => socket.pause(),
       resume: () => socket.resume(),
     };
+    const meter = new FrameMeter();
     const silent = setTimeout(() => {
+      // The first request may be arriving slowly, under the timeout of unfinished frames.
+      if (meter.unfinishedBytes > 0) return void silent.refresh();
       this.#silent.add(1);
       this.#close(socket, POLICY_VIOLATION, `no request was received within ${firstFrameTimeoutMs / 1000} s`);
     }, firstFrameTimeoutMs);
@@ -69,6 +82,7 @@ export class WsClientGateway {
       if (isBinary) this.#scheduler.onFrame(source, data as Buffer);
       else this.#close(socket, UNSUPPORTED_DATA, 'binary frames only');
     });
+    socket.on('pong', () => link.onReceipt());
     // An oversized or malformed frame: ws has answered with the reason and closes.
     socket.on('error', () => undefined);
     socket.on('close', () => {
@@ -77,12 +91,12 @@ export class WsClientGateway {
       handlers.onClientClose(link);
     });
     shortcutWholeMessages(socket, stream, false, queueMicrotask);
-    this.#limitUnfinishedFrames(socket, stream);
+    this.#limitUnfinishedFrames(socket, stream, meter);
     this.#limitPongs(socket);
   }
 
-  #limitUnfinishedFrames(socket: WebSocket, stream: Socket): void {
-    const meter = new FrameMeter();
+  #limitUnfinishedFrames(socket: WebSocket, stream: Socket, meter: FrameMeter): void {
+    const confirm = atReceiptRate(this.#clock, () => sendReceipt(socket));
     // The memory must be released now, so the client gets no time to answer.
     const sender: FrameSender = {
       evict: (reason) => {
@@ -93,7 +107,9 @@ export class WsClientGateway {
     };
     const onData = (chunk: Buffer): void => {
       if (meter.feed(chunk) || meter.unfinishedBytes === 0) this.#unfinished.end(sender);
-      if (meter.unfinishedBytes > 0) this.#unfinished.grow(sender, meter.unfinishedBytes);
+      if (meter.unfinishedBytes === 0) return;
+      confirm();
+      this.#unfinished.grow(sender, meter.unfinishedBytes);
     };
     stream.on('data', onData);
     socket.on('close', () => this.#unfinished.end(sender));

@@ -3,8 +3,9 @@
  */
 import { TLSSocket } from 'node:tls';
 import type { Dialer } from '@kvorum/common';
-import { CLIENT_PATH, clientProtocols, formatAddress } from '@kvorum/common';
+import { CLIENT_PATH, clientProtocols, formatAddress, readAsClient } from '@kvorum/common';
 import { WebSocket } from 'ws';
+import { systemClock } from '../process/system-clock.ts';
 import type { NodeTls } from '../tls/node-tls.ts';
 import { openWebSocket } from './open-websocket.ts';
 import type { Refusal } from './read-refusal.ts';
@@ -18,8 +19,10 @@ export const createWsDialer = (
   dial(address, handlers) {
     const remote = formatAddress(address);
     let socket: WebSocket;
+    const onStage = (): void => handlers.onProgress?.(false);
     try {
-      socket = openWebSocket(address, { path: CLIENT_PATH, subprotocols: clientProtocols.subprotocols, headers, tls });
+      const { subprotocols } = clientProtocols;
+      socket = openWebSocket(address, { path: CLIENT_PATH, subprotocols, headers, tls, onSecured: onStage });
     } catch (error) {
       setImmediate(() => handlers.onClose(`invalid address: ${(error as Error).message}`));
       return { remote, send: () => undefined, backlogBytes: () => 0, close: () => undefined };
@@ -27,8 +30,14 @@ export const createWsDialer = (
     /** The first one is the one that tells. */
     let trouble: Refusal | undefined;
     let isEncrypted = false;
-    socket.on('upgrade', (response) => (isEncrypted = response.socket instanceof TLSSocket));
-    socket.on('open', () => handlers.onOpen());
+    socket.on('upgrade', (response) => {
+      isEncrypted = response.socket instanceof TLSSocket;
+      socket.once('open', () => {
+        readAsClient(socket, response.socket, systemClock, queueMicrotask, handlers);
+        onStage();
+        handlers.onOpen();
+      });
+    });
     socket.on('message', (data) => handlers.onFrame(data as Buffer));
     socket.on('error', (error: NodeJS.ErrnoException) => {
       const reason = error.code === 'ECONNREFUSED' ? 'connection refused, nothing listens there' : error.message;

@@ -22,8 +22,16 @@ import type {
   Settings,
   Timings,
 } from '@kvorum/common';
-import { formatAddress, FRAME_BYTES_MAX, nodeName, shortcutWholeMessages } from '@kvorum/common';
+import {
+  atReceiptRate,
+  formatAddress,
+  FRAME_BYTES_MAX,
+  nodeName,
+  sendReceipt,
+  shortcutWholeMessages,
+} from '@kvorum/common';
 import { WebSocket } from 'ws';
+import { systemClock } from '../process/system-clock.ts';
 import type { NodeTls } from '../tls/node-tls.ts';
 import { HandshakeFailure } from '../tls/tls-errors.ts';
 import { openWebSocket } from './open-websocket.ts';
@@ -35,6 +43,10 @@ import { readRefusal } from './read-refusal.ts';
 import { sendWhole } from './whole-frame.ts';
 
 const LOOKS_PER_SILENCE = 3;
+/** A read of this size counts as bulk data, as does one that ends within a message. */
+const BULK_BYTES_MIN = 1024;
+/** An older peer would take a receipt for the answer to its ping: see peer-claims.ts. */
+const RECEIPTS_SINCE_PROTOCOL = 11;
 const NOT_A_MEMBER = 'it is not a member of a cluster yet';
 
 interface Link {
@@ -50,7 +62,7 @@ interface Link {
   dialling: WebSocket | undefined;
   redialMs: number;
   redialTimer: NodeJS.Timeout | undefined;
-  /** How often it was found to be in use since a frame came over it, and whether something was sent since the last look. */
+  /** How often it was found to be in use since bytes came over it, and whether something was sent since the last look. */
   silentLooks: number;
   isInUse: boolean;
   /** There was a connection, and since then nobody has said whether the process has ended. */
@@ -73,7 +85,7 @@ export class WsPeerTransport implements PeerTransport {
   readonly #logger: Logger;
   readonly #backlogBytesMax: number;
   readonly #timings: Timings;
-  /** Without a frame for so long the other end is gone, even if the connection does not know it. */
+  /** Without a byte for so long the other end is gone, even if the connection does not know it. */
   readonly #silenceMsMax: number;
   readonly #metrics: Metrics;
   readonly #tls: NodeTls | undefined;
@@ -242,10 +254,28 @@ export class WsPeerTransport implements PeerTransport {
       socket.terminate();
       return;
     }
-    shortcutWholeMessages(socket, request.socket, false, queueMicrotask);
+    this.#read(link, socket, request.socket, false);
     this.#admit(link, peer, socket, () => {
       link.address = peer.address;
       this.#adopt(link, peer, socket, request.socket, link.id);
+    });
+  }
+
+  /** Counts bytes as progress in both directions, since a message can take many heartbeat rounds on a slow link. */
+  #read(link: Link, socket: WebSocket, stream: Duplex, isDialler: boolean): void {
+    const onProgress = (direction: 'inbound' | 'outbound'): void => {
+      if (link.socket !== socket) return;
+      link.silentLooks = 0;
+      link.claims.onProgress();
+      this.#handlers?.onProgress?.(link.id, direction);
+    };
+    const onBulk = atReceiptRate(systemClock, () => {
+      if (this.protocolVersionOf(link.id) >= RECEIPTS_SINCE_PROTOCOL) sendReceipt(socket);
+      onProgress('inbound');
+    });
+    socket.on('pong', () => onProgress('outbound'));
+    shortcutWholeMessages(socket, stream, isDialler, queueMicrotask, (bytes, isPartial) => {
+      if (isPartial || bytes >= BULK_BYTES_MIN) onBulk();
     });
   }
 
@@ -293,7 +323,7 @@ export class WsPeerTransport implements PeerTransport {
           : `it is not ${nodeName(link.id)}`;
       // The cluster version may have risen during the handshake.
       if (answer !== undefined && refusal === undefined && !this.#isOutdated(socket)) {
-        shortcutWholeMessages(socket, answered.socket, true, queueMicrotask);
+        this.#read(link, socket, answered.socket, true);
         this.#admit(link, answer, socket, () => this.#adopt(link, answer, socket, answered.socket, self.node));
         return;
       }

@@ -1,9 +1,9 @@
 /**
  * Sends single requests to other servers over the client protocol, which works without a peer link.
  *
- * State: the calls in flight. Invariant: each call is answered once, within the timeout, unless the caller has stopped.
+ * State: the calls in flight. Invariant: each call is answered once, at the latest one timeout after its last progress, unless the caller has stopped.
  */
-import type { Address, ErrorCode, ReplyBody, RequestBody } from '@kvorum/common';
+import type { Address, CancelTimer, ErrorCode, ReplyBody, RequestBody } from '@kvorum/common';
 import { DecodeError, decodeReplies, encodeRequests } from '@kvorum/common';
 import type { NodePorts } from '../node-options.ts';
 
@@ -37,6 +37,10 @@ export class NodeCaller {
       done(result);
     };
     const connection = this.#ports.dialer.dial(address, {
+      onProgress: () => {
+        cancelTimer();
+        if (this.#calls.has(end)) cancelTimer = startTimer();
+      },
       onOpen: (): void => {
         if (this.#needsTls && connection.isEncrypted !== true)
           settle({ type: 'failed', reason: 'it does not use TLS' });
@@ -45,9 +49,11 @@ export class NodeCaller {
       onFrame: (frame) => settle(decodeResult(frame)),
       onClose: (reason, code) => settle({ type: 'failed', reason, code }),
     });
-    const cancelTimer = this.#ports.clock.setTimer(this.#timeoutMs, () =>
-      settle({ type: 'failed', reason: `no answer within ${this.#timeoutMs} ms` }),
-    );
+    const startTimer = (): CancelTimer =>
+      this.#ports.clock.setTimer(this.#timeoutMs, () =>
+        settle({ type: 'failed', reason: `no answer within ${this.#timeoutMs} ms` }),
+      );
+    let cancelTimer = startTimer();
     this.#calls.add(end);
   }
 

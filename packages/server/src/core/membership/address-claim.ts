@@ -4,7 +4,7 @@
  *
  * A copy of a node that cannot be reached looks like a move. The peers then fence the earlier process if it returns.
  */
-import type { Address, Clock, Dialer, ErrorCode, Layout, Logger, NodeId, Timings } from '@kvorum/common';
+import type { Address, CancelTimer, Clock, Dialer, ErrorCode, Layout, Logger, NodeId, Timings } from '@kvorum/common';
 import { decodeIdentityReply, encodeIdentityRequest, formatAddress, isSameAddress, nodeName } from '@kvorum/common';
 
 interface ClaimPorts {
@@ -86,11 +86,17 @@ export class AddressClaim {
       done(found, code);
     };
     const connection = this.#ports.dialer.dial(address, {
+      onProgress: () => {
+        cancelTimer();
+        if (!isOver) cancelTimer = startTimer();
+      },
       onOpen: (): void => connection.send(encodeIdentityRequest()),
       onFrame: (frame) => settle(decodeIdentityReply(frame)),
       onClose: (_, code) => settle(undefined, code),
     });
-    const cancelTimer = this.#ports.clock.setTimer(this.#timings.claimAnswerMsMax, () => settle(undefined));
+    const startTimer = (): CancelTimer =>
+      this.#ports.clock.setTimer(this.#timings.claimAnswerMsMax, () => settle(undefined));
+    let cancelTimer = startTimer();
     this.#cancel = cancel;
   }
 }

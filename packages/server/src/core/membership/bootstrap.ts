@@ -55,7 +55,8 @@ export class Bootstrap {
     const answer = (): void => reply(answerCheckIn(local.state, request));
     if (formation.counts(request, clusterId)) {
       if (formation.agrees(request)) {
-        formation.hear(instance, nowMs, timings.checkInAnswerMsMax);
+        // A distant node needs up to two such stages for each join request.
+        formation.hear(instance, nowMs, 2 * timings.checkInAnswerMsMax);
         return this.#add(formation, request, answer);
       }
       // If the sender is in the roster, one of the two nodes has since been restarted with another protocol.

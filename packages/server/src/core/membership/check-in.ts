@@ -120,7 +120,15 @@ export class CheckInLoop {
       this.#target = undefined;
       if (this.#next !== undefined) this.start();
     };
+    const restartTimer = (): void => {
+      if (settled || this.#stopped) return;
+      this.#cancelTimer?.();
+      this.#cancelTimer = this.#clock.setTimer(checkInAnswerMsMax, () =>
+        settle('the join request timed out', checkInRetryMs),
+      );
+    };
     this.#connection = this.#dialer.dial(target, {
+      onProgress: restartTimer,
       onOpen: () => {
         opened = true;
         const request = this.#host.request();
@@ -136,9 +144,7 @@ export class CheckInLoop {
       },
       onClose: (reason, code) => settle(opened ? `it closed the connection: ${reason}` : reason, checkInRetryMs, code),
     });
-    this.#cancelTimer = this.#clock.setTimer(checkInAnswerMsMax, () =>
-      settle('the join request timed out', checkInRetryMs),
-    );
+    restartTimer();
   }
 
   stop(): void {

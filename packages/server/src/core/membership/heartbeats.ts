@@ -3,10 +3,11 @@
  * the round's answers to every group.
  */
 import type { Clock, GroupId, Logger, NodeId, Random, Timings } from '@kvorum/common';
-import { nodeName } from '@kvorum/common';
+import { nodeName, roundTripMsMax } from '@kvorum/common';
 import { FailureDetector } from '@kvorum/consensus';
 import { mark } from '../marks.ts';
 import type { PeerMessage } from '../peer-protocol.ts';
+import { SlowLinks } from '../peers/slow-links.ts';
 
 type HeartbeatReply = Extract<PeerMessage, { type: 'heartbeat-reply' }>;
 
@@ -23,6 +24,8 @@ export interface HeartbeatHost {
 }
 
 export class Heartbeats {
+  /** @internal */
+  readonly slowLinks: SlowLinks;
   readonly #clock: Clock;
   readonly #logger: Logger;
   readonly #host: HeartbeatHost;
@@ -47,11 +50,12 @@ export class Heartbeats {
     this.#logger = logger;
     this.#host = host;
     this.#timings = timings;
-    const { heartbeatRoundMs, electionTimeoutMs, suspicionFactorMax, suspicionStepMs, calmRounds } = timings;
+    const { heartbeatRoundMs, electionTimeoutMs, suspicionStepMs, calmRounds } = timings;
+    this.slowLinks = new SlowLinks(clock, roundTripMsMax(timings));
     this.#detector = new FailureDetector(peers, {
       delayMs: heartbeatRoundMs,
       delayStepMs: suspicionStepMs,
-      delayMsMax: suspicionFactorMax * heartbeatRoundMs,
+      delayMsMax: roundTripMsMax(timings),
       calmRounds,
       timeoutMs: electionTimeoutMs,
     });
@@ -111,6 +115,7 @@ export class Heartbeats {
     this.#roundStartedMs = this.#clock.monotonicMs();
     const { round, ask } = this.#detector.startRound(this.#roundStartedMs);
     this.#round = round;
+    this.slowLinks.startRound(round);
     this.#roundMs = this.#detector.delayMs * length;
     for (const peer of ask) this.#ask(peer);
     // Deferred once more: answers that arrived while this node was busy are taken in before anyone is judged.
@@ -123,7 +128,20 @@ export class Heartbeats {
 
   /** There is a link to the peer: it may be the one that a majority needs, and is asked at once. */
   onLinked(peer: NodeId): void {
+    this.slowLinks.forget(peer);
     if (!this.#stopped) this.#ask(peer);
+  }
+
+  /** Bulk data is moving over the link. The peer counts as alive, with its latest answer, although heartbeats wait behind that data. @internal */
+  onProgress(peer: NodeId, direction: 'inbound' | 'outbound'): void {
+    if (this.#stopped || !this.#detector.knows(peer)) return;
+    this.slowLinks.onProgress(peer, direction);
+    if (this.#detector.onProgress(peer, this.#clock.monotonicMs())) this.#onBack(peer);
+  }
+
+  #onBack(peer: NodeId): void {
+    this.#logger.info(`node ${nodeName(peer)} is back`, { event: 'peer.back', peer: nodeName(peer) });
+    this.#endSoon();
   }
 
   stop(): void {
@@ -141,15 +159,16 @@ export class Heartbeats {
     const nowMs = this.#clock.monotonicMs();
     this.#answeredMs.set(from, nowMs);
     if (message.round === this.#round) this.#host.onRoundTrip?.(nowMs - this.#roundStartedMs);
-    const isBack = this.#detector.onReply(from, message.round, nowMs);
-    if (isBack) this.#logger.info(`node ${nodeName(from)} is back`, { event: 'peer.back', peer: nodeName(from) });
-    if (isBack || answer === undefined) this.#endSoon();
+    this.slowLinks.onReply(from, message.round);
+    if (this.#detector.onReply(from, message.round, nowMs)) this.#onBack(from);
+    else if (answer === undefined) this.#endSoon();
     // A repeated answer may be older than news that came after the first copy.
     if (answer === undefined || isLater(message, answer)) this.#answers.set(from, message);
   }
 
   /** The process of the peer has ended: nobody has to miss its heartbeats first. */
   onEnded(peer: NodeId): void {
+    this.slowLinks.forget(peer);
     if (this.#stopped || !this.#detector.onEnded(peer)) return;
     mark('ended-peer');
     this.#onSuspected(peer);

@@ -32,6 +32,7 @@ export class PeerLiveness {
   readonly #options: LivenessOptions;
   readonly #host: LivenessHost;
   #replies: HeartbeatReplies = new Map();
+  #delayed: ReadonlySet<NodeId> = new Set();
   #reachable: readonly NodeId[] = [];
   /** The nodes that share a group with this one. */
   #groupPeers: readonly NodeId[] = [];
@@ -55,9 +56,9 @@ export class PeerLiveness {
     return [...this.#host.heartbeats.suspects, ...unable];
   }
 
-  /** Whether the peer replied in the last round and is able to lead. */
+  /** Whether the peer replied in the last round and is able to lead. The reply of a delayed peer may be old. */
   isAvailable(peer: NodeId): boolean {
-    return (this.#replies.get(peer)?.reaches.length ?? 0) > 0;
+    return (this.#replies.get(peer)?.reaches.length ?? 0) > 0 && !this.#delayed.has(peer);
   }
 
   /** Group peers are probed in every round, the other nodes in rotation. */
@@ -78,6 +79,7 @@ export class PeerLiveness {
   onRound(replies: HeartbeatReplies, canLead: boolean): void {
     const { self, settings } = this.#options;
     this.#replies = replies;
+    this.#delayed = this.#host.heartbeats.slowLinks.delayed;
     this.#reachable = canLead && replies.size > 0 ? [self, ...this.#groupPeers.filter((id) => replies.has(id))] : [];
     this.#roundsAlone = replies.size > 0 || this.#host.layout().nodes.length === 1 ? 0 : this.#roundsAlone + 1;
     if (this.#roundsAlone === settings.timings.aloneRoundsMax) this.#options.onAlone();

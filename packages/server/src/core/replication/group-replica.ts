@@ -164,8 +164,13 @@ export class GroupReplica extends DeprecatedGroupView {
   }
 
   /** Steps the replica, unless the round is redundant. That also ends the wait of deferred inputs. @internal */
-  onHeartbeatRound(answers: ReadonlyMap<NodeId, Uint8Array>, stalled: boolean, nowMs: number): void {
-    const round = { type: 'heartbeat-round', answers, stalled } as const;
+  onHeartbeatRound(
+    answers: ReadonlyMap<NodeId, Uint8Array>,
+    stalled: boolean,
+    nowMs: number,
+    delayed?: ReadonlySet<NodeId>,
+  ): void {
+    const round = { type: 'heartbeat-round', answers, stalled, delayed } as const;
     if (this.#isAwake || this.#replica.canSkip?.(round, nowMs, this.#inputs.length > 0) !== true) this.input(round);
   }
 

@@ -487,7 +487,7 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
         for (const [from, body] of input.answers) {
           this.#tryDecode(from, () => replies.set(from, this.#heartbeats.read(from, body)));
         }
-        this.#inputs.push({ type: 'heartbeat-round', replies, stalled: input.stalled });
+        this.#inputs.push({ type: 'heartbeat-round', replies, stalled: input.stalled, delayed: input.delayed });
         this.#onRoundEnd();
         this.#reads.onHeartbeatRound();
         return;

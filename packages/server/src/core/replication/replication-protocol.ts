@@ -151,6 +151,8 @@ export type ReplicaInput =
       readonly answers: ReadonlyMap<NodeId, Uint8Array>;
       /** The disk does not finish its writes. */
       readonly stalled: boolean;
+      /** The peers whose messages, in either direction, may still be queued on a slow link. @internal */
+      readonly delayed?: ReadonlySet<NodeId> | undefined;
     }
   /** Have this member lead in this replica's place, if that costs nobody more than a moment; for protocols with a leader. */
   | { readonly type: 'transfer-leader'; readonly to: NodeId }

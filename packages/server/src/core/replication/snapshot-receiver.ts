@@ -275,8 +275,8 @@ export class SnapshotReceiver {
     const { snapshotIdleRoundsMax, snapshotRepeatRounds } = this.#settings.timings;
     for (const fetch of this.#fetches.values()) {
       this.#retainLogs(fetch);
-      if (fetch.isWriting) continue;
       const { transfer } = fetch;
+      if (fetch.isWriting || this.#host.isDelayed?.(transfer.from) === true) continue;
       transfer.idleRounds += 1;
       const isForgotten =
         this.#host.incarnationOf(transfer.from) !== transfer.incarnation || transfer.idleRounds > snapshotIdleRoundsMax;

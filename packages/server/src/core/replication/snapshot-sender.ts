@@ -15,6 +15,8 @@ import type { AppliedState } from './replication-protocol.ts';
 
 export interface SenderHost {
   send(to: NodeId, message: PeerMessage): void;
+  /** Whether messages to or from the peer may still be queued on a slow link. Such a round is not idle. */
+  isDelayed?(node: NodeId): boolean;
   /** The applied state of this node's replica of the group, if it has one. */
   applied(group: GroupId): AppliedState | undefined;
 }
@@ -35,6 +37,7 @@ interface Sending {
 }
 
 interface Retained {
+  readonly to: NodeId;
   readonly group: GroupId;
   readonly index: number;
   idleRounds: number;
@@ -64,7 +67,7 @@ export class SnapshotSender {
   }
 
   onRetain(from: NodeId, { group, index }: PeerMessageOf<'snapshot-retain'>): void {
-    this.#retained.set(`${from}/${group}`, { group, index, idleRounds: 0 });
+    this.#retained.set(`${from}/${group}`, { to: from, group, index, idleRounds: 0 });
   }
 
   onRequest(from: NodeId, request: PeerMessageOf<'snapshot-request'>): void {
@@ -125,12 +128,11 @@ export class SnapshotSender {
 
   onHeartbeatRound(): void {
     const { snapshotIdleRoundsMax } = this.#settings.timings;
-    for (const sending of this.#sending.values()) sending.idleRounds += 1;
+    for (const each of [...this.#sending.values(), ...this.#retained.values()])
+      if (this.#host.isDelayed?.(each.to) !== true) each.idleRounds += 1;
     this.#end(({ idleRounds }) => idleRounds > snapshotIdleRoundsMax);
-    for (const [name, retained] of this.#retained) {
-      retained.idleRounds += 1;
+    for (const [name, retained] of this.#retained)
       if (retained.idleRounds > snapshotIdleRoundsMax) this.#retained.delete(name);
-    }
   }
 
   /** The group's replica here ends: so do its transfers. */

@@ -132,6 +132,16 @@ export class ClientLink {
     return this.#connection.backlogBytes();
   }
 
+  /** @internal */
+  reportDelay(): void {
+    if (!this.#closed) this.#connection.reportDelay?.();
+  }
+
+  /** The client has confirmed that it is reading. @internal */
+  onReceipt(): void {
+    this.#host.pacer.onReceipt(this.account);
+  }
+
   closeAsSlow(): void {
     mark('slow-reader-closed');
     this.#host.slowReaders.add(1);

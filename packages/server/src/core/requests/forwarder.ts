@@ -103,7 +103,8 @@ export class Forwarder {
       this.#received = new Set();
     }
     for (const [id, request] of this.#inFlight) {
-      request.roundsLeft -= 1;
+      if (this.#host.isDelayed?.(request.to) === true) this.#host.onDelayed?.();
+      else request.roundsLeft -= 1;
       const restarted = this.#host.incarnationOf(request.to) !== request.incarnation;
       if (request.roundsLeft > 0 && this.#host.isAlive(request.to) && !restarted) continue;
       mark('forward-given-up');

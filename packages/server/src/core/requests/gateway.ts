@@ -133,6 +133,11 @@ export class Gateway {
     return link;
   }
 
+  /** Tells the clients with unanswered requests that the node is waiting for a slow link, so that they do not send them again. @internal */
+  reportDelay(): void {
+    for (const link of this.#links) if (link.unanswered > 0) link.reportDelay();
+  }
+
   onFrame(link: ClientLink, frame: Uint8Array): void {
     if (link.isClosed) return;
     let requests;

@@ -52,6 +52,8 @@ export class ReadAccount {
   expectedBytes = 0;
   /** When the backlog last shrank, or began. */
   progressMs = 0;
+  /** When the client last confirmed that it is reading. On a slow link the backlog shrinks only in steps of megabytes. */
+  receiptMs = 0;
 
   constructor(link: PacedLink) {
     this.link = link;
@@ -154,6 +156,10 @@ export class ReadPacer {
     this.#setBacklog(account, backlogBytes);
   }
 
+  onReceipt(account: ReadAccount): void {
+    account.receiptMs = this.#ports.clock.monotonicMs();
+  }
+
   /** The connection is gone. */
   forget(account: ReadAccount): void {
     this.#abandon(account);
@@ -198,7 +204,7 @@ export class ReadPacer {
     this.#gauges.backlog.set(this.#backlogBytes);
   }
 
-  /** A connection that is within its budget on a node with room may pause for any time. */
+  /** A connection that is within its budget on a node with room may pause for any time. A full node does not trust receipts. */
   #isStalled(account: ReadAccount, nowMs: number): boolean {
     const { readBytesPerConnectionMax, readBytesPerNodeMax } = this.#limits;
     const stalledMs = nowMs - account.progressMs;
@@ -206,7 +212,7 @@ export class ReadPacer {
     if (this.isCongesting(account)) return stalledMs >= this.#timings.congestedStallMsMax;
     const isInTheWay =
       account.backlogBytes >= readBytesPerConnectionMax || this.#backlogBytes >= readBytesPerNodeMax * HEAVY_SHARE;
-    return isInTheWay && stalledMs >= this.#timings.clientStallMsMax;
+    return isInTheWay && Math.min(stalledMs, nowMs - account.receiptMs) >= this.#timings.clientStallMsMax;
   }
 
   /** Refuses the reads that their client is about to give up and send again. */

@@ -20,6 +20,10 @@ export interface RouterHost {
   replica(group: GroupId): GroupReplica | undefined;
   /** Whether the failure detector does not suspect the peer. */
   isAlive(node: NodeId): boolean;
+  /** Whether messages to or from the peer may still be queued on a slow link. */
+  isDelayed?(node: NodeId): boolean;
+  /** A forwarded request has waited for such a link in this heartbeat round. */
+  onDelayed?(): void;
   send(to: NodeId, message: PeerMessage): void;
   /** Whether the request proposes a new layout. */
   isLayoutChange(request: GroupRequest): boolean;
