@@ -17,9 +17,9 @@ import {
   frameShortMessage,
   HostResolver,
   identityHeaders,
+  readAsClient,
   readIdentityHeaders,
   SHORT_MESSAGE_BYTES_MAX,
-  shortcutWholeMessages,
 } from '@kvorum/common';
 import type { ClientOptions, RawData } from 'ws';
 import { WebSocket } from 'ws';
@@ -67,6 +67,8 @@ export class WsDialer implements Dialer {
   readonly #sockets = new Set<WebSocket>();
   /** Of addresses that could not be reached the last time. One entry per address of the cluster. */
   readonly #troubles = new Map<string, DialTrouble>();
+  /** The addresses whose latest dials have had no outcome yet. A distant server may be dialled again before it has answered. */
+  readonly #connecting = new Set<string>();
 
   constructor(options: Partial<WsDialerOptions> = {}) {
     this.#options = { ...defaultClientTimings, ...options };
@@ -82,8 +84,14 @@ export class WsDialer implements Dialer {
   /** Opens a connection. Never throws: failures are reported to `handlers.onClose`. */
   dial(address: Address, handlers: ConnectionHandlers): Connection {
     const name = formatAddress(address);
+    const isPortTaken = this.#options.localPort !== undefined && this.#connecting.has(name);
+    this.#connecting.add(name);
     return this.#open(address, {}, handlers, (trouble) => {
+      if (isPortTaken && trouble?.refused === true) return;
+      const isFirstOutcome = this.#connecting.delete(name);
       if (trouble === undefined) return void this.#troubles.delete(name);
+      // A dial that is closed because an earlier one has opened says nothing about the address.
+      if (!isFirstOutcome && !this.#troubles.has(name)) return;
       this.#troubles.set(name, trouble);
       this.#options.onTrouble?.();
     });
@@ -113,6 +121,7 @@ export class WsDialer implements Dialer {
             handlers.onOpen();
           },
           onFrame: (frame) => handlers.onFrame(frame),
+          onProgress: (isDelayed) => handlers.onProgress?.(isDelayed),
           onClose: (reason) => {
             this.#sockets.delete(connection.socket);
             if (connection.dialTrouble !== undefined) onOutcome(connection.dialTrouble);
@@ -229,7 +238,7 @@ class WsConnection implements Connection {
     socket.on('upgrade', (response) => {
       this.identity = readIdentityHeaders(response.headers);
       if (all.generateMask !== undefined) this.#unmaskedStream = response.socket;
-      socket.prependOnceListener('open', () => shortcutWholeMessages(socket, response.socket, true, queueMicrotask));
+      socket.prependOnceListener('open', () => readAsClient(socket, response.socket, clock, queueMicrotask, handlers));
     });
     socket.on('open', () => {
       this.#opened = true;

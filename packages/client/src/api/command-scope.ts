@@ -38,6 +38,7 @@ export async function withCommands<T>(
         undefined,
         group,
       );
+      call.stallMsMax = timeoutMs;
       inFlight.add(call);
     });
   signal?.addEventListener('abort', end);

@@ -17,11 +17,11 @@ export class Connections {
   readonly #open = new Map<string, Address>();
   readonly #seedWatchers = new Set<() => void>();
 
-  constructor(seeds: readonly Address[], openTransport: OpenTransport) {
+  constructor(seeds: readonly Address[], openTransport: OpenTransport, dialMsMax: number) {
     this.seeds = seeds;
     this.transport = openTransport(() => {
       for (const check of this.#seedWatchers) check();
-    });
+    }, dialMsMax);
   }
 
   get open(): Address[] {

@@ -66,9 +66,10 @@ export class ClientContext {
   constructor({ servers, transport, timeoutMs, giveUpRefusedMs, after, timings: overrides }: ContextOptions) {
     this.timeoutMs = timeoutMs;
     this.#giveUpRefusedMs = giveUpRefusedMs;
-    this.connections = new Connections(servers, transport);
+    const dialMsMax = Math.max(defaultClientTimings.dialMsMax, timeoutMs);
+    this.connections = new Connections(servers, transport, dialMsMax);
     const { dialer, connectTimeoutMs } = this.connections.transport;
-    const timings = { ...defaultClientTimings, connectTimeoutMs, ...overrides };
+    const timings = { ...defaultClientTimings, connectTimeoutMs, dialMsMax, ...overrides };
     const ports = { clock: this.#clock, random: this.random, dialer, timings };
     this.core = new ClientCore(ports, servers, (event) => this.#onEvent(event), after);
   }

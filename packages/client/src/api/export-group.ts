@@ -7,9 +7,9 @@ import type { ClientCore, ClientTimings } from '../core/index.ts';
 import type { BackupEntry, Block } from './backup-file.ts';
 
 export interface ExportSettings {
-  readonly clock: Pick<Clock, 'setTimer'>;
+  readonly clock: Pick<Clock, 'setTimer' | 'monotonicMs'>;
   readonly timings: ClientTimings;
-  /** How long the member may take for its next answer. */
+  /** How long the member may send nothing. */
   readonly timeoutMs: number;
   readonly signal: AbortSignal | undefined;
 }
@@ -60,7 +60,12 @@ export async function* exportGroup(
     for (;;) {
       if (came.length === 0) {
         const silent = new KvorumError('unavailable', `group ${group}: no data received for ${timeoutMs} ms`);
-        const cancelTimer = clock.setTimer(timeoutMs, () => add(silent));
+        const onTimeout = (): void => {
+          const leftMs = (stream.advancedMs?.() ?? -Infinity) + timeoutMs - clock.monotonicMs();
+          if (leftMs > 0) cancelTimer = clock.setTimer(leftMs, onTimeout);
+          else add(silent);
+        };
+        let cancelTimer = clock.setTimer(timeoutMs, onTimeout);
         await new Promise<void>((resolve) => (wake = resolve));
         cancelTimer();
       }

@@ -17,12 +17,12 @@ export interface Transport {
 }
 
 /** The transport calls `onTrouble` whenever a connection attempt has failed. */
-export type OpenTransport = (onTrouble: () => void) => Transport;
+export type OpenTransport = (onTrouble: () => void, dialMsMax: number) => Transport;
 
 export function webSocketTransport(options: Pick<WsDialerOptions, 'credentials' | 'localPort'>): OpenTransport {
   const { connectTimeoutMs, tlsConnectTimeoutMs } = defaultClientTimings;
-  return (onTrouble) => {
-    const dialer = new WsDialer({ ...defaultClientTimings, ...options, onTrouble });
+  return (onTrouble, dialMsMax) => {
+    const dialer = new WsDialer({ ...defaultClientTimings, ...options, handshakeTimeoutMs: dialMsMax, onTrouble });
     return {
       dialer,
       connectTimeoutMs: options.credentials ? tlsConnectTimeoutMs : connectTimeoutMs,

@@ -122,7 +122,8 @@ export class ClientCore {
    */
   submit(operation: Operation, timeoutMs: number, done: Done, wanted?: Freshness, group: GroupId = 0): Call {
     const weight = isQuery(operation) ? getBytes(operation.key) : commandBytes(operation);
-    const call: Call = { operation, group, weight, done, task: undefined, sequence: 0 };
+    const stallMsMax = operation.type === 'scan' ? timeoutMs : 0;
+    const call: Call = { operation, group, weight, done, task: undefined, sequence: 0, stallMsMax };
     const { layout } = this;
     // Overload must not cost the client its leases.
     if (this.isBusy && operation.type !== 'lease-renew') this.#rejectAsBusy(call);
@@ -179,6 +180,11 @@ export class ClientCore {
   /** Sends a request to one node, without retries. `done` receives the reply or the error. */
   ask(address: Address, body: RequestBody, timeoutMs: number, done: (reply: ReplyBody | KvorumError) => void): void {
     this.#routes.ask(address, body, timeoutMs, done);
+  }
+
+  /** How long a reply from the address may take, given its distance. @internal */
+  patienceMs(address: Address): number {
+    return this.#routes.patienceMs(address);
   }
 
   /** Caches the layout in a node's reply, if it is newer than the cached one. */

@@ -81,12 +81,24 @@ export class Deadlines {
     for (const task of this.#tasks.values(isDue)) {
       // Ending an earlier task may have ended this one.
       if (!isUnderWay(task)) continue;
+      this.#extendWhileAdvancing(task);
       if (now >= task.waitsUntilMs) this.#tasks.fail(task, 'busy', QUEUE_FULL);
       else if (now >= task.deadlineMs) this.#timeOut(task);
       else if (now >= task.weakerAtMs) this.#retries.takeWeaker(task);
       else if (now >= task.attemptEndsMs) this.#retries.abandonAttempt(task, this.#channels.of(task.group));
       else if (task.hedge !== undefined && now >= task.hedge.atMs) this.#hedges.askAnother(task, task.hedge);
     }
+  }
+
+  /** Time in which a slow link was moving does not count against an attempt, nor against a part of a bulk transfer. */
+  #extendWhileAdvancing(task: Task): void {
+    const { link, attempt, calls } = task;
+    const advancedMs = link?.advancedMs(attempt) ?? this.#routes.advancedMs;
+    if (link !== undefined) task.attemptEndsMs = Math.max(task.attemptEndsMs, advancedMs + link.patienceMs);
+    const stallMsMax = calls[0]?.stallMsMax ?? 0;
+    if (stallMsMax === 0) return;
+    task.deadlineMs = Math.max(task.deadlineMs, advancedMs + stallMsMax);
+    task.waitsUntilMs = Math.max(task.waitsUntilMs, advancedMs + stallMsMax);
   }
 
   #failDenied(): void {

@@ -34,6 +34,8 @@ export class Hedges {
   /** It takes longer than usual. */
   askAnother(task: Task, hedge: Hedge): void {
     hedge.atMs = Infinity;
+    // A second reply would compete with the first for a slow link.
+    if ((task.link?.advancedMs() ?? -Infinity) >= task.startMs) return;
     const target = this.#left < 1 ? undefined : this.#routes.otherReaderOf(hedge.channel, task.link);
     if (target === undefined) return;
     mark('read-hedged');

@@ -28,6 +28,7 @@ export function dialAndIdentify(
       isAsking = false;
       handlers.onOpen(identity);
     },
+    onProgress: (isDelayed) => handlers.onProgress?.(isDelayed),
     onClose: (reason, code) => handlers.onClose(reason, code),
   });
   return connection;

@@ -80,7 +80,7 @@ export class NodeDialer implements Dialer {
   #directPath(address: Address): Paths['direct'] {
     const { clock, dialer, timings } = this.#ports;
     const name = formatAddress(address);
-    return ({ onOpen, onFrame, onClose }) => {
+    return ({ onOpen, onFrame, onProgress, onClose }) => {
       const startMs = clock.monotonicMs();
       let isAnswered = false;
       this.#silent.add(name);
@@ -95,6 +95,7 @@ export class NodeDialer implements Dialer {
           onOpen(identity, mismatch);
         },
         onFrame,
+        onProgress,
         onClose: (reason, code) => {
           if (!isAnswered) this.#wrong.delete(name);
           if (clock.monotonicMs() - startMs < timings.relayAfterMs) this.#silent.delete(name);
@@ -109,7 +110,7 @@ export class NodeDialer implements Dialer {
     const dialVia = this.#ports.dialer.dialVia?.bind(this.#ports.dialer);
     const target = this.#expectedAt(address);
     if (dialVia === undefined || target === undefined) return undefined;
-    return ({ onOpen, onFrame, onClose }) => {
+    return ({ onOpen, onFrame, onProgress, onClose }) => {
       // An address is its own relay only if another member answers there.
       const relay = this.#relays.find(
         (each) => this.leadsToWrongNode(address) || !isSameAddress(each.address, address),
@@ -122,6 +123,7 @@ export class NodeDialer implements Dialer {
           onOpen(identity, mismatchOf(identity, this.#expectedAt(address) ?? target));
         },
         onFrame,
+        onProgress,
         onClose,
       });
     };

@@ -1,7 +1,10 @@
 /**
  * The client's connection to one node: opens on demand, sends the requests of a turn in one frame, matches replies.
  *
- * Invariant: each request ends once, with its reply or as lost; a lost one may or may not have reached the node.
+ * A dial that exceeds the connect timeout fails its requests, so that they try other nodes, but goes on beside the later dials: the
+ * node may be distant rather than dead. The first dial that opens becomes the connection, and the timeout adapts to it.
+ *
+ * Invariants: each request ends once, with its reply or as lost; a lost one may or may not have reached the node; at most one dial is overdue.
  */
 import type {
   Address,
@@ -16,6 +19,7 @@ import type {
   Request,
   RequestBody,
 } from '@kvorum/common';
+import { LinkProgress } from './link-progress.ts';
 import type { ClientTimings } from './timings.ts';
 import {
   Arena,
@@ -51,10 +55,14 @@ export interface LinkHost {
   onUnreachable(): void;
   /** A refusal has named the epoch of the node's layout. */
   onEpoch?(epoch: number): void;
+  /** The shortest time that connecting to any node has taken; 0 if unknown. */
+  nearestConnectMs?(): number;
 }
 
 /** A request under way. */
 export interface PendingRequest {
+  /** Grows with each request of a link. */
+  readonly id: number;
   /** Whether it may have reached the node. */
   readonly sent: boolean;
   /** Stops waiting for the answer; an unsent request is not sent any more. */
@@ -65,7 +73,6 @@ export interface PendingRequest {
 export type OnPushed = (body: ReplyBody, bytes: number) => void;
 
 interface Outstanding extends PendingRequest {
-  readonly id: number;
   readonly body: RequestBody;
   readonly done: (answer: Answer) => void;
   readonly stream: Stream | undefined;
@@ -82,6 +89,8 @@ interface Stream {
 export interface ReplyStream {
   /** Lets the node push so many more bytes. */
   grant(bytes: number): void;
+  /** When its connection last made progress on a slow link. @internal */
+  advancedMs?(): number;
   /** Ends it; nothing is called back any more. */
   cancel(): void;
 }
@@ -101,7 +110,8 @@ export class NodeLink {
   readonly #timings: ClientTimings;
   readonly #host: LinkHost;
   #connection: Connection | undefined;
-  #connectionNumber = 0;
+  #overdueDial: { readonly connection: Connection; readonly cancelTimer: CancelTimer } | undefined;
+  #progress = new LinkProgress();
   #open = false;
   #dialect = dialectOf(undefined);
   #cancelConnectTimer: CancelTimer = () => undefined;
@@ -167,7 +177,26 @@ export class NodeLink {
 
   /** How long an answer may take before it is asked for elsewhere: some take three round trips one after the other. */
   get patienceMs(): number {
-    return Math.max(this.#timings.attemptTimeoutMs, 2 * this.#usual.longestMs, 4 * this.#connectMs);
+    return Math.max(this.#timings.attemptTimeoutMs, 2 * this.#usual.longestMs, 4 * this.#expectedConnectMs);
+  }
+
+  /** Whether a dial has exceeded the connect timeout, and may still open. */
+  get hasOverdueDial(): boolean {
+    return this.#overdueDial !== undefined;
+  }
+
+  /** How long the last connection took to open; 0 before the first. */
+  get connectMs(): number {
+    return this.#connectMs;
+  }
+
+  get #expectedConnectMs(): number {
+    return this.#connectMs || (this.#host.nearestConnectMs?.() ?? 0);
+  }
+
+  /** When the connection last advanced through data that may be ahead of the request or its reply. See link-progress.ts. */
+  advancedMs(request?: PendingRequest): number {
+    return this.#progress.advancedMs(request?.id);
   }
 
   /** Groups of which it was asked something as their leader, and has not answered. */
@@ -213,6 +242,7 @@ export class NodeLink {
     };
     return {
       grant: (bytes) => tell({ type: 'credit', of: id, bytes }),
+      advancedMs: () => this.advancedMs(),
       cancel: () => {
         tell({ type: 'cancel', of: id });
         outstanding.cancel();
@@ -238,45 +268,80 @@ export class NodeLink {
   }
 
   close(): void {
+    this.#takeOverdueDial()?.close('the client is closed');
     this.#fail('the client is closed');
   }
 
   #connect(): void {
-    this.#connectionNumber += 1;
-    const number = this.#connectionNumber;
+    const { connectTimeoutMs, dialMsMax } = this.#timings;
     const startMs = this.#clock.monotonicMs();
     this.#unansweredSinceMs = startMs;
-    // A connection that was given up may still call back.
-    const ifCurrent = (act: () => void): void => {
-      if (number === this.#connectionNumber && this.#connection !== undefined) act();
-    };
-    const onClose = (reason: string, code?: ErrorCode): void => {
-      if (this.#open) return this.#fail(reason, 0);
+    const onFailed = (reason: string, code?: ErrorCode): void => {
       const denial = code === 'unauthenticated' ? `${formatAddress(this.address)}: ${reason}` : undefined;
       this.#failedDial = { startMs, denial };
       this.#fail(reason);
     };
-    this.#connection = this.#dialer.dial(this.address, {
-      onOpen: () =>
-        ifCurrent(() => {
-          this.#cancelConnectTimer();
-          this.#open = true;
-          this.#dialect = dialectOf(this.#connection?.protocolVersion);
-          this.#connectMs = this.#clock.monotonicMs() - startMs;
-          this.#trouble = undefined;
-          this.#failedDial = undefined;
-          this.#avoided = undefined;
-          this.#unansweredSinceMs = undefined;
-          this.#host.onConnected(this.address);
-          this.#scheduleFlush();
-        }),
-      onFrame: (frame) => ifCurrent(() => this.#onFrame(frame)),
-      onClose: (reason, code) => ifCurrent(() => onClose(reason, code)),
+    // A connection that was given up may still call back.
+    const connection: Connection = this.#dialer.dial(this.address, {
+      onOpen: () => {
+        if (connection !== this.#connection && connection !== this.#overdueDial?.connection) return;
+        this.#connectMs = this.#clock.monotonicMs() - startMs;
+        this.#onOpen(connection);
+      },
+      onProgress: (isDelayed) => {
+        if (connection !== this.#connection || !this.#open) return;
+        const nowMs = this.#clock.monotonicMs();
+        this.#progress.onProgress(isDelayed, nowMs);
+        if (this.#unansweredSinceMs !== undefined) this.#unansweredSinceMs = nowMs;
+      },
+      onFrame: (frame) => {
+        if (connection === this.#connection) this.#onFrame(frame);
+      },
+      onClose: (reason, code) => {
+        if (connection === this.#overdueDial?.connection) {
+          this.#takeOverdueDial();
+          if (code === 'unauthenticated') onFailed(reason, code);
+        } else if (connection !== this.#connection) return;
+        else if (this.#open) this.#fail(reason, 0);
+        else onFailed(reason, code);
+      },
     });
-    this.#cancelConnectTimer = this.#clock.setTimer(this.#timings.connectTimeoutMs, () => onClose('timed out'));
+    this.#connection = connection;
+    const timeoutMs = Math.max(connectTimeoutMs, 2 * this.#expectedConnectMs);
+    this.#cancelConnectTimer = this.#clock.setTimer(timeoutMs, () => {
+      this.#overdueDial ??= {
+        connection,
+        cancelTimer: this.#clock.setTimer(dialMsMax, () => this.#takeOverdueDial()?.close('timed out')),
+      };
+      onFailed('timed out');
+    });
+  }
+
+  #takeOverdueDial(): Connection | undefined {
+    const overdue = this.#overdueDial;
+    this.#overdueDial = undefined;
+    overdue?.cancelTimer();
+    return overdue?.connection;
+  }
+
+  #onOpen(connection: Connection): void {
+    const dials = [this.#connection, this.#takeOverdueDial()];
+    this.#cancelConnectTimer();
+    this.#connection = connection;
+    for (const other of dials) if (other !== connection) other?.close('another connection has opened');
+    this.#open = true;
+    this.#dialect = dialectOf(connection.protocolVersion);
+    this.#trouble = undefined;
+    this.#failedDial = undefined;
+    this.#avoided = undefined;
+    this.#unansweredSinceMs = undefined;
+    this.#host.onConnected(this.address);
+    this.#scheduleFlush();
   }
 
   #onFrame(frame: Uint8Array): void {
+    const nowMs = this.#clock.monotonicMs();
+    this.#progress.onFrame(nowMs);
     this.#trouble = undefined;
     this.#unansweredSinceMs = undefined;
     let replies;
@@ -295,11 +360,12 @@ export class NodeLink {
         continue;
       }
       this.#outstanding.delete(id);
+      this.#progress.onAnswered(id, nowMs);
       if (body.type === 'refused') this.#onRefused(body, outstanding?.body);
       outstanding?.done({ type: 'reply', body });
     }
     // The others have not left if the oldest has not.
-    if (this.#findOldest()?.sent === true) this.#unansweredSinceMs = this.#clock.monotonicMs();
+    if (this.#findOldest()?.sent === true) this.#unansweredSinceMs = nowMs;
   }
 
   #onRefused({ code, message, epoch }: Extract<ReplyBody, { type: 'refused' }>, request?: RequestBody): void {
@@ -329,13 +395,14 @@ export class NodeLink {
     const connection = this.#connection;
     this.#cancelConnectTimer();
     this.#connection = undefined;
+    this.#progress = new LinkProgress();
     this.#measured = undefined;
     this.#unansweredSinceMs = undefined;
     this.#trouble = `${formatAddress(this.address)}: ${reason}`;
     this.#probeMs = this.#clock.monotonicMs() + probeAfterMs;
     const wasOpen = this.#open;
     this.#open = false;
-    connection?.close(reason);
+    if (connection !== this.#overdueDial?.connection) connection?.close(reason);
     if (connection !== undefined && wasOpen) this.#host.onDisconnected(this.address, reason);
     if (connection !== undefined && !wasOpen) this.#host.onUnreachable();
     const lost = this.#outstanding.values();

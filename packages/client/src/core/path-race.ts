@@ -8,6 +8,7 @@ interface PathHandlers {
   /** `mismatch` says who answered instead of the expected node. */
   readonly onOpen: (identity: NodeIdentity | undefined, mismatch: string | undefined) => void;
   readonly onFrame: ConnectionHandlers['onFrame'];
+  readonly onProgress: (isDelayed: boolean) => void;
   readonly onClose: ConnectionHandlers['onClose'];
 }
 
@@ -75,6 +76,9 @@ export class PathRace implements Connection {
       },
       onFrame: (frame) => {
         if (this.#chosen === connection) this.#handlers.onFrame(frame);
+      },
+      onProgress: (isDelayed) => {
+        if (this.#chosen === connection) this.#handlers.onProgress?.(isDelayed);
       },
       onClose: (reason, code) => {
         if (this.#chosen === connection) this.#handlers.onClose(reason, code);

@@ -88,6 +88,7 @@ export class Routes {
   #layoutMs = 0;
   /** Whose turn it is to be asked for the layout. */
   #turn = 0;
+  #nearestConnectMs = 0;
   #closed = false;
 
   constructor(ports: ClientPorts, seeds: readonly Address[], host: RoutesHost) {
@@ -128,13 +129,28 @@ export class Routes {
       return;
     }
     const deadlineMs = this.#ports.clock.monotonicMs() + timeoutMs;
-    this.#askOver(this.#link(address), body, timeoutMs, (reply) => {
+    const link = this.#link(address);
+    this.#askOver(link, body, timeoutMs, (reply) => {
       // These two questions change nothing, and their answers name the node and cluster that gave them.
       const isHarmless = body.type === 'layout' || body.type === 'status';
-      if (!(reply instanceof KvorumError && isHarmless && this.#dialer.leadsToWrongNode(address)) || this.#closed)
-        done(reply);
-      else this.#askAnyNodeAt(address, body, deadlineMs - this.#ports.clock.monotonicMs(), done);
+      const leftMs = deadlineMs - this.#ports.clock.monotonicMs();
+      if (!(reply instanceof KvorumError && isHarmless) || this.#closed) done(reply);
+      else if (this.#dialer.leadsToWrongNode(address)) this.#askAnyNodeAt(address, body, leftMs, done);
+      // The connect timeout must not cut the caller's timeout short.
+      else if (link.hasOverdueDial && reply.message.endsWith('timed out') && leftMs > this.#ports.timings.sweepMs)
+        this.ask(address, body, leftMs, done);
+      else done(reply);
     });
+  }
+
+  /** How long a reply from the address may take, given its distance. */
+  patienceMs(address: Address): number {
+    return this.#link(address).patienceMs;
+  }
+
+  /** When any connection last made progress on a slow link. */
+  get advancedMs(): number {
+    return Math.max(...[...this.#links.values()].map((link) => link.advancedMs()));
   }
 
   /** Over a connection of its own, whose node is not verified. */
@@ -304,12 +320,16 @@ export class Routes {
       {
         atEndOfTurn: (flush) => this.#host.atEndOfTurn(flush),
         onConnected: () => {
+          this.#nearestConnectMs = Math.min(this.#nearestConnectMs || Infinity, link.connectMs);
           if (this.#connected.has(name)) return;
           this.#connected.add(name);
           this.#host.onEvent({ type: 'connected', address });
+          // A distant seed opens after the search for the first layout has moved on.
+          if (this.#layout === undefined && link.isIdle) this.#fetchFrom(address);
         },
         onDisconnected: (_, reason) => onDown(reason),
         onUnreachable: () => onDown('timed out'),
+        nearestConnectMs: () => this.#nearestConnectMs,
         onEpoch: (epoch) => {
           if (epoch > (this.#layout?.epoch ?? Infinity)) this.#fetchFrom(address);
         },
@@ -370,7 +390,7 @@ export class Routes {
   #fetchFrom(address: Address): void {
     if (this.#fetching || this.#closed) return;
     this.#fetching = true;
-    this.ask(address, { type: 'layout' }, this.#ports.timings.attemptTimeoutMs, (reply) => {
+    this.ask(address, { type: 'layout' }, this.patienceMs(address), (reply) => {
       this.#fetching = false;
       if (!this.#onLayout(address, reply)) this.refresh();
     });
@@ -381,7 +401,7 @@ export class Routes {
     const addresses = [...this.#seeds, ...(this.#layout?.nodes.map((node) => node.address) ?? [])];
     const address = addresses[this.#turn % addresses.length] as Address;
     this.#turn += 1;
-    this.ask(address, { type: 'layout' }, this.#ports.timings.attemptTimeoutMs, (reply) => {
+    this.ask(address, { type: 'layout' }, this.patienceMs(address), (reply) => {
       if (this.#onLayout(address, reply)) this.#refreshing = false;
       else if (attempt >= addresses.length && !this.#host.isAwaited()) {
         this.#refreshing = false;

@@ -69,11 +69,15 @@ export class SessionOpener {
             : 'unexpected reply to a request to open a session',
       );
     };
-    const cancelTimer = clock.setTimer(target.link.patienceMs, () => {
+    const { link } = target;
+    const onTimeout = (): void => {
+      const leftMs = link.advancedMs(pending) + link.patienceMs - clock.monotonicMs();
+      if (leftMs > 0) return void (cancelTimer = clock.setTimer(leftMs, onTimeout));
       pending.cancel();
-      settle({ type: 'lost', sent: true, reason: `${formatAddress(target.link.address)}: timed out` });
-    });
+      settle({ type: 'lost', sent: true, reason: `${formatAddress(link.address)}: timed out` });
+    };
+    let cancelTimer = clock.setTimer(link.patienceMs, onTimeout);
     const request: GroupRequest = { type: 'open-session', group: channel.group };
-    const pending = target.link.request({ type: 'group', forward: target.forward, request }, settle);
+    const pending = link.request({ type: 'group', forward: target.forward, request }, settle);
   }
 }

@@ -37,6 +37,11 @@ export type OperationResult =
 export type Done = (outcome: OperationResult | KvorumError, group: GroupId) => void;
 
 export interface Call {
+  /**
+   * Set for a part of a bulk transfer, such as a page of a scan. The parts share the link, so their timeout counts from its last
+   * progress. @internal
+   */
+  stallMsMax?: number;
   readonly operation: Operation;
   /** The group that the caller has named; 0 if the operation's key routes it. */
   readonly group: GroupId;
@@ -93,7 +98,7 @@ export interface Task {
   /** Who is asked: for a page as its caller says, else the group that has the keys. */
   group: GroupId;
   readonly startMs: number;
-  readonly deadlineMs: number;
+  deadlineMs: number;
   /** What a read asks of any member; undefined: the leader serves it. */
   freshness: Freshness | undefined;
   /** The revision that a read in the session was to see when it was asked of a member; 0 for others. */

@@ -30,9 +30,12 @@ export const defaultClientTimings = {
   /** The pause before another attempt grows from the first to the second. */
   backoffMsMin: 10,
   backoffMsMax: 60,
+  /** Requests leave a node whose connection has not opened by then, or after twice as long as connecting took before. */
   connectTimeoutMs: 1000,
   /** The same with TLS, which adds one round trip to the two of TCP and WebSocket. */
   tlsConnectTimeoutMs: 1500,
+  /** The dial itself goes on for this long, or for the client's timeout if that is longer. */
+  dialMsMax: 30_000,
   /** If a node's own address has not answered by then, the client also asks one of its servers to relay the connection. */
   relayAfterMs: 250,
   /** If only another cluster has answered for so long, it has replaced the client's own. */
@@ -79,7 +82,7 @@ export const defaultClientTimings = {
   watchCreditBytes: 512 * 1024,
   /** A watch stops granting credit while its buffered events take this much memory. */
   watchBufferBytes: 4 * 1024 * 1024,
-  /** The concurrent page reads of a watch that loads its state, and the timeout of each. */
+  /** The concurrent page reads of a watch that loads its state, and how long each may make no progress. */
   watchReadsMax: 12,
   watchReadTimeoutMs: 5000,
 };

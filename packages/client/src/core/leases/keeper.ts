@@ -129,7 +129,7 @@ export class Keeper {
     if (!lease.isHeld) return;
     const sentMs = this.#requests.nowMs();
     const renewal = renewLease(this.#renewals.renewPart, lease.id, lease.groups);
-    this.#requests.run(renewal, RENEWAL_TIMEOUT_MS, (outcome) => {
+    this.#requests.run(renewal, Math.max(RENEWAL_TIMEOUT_MS, lease.ttlMs / RENEWALS_PER_TTL), (outcome) => {
       if (!lease.isHeld) return;
       if (outcome instanceof KvorumError) {
         // Even a refusal may pass, for instance when a token file is rotated.

@@ -40,7 +40,9 @@ export class FollowedGroup {
     if (this.#isRecovered) return 'recovered';
     if (this.#search === undefined) return undefined;
     const { sinceMs, lacking, asked } = this.#search;
-    const isOver = this.#host.clock.monotonicMs() - sinceMs >= this.#host.timings.watchSearchMs;
+    const host = this.#host;
+    const searchMs = Math.max(host.timings.watchSearchMs, ...this.#members.map((node) => host.attemptTimeoutMs(node)));
+    const isOver = host.clock.monotonicMs() - sinceMs >= searchMs;
     return this.#members.every((node) => (isOver ? asked : lacking).has(node)) ? 'compacted' : undefined;
   }
 

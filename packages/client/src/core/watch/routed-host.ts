@@ -24,6 +24,7 @@ export function routedHost(ports: ClientPorts, routes: Routes, channels: Channel
     leaderOf: (group) => channels.leaderOf(group),
     isReachable: (node) => routes.isReachable(node),
     attemptTimeoutMs: (node) => routes.reader(node).link.patienceMs,
+    advancedMs: (node) => routes.reader(node).link.advancedMs(),
     checkConnection: (node) => routes.checkConnection(node),
     open: (node, request, credit, onPushed, done) =>
       routes.reader(node).link.openStream(request, credit, onPushed, done),

@@ -161,6 +161,7 @@ export class Subscription {
     const host = this.#host;
     for (const stream of [...this.#streams]) {
       const limitMs = Math.max(host.timings.watchMoveMs, host.attemptTimeoutMs(stream.node));
+      if (nowMs - (host.advancedMs?.(stream.node) ?? -Infinity) < limitMs) continue;
       const stuck = [...stream.groups.values()].filter((each) => this.#waitedMs(each, each.usefulMs, nowMs) >= limitMs);
       if (stuck.length === 0) continue;
       if (nowMs - stream.heardMs >= limitMs) host.checkConnection(stream.node);

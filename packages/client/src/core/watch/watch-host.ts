@@ -31,6 +31,8 @@ export interface WatchHost {
   isReachable(node: NodeId): boolean;
   /** How long an answer of the node may take. */
   attemptTimeoutMs(node: NodeId): number;
+  /** When the connection to the node last made progress on a slow link. Its streams may be queued behind that. */
+  advancedMs?(node: NodeId): number;
   /** A stream of the node has fallen silent, so its connection may be dead. */
   checkConnection(node: NodeId): void;
   /** Never calls back before it has returned. */

@@ -1,0 +1,41 @@
+/**
+ * Tells a slow connection from a node that does not answer. A request on a connection that is still working through earlier bytes
+ * is not lost, and sending it again would only lengthen the queue.
+ *
+ * State: the frame in transit, and the latest reply. Invariant: frames that cross the link quickly leave no trace, so traffic on a fast
+ * link never delays the retry of a request that a later one has overtaken.
+ */
+
+/** A frame that takes longer from its first part to its end shows a slow link. */
+const SLOW_FRAME_MS = 50;
+
+export class LinkProgress {
+  /** When the first and the latest part of the frame in transit were reported. */
+  #partial: { readonly firstMs: number; lastMs: number } | undefined;
+  #slowMs = -Infinity;
+  #highestAnswered = 0;
+  #answeredMs = -Infinity;
+
+  /** `isDelayed`: the server is waiting for a slow link of its own. */
+  onProgress(isDelayed: boolean, nowMs: number): void {
+    if (isDelayed) this.#slowMs = nowMs;
+    else (this.#partial ??= { firstMs: nowMs, lastMs: nowMs }).lastMs = nowMs;
+  }
+
+  onFrame(nowMs: number): void {
+    if (this.#partial === undefined) return;
+    if (nowMs - this.#partial.firstMs >= SLOW_FRAME_MS) this.#slowMs = nowMs;
+    this.#partial = undefined;
+  }
+
+  onAnswered(id: number, nowMs: number): void {
+    if (id > this.#highestAnswered) this.#highestAnswered = id;
+    this.#answeredMs = nowMs;
+  }
+
+  /** When the connection last moved slowly, or answered a request while it had answered none after the one with this id. */
+  advancedMs(id = 0): number {
+    const queueMs = this.#highestAnswered < id ? this.#answeredMs : -Infinity;
+    return Math.max(this.#partial?.lastMs ?? -Infinity, this.#slowMs, queueMs);
+  }
+}
