@@ -55,8 +55,11 @@ it.each([4, 5, 6])('opens directories of format %i, with a session token of form
   expect(readFileSync(at('n1/FORMAT'), 'utf8')).toBe(`${format}\n`);
 });
 
-it('opens directories with moved replicas, tombstones and a layout of format 3', async () => {
-  const expected = unpack('format-5-moved', at('.'));
+it.each([
+  [3, 'format-5-moved'],
+  [4, 'format-6-drained'],
+])('opens directories with moved replicas, tombstones and a layout of format %i', async (_, fixture) => {
+  const expected = unpack(fixture, at('.'));
   // The added node runs instead of a founder, so that the groups that both hold need it for a quorum.
   rmSync(at('n3'), { recursive: true });
   renameSync(at('n4'), at('n3'));
