@@ -8,8 +8,8 @@ export const FIRST_ADMIN = 'admin';
 
 export const FIRST_ADMIN_ADVICE =
   'the host folders may still hold the hash of the first admin token, and a new cluster that starts with them would accept it; ' +
-  'delete admin.token.sha256 from every host folder (or drop --admin-hash-file), on the servers and in the security directory, ' +
-  'and delete admin.token there';
+  'delete admin.token.sha256 from every host folder, on the servers and in the security directory (or drop --admin-hash-file), ' +
+  'and delete admin.token from the security directory';
 
 const SKIPPED: Readonly<Record<SkippedToken['reason'], string>> = {
   revoked: 'revoked',
