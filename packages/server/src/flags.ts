@@ -51,6 +51,8 @@ export interface ServerFlags {
   readonly peerDelays: readonly PeerDelay[];
   /** Of clients, at a time. */
   readonly connectionsMax: number;
+  /** How long an idle HTTP connection stays open; undefined for the default. */
+  readonly httpIdleMs?: number;
   /** False with --no-http-api. */
   readonly httpApi?: boolean;
   /** `/metrics` has the coverage marks, too. */
@@ -73,6 +75,7 @@ type Derived =
   | 'electionTimeoutMs'
   | 'deadAfterMs'
   | 'shutdownDelayMs'
+  | 'httpIdleMs'
   | 'security'
   | 'formationGiven';
 
@@ -86,6 +89,7 @@ interface RawFlags extends Omit<ServerFlags, Derived>, SecurityOptions {
   readonly electionTimeout?: number;
   readonly deadAfter?: number;
   readonly shutdownDelay?: number;
+  readonly httpKeepAlive?: number;
 }
 
 const REPLICATION_DEFAULT = 3;
@@ -145,6 +149,7 @@ function combine(command: Command): ServerFlags {
     peerDelay: peerDelays = [],
     deadAfter: deadAfterMs,
     shutdownDelay: shutdownDelayMs,
+    httpKeepAlive: httpIdleMs,
     ...others
   } = raw;
   const { heartbeatRound: heartbeatRoundMs, electionTimeout: electionTimeoutMs = heartbeatRoundMs, ...rest } = others;
@@ -172,6 +177,7 @@ function combine(command: Command): ServerFlags {
     formationGiven,
     ...(deadAfterMs !== undefined && { deadAfterMs }),
     ...(shutdownDelayMs !== undefined && { shutdownDelayMs }),
+    ...(httpIdleMs !== undefined && { httpIdleMs }),
   };
   const security = securityFlags(raw);
   return { ...rest, advertise: raw.advertise, ...derived, ...(security !== undefined && { security }) };

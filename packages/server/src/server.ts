@@ -65,7 +65,11 @@ import { describeFailure, describeStorageFailure } from './start-failure.ts';
 const { heartbeatRoundMs, electionTimeoutMs, deadAfterMs = defaultTimings.deadAfterMs } = flags;
 const settings = settingsWith({
   limits: { clientConnectionsMax: flags.connectionsMax },
-  timings: { ...timingsFor(heartbeatRoundMs, electionTimeoutMs), deadAfterMs },
+  timings: {
+    ...timingsFor(heartbeatRoundMs, electionTimeoutMs),
+    deadAfterMs,
+    httpIdleMs: flags.httpIdleMs ?? defaultTimings.httpIdleMs,
+  },
 });
 const terminal = process.stderr.isTTY;
 const writer = createLogger({

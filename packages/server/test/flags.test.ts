@@ -40,6 +40,7 @@ describe('refuses with status 1 and a sentence', () => {
     ['an empty zone', ['--zone', ''], /--zone[\s\S]*up to 64 letters, digits/],
     ['a zone that is too long', ['--zone', 'z'.repeat(65)], /--zone[\s\S]*up to 64 letters, digits/],
     ['a duration without a unit', ['--dead-after', '300'], /must be off, or a duration from 1s to 365d with its unit/],
+    ['a keep-alive of zero', ['--http-keep-alive', '0s'], /must be a duration from 1s to 1d with its unit/],
     ['a delay without a unit', ['--shutdown-delay', '5'], /must be a duration from 0s to 1h with its unit/],
     ['a duration of nothing', ['--dead-after', '0s'], /must be off, or a duration/],
     ['death before suspicion', ['--dead-after', '1s', '--election-timeout', '2000'], /raise --dead-after/],

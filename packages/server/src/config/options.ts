@@ -218,6 +218,13 @@ export const serverOptions: readonly ServerOption[] = [
     parse: values.count(1_000_000),
     default: defaultLimits.clientConnectionsMax,
   },
+  {
+    name: 'http-keep-alive',
+    kind: 'text',
+    argument: 'duration',
+    help: `how long an idle HTTP connection stays open; set it above the idle timeout of a proxy or load balancer in front (default: ${defaultTimings.httpIdleMs / 1000}s)`,
+    parse: values.keepAlive,
+  },
   { name: 'no-http-api', kind: 'switch', help: 'serve neither the HTTP API (/v1) nor the dashboard (/ui/)' },
   { name: 'metrics-debug', kind: 'switch', help: 'for Kvorum developers: also count rare code branches in /metrics' },
   {

@@ -17,6 +17,8 @@ const TIME_MS_MIN = 10;
 const DEAD_AFTER_MS_MIN = 1000;
 const DEAD_AFTER_MS_MAX = 365 * 24 * 3_600_000;
 const SHUTDOWN_DELAY_MS_MAX = 3_600_000;
+const KEEP_ALIVE_MS_MIN = 1000;
+const KEEP_ALIVE_MS_MAX = 24 * 3_600_000;
 const UNIT_MS: Readonly<Record<string, number>> = { ms: 1, s: 1000, m: 60_000, h: 3_600_000, d: 24 * 3_600_000 };
 const ALLOWED_HOSTS_MAX = 100;
 const PEER_DELAY_MS_MAX = 60_000;
@@ -55,6 +57,13 @@ export function shutdownDelay(text: string): number {
   const ms = text === '0' ? 0 : durationMs(text);
   if (ms <= SHUTDOWN_DELAY_MS_MAX) return ms;
   throw new InvalidArgumentError('It must be a duration from 0s to 1h with its unit, for example 500ms or 5s.');
+}
+
+/** In milliseconds. */
+export function keepAlive(text: string): number {
+  const ms = durationMs(text);
+  if (ms >= KEEP_ALIVE_MS_MIN && ms <= KEEP_ALIVE_MS_MAX) return ms;
+  throw new InvalidArgumentError('It must be a duration from 1s to 1d with its unit, for example 90s or 11m.');
 }
 
 /** NaN for text that is not a duration. */
@@ -102,7 +111,7 @@ export function notEmpty(text: string): string {
 
 /** Collects the names of a flag that may be repeated. */
 export function hostName(text: string, before: readonly string[] = []): readonly string[] {
-  if (!/^[0-9A-Za-z_](?:[0-9A-Za-z._-]{0,251}[0-9A-Za-z_])?$/.test(text)) {
+  if (!/^[0-9A-Za-z_](?:[0-9A-Za-z._-]{0,251}[0-9A-Za-z_])?\.?$/.test(text)) {
     throw new InvalidArgumentError('It must be a host name without scheme and port, for example db.example.');
   }
   if (before.length === ALLOWED_HOSTS_MAX) throw new InvalidArgumentError(`No more than ${ALLOWED_HOSTS_MAX} names.`);

@@ -33,7 +33,7 @@ async function exchange(sent: string, handlers: Partial<WebHandlers> = {}): Prom
   return text(socket);
 }
 
-it.each(['/livez', '/readyz', '/healthz', '/status', '/metrics', '/v1/kv/k', '/ui/'])(
+it.each(['/livez', '/readyz', '/servingz', '/healthz', '/status', '/metrics', '/v1/kv/k', '/ui/'])(
   '%s accepts every ordinary form of request',
   async (path) => {
     const offer = (protocol: string): string => `${HOST}Upgrade: ${protocol}\r\nConnection: Upgrade, close\r\n\r\n`;
@@ -55,7 +55,7 @@ it.each(['OPTIONS /', 'OPTIONS *', 'HEAD /'])(
   async (line) => {
     const sent = `${line} HTTP/1.0\r\n\r\n`;
     expect(await exchange(sent)).toMatch(/^HTTP\/1\.1 200 /);
-    const { pages } = fakeNode({ readiness: () => [{ name: 'serving', trouble: 'the server is shutting down' }] });
+    const { pages } = fakeNode({ serving: () => [{ name: 'serving', trouble: 'the server is shutting down' }] });
     expect(await exchange(sent, { pages })).toMatch(/^HTTP\/1\.1 503 /);
   },
 );

@@ -34,7 +34,7 @@ export function answerHttp(
 ): void {
   const [asked = '/', query = ''] = (request.url ?? '/').split('?');
   // HAProxy's health check is `OPTIONS /` unless it is given a path.
-  const path = asked === '/' && (request.method === 'OPTIONS' || request.method === 'HEAD') ? '/readyz' : asked;
+  const path = asked === '/' && (request.method === 'OPTIONS' || request.method === 'HEAD') ? '/servingz' : asked;
   if (!paths.includes(path)) {
     const known = `${paths.join(', ')}, the dashboard at /ui/ or the API at /v1/openapi.json`;
     send(response, errorPage(404, `there is nothing at ${path}; try ${known}`));
