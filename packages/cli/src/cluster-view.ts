@@ -5,6 +5,7 @@
 import type { GroupId, Layout, NodeId } from '@kvorum/common';
 import type { Client, GroupState, GroupView, NodeStatus } from '@kvorum/client';
 import { askNode, viewGroups } from '@kvorum/client';
+import { diskWarnings } from './cluster/disk-warnings.ts';
 import { viewRisks } from './cluster/risks.ts';
 import type { VersionView } from './version-view.ts';
 import { viewVersions } from './version-view.ts';
@@ -28,7 +29,7 @@ export interface ClusterView {
   readonly versions: VersionView;
   readonly nodes: readonly NodeView[];
   readonly groups: readonly GroupView[];
-  /** The failures that the cluster would not survive or heal. */
+  /** Low disk space, and the failures that the cluster would not survive or heal. */
   readonly warnings: readonly string[];
 }
 
@@ -63,7 +64,7 @@ export async function viewCluster(client: Client, layout: Layout, options: AskOp
     versions,
     nodes,
     groups,
-    warnings: viewRisks(layout, answers, groups),
+    warnings: [...diskWarnings(answers, groups), ...viewRisks(layout, answers, groups)],
   };
 }
 

@@ -4,6 +4,7 @@
 import type { GroupStatus } from '@kvorum/client';
 import { METADATA_GROUP, nodeName } from '@kvorum/common';
 import { tokenCounts, tokenNotices } from './access/token-report.ts';
+import { LOW_DISK } from './cluster/disk-warnings.ts';
 import type { ClusterView, GroupView, NodeView } from './cluster-view.ts';
 import { countLed, groupTroubles } from './cluster-view.ts';
 import { hexHash } from './json-printer.ts';
@@ -188,6 +189,7 @@ function nodeState({ status, trouble, suspectedBy }: NodeView, paint: Paint): st
   const state = status === undefined ? paint('red', `no answer: ${trouble ?? ''}`) : paint('green', 'up');
   const troubles = [
     ...(status?.diskStalled === true ? ['its disk is full or does not answer'] : []),
+    ...(status?.diskLow === true ? [LOW_DISK] : []),
     ...(suspectedBy.length > 0 ? [`suspected by ${names(suspectedBy)}`] : []),
   ];
   return [state, ...troubles.map((each) => paint('yellow', each))].join(', ');

@@ -1,5 +1,6 @@
 import type { NodeStatus } from '@kvorum/client';
 import { expect, test } from 'vitest';
+import { diskWarnings } from '../src/cluster/disk-warnings.ts';
 import { viewCluster } from '../src/cluster-view.ts';
 import { runCommands } from '../src/index.ts';
 import { FakeClient, layout } from './fake-client.ts';
@@ -147,4 +148,13 @@ test.each<[string, (client: FakeClient) => void, string, string]>([
     .map((line) => JSON.parse(line) as Record<string, unknown>);
   const { nodes: all } = nodes as { nodes: { leads: number[] }[] };
   expect(status).toMatchObject({ groups: { withLeader: all.flatMap((node) => node.leads).length } });
+});
+
+test.each([
+  { low: [2], warning: 'n2 is low on disk space: writes continue on the other nodes' },
+  { low: [2, 3], warning: 'n2, n3 are low on disk space: 2 of 2 partitions refuse writes that add data' },
+])('says what low disk space on $low means', async ({ low, warning }) => {
+  const { nodes, groups } = await view(new FakeClient().allUp());
+  const answers = nodes.map(({ id, status }) => ({ id, status: status && { ...status, diskLow: low.includes(id) } }));
+  expect(diskWarnings(answers, groups)).toEqual([`${warning}; delete keys or free disk space`]);
 });

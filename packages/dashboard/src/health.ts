@@ -26,6 +26,14 @@ export function clusterHealth(nodes: readonly NodeView[], groups: readonly Group
     const effect = outageOf(failed, partitions, nodes);
     return { level: 'unavailable', sentence: sentenceOf(faults.length > 0 ? `${effect}: ${list(faults)}` : effect) };
   }
+  const refusing = groups.filter((group) => refusesGrowth(group, nodes)).length;
+  if (refusing > 0) {
+    const which = refusing === partitions ? 'the cluster refuses' : `${refusing} of ${partitions} partitions refuse`;
+    return {
+      level: 'degraded',
+      sentence: sentenceOf(`${list(faults)}, so ${which} writes that add data; delete keys or free disk space`),
+    };
+  }
   const serving = partitions === 1 ? 'the partition is available' : `all ${partitions} partitions are available`;
   if (faults.length > 0) return { level: 'degraded', sentence: sentenceOf(`${list(faults)}, but ${serving}`) };
 
@@ -45,14 +53,23 @@ function faultsOf(nodes: readonly NodeView[]): string[] {
   return [
     ...fault(({ report }) => report === undefined, 'does not answer', 'do not answer'),
     ...fault(({ report }) => report?.diskState === 'full', 'has a full disk', 'have full disks'),
+    ...fault(({ report }) => report?.diskState === 'low', 'is low on disk space', 'are low on disk space'),
     ...fault(({ report }) => report?.diskState === 'stalled', 'has a stalled disk', 'have stalled disks'),
     ...fault(({ report }) => report?.recovering === true, 'is recovering lost data', 'are recovering lost data'),
   ];
 }
 
+function refusesGrowth({ id, members }: GroupView, nodes: readonly NodeView[]): boolean {
+  const disks = nodes.filter((node) => members.includes(node.id)).map(({ report }) => report?.diskState);
+  const withSpace = disks.filter((state) => state === 'ok').length;
+  return id !== METADATA_GROUP && (disks.includes('low') || disks.includes('full')) && 2 * withSpace <= members.length;
+}
+
 function outageOf(failed: readonly GroupView[], partitions: number, nodes: readonly NodeView[]): string {
   const voters = new Set(
-    nodes.filter(({ report }) => report?.diskState === 'ok' && report.recovering !== true).map(({ id }) => id),
+    nodes
+      .filter(({ report }) => (report?.diskState === 'ok' || report?.diskState === 'low') && report.recovering !== true)
+      .map(({ id }) => id),
   );
   const hasQuorum = ({ members }: GroupView): boolean =>
     members.filter((member) => voters.has(member)).length * 2 > members.length;

@@ -75,7 +75,8 @@ function reportOf(status: NodeStatus, groups: readonly GroupDetails[], ageMs: nu
     release: status.release,
     lag,
     recovering: status.groups.some(({ learner }) => learner === true),
-    diskState: status.diskFull === true ? 'full' : status.diskStalled ? 'stalled' : 'ok',
+    diskState:
+      status.diskFull === true ? 'full' : status.diskStalled ? 'stalled' : status.diskLow === true ? 'low' : 'ok',
     vitals: vitalsOf(status),
   };
 }

@@ -79,6 +79,16 @@ describe('health', () => {
     );
   });
 
+  test('low disk space is a fault, and stops growing writes on a majority', async () => {
+    const [one, two] = [new Rig(3), new Rig(3)];
+    one.fields.set(2, { diskLow: true });
+    expect((await one.view()).health.sentence).toMatch(/^n2 is low on disk space, but/);
+    for (const node of [2, 3]) two.fields.set(node, { diskLow: true });
+    expect((await two.view()).health.sentence).toBe(
+      'n2 and n3 are low on disk space, so the cluster refuses writes that add data; delete keys or free disk space.',
+    );
+  });
+
   test('an election is not a lost quorum', async () => {
     const rig = new Rig();
     rig.groupFields.set(2, { leading: false });

@@ -4,7 +4,7 @@
  * Invariant: the status is 504 if and only if a write may have been applied, except for an internal error (500).
  */
 import type { ErrorCode } from '@kvorum/common';
-import { KvorumError } from '@kvorum/common';
+import { DISK_REFUSAL, KvorumError } from '@kvorum/common';
 import type { Headers, Reply } from './reply.ts';
 import { json } from './reply.ts';
 
@@ -83,13 +83,17 @@ export function isExpected(error: unknown): error is HttpError | KvorumError {
   return error instanceof HttpError || error instanceof KvorumError;
 }
 
+function statusOf({ code, message }: KvorumError): number {
+  return code === 'too-large' && message.startsWith(DISK_REFUSAL) ? 507 : (statuses[code] ?? 503);
+}
+
 export function errorReply(error: unknown): Reply {
   if (!isExpected(error)) {
     return json({ error: "internal error; see the node's log", code: 'internal', outcome: 'unknown' }, 500);
   }
   const isOwn = error instanceof HttpError;
   const outcome = isOwn ? 'not-applied' : error.outcome;
-  const status = isOwn ? error.status : outcome === 'unknown' ? 504 : (statuses[error.code] ?? 503);
+  const status = isOwn ? error.status : outcome === 'unknown' ? 504 : statusOf(error);
   const headers = { ...requiredHeaders[status], ...(isOwn && error.headers) };
   return json({ error: error.message, code: error.code, outcome }, status, headers);
 }

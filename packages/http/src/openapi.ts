@@ -40,7 +40,12 @@ const commonErrors: Readonly<Record<string, readonly [string, ResponseSpec]>> = 
     },
   ],
   OutcomeUnknown: ['504', { description: 'The write may have been applied. Retry it with the same Idempotency-Key.' }],
-  Failed: ['5XX', { description: 'The cluster does not support the request, or an internal error occurred.' }],
+  Failed: [
+    '5XX',
+    {
+      description: 'The cluster does not support the request, its disks are full (507), or an internal error occurred.',
+    },
+  ],
 };
 
 /** Describes `routes` and itself. */

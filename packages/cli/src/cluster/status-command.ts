@@ -13,6 +13,7 @@ import type { Paint } from '../style.ts';
 import { alignColumns } from '../table.ts';
 import type { ClusterCommandContext } from './change-commands.ts';
 import { counted, progressTable } from './change-text.ts';
+import { LOW_DISK } from './disk-warnings.ts';
 import { printerOf } from './run-command.ts';
 import { securityRows, viewSecurity } from './security-view.ts';
 
@@ -78,7 +79,12 @@ function placementOf(layout: Layout, { nodes }: ClusterView, change: ChangeProgr
       address,
       zone,
       up: status !== undefined,
-      trouble: status?.diskStalled === true || status?.diskFull === true ? 'its disk is full or unresponsive' : trouble,
+      trouble:
+        status?.diskStalled === true || status?.diskFull === true
+          ? 'its disk is full or unresponsive'
+          : status?.diskLow === true
+            ? LOW_DISK
+            : trouble,
       leaving,
       replicas: holds.length,
       leaders: leads.length,

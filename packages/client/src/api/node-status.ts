@@ -80,6 +80,8 @@ export interface NodeStatus {
   readonly diskStalled: boolean;
   /** True if the disk is full. Absent otherwise, and before 0.2.0. */
   readonly diskFull?: boolean;
+  /** True if free disk space has fallen below the node's reserve. Absent otherwise, and before 0.3.0. */
+  readonly diskLow?: boolean;
   /** The spares that this member knows to be waiting. Absent before 0.2.0. */
   readonly spares?: readonly { readonly address: string; readonly zone: string | undefined }[];
   /** The removed nodes that still run and are no spares, as far as this member knows. Absent before 0.3.0. */
@@ -122,6 +124,7 @@ export function parseNodeStatus(json: string): NodeStatus | undefined {
       .map((node) => number(node['id'])),
     diskStalled: parsed['diskStalled'] === true,
     ...(parsed['diskFull'] === true && { diskFull: true }),
+    ...(parsed['diskLow'] === true && { diskLow: true }),
     ...(Array.isArray(parsed['spares']) && { spares: records(parsed['spares']).map(outsider) }),
     ...(Array.isArray(parsed['removed']) && { removed: records(parsed['removed']).map(outsider) }),
     ...numbersAt(parsed, ['changeIdleMs']),

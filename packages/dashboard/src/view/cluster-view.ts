@@ -62,7 +62,7 @@ export interface NodeReport {
   readonly lag: number;
   /** True if the node lost durable state, and does not vote until it has caught up. */
   readonly recovering?: boolean;
-  readonly diskState: 'ok' | 'stalled' | 'full';
+  readonly diskState: 'ok' | 'low' | 'stalled' | 'full';
   /** Absent on releases before 0.2.0. */
   readonly vitals?: Vitals | undefined;
 }

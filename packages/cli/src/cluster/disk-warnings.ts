@@ -1,0 +1,29 @@
+/** What `status` says about nodes that are low on disk space. Pure. */
+import type { GroupView, NodeStatus } from '@kvorum/client';
+import type { NodeId } from '@kvorum/common';
+import { METADATA_GROUP, nodeName } from '@kvorum/common';
+
+interface Answer {
+  readonly id: NodeId;
+  readonly status: NodeStatus | undefined;
+}
+
+export const LOW_DISK = 'low on disk space';
+
+export function diskWarnings(answers: readonly Answer[], groups: readonly GroupView[]): string[] {
+  const low = answers.filter(({ status }) => status?.diskLow === true).map(({ id }) => id);
+  if (low.length === 0) return [];
+  const hasSpace = (node: NodeId): boolean =>
+    !low.includes(node) && answers.some(({ id, status }) => id === node && status !== undefined);
+  const partitions = groups.filter(({ id }) => id !== METADATA_GROUP);
+  const refusing = partitions.filter(
+    ({ members }) =>
+      members.some((node) => low.includes(node)) && 2 * members.filter(hasSpace).length <= members.length,
+  );
+  const effect =
+    refusing.length === 0
+      ? 'writes continue on the other nodes'
+      : `${refusing.length} of ${partitions.length} partitions refuse writes that add data`;
+  const names = `${low.map(nodeName).join(', ')} ${low.length === 1 ? 'is' : 'are'}`;
+  return [`${names} ${LOW_DISK}: ${effect}; delete keys or free disk space`];
+}
