@@ -349,6 +349,21 @@ export class Nemesis {
     this.#do('slow-link', [from, to], text, measure, () => this.#world.network.slowDown(from, to, byMs * 1000));
   }
 
+  /** Limits both directions between two processes, which may be nodes or clients. */
+  limitBandwidth(a: ProcessId, b: ProcessId, bytesPerSecond: number): void {
+    const { network } = this.#world;
+    const text = `the link between ${processName(a)} and ${processName(b)} carries ${bytesPerSecond} bytes/s`;
+    const measure = this.#onFrames(({ from, to, tookUs }) =>
+      ((from === a && to === b) || (from === b && to === a)) && tookUs > 2 * calmNetwork.delayUs[1]
+        ? tookText(tookUs)
+        : undefined,
+    );
+    this.#do('slow-link', [a, b], text, measure, () => {
+      network.limitBandwidth(a, b, bytesPerSecond);
+      network.limitBandwidth(b, a, bytesPerSecond);
+    });
+  }
+
   /** Their link carries nothing from here to there any more until it is made again, and neither is told. */
   silenceLink(from: ProcessId, to: ProcessId): void {
     const text = `nothing comes over their link from ${processName(from)} any more`;

@@ -224,6 +224,8 @@ export function inflict(
     case 'one-way-cut':
       return nemesis.cutOneWay(a, b);
     case 'slow-link':
+      // Frames are small here, so only a few kB/s make them queue.
+      if (random.chance(0.5)) return nemesis.limitBandwidth(a, b, random.int(2000, 20_000));
       return nemesis.slowLink(a, b, random.int(5, 400));
     case 'half-open':
       return nemesis.halfOpen(a);

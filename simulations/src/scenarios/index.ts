@@ -34,6 +34,7 @@ import { removedLeader } from './removed-leader.ts';
 import { routing } from './routing.ts';
 import { seeds } from './seeds.ts';
 import { fullBacklog, overload, singleFaults, slowReader } from './single-faults.ts';
+import { lowBandwidth } from './low-bandwidth.ts';
 import { slowFollower } from './slow-follower.ts';
 import { interruptedTransfer } from './transfers.ts';
 
@@ -71,6 +72,7 @@ export const scenarios: readonly Scenario[] = [
   overload,
   slowReader,
   slowFollower,
+  lowBandwidth,
   fullBacklog,
   ...routing,
   ...identity,

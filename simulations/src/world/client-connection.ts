@@ -43,7 +43,7 @@ export class ClientConnection {
     this.#dialer = dialer;
     this.dialerEnd = {
       remote: processName(to),
-      send: (frame) => this.#toServer(frame),
+      send: (frame) => this.#transmit(from, to, frame, (sentUs) => this.#toServer(frame, sentUs)),
       backlogBytes: () => 0,
       close: (reason) => this.break(`closed: ${reason}`),
     };
@@ -69,8 +69,9 @@ export class ClientConnection {
     } else {
       const connection: Connection = {
         remote: processName(this.#from),
-        send: (frame) => this.#toDialer(frame),
+        send: (frame) => this.#transmit(this.#to, this.#from, frame, (sentUs) => this.#toDialer(frame, sentUs)),
         backlogBytes: () => (this.#network.slowReaders.has(this.#from) ? this.#unreadBytes : 0),
+        reportDelay: () => this.#reportProgress(true),
         close: (reason) => this.break(`closed: ${reason}`),
       };
       this.#server = acceptor.accept(connection, (identity) => {
@@ -100,10 +101,26 @@ export class ClientConnection {
     this.#network.at(this.#deadUntilUs, () => this.break('timed out'));
   }
 
-  #toServer(frame: Uint8Array): void {
+  #transmit(from: ProcessId, to: ProcessId, frame: Uint8Array, send: (sentUs: number) => void): void {
+    const sentUs = this.#network.schedule.nowUs;
+    this.#network.transmit(from, to, {
+      bytes: frame.length,
+      isCancelled: () => this.#broken,
+      onProgress: () => this.#reportProgress(false),
+      onSent: () => send(sentUs),
+    });
+  }
+
+  /** Part of a reply, or the server's receipt for part of a request, reaches the client. */
+  #reportProgress(isDelayed: boolean): void {
+    this.#network.signal(this.#to, this.#from, () => {
+      if (!this.#broken && !this.#dead && !this.#isCut()) this.#dialer.onProgress?.(isDelayed);
+    });
+  }
+
+  #toServer(frame: Uint8Array, sentUs: number): void {
     if (this.#broken) return;
     this.#toServerUs = this.#network.arrivalUs(this.#from, this.#to, this.#toServerUs);
-    const sentUs = this.#network.schedule.nowUs;
     const deliver = (fate: 'delivered' | 'repeated'): void => {
       if (!this.#carries(this.#from, this.#to, frame, sentUs, fate)) return;
       this.#server?.onFrame(frame);
@@ -114,10 +131,9 @@ export class ClientConnection {
     this.#network.at(this.#toServerUs + this.#network.repetitionUs(), () => deliver('repeated'));
   }
 
-  #toDialer(frame: Uint8Array): void {
+  #toDialer(frame: Uint8Array, sentUs: number): void {
     if (this.#broken) return;
     this.#toDialerUs = this.#network.arrivalUs(this.#to, this.#from, this.#toDialerUs);
-    const sentUs = this.#network.schedule.nowUs;
     this.#unreadBytes += frame.length;
     this.#network.at(this.#toDialerUs, () => {
       this.#inbox.push({ frame, sentUs });

@@ -1,9 +1,11 @@
 /**
  * The simulated network: frames between nodes, which may be lost, repeated, delayed and overtaken, and client connections,
  * which keep their order, may be slow to read, half-open, and break. Links are cut by direction and between any two
- * processes.
+ * processes, and so is their bandwidth limited.
  */
 import type { Connection, ConnectionHandlers } from '@kvorum/common';
+import type { Transmission } from './bandwidth.ts';
+import { LimitedLink } from './bandwidth.ts';
 import type { Acceptor } from './client-connection.ts';
 import { ClientConnection } from './client-connection.ts';
 import type { RandomStream } from './random-stream.ts';
@@ -58,6 +60,8 @@ const REPEATED_DELAY = 20;
 /** What one process has sent to another over their present link, and the other has not taken in yet. */
 interface OnTheWay {
   bytes: number;
+  /** When the last frame of a limited link arrives. */
+  lastUs: number;
 }
 
 export class Network {
@@ -67,6 +71,7 @@ export class Network {
   readonly #cut = new Set<number>();
   /** Additional delay of a slow link, microseconds. */
   readonly #slow = new Map<number, number>();
+  readonly #limited = new Map<number, LimitedLink>();
   /** Clients that take so long to read a frame, microseconds. */
   readonly slowReaders = new Map<ProcessId, number>();
   /** How long such a client has let a frame wait, microseconds, the longest. */
@@ -117,10 +122,33 @@ export class Network {
     this.#slow.set(linkOf(from, to), byUs);
   }
 
+  /** Everything from here to there shares this bandwidth. */
+  limitBandwidth(from: ProcessId, to: ProcessId, bytesPerSecond: number): void {
+    const link = this.#limited.get(linkOf(from, to)) ?? new LimitedLink(this.schedule, bytesPerSecond);
+    link.bytesPerSecond = bytesPerSecond;
+    this.#limited.set(linkOf(from, to), link);
+  }
+
+  isLimited(from: ProcessId, to: ProcessId): boolean {
+    return this.#limited.size > 0 && this.#limited.get(linkOf(from, to))?.isLimited === true;
+  }
+
+  /** Calls `onSent` at once unless the bandwidth is limited. */
+  transmit(from: ProcessId, to: ProcessId, transmission: Transmission): void {
+    if (this.isLimited(from, to)) this.#limited.get(linkOf(from, to))?.transmit(transmission);
+    else transmission.onSent();
+  }
+
+  /** Delivers a part of a frame, or a receipt, which is too small to need bandwidth. */
+  signal(from: ProcessId, to: ProcessId, arrive: () => void): void {
+    this.schedule.after(this.#delayUs(from, to), () => this.isCut(from, to) || arrive());
+  }
+
   /** All links are whole and fast again, dead connections are reset, and clients read at once. */
   healAll(): void {
     this.#cut.clear();
     this.#slow.clear();
+    for (const link of this.#limited.values()) link.bytesPerSecond = Infinity;
     this.slowReaders.clear();
     this.#silent.clear();
     for (const connection of this.#connections) {
@@ -130,7 +158,7 @@ export class Network {
   }
 
   isSlow(from: ProcessId, to: ProcessId): boolean {
-    return this.#slow.has(linkOf(from, to));
+    return this.#slow.has(linkOf(from, to)) || this.isLimited(from, to);
   }
 
   isCut(from: ProcessId, to: ProcessId): boolean {
@@ -175,7 +203,7 @@ export class Network {
     const link = linkOf(from, to);
     let onTheWay = this.#onTheWay.get(link);
     if (onTheWay === undefined) {
-      onTheWay = { bytes: 0 };
+      onTheWay = { bytes: 0, lastUs: 0 };
       this.#onTheWay.set(link, onTheWay);
     }
     return onTheWay;
@@ -189,13 +217,14 @@ export class Network {
 
   /**
    * A frame between nodes; `receive` is asked when it arrives, and gives undefined when nobody is there. What it gives calls
-   * `taken` once the receiver, which may stand still, has taken the frame in.
+   * `taken` once the receiver, which may stand still, has taken the frame in. `onProgress` is called while a limited link transmits it.
    */
   send(
     from: ProcessId,
     to: ProcessId,
     frame: Uint8Array,
     receive: () => ((frame: Uint8Array, taken: () => void) => void) | undefined,
+    onProgress: () => void = () => undefined,
   ): void {
     const sentUs = this.schedule.nowUs;
     if (this.#random.chance(this.faults.loss)) {
@@ -226,10 +255,16 @@ export class Network {
       this.noteDelivered(from, to, frame, sentUs, fate);
       deliver(frame, taken);
     };
-    this.schedule.after(this.#delayUs(from, to), () => arrive('delivered'));
-    if (!this.#random.chance(this.faults.duplication)) return;
-    this.figures.duplicated += 1;
-    this.schedule.after(this.#delayUs(from, to) * REPEATED_DELAY, () => arrive('repeated'));
+    const onSent = (): void => {
+      const delayUs = this.#delayUs(from, to);
+      // A queue releases frames back to back, and a real connection would not reorder them.
+      if (this.isLimited(from, to)) onTheWay.lastUs = Math.max(onTheWay.lastUs + 1, this.schedule.nowUs + delayUs);
+      this.schedule.after(Math.max(delayUs, onTheWay.lastUs - this.schedule.nowUs), () => arrive('delivered'));
+      if (!this.#random.chance(this.faults.duplication)) return;
+      this.figures.duplicated += 1;
+      this.schedule.after(this.#delayUs(from, to) * REPEATED_DELAY, () => arrive('repeated'));
+    };
+    this.transmit(from, to, { bytes: frame.length, onProgress, onSent });
   }
 
   // ---- client connections ----

@@ -123,15 +123,37 @@ export class SimulatedPeerTransport implements PeerTransport {
       return;
     }
     this.#world.onPoint('frame: before', frame);
-    network.send(process, target, frame, () => {
-      const other = this.#world.transportOf(target);
-      if (other !== undefined && !other.#links.has(identity.id)) this.#world.onStranger(target, identity.clusterId);
-      // Both have proved who they are before.
-      if (other === undefined || other.id !== to || other.clusterId !== identity.clusterId) return undefined;
-      if (!other.#admits(identity.id, this)) return undefined;
-      return (bytes, taken) => other.#receive(identity.id, process, bytes, taken);
-    });
+    network.send(
+      process,
+      target,
+      frame,
+      () => {
+        const other = this.#world.transportOf(target);
+        if (other !== undefined && !other.#links.has(identity.id)) this.#world.onStranger(target, identity.clusterId);
+        // Both have proved who they are before.
+        if (other === undefined || other.id !== to || other.clusterId !== identity.clusterId) return undefined;
+        if (!other.#admits(identity.id, this)) return undefined;
+        return (bytes, taken) => other.#receive(identity.id, process, bytes, taken);
+      },
+      () => this.#reportProgress(to, target),
+    );
     this.#world.onPoint('frame: sent', frame);
+  }
+
+  /** Bytes have left over a limited link. The peer notices them, and sends a receipt. */
+  #reportProgress(to: NodeId, target: ProcessId): void {
+    const { network, process } = this.#world;
+    network.signal(process, target, () => {
+      const other = this.#world.transportOf(target);
+      const { id = 0 } = this;
+      if (other?.id !== to || other.#links.get(id)?.holder !== this || network.isSilent(process, target)) return;
+      other.#world.fence.enter(() => {
+        other.#identity?.handlers.onProgress?.(id, 'inbound');
+        network.signal(target, process, () =>
+          this.#world.fence.enter(() => this.#identity?.handlers.onProgress?.(to, 'outbound')),
+        );
+      });
+    });
   }
 
   linkedAddressOf(peer: NodeId): Address | undefined {

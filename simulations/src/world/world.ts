@@ -629,6 +629,7 @@ export class World {
         const connection = this.network.dial(process, this.#processAt(address), {
           onOpen: () => fence.enter(() => handlers.onOpen()),
           onFrame: (frame) => fence.enter(() => handlers.onFrame(frame)),
+          onProgress: (isDelayed) => fence.enter(() => handlers.onProgress?.(isDelayed)),
           onClose: (reason) => fence.enter(() => handlers.onClose(reason)),
         });
         const send = (frame: Uint8Array): void => {
