@@ -77,7 +77,7 @@ export const defaultTimings = {
   tokenStalenessMs: 10 * 60 * 1000,
   /** For so long a connection may take to say what it wants. */
   headersTimeoutMs: 5000,
-  /** Time to send one request to the HTTP API, or to read one large reply. An upload may stall for `headersTimeoutMs`. */
+  /** Time to send `transferBytesMin` of a body to the HTTP API, or to read 256 KiB of a reply. An upload may stall for `headersTimeoutMs`. */
   httpTransferMsMax: 30_000,
   /** An idle HTTP connection is closed after this time, and so is the client that served a token's requests. */
   httpIdleMs: 75_000,

@@ -15,6 +15,12 @@ const SLOW_AFTER_MS = 1000;
 /** How long the rest of a refused body is read and discarded. */
 const LINGER_MS = 2000;
 const JOINED_BYTES_MAX = 1024;
+const BYTES_PER_TIMEOUT = 256 * 1024;
+
+/** The time in which a reader must take so many bytes. It grows with them, since a socket does not report partial writes. */
+export function transferMsMax(bytes: number, timeoutMs: number): number {
+  return timeoutMs * Math.max(1, bytes / BYTES_PER_TIMEOUT);
+}
 
 export class Downloads {
   readonly #budgetBytes: number;
@@ -59,7 +65,7 @@ export class Downloads {
   #hold(response: ServerResponse, bytes: number): void {
     this.#unread.set(response, { bytes, sinceMs: performance.now() });
     this.#heldBytes += bytes;
-    const deadline = setTimeout(() => response.destroy(), this.#timeoutMs);
+    const deadline = setTimeout(() => response.destroy(), transferMsMax(bytes, this.#timeoutMs));
     response.once('close', () => {
       clearTimeout(deadline);
       this.#release(response);

@@ -9,6 +9,7 @@ import { once } from 'node:events';
 import type { ServerResponse } from 'node:http';
 import type { Client } from '@kvorum/client';
 import type { Settings } from '@kvorum/common';
+import { transferMsMax } from './downloads.ts';
 import { HttpError } from './errors.ts';
 import { commonHeaders } from './reply.ts';
 import type { Call } from './route.ts';
@@ -117,7 +118,7 @@ export class EventStreams {
   async #drain(response: ServerResponse, signal: AbortSignal): Promise<void> {
     const { httpTransferMsMax } = this.#settings.timings;
     const bytes = response.writableLength;
-    const deadlineMs = performance.now() + httpTransferMsMax;
+    const deadlineMs = performance.now() + transferMsMax(bytes, httpTransferMsMax);
     const check = setInterval(
       () => {
         if (this.#waiters.length > 0 || performance.now() >= deadlineMs) response.destroy();

@@ -58,7 +58,7 @@ export class HttpApi {
     this.#options = options;
     this.#router = new Router([...apiRoutes(options.settings), ...(options.routes ?? [])]);
     this.#pool = new ClientPool(limits.httpClientsMax, timings.httpIdleMs);
-    this.#uploads = new Uploads(limits.httpBufferedBytesMax, timings.headersTimeoutMs);
+    this.#uploads = new Uploads({ limits, timings });
     this.#downloads = new Downloads(limits.httpBufferedBytesMax, timings.httpTransferMsMax);
   }
 

@@ -6,6 +6,7 @@
  * while large ones have used up the budget.
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
+import type { Settings } from '@kvorum/common';
 import { badRequest, HttpError } from './errors.ts';
 
 export const SMALL_BODY_BYTES = 16 * 1024;
@@ -17,11 +18,14 @@ export function hasBody({ headers }: IncomingMessage): boolean {
 export class Uploads {
   readonly #budgetBytes: number;
   readonly #stallMs: number;
+  /** An upload must advance by this much in each period. */
+  readonly #rateMin: { readonly bytes: number; readonly periodMs: number };
   #heldBytes = 0;
 
-  constructor(budgetBytes: number, stallMs: number) {
-    this.#budgetBytes = budgetBytes;
-    this.#stallMs = stallMs;
+  constructor({ limits, timings }: Settings) {
+    this.#budgetBytes = limits.httpBufferedBytesMax;
+    this.#stallMs = timings.headersTimeoutMs;
+    this.#rateMin = { bytes: limits.transferBytesMin, periodMs: timings.httpTransferMsMax };
   }
 
   read(request: IncomingMessage, response: ServerResponse, bytesMax: number): Promise<Uint8Array> {
@@ -43,8 +47,10 @@ export class Uploads {
       const capacityMax = declared === undefined ? bytesMax : Number(declared);
       let buffer: Buffer | undefined;
       let length = 0;
+      let renewedAtLength = 0;
       const fail = (error: HttpError): void => {
         clearTimeout(stall);
+        clearTimeout(trickle);
         request.off('data', onData);
         buffer = undefined;
         reject(error);
@@ -60,13 +66,19 @@ export class Uploads {
         }
         if (buffer !== chunk) buffer?.set(chunk, length);
         length = needed;
-        if (length < capacityMax) stall.refresh();
+        if (length === capacityMax) return;
+        stall.refresh();
+        if (trickle !== undefined && length - renewedAtLength < this.#rateMin.bytes) return;
+        renewedAtLength = length;
+        trickle = trickle?.refresh() ?? setTimeout(() => fail(tooSlow(this.#rateMin)), this.#rateMin.periodMs);
       };
+      let trickle: NodeJS.Timeout | undefined;
       const stall = setTimeout(() => fail(stalled(this.#stallMs)), this.#stallMs);
       request.on('data', onData);
       request.on('error', () => fail(badRequest('the connection closed before the body was complete')));
       request.on('end', () => {
         clearTimeout(stall);
+        clearTimeout(trickle);
         resolve(length === buffer?.length ? buffer : (buffer?.subarray(0, length) ?? new Uint8Array(0)));
       });
     });
@@ -92,6 +104,11 @@ function tooLarge(bytesMax: number): HttpError {
 
 function busy(): HttpError {
   return new HttpError(503, 'busy', 'this node has too many large uploads in flight; retry later');
+}
+
+function tooSlow({ bytes, periodMs }: { readonly bytes: number; readonly periodMs: number }): HttpError {
+  const message = `the upload advanced by less than ${bytes} bytes in ${periodMs / 1000} s; send it faster`;
+  return new HttpError(408, 'request-timeout', message, { connection: 'close' });
 }
 
 function stalled(stallMs: number): HttpError {

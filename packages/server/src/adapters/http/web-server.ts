@@ -92,11 +92,12 @@ export async function checkIsFree(at: Address): Promise<void> {
 /** Rejects when the port cannot be listened on. */
 export async function listen(at: Address, handlers: WebHandlers): Promise<WebServer> {
   const { budget, guard, createApi } = handlers;
-  const { headersTimeoutMs, httpIdleMs, httpTransferMsMax, keepAliveMs } = handlers.settings.timings;
+  const { headersTimeoutMs, httpIdleMs, keepAliveMs } = handlers.settings.timings;
   const options = {
     IncomingMessage: WebRequest,
     headersTimeout: headersTimeoutMs,
-    requestTimeout: Math.max(httpTransferMsMax, headersTimeoutMs),
+    // The API limits an upload by its rate, not by its duration. Every other body ends its connection.
+    requestTimeout: 0,
     keepAliveTimeout: httpIdleMs,
     // `refusalByOrigin` looks at the Host of upgrades too, and says what is wrong.
     requireHostHeader: false,
