@@ -4,7 +4,7 @@
  */
 import type { GroupId, Layout, NodeId } from '@kvorum/common';
 import type { Client, GroupState, GroupView, NodeStatus } from '@kvorum/client';
-import { askNode, viewGroups } from '@kvorum/client';
+import { askAll, askNode, viewGroups } from '@kvorum/client';
 import { diskWarnings } from './cluster/disk-warnings.ts';
 import { viewRisks } from './cluster/risks.ts';
 import type { VersionView } from './version-view.ts';
@@ -38,12 +38,13 @@ export interface AskOptions {
   readonly timeoutMs: number;
 }
 
-/** A node that has not said how it is by then counts as not answering. */
-const STATUS_TIMEOUT_MS = 1000;
-
 export async function viewCluster(client: Client, layout: Layout, options: AskOptions): Promise<ClusterView> {
-  const call = { signal: options.signal, timeoutMs: Math.min(STATUS_TIMEOUT_MS, options.timeoutMs) };
-  const answers = await Promise.all(layout.nodes.map((node) => askNode(client, layout, node, call)));
+  const { signal } = options;
+  const answers = await askAll(
+    layout.nodes,
+    (node, timeoutMs) => askNode(client, layout, node, { signal, timeoutMs }),
+    options.timeoutMs,
+  );
   const groups = viewGroups(layout, answers);
   const nodes = answers.map(({ id, address, status, trouble }): NodeView => ({
     id,

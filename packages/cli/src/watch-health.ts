@@ -19,6 +19,8 @@ export interface HealthEvents {
 
 const ASK_INTERVAL_MS = 2000;
 const RECONNECT_INTERVAL_MS = 500;
+const CONNECTED_TIMEOUT_MS = 5000;
+const DISCONNECTED_TIMEOUT_MS = 1000;
 
 export class HealthWatch {
   readonly #client: Client;
@@ -65,7 +67,9 @@ export class HealthWatch {
 
   async #ask(): Promise<void> {
     const { layout } = this.#client;
-    const options = { timeoutMs: 1000, signal: this.#stopped.signal };
+    // While a connection is open, a silent node may be distant. Otherwise the prompt should say soon that none answers.
+    const timeoutMs = this.#client.connected.length > 0 ? CONNECTED_TIMEOUT_MS : DISCONNECTED_TIMEOUT_MS;
+    const options = { timeoutMs, signal: this.#stopped.signal };
     try {
       if (layout === undefined) {
         await this.#client.ready(options);

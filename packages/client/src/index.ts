@@ -55,6 +55,7 @@ export type {
   StopVerdict,
 } from './api/cluster/cluster.ts';
 export type { GroupState, GroupView, NodeAnswer } from './api/cluster/group-views.ts';
+export { askAll } from './api/cluster/ask-all.ts';
 export { askNode, viewGroups } from './api/cluster/group-views.ts';
 export type { Difference, Verification } from './api/verify.ts';
 export type { FinalizeResult } from './api/finalize.ts';

@@ -46,6 +46,9 @@ export type PrepareLease = (lease: number, group: GroupId, options: CallOptions)
 /** Runs when the client closes. A hook that returns a promise may still submit operations, and must bound its own time. */
 export type CloseHook = () => Promise<void> | void;
 
+/** Node.js fires a longer timer at once. */
+const TIMER_MS_MAX = 2 ** 31 - 1;
+
 const doNothing = (): void => undefined;
 
 export class ClientContext {
@@ -66,7 +69,7 @@ export class ClientContext {
   constructor({ servers, transport, timeoutMs, giveUpRefusedMs, after, timings: overrides }: ContextOptions) {
     this.timeoutMs = timeoutMs;
     this.#giveUpRefusedMs = giveUpRefusedMs;
-    const dialMsMax = Math.max(defaultClientTimings.dialMsMax, timeoutMs);
+    const dialMsMax = Math.min(Math.max(defaultClientTimings.dialMsMax, timeoutMs), TIMER_MS_MAX);
     this.connections = new Connections(servers, transport, dialMsMax);
     const { dialer, connectTimeoutMs } = this.connections.transport;
     const timings = { ...defaultClientTimings, connectTimeoutMs, dialMsMax, ...overrides };

@@ -6,6 +6,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import type { Layout, NodeLayout, ReplyBody, RequestBody } from '@kvorum/common';
 import { clusterVersionOf, KvorumError, nodeName } from '@kvorum/common';
 import type { ClientCore } from '../core/index.ts';
+import { askAll } from './cluster/ask-all.ts';
 import type { NodeStatus } from './node-status.ts';
 import { parseNodeStatus } from './node-status.ts';
 
@@ -25,22 +26,28 @@ interface FinalizeSettings {
 type Answer = ReplyBody | KvorumError;
 
 const POLL_MS = 50;
-const ATTEMPT_MS_MAX = 2000;
+/** An attempt may take this long, or as long as all earlier ones together. */
+const ATTEMPT_MS = 2000;
 
 export async function finalizeUpgrade(
   core: Pick<ClientCore, 'ask' | 'layout'>,
   layout: Layout,
   { timeoutMs, signal }: FinalizeSettings,
 ): Promise<FinalizeResult> {
-  const deadlineMs = performance.now() + timeoutMs;
-  const attemptMs = Math.min(timeoutMs, ATTEMPT_MS_MAX);
+  const startMs = performance.now();
+  const deadlineMs = startMs + timeoutMs;
   const members = (): readonly NodeLayout[] => (core.layout ?? layout).nodes;
-  const askAll = (nodes: readonly NodeLayout[], body: RequestBody): Promise<Answer[]> =>
-    Promise.all(nodes.map(({ address }) => new Promise<Answer>((done) => core.ask(address, body, attemptMs, done))));
+  const ask = ({ address }: NodeLayout, body: RequestBody, attemptMs: number): Promise<Answer> =>
+    new Promise((done) => core.ask(address, body, attemptMs, done));
+  const askStatus = async (node: NodeLayout, attemptMs: number) => {
+    const answer = await ask(node, { type: 'status' }, attemptMs);
+    return { answer, status: statusOf(answer) };
+  };
 
   const nodes = members();
-  const statusAnswers = await askAll(nodes, { type: 'status' });
-  const statuses = statusAnswers.flatMap((answer) => statusOf(answer) ?? []);
+  const results = await askAll(nodes, askStatus, timeoutMs, Math.min(timeoutMs, ATTEMPT_MS));
+  const statusAnswers = results.map(({ answer }) => answer);
+  const statuses = results.flatMap(({ status }) => status ?? []);
   requireSameSupport(statuses);
   const wasFinal = statuses.some(isFinal);
   // The members would need a while to suspect a peer that has just stopped.
@@ -51,7 +58,8 @@ export async function finalizeUpgrade(
     new KvorumError(code, message, { outcome: mayBeProposed ? 'unknown' : 'not-applied' });
 
   while (signal?.aborted !== true) {
-    const answers = await askAll(members(), { type: 'finalize' });
+    const attemptMs = Math.min(timeoutMs, Math.max(ATTEMPT_MS, performance.now() - startMs));
+    const answers = await Promise.all(members().map((node) => ask(node, { type: 'finalize' }, attemptMs)));
     const lost = answers.filter((answer) => answer instanceof KvorumError);
     const replies = answers.flatMap((answer) => (answer instanceof KvorumError ? [] : answer));
     const refusals = replies.filter((reply) => reply.type === 'refused');

@@ -11,7 +11,8 @@ import { NO_HISTORY, record } from './history.ts';
 import { delay, whileVisible } from './while-visible.ts';
 
 const POLL_INTERVAL_MS = 500;
-const TIMEOUT_MS = 1500;
+/** The timeout is twice the duration of the previous request, within these bounds, so it adapts to a slow link. */
+const TIMEOUT_MS = { min: 1500, max: 20_000 };
 
 export interface ClusterState {
   readonly view?: ClusterView;
@@ -30,10 +31,13 @@ export function useCluster(): ClusterState {
   useEffect(
     () =>
       whileVisible(async (signal) => {
+        let tookMs = 0;
         while (!signal.aborted) {
+          const startMs = performance.now();
+          const timeoutMs = Math.ceil(Math.min(Math.max(2 * tookMs, TIMEOUT_MS.min), TIMEOUT_MS.max));
           const interval = delay(POLL_INTERVAL_MS);
           try {
-            const response = await get('/ui/api/cluster', TIMEOUT_MS, signal);
+            const response = await get('/ui/api/cluster', timeoutMs, signal);
             const view = (await response.json()) as ClusterView;
             const isReadOnly = response.headers.get('kvorum-read-only') === 'true';
             setState(({ history }) => ({ view, isReadOnly, history: record(history, view) }));
@@ -43,6 +47,7 @@ export function useCluster(): ClusterState {
               return setState({ history: NO_HISTORY, refusal: error.message });
             setState((last) => ({ ...last, failure: explain(error) }));
           }
+          tookMs = performance.now() - startMs;
           await interval;
         }
       }),

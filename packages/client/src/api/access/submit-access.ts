@@ -7,10 +7,11 @@ import { setTimeout as delay } from 'node:timers/promises';
 import type { AccessReply, AccessRequest, Address, NodeLayout, ReplyBody } from '@kvorum/common';
 import { formatAddress, isSameAddress, KvorumError, nodeName } from '@kvorum/common';
 import type { ClusterContext } from '../cluster/survey.ts';
-import { ask, statusAt } from '../cluster/survey.ts';
+import { ask, attemptMsAt, statusAt } from '../cluster/survey.ts';
 import type { NodeStatus } from '../node-status.ts';
 
-const ATTEMPT_MS_MAX = 2000;
+/** An attempt may take this long, or as long as all earlier ones together. */
+const ATTEMPT_MS = 2000;
 const PAUSE_MS = 50;
 /** A node that takes longer to learn a change is cut off from the metadata group. */
 const SPREAD_MS_MAX = 2000;
@@ -28,8 +29,8 @@ export async function submitFor<Type extends ReplyBody['type']>(
 ): Promise<Extract<ReplyBody, { type: Type }>> {
   const isChange = request.type !== 'list' && request.type !== 'backup';
   const rank = ({ address }: NodeLayout): number => (first !== undefined && isSameAddress(address, first) ? 0 : 1);
-  const deadlineMs = performance.now() + context.timeoutMs;
-  const attemptMs = Math.min(context.timeoutMs, ATTEMPT_MS_MAX);
+  const startMs = performance.now();
+  const deadlineMs = startMs + context.timeoutMs;
   let mayBeProposed = false;
   const failure = ({ code, message, cause }: KvorumError): KvorumError =>
     new KvorumError(code, message, { cause, outcome: mayBeProposed ? 'unknown' : 'not-applied' });
@@ -38,6 +39,7 @@ export async function submitFor<Type extends ReplyBody['type']>(
     const refusals: KvorumError[] = [];
     let lost: KvorumError | undefined;
     for (const { address } of membersOf(context).toSorted((a, b) => rank(a) - rank(b))) {
+      const attemptMs = attemptMsAt(context, address, Math.max(ATTEMPT_MS, performance.now() - startMs));
       const reply = await ask(context, address, { type: 'access', request }, attemptMs).catch((error: unknown) => {
         mayBeProposed ||= isChange;
         throw failure(error as KvorumError);

@@ -76,8 +76,7 @@ export function clusterChanges(contextOf: (options: ClusterOptions) => Promise<C
 
 /** Refuses at once if the metadata group cannot store a change. The request would only time out, with an unknown outcome. */
 async function surveyBeforeChange(context: ClusterContext): Promise<Survey> {
-  const quick = await survey(context);
-  const before = quick.statuses.size > 0 ? quick : await survey(context, context.timeoutMs);
+  const before = await survey(context);
   requireAnswer(before);
   const { layout, statuses } = before;
   const metadata = layout.groups[METADATA_GROUP];

@@ -54,7 +54,8 @@ async function resolveNode(context: ClusterContext, layout: Layout, text: string
     throw invalid(`"${text}" is neither a node name nor HOST:PORT; the members are ${members}`);
   // The layout may spell the host differently, or the node may have been removed already.
   const node =
-    layout.nodes.find((each) => isSameAddress(each.address, address))?.id ?? (await statusAt(context, address))?.node;
+    layout.nodes.find((each) => isSameAddress(each.address, address))?.id ??
+    (await statusAt(context, address, context.timeoutMs))?.node;
   if (node === undefined || node === 0)
     throw invalid(`no member has the address ${text}, so there is nothing to drain; the members are ${members}`);
   // A lost node and its successor may share an address.

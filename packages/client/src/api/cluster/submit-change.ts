@@ -7,9 +7,10 @@ import { setTimeout as delay } from 'node:timers/promises';
 import type { ClusterChange, Layout, NodeLayout } from '@kvorum/common';
 import { formatAddress, KvorumError, METADATA_GROUP } from '@kvorum/common';
 import type { ClusterContext, Survey } from './survey.ts';
-import { ask } from './survey.ts';
+import { ask, attemptMsAt } from './survey.ts';
 
-const ATTEMPT_MS_MAX = 4000;
+/** An attempt may take this long, or as long as all earlier ones together. */
+const ATTEMPT_MS = 4000;
 const PAUSE_MS = 100;
 
 /** Resolves with the layout that holds the change. Unless this is a dry run, the client adopts that layout. The survey has at least one answer. */
@@ -20,12 +21,13 @@ export async function submitChange(
   dryRun: boolean,
 ): Promise<Layout> {
   const members = rankMembers(survey);
-  const deadlineMs = performance.now() + context.timeoutMs;
-  const attemptMs = Math.min(context.timeoutMs, ATTEMPT_MS_MAX);
+  const startMs = performance.now();
+  const deadlineMs = startMs + context.timeoutMs;
   let mayBeProposed = false;
   let refusal: KvorumError | undefined;
   for (let attempt = 0; ; attempt += 1) {
     const { address } = members[attempt % members.length] as NodeLayout;
+    const attemptMs = attemptMsAt(context, address, Math.max(ATTEMPT_MS, performance.now() - startMs));
     const reply = await ask(context, address, { type: 'change', change, dryRun }, attemptMs).catch(
       (error: unknown) => error as KvorumError,
     );

@@ -4,14 +4,15 @@
  * Invariant: a survey holds only answers from the very nodes that its layout names.
  */
 import type { Address, Layout, NodeId, ReplyBody, RequestBody } from '@kvorum/common';
-import { formatAddress, KvorumError } from '@kvorum/common';
+import { formatAddress, isSameAddress, KvorumError } from '@kvorum/common';
 import type { ClientCore } from '../../core/index.ts';
 import type { NodeStatus } from '../node-status.ts';
 import { parseNodeStatus } from '../node-status.ts';
+import { askAll } from './ask-all.ts';
 
 export interface ClusterContext {
   readonly core: Pick<ClientCore, 'ask' | 'layout' | 'adoptLayout' | 'submit' | 'cancel'> &
-    Partial<Pick<ClientCore, 'denial'>>;
+    Partial<Pick<ClientCore, 'denial' | 'patienceMs'>>;
   readonly seeds: readonly Address[];
   /** The layout that was cached when the call began. */
   readonly layout: Layout;
@@ -27,7 +28,8 @@ export interface Survey {
 
 const STATUS_TIMEOUT_MS = 1000;
 
-export async function survey(context: ClusterContext, timeoutMs = STATUS_TIMEOUT_MS): Promise<Survey> {
+/** `firstAttemptMs` is how long a node that its peers suspect is waited for. */
+export async function survey(context: ClusterContext, firstAttemptMs?: number): Promise<Survey> {
   const { core, seeds } = context;
   const answers = new Map<string, { readonly address: Address; readonly status: NodeStatus | undefined }>();
   for (;;) {
@@ -43,23 +45,43 @@ export async function survey(context: ClusterContext, timeoutMs = STATUS_TIMEOUT
       });
       return { layout, statuses: new Map(members) };
     }
-    await Promise.all(
-      [...unasked].map(async ([name, address]) => {
-        answers.set(name, { address, status: await statusAt(context, address, timeoutMs) });
-      }),
+    const targets = [...unasked.values()].map((address) => ({
+      address,
+      id: layout.nodes.findLast((node) => isSameAddress(node.address, address))?.id,
+    }));
+    const results = await askAll(
+      targets,
+      async ({ address }, attemptMs) => ({ address, status: await statusAt(context, address, attemptMs) }),
+      context.timeoutMs,
+      firstAttemptMs,
     );
+    for (const result of results) answers.set(formatAddress(result.address), result);
     const [newest] = [...answers.values()].sort((a, b) => (b.status?.epoch ?? 0) - (a.status?.epoch ?? 0));
     if (newest?.status === undefined || newest.status.epoch <= layout.epoch) continue;
-    const reply = await ask(context, newest.address, { type: 'layout' }, timeoutMs);
+    const reply = await ask(
+      context,
+      newest.address,
+      { type: 'layout' },
+      attemptMsAt(context, newest.address, STATUS_TIMEOUT_MS),
+    );
     if (!(reply instanceof KvorumError)) core.adoptLayout(newest.address, reply);
   }
+}
+
+/** The timeout of one attempt: `usualMs`, or more for a distant node, and at most the caller's timeout. */
+export function attemptMsAt(
+  { core, timeoutMs }: { readonly core: Partial<Pick<ClientCore, 'patienceMs'>>; readonly timeoutMs: number },
+  address: Address,
+  usualMs: number,
+): number {
+  return Math.min(timeoutMs, Math.max(usualMs, core.patienceMs?.(address) ?? 0));
 }
 
 /** Undefined unless a server of this cluster answers. */
 export async function statusAt(
   context: ClusterContext,
   address: Address,
-  timeoutMs = STATUS_TIMEOUT_MS,
+  timeoutMs = attemptMsAt(context, address, STATUS_TIMEOUT_MS),
 ): Promise<NodeStatus | undefined> {
   const reply = await ask(context, address, { type: 'status' }, timeoutMs);
   const status = !(reply instanceof KvorumError) && reply.type === 'status' ? parseNodeStatus(reply.json) : undefined;

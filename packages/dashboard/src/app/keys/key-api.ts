@@ -4,7 +4,8 @@ import type { Bytes } from './bytes.ts';
 import { fromBase64, fromText, percentEncode } from './bytes.ts';
 
 const PAGE_KEYS = 10;
-const TIMEOUT_MS = 10_000;
+/** Enough to transfer the largest value at 150 kbit/s. The node answers sooner if the cluster is unavailable. */
+const TIMEOUT_MS = 60_000;
 
 export interface Stored {
   readonly value: Bytes;

@@ -18,7 +18,7 @@ export class Spares {
   constructor(clock: Pick<Clock, 'monotonicMs'>, { spareCheckInMs, checkInAnswerMsMax }: Timings) {
     this.#clock = clock;
     // A spare asks the members in turn, so allow for one that does not answer, and a margin.
-    this.#silenceMsMax = spareCheckInMs + 2 * checkInAnswerMsMax;
+    this.#silenceMsMax = spareCheckInMs + 1.75 * checkInAnswerMsMax;
   }
 
   note(heard: Spare): void {
