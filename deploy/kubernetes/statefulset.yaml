@@ -15,6 +15,8 @@ spec:
   # Under Parallel, a RollingUpdate deletes a pod even while another is down. Run rollout.sh after each change of the template.
   updateStrategy:
     type: OnDelete
+    # Clears the defaults of an existing RollingUpdate, which the API server would reject.
+    rollingUpdate: null
   selector:
     matchLabels:
       app.kubernetes.io/name: kvorum

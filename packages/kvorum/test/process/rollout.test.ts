@@ -49,7 +49,7 @@ test('the controller deletes no pod by itself, and the Service leads only to ser
   expect(parse(readFileSync(deployed('statefulset.yaml'), 'utf8'))).toMatchObject({
     spec: {
       podManagementPolicy: 'Parallel',
-      updateStrategy: { type: 'OnDelete' },
+      updateStrategy: { type: 'OnDelete', rollingUpdate: null },
       template: { spec: { containers: [{ readinessProbe: { httpGet: { path: '/servingz' } } }] } },
     },
   });
