@@ -418,7 +418,7 @@ export const metricFamilies = {
   tls_reloads_total: {
     kind: 'counter',
     unit: 'none',
-    help: 'Certificate reloads on SIGHUP. After a failed reload the previous certificates stay in use.',
+    help: 'Certificate reloads, after a change of the files or on SIGHUP. After a failed reload the previous certificates stay in use.',
     labels: { outcome: ['ok', 'failed'] },
   },
   tls_refusals_total: {

@@ -211,6 +211,12 @@ const management: Record<AccessRequest['type'], Row> = {
   revoke: ['revoke', revoke('new'), ADMINS],
   enforce: ['enforce', enforce, ADMINS],
   fetch: ['fetch', access({ type: 'fetch', clusterId: '', version: 0 }), ['node']],
+  backup: ['token backup', access({ type: 'backup' }), ADMINS],
+  restore: [
+    'token restore',
+    access({ type: 'restore', dryRun: false, set: { tokens: [], revoked: [], seeded: [] } }),
+    ADMINS,
+  ],
 };
 
 const join = {
