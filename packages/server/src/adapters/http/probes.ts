@@ -78,7 +78,7 @@ function troubleOfState({ state, joinProblem }: Membership): string | undefined 
   }
 }
 
-export interface Service {
+export interface Service extends Pick<Membership, 'joinProblem'> {
   readonly reachesQuorum?: boolean;
   readonly caughtUpSinceStart?: boolean;
   readonly diskFull?: boolean;
@@ -88,10 +88,11 @@ export interface Service {
  * Only the first catch-up counts: it keeps a disruption budget from releasing the next pod too early. A node that falls behind later,
  * or that cannot catch up because its disk is full, still forwards requests to the leaders.
  */
-export function servingChecks({ reachesQuorum, caughtUpSinceStart, diskFull }: Service): readonly Check[] {
+export function servingChecks({ reachesQuorum, caughtUpSinceStart, diskFull, joinProblem }: Service): readonly Check[] {
+  const noQuorum = ['the node reaches no quorum', joinProblem ?? []].flat().join('; ');
   const isCatchingUp = reachesQuorum === true && caughtUpSinceStart !== true && diskFull !== true;
   return [
-    { name: 'quorum', trouble: reachesQuorum === true ? undefined : 'the node reaches no quorum' },
+    { name: 'quorum', trouble: reachesQuorum === true ? undefined : noQuorum },
     { name: 'caught-up', trouble: isCatchingUp ? 'the node is still catching up after its start' : undefined },
   ];
 }

@@ -1,7 +1,7 @@
 /**
  * Disposes of the files of a node that was removed from its cluster. Stateless.
  */
-import { closeSync, copyFileSync, fsyncSync, linkSync, mkdirSync, openSync, rmSync } from 'node:fs';
+import { closeSync, copyFileSync, fsyncSync, linkSync, mkdirSync, openSync, renameSync, rmSync } from 'node:fs';
 import path from 'node:path';
 import type { Logger } from '@kvorum/common';
 import type { Disposal } from '../../core/storage/disposal.ts';
@@ -9,6 +9,9 @@ import { DATA_PARTS, namesIn } from './data-parts.ts';
 import { STORAGE_FILE, unusedName } from './set-aside.ts';
 import type { Storages } from './storages.ts';
 import { syncDirectory } from './sync-directory.ts';
+
+/** Holds the copy until it is complete, so that a crash leaves no `removed-N` with files missing. */
+const PARTIAL_COPY = 'removed-partial';
 
 export function fileDisposal(
   directory: string,
@@ -21,10 +24,11 @@ export function fileDisposal(
       const copy = path.join(directory, unusedName('removed', [directory]));
       const risk = 'this node was removed, and its data may hold writes that the cluster has lost';
       try {
-        copyDataDirectory(directory, copy);
+        copyAtomically(directory, copy);
       } catch (error) {
-        rmSync(copy, { recursive: true, force: true });
-        logger.error(`${risk}; cannot set it aside in ${copy}: ${(error as Error).message}`, { event: 'data.kept' });
+        const cause = `cannot set it aside in ${copy}: ${(error as Error).message}`;
+        const remedy = 'the node keeps it and retries; make room, or move the data directory away and restart the node';
+        logger.error(`${risk}; ${cause}; ${remedy}`, { event: 'data.kept' });
         return false;
       }
       logger.warn(`${risk}; it is set aside in ${copy}, which you can delete`, { event: 'data.set-aside' });
@@ -35,6 +39,19 @@ export function fileDisposal(
       storages.purge().then(onErased, onFailure);
     },
   };
+}
+
+function copyAtomically(directory: string, copy: string): void {
+  const partial = path.join(directory, PARTIAL_COPY);
+  const discard = (): void => rmSync(partial, { recursive: true, force: true });
+  discard();
+  try {
+    copyDataDirectory(directory, partial);
+    renameSync(partial, copy);
+  } finally {
+    discard();
+  }
+  syncDirectory(directory);
 }
 
 /** Synchronous, so that no compaction replaces a journal or its tables meanwhile. */
@@ -49,7 +66,6 @@ function copyDataDirectory(directory: string, copy: string): void {
   }
   keepFile(path.join(directory, 'FORMAT'), path.join(copy, 'FORMAT'));
   syncDirectory(copy);
-  syncDirectory(directory);
 }
 
 /** A table that has hard links never changes, so a hard link keeps it without taking disk space. */

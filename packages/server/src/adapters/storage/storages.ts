@@ -24,7 +24,7 @@ export interface Storages {
   readonly records: NodeRecords;
   /** Takes down what is only worth looking at when somebody asks. */
   collect(): void;
-  /** Removes what deleted replicas have left in the files. Waits for disk space if it needs some. */
+  /** Removes what deleted replicas have left in the files. Waits for disk space if it needs some, and `close` waits for it. */
   purge(): Promise<void>;
   close(): Promise<void>;
 }
@@ -76,6 +76,11 @@ export async function openStorages(
     state.relieve().catch(onFailure);
     if (disk.isLow) log.shrink();
   });
+  let purging = Promise.resolve();
+  const purge = async (): Promise<void> => {
+    await room.write(() => state.purge());
+    await new Promise<void>((done) => log.purge(done));
+  };
   return {
     log,
     state,
@@ -84,11 +89,10 @@ export async function openStorages(
       log.collect();
       disk.collect();
     },
-    purge: async () => {
-      await room.write(() => state.purge());
-      await new Promise<void>((done) => log.purge(done));
-    },
+    purge: () => (purging = purge()),
     close: async () => {
+      // An operator stops a removed node at once, and may never start it again.
+      await Promise.allSettled([purging]);
       await disk.stop();
       await log.close();
       await Promise.all([own.close(), state.close()]);

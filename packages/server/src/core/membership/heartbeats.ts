@@ -35,7 +35,7 @@ export class Heartbeats {
   readonly #incarnations = new Map<NodeId, number>();
   /** When it was suspected last. */
   readonly #suspectedMs = new Map<NodeId, number>();
-  /** When each peer last answered a request. */
+  /** When each peer last answered a request, or its link made progress. */
   readonly #answeredMs = new Map<NodeId, number>();
   readonly #timings: Timings;
   /** The one under way. */
@@ -76,7 +76,7 @@ export class Heartbeats {
     return sinceMs === undefined || !this.suspects.has(peer) ? 0 : this.#clock.monotonicMs() - sinceMs;
   }
 
-  /** The time since the peer last answered a request; Infinity if it never did. */
+  /** The time since the peer last answered a request or its link made progress; Infinity if it never did. */
   silentForMs(peer: NodeId): number {
     return this.#clock.monotonicMs() - (this.#answeredMs.get(peer) ?? -Infinity);
   }
@@ -136,6 +136,7 @@ export class Heartbeats {
   onProgress(peer: NodeId, direction: 'inbound' | 'outbound'): void {
     if (this.#stopped || !this.#detector.knows(peer)) return;
     this.slowLinks.onProgress(peer, direction);
+    this.#answeredMs.set(peer, this.#clock.monotonicMs());
     if (this.#detector.onProgress(peer, this.#clock.monotonicMs())) this.#onBack(peer);
   }
 

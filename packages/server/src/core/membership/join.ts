@@ -108,7 +108,9 @@ export class Joiner {
     // A bootstrap node is looking for an existing cluster, so it omits the id of its own.
     const known = clusterId === '' || state.type === 'new' ? undefined : clusterId;
     const replaces = state.type === 'member' ? undefined : this.#options.replaces;
-    const volunteers = this.#local.mayVolunteer && replaces === undefined && !this.#ports.logStorage.isFull;
+    // Healing would roll back for lack of space, and remove this node permanently.
+    const { isFull, space } = this.#ports.logStorage;
+    const volunteers = this.#local.mayVolunteer && replaces === undefined && !isFull && space?.isLow !== true;
     return { type: 'check-in', instance, clusterId: known, address, protocol, replaces, zone, volunteers };
   }
 

@@ -4,9 +4,9 @@
  * State: the open replicas, the groups with data to delete, and whether the layout is on disk. Invariants: a replica is opened, assigned
  * or deleted only under a layout that is on disk, and only after every write of the group's previous replica; data is deleted only once
  * a configuration without this node is established, and never if the replica has got beyond that configuration. A removed node
- * deletes all its data, but first sets aside what may hold writes that a recovery lost.
+ * deletes all its data, but only after it has set aside what may hold writes that a recovery lost.
  */
-import type { GroupId, GroupLayout, Layout, NodeId } from '@kvorum/common';
+import type { CancelTimer, GroupId, GroupLayout, Layout, NodeId } from '@kvorum/common';
 import { clusterVersionOf, hostsOf } from '@kvorum/common';
 import { isRecoveredSince } from '../changes/recover.ts';
 import { removalOf } from '../changes/roster.ts';
@@ -17,7 +17,10 @@ import { isTombstone, tombstoneWrite } from '../storage/tombstone.ts';
 import type { GroupReplica } from './group-replica.ts';
 import { storedConfiguration } from './protocols.ts';
 
-type SetPorts = Pick<HostPorts, 'logStorage' | 'stateStorage' | 'logger' | 'disposal'>;
+type SetPorts = Pick<HostPorts, 'logStorage' | 'stateStorage' | 'logger' | 'disposal' | 'clock'>;
+
+/** The pause after a failure to set data aside. Each attempt copies the WAL. */
+const SET_ASIDE_RETRY_MS = 10_000;
 
 export interface ReplicaSetHost {
   readonly self: NodeId;
@@ -42,6 +45,7 @@ export class ReplicaSet {
   #isBusy = false;
   #isPurged = false;
   #stopped = false;
+  #cancelRetry: CancelTimer | undefined;
 
   /** The layout must be on disk. */
   constructor(ports: SetPorts, host: ReplicaSetHost, layout: Layout) {
@@ -82,6 +86,7 @@ export class ReplicaSet {
 
   stop(): void {
     this.#stopped = true;
+    this.#cancelRetry?.();
   }
 
   closeAll(): void {
@@ -93,8 +98,9 @@ export class ReplicaSet {
     this.#stopped = false;
     this.#isBusy = true;
     this.#drain(() => {
-      if (this.#predatesRecovery()) this.#ports.disposal?.setAside();
-      this.#delete([...this.#closed], done);
+      if (this.#stopped) return;
+      if (this.#predatesRecovery() && this.#ports.disposal?.setAside() === false) this.#retry(() => this.wipe(done));
+      else this.#delete([...this.#closed], done);
     });
   }
 
@@ -111,7 +117,17 @@ export class ReplicaSet {
       for (const group of this.#missing()) this.#open(group);
       this.#purgeIfRemoved();
     };
-    this.#drain(() => (isCurrent() && this.#secureLeftovers() ? this.#delete(this.#obsolete(), end) : end()));
+    this.#drain(() => {
+      if (!isCurrent()) return end();
+      if (this.#secureLeftovers()) return this.#delete(this.#obsolete(), end);
+      this.#isBusy = false;
+      this.#retry(() => this.#settle());
+    });
+  }
+
+  #retry(attempt: () => void): void {
+    this.#cancelRetry?.();
+    this.#cancelRetry = this.#ports.clock.setTimer(SET_ASIDE_RETRY_MS, attempt);
   }
 
   /** A node that has been added again is not removed, although its id is: `wipe` deals with its data. */

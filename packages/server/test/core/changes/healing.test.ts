@@ -1,8 +1,10 @@
 /** Self-healing of whole nodes amid repairs, broken links and returning nodes. */
 import { defaultTimings } from '@kvorum/common';
 import { describe, expect, it } from 'vitest';
+import { servingChecks } from '../../../src/adapters/http/probes.ts';
 import { protocols, recordsToRepair } from '../../../src/core/index.ts';
 import { isTombstone } from '../../../src/core/storage/tombstone.ts';
+import { viewOf } from '../../../src/node-view.ts';
 import { at, DEAD_AFTER_MS, MemoryCluster } from './memory-cluster.ts';
 
 const CHECK_INS_MS = 2 * defaultTimings.spareCheckInMs;
@@ -140,6 +142,21 @@ describe('a node that runs after its removal', () => {
     expect([statusOf(cluster, 3)['state'], cluster.server(3).disposed]).toEqual(['removed', ['set aside', 'purge']]);
   });
 
+  it.each([false, true])('keeps its data until it can set it aside (added again meanwhile: %s)', (isAdded) => {
+    const cluster = MemoryCluster.form(3);
+    recover(cluster, [2, 3]);
+    const server = cluster.server(3);
+    server.canSetAside = false;
+    cluster.start(3);
+    cluster.run(CHECK_INS_MS);
+    if (isAdded) cluster.request(1, { type: 'add', addresses: [at(3)] });
+    cluster.run(CHECK_INS_MS);
+    expect([holdsData(cluster, 3), server.log.includes('deleted the replica')]).toEqual([true, false]);
+    server.canSetAside = true;
+    cluster.until(() => (isAdded ? server.node.healthy : !holdsData(cluster, 3)));
+    expect(server.disposed[0]).toBe('set aside');
+  });
+
   it('sets its data aside if one of its groups was recovered after self-healing removed it', () => {
     const cluster = MemoryCluster.form(4);
     healAway(cluster, 4);
@@ -187,6 +204,26 @@ it('a recovery uses as many spares as keep the replication factor', () => {
   recover(cluster, [3, 4]);
   expect(cluster.ids).toEqual([1, 2, 5]);
   expect(cluster.layout.groups.map(({ members }) => members.length)).toEqual([3, 3, 3, 3]);
+});
+
+it('healing waits for a spare that is low on disk space, instead of using it up', () => {
+  const cluster = MemoryCluster.form(3);
+  const space = { totalBytes: 2 ** 40, freeBytes: 1, reserveBytes: 2, isLow: true };
+  Object.assign(cluster.server(4).logStorage, { space });
+  cluster.startSpare(4);
+  cluster.kill(3);
+  cluster.run(2 * DEAD_AFTER_MS);
+  expect(cluster.layout.epoch).toBe(1);
+  Object.assign(space, { freeBytes: 2 ** 39, isLow: false });
+  cluster.until(() => cluster.ids.join() === '1,2,4');
+});
+
+it("the load balancer's probe of a member says why it cannot join", () => {
+  const cluster = MemoryCluster.form(3);
+  cluster.kill(1, 2, 3);
+  const { node } = cluster.start(2);
+  cluster.run(CHECK_INS_MS);
+  expect(servingChecks(viewOf(node))[0]?.trouble).toMatch(/no quorum; cannot join through h:1: connection refused/);
 });
 
 it('a node reports why it cannot join, until it has joined', () => {

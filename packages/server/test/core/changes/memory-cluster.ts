@@ -46,6 +46,7 @@ export class Server {
   hasTls = false;
   /** The calls of its disposal port. */
   readonly disposed: string[] = [];
+  canSetAside = true;
 
   get node(): Node {
     if (this.running === undefined) throw new Error('the server is down');
@@ -134,7 +135,7 @@ export class MemoryCluster {
         random: countingRandom(1000 * this.#starts),
         digest: murmurDigest,
         disposal: {
-          setAside: () => server.disposed.push('set aside') > 0,
+          setAside: () => server.canSetAside && server.disposed.push('set aside') > 0,
           purge: () => void server.disposed.push('purge'),
         },
         transport: { ...transport, send, isSecure },

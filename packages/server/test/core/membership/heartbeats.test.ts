@@ -243,3 +243,11 @@ it('answers are told apart by group', () => {
     [3, b('7')],
   ]);
 });
+
+it('a peer whose answers wait behind bulk data is not silent', () => {
+  const rig = new Rig();
+  rig.answer(2);
+  rig.clock.advance(10 * ROUND_MS);
+  rig.beats.onProgress(2, 'inbound');
+  expect([rig.beats.silentForMs(2), rig.beats.silentForMs(3)]).toEqual([0, Infinity]);
+});
