@@ -84,6 +84,14 @@ describe('a change', () => {
     expect(streams.out).toContain('cannot end yet: group 1 has no quorum');
   });
 
+  it('says that self-healing has started again after a cancellation', async () => {
+    const { client, streams, run } = setUp();
+    const nodes = layout.nodes.map((node) => (node.id === 2 ? { ...node, leaving: 'dead' as const } : node));
+    client.layout = { ...layout, nodes, goal: { rebalance: false } };
+    expect(await run((context) => runChange(context, { type: 'cancel' }, { yes: true }))).toBe(0);
+    expect(streams.out).toContain('Self-healing has started again');
+  });
+
   it('is refused without a terminal and without --yes', async () => {
     const { streams, change, add } = setUp();
     expect(await add({})).toBe(1);

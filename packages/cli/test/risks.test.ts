@@ -52,3 +52,17 @@ it('warns of a node that is down only while neither a member nor a spare can tak
   expect(risks('----', [1, 2, 3], { 3: null })).toEqual([ofNode]);
   expect(risks('---', [1, 2, 3], { 1: { spares: [{ address: 'h:9' }] }, 3: null })).toEqual([ofNode]);
 });
+
+it('warns of a broken link, and of the node that bridges it', () => {
+  const cut = { 1: { suspected: [3] }, 3: { suspected: [1] } };
+  const ofLink = 'there is no link between n1 and n3';
+  expect(risks('---', [1, 2, 3], cut)).toEqual([ofLink, 'the loss of n2 would cost a quorum (2 groups at risk)']);
+  expect(risks('-----', [1, 2, 3, 4, 5], cut)).toEqual([ofLink]);
+  expect(risks('---', [1, 2, 3], { 1: { suspected: [3] } })).toEqual([]);
+});
+
+it('does not count a member that is low on disk space as a target', () => {
+  expect(risks('----', [1, 2, 3], { 3: null, 4: { diskLow: true } })).toContain(
+    'self-healing has no target for the replicas of n3',
+  );
+});

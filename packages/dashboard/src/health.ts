@@ -9,7 +9,10 @@ import type { GroupView, Health, NodeView } from './view/cluster-view.ts';
 const NAMES_MAX = 3;
 
 /** For a node that has no layout yet. */
-export function formingHealth({ present, wanted }: NodeStatus): Health {
+export function formingHealth({ present, wanted, joinProblem }: NodeStatus): Health {
+  // A bootstrap node looks for an existing cluster too, and need not find one.
+  if (joinProblem !== undefined && present === undefined)
+    return { level: 'forming', sentence: sentenceOf(joinProblem) };
   const sentence =
     present === undefined || wanted === undefined
       ? 'This node is waiting to join a cluster.'

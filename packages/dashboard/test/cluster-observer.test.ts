@@ -95,6 +95,13 @@ describe('health', () => {
     expect((await rig.view()).health).toEqual({ level: 'unavailable', sentence: '1 of 3 partitions has no leader.' });
   });
 
+  test('a node that cannot join', async () => {
+    const rig = new Rig();
+    rig.knownLayout = undefined;
+    rig.fields.set(1, { state: 'forming', joinProblem: 'cannot join through a:1: it does not speak TLS' });
+    expect((await rig.view()).health.sentence).toBe('Cannot join through a:1: it does not speak TLS.');
+  });
+
   test('a cluster that is forming', async () => {
     const rig = new Rig();
     rig.knownLayout = undefined;

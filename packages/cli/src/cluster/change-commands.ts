@@ -50,8 +50,16 @@ export async function runChange(
     };
     return client.cluster.change(request, { ...options, onProgress });
   });
-  const rest = blockedBy === undefined ? '' : `\nSome cancelled moves cannot end yet: ${blockedBy}.`;
+  const rest = request.type === 'cancel' ? afterCancel(client, blockedBy) : '';
   finish(context, { command, dryRun, ...accepted, blockedBy }, summary(context, request, accepted) + rest);
+}
+
+function afterCancel({ layout }: Client, blockedBy: string | undefined): string {
+  if (layout?.goal === undefined)
+    return blockedBy === undefined ? '' : `\nSome cancelled moves cannot end yet: ${blockedBy}.`;
+  return layout.nodes.some(({ leaving }) => leaving === 'dead')
+    ? '\nSelf-healing has started again, because a node is still dead; "--dead-after off" disables it.'
+    : '\nAnother change has started since; "kvorum cluster status" shows it.';
 }
 
 export async function runRecover(context: ClusterCommandContext, flags: ChangeFlags): Promise<void> {

@@ -9,44 +9,83 @@ import { counted } from './change-text.ts';
 
 interface Voting {
   readonly size: number;
-  /** The members that can vote now. They are a majority. */
+  /** The members that can vote now. */
   readonly voters: readonly NodeId[];
+  /** Whether a voter would still reach a majority without these nodes. It does without none. */
+  survives(isLost: (node: NodeId) => boolean): boolean;
 }
+
+/** Whether two nodes that both answer have no link. A restart makes only one side suspect the other. */
+type IsCut = (a: NodeId, b: NodeId) => boolean;
+
+/** More broken links than this are counted instead of named. */
+const LINKS_NAMED_MAX = 3;
 
 export function viewRisks(layout: Layout, answers: readonly NodeAnswer[], groups: readonly GroupView[]): string[] {
   const working = new Set(answers.filter(({ status }) => status?.diskStalled === false).map(({ id }) => id));
+  const suspected = new Map(answers.map(({ id, status }) => [id, new Set(status?.suspected)]));
+  const isCut: IsCut = (a, b) => suspected.get(a)?.has(b) === true && suspected.get(b)?.has(a) === true;
   const votings = groups
-    .map(({ members, reports }): Voting => {
+    .map(({ members, reports }) => {
       const isLearner = (node: NodeId): boolean => reports.some((each) => each.node === node && each.status.learner);
-      return { size: members.length, voters: members.filter((node) => working.has(node) && !isLearner(node)) };
+      const voters = members.filter((node) => working.has(node) && !isLearner(node));
+      return votingOf(members.length, voters, isCut);
     })
-    .filter(({ size, voters }) => 2 * voters.length > size);
-  return [nodeRisk(votings), zoneRisk(layout, votings), healingRisk(layout, answers, working)].filter(
-    (risk) => risk !== undefined,
+    .filter((voting) => voting.survives(() => false));
+  return [
+    linkRisk(layout, isCut),
+    nodeRisk(votings),
+    zoneRisk(layout, votings),
+    healingRisk(layout, answers, working),
+  ].filter((risk) => risk !== undefined);
+}
+
+function votingOf(size: number, voters: readonly NodeId[], isCut: IsCut): Voting {
+  const survives: Voting['survives'] = (isLost) => {
+    const rest = voters.filter((node) => !isLost(node));
+    return rest.some((leader) => 2 * rest.filter((node) => !isCut(leader, node)).length > size);
+  };
+  return { size, voters, survives };
+}
+
+function linkRisk({ nodes }: Layout, isCut: IsCut): string | undefined {
+  const links = nodes.flatMap(({ id: a }) =>
+    nodes.flatMap(({ id: b }) => (a < b && isCut(a, b) ? `between ${nodeName(a)} and ${nodeName(b)}` : [])),
   );
+  if (links.length === 0) return undefined;
+  const more = links.length > LINKS_NAMED_MAX ? ` (${links.length} links in all)` : '';
+  return `there is no link ${links.slice(0, LINKS_NAMED_MAX).join(', nor ')}${more}; check the network and the server logs`;
 }
 
 function nodeRisk(votings: readonly Voting[]): string | undefined {
-  const atRisk = votings.filter(({ size, voters }) => 2 * (voters.length - 1) <= size);
+  const criticalIn = (voting: Voting): NodeId[] =>
+    voting.voters.filter((lost) => !voting.survives((node) => node === lost));
+  const atRisk = votings.filter((voting) => criticalIn(voting).length > 0);
   if (atRisk.length === 0) return undefined;
-  const nodes = [...new Set(atRisk.flatMap(({ voters }) => voters))].sort((a, b) => a - b);
-  const remedy = atRisk.some(({ size, voters }) => voters.length < size)
-    ? 'bring back the members that are down or recovering'
-    : 'a quorum survives that with three nodes and "kvorum cluster set replication 3"';
-  return `the loss of ${nodes.map(nodeName).join(' or ')} would cost a quorum (${counted(atRisk.length, 'group')} at risk); ${remedy}`;
+  const nodes = [...new Set(atRisk.flatMap(criticalIn))].sort((a, b) => a - b);
+  return `the loss of ${nodes.map(nodeName).join(' or ')} would cost a quorum (${counted(atRisk.length, 'group')} at risk); ${nodeRemedy(atRisk)}`;
+}
+
+function nodeRemedy(atRisk: readonly Voting[]): string {
+  if (atRisk.some(({ size, voters }) => voters.length < size))
+    return 'bring back the members that are down or recovering';
+  return atRisk.some(({ size }) => size < 3)
+    ? 'a quorum survives that with three nodes and "kvorum cluster set replication 3"'
+    : 'repair the links';
 }
 
 function zoneRisk({ nodes }: Layout, votings: readonly Voting[]): string | undefined {
   const zoneOf = new Map(nodes.map(({ id, zone }) => [id, zone]));
   const zones = [...new Set(zoneOf.values())].filter((zone) => zone !== undefined).sort();
-  const costs = (zone: string, { size, voters }: Voting): boolean =>
-    2 * voters.filter((node) => zoneOf.get(node) !== zone).length <= size;
+  const costs = (zone: string, voting: Voting): boolean => !voting.survives((node) => zoneOf.get(node) === zone);
   const critical = zones.filter((zone) => votings.some((voting) => costs(zone, voting)));
   if (critical.length === 0) return undefined;
   const atRisk = votings.filter((voting) => critical.some((zone) => costs(zone, voting)));
   return (
     `the loss of zone ${critical.join(' or ')} would cost a quorum (${counted(atRisk.length, 'group')} at risk); ` +
-    'run members in three zones, then "kvorum cluster rebalance"'
+    (zones.length < 3
+      ? 'run members in three zones, then "kvorum cluster rebalance"'
+      : 'once all members and links are up, run "kvorum cluster rebalance"')
   );
 }
 
@@ -55,8 +94,9 @@ function healingRisk(layout: Layout, answers: readonly NodeAnswer[], working: Re
     return undefined;
   const down = answers.filter(({ status }) => status === undefined).map(({ id }) => id);
   const spares = new Set(answers.flatMap(({ status }) => status?.spares ?? []).map(({ address }) => address));
+  const low = answers.filter(({ status }) => status?.diskLow === true).map(({ id }) => id);
   const targets = layout.nodes
-    .filter(({ id, leaving }) => leaving === undefined && working.has(id))
+    .filter(({ id, leaving }) => leaving === undefined && working.has(id) && !low.includes(id))
     .map(({ id }) => id);
   const stranded = layout.groups.flatMap(({ members }) => {
     const missing = members.filter((node) => down.includes(node));

@@ -82,6 +82,8 @@ export interface NodeStatus {
   readonly diskFull?: boolean;
   /** True if free disk space has fallen below the node's reserve. Absent otherwise, and before 0.3.0. */
   readonly diskLow?: boolean;
+  /** Why the node does not get into its cluster. */
+  readonly joinProblem?: string;
   /** The spares that this member knows to be waiting. Absent before 0.2.0. */
   readonly spares?: readonly { readonly address: string; readonly zone: string | undefined }[];
   /** The removed nodes that still run and are no spares, as far as this member knows. Absent before 0.3.0. */
@@ -125,6 +127,7 @@ export function parseNodeStatus(json: string): NodeStatus | undefined {
     diskStalled: parsed['diskStalled'] === true,
     ...(parsed['diskFull'] === true && { diskFull: true }),
     ...(parsed['diskLow'] === true && { diskLow: true }),
+    ...(typeof parsed['joinProblem'] === 'string' && { joinProblem: parsed['joinProblem'] }),
     ...(Array.isArray(parsed['spares']) && { spares: records(parsed['spares']).map(outsider) }),
     ...(Array.isArray(parsed['removed']) && { removed: records(parsed['removed']).map(outsider) }),
     ...numbersAt(parsed, ['changeIdleMs']),

@@ -147,3 +147,14 @@ it('does not wait for a cancelled move whose group has no quorum', async () => {
   cluster.onChange = () => ({ type: 'layout', layout: cancelled });
   await expect(cluster.api.change({ type: 'cancel' })).resolves.toMatchObject({ moves: [] });
 });
+
+it('ends a cancellation although another change follows it at once', async () => {
+  const cluster = new ScriptedCluster(draining);
+  const groups = draining.groups.map((group) => ({ ...group, move: { members: [1], state: 'cancelled' as const } }));
+  cluster.onChange = () => {
+    cluster.current = { ...draining, epoch: 4, failure: 'cancelled' };
+    return { type: 'layout', layout: { ...start, epoch: 3, groups, failure: 'cancelled' } };
+  };
+  await cluster.api.change({ type: 'cancel' }, { signal: AbortSignal.timeout(4000) });
+  expect(cluster.changes).toHaveLength(1);
+});

@@ -11,6 +11,8 @@ interface Props {
   readonly onSignOut: (() => void) | undefined;
 }
 
+const REMARKS = { forming: '', member: '', spare: ' (a spare)', removed: ' (removed, can be stopped)' };
+
 export function Masthead({ view, theme, onTheme, onSignOut }: Props): JSX.Element {
   const other = theme === 'dark' ? 'light' : 'dark';
   return (
@@ -31,6 +33,7 @@ export function Masthead({ view, theme, onTheme, onSignOut }: Props): JSX.Elemen
       {view && (
         <p class="muted">
           Seen from {view.seenFrom.id > 0 && <NodeChip node={view.seenFrom.id} />} {view.seenFrom.address}
+          {REMARKS[view.seenFrom.state]}
           {view.clusterId !== '' && (
             <span class="wide-only" title={view.clusterId}>
               {' '}

@@ -34,7 +34,8 @@ export async function awaitChange(
     onProgress?.(progress);
     // A cancellation is recorded at once, but a cancelled move ends only when its group has a quorum.
     const isAbandoned = layout.goal === undefined && statuses.size > 0 && progress.blockedBy !== undefined;
-    if (isAbandoned && change.type === 'cancel') return;
+    // A goal after a cancellation belongs to a later change, such as self-healing, which may never end.
+    if (change.type === 'cancel' && (isAbandoned || layout.goal !== undefined)) return;
     if (!isChanging(layout) || (isAbandoned && hasFailed(layout))) {
       if (hasFailed(layout) || !isFulfilled(change, accepted, layout))
         throw new KvorumError('cancelled', layout.failure ?? 'the change was superseded by another one');
