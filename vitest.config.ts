@@ -36,7 +36,7 @@ const SAMPLED_TESTS = ofSimulations([
   'scenarios',
 ]);
 
-/** `npm test` leaves these to CI: they are slow, or need a browser, strace, Prometheus or an idle machine. */
+/** `npm test` leaves these to CI: they are slow, or need a browser, strace, Prometheus, proxies or an idle machine. */
 const SLOW_TESTS = [
   ...TIMED_TESTS,
   ...onServers([
@@ -49,6 +49,7 @@ const SLOW_TESTS = [
     'one-after-the-other',
     'prometheus',
     'protocols',
+    'proxies',
     'secured-access',
     'secured-data',
     'secured-operations',
