@@ -184,6 +184,7 @@ export class HostedGroups {
       {
         read: (request, waiter) => this.router.submit(request, false, waiter),
         flush: (done) => this.#flusher.flushAll(done),
+        isDiskFull: () => ports.logStorage.isFull,
         applied: snapshotHost.applied,
       },
       settings,

@@ -17,12 +17,16 @@ const MIB = 1024 * 1024;
 const MEASURE_INTERVAL_MS = 250;
 /** Writes resume with this share of the reserve free above it. */
 const RESUME_SHARE = 1 / 4;
-/** For so long a compaction may be the cause of a shortage, or its cure. Writes are delayed meanwhile, and not refused. */
-const COMPACTION_GRACE_MS = 2000;
+/** A shortage may end with a flush, a smaller WAL or a compaction. Writes are delayed for so long before they are refused. */
+const GRACE_MS = { usual: 400, compacting: 2000 };
+/** With less headroom than both of these, the WAL keeps no unused space. */
+const TIGHT = { reserves: 4, bytes: 256 * MIB };
 const BALLAST_SHARE = 1 / 2;
 const BALLAST_BYTES_MAX = 32 * MIB;
 /** A volume with more free space gets no ballast yet. */
 const BALLAST_BELOW_BYTES = 4096 * MIB;
+/** After its release, the ballast leaves the space to others for so long. */
+const BALLAST_PAUSE_MS = 5000;
 
 interface WatchOptions {
   readonly clock: Clock;
@@ -39,6 +43,7 @@ export class DiskWatch implements DiskSpace {
   readonly #ballast: Ballast;
   readonly #options: WatchOptions;
   #isLow = false;
+  #growsFromMs = -Infinity;
   #belowSinceMs: number | undefined;
   #timer: NodeJS.Timeout | undefined;
   #work: Promise<void> | undefined;
@@ -77,6 +82,10 @@ export class DiskWatch implements DiskSpace {
     return this.#isLow;
   }
 
+  get isLogTight(): boolean {
+    return this.log.headroomBytes < Math.min(TIGHT.reserves * this.log.reserveBytes, TIGHT.bytes);
+  }
+
   get #tightest(): Volume {
     return this.log.headroomBytes < this.state.headroomBytes ? this.log : this.state;
   }
@@ -87,13 +96,13 @@ export class DiskWatch implements DiskSpace {
 
   /** Returns whether that freed any space. */
   releaseBallast(): Promise<boolean> {
+    this.#growsFromMs = this.#options.clock.monotonicMs() + BALLAST_PAUSE_MS;
     return this.#ballast.release();
   }
 
   /** Calls `onMeasured` after each periodic measurement. */
   async start(onMeasured: () => void): Promise<void> {
-    // Before replay can take the space that this start was given.
-    if (this.state.freeBytes < BALLAST_BELOW_BYTES) await this.#ballast.grow(START_BYTES);
+    // This restores the ballast before replay can take the space that the start was given.
     await this.#check();
     this.#timer = setInterval(() => {
       this.#work ??= this.#check().then(() => {
@@ -120,10 +129,17 @@ export class DiskWatch implements DiskSpace {
     const isLow = this.#shouldBeLow();
     if (isLow !== this.#isLow) this.#report(isLow);
     this.#isLow = isLow;
-    const { freeBytes, headroomBytes, reserveBytes } = this.state;
-    const bytes = Math.floor(Math.min(BALLAST_SHARE * reserveBytes, BALLAST_BYTES_MAX));
-    const mayGrow = !isLow && headroomBytes > 0 && freeBytes < BALLAST_BELOW_BYTES;
-    if (mayGrow && this.#ballast.bytes < bytes) await this.#ballast.grow(bytes);
+    await this.#growBallast();
+  }
+
+  async #growBallast(): Promise<void> {
+    const { freeBytes, reserveBytes } = this.state;
+    const nowMs = this.#options.clock.monotonicMs();
+    if (freeBytes >= BALLAST_BELOW_BYTES || nowMs < this.#growsFromMs || this.isCompacting() || this.room.isFull)
+      return;
+    const wanted = Math.min(BALLAST_SHARE * reserveBytes, BALLAST_BYTES_MAX, freeBytes - START_BYTES);
+    const bytes = Math.floor(Math.max(START_BYTES, wanted));
+    if (this.#ballast.bytes < bytes) await this.#ballast.grow(bytes);
   }
 
   #shouldBeLow(): boolean {
@@ -133,7 +149,7 @@ export class DiskWatch implements DiskSpace {
     this.#belowSinceMs = headroomBytes < 0 ? (this.#belowSinceMs ?? nowMs) : undefined;
     if (this.#isLow) return headroomBytes < RESUME_SHARE * reserveBytes;
     if (this.#belowSinceMs === undefined) return false;
-    return !this.isCompacting() || nowMs - this.#belowSinceMs >= COMPACTION_GRACE_MS;
+    return nowMs - this.#belowSinceMs >= (this.isCompacting() ? GRACE_MS.compacting : GRACE_MS.usual);
   }
 
   #report(isLow: boolean): void {

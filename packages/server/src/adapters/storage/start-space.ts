@@ -1,5 +1,5 @@
 /** Frees the space that a start needs, from files that hold no data. */
-import { closeSync, openSync, readSync, rmSync } from 'node:fs';
+import { closeSync, fsyncSync, openSync, readSync, rmSync } from 'node:fs';
 import path from 'node:path';
 import { ballastPath } from './ballast.ts';
 import { DATA_PARTS, namesIn } from './data-parts.ts';
@@ -22,7 +22,8 @@ function freeSegments(log: string): string[] {
   syncDirectory(log);
   const file = path.join(log, segmentName(newest));
   const header = Buffer.alloc(HEADER_BYTES);
-  const descriptor = openSync(file, 'r');
+  const descriptor = openSync(file, 'r+');
+  fsyncSync(descriptor);
   readSync(descriptor, header);
   closeSync(descriptor);
   const { oldest } = decodeHeader(header, file);

@@ -74,7 +74,7 @@ export async function openStorages(
   disk.isCompacting = () => state.isCompacting;
   await disk.start(() => {
     state.relieve().catch(onFailure);
-    if (disk.isLow) log.shrink();
+    if (disk.isLogTight) log.shrink();
   });
   let purging = Promise.resolve();
   const purge = async (): Promise<void> => {

@@ -5,6 +5,7 @@
  * 2. A growing write is refused while a member is low on space and the others are no majority.
  * 3. A leader that is low hands over if the others are a majority, and refuses otherwise.
  * 4. A growing write is delayed as `busy` while writes that are not on disk yet would use up the space above the reserve.
+ *    A minority delays it only briefly, until it has either caught up with its writes or is low.
  * 5. A write is refused only after a quorum has confirmed the leader, and only if the group has not seen it before. So `not-applied`
  *    also holds for earlier attempts.
  *
@@ -21,6 +22,15 @@ import { describeBytes } from '../storage/describe-bytes.ts';
 import type { DiskSpace } from '../storage/storage-ports.ts';
 
 type SpaceReport = PeerMessageOf<'disk-space'>;
+
+interface PeerSpace {
+  readonly report: SpaceReport;
+  /** The guard's count when the report came. */
+  readonly completedBytes: number;
+  /** The consecutive reports with nothing to spare. */
+  readonly emptyReports: number;
+  roundsLeft: number;
+}
 
 export interface DiskGuardHost {
   readonly self: NodeId;
@@ -45,11 +55,11 @@ const REPORT_ROUNDS = 10;
 
 export class DiskGuard {
   readonly #host: DiskGuardHost;
-  readonly #reports = new Map<NodeId, { report: SpaceReport; completedBytes: number; roundsLeft: number }>();
+  readonly #reports = new Map<NodeId, PeerSpace>();
   #admittedBytes = 0;
   #completedBytes = 0;
   #isAmple = false;
-  #wasLow = false;
+  #hadSpace = true;
   #isFlushing = false;
 
   constructor(host: DiskGuardHost) {
@@ -91,7 +101,8 @@ export class DiskGuard {
   }
 
   onReport(from: NodeId, report: SpaceReport): void {
-    this.#reports.set(from, { report, completedBytes: this.#completedBytes, roundsLeft: REPORT_ROUNDS });
+    const emptyReports = report.spareBytes > 0 ? 0 : (this.#reports.get(from)?.emptyReports ?? 0) + 1;
+    this.#reports.set(from, { report, emptyReports, completedBytes: this.#completedBytes, roundsLeft: REPORT_ROUNDS });
   }
 
   onHeartbeatRound(): void {
@@ -99,8 +110,8 @@ export class DiskGuard {
     const { isLow } = this;
     const spareBytes = this.#spareBytes;
     // A log may date from a release that kept more of it.
-    if (isLow && !this.#wasLow) this.#host.flusher.trimLogs();
-    this.#wasLow = isLow;
+    if (spareBytes === 0 && this.#hadSpace) this.#host.flusher.trimLogs();
+    this.#hadSpace = spareBytes > 0;
     this.#isAmple = spareBytes >= AMPLE_BYTES;
     if (this.#isAmple) return;
     if (spareBytes === 0 && !isLow) this.#flush();
@@ -145,7 +156,11 @@ export class DiskGuard {
       return entry !== undefined && !fits(entry.report.spareBytes, entry.completedBytes);
     };
     if (!fits(this.#spareBytes, this.#completedBytes)) return false;
-    return !members.some(isShort) || isMajority(members, (node) => this.#isUp(node) && !isShort(node));
+    const isAwaited = (node: NodeId): boolean =>
+      this.#isUp(node) && !this.#isLow(node) && (this.#reports.get(node)?.emptyReports ?? 0) <= REPORT_ROUNDS;
+    const short = members.filter(isShort);
+    if (short.some(isAwaited)) return false;
+    return short.length === 0 || isMajority(members, (node) => this.#isUp(node) && !isShort(node));
   }
 
   /** Rule 5. */
@@ -166,7 +181,7 @@ export class DiskGuard {
       node === self && space !== undefined
         ? `${nodeName(node)} (${describeBytes(space.freeBytes)} free, the reserve is ${describeBytes(space.reserveBytes)})`
         : nodeName(node);
-    const disks = `${low.length === 1 ? 'the disk of' : 'the disks of'} ${low.map(describe).join(' and ')}`;
+    const disks = `${low.length === 1 ? 'the disk of' : 'the disks of'} ${low.map(describe).join(', ')}`;
     return refusal(
       'too-large',
       `${DISK_REFUSAL}: ${disks} ${low.length === 1 ? 'is' : 'are'} full, so group ${group} takes no writes that add data; ` +

@@ -21,6 +21,8 @@ export interface ExportHost {
   read(request: GroupRequest, waiter: Waiter): void;
   /** Calls back once everything applied so far is in the storage. */
   flush(done: () => void): void;
+  /** Whether a flush would wait for disk space. */
+  isDiskFull?(): boolean;
   applied(group: GroupId): AppliedState | undefined;
 }
 
@@ -35,6 +37,8 @@ interface Export {
   /** Heartbeat rounds since it was read last. */
   idleRounds: number;
 }
+
+const NO_SPACE = 'the disk of this node has no space for the flush that a backup needs; free some disk space';
 
 export class Exports {
   readonly #storage: AppliedStateStorage;
@@ -67,8 +71,9 @@ export class Exports {
     }
     this.#count += 1;
     const reply = (answer: GroupReply): void => {
-      if (answer.type === 'page') this.#host.flush(() => this.#begin(group, answer.served, responder));
-      else this.#refuse(responder, answer);
+      if (answer.type !== 'page') this.#refuse(responder, answer);
+      else if (this.#host.isDiskFull?.() === true) this.#refuse(responder, refusal('unavailable', NO_SPACE));
+      else this.#host.flush(() => this.#begin(group, answer.served, responder));
     };
     // Any page will do: what counts is that this member has applied everything that was acknowledged.
     const latest = {

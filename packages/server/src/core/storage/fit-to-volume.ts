@@ -13,7 +13,6 @@ export function fitToVolume(settings: Settings, volumeBytes: number | undefined,
       retainedForSnapshotBytesMax: atMost(limits.retainedForSnapshotBytesMax, 1 / 16),
       flushBytes: atMost(limits.flushBytes, 1 / 64),
       flushBytesPerNode: atMost(limits.flushBytesPerNode, 1 / 64),
-      unflushedBytesMax: atMost(limits.unflushedBytesMax, 1 / 16),
     },
   };
 }

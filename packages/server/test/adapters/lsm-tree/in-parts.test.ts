@@ -70,6 +70,20 @@ it.each([
   expect(contents(await open(files))).toBe(expected);
 });
 
+it('merges neighbours when the parts become many', async () => {
+  const files = new CountedFiles();
+  const tree = await open(files, tight(30 * KIB));
+  await write(tree, all, 2 * KIB);
+  await write(
+    tree,
+    all.filter((key) => key % 10 > 0),
+  );
+  const expected = contents(tree);
+  await tree.compact();
+  expect((await files.names()).length).toBeLessThan(50);
+  expect(contents(tree)).toBe(expected);
+});
+
 it('waits for an open reader, which sees what it began with', async () => {
   const files = new CountedFiles();
   const tree = await open(files, tight(100 * KIB));

@@ -27,7 +27,8 @@ async function live(seed: number, lie?: Lie, Log = WriteAheadLog): Promise<void>
   /** What may be on disk: the second one if the last commit is. */
   let possible = [new LogModel()];
   for (let life = 0; life < LIVES; life += 1) {
-    const files = new SimulatedFiles(directory, noise, { ...troubleOf(noise), lie });
+    const trouble = troubleOf(noise);
+    const files = new SimulatedFiles(directory, noise, { ...trouble, lie });
     const attempt = <T>(work: Promise<T>): Promise<T | 'ended'> =>
       Promise.race([work, files.killed]).then(
         (result) => (result === 'killed' ? 'ended' : result),
@@ -54,6 +55,9 @@ async function live(seed: number, lie?: Lie, Log = WriteAheadLog): Promise<void>
         model = next;
         possible = [next];
         if (noise.below(20) === 0) known = log.known;
+        // A header is rewritten in place, which relies on the system to write it in one piece.
+        const shrinks = seed % 4 === 0 && trouble.shortWrites !== true && noise.below(5) === 0;
+        if (shrinks && (await attempt(log.shrink())) === 'ended') break;
       }
     }
     if (noise.below(2) === 0) directory.losePower();

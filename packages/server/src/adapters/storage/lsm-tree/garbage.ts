@@ -18,6 +18,8 @@ export interface Garbage {
 const SAMPLES = 128;
 /** A small table may hold all the tombstones. */
 const SAMPLES_PER_TABLE_MIN = 8;
+/** Such a block is mostly one record, and costly to read again and again. */
+const LARGE_BLOCK_BYTES = 64 * 1024;
 /** Its multiples modulo 1 spread evenly, and do not fall in step with a regular pattern of deletes. */
 const GOLDEN_RATIO = (1 + Math.sqrt(5)) / 2;
 
@@ -32,7 +34,9 @@ export async function estimateGarbage(
   for (const [place, table] of tables.entries()) {
     if (table.recordBytes === 0) continue;
     const newer = tables.slice(0, place);
-    const samples = Math.max(SAMPLES_PER_TABLE_MIN, Math.ceil((SAMPLES * table.recordBytes) / totalBytes));
+    const wanted = Math.max(SAMPLES_PER_TABLE_MIN, Math.ceil((SAMPLES * table.recordBytes) / totalBytes));
+    const { blocks = Infinity } = table;
+    const samples = table.recordBytes / blocks > LARGE_BLOCK_BYTES ? Math.min(wanted, 2 * blocks) : wanted;
     const bytesPerSample = table.recordBytes / samples;
     for (let sample = 1; sample <= samples; sample += 1) {
       const record = table.recordAt((sample * GOLDEN_RATIO) % 1);

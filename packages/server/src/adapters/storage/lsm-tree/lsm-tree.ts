@@ -59,6 +59,8 @@ const JOURNAL_PART_MAX = 1 / 4;
 const GARBAGE_SHARE_MIN = 1 / 128;
 /** Each part becomes a table, so a table is not split into more. */
 const PARTS_MAX = 256;
+/** With more tables, a compaction in parts ends by merging neighbours. */
+const TABLES_MAX = 48;
 
 /** Others may keep something there, such as the system's lost+found. */
 const OWN_NAME = /^(?:journal-|table-|fresh$)/;
@@ -305,16 +307,20 @@ export class LsmTree {
     return this.#options.space?.scratchBytes ?? Infinity;
   }
 
+  /** As many of the first tables as there is space to merge. */
+  #mergeable(tables: readonly DiskTable[]): readonly DiskTable[] {
+    let spaceBytes = this.#scratchBytes;
+    const end = tables.findIndex(
+      ({ summary }) => (spaceBytes -= fileBytesOf(summary)) < 0 || summary.number === this.#shortening,
+    );
+    return end < 0 ? tables : tables.slice(0, end);
+  }
+
   #mergeTables(): void {
     if (this.#merges.isFull || this.#isClosed) return;
-    const sizes: number[] = [];
-    let spaceBytes = this.#scratchBytes;
-    for (const { summary, recordBytes } of this.#merges.freeOf(this.#tables)) {
-      spaceBytes -= fileBytesOf(summary);
-      if (spaceBytes < 0 || summary.number === this.#shortening) break;
-      sizes.push(recordBytes);
-    }
-    const count = tablesToMerge(sizes);
+    const count = tablesToMerge(
+      this.#mergeable(this.#merges.freeOf(this.#tables)).map(({ recordBytes }) => recordBytes),
+    );
     if (count === 0) return;
     this.#startMerge(this.#tables.slice(0, count)).catch((error: unknown) => {
       // Where there is no room for it, the next table makes another attempt.
@@ -376,6 +382,16 @@ export class LsmTree {
       if (!(error instanceof Closed)) throw error;
     } finally {
       this.#shortening = undefined;
+    }
+    await this.#joinNeighbours();
+  }
+
+  /** Keeps the remains of old tables from piling up on a volume that never has space to merge them all. */
+  async #joinNeighbours(): Promise<void> {
+    for (let older = 0; this.#tables.length > Math.max(TABLES_MAX, older) && !this.#isClosed; older += 1) {
+      while (this.#merges.size > 0) await this.#merges.next();
+      const run = this.#mergeable([...this.#tables].reverse().slice(older));
+      if (run.length > 1) await this.#startMerge([...run].reverse());
     }
   }
 

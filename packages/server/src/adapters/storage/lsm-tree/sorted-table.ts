@@ -14,6 +14,8 @@ export type Found = Uint8Array | typeof REMOVED | undefined;
 export interface SortedTable {
   /** The space that its records take; 0 if it has none. */
   readonly recordBytes: number;
+  /** The number of blocks on disk; undefined in memory. */
+  readonly blocks?: number;
   /** The record at this fraction of that space, from 0 up to but excluding 1. */
   recordAt(fraction: number): RecordSpan;
   /** `hash` is the `fnv1a` of the key, for the filters of all tables. */

@@ -191,10 +191,10 @@ function checkEnd(
  * count on it. Of commits that can only be the last.
  */
 async function secure(files: StorageFiles, { header, bytes }: Segment, { last, end }: Replayed): Promise<void> {
-  if (last !== undefined) {
-    const file = await files.open(segmentName(header.segment));
-    await writeAll(file, bytes.subarray(last, end), last);
-    await file.close();
-  }
+  const file = await files.open(segmentName(header.segment));
+  // The header may have been rewritten to free older segments.
+  await writeAll(file, bytes.subarray(0, HEADER_BYTES), 0);
+  if (last !== undefined) await writeAll(file, bytes.subarray(last, end), last);
+  await file.close();
   await files.syncNames();
 }

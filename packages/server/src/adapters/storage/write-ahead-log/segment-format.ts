@@ -21,7 +21,7 @@ export interface SegmentHeader {
   /** A random number that all segments of a log have, and all their commits. */
   readonly log: number;
   readonly segment: number;
-  /** The oldest segment that was needed when this one was begun. */
+  /** The oldest segment that is needed. It may be raised while this one is the newest. */
   readonly oldest: number;
   /** Of the first commit in it. */
   readonly sequence: number;

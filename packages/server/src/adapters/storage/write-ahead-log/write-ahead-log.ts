@@ -53,6 +53,8 @@ export class WriteAheadLog {
   #end: number;
   /** Of the next commit. */
   #sequence: number;
+  /** Of the first commit in the current segment. */
+  #firstSequence: number;
   /** Names of files that can be written over. */
   readonly #free: string[] = [];
   /** A new one, for when none is free: whether it could be made. */
@@ -70,6 +72,7 @@ export class WriteAheadLog {
     this.#fileBytes = recovered.header.bytes;
     this.#end = recovered.end;
     this.#sequence = recovered.sequence;
+    this.#firstSequence = recovered.header.sequence;
   }
 
   /** Reads the log, or begins one. Throws CorruptRecord or UnknownFormat. */
@@ -151,22 +154,41 @@ export class WriteAheadLog {
     await removeFree();
   }
 
-  /**
-   * Takes one step towards a log that is little larger than its live records, for a node that is low on disk space. Counts as a commit:
-   * one at a time. Rejects like {@link commit}.
-   */
+  /** Makes the files little larger than their live records, on a volume that is filling up. Counts as a commit, and rejects like one. */
   async shrink(): Promise<void> {
     for (const name of this.#free.splice(0)) await this.#files.remove(name);
-    let fileBytes = 0;
-    for (let segment = this.#oldest; segment <= this.#segment; segment += 1)
-      fileBytes += await this.#files.size(segmentName(segment));
-    if (fileBytes <= 2 * (this.retainedBytes + this.#segmentBytes)) return;
+    for (const last = this.#segment; ;) {
+      await this.#dropUnneeded();
+      const oldest = this.#oldest;
+      const pinning = [...this.#groups.values()].filter(({ oldestSegment }) => oldestSegment === oldest);
+      const oldestBytes = pinning.reduce((sum, group) => sum + group.oldestBytes, 0);
+      const sizes = await this.#segmentSizes();
+      const isWasteful = (fileBytes: number, liveBytes: number): boolean =>
+        fileBytes > 2 * (liveBytes + this.#segmentBytes);
+      const allBytes = sizes.reduce((sum, bytes) => sum + bytes);
+      if (oldest > last || !(isWasteful(allBytes, this.retainedBytes) || isWasteful(sizes[0] ?? 0, oldestBytes)))
+        return;
+      if (oldest === this.#segment) await this.#beginSegment(0);
+      while (this.#retention().oldest === oldest) {
+        this.#copiesOldest = true;
+        await this.commit([]);
+      }
+    }
+  }
+
+  /** Removes the segments that have become free since the current one began. That takes no space: its header is rewritten in place. */
+  async #dropUnneeded(): Promise<void> {
     const { oldest } = this.#retention();
-    if (oldest > this.#oldest || oldest === this.#segment) return this.#beginSegment(0);
-    do {
-      this.#copiesOldest = true;
-      await this.commit([]);
-    } while (this.#retention().oldest === oldest);
+    if (oldest <= this.#oldest) return;
+    const header = { bytes: this.#fileBytes, log: this.#id, segment: this.#segment, sequence: this.#firstSequence };
+    await writeAll(this.#file as StorageFile, encodeHeader({ ...header, oldest }), 0);
+    for (; this.#oldest !== oldest; this.#oldest += 1) await this.#files.remove(segmentName(this.#oldest));
+  }
+
+  /** The oldest first. */
+  #segmentSizes(): Promise<number[]> {
+    const names = Array.from({ length: this.segments }, (_, place) => segmentName(this.#oldest + place));
+    return Promise.all(names.map((name) => this.#files.size(name)));
   }
 
   async close(): Promise<void> {
@@ -223,6 +245,7 @@ export class WriteAheadLog {
     this.#fileBytes = bytes;
     this.#end = HEADER_BYTES;
     this.#segment = segment;
+    this.#firstSequence = this.#sequence;
     this.#copiesOldest = copies;
     // Only now: the header says that they are not needed.
     for (; this.#oldest < oldest; this.#oldest += 1) await this.#release(segmentName(this.#oldest), filesMax);

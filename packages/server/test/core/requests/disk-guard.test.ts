@@ -1,0 +1,127 @@
+/** The rules of disk-guard.ts, on node 1 as the leader of a group of three. */
+import type { Command, ExecuteRequest, GroupReply, GroupRequest } from '@kvorum/common';
+import { defaultSettings, encodeCommands, MetricsRegistry, NO_EXPIRY } from '@kvorum/common';
+import { MemoryStateStorage } from '@kvorum/testing';
+import { expect, it } from 'vitest';
+import type { GroupReplica, Waiter } from '../../../src/core/replication/group-replica.ts';
+import { DiskGuard } from '../../../src/core/requests/disk-guard.ts';
+import { encodeBatch } from '../../../src/core/state/batch.ts';
+import { CoordinationMachine } from '../../../src/core/state/coordination-machine.ts';
+import { GroupState } from '../../../src/core/state/group-state.ts';
+import { growingCommands, isRepeat } from '../../../src/core/state/growing-commands.ts';
+import { RecordCache } from '../../../src/core/state/key-value/record-cache.ts';
+import { b, layoutOf } from '../values.ts';
+
+const key = b('key');
+const put = { type: 'put', key, value: new Uint8Array(1000) } as const;
+const remove = { type: 'delete', key } as const;
+const idempotency = { key: new Uint8Array(16), fingerprint: new Uint8Array(16) };
+
+function execute(command: Command, session = 1): ExecuteRequest {
+  return {
+    type: 'execute',
+    group: 1,
+    session,
+    floor: 0,
+    after: 0,
+    commands: encodeCommands([{ sequence: 1, command }]),
+  };
+}
+
+function rig(low: readonly number[], down: readonly number[] = [], clusterVersion = 3) {
+  const space = { totalBytes: 1e6, freeBytes: 1e5, reserveBytes: 1e5, isLow: low.includes(1) };
+  const proposed: Waiter[] = [];
+  const reports: unknown[] = [];
+  const served = { node: 1, ballot: 1, revision: 1 };
+  const group = { isRepeat: false, confirmation: { type: 'revision', served } as GroupReply };
+  const replica = {
+    members: [1, 2, 3],
+    protocol: { traits: { leader: 'one' } },
+    applied: { isRepeat: () => group.isRepeat },
+    submit: ({ type }: GroupRequest, waiter: Waiter) =>
+      type === 'revision' ? waiter.reply(group.confirmation) : void proposed.push(waiter),
+  } as unknown as GroupReplica;
+  const guard = new DiskGuard({
+    self: 1,
+    space,
+    replicas: new Map([[1, replica]]),
+    flusher: { unwrittenBytes: 0, flushAll: (done) => done(), trimLogs: () => undefined },
+    layout: () => ({ ...layoutOf(3), clusterVersion }),
+    isAlive: (node) => !down.includes(node),
+    isAvailable: (node) => !down.includes(node) && !low.includes(node),
+    send: (_, report) => reports.push(report),
+  });
+  for (const node of low) if (node !== 1) guard.onReport(node, { type: 'disk-space', isLow: true, spareBytes: 0 });
+  const outcome = (command: Command): string => {
+    let code = 'proposed';
+    guard.submit(replica, execute(command), {
+      reply: (reply) => (code = reply.type === 'refused' ? reply.code : reply.type),
+    });
+    return code;
+  };
+  return { guard, replica, group, proposed, reports, served, outcome };
+}
+
+it.each([
+  { low: [2], down: [], expected: 'proposed', handsOver: false },
+  { low: [2], down: [3], expected: 'too-large', handsOver: false },
+  { low: [2, 3], down: [], expected: 'too-large', handsOver: false },
+  { low: [1], down: [], expected: 'busy', handsOver: true },
+  { low: [1], down: [3], expected: 'too-large', handsOver: false },
+  { low: [1, 2, 3], down: [], expected: 'too-large', handsOver: false },
+])(
+  'with $low low and $down down, a put is $expected and a delete is proposed',
+  ({ low, down, expected, handsOver }) => {
+    const { guard, replica, outcome } = rig(low, down);
+    expect([outcome(put), outcome(remove), guard.shouldHandOver(replica)]).toEqual([expected, 'proposed', handsOver]);
+  },
+);
+
+it('delays a writer that would outrun the measurement, until its writes have completed', () => {
+  const { outcome, proposed, served } = rig([]);
+  expect(Array.from({ length: 10 }, () => outcome(put)).lastIndexOf('proposed')).toBe(3);
+  for (const waiter of proposed) waiter.reply({ type: 'results', results: [], served });
+  expect(outcome(put)).toBe('proposed');
+});
+
+it('refuses neither a repeated write, nor on a leader that was deposed', () => {
+  const { group, outcome } = rig([1, 2, 3]);
+  group.isRepeat = true;
+  expect(outcome(put)).toBe('proposed');
+  group.confirmation = { type: 'refused', code: 'not-leader', message: '', leader: 2, epoch: 0 };
+  expect(outcome(put)).toBe('not-leader');
+});
+
+it('reports to peers only at cluster version 3, and forgets reports that have stopped', () => {
+  const [old, current] = [rig([2, 3], [], 2), rig([2, 3])];
+  for (let round = 0; round < 11; round += 1) for (const { guard } of [old, current]) guard.onHeartbeatRound();
+  expect([old.reports.length, current.reports.length, current.outcome(put)]).toEqual([0, 22, 'proposed']);
+});
+
+it.each<[Command, boolean]>([
+  [{ type: 'atomic', key, checks: [{ type: 'exists', key }], operations: [remove, { type: 'get', key }] }, false],
+  [{ type: 'atomic', key, checks: [], operations: [remove, { ...put, expiry: NO_EXPIRY }] }, true],
+  [{ type: 'idempotent', key, idempotency, command: remove }, false],
+  [{ type: 'idempotent', key, idempotency, command: put }, true],
+  [{ type: 'lease-link', key: b(''), lease: 1, part: undefined }, false],
+])('tells whether command %# adds data', (command, grows) => {
+  expect([...growingCommands(execute(command).commands)].length > 0).toBe(grows);
+});
+
+it.each<[string, Command, number]>([
+  ['its session', put, 1],
+  ['its idempotency key', { type: 'idempotent', key, idempotency, command: put }, 2],
+])('recognises a write by %s, while it is in the log and once it is applied', (_, command, retrySession) => {
+  const [storage, metrics] = [new MemoryStateStorage(), new MetricsRegistry()];
+  const machine = new CoordinationMachine(1, storage, { cache: new RecordCache(1000), metrics });
+  const state = new GroupState(1, storage, machine, { settings: defaultSettings, metrics });
+  const time = { elapsedMs: 0, outageMs: 0 };
+  state.apply(0, encodeBatch({ ...time, commands: [{ type: 'open-session' }] }, 0));
+  const payload = encodeBatch({ ...time, commands: [execute(command)] }, 0);
+  const retry = execute(command, retrySession);
+  expect(isRepeat(retry, state, [])).toBe(false);
+  expect(isRepeat(retry, state, [{ kind: 'command', payload }])).toBe(true);
+  state.apply(1, payload);
+  expect(isRepeat(retry, state, [])).toBe(true);
+  expect(isRepeat(execute(put, 3), state, [])).toBe(false);
+});
