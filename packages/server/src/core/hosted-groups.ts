@@ -528,6 +528,8 @@ export class HostedGroups {
         this.#eventLog.tell(group, event);
         return;
       case 'snapshot-needed':
+        // A transfer that cannot be written would only pin the sender's tables and logs. The leader offers it again.
+        if (this.#ports.logStorage.isFull) return;
         if (this.#receiver.fetch(group, event.from, event.atLeast)) this.#eventLog.tell(group, event);
         return;
     }
