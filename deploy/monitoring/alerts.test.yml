@@ -366,6 +366,24 @@ tests:
               summary: The disk of a1 of kvorum-a will be full within 4 hours.
               runbook_url: docs/operations/monitoring.md#kvorumdiskfillingup
 
+  # a2 reclaims enough space within a minute.
+  - interval: 1m
+    input_series:
+      - series: kvorum_disk_low{job="kvorum-a",instance="a1"}
+        values: 0 1 1 0
+      - series: kvorum_disk_low{job="kvorum-a",instance="a2"}
+        values: 0 1 0 0
+    alert_rule_test:
+      - { alertname: KvorumDiskLow, eval_time: 1m, exp_alerts: [] }
+      - alertname: KvorumDiskLow
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: { severity: critical, job: kvorum-a, instance: a1 }
+            exp_annotations:
+              summary: The disk of a1 of kvorum-a is below its reserve, so writes may be refused.
+              runbook_url: docs/operations/monitoring.md#kvorumdisklow
+      - { alertname: KvorumDiskLow, eval_time: 3m, exp_alerts: [] }
+
   # a2 has space.
   - interval: 1m
     input_series:

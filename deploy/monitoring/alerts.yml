@@ -155,6 +155,15 @@ groups:
           summary: 'The disk of {{ $labels.instance }} of {{ $labels.job }} will be full within 4 hours.'
           runbook_url: docs/operations/monitoring.md#kvorumdiskfillingup
 
+      - alert: KvorumDiskLow
+        expr: kvorum_disk_low == 1
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: 'The disk of {{ $labels.instance }} of {{ $labels.job }} is below its reserve, so writes may be refused.'
+          runbook_url: docs/operations/monitoring.md#kvorumdisklow
+
       - alert: KvorumDiskFull
         expr: kvorum_disk_full == 1
         labels:
