@@ -12,6 +12,7 @@ type Tags = readonly Version[] | 'any';
 export interface Preconditions {
   readonly match: Tags | undefined;
   readonly noneMatch: Tags | undefined;
+  readonly hasWeakMatch: boolean;
 }
 
 const TAG = /[\s,]*(W\/)?"([^"]*)"\s*(?:,[\s,]*|$)/gy;
@@ -20,7 +21,11 @@ const TAG = /[\s,]*(W\/)?"([^"]*)"\s*(?:,[\s,]*|$)/gy;
 export function readPreconditions(headers: IncomingHttpHeaders): Preconditions | undefined {
   const { 'if-match': match, 'if-none-match': noneMatch } = headers;
   if (match === undefined && noneMatch === undefined) return undefined;
-  return { match: parseTags('If-Match', match), noneMatch: parseTags('If-None-Match', noneMatch) };
+  return {
+    match: parseTags('If-Match', match),
+    noneMatch: parseTags('If-None-Match', noneMatch),
+    hasWeakMatch: match?.includes('W/') === true,
+  };
 }
 
 /** A write must not be applied regardless of a condition that its caller has set. */

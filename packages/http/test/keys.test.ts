@@ -265,3 +265,10 @@ it('answers 504 if a write may have been applied', async () => {
   expect(await get('lost?level=eventual')).toMatchObject({ status: 200 });
   cluster.heal();
 });
+
+it('explains why an ETag that a proxy has weakened does not match', async () => {
+  const { headers } = await api.send('PUT', '/v1/kv/weakened');
+  const answer = await api.send('PUT', '/v1/kv/weakened', { headers: { 'if-match': `W/${headers.etag}` } });
+  expect(answer.status).toBe(412);
+  expect(answer.text).toContain('remove the W/');
+});

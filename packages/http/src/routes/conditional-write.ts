@@ -28,9 +28,15 @@ export type VersionCheck = Extract<Check, { version: Version } | { exists: true 
 
 const ATTEMPTS_MAX = 16;
 
-export function preconditionFailed(header: string, version: Version, headers: Record<string, string>): HttpError {
+export function preconditionFailed(
+  { hasWeakMatch }: Preconditions,
+  header: string,
+  version: Version,
+  headers: Record<string, string>,
+): HttpError {
   const state = version === 0 ? 'the key does not exist' : `the key has version ${version}`;
-  return new HttpError(412, 'precondition-failed', `${header} does not hold: ${state}`, headers);
+  const hint = hasWeakMatch ? '; a weak ETag never matches, so remove the W/ that a compressing proxy adds' : '';
+  return new HttpError(412, 'precondition-failed', `${header} does not hold: ${state}${hint}`, headers);
 }
 
 /** Throws a 412 if the conditions do not hold. */
@@ -46,7 +52,7 @@ export async function writeIf<Result extends Attempted>(
     if (result.applied) return result;
     const { version, served } = result;
     const failed = failedHeader(conditions, version);
-    if (failed !== undefined) throw preconditionFailed(failed, version, keyHeaders(call, served, version));
+    if (failed !== undefined) throw preconditionFailed(conditions, failed, version, keyHeaders(call, served, version));
     check = { version };
     idempotency &&= nextAttempt(idempotency);
   }

@@ -45,7 +45,7 @@ const getKey = route({
     const headers = keyHeaders(call, found.served, found.version);
     const failed = conditions && failedHeader(conditions, found.version);
     if (failed === 'If-None-Match') return { status: 304, headers };
-    if (failed !== undefined) throw preconditionFailed(failed, found.version, headers);
+    if (conditions && failed !== undefined) throw preconditionFailed(conditions, failed, found.version, headers);
     headers['content-type'] = VALUE_TYPE;
     return { status: 200, headers, body: found.value };
   },
