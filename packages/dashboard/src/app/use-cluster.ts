@@ -5,7 +5,8 @@
  */
 import { useEffect, useState } from 'preact/hooks';
 import type { ClusterView } from '../view/cluster-view.ts';
-import { ApiError, get, ProxyError } from './api.ts';
+import { ApiError, ProxyError } from './api-errors.ts';
+import { get } from './api.ts';
 import type { History } from './history.ts';
 import { NO_HISTORY, record } from './history.ts';
 import { delay, whileVisible } from './while-visible.ts';

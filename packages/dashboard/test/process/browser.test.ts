@@ -69,6 +69,8 @@ describePage('the dashboard', () => {
     page.on('request', (request) => {
       if (!request.url().startsWith(`${origin}/`) || request.url().includes(cluster.adminToken))
         faults.push(request.url());
+      if (request.method() !== 'GET' && !('x-requested-with' in request.headers()))
+        faults.push(`${request.url()} would be refused behind a proxy that rewrites Host`);
     });
     page.on('pageerror', (error) => faults.push(String(error)));
     page.on('console', (message) => {

@@ -1,5 +1,6 @@
 /** The key browser's calls to /v1. Stateless. Every write is a compare-and-swap. */
-import { ApiError, getJson, ProxyError, request, statusOf } from '../api.ts';
+import { ApiError, statusOf } from '../api-errors.ts';
+import { getJson, request } from '../api.ts';
 import type { Bytes } from './bytes.ts';
 import { fromBase64, fromText, percentEncode } from './bytes.ts';
 
@@ -76,19 +77,6 @@ export async function swapKey(key: Bytes, version: string | undefined, value: By
     if (statusOf(error) === 412) return false;
     throw error;
   }
-}
-
-export function explainWriteError(error: unknown): string {
-  if (error instanceof ApiError && error.status === 403 && !error.message.startsWith('cross-origin'))
-    return `This token may not write this key: ${error.message}`;
-  if (error instanceof ApiError && (error.status < 500 || error.status === 503))
-    return `Nothing was written: ${error.message}`;
-  if (error instanceof ProxyError && error.status === 413)
-    return 'Nothing was written: a proxy refused the value as too large (HTTP status 413). Raise its limit on request bodies.';
-  if (error instanceof ProxyError && error.status >= 400 && error.status < 500)
-    return `Nothing was written: ${error.message}.`;
-  const cause = error instanceof ProxyError ? `: ${error.message}` : '';
-  return `The write was not confirmed and may have been applied${cause}. Trying again is safe: it cannot be applied twice.`;
 }
 
 function requestKey(key: Bytes, init: RequestInit): Promise<Response> {

@@ -1,7 +1,7 @@
 /** Keys by prefix, a page at a time. State: the prefix, the names of the pages up to the shown one, and the key being edited. */
 import type { JSX } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
-import { ApiError, ProxyError, statusOf } from '../api.ts';
+import { ApiError, ProxyError, statusOf } from '../api-errors.ts';
 import { Badge } from '../badge.tsx';
 import { formatBytes } from '../format.ts';
 import { Pager } from '../pager.tsx';

@@ -6,11 +6,12 @@
  */
 import type { JSX } from 'preact';
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
+import { explainWriteError } from '../api-errors.ts';
 import { BytesText } from './bytes-text.tsx';
 import type { Bytes } from './bytes.ts';
 import { fromHex, fromText, toHex, toText } from './bytes.ts';
 import type { Entry, Stored } from './key-api.ts';
-import { explainWriteError, readKey, swapKey } from './key-api.ts';
+import { readKey, swapKey } from './key-api.ts';
 
 interface Props {
   /** Absent for a new key. */

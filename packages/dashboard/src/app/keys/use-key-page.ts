@@ -6,7 +6,8 @@
  * closed for a while, during which the page is polled.
  */
 import { useEffect, useRef, useState } from 'preact/hooks';
-import { request, statusOf } from '../api.ts';
+import { statusOf } from '../api-errors.ts';
+import { request } from '../api.ts';
 import { delay, whileVisible } from '../while-visible.ts';
 import { fromText, percentEncode } from './bytes.ts';
 import type { KeyPage } from './key-api.ts';
