@@ -85,7 +85,7 @@ function changeFields(kvorum: Program, member: string): Promise<string[]> {
     while ((await state()) !== 'spare') await setTimeout(POLL_MS);
     const commands = [
       'cluster status',
-      `cluster can-stop ${spare}`,
+      `cluster can-stop ${spare} --wait`,
       `cluster add ${spare} --yes`,
       'cluster set replication 1 --dry-run',
       'cluster drain n2 --dry-run',
