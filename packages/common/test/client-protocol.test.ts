@@ -54,7 +54,7 @@ describe('requests', () => {
     });
     fc.assert(property, everyKind);
     const expected = [
-      'access cancel check-in credit group layout status create enforce fetch list revoke',
+      'access cancel check-in credit group layout status create enforce fetch backup restore list revoke',
       'execute local-read open-session read revision get gets scan ttl lock-state',
       'add cas cas-version delete put atomic delete-range lock fence lease-grant lease-link lease-list lease-renew lease-revoke',
       'version exists value touch none keep lease idempotent',
@@ -160,7 +160,7 @@ describe('replies', () => {
     });
     fc.assert(property, everyKind);
     const expected = [
-      'access token-table session results value values refused layout status checked-in revision page ttl lock-state',
+      'access token-table token-set token-merge session results value values refused layout status checked-in revision page ttl lock-state',
       'forming member spare elsewhere rejected not-yet',
       'written mismatch deleted added failed acquired committed touched range-deleted lease renewed revoked leases claim fenced',
     ];
