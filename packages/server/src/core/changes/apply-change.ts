@@ -18,7 +18,9 @@ import { Vacancies } from './vacancies.ts';
 
 /** A change whose addresses have been resolved to spares. */
 export type ResolvedChange =
-  | Exclude<ClusterChange, { type: 'add' }>
+  | Exclude<ClusterChange, { type: 'add' | 'recover' }>
+  /** `spares` are those that the recovery may use. Default: none. */
+  | (Extract<ClusterChange, { type: 'recover' }> & { readonly spares?: readonly Spare[] })
   | { readonly type: 'add'; readonly spares: readonly Spare[] }
   /** Gives up the node, and rebuilds its replicas on the spare. */
   | { readonly type: 'replace'; readonly node: NodeId; readonly spare: Spare };
@@ -27,8 +29,6 @@ export interface ChangeView {
   readonly isDown: IsDown;
   /** Whether the node reports a full disk. A drain gives it no replica. Default: no node does. */
   readonly isFull?: (node: NodeId) => boolean;
-  /** The spares that a recovery may use. Default: none. */
-  readonly spares?: readonly Spare[];
 }
 
 const CANCELLED =
@@ -58,7 +58,7 @@ export function applyChange(layout: Layout, change: ResolvedChange, view: Change
     case 'cancel':
       return { layout: cancelChange(layout, CANCELLED) ?? layout };
     case 'recover':
-      return recover(layout, change, isDown, view.spares ?? []);
+      return recover(layout, change, isDown, change.spares ?? []);
   }
 }
 

@@ -26,6 +26,7 @@ export interface ChangeHost {
   readonly arrivals: Arrivals;
   /** The advertised address of this node. */
   readonly address: Address;
+  /** The spares that this node has heard of. Some may have stopped since. */
   spares(layout: Layout): readonly Spare[];
   /** Only the members of the metadata group hear of full disks. Clients prefer its leader. */
   isFull(node: NodeId): boolean;
@@ -54,20 +55,36 @@ export class ChangeRequests {
   }
 
   serve(change: ClusterChange, dryRun: boolean, reply: Reply): void {
-    if (change.type !== 'add') return this.#start(change, dryRun, reply);
-    this.#resolve(change.addresses, reply, (spares) => this.#start({ type: 'add', spares }, dryRun, reply));
+    if (change.type === 'add') {
+      // The first unfit server refuses the whole change.
+      return this.#examine(change.addresses, (spares, [refused]) =>
+        refused === undefined ? this.#start({ type: 'add', spares }, dryRun, reply) : reply(refused),
+      );
+    }
+    if (change.type !== 'recover') return this.#start(change, dryRun, reply);
+    // Join requests tell too little now: a spare may be waiting for the lost nodes to answer, or have been lost with them.
+    const layout = this.#host.local.groups?.layout;
+    const known = layout === undefined ? [] : this.#host.spares(layout);
+    const isKnown = (spare: Spare): boolean => known.some(({ instance }) => instance === spare.instance);
+    this.#examine(
+      known.map(({ address }) => address),
+      (spares) => this.#start({ ...change, spares: spares.filter(isKnown) }, dryRun, reply),
+    );
   }
 
   stop(): void {
     for (const cancel of this.#timers) cancel();
   }
 
-  /** Asks the servers for their status, in parallel. The first unfit one refuses the whole change. */
-  #resolve(addresses: readonly Address[], refuse: Reply, done: (spares: readonly Spare[]) => void): void {
+  /** Asks the servers for their status, in parallel. Each one is a spare, or has a refusal that says why it is unfit. */
+  #examine(
+    addresses: readonly Address[],
+    done: (spares: readonly Spare[], refusals: readonly ReplyBody[]) => void,
+  ): void {
     const { local, caller, address: member } = this.#host;
     const layout = local.groups?.layout;
     // These changes are refused, or do nothing, whatever the servers would answer.
-    if (layout === undefined || clusterVersionOf(layout) < 2 || addresses.length === 0) return done([]);
+    if (layout === undefined || clusterVersionOf(layout) < 2 || addresses.length === 0) return done([], []);
     const results: (Spare | ReplyBody)[] = [];
     let missing = addresses.length;
     addresses.forEach((address, place) => {
@@ -75,9 +92,11 @@ export class ChangeRequests {
         results[place] = examineSpare(layout, member, address, result);
         missing -= 1;
         if (missing > 0) return;
-        const refused = results.find((each) => 'type' in each);
-        if (refused !== undefined) refuse(refused);
-        else done(results.filter((each): each is Spare => !('type' in each)));
+        const refusals = results.filter((each) => 'type' in each);
+        done(
+          results.filter((each): each is Spare => !('type' in each)),
+          refusals,
+        );
       });
     });
   }
@@ -117,7 +136,6 @@ export class ChangeRequests {
     const result = applyChange(groups.layout, change, {
       isDown: (node) => groups.suspects(node) && !arrivals.has(node),
       isFull: (node) => this.#host.isFull(node),
-      spares: this.#host.spares(groups.layout),
     });
     if ('refusal' in result) return answer(refusal(result.refusal.code, result.refusal.message));
     const { layout } = result;

@@ -59,7 +59,7 @@ export class ControlPlane {
       caller: this.#caller,
       arrivals: this.#arrivals,
       address: options.address,
-      spares: (layout) => this.#spares.waiting(layout),
+      spares: (layout) => this.#spares.candidates(layout),
       isFull: (node) => this.#current?.coordinator.isFull(node) ?? false,
     });
     this.#spares = new Spares(ports.clock, timings);
@@ -76,7 +76,7 @@ export class ControlPlane {
     return {
       spares: this.#spares.waiting(layout).map(describe),
       removed: this.#spares.retired(layout).map(describe),
-      changeIdleMs: this.#idle.ms,
+      changeIdleMs: this.#idle.msUnder(layout.epoch),
     };
   }
 

@@ -14,8 +14,10 @@ export class IdleChange {
     this.#clock = clock;
   }
 
-  get ms(): number | undefined {
-    return this.#latest && Math.round(this.#clock.monotonicMs() - this.#latest.atMs);
+  /** `epoch` is that of the current layout, which may have arrived since the last heartbeat round. */
+  msUnder(epoch: number): number | undefined {
+    const latest = this.#latest;
+    return latest && (latest.epoch === epoch ? Math.round(this.#clock.monotonicMs() - latest.atMs) : 0);
   }
 
   onHeartbeatRound(member: Pick<HostedGroups, 'layout' | 'copiedBytesOf'>): void {

@@ -7,7 +7,10 @@
 import type { Clock, Layout, Timings } from '@kvorum/common';
 import { formatAddress, NODES_MAX } from '@kvorum/common';
 import type { Spare } from './roster.ts';
-import { isRetired } from './roster.ts';
+import { isMember, isRetired } from './roster.ts';
+
+/** A spare that asks one unresponsive member after another may stay silent for this many times as long as usual. */
+const MEMORY_FACTOR = 20;
 
 export class Spares {
   readonly #clock: Pick<Clock, 'monotonicMs'>;
@@ -26,12 +29,22 @@ export class Spares {
     for (const [key, { spare }] of this.#heard) {
       if (spare.instance === heard.instance && key !== address) this.#heard.delete(key);
     }
-    if (this.#heard.size === NODES_MAX && !this.#heard.has(address)) return;
-    this.#heard.set(address, { spare: heard, atMs: this.#clock.monotonicMs() });
+    const atMs = this.#clock.monotonicMs();
+    if (this.#heard.size === NODES_MAX && !this.#heard.has(address)) {
+      const silent = [...this.#heard].find(([, each]) => atMs - each.atMs > this.#silenceMsMax);
+      if (silent === undefined) return;
+      this.#heard.delete(silent[0]);
+    }
+    this.#heard.set(address, { spare: heard, atMs });
   }
 
   waiting(layout: Layout): Spare[] {
     return this.#outside(layout).filter(({ instance }) => !isRetired(layout, instance));
+  }
+
+  /** Also the spares that have fallen silent lately. The caller must check that they still run. */
+  candidates(layout: Layout): Spare[] {
+    return this.#outside(layout, Infinity).filter(({ instance }) => !isRetired(layout, instance));
   }
 
   /** The removed nodes that still run and are no spares. */
@@ -39,12 +52,13 @@ export class Spares {
     return this.#outside(layout).filter(({ instance }) => isRetired(layout, instance));
   }
 
-  /** Forgets the nodes that have fallen silent or have become members, and returns the others. */
-  #outside(layout: Layout): Spare[] {
+  /** Forgets the nodes that have long been silent or have become members, and returns those heard of within `silenceMsMax`. */
+  #outside(layout: Layout, silenceMsMax = this.#silenceMsMax): Spare[] {
+    const nowMs = this.#clock.monotonicMs();
     for (const [key, { spare, atMs }] of this.#heard) {
-      const isSilent = this.#clock.monotonicMs() - atMs > this.#silenceMsMax;
-      if (isSilent || layout.nodes.some(({ instance }) => instance === spare.instance)) this.#heard.delete(key);
+      const isGone = nowMs - atMs > MEMORY_FACTOR * this.#silenceMsMax;
+      if (isGone || isMember(layout, spare)) this.#heard.delete(key);
     }
-    return Array.from(this.#heard.values(), ({ spare }) => spare);
+    return [...this.#heard.values()].filter(({ atMs }) => nowMs - atMs <= silenceMsMax).map(({ spare }) => spare);
   }
 }

@@ -33,9 +33,9 @@ function healAway(cluster: MemoryCluster, ...ports: number[]) {
   cluster.settle();
 }
 
-function recover(cluster: MemoryCluster, lost: number[]) {
-  cluster.kill(...lost);
-  cluster.run(CHECK_INS_MS);
+function recover(cluster: MemoryCluster, lost: number[], afterMs = CHECK_INS_MS) {
+  cluster.kill(...lost.filter((port) => cluster.server(port).running));
+  cluster.run(afterMs);
   const groups = cluster.layout.groups
     .map(({ id, members }) => ({ group: id, members: members.filter((node) => !lost.includes(node)) }))
     .filter(({ members }) => members.length === 1);
@@ -206,6 +206,27 @@ it('a recovery uses as many spares as keep the replication factor', () => {
   expect(cluster.layout.groups.map(({ members }) => members.length)).toEqual([3, 3, 3, 3]);
 });
 
+it('a recovery finds a spare that is still waiting for the lost nodes to answer', () => {
+  const cluster = MemoryCluster.form(3);
+  cluster.startSpare(4);
+  // The spare has asked n3 last. It will ask n1, then n3 again, and only then n2.
+  cluster.run(1.5 * CHECK_INS_MS + 500);
+  for (const port of [1, 3]) cluster.server(port).isBlackHole = true;
+  cluster.kill(1, 3);
+  cluster.until(() => JSON.stringify(statusOf(cluster, 2)['spares']) === '[]');
+  recover(cluster, [1, 3], 0);
+  expect(cluster.ids).toEqual([2, 4]);
+});
+
+it('a recovery does not use a spare that was lost too', () => {
+  const cluster = MemoryCluster.form(3);
+  cluster.startSpare(4);
+  cluster.run(CHECK_INS_MS + 500);
+  cluster.kill(4);
+  recover(cluster, [2, 3], 1000);
+  expect(cluster.ids).toEqual([1]);
+});
+
 it('healing waits for a spare that is low on disk space, instead of using it up', () => {
   const cluster = MemoryCluster.form(3);
   const space = { totalBytes: 2 ** 40, freeBytes: 1, reserveBytes: 2, isLow: true };
@@ -243,7 +264,10 @@ it('a member reports for how long a change has made no progress', () => {
   cluster.kill(4);
   cluster.run(6000);
   expect(statusOf(cluster, 2)['changeIdleMs']).toBeGreaterThan(5000);
+  const { epoch } = cluster.layout;
   cluster.start(4);
+  cluster.until(() => statusOf(cluster, 2)['epoch'] !== epoch);
+  expect(statusOf(cluster, 2)['changeIdleMs']).toBeLessThan(100);
   cluster.settle();
   cluster.run(200);
   expect(statusOf(cluster, 2)['changeIdleMs']).toBeUndefined();

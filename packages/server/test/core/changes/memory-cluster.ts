@@ -47,6 +47,8 @@ export class Server {
   /** The calls of its disposal port. */
   readonly disposed: string[] = [];
   canSetAside = true;
+  /** Whether dials get no answer at all while the server is down. */
+  isBlackHole = false;
 
   get node(): Node {
     if (this.running === undefined) throw new Error('the server is down');
@@ -254,7 +256,8 @@ export class MemoryCluster {
       close: () => undefined,
     });
     const link = node?.openClient(end((frame) => clock.defer(() => handlers.onFrame(frame))));
-    clock.defer(() => (link === undefined ? handlers.onClose('connection refused') : handlers.onOpen()));
+    if (link !== undefined) clock.defer(() => handlers.onOpen());
+    else if (!server.isBlackHole) clock.defer(() => handlers.onClose('connection refused'));
     return end((frame) => {
       if (link !== undefined && server.running === node) node?.onClientFrame(link, frame);
     });
