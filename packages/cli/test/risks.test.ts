@@ -66,3 +66,7 @@ it('does not count a member that is low on disk space as a target', () => {
     'self-healing has no target for the replicas of n3',
   );
 });
+
+it('does not recommend a spare for groups without a quorum', () => {
+  expect(risks('---', [1, 2, 3], { 1: null, 3: null })).toEqual([]);
+});

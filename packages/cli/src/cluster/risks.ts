@@ -100,6 +100,8 @@ function healingRisk(layout: Layout, answers: readonly NodeAnswer[], working: Re
     .map(({ id }) => id);
   const stranded = layout.groups.flatMap(({ members }) => {
     const missing = members.filter((node) => down.includes(node));
+    // Without a quorum no target helps, and `status` says so already.
+    if (2 * missing.length >= members.length) return [];
     return missing.length > spares.size + targets.filter((node) => !members.includes(node)).length ? missing : [];
   });
   if (stranded.length === 0) return undefined;

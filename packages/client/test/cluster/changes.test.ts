@@ -158,3 +158,11 @@ it('ends a cancellation although another change follows it at once', async () =>
   await cluster.api.change({ type: 'cancel' }, { signal: AbortSignal.timeout(4000) });
   expect(cluster.changes).toHaveLength(1);
 });
+
+it('refuses a change at once if a learner leaves the metadata group without a quorum', async () => {
+  const cluster = new ScriptedCluster(layoutOf(1, [1, 2, 3], [[1, 2, 3]]));
+  cluster.reportOf = (node) => (node === 2 ? { learner: true } : {});
+  await cluster.api.plan({ type: 'cancel' });
+  cluster.down.add(3);
+  await expect(cluster.api.plan({ type: 'cancel' })).rejects.toThrow('no quorum (down: n3; data lost: n2); start n3');
+});

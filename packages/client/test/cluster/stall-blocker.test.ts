@@ -63,3 +63,11 @@ it('always explains a stalled change', () => {
   expect(blocker(moving('planned'))).toMatch(/no move starts/);
   expect(blocker(moving(undefined))).toMatch(/too few nodes/);
 });
+
+it('ignores the idle time of nodes that lack the latest layout', () => {
+  expect(blocker(moving('cancelled'), { 2: { epoch: 2, changeIdleMs: 0 } })).toBeUndefined();
+});
+
+it('does not blame the link to the target of a cancelled move', () => {
+  expect(blocker(moving('cancelled'), withoutLink)).toMatch(/group 1 waits for n1, n2, n3/);
+});

@@ -2,7 +2,7 @@
  * Implements `ClusterChanges`: each call surveys the cluster, submits a change, and waits for its end. Stateless; the layout holds
  * the state of a change, so any client can resume waiting.
  */
-import type { NodeId } from '@kvorum/common';
+import type { GroupLayout, NodeId } from '@kvorum/common';
 import { formatAddress, KvorumError, METADATA_GROUP, nodeName } from '@kvorum/common';
 import { warnOfUnknownOptions } from '../unknown-options.ts';
 import { awaitChange } from './await-change.ts';
@@ -11,7 +11,7 @@ import { describePlan, hasNode } from './change-plan.ts';
 import { describeProgress, quorumBlocker } from './change-progress.ts';
 import type { ClusterChanges, ClusterOptions, RecoveryPlan } from './cluster.ts';
 import { fencingIntactGroups } from './recovery-fence.ts';
-import { planRecovery, recoveryChange } from './recovery-plan.ts';
+import { learnersOf, planRecovery, recoveryChange } from './recovery-plan.ts';
 import { resolveChange } from './resolve-change.ts';
 import { submitChange } from './submit-change.ts';
 import type { ClusterContext, Survey } from './survey.ts';
@@ -85,7 +85,20 @@ async function surveyBeforeChange(context: ClusterContext): Promise<Survey> {
     !statuses.has(node) && [...statuses.values()].every(({ suspected }) => suspected.includes(node));
   const blocker = metadata && quorumBlocker(metadata, isDown);
   if (blocker !== undefined) throw new KvorumError('unavailable', blocker);
+  if (metadata !== undefined) requireVoters(before, metadata, isDown);
   return before;
+}
+
+/** A learner votes again only after it has heard from every other member. */
+function requireVoters({ statuses }: Survey, { id, members }: GroupLayout, isDown: (node: NodeId) => boolean): void {
+  const down = members.filter(isDown);
+  const learners = members.filter((node) => learnersOf(statuses, id).includes(node));
+  if (down.length === 0 || 2 * (down.length + learners.length) < members.length) return;
+  const names = (nodes: readonly NodeId[]): string => nodes.map(nodeName).join(', ');
+  throw new KvorumError(
+    'unavailable',
+    `group ${id} has no quorum (down: ${names(down)}; data lost: ${names(learners)}); start ${names(down)}, or run "kvorum cluster recover" after a permanent loss`,
+  );
 }
 
 function requireLoss(survivors: Survey): RecoveryPlan {

@@ -59,7 +59,7 @@ function planGroup(
   return { group: id, from: voters, to, revision: source?.logLength === 0 ? undefined : source?.revision };
 }
 
-function learnersOf(statuses: Survey['statuses'], id: GroupId): NodeId[] {
+export function learnersOf(statuses: Survey['statuses'], id: GroupId): NodeId[] {
   return [...statuses]
     .filter(([, { groups }]) => groups.some(({ group, learner }) => group === id && learner === true))
     .map(([node]) => node);

@@ -17,7 +17,10 @@ export function stallBlocker(survey: Survey): string | undefined {
   const started = layout.groups.filter(({ move, recovery }) => (move && move.state !== 'planned') || recovery?.source);
   // Only a newcomer sees its snapshot arrive.
   const receivers = started.flatMap(newcomersOf).flatMap((node) => statuses.get(node)?.changeIdleMs ?? []);
-  const longestMs = Math.max(0, ...[...statuses.values()].map(({ changeIdleMs = 0 }) => changeIdleMs));
+  // A node with an older layout has missed the latest progress.
+  const newest = Math.max(...[...statuses.values()].map(({ epoch }) => epoch));
+  const informed = [...statuses.values()].filter(({ epoch }) => epoch === newest);
+  const longestMs = Math.max(0, ...informed.map(({ changeIdleMs = 0 }) => changeIdleMs));
   const idleMs = Math.min(longestMs, ...receivers);
   if (idleMs < STALLED_MS) return undefined;
   const metadata = layout.groups.slice(0, 1);
@@ -42,8 +45,8 @@ function causeIn(survey: Survey, group: GroupLayout): string | undefined {
   if (leader === undefined) return `group ${group.id} has no leader; check the links between ${names(voters)}`;
   // The leader of the metadata group also starts the planned moves.
   const moving = group.id === METADATA_GROUP ? layout.groups.filter(({ move }) => move?.state === 'planned') : [];
-  const targets = [group, ...moving].flatMap(
-    ({ members, move }) => move?.members.filter((node) => !members.includes(node)) ?? [],
+  const targets = [group, ...moving].flatMap(({ members, move }) =>
+    move === undefined || move.state === 'cancelled' ? [] : move.members.filter((node) => !members.includes(node)),
   );
   const unreached = targets.find((node) => statuses.get(leader)?.suspected.includes(node));
   if (unreached === undefined) return undefined;
