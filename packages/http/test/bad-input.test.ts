@@ -163,6 +163,13 @@ it('ends a stalled upload, and applies no truncated one', async () => {
   await stalled.closed;
 });
 
+it('ends an upload that is slower than the least rate', async () => {
+  const own = await serve({ timings: { headersTimeoutMs: 60_000, httpTransferMsMax: 50 } });
+  const slow = open(`${head('PUT /v1/kv/a', 'Content-Length: 9')}half`, own);
+  expect(await slow.receive(/\}/)).toMatch(/^HTTP\/1.1 408.*advanced by less than 16384 bytes/s);
+  await slow.closed;
+});
+
 it('bounds the memory of uploads, and frees it when their connections close', async () => {
   const own = await serve({ limits: { httpBufferedBytesMax: MIB }, timings: { headersTimeoutMs: 60_000 } });
   const status = async (bytes: number) => (await own.send('POST', '/v1/txn', { body: ' '.repeat(bytes) })).status;

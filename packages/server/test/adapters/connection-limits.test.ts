@@ -114,7 +114,7 @@ describe('unfinished frames', () => {
     return { clock, metrics, frames, evicted, a: sender('a'), b: sender('b'), c: sender('c') };
   }
 
-  it('have a deadline that further bytes do not extend', () => {
+  it('have a deadline that a trickle of bytes does not extend', () => {
     const { clock, frames, evicted, a, b } = rig();
     frames.grow(a, 1);
     frames.grow(b, 1);
@@ -124,6 +124,20 @@ describe('unfinished frames', () => {
     frames.grow(b, 1);
     clock.advance(1);
     expect(evicted).toEqual(['a: a frame was not completed within 10 s']);
+  });
+
+  it('may take any time while they keep growing', () => {
+    const clock = new ManualClock();
+    const frames = new UnfinishedFrames(clock, new MetricsRegistry(), defaultSettings);
+    let isEvicted = false;
+    const sender = { evict: () => (isEvicted = true) };
+    for (let part = 1; part < 10; part += 1) {
+      frames.grow(sender, part * defaultSettings.limits.transferBytesMin);
+      clock.advance(defaultTimings.frameTimeoutMs - 1);
+    }
+    expect(isEvicted).toBe(false);
+    clock.advance(1);
+    expect(isEvicted).toBe(true);
   });
 
   it('share a budget, which evicts the sender that has been silent for the longest', () => {

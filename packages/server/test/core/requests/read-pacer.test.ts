@@ -216,6 +216,18 @@ describe('a node', () => {
     expect(rig.metrics.value('connections_evicted_total', { reason: 'slow-reader' })).toBe(1);
   });
 
+  it('keeps a client whose receipts show that it reads', () => {
+    const rig = new Rig();
+    const client = rig.client().get(2);
+    rig.turns();
+    rig.clock.advance(clientStallMsMax - 1);
+    client.link.onReceipt();
+    rig.after(clientStallMsMax - 1);
+    expect(client.closedWith).toBeUndefined();
+    rig.after(1);
+    expect(client.closedWith).toBe('replies are not being read');
+  });
+
   it('bounds the deferred reads, and keeps a place for each connection', () => {
     const rig = new Rig({ deferredReadsPerNodeMax: 3 });
     rig.client().get(10);

@@ -1,0 +1,85 @@
+import { defaultTimings, timingsFor } from '@kvorum/common';
+import { countingRandom, ListLogger, ManualClock } from '@kvorum/testing';
+import { expect, it } from 'vitest';
+import { Heartbeats } from '../../src/core/membership/heartbeats.ts';
+import { SlowLinks } from '../../src/core/peers/slow-links.ts';
+
+/** The heartbeats of a node whose peer 2 answers after `roundTripMs`. */
+function rig(roundTripMs: number | undefined, timings = defaultTimings) {
+  const clock = new ManualClock();
+  const reply = { type: 'heartbeat-reply', incarnation: 1, epoch: 1, reaches: [], groups: [] } as const;
+  let suspicions = 0;
+  const beats: Heartbeats = new Heartbeats(
+    clock,
+    new ListLogger(),
+    [2],
+    {
+      send: (to, message) => {
+        if (roundTripMs === undefined || message.type !== 'heartbeat-request') return;
+        clock.setTimer(roundTripMs, () => beats.onReply(to, { ...reply, round: message.round, number: message.round }));
+      },
+      onHeartbeatRound: () => undefined,
+      onSuspected: () => (suspicions += 1),
+    },
+    timings,
+  );
+  beats.start(countingRandom());
+  const transfer = (bursts: number, gapMs: number): void => {
+    for (let burst = 0; burst < bursts; burst += 1) {
+      beats.onProgress(2, 'inbound');
+      clock.advance(gapMs);
+    }
+  };
+  return { clock, beats, transfer, suspicions: () => suspicions };
+}
+
+it('trusts a peer while its bytes arrive, and suspects it within two rounds after that', () => {
+  const { clock, beats, transfer, suspicions } = rig(undefined);
+  transfer(200, 50);
+  expect([suspicions(), beats.slowLinks.isDelayed(2)]).toEqual([0, true]);
+  clock.advance(2 * defaultTimings.heartbeatRoundMs);
+  expect(suspicions()).toBe(1);
+  clock.advance(5 * defaultTimings.heartbeatRoundMs);
+  expect(beats.slowLinks.isDelayed(2)).toBe(false);
+});
+
+it('lengthens the round to the gaps of a link that delivers in bursts', () => {
+  const { transfer, suspicions } = rig(undefined);
+  transfer(5, 500);
+  const early = suspicions();
+  transfer(50, 500);
+  expect(suspicions()).toBe(early);
+});
+
+it('serves any round trip within the election timeout', () => {
+  const { clock, suspicions } = rig(1500, timingsFor(100, 3000));
+  clock.advance(20_000);
+  const early = suspicions();
+  clock.advance(60_000);
+  expect(suspicions()).toBe(early);
+});
+
+it('scales the timeouts between nodes with the flags', () => {
+  expect(timingsFor(100, 100)).toEqual(defaultTimings);
+  const { handshakeTimeoutMs, checkInAnswerMsMax, peerSilenceRoundsMax, headersTimeoutMs } = timingsFor(100, 5000);
+  for (const ms of [handshakeTimeoutMs, checkInAnswerMsMax, 100 * peerSilenceRoundsMax, headersTimeoutMs])
+    expect(ms).toBeGreaterThanOrEqual(10_000);
+});
+
+it.each([
+  ['outbound', [], [3]],
+  ['outbound', [3], [2, 3]],
+  ['inbound', [], [2, 3]],
+] as const)(
+  'with a long %s queue to leader 2, and %j delayed too, counts the answers of %j',
+  (way, others, counted) => {
+    const clock = new ManualClock();
+    const links = new SlowLinks(clock, 1000);
+    links.startRound(1);
+    links.onProgress(2, way);
+    for (const other of others) links.onProgress(other, 'outbound');
+    clock.advance(1001);
+    const answers = new Map([2, 3].map((node) => [node, node]));
+    expect([...links.withoutFloodedLeader(2, [1, 2, 3], answers).keys()]).toEqual(counted);
+  },
+);

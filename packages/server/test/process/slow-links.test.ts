@@ -1,0 +1,57 @@
+/**
+ * Real servers and clients behind proxies with little bandwidth or a long round trip.
+ */
+import { randomBytes } from 'node:crypto';
+import { connect } from '@kvorum/client';
+import { expect, it } from 'vitest';
+import { freePort, testBench } from './support/bench.ts';
+import { HOST, SecuredCluster } from './support/secured-cluster.ts';
+import type { LinkQuality } from './support/throttling-proxy.ts';
+import { ThrottlingProxy } from './support/throttling-proxy.ts';
+
+const TIMEOUT_MS = 60_000;
+
+/** Two nodes, so that every write needs the link between them. */
+async function launch(mode: 'open' | 'secured', quality: Partial<LinkQuality> = {}) {
+  const bench = testBench();
+  const cluster = new SecuredCluster(bench);
+  if (mode === 'secured') await cluster.security('init', '--hosts', HOST);
+  const nodes = [];
+  while (nodes.length < 2) {
+    const [port, proxyPort, proxy] = [await freePort(), await freePort(), new ThrottlingProxy()];
+    Object.assign(proxy.quality, quality);
+    await proxy.listen(proxyPort, port);
+    bench.atEnd(() => proxy.close());
+    nodes.push({ port, proxy, address: `${HOST}:${proxyPort}` });
+  }
+  const addresses = nodes.map(({ address }) => address);
+  const servers = nodes.map(({ port, address }) =>
+    bench.start(
+      ...['-p', `${port}`, '--data-dir', bench.directory(`node-${port}`), '--advertise', address],
+      ...['--seeds', addresses.join(), '--partitions', '1'],
+      ...(mode === 'secured' ? ['--security-dir', cluster.file(HOST)] : []),
+    ),
+  );
+  for (const server of servers) await server.logged(/is formed/, TIMEOUT_MS);
+  const credentials = mode === 'secured' && { tls: { caFile: cluster.file('ca.crt') }, token: cluster.adminToken };
+  const client = await connect({ servers: addresses, timeoutMs: TIMEOUT_MS, ...credentials });
+  bench.atEnd(() => client.close());
+  return { client, servers, proxies: nodes.map(({ proxy }) => proxy) };
+}
+
+it('writes and reads a value that takes longer than any silence may, over the same connections', async () => {
+  const { client, servers, proxies } = await launch('open');
+  await client.put('key', 'small');
+  for (const { quality } of proxies) quality.bytesPerSecond = 250_000;
+  const value = randomBytes(1_000_000);
+  await client.put('key', value);
+  expect(value.equals((await client.get('key'))?.value ?? new Uint8Array())).toBe(true);
+  for (const server of servers) expect(server.output).not.toContain('was lost');
+}, 120_000);
+
+it('bootstraps, serves and finalizes over TLS at a round trip of 600 ms', async () => {
+  const { client } = await launch('secured', { roundTripMs: 600 });
+  await client.put('key', 'far');
+  expect(await client.get('key')).toMatchObject({ text: 'far' });
+  expect(await client.cluster.finalize()).toMatchObject({ changed: false });
+}, 120_000);
