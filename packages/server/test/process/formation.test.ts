@@ -51,13 +51,18 @@ describe('a cluster of three', () => {
   it.each([
     ['/nothing', 'GET', 404, /nothing at \/nothing.*\/healthz.*\/status/],
     ['/', 'GET', 404, /nothing at \/;.*dashboard at \/ui\//],
-    ['/client', 'GET', 404, /\/client/],
     ['/status', 'POST', 405, /\/status.*GET/],
     ['/healthz', 'DELETE', 405, /\/healthz.*GET/],
   ])('answers %s %s with %i and a reason', async (path, method, status, reason) => {
     const response = await cluster.server(1).http(path, method);
     expect(response.status).toBe(status);
     expect(((await response.json()) as { error: string }).error).toMatch(reason);
+  });
+
+  it('tells a plain request for /client that its upgrade is missing', async () => {
+    const response = await cluster.server(1).http('/client');
+    expect(response.status).toBe(400);
+    expect(await response.text()).toContain('without its WebSocket upgrade');
   });
 
   it('names the methods it allows with a 405', async () => {
