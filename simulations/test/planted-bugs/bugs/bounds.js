@@ -208,7 +208,7 @@ export const boundBugs = [
     'client',
     {
       at: 'NodeLink.patienceMs',
-      find: 'Math.max(this.#timings.attemptTimeoutMs, 2 * this.#usual.longestMs, 4 * this.#connectMs)',
+      find: 'Math.max(this.#timings.attemptTimeoutMs, 2 * this.#usual.longestMs, 4 * this.#expectedConnectMs)',
       replace: 'this.#timings.attemptTimeoutMs',
     },
   ),
@@ -407,6 +407,22 @@ export const boundBugs = [
         replace: 'this.#pushedBacklogBytes > 1e6 * this.#backlogBytesMax',
       },
     ],
+  },
+  {
+    name: 'bytes-are-no-progress',
+    breaks: 'liveness',
+    area: 'limits',
+    wrong: 'A peer whose heartbeats are queued behind a large message is suspected.',
+    scenario: 'low-bandwidth',
+    edits: [{ at: 'Heartbeats.onProgress', find: 'this.#stopped || !this.#detector.knows(peer)', replace: 'true' }],
+  },
+  {
+    name: 'resent-while-in-flight',
+    breaks: 'liveness',
+    area: 'limits',
+    wrong: 'Messages that are still queued on a slow link count as lost.',
+    scenario: 'low-bandwidth',
+    edits: [{ at: 'SlowLinks.isDelayed', find: '< this.#round', replace: '< 0' }],
   },
   {
     name: 'long-session-record-loses-a-byte',

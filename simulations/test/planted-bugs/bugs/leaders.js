@@ -81,7 +81,7 @@ export const leaderBugs = [
     wrong: 'How long a node stood still counts as the time that its answers take, and heartbeat rounds become as long.',
     edits: [
       {
-        at: 'RoundTrips.onAnswer',
+        at: 'RoundTrips.note',
         find: 'peer.fastestMs = Math.min(peer.fastestMs, tookMs);',
         replace: 'if (peer.fastestMs === Infinity) peer.fastestMs = tookMs;',
       },
