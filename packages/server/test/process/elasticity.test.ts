@@ -141,7 +141,7 @@ it('rolls an add back when the disk of the target fills up, and repeats it once 
   await load.progress();
 
   rmSync(filler);
-  await spare.process.logged(/disk space is available in .* again/);
+  await spare.process.logged(/enough disk space in .* again/);
   await contact.change('add', spare.address);
   await contact.settledOn([...founders, spare]);
   await load.check(client);
