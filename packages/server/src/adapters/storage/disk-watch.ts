@@ -1,7 +1,7 @@
 /**
  * Watches the volumes of a data directory, and decides when the node is low on disk space.
  *
- * State: whether it is low, and since when a volume has been below its reserve. Invariant: the state ends only well above the reserve,
+ * State: whether it is low, since when a volume has been below its reserve, and when its free space last changed. Invariant: the state ends only well above the reserve,
  * so that it does not flap.
  */
 import { existsSync, statSync } from 'node:fs';
@@ -17,8 +17,11 @@ const MIB = 1024 * 1024;
 const MEASURE_INTERVAL_MS = 250;
 /** Writes resume with this share of the reserve free above it. */
 const RESUME_SHARE = 1 / 4;
-/** A shortage may end with a flush, a smaller WAL or a compaction. Writes are delayed for so long before they are refused. */
-const GRACE_MS = { usual: 400, compacting: 2000 };
+/** A shortage may end with a flush, a smaller WAL or a compaction. Writes are delayed until the free space has settled, or for the grace at most. */
+const SETTLE_MS = 400;
+const GRACE_MS = 2000;
+/** Free space that changes by less than this share of the reserve has settled. */
+const SETTLED_SHARE = 1 / 64;
 /** With less headroom than both of these, the WAL keeps no unused space. */
 const TIGHT = { reserves: 4, bytes: 256 * MIB };
 const BALLAST_SHARE = 1 / 2;
@@ -45,6 +48,7 @@ export class DiskWatch implements DiskSpace {
   #isLow = false;
   #growsFromMs = -Infinity;
   #belowSinceMs: number | undefined;
+  #lastChange = { atMs: 0, headroomBytes: Infinity };
   #timer: NodeJS.Timeout | undefined;
   #work: Promise<void> | undefined;
 
@@ -147,9 +151,13 @@ export class DiskWatch implements DiskSpace {
     const { headroomBytes, reserveBytes } = this.#tightest;
     const nowMs = this.#options.clock.monotonicMs();
     this.#belowSinceMs = headroomBytes < 0 ? (this.#belowSinceMs ?? nowMs) : undefined;
+    if (headroomBytes >= 0 || Math.abs(headroomBytes - this.#lastChange.headroomBytes) > SETTLED_SHARE * reserveBytes)
+      this.#lastChange = { atMs: nowMs, headroomBytes };
     if (this.#isLow) return headroomBytes < RESUME_SHARE * reserveBytes;
     if (this.#belowSinceMs === undefined) return false;
-    return nowMs - this.#belowSinceMs >= (this.isCompacting() ? GRACE_MS.compacting : GRACE_MS.usual);
+    return (
+      nowMs - this.#belowSinceMs >= GRACE_MS || (nowMs - this.#lastChange.atMs >= SETTLE_MS && !this.isCompacting())
+    );
   }
 
   #report(isLow: boolean): void {

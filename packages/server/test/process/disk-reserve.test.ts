@@ -1,0 +1,132 @@
+/** Volumes that fill up: growing writes are refused, everything else works, and deletes give the space back. */
+import { statfsSync } from 'node:fs';
+import type { Client } from '@kvorum/client';
+import { connect } from '@kvorum/client';
+import type { TestContext } from 'vitest';
+import { expect, it } from 'vitest';
+import { testBench } from './support/bench.ts';
+import { Cluster } from './support/cluster.ts';
+import { until } from './support/deadline.ts';
+import { fill, smallDisk } from './support/disks.ts';
+
+const VALUE = 'v'.repeat(50_000);
+const WAIT_MS = 30_000;
+const REFUSAL = {
+  code: 'too-large',
+  outcome: 'not-applied',
+  message: expect.stringMatching(/disks? of n\d/) as string,
+};
+
+/** One server for each size in MiB. */
+async function onVolumes(skip: TestContext['skip'], sizes: readonly number[], partitions = 1) {
+  const bench = testBench();
+  const cluster = await Cluster.plan(bench, sizes.length, ['--partitions', `${partitions}`]);
+  const disks = cluster.addresses.map(
+    ({ port }, place) =>
+      smallDisk(bench, `node-${port}`, sizes[place] ?? 0) ?? skip('only root may mount a small disk'),
+  );
+  cluster.startAll();
+  await cluster.healthy();
+  const client = await connect({
+    servers: cluster.addresses.map(({ host, port }) => `${host}:${port}`),
+    timeoutMs: WAIT_MS,
+  });
+  bench.atEnd(() => client.close());
+  return { cluster, client, disks };
+}
+
+const keyOf = (number: number): string => `k/${number % 5}/${number}`;
+
+/** Writes with 16 writers until each is refused. Returns the number of keys that were written. */
+async function writeUntilRefused(client: Client): Promise<number> {
+  let [next, written] = [0, 0];
+  const writer = async (): Promise<void> => {
+    for (; next < 4000; written += 1) await client.put(keyOf((next += 1)), VALUE);
+  };
+  await Promise.all(Array.from({ length: 16 }, () => expect(writer()).rejects.toMatchObject(REFUSAL)));
+  return written;
+}
+
+async function deleteTwoFifths(client: Client): Promise<void> {
+  await client.deletePrefix('k/0/');
+  await client.deletePrefix('k/1/');
+}
+
+function writesResume(client: Client): Promise<unknown> {
+  return until('writes to resume', WAIT_MS, () => client.put('resumed', VALUE).catch(() => false));
+}
+
+async function backupBytes(client: Client): Promise<number> {
+  let bytes = 0;
+  for await (const { length } of client.backup()) bytes += length;
+  return bytes;
+}
+
+function usedShare(disk: string): number {
+  const { bavail, blocks } = statfsSync(disk);
+  return 1 - bavail / blocks;
+}
+
+it('a full node serves all but growing writes, restarts, and resumes after deletes', async ({ skip }) => {
+  const { cluster, client, disks } = await onVolumes(skip, [32]);
+  const [disk = ''] = disks;
+  const request = (method: string, key: string, idempotencyKey: string): Promise<Response> =>
+    fetch(`http://127.0.0.1:${cluster.address(0).port}/v1/kv/${key}`, {
+      method,
+      headers: { 'idempotency-key': idempotencyKey },
+    });
+  const first = await request('PUT', 'early', 'before');
+  const lease = await client.lease({ ttlMs: 60_000 });
+  const lock = await client.mutex('lock').acquire();
+  await client.put('{t}/a', 'a');
+  await client.put('expiring', 'soon');
+
+  expect((await writeUntilRefused(client)) * VALUE.length).toBeGreaterThan(0.75 * 32 * 2 ** 20);
+  expect(await cluster.server(0).status()).toMatchObject({ diskLow: true, diskFull: false });
+  expect(await (await cluster.server(0).http('/metrics')).text()).toMatch(/^kvorum_disk_low 1$/m);
+  expect((await request('PUT', 'late', 'after')).status).toBe(507);
+  expect(await (await request('PUT', 'early', 'before')).text()).toBe(await first.text());
+  expect((await request('DELETE', 'early', 'deletion')).status).toBe(200);
+  const [put, deleted] = await Promise.allSettled([client.put('batched', 'x'), client.delete(keyOf(2))]);
+  expect([put.status, deleted.status]).toEqual(['rejected', 'fulfilled']);
+  await client.atomic().delete('{t}/a').commit();
+  await client.touch('expiring', 100);
+  await until('the key to expire', WAIT_MS, async () => (await client.get('expiring')) === undefined);
+  await client.leases.renew(lease.id);
+  await lease.revoke();
+  await lock.release();
+
+  // Another program takes what is left.
+  fill(disk);
+  await cluster.server(0).end('SIGKILL');
+  cluster.start(0);
+  await cluster.healthy();
+  await expect(client.put('late', VALUE)).rejects.toMatchObject(REFUSAL);
+  expect((await client.get(keyOf(3)))?.text).toBe(VALUE);
+  expect(await backupBytes(client)).toBeGreaterThan(0.7 * 32 * 2 ** 20);
+
+  await deleteTwoFifths(client);
+  await cluster.server(0).logged(/reclaimed \S+ MiB/, WAIT_MS);
+  await writesResume(client);
+  await until('free space', WAIT_MS, () => usedShare(disk) < 0.72);
+  expect((await client.get(keyOf(3)))?.text).toBe(VALUE);
+});
+
+it('three volumes that fill together recover together', async ({ skip }) => {
+  const { cluster, client, disks } = await onVolumes(skip, [24, 24, 24], 3);
+  await writeUntilRefused(client);
+  await deleteTwoFifths(client);
+  await writesResume(client);
+  await cluster.caughtUp();
+  await until('free space', WAIT_MS, () => disks.every((disk) => usedShare(disk) < 0.72));
+});
+
+it('one full node stops nothing, and two stop growing writes although the third has space', async ({ skip }) => {
+  const { cluster, client } = await onVolumes(skip, [16, 32, 256], 3);
+  const writtenBytes = (await writeUntilRefused(client)) * VALUE.length;
+  expect(writtenBytes).toBeGreaterThan(16 * 2 ** 20);
+  expect(await cluster.statuses()).toMatchObject([{ diskLow: true }, { diskFull: false }, { diskLow: false }]);
+  expect(await backupBytes(client)).toBeGreaterThan(writtenBytes);
+  await deleteTwoFifths(client);
+  await writesResume(client);
+});
