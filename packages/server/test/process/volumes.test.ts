@@ -60,7 +60,9 @@ it.for(['links', 'mount points'])(
     expect(stdout, stderr).toContain(`are in ${aside.join(' and ')} now`);
     expect(readdirSync(directory).sort()).toEqual(['FORMAT', 'log', 'records', 'state']);
     expect(readdirSync(log).sort()).toEqual(['damaged-1', 'lost+found', segment]);
-    expect(readdirSync(state).sort()).toEqual(['damaged-1', 'lost+found']);
+    // Only a volume with little free space has a ballast file.
+    const inState = readdirSync(state).filter((name) => name !== '.reserve');
+    expect(inState.sort()).toEqual(['damaged-1', 'lost+found']);
     expect(readdirSync(path.join(log, 'damaged-1'))).toEqual([segment]);
     expect(statSync(path.join(log, segment)).uid).toBe(statSync(directory).uid);
     expect(statSync(path.join(log, 'lost+found')).uid).toBe(process.getuid?.() ?? 0);
