@@ -71,7 +71,7 @@ export class HostedGroups {
     const { clock, logger, stateStorage } = ports;
     const { self, incarnation, protocols, measures } = options;
     const { space } = ports.logStorage;
-    const settings = fitToVolume(options.settings, space?.totalBytes, options.layout.groups.length);
+    const settings = fitToVolume(options.settings, space, options.layout.groups.length);
     this.self = self;
     this.#ports = ports;
     this.#options = { ...options, settings };

@@ -113,7 +113,7 @@ it('a full node serves all but growing writes, restarts, and resumes after delet
 });
 
 it('three volumes that fill together recover together', async ({ skip }) => {
-  const { cluster, client, disks } = await onVolumes(skip, [24, 24, 24], 3);
+  const { cluster, client, disks } = await onVolumes(skip, [32, 32, 32], 3);
   await writeUntilRefused(client);
   await deleteTwoFifths(client);
   await writesResume(client);
