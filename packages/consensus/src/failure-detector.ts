@@ -32,6 +32,9 @@ export interface RoundEnd {
   readonly suspected: readonly NodeId[];
 }
 
+/** The gaps of a link that delivers in bursts are remembered for this many times `calmRounds`, so that they serve its next transfer. */
+const BURST_MEMORY = 10;
+
 export class FailureDetector {
   readonly #options: FailureDetectorOptions;
   #peers: readonly NodeId[];
@@ -54,6 +57,10 @@ export class FailureDetector {
   readonly #silentRounds = new Map<NodeId, number>();
   /** When each peer last answered, or its link made progress. */
   readonly #heardMs = new Map<NodeId, number>();
+  /** The long gaps in each link's progress since the peer last answered. */
+  readonly #longGaps = new Map<NodeId, number>();
+  /** The least length of a round, for a link that delivers in bursts. */
+  #burst = { roundMs: 0, untilRound: 0 };
 
   constructor(peers: readonly NodeId[], options: FailureDetectorOptions) {
     this.#peers = peers;
@@ -68,6 +75,7 @@ export class FailureDetector {
       this.#suspects.delete(former);
       this.#silentRounds.delete(former);
       this.#heardMs.delete(former);
+      this.#longGaps.delete(former);
       this.#roundTrips.forget(former);
     }
     this.#peers = peers;
@@ -86,7 +94,8 @@ export class FailureDetector {
 
   /** How long a round that begins now lasts. */
   get delayMs(): number {
-    const { delayMs, delayMsMax } = this.#options;
+    const { delayMsMax } = this.#options;
+    const delayMs = Math.max(this.#options.delayMs, this.#burst.roundMs);
     return Math.min(Math.max(delayMs, this.#roundTrips.longestMs) + this.#extraMs, delayMsMax);
   }
 
@@ -97,6 +106,7 @@ export class FailureDetector {
   /** Begins a round: ask these peers with the returned number. */
   startRound(nowMs: number): { readonly round: number; readonly ask: readonly NodeId[] } {
     this.#round += 1;
+    if (this.#round > this.#burst.untilRound) this.#burst.roundMs = 0;
     this.#roundTrips.start(this.#round, nowMs);
     this.#alive.clear();
     const [due, others] = [this.#distant.slice(0, 1), this.#distant.slice(1)];
@@ -111,6 +121,7 @@ export class FailureDetector {
   onReply(from: NodeId, round: number, nowMs: number): boolean {
     const isMeasured = this.#roundTrips.onAnswer(from, round, nowMs);
     this.#heardMs.set(from, nowMs);
+    this.#longGaps.delete(from);
     if (round === this.#round) this.#alive.add(from);
     if (!this.#suspects.delete(from)) return false;
     if (isMeasured && round !== this.#round) this.#late.add(from);
@@ -123,10 +134,21 @@ export class FailureDetector {
     this.#heardMs.set(from, nowMs);
     this.#alive.add(from);
     this.need(from);
+    this.#noteGap(from, gapMs);
     if (!this.#suspects.delete(from)) return false;
     // A slow link delivers in bursts, such as TLS records, and a round must span the gap between two.
     this.#roundTrips.note(from, gapMs);
     return true;
+  }
+
+  /** One long gap may be a pause of the peer. Several in a row, without an answer between them, are the pace of its link. */
+  #noteGap(from: NodeId, gapMs: number): void {
+    const { delayMs, delayMsMax, calmRounds } = this.#options;
+    const count = gapMs > 0.75 * delayMs && gapMs <= delayMsMax ? (this.#longGaps.get(from) ?? 0) + 1 : 0;
+    this.#longGaps.set(from, count);
+    if (count < 3) return;
+    const roundMs = Math.max(this.#burst.roundMs, 1.5 * gapMs);
+    this.#burst = { roundMs, untilRound: this.#round + BURST_MEMORY * calmRounds };
   }
 
   /** The process of the peer has ended: it is suspected at once. Returns whether it was not before. */

@@ -8,6 +8,7 @@ import { SlowLinks } from '../../src/core/peers/slow-links.ts';
 function rig(roundTripMs: number | undefined, timings = defaultTimings) {
   const clock = new ManualClock();
   const reply = { type: 'heartbeat-reply', incarnation: 1, epoch: 1, reaches: [], groups: [] } as const;
+  const link = { roundTripMs };
   let suspicions = 0;
   const beats: Heartbeats = new Heartbeats(
     clock,
@@ -15,8 +16,10 @@ function rig(roundTripMs: number | undefined, timings = defaultTimings) {
     [2],
     {
       send: (to, message) => {
-        if (roundTripMs === undefined || message.type !== 'heartbeat-request') return;
-        clock.setTimer(roundTripMs, () => beats.onReply(to, { ...reply, round: message.round, number: message.round }));
+        if (link.roundTripMs === undefined || message.type !== 'heartbeat-request') return;
+        clock.setTimer(link.roundTripMs, () =>
+          beats.onReply(to, { ...reply, round: message.round, number: message.round }),
+        );
       },
       onHeartbeatRound: () => undefined,
       onSuspected: () => (suspicions += 1),
@@ -30,7 +33,7 @@ function rig(roundTripMs: number | undefined, timings = defaultTimings) {
       clock.advance(gapMs);
     }
   };
-  return { clock, beats, transfer, suspicions: () => suspicions };
+  return { clock, beats, link, transfer, suspicions: () => suspicions };
 }
 
 it('trusts a peer while its bytes arrive, and suspects it within two rounds after that', () => {
@@ -49,6 +52,17 @@ it('lengthens the round to the gaps of a link that delivers in bursts', () => {
   const early = suspicions();
   transfer(50, 500);
   expect(suspicions()).toBe(early);
+});
+
+it('keeps that length for the next transfer, but not after a single gap', () => {
+  const lengthAfter = (bursts: number): number => {
+    const { clock, beats, transfer, link } = rig(undefined);
+    transfer(bursts, 300);
+    link.roundTripMs = 1;
+    clock.advance(30_000);
+    return beats.delayMs;
+  };
+  expect([lengthAfter(2), lengthAfter(6)]).toEqual([100, 450]);
 });
 
 it('serves any round trip within the election timeout', () => {
