@@ -472,7 +472,7 @@ describe('a node that was a member', () => {
     rig.restart();
     rig.commitAll();
     expect(rig.node.healthy).toBe(false);
-    expect([rig.node.state, rig.node.status()['state']]).toEqual(['spare', 'spare']);
+    expect([rig.node.state, rig.node.status()['state']]).toEqual(['spare', 'removed']);
   });
 
   it.each([
