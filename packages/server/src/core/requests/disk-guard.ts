@@ -141,9 +141,11 @@ export class DiskGuard {
   /** Rules 2 and 3: the members whose disks stop growing writes; empty if none does. */
   #blockingMembers(replica: GroupReplica): NodeId[] {
     const { members } = replica;
-    const canGoOn = this.isLow
-      ? this.shouldHandOver(replica)
-      : isMajority(members, (node) => this.#isUp(node) && !this.#isLow(node));
+    // Without their reports, only their ability to lead shows that the others have space. It also lapses while they catch up.
+    const canGoOn =
+      this.isLow && clusterVersionOf(this.#host.layout()) < 3
+        ? this.shouldHandOver(replica)
+        : isMajority(members, (node) => this.#isUp(node) && !this.#isLow(node));
     return canGoOn ? [] : members.filter((node) => this.#isLow(node));
   }
 

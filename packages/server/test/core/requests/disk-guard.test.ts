@@ -28,7 +28,7 @@ function execute(command: Command, session = 1): ExecuteRequest {
   };
 }
 
-function rig(low: readonly number[], down: readonly number[] = [], clusterVersion = 3) {
+function rig(low: readonly number[], down: readonly number[] = [], clusterVersion = 3, behind: readonly number[] = []) {
   const space = { totalBytes: 1e6, freeBytes: 1e5, reserveBytes: 1e5, isLow: low.includes(1) };
   const proposed: Waiter[] = [];
   const reports: unknown[] = [];
@@ -48,7 +48,7 @@ function rig(low: readonly number[], down: readonly number[] = [], clusterVersio
     flusher: { unwrittenBytes: 0, flushAll: (done) => done(), trimLogs: () => undefined },
     layout: () => ({ ...layoutOf(3), clusterVersion }),
     isAlive: (node) => !down.includes(node),
-    isAvailable: (node) => !down.includes(node) && !low.includes(node),
+    isAvailable: (node) => ![...down, ...low, ...behind].includes(node),
     send: (_, report) => reports.push(report),
   });
   for (const node of low) if (node !== 1) guard.onReport(node, { type: 'disk-space', isLow: true, spareBytes: 0 });
@@ -76,6 +76,10 @@ it.each([
     expect([outcome(put), outcome(remove), guard.shouldHandOver(replica)]).toEqual([expected, 'proposed', handsOver]);
   },
 );
+
+it('lets a writer wait while the majority that has space is still catching up', () => {
+  expect(rig([1], [], 3, [2]).outcome(put)).toBe('busy');
+});
 
 it('delays a writer that would outrun the measurement, until its writes have completed', () => {
   const { outcome, proposed, served } = rig([]);
