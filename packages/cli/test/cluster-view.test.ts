@@ -106,6 +106,7 @@ test('the tables', async () => {
       'groups    3 of 3 with a leader',
       'release   0.1.0 on n1 n2',
       'version   cluster version 1',
+      'warning   the loss of n1 or n2 would cost a quorum (3 groups at risk); bring back the members that are down or recovering',
       '',
     ].join('\n'),
   );
