@@ -8,6 +8,7 @@ import {
   certificateCheck,
   healthChecks,
   livenessChecks,
+  newcomerCheck,
   readinessChecks,
   servingChecks,
   shutdownCheck,
@@ -40,7 +41,12 @@ export function nodeProbes(
     readiness: () => readiness(look()),
     serving: () => {
       const view = look();
-      return [...readiness(view), ...(view?.state === 'member' ? servingChecks(view) : []), certificate()];
+      return [
+        ...readiness(view),
+        ...(view?.state === 'member' ? servingChecks(view) : []),
+        newcomerCheck(view),
+        certificate(),
+      ];
     },
     health: () => {
       const view = look();
@@ -48,6 +54,7 @@ export function nodeProbes(
       return [
         ...healthChecks(parts.node?.healthy === true, groups, view),
         catchUpCheck(groups),
+        newcomerCheck(view),
         certificate(),
         shutdownCheck(isStopping()),
       ];

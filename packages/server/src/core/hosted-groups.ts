@@ -77,7 +77,7 @@ export class HostedGroups {
     this.#options = { ...options, settings };
     this.#loop = loop;
     this.#lastRoundMs = clock.monotonicMs();
-    this.fitness = new NodeFitness(clock, settings.timings, this);
+    this.fitness = new NodeFitness(clock, settings.timings, this, options.layout);
     this.#eventLog = new GroupNews(logger, this);
     this.#set = new ReplicaSet(
       ports,

@@ -32,11 +32,19 @@ export class NodeFitness {
   readonly #progress = new WeakMap<GroupReplica, { readonly catchUp: CatchUp; reportedMs: number }>();
   #quorumMs = -Infinity;
   #hasCaughtUp = false;
+  #isNewcomer: boolean;
 
-  constructor(clock: Pick<Clock, 'monotonicMs'>, timings: Timings, host: FitnessHost) {
+  constructor(clock: Pick<Clock, 'monotonicMs'>, timings: Timings, host: FitnessHost, firstLayout: Layout) {
     this.#clock = clock;
     this.#timings = timings;
     this.#host = host;
+    const isMember = firstLayout.groups.some(({ members }) => members.includes(host.self));
+    this.#isNewcomer = !isMember && hasMovesTo(host.self, firstLayout);
+  }
+
+  /** Whether the node began without replicas, as after `cluster add` or `--replace`, and its first ones are still moving to it. */
+  get isNewcomer(): boolean {
+    return this.#isNewcomer;
   }
 
   /** Whether a majority of at least one group answers. The loss of one group must not take every node out of service. */
@@ -58,6 +66,7 @@ export class NodeFitness {
 
   onHeartbeatRound(byGroup: ReadonlyMap<GroupId, Answers>, nowMs: number): void {
     const host = this.#host;
+    this.#isNewcomer &&= hasMovesTo(host.self, host.layout);
     let isBehind = false;
     for (const { id, members } of host.layout.groups) {
       const replica = host.replicas.get(id);
@@ -102,4 +111,8 @@ export class NodeFitness {
       nowMs - atMs <= Math.max(EVIDENCE_ROUNDS * heartbeatRoundMs, EVIDENCE_LONG_ROUNDS * this.#host.heartbeatDelayMs)
     );
   }
+}
+
+function hasMovesTo(node: NodeId, { groups }: Layout): boolean {
+  return groups.some(({ move }) => move?.state !== 'cancelled' && move?.members.includes(node) === true);
 }

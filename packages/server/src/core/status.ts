@@ -60,6 +60,7 @@ export function nodeStatus(
     stopping,
     reachesQuorum: groups?.fitness.reachesQuorum,
     caughtUpSinceStart: groups?.fitness.hasCaughtUp,
+    newcomer: groups?.fitness.isNewcomer || undefined,
     security,
     clients: gateway.connections,
     badFrames: gateway.badFrames + (groups?.badFrames ?? 0),

@@ -1,9 +1,13 @@
 /** What /healthz and /servingz learn from the core, on whole nodes in memory. */
+import { defaultTimings } from '@kvorum/common';
 import { describe, expect, it } from 'vitest';
+import type { Check } from '../../src/adapters/http/probes.ts';
 import { catchUpCheck, servingChecks } from '../../src/adapters/http/probes.ts';
+import type { ProcessMetrics } from '../../src/adapters/process/process-metrics.ts';
 import { CatchUp } from '../../src/core/replication/catch-up.ts';
+import { nodeProbes } from '../../src/node-probes.ts';
 import { viewOf } from '../../src/node-view.ts';
-import { MemoryCluster } from './changes/memory-cluster.ts';
+import { at, MemoryCluster } from './changes/memory-cluster.ts';
 
 function setUp(size = 3) {
   const cluster = MemoryCluster.form(size, { partitions: size });
@@ -41,6 +45,29 @@ it('a restarted node that sees its leaders is not caught up until it has their e
   mendDisk(3);
   cluster.until(() => isCaughtUp(3));
   expect(notServing(3)).toEqual([]);
+});
+
+it('a new node fails its probes until its replicas have moved to it, and later moves do not count', () => {
+  const cluster = MemoryCluster.form(3);
+  const { node, logStorage } = cluster.startSpare(4);
+  const probes = nodeProbes({ node }, {} as ProcessMetrics, defaultTimings, () => false);
+  const failed = (checks: readonly Check[]) => checks.flatMap(({ name, trouble }) => (trouble ? name : []));
+  logStorage.commits.later = undefined;
+  cluster.request(1, { type: 'add', addresses: [at(4)] });
+  cluster.until(() => node.state === 'member');
+  expect(failed(probes.health())).toEqual(['moves']);
+  cluster.run(1000);
+  expect([probes.readiness(), probes.serving(), probes.health()].map(failed)).toEqual([[], ['moves'], ['moves']]);
+  logStorage.commits.finishAll();
+  logStorage.commits.later = (finish) => cluster.clock.defer(finish);
+  cluster.settle();
+  cluster.until(() => failed([...probes.serving(), ...probes.health()]).length === 0);
+
+  cluster.request(1, { type: 'drain', nodes: [3] });
+  cluster.until(() => {
+    expect(failed(probes.serving())).toEqual([]);
+    return !cluster.ids.includes(3);
+  });
 });
 
 it('every node stays caught up under steady load, and when the load ends', () => {

@@ -82,6 +82,7 @@ export interface Service extends Pick<Membership, 'joinProblem'> {
   readonly reachesQuorum?: boolean;
   readonly caughtUpSinceStart?: boolean;
   readonly diskFull?: boolean;
+  readonly newcomer?: boolean;
 }
 
 /**
@@ -95,6 +96,13 @@ export function servingChecks({ reachesQuorum, caughtUpSinceStart, diskFull, joi
     { name: 'quorum', trouble: reachesQuorum === true ? undefined : noQuorum },
     { name: 'caught-up', trouble: isCatchingUp ? 'the node is still catching up after its start' : undefined },
   ];
+}
+
+/** Only a new node fails. If every member that receives a replica did, a drain would empty the load balancer. */
+export function newcomerCheck(node: Service | undefined): Check {
+  const trouble =
+    'the node is new, and its replicas are still moving to it; "kvorum cluster status" shows the progress';
+  return { name: 'moves', trouble: node?.newcomer === true ? trouble : undefined };
 }
 
 /** `expiresAtMs` is undefined on a node without certificates. */
