@@ -51,7 +51,12 @@ export type ControlMessage =
 export type PeerMessage =
   | ControlMessage
   /** How much more the sender's disk can take. To the peers of its groups, each round while that is little. It needs cluster version 3. */
-  | { readonly type: 'disk-space'; readonly isLow: boolean; readonly spareBytes: number }
+  | {
+      readonly type: 'disk-space';
+      readonly isLow: boolean;
+      readonly isBacklogged: boolean;
+      readonly spareBytes: number;
+    }
   /** Are you there? To every peer, each round. */
   | { readonly type: 'heartbeat-request'; readonly round: number }
   /**
@@ -198,7 +203,7 @@ export function writePeerMessage(writer: Writer, message: PeerMessage): void {
     case 'disk-full':
       return;
     case 'disk-space':
-      writer.bool(message.isLow).uint(message.spareBytes);
+      writer.bool(message.isLow).bool(message.isBacklogged).uint(message.spareBytes);
       return;
     case 'spare':
       writeAddress(writer.text(message.spare.instance), message.spare.address);
@@ -282,7 +287,7 @@ function readPeerMessage(reader: Reader, before: readonly GroupHeartbeat[]): Pee
     case 'disk-full':
       return { type };
     case 'disk-space':
-      return { type, isLow: reader.bool(), spareBytes: reader.uint() };
+      return { type, isLow: reader.bool(), isBacklogged: reader.bool(), spareBytes: reader.uint() };
     case 'spare':
       return { type, spare: { instance: reader.text(64), address: readAddress(reader), ...readZone(reader) } };
     case 'silence-request':

@@ -353,7 +353,7 @@ export function peerMessage(target: Target, from: NodeId, incarnation: number): 
     'snapshot-retain': () => ({ group, index: 0 }),
     spare: () => ({ spare: { instance: 'other', address: at(5), zone: 'a' } }),
     'disk-full': () => ({}),
-    'disk-space': () => ({ isLow: false, spareBytes: 2 ** 29 }),
+    'disk-space': () => ({ isLow: false, isBacklogged: false, spareBytes: 2 ** 29 }),
     'silence-request': () => ({ nodes: [from] }),
     'silence-reply': () => ({ silences: [{ node: from, ms: 0 }] }),
   });

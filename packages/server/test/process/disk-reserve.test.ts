@@ -130,3 +130,19 @@ it('one full node stops nothing, and two stop growing writes although the third 
   await deleteTwoFifths(client);
   await writesResume(client);
 });
+
+it('deletes of small values leave the compaction its space, although their tombstones exceed the reserve', async ({
+  skip,
+}) => {
+  const { cluster, client, disks } = await onVolumes(skip, [16]);
+  const put = (number: number): Promise<unknown> => client.put(keyOf(number).padEnd(150, '.'), 'small');
+  const writeAll = async (): Promise<void> => {
+    for (let from = 0; from < 200_000; from += 500)
+      await Promise.all(Array.from({ length: 500 }, (_, place) => put(from + place)));
+  };
+  await expect(writeAll()).rejects.toMatchObject({ code: 'too-large' });
+  await deleteTwoFifths(client);
+  await writesResume(client);
+  await until('free space', WAIT_MS, () => disks.every((disk) => usedShare(disk) < 0.8));
+  expect(await cluster.server(0).status()).toMatchObject({ diskFull: false });
+});

@@ -5,7 +5,6 @@
 import type { RecordSpan, StateRecord } from '../../core/index.ts';
 import type { DiskRoom } from './disk-room.ts';
 import type { LsmTree } from './lsm-tree/lsm-tree.ts';
-import type { TreeSpace } from './volume.ts';
 
 interface Write {
   readonly records: readonly StateRecord[];
@@ -16,18 +15,24 @@ interface Write {
 
 type Tree = Pick<LsmTree, 'commit' | 'commitInOrder' | 'close'>;
 
+/** Work that every commit waits for. */
+interface CommitHooks {
+  before(): Promise<void>;
+  after(): Promise<void>;
+}
+
 export class CommitQueue {
   readonly #tree: Tree;
   readonly #room: DiskRoom;
   readonly #onFailure: (error: Error) => void;
-  readonly #space: TreeSpace | undefined;
+  readonly #hooks: CommitHooks | undefined;
   #waiting: Write[] = [];
   /** Also after a failure: nothing is written any more then. */
   #isBusy = false;
   #work: Promise<void> = Promise.resolve();
 
-  constructor(tree: Tree, room: DiskRoom, onFailure: (error: Error) => void, space?: TreeSpace) {
-    this.#space = space;
+  constructor(tree: Tree, room: DiskRoom, onFailure: (error: Error) => void, hooks?: CommitHooks) {
+    this.#hooks = hooks;
     this.#tree = tree;
     this.#room = room;
     this.#onFailure = onFailure;
@@ -62,6 +67,7 @@ export class CommitQueue {
       const writes = this.#takeNext();
       const inOrder = writes[0]?.inOrder;
       try {
+        if (this.#hooks !== undefined) await this.#hooks.before();
         await this.#room.write(() =>
           inOrder === undefined
             ? this.#tree.commit(writes.flatMap(({ records }) => records))
@@ -71,8 +77,7 @@ export class CommitQueue {
         this.#onFailure(error as Error);
         return;
       }
-      // Until `done`, the node counts these bytes as still to be written.
-      if (this.#space !== undefined) await this.#space.measure();
+      if (this.#hooks !== undefined) await this.#hooks.after();
       for (const { done } of writes) done();
     }
     this.#isBusy = false;

@@ -19,6 +19,7 @@ import type {
 import { compareKey, decodeLogHead, encodeLogHead, readSealed, RecordSpan, seal, unseal } from '../../core/index.ts';
 import { CommitQueue } from './commit-queue.ts';
 import type { DiskRoom } from './disk-room.ts';
+import { storedBytes } from './lsm-tree/block.ts';
 import { LsmTree } from './lsm-tree/lsm-tree.ts';
 import type { ReclaimerHost } from './lsm-tree/reclaimer.ts';
 import { RECLAIM_INTERVAL_MS, Reclaimer } from './lsm-tree/reclaimer.ts';
@@ -85,6 +86,7 @@ export async function openState(directory: string, options: DatabaseOptions): Pr
 export interface StateUpkeep {
   readonly bytes: number;
   readonly isCompacting: boolean;
+  readonly isBacklogged: boolean;
   /** Drops garbage if the volume is filling up. */
   relieve(): Promise<void>;
 }
@@ -113,12 +115,15 @@ async function openDatabase(
   const tree = await (readOnly
     ? LsmTree.view(viewFiles(directory), options)
     : LsmTree.open(openFiles(directory), options));
-  const commits = new CommitQueue(tree, room, onFailure, host?.space);
   const reclaimer = new Reclaimer(tree, host);
+  // The measurement precedes the end of a commit, because until then the node counts its bytes as still to be written.
+  const hooks = host && { before: () => reclaimer.awaitBacklog(onFailure), after: () => host.space.measure() };
+  const commits = new CommitQueue(tree, room, onFailure, hooks);
   const tick = (): void => void reclaimer.tick().catch(onFailure);
   const timer = readOnly ? undefined : setInterval(tick, RECLAIM_INTERVAL_MS).unref();
   const close = (): Promise<void> => {
     clearInterval(timer);
+    reclaimer.close();
     return commits.close();
   };
   return { tree, commits, reclaimer, close };
@@ -279,6 +284,10 @@ class TreeStateStorage implements OwnState, StateUpkeep {
     return this.#tree.isCompacting || this.#reclaimer.isWorking;
   }
 
+  get isBacklogged(): boolean {
+    return this.#reclaimer.isBacklogged;
+  }
+
   relieve(): Promise<void> {
     return this.#reclaimer.relieve();
   }
@@ -316,7 +325,7 @@ class TreeStateStorage implements OwnState, StateUpkeep {
     const parts = mutations
       .map(({ group, records }) => ({ prefix: dataKey(group, this.#generation(group).current, empty), records }))
       .sort((a, b) => compareKey(a.prefix, b.prefix));
-    this.#commits.addInOrder({ [Symbol.iterator]: () => withPrefixes(parts) }, done);
+    this.#commits.addInOrder({ [Symbol.iterator]: () => withPrefixes(parts, this.#reclaimer) }, done);
   }
 
   install(group: GroupId): StateInstall {
@@ -379,13 +388,16 @@ function dataKey(group: GroupId, generation: number, key: Uint8Array): Uint8Arra
 /** Each with the key that it has in the tree. */
 function* withPrefixes(
   parts: readonly { readonly prefix: Uint8Array; readonly records: Iterable<RecordSpan> }[],
+  reclaimer: Reclaimer,
 ): Generator<RecordSpan, void, void> {
   const span = new RecordSpan();
   for (const { prefix, records } of parts) {
     const writer = new Writer().raw(prefix);
     for (const { bytes, start, valueStart, end, isRemoved } of records) {
       writer.truncate(prefix.length).part(bytes, start, end);
-      yield span.moveTo(writer.memory, 0, prefix.length + valueStart - start, writer.length, isRemoved);
+      span.moveTo(writer.memory, 0, prefix.length + valueStart - start, writer.length, isRemoved);
+      if (isRemoved) reclaimer.onTombstone(storedBytes(span));
+      yield span;
     }
     writer.release();
   }

@@ -41,7 +41,8 @@ export class DiskWatch implements DiskSpace {
   readonly log: Volume;
   readonly state: Volume;
   readonly room: DiskRoom;
-  isCompacting: () => boolean = () => false;
+  /** The state tree, once it is open. */
+  tree = { isCompacting: false, isBacklogged: false };
   readonly #volumes: readonly Volume[];
   readonly #ballast: Ballast;
   readonly #options: WatchOptions;
@@ -84,6 +85,10 @@ export class DiskWatch implements DiskSpace {
 
   get isLow(): boolean {
     return this.#isLow;
+  }
+
+  get isBacklogged(): boolean {
+    return this.tree.isBacklogged;
   }
 
   get isLogTight(): boolean {
@@ -139,7 +144,7 @@ export class DiskWatch implements DiskSpace {
   async #growBallast(): Promise<void> {
     const { freeBytes, reserveBytes } = this.state;
     const nowMs = this.#options.clock.monotonicMs();
-    if (freeBytes >= BALLAST_BELOW_BYTES || nowMs < this.#growsFromMs || this.isCompacting() || this.room.isFull)
+    if (freeBytes >= BALLAST_BELOW_BYTES || nowMs < this.#growsFromMs || this.tree.isCompacting || this.room.isFull)
       return;
     const wanted = Math.min(BALLAST_SHARE * reserveBytes, BALLAST_BYTES_MAX, freeBytes - START_BYTES);
     const bytes = Math.floor(Math.max(START_BYTES, wanted));
@@ -156,7 +161,7 @@ export class DiskWatch implements DiskSpace {
     if (this.#isLow) return headroomBytes < RESUME_SHARE * reserveBytes;
     if (this.#belowSinceMs === undefined) return false;
     return (
-      nowMs - this.#belowSinceMs >= GRACE_MS || (nowMs - this.#lastChange.atMs >= SETTLE_MS && !this.isCompacting())
+      nowMs - this.#belowSinceMs >= GRACE_MS || (nowMs - this.#lastChange.atMs >= SETTLE_MS && !this.tree.isCompacting)
     );
   }
 

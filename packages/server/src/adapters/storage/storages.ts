@@ -71,7 +71,7 @@ export async function openStorages(
   if (known === undefined) await new Promise<void>(note);
   const log = new LogStorage(writeAheadLog, registers, room, note, onFailure, options, disk);
   disk.state.dataBytes = () => state.bytes;
-  disk.isCompacting = () => state.isCompacting;
+  disk.tree = state;
   await disk.start(() => {
     state.relieve().catch(onFailure);
     if (disk.isLogTight) log.shrink();

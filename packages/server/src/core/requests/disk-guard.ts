@@ -1,13 +1,14 @@
 /**
  * Keeps client writes out of the disk reserve. It decides before a write is proposed, so applying an entry never depends on local space.
  *
- * 1. Writes that add no data always pass, and so does everything for the metadata group.
+ * 1. Writes that add no data are never refused, and neither is anything for the metadata group.
  * 2. A growing write is refused while a member is low on space and the others are no majority.
  * 3. A leader that is low hands over if the others are a majority, and refuses otherwise.
  * 4. A growing write is delayed as `busy` while writes that are not on disk yet would use up the space above the reserve.
  *    A minority delays it only briefly, until it has either caught up with its writes or is low.
  * 5. A write is refused only after a quorum has confirmed the leader, and only if the group has not seen it before. So `not-applied`
  *    also holds for earlier attempts.
+ * 6. Deletes are delayed as `busy` while their tombstones would take the space that a member needs for its compaction.
  *
  * State: the peers' last reports, and the bytes of the growing writes that were admitted and that have completed.
  */
@@ -17,7 +18,7 @@ import type { PeerMessageOf } from '../peer-protocol.ts';
 import { refusal } from '../replies.ts';
 import type { Flusher } from '../replication/flusher.ts';
 import type { GroupReplica, Waiter } from '../replication/group-replica.ts';
-import { growingCommands } from '../state/growing-commands.ts';
+import { growingCommands, onlyDeletes } from '../state/growing-commands.ts';
 import { describeBytes } from '../storage/describe-bytes.ts';
 import type { DiskSpace } from '../storage/storage-ports.ts';
 
@@ -83,6 +84,10 @@ export class DiskGuard {
     const isWatched = !this.#isAmple || this.isLow || this.#reports.size > 0;
     if (!isWatched || this.#host.space === undefined || request.type !== 'execute' || request.group === METADATA_GROUP)
       return replica.submit(request, waiter);
+    if (replica.members.some((node) => this.#isBacklogged(node)) && onlyDeletes(request.commands))
+      return waiter.reply(
+        refusal('busy', `group ${request.group} is reclaiming the disk space of earlier deletes; retry later`),
+      );
     if (growingCommands(request.commands).next().done === true) return replica.submit(request, waiter);
     const low = this.#blockingMembers(replica);
     if (low.length > 0) return this.#refuse(replica, request, this.#refusalFor(low, request.group), waiter);
@@ -118,7 +123,8 @@ export class DiskGuard {
     if (clusterVersionOf(this.#host.layout()) < 3) return;
     const peers = new Set([...this.#host.replicas.values()].flatMap(({ members }) => members));
     peers.delete(this.#host.self);
-    for (const peer of peers) this.#host.send(peer, { type: 'disk-space', isLow, spareBytes });
+    const isBacklogged = this.#isBacklogged(this.#host.self);
+    for (const peer of peers) this.#host.send(peer, { type: 'disk-space', isLow, isBacklogged, spareBytes });
   }
 
   /** What this node can still take, beyond what it has applied. */
@@ -132,6 +138,10 @@ export class DiskGuard {
 
   #isLow(node: NodeId): boolean {
     return node === this.#host.self ? this.isLow : this.#reports.get(node)?.report.isLow === true;
+  }
+
+  #isBacklogged(node: NodeId): boolean {
+    return (node === this.#host.self ? this.#host.space : this.#reports.get(node)?.report)?.isBacklogged === true;
   }
 
   #isUp(node: NodeId): boolean {

@@ -1,4 +1,4 @@
-/** Which commands can add data to a group, and whether a request only repeats such commands. Stateless. */
+/** Which commands can add or delete data of a group, and whether a request only repeats such commands. Stateless. */
 import type { Command, CommandBlock, ExecuteRequest } from '@kvorum/common';
 import { CommandCursor } from '@kvorum/common';
 import type { Entry } from '@kvorum/consensus';
@@ -36,6 +36,18 @@ function grows(command: Command): boolean {
     case 'idempotent':
       return grows(command.command);
   }
+}
+
+/** Whether every command deletes keys. A batch that also renews or revokes a lease does not count. */
+export function onlyDeletes(commands: CommandBlock): boolean {
+  for (const cursor = new CommandCursor(commands); cursor.next();) if (!deletes(cursor.decode())) return false;
+  return true;
+}
+
+function deletes(command: Command): boolean {
+  if (command.type === 'idempotent') return deletes(command.command);
+  if (command.type === 'atomic') return command.operations.some(({ type }) => type === 'delete');
+  return command.type === 'delete' || command.type === 'delete-range';
 }
 
 /** Whether each growing command of the request has been executed, or is in `unapplied`: by its session, or by its idempotency key. */

@@ -42,6 +42,8 @@ export interface DiskSpace {
   readonly reserveBytes: number;
   /** The free space has fallen below the reserve, and has not yet risen well above it. */
   readonly isLow: boolean;
+  /** Tombstones are using up the reserve faster than a compaction drops them. */
+  readonly isBacklogged: boolean;
 }
 
 export interface ReplicatedLogStorage {

@@ -70,6 +70,24 @@ it.each([
   expect(contents(await open(files))).toBe(expected);
 });
 
+it('holds commits back while tombstones crowd the reserve, until their compaction has ended', async () => {
+  const space = { ...tight(100 * KIB), headroomBytes: -KIB };
+  const tree = await open(new CountedFiles(), space);
+  await write(tree, all, KIB);
+  await write(tree, numbers(0, 400));
+  const before = tree.bytes;
+  const ignore = (): void => undefined;
+  const reports = { onStarted: ignore, onReclaimed: ignore, onNoRoom: ignore };
+  const reclaimer = new Reclaimer(tree, { space, makeRoom: () => Promise.resolve(false), ...reports });
+  await reclaimer.awaitBacklog(ignore);
+  expect(tree.bytes).toBe(before);
+  reclaimer.onTombstone(60 * KIB);
+  const held = reclaimer.awaitBacklog(ignore);
+  expect(reclaimer.isBacklogged).toBe(true);
+  await held;
+  expect(tree.bytes).toBeLessThan(0.62 * before);
+});
+
 it('merges neighbours when the parts become many', async () => {
   const files = new CountedFiles();
   const tree = await open(files, tight(30 * KIB));

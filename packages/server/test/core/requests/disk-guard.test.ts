@@ -29,7 +29,7 @@ function execute(command: Command, session = 1): ExecuteRequest {
 }
 
 function rig(low: readonly number[], down: readonly number[] = [], clusterVersion = 3, behind: readonly number[] = []) {
-  const space = { totalBytes: 1e6, freeBytes: 1e5, reserveBytes: 1e5, isLow: low.includes(1) };
+  const space = { totalBytes: 1e6, freeBytes: 1e5, reserveBytes: 1e5, isLow: low.includes(1), isBacklogged: false };
   const proposed: Waiter[] = [];
   const reports: unknown[] = [];
   const served = { node: 1, ballot: 1, revision: 1 };
@@ -51,7 +51,8 @@ function rig(low: readonly number[], down: readonly number[] = [], clusterVersio
     isAvailable: (node) => ![...down, ...low, ...behind].includes(node),
     send: (_, report) => reports.push(report),
   });
-  for (const node of low) if (node !== 1) guard.onReport(node, { type: 'disk-space', isLow: true, spareBytes: 0 });
+  for (const node of low)
+    if (node !== 1) guard.onReport(node, { type: 'disk-space', isLow: true, isBacklogged: false, spareBytes: 0 });
   const outcome = (command: Command): string => {
     let code = 'proposed';
     guard.submit(replica, execute(command), {
@@ -59,7 +60,7 @@ function rig(low: readonly number[], down: readonly number[] = [], clusterVersio
     });
     return code;
   };
-  return { guard, replica, group, proposed, reports, served, outcome };
+  return { guard, space, replica, group, proposed, reports, served, outcome };
 }
 
 it.each([
@@ -86,6 +87,22 @@ it('delays a writer that would outrun the measurement, until its writes have com
   expect(Array.from({ length: 10 }, () => outcome(put)).lastIndexOf('proposed')).toBe(3);
   for (const waiter of proposed) waiter.reply({ type: 'results', results: [], served });
   expect(outcome(put)).toBe('proposed');
+});
+
+it('delays deletes, but no renewal, while the tombstones of any member wait for its compaction', () => {
+  const { guard, space, outcome } = rig([1, 2, 3]);
+  const commands: Command[] = [
+    remove,
+    { type: 'idempotent', key, idempotency, command: remove },
+    { type: 'atomic', key, checks: [], operations: [remove] },
+    { type: 'lease-renew', key: b(''), leases: [1] },
+  ];
+  space.isBacklogged = true;
+  expect(commands.map(outcome)).toEqual(['busy', 'busy', 'busy', 'proposed']);
+  space.isBacklogged = false;
+  expect(outcome(remove)).toBe('proposed');
+  guard.onReport(3, { type: 'disk-space', isLow: true, isBacklogged: true, spareBytes: 0 });
+  expect(outcome(remove)).toBe('busy');
 });
 
 it('refuses neither a repeated write, nor on a leader that was deposed', () => {

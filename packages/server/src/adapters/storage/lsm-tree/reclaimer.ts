@@ -3,6 +3,7 @@
  * deletes add almost no size. Under write load the threshold is high, so that little is rewritten for each byte reclaimed.
  * On a volume that is filling up, garbage is dropped as soon as it exceeds the space that is left above the reserve.
  */
+import { setTimeout as delay } from 'node:timers/promises';
 import { NoRoom } from '../disk-room.ts';
 import type { TreeSpace } from '../volume.ts';
 import type { Garbage } from './garbage.ts';
@@ -24,6 +25,9 @@ const BYTES_PER_TOMBSTONE = 4096;
 const INTERVALS_AFTER_NO_ROOM = 12;
 /** Below the reserve, garbage of this share of the reserve is worth a compaction. */
 const RESERVE_SHARE_MIN = 1 / 16;
+/** Below the reserve, tombstones that wait for a compaction may take this share of the free space. */
+const TOMBSTONE_SHARE_MAX = 1 / 4;
+const BACKLOG_POLL_MS = 25;
 
 type Tree = Pick<LsmTree, 'bytes' | 'committedBytes' | 'estimateGarbage' | 'compact'>;
 
@@ -46,7 +50,10 @@ export class Reclaimer {
   /** The tree has not changed since it was last checked while idle. */
   #isChecked = false;
   #isWorking = false;
+  #isClosed = false;
   #intervalsToWait = 0;
+  /** Of the tombstones that were written since the last completed check began. */
+  #tombstoneBytes = 0;
 
   constructor(tree: Tree, host?: ReclaimerHost) {
     this.#host = host;
@@ -56,6 +63,31 @@ export class Reclaimer {
 
   get isWorking(): boolean {
     return this.#isWorking;
+  }
+
+  /** Whether further tombstones would take the space that the running compaction needs to drop them. */
+  get isBacklogged(): boolean {
+    return this.#isWorking && this.#hasManyTombstones;
+  }
+
+  /** Holds a commit back until a compaction has dropped the backlog, has freed enough space, or has failed. */
+  async awaitBacklog(onFailure: (error: Error) => void): Promise<void> {
+    if (this.#hasManyTombstones && !this.#isClosed) this.relieve().catch(onFailure);
+    while (this.isBacklogged && !this.#isClosed) await delay(BACKLOG_POLL_MS);
+  }
+
+  close(): void {
+    this.#isClosed = true;
+  }
+
+  get #hasManyTombstones(): boolean {
+    const space = this.#host?.space;
+    if (space === undefined || space.headroomBytes >= 0) return false;
+    return this.#tombstoneBytes > TOMBSTONE_SHARE_MAX * (space.reserveBytes + space.headroomBytes);
+  }
+
+  onTombstone(bytes: number): void {
+    this.#tombstoneBytes += bytes;
   }
 
   /** Records have become obsolete without a commit. */
@@ -93,8 +125,10 @@ export class Reclaimer {
 
   async #reclaim(isIdle: boolean): Promise<void> {
     this.#isWorking = true;
+    const tombstoneBytes = this.#tombstoneBytes;
     const garbage = await this.#tree.estimateGarbage();
     if (this.#isWorthCompacting(garbage, isIdle)) await this.#compact(garbage.bytes);
+    this.#tombstoneBytes -= tombstoneBytes;
     this.#isWorking = false;
   }
 
