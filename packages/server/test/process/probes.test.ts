@@ -41,7 +41,11 @@ it('a lost majority makes the one that is left unhealthy, and neither dead nor u
     body: { healthy: false, reason: expect.stringMatching(/^no leader in group/) as string },
   });
   await until('loss of the quorum', LEADERLESS_MS_MAX, async () => (await probe(last, '/servingz')).status === 503);
-  expect((await probe(last, '/servingz')).body).toEqual({ serving: false, reason: 'the node reaches no quorum' });
+  // Once a dial has failed, the reason names its cause too.
+  expect((await probe(last, '/servingz')).body).toEqual({
+    serving: false,
+    reason: expect.stringMatching(/^the node reaches no quorum(?:$|; cannot join through )/) as string,
+  });
   expect(await probe(last, '/livez?verbose')).toEqual({
     status: 200,
     body: {
