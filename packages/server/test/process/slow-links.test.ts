@@ -55,3 +55,24 @@ it('bootstraps, serves and finalizes over TLS at a round trip of 600 ms', async 
   expect(await client.get('key')).toMatchObject({ text: 'far' });
   expect(await client.cluster.finalize()).toMatchObject({ changed: false });
 }, 120_000);
+
+it('revokes a lease in every partition when a distant client closes', async () => {
+  const bench = testBench();
+  const [port, proxyPort, proxy] = [await freePort(), await freePort(), new ThrottlingProxy()];
+  await proxy.listen(proxyPort, port);
+  bench.atEnd(() => proxy.close());
+  const address = `${HOST}:${proxyPort}`;
+  const place = ['-p', `${port}`, '--data-dir', bench.directory('node'), '--advertise', address];
+  await bench.start(...place, '--cluster-size', '1', '--partitions', '2').logged(/is formed/, TIMEOUT_MS);
+  proxy.quality.roundTripMs = 600;
+  const far = await connect({ servers: [address], timeoutMs: TIMEOUT_MS });
+  const lease = await far.lease({ ttlMs: 600_000 });
+  await Promise.all([...'abcdefgh'].map((key) => far.put(key, 'leased', { lease })));
+  // The second step of the revocation then begins after more than a second.
+  proxy.quality.roundTripMs = 1200;
+  await far.close();
+  proxy.quality.roundTripMs = 0;
+  const near = await connect({ servers: [address], timeoutMs: TIMEOUT_MS });
+  bench.atEnd(() => near.close());
+  expect(await near.count()).toBe(0);
+}, 120_000);

@@ -66,12 +66,15 @@ export class LeaseContext {
 
   /** Returns no promise if there is nothing to revoke, so that such a client closes at once. */
   #close(): Promise<void> | undefined {
+    const { core, connections, timeoutMs } = this.#client;
+    // A revocation takes several round trips, which are long to a distant cluster.
+    const waitMs = Math.min(timeoutMs, Math.max(0, ...connections.open.map((address) => core.patienceMs(address))));
     let isClosed = false;
     const closing = new Promise<void>((resolve) =>
       this.engine.close(() => {
         isClosed = true;
         resolve();
-      }),
+      }, waitMs),
     );
     return isClosed ? undefined : closing;
   }

@@ -20,7 +20,7 @@ import { Requests } from './requests.ts';
 import { Revoker } from './revoker.ts';
 import type { Callback, Steps, Stop } from './steps.ts';
 
-/** How long `close` waits for its revocations. */
+/** `close` waits at least this long for its revocations. */
 const CLOSE_WAIT_MS = 1000;
 
 /** @internal */
@@ -114,13 +114,13 @@ export class LeaseEngine {
     return this.#run(observeLock(this.#requests, name, onHolder), Infinity, onEnd);
   }
 
-  /** Ends every lease and procedure. The core must stay open until `done`, for the revocations. */
-  close(done: () => void): void {
+  /** Ends every lease and procedure. The core must stay open until `done`, for the revocations, which get `waitMs`. */
+  close(done: () => void, waitMs = 0): void {
     const closed = new KvorumError('closed', 'the client is closed');
     this.#closed = closed;
     for (const { stop } of this.#running) stop?.(closed);
     this.#keeper.close(closed);
-    this.#revoker.close(CLOSE_WAIT_MS, closed, done);
+    this.#revoker.close(Math.max(CLOSE_WAIT_MS, waitMs), closed, done);
   }
 
   *#grant(draft: Draft, ttlMs: number, renews: boolean): Steps<KeptLease> {
