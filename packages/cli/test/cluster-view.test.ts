@@ -159,3 +159,12 @@ test.each([
   const answers = nodes.map(({ id, status }) => ({ id, status: status && { ...status, diskLow: low.includes(id) } }));
   expect(diskWarnings(answers, groups)).toEqual([`${warning}; delete keys or free disk space`]);
 });
+
+it('names another remedy than deleting keys for a node that has no space at all', async () => {
+  const { nodes, groups } = await view(new FakeClient().allUp());
+  const answers = nodes.map(({ id, status }) => ({
+    id,
+    status: status && { ...status, diskLow: id === 2, diskFull: id === 2 },
+  }));
+  expect(diskWarnings(answers, groups)[1]).toMatch(/^n2 has used up its reserve.*--replace n2$/);
+});

@@ -25,5 +25,11 @@ export function diskWarnings(answers: readonly Answer[], groups: readonly GroupV
       ? 'writes continue on the other nodes'
       : `${refusing.length} of ${partitions.length} partitions refuse writes that add data`;
   const names = `${low.map(nodeName).join(', ')} ${low.length === 1 ? 'is' : 'are'}`;
-  return [`${names} ${LOW_DISK}: ${effect}; delete keys or free disk space`];
+  const full = answers.filter(({ status }) => status?.diskFull === true).map(({ id }) => noSpaceAt(nodeName(id)));
+  return [`${names} ${LOW_DISK}: ${effect}; delete keys or free disk space`, ...full];
+}
+
+function noSpaceAt(name: string): string {
+  const remedy = `free disk space there, or delete keys until the data fits and start it on an empty data directory with --replace ${name}`;
+  return `${name} has used up its reserve, so deleting keys may free nothing on it; ${remedy}`;
 }
