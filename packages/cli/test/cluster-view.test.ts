@@ -160,7 +160,7 @@ test.each([
   expect(diskWarnings(answers, groups)).toEqual([`${warning}; delete keys or free disk space`]);
 });
 
-it('names another remedy than deleting keys for a node that has no space at all', async () => {
+test('names another remedy than deleting keys for a node that has no space at all', async () => {
   const { nodes, groups } = await view(new FakeClient().allUp());
   const answers = nodes.map(({ id, status }) => ({
     id,
