@@ -74,13 +74,14 @@ it('holds commits back while tombstones crowd the reserve, until their compactio
   const space = { ...tight(100 * KIB), headroomBytes: -KIB };
   const tree = await open(new CountedFiles(), space);
   await write(tree, all, KIB);
-  await write(tree, numbers(0, 400));
   const before = tree.bytes;
   const ignore = (): void => undefined;
   const reports = { onStarted: ignore, onReclaimed: ignore, onNoRoom: ignore };
   const reclaimer = new Reclaimer(tree, { space, makeRoom: () => Promise.resolve(false), ...reports });
-  await reclaimer.awaitBacklog(ignore);
-  expect(tree.bytes).toBe(before);
+  // This check began too early to see the tombstones.
+  void reclaimer.relieve();
+  await write(tree, numbers(0, 400));
+  expect([reclaimer.isWorking, reclaimer.isBacklogged]).toEqual([true, false]);
   reclaimer.onTombstone(60 * KIB);
   const held = reclaimer.awaitBacklog(ignore);
   expect(reclaimer.isBacklogged).toBe(true);

@@ -72,8 +72,12 @@ export class Reclaimer {
 
   /** Holds a commit back until a compaction has dropped the backlog, has freed enough space, or has failed. */
   async awaitBacklog(onFailure: (error: Error) => void): Promise<void> {
-    if (this.#hasManyTombstones && !this.#isClosed) this.relieve().catch(onFailure);
-    while (this.isBacklogged && !this.#isClosed) await delay(BACKLOG_POLL_MS);
+    while (this.#hasManyTombstones && !this.#isClosed) {
+      // A check that began before these tombstones were written leaves them to another one.
+      this.relieve().catch(onFailure);
+      if (!this.#isWorking) return;
+      await delay(BACKLOG_POLL_MS);
+    }
   }
 
   close(): void {
