@@ -16,7 +16,7 @@ import type { Caller } from './support/secured-cluster.ts';
 import { bearer, HOST, SecuredCluster } from './support/secured-cluster.ts';
 
 const ROLES = ['admin', 'writer', 'reader', 'monitor'] as const;
-const PROBES = ['/livez', '/readyz', '/healthz'];
+const PROBES = ['/livez', '/readyz', '/servingz', '/healthz'];
 const DAY_MS = 24 * 60 * 60 * 1000;
 
 /** The status of `/status` and `/metrics`, of the client WebSocket, of the same relayed to another node, and of the peer WebSocket. */
@@ -29,8 +29,8 @@ const EXPECTED = {
   'an unknown token': [401, 401, 401, 403],
   'an expired token': [401, 401, 401, 403],
   'a revoked token': [401, 401, 401, 403],
-  'a node certificate': [200, 101, 502, 101],
-  "another host's certificate": [200, 101, 502, 403],
+  'a node certificate': [200, 101, 101, 101],
+  "another host's certificate": [200, 101, 101, 403],
   'an expired certificate': [401, 401, 401, 403],
   'a foreign certificate': [401, 401, 401, 403],
 } as const;

@@ -8,6 +8,7 @@ import { sequencePaxosCodec } from '@kvorum/consensus';
 import type { TestContext } from 'vitest';
 import { expect, it } from 'vitest';
 import { frameAt } from '../../src/adapters/storage/frames.ts';
+import { decodeHeader, HEADER_BYTES } from '../../src/adapters/storage/write-ahead-log/segment-format.ts';
 import { decodePeerFrame } from '../../src/core/index.ts';
 import type { Bench } from './support/bench.ts';
 import { testBench } from './support/bench.ts';
@@ -224,7 +225,9 @@ function repliesToPuts(calls: readonly SystemCall[]): Map<string, SystemCall> {
 function faultOfCommits(calls: readonly SystemCall[]): string | undefined {
   if (calls.some(({ kind, target }) => kind === 'sync' && LOG.test(target))) return 'the log was synced by itself';
   let last: number | undefined;
-  for (const { bytes } of logWrites(calls)) {
+  for (const [place, { bytes }] of logWrites(calls).entries()) {
+    // A restarted server first makes the header of its newest segment durable.
+    if (place === 0 && bytes.length === HEADER_BYTES && decodeHeader(bytes, 'the first write').segment > 0) continue;
     const commit = frameAt(bytes, 0, bytes.readUInt32BE(0));
     if (commit?.end !== bytes.length) return 'a write to the log was not one commit';
     if (commit.sequence !== (last ?? commit.sequence - 1) + 1) return 'a commit was written more than once';
