@@ -269,7 +269,7 @@ describe('forgotten', () => {
     rmSync(directory, { recursive: true });
     cpSync(copy, directory, { recursive: true });
     const lost = cluster.start(2);
-    await until('a spare', 10_000, async () => (await lost.status()).state === 'spare');
+    await until('its removal', 10_000, async () => (await lost.status()).state === 'removed');
   });
 
   it('by most members: nobody leads, and they name the backup', async () => {

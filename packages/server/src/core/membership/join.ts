@@ -231,7 +231,7 @@ export class Joiner {
       state.groups.adoptLayout(layout);
       if (wasNamed && !state.groups.isNamed && layout.nodeIds === undefined) {
         this.#ports.logger.warn(
-          `${nodeName(identity.node)} has been replaced in cluster ${layout.clusterId}; this node is a spare now`,
+          `${nodeName(identity.node)} has been replaced in cluster ${layout.clusterId}; this server can be stopped`,
         );
       }
     }

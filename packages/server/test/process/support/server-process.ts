@@ -54,7 +54,7 @@ export interface Status {
   readonly node: number;
   readonly clusterId: string;
   readonly address: string;
-  readonly state: 'forming' | 'member' | 'spare';
+  readonly state: 'forming' | 'member' | 'spare' | 'removed';
   readonly epoch: number;
   readonly release?: string;
   readonly clusterVersion?: number;
