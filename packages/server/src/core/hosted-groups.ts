@@ -390,12 +390,13 @@ export class HostedGroups {
       onEvent: (id, event) => this.#onEvent(id, event),
     };
     const isObserved = (): boolean => this.watches.isWatched(group);
+    const shouldPaceExpiry = (): boolean => this.#diskGuard.shouldPaceExpiry(group);
     const replica =
       group === METADATA_GROUP
         ? new GroupReplica(protocol, context, host)
         : this.watches.openGroup(
             group,
-            (changes) => new GroupReplica(protocol, { ...context, changes, isObserved }, host),
+            (changes) => new GroupReplica(protocol, { ...context, changes, isObserved, shouldPaceExpiry }, host),
           );
     this.#balancer.onOpened(replica);
     return replica;

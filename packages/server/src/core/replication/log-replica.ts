@@ -408,7 +408,7 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
     const { machine, applied, isBeingReplaced } = this.#state;
     const mayTick = this.serves && this.#log.hasQuorum && !this.#isParking && !isBeingReplaced;
     if (!mayTick || applied.index < this.#log.logLength) return Infinity;
-    return tickInMs(machine, applied, this.#clock.peek(nowMs));
+    return tickInMs(machine, applied, this.#clock.peek(nowMs), this.#seat.shouldPaceExpiry);
   }
 
   /** Restarts the clock if the log got an entry that tells the time. A refused proposal leaves its time to the next one. */

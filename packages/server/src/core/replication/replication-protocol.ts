@@ -136,6 +136,8 @@ export interface ReplicaSeat {
   awaited(ticket: number): GroupRequest | undefined;
   /** The budget that the reply to a read is charged to; undefined if there is none. @internal */
   budgetOf?(ticket: number): ReadBudget | undefined;
+  /** Whether the tombstones of a mass expiry would use up a disk reserve. @internal */
+  readonly shouldPaceExpiry?: () => boolean;
 }
 
 export type ReplicaInput =

@@ -3,7 +3,7 @@
  * applied, so without ticks nothing would expire in an idle group. Stateless.
  *
  * 1. A group without deadlines never ticks.
- * 2. The leader ticks when a deadline has passed, and at once if the last entry left overdue ones behind.
+ * 2. The leader ticks when a deadline has passed, and at once if the last entry left overdue ones behind, unless the disks need a pause.
  * 3. It also ticks at an interval, which bounds the log time that a restart or an election can lose.
  */
 import type { Elapsed } from '../state/batch.ts';
@@ -18,8 +18,14 @@ const NEAR_INTERVAL_MS = 1000;
 const FAR_INTERVAL_MS = 10_000;
 
 /** The time until the next tick, at most 0 if it is due, or Infinity. `applied` is the time of the log's last entry. */
-export function tickInMs(machine: StateMachine, applied: LogTime, { elapsedMs, outageMs }: Elapsed): number {
+export function tickInMs(
+  machine: StateMachine,
+  applied: LogTime,
+  { elapsedMs, outageMs }: Elapsed,
+  shouldPace?: () => boolean,
+): number {
   const dueAfterEntryMs = machine.dueInMs?.(applied) ?? Infinity;
+  if (dueAfterEntryMs <= 0 && shouldPace?.() === true) return NEAR_INTERVAL_MS - elapsedMs;
   if (dueAfterEntryMs === Infinity || dueAfterEntryMs <= 0) return dueAfterEntryMs;
   const now = { logMs: applied.logMs + elapsedMs, leaseMs: applied.leaseMs + elapsedMs - outageMs };
   const dueInMs = machine.dueInMs?.(now) ?? Infinity;

@@ -9,6 +9,7 @@
  * 5. A write is refused only after a quorum has confirmed the leader, and only if the group has not seen it before. So `not-applied`
  *    also holds for earlier attempts.
  * 6. Deletes are delayed as `busy` while their tombstones would take the space that a member needs for its compaction.
+ *    A mass expiry slows down likewise.
  *
  * State: the peers' last reports, and the bytes of the growing writes that were admitted and that have completed.
  */
@@ -49,6 +50,8 @@ export interface DiskGuardHost {
 const AMPLE_BYTES = 2 ** 30;
 /** Writes in flight may take this share of the reserve, so that the measured space does cross the reserve. */
 const OVERDRAFT_SHARE = 1 / 4;
+/** A mass expiry slows down when its next flush would reach the reserve and take this share of the free space. */
+const EXPIRY_SHARE = 1 / 4;
 /** A write is stored in the WAL and in a table. */
 const COPIES = 2;
 /** A report counts for so many heartbeat rounds. */
@@ -78,6 +81,15 @@ export class DiskGuard {
       members,
       (node) => node !== this.#host.self && this.#host.isAvailable(node) && !this.#isLow(node),
     );
+  }
+
+  /** Rule 6. Expiry needs no round trip to a client, so it can outrun even the flushes. */
+  shouldPaceExpiry(group: GroupId): boolean {
+    const { space, flusher, replicas } = this.#host;
+    if (space === undefined) return false;
+    if (replicas.get(group)?.members.some((node) => this.#isBacklogged(node)) === true) return true;
+    const { freeBytes, reserveBytes } = space;
+    return flusher.unwrittenBytes > Math.max(freeBytes - reserveBytes, EXPIRY_SHARE * freeBytes);
   }
 
   submit(replica: GroupReplica, request: GroupRequest, waiter: Waiter): void {

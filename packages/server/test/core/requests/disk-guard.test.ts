@@ -4,12 +4,14 @@ import { defaultSettings, encodeCommands, MetricsRegistry, NO_EXPIRY } from '@kv
 import { MemoryStateStorage } from '@kvorum/testing';
 import { expect, it } from 'vitest';
 import type { GroupReplica, Waiter } from '../../../src/core/replication/group-replica.ts';
+import { tickInMs } from '../../../src/core/replication/ticker.ts';
 import { DiskGuard } from '../../../src/core/requests/disk-guard.ts';
 import { encodeBatch } from '../../../src/core/state/batch.ts';
 import { CoordinationMachine } from '../../../src/core/state/coordination-machine.ts';
 import { GroupState } from '../../../src/core/state/group-state.ts';
 import { growingCommands, isRepeat } from '../../../src/core/state/growing-commands.ts';
 import { RecordCache } from '../../../src/core/state/key-value/record-cache.ts';
+import type { StateMachine } from '../../../src/core/state/state-machine.ts';
 import { b, layoutOf } from '../values.ts';
 
 const key = b('key');
@@ -41,11 +43,12 @@ function rig(low: readonly number[], down: readonly number[] = [], clusterVersio
     submit: ({ type }: GroupRequest, waiter: Waiter) =>
       type === 'revision' ? waiter.reply(group.confirmation) : void proposed.push(waiter),
   } as unknown as GroupReplica;
+  const flusher = { unwrittenBytes: 0, flushAll: (done: () => void) => done(), trimLogs: () => undefined };
   const guard = new DiskGuard({
     self: 1,
     space,
     replicas: new Map([[1, replica]]),
-    flusher: { unwrittenBytes: 0, flushAll: (done) => done(), trimLogs: () => undefined },
+    flusher,
     layout: () => ({ ...layoutOf(3), clusterVersion }),
     isAlive: (node) => !down.includes(node),
     isAvailable: (node) => ![...down, ...low, ...behind].includes(node),
@@ -60,7 +63,7 @@ function rig(low: readonly number[], down: readonly number[] = [], clusterVersio
     });
     return code;
   };
-  return { guard, space, replica, group, proposed, reports, served, outcome };
+  return { guard, space, flusher, replica, group, proposed, reports, served, outcome };
 }
 
 it.each([
@@ -103,6 +106,19 @@ it('delays deletes, but no renewal, while the tombstones of any member wait for 
   expect(outcome(remove)).toBe('proposed');
   guard.onReport(3, { type: 'disk-space', isLow: true, isBacklogged: true, spareBytes: 0 });
   expect(outcome(remove)).toBe('busy');
+});
+
+it('slows a mass expiry to one tick a second while its tombstones crowd the reserve', () => {
+  const { guard, space, flusher } = rig([1, 2, 3]);
+  const overdue = { dueInMs: () => 0 } as unknown as StateMachine;
+  const nextTickMs = (): number =>
+    tickInMs(overdue, { logMs: 0, leaseMs: 0 }, { elapsedMs: 100, outageMs: 0 }, () => guard.shouldPaceExpiry(1));
+  expect(nextTickMs()).toBe(0);
+  flusher.unwrittenBytes = space.freeBytes / 2;
+  expect(nextTickMs()).toBe(900);
+  flusher.unwrittenBytes = 0;
+  space.isBacklogged = true;
+  expect(nextTickMs()).toBe(900);
 });
 
 it('refuses neither a repeated write, nor on a leader that was deposed', () => {
