@@ -89,6 +89,24 @@ it('holds commits back while tombstones crowd the reserve, until their compactio
   expect(tree.bytes).toBeLessThan(0.62 * before);
 });
 
+it('uses released space for the compaction before a held commit can take it', async () => {
+  const [files, space] = [new CountedFiles(), { ...tight(100 * KIB), headroomBytes: -KIB }];
+  const tree = await open(files, space);
+  await write(tree, all, KIB);
+  await write(tree, numbers(0, 400));
+  const [before, make] = [tree.bytes, files.make.bind(files)];
+  files.make = () => Promise.reject(new NoRoom('full'));
+  const makeRoom = (): Promise<boolean> => {
+    files.make = make;
+    return Promise.resolve(true);
+  };
+  const ignore = (): void => undefined;
+  const reclaimer = new Reclaimer(tree, { space, makeRoom, onStarted: ignore, onReclaimed: ignore, onNoRoom: ignore });
+  reclaimer.onTombstone(60 * KIB);
+  await reclaimer.awaitBacklog(ignore);
+  expect(tree.bytes).toBeLessThan(0.62 * before);
+});
+
 it('merges neighbours when the parts become many', async () => {
   const files = new CountedFiles();
   const tree = await open(files, tight(30 * KIB));

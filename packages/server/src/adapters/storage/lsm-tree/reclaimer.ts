@@ -146,7 +146,8 @@ export class Reclaimer {
     } catch (error) {
       if (!(error instanceof NoRoom)) throw error;
       this.onObsolete();
-      if ((await this.#host?.makeRoom()) === true) return;
+      // The retry begins at once, before a waiting commit can take the freed space.
+      if ((await this.#host?.makeRoom()) === true) return this.#compact(garbageBytes);
       this.#host?.onNoRoom(garbageBytes);
       this.#intervalsToWait = isScarce ? 1 : INTERVALS_AFTER_NO_ROOM;
     }
