@@ -176,6 +176,7 @@ export class HostedGroups {
       replicas,
       layout,
       flusher: this.#flusher,
+      isDiskFull: () => ports.logStorage.isFull,
       isAvailable: (node) => liveness.isAvailable(node),
     });
     this.exports = new Exports(
@@ -390,7 +391,7 @@ export class HostedGroups {
       onEvent: (id, event) => this.#onEvent(id, event),
     };
     const isObserved = (): boolean => this.watches.isWatched(group);
-    const shouldPaceExpiry = (): boolean => this.#diskGuard.shouldPaceExpiry(group);
+    const shouldPaceExpiry = (): boolean => this.#diskGuard.shouldPaceDeletes(group);
     const replica =
       group === METADATA_GROUP
         ? new GroupReplica(protocol, context, host)

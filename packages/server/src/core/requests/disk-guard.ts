@@ -40,6 +40,8 @@ export interface DiskGuardHost {
   readonly replicas: ReadonlyMap<GroupId, GroupReplica>;
   readonly flusher: Pick<Flusher, 'unwrittenBytes' | 'flushAll' | 'trimLogs'>;
   layout(): Layout;
+  /** Whether a write is waiting for disk space. */
+  isDiskFull?(): boolean;
   isAlive(peer: NodeId): boolean;
   /** Whether the peer could take over as leader. A node that is low on space says that it could not. */
   isAvailable(peer: NodeId): boolean;
@@ -50,8 +52,8 @@ export interface DiskGuardHost {
 const AMPLE_BYTES = 2 ** 30;
 /** Writes in flight may take this share of the reserve, so that the measured space does cross the reserve. */
 const OVERDRAFT_SHARE = 1 / 4;
-/** A mass expiry slows down when its next flush would reach the reserve and take this share of the free space. */
-const EXPIRY_SHARE = 1 / 4;
+/** Deletes slow down when the next flush would reach the reserve and take this share of the free space. */
+const UNWRITTEN_SHARE = 1 / 4;
 /** A write is stored in the WAL and in a table. */
 const COPIES = 2;
 /** A report counts for so many heartbeat rounds. */
@@ -83,20 +85,23 @@ export class DiskGuard {
     );
   }
 
-  /** Rule 6. Expiry needs no round trip to a client, so it can outrun even the flushes. */
-  shouldPaceExpiry(group: GroupId): boolean {
+  /** Rule 6. Deletes can outrun even the flushes. If a flush waits for space, they pass, because they may cancel its values. */
+  shouldPaceDeletes(group: GroupId): boolean {
     const { space, flusher, replicas } = this.#host;
     if (space === undefined) return false;
     if (replicas.get(group)?.members.some((node) => this.#isBacklogged(node)) === true) return true;
     const { freeBytes, reserveBytes } = space;
-    return flusher.unwrittenBytes > Math.max(freeBytes - reserveBytes, EXPIRY_SHARE * freeBytes);
+    const isCrowded = flusher.unwrittenBytes > Math.max(freeBytes - reserveBytes, UNWRITTEN_SHARE * freeBytes);
+    if (!isCrowded || this.#host.isDiskFull?.() === true) return false;
+    this.#flush();
+    return true;
   }
 
   submit(replica: GroupReplica, request: GroupRequest, waiter: Waiter): void {
     const isWatched = !this.#isAmple || this.isLow || this.#reports.size > 0;
     if (!isWatched || this.#host.space === undefined || request.type !== 'execute' || request.group === METADATA_GROUP)
       return replica.submit(request, waiter);
-    if (replica.members.some((node) => this.#isBacklogged(node)) && onlyDeletes(request.commands))
+    if (onlyDeletes(request.commands) && this.shouldPaceDeletes(request.group))
       return waiter.reply(
         refusal('busy', `group ${request.group} is reclaiming the disk space of earlier deletes; retry later`),
       );

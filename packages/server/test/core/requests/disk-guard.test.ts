@@ -109,13 +109,14 @@ it('delays deletes, but no renewal, while the tombstones of any member wait for 
 });
 
 it('slows a mass expiry to one tick a second while its tombstones crowd the reserve', () => {
-  const { guard, space, flusher } = rig([1, 2, 3]);
+  const { guard, space, flusher, outcome } = rig([1, 2, 3]);
   const overdue = { dueInMs: () => 0 } as unknown as StateMachine;
   const nextTickMs = (): number =>
-    tickInMs(overdue, { logMs: 0, leaseMs: 0 }, { elapsedMs: 100, outageMs: 0 }, () => guard.shouldPaceExpiry(1));
+    tickInMs(overdue, { logMs: 0, leaseMs: 0 }, { elapsedMs: 100, outageMs: 0 }, () => guard.shouldPaceDeletes(1));
   expect(nextTickMs()).toBe(0);
   flusher.unwrittenBytes = space.freeBytes / 2;
   expect(nextTickMs()).toBe(900);
+  expect(outcome(remove)).toBe('busy');
   flusher.unwrittenBytes = 0;
   space.isBacklogged = true;
   expect(nextTickMs()).toBe(900);
