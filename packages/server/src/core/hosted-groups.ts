@@ -177,6 +177,7 @@ export class HostedGroups {
       layout,
       flusher: this.#flusher,
       isDiskFull: () => ports.logStorage.isFull,
+      missedForMs: (peer) => heartbeats.missedForMs(peer),
       isAvailable: (node) => liveness.isAvailable(node),
     });
     this.exports = new Exports(

@@ -43,6 +43,8 @@ export interface DiskGuardHost {
   /** Whether a write is waiting for disk space. */
   isDiskFull?(): boolean;
   isAlive(peer: NodeId): boolean;
+  /** For how long the peer has been suspected; 0 while it is not. */
+  missedForMs(peer: NodeId): number;
   /** Whether the peer could take over as leader. A node that is low on space says that it could not. */
   isAvailable(peer: NodeId): boolean;
   send(to: NodeId, report: SpaceReport): void;
@@ -58,6 +60,8 @@ const UNWRITTEN_SHARE = 1 / 4;
 const COPIES = 2;
 /** A report counts for so many heartbeat rounds. */
 const REPORT_ROUNDS = 10;
+/** Clients do not retry a refusal, so a member that is suspected only this briefly delays writes instead. */
+const BRIEF_SUSPICION_MS = 2000;
 
 export class DiskGuard {
   readonly #host: DiskGuardHost;
@@ -172,7 +176,7 @@ export class DiskGuard {
     const canGoOn =
       this.isLow && clusterVersionOf(this.#host.layout()) < 3
         ? this.shouldHandOver(replica)
-        : isMajority(members, (node) => this.#isUp(node) && !this.#isLow(node));
+        : isMajority(members, (node) => this.#host.missedForMs(node) < BRIEF_SUSPICION_MS && !this.#isLow(node));
     return canGoOn ? [] : members.filter((node) => this.#isLow(node));
   }
 

@@ -35,7 +35,7 @@ function rig(low: readonly number[], down: readonly number[] = [], clusterVersio
   const proposed: Waiter[] = [];
   const reports: unknown[] = [];
   const served = { node: 1, ballot: 1, revision: 1 };
-  const group = { isRepeat: false, confirmation: { type: 'revision', served } as GroupReply };
+  const group = { isRepeat: false, downForMs: 60_000, confirmation: { type: 'revision', served } as GroupReply };
   const replica = {
     members: [1, 2, 3],
     protocol: { traits: { leader: 'one' } },
@@ -51,6 +51,7 @@ function rig(low: readonly number[], down: readonly number[] = [], clusterVersio
     flusher,
     layout: () => ({ ...layoutOf(3), clusterVersion }),
     isAlive: (node) => !down.includes(node),
+    missedForMs: (node) => (down.includes(node) ? group.downForMs : 0),
     isAvailable: (node) => ![...down, ...low, ...behind].includes(node),
     send: (_, report) => reports.push(report),
   });
@@ -83,6 +84,12 @@ it.each([
 
 it('lets a writer wait while the majority that has space is still catching up', () => {
   expect(rig([1], [], 3, [2]).outcome(put)).toBe('busy');
+});
+
+it.each([1, 2])('lets a writer wait while n%i is low and the third member is suspected only briefly', (low) => {
+  const { group, outcome } = rig([low], [3]);
+  group.downForMs = 500;
+  expect(outcome(put)).toBe('busy');
 });
 
 it('delays a writer that would outrun the measurement, until its writes have completed', () => {
