@@ -217,7 +217,7 @@ export class Network {
 
   /**
    * A frame between nodes; `receive` is asked when it arrives, and gives undefined when nobody is there. What it gives calls
-   * `taken` once the receiver, which may stand still, has taken the frame in. `onProgress` is called while a limited link transmits it.
+   * `taken` once the receiver, which may be paused, has taken the frame in. `onProgress` is called while a limited link transmits it.
    */
   send(
     from: ProcessId,
