@@ -62,7 +62,7 @@ export async function* exportGroup(
         const silent = new KvorumError('unavailable', `group ${group}: no data received for ${timeoutMs} ms`);
         const onTimeout = (): void => {
           const leftMs = (stream.advancedMs?.() ?? -Infinity) + timeoutMs - clock.monotonicMs();
-          if (leftMs > 0) cancelTimer = clock.setTimer(leftMs, onTimeout);
+          if (leftMs > 0) cancelTimer = clock.setTimer(Math.ceil(leftMs), onTimeout);
           else add(silent);
         };
         let cancelTimer = clock.setTimer(timeoutMs, onTimeout);

@@ -72,7 +72,7 @@ export class SessionOpener {
     const { link } = target;
     const onTimeout = (): void => {
       const leftMs = link.advancedMs(pending) + link.patienceMs - clock.monotonicMs();
-      if (leftMs > 0) return void (cancelTimer = clock.setTimer(leftMs, onTimeout));
+      if (leftMs > 0) return void (cancelTimer = clock.setTimer(Math.ceil(leftMs), onTimeout));
       pending.cancel();
       settle({ type: 'lost', sent: true, reason: `${formatAddress(link.address)}: timed out` });
     };
