@@ -122,6 +122,7 @@ describe('of another cluster', () => {
     await forming.server(0).logged(/1 of 3/);
     await forming.server(0).end('SIGTERM');
     const again = bench.start(...(forming.commands[0] ?? []), '-s', formatAddress(other.address(0)));
+    await again.address();
     const line = await until('word on it', 4000, () => again.lines.find(({ level }) => level !== 'info'));
     expect(line.message).toMatch(/-s|belongs to cluster|--data-dir/);
   });
