@@ -83,6 +83,7 @@ export const chaosElastic: Scenario = {
         else if (strikes.length > 0) inflict(run, random.pick(strikes), victim, mover);
       }
       world.runFor(random.int(200, 2000));
+      if (!world.sound.includes(0)) redirectStrays(run);
       if (random.chance(0.8)) endSomeFaults(run);
       world.runFor(random.int(0, 1500));
       if (random.chance(0.15) && !hasLoss(run, victim)) random.pick([cutOneLink, leaveAndReturn, leaveAndReturn])(run);
@@ -115,7 +116,8 @@ export function randomChange(run: Run, factors: readonly number[]): RoutineChang
 function lostNodes({ world, roster }: Run): NodeId[] {
   const sound = world.sound.map((process) => roster.idOf(process));
   // A spare that has just been added does not know its id yet.
-  const running = world.sound.map((process) => world.node(process)?.status()['instance']);
+  const intact = world.up.filter((process) => !world.disk(process).damaged);
+  const running = intact.map((process) => world.node(process)?.status()['instance']);
   return roster.layout.nodes
     .filter(({ id, instance }) => !sound.includes(id) && !running.includes(instance))
     .map(({ id }) => id);
@@ -162,18 +164,23 @@ function restartStale(run: Run, victim: ProcessId): void {
   awaitLearnt(run, victim);
 }
 
+/** A server whose -s node was lost before it ever answered knows no member, until the operator names another one. */
+function redirectStrays({ world, roster }: Run): void {
+  const member = roster.members.find((each) => world.up.includes(each));
+  if (member === undefined) return;
+  for (const process of world.up.filter((up) => world.node(up)?.clusterId === '')) {
+    world.wipe(process, member);
+    world.start(process);
+  }
+}
+
 /** Lets the cluster heal itself where it has enough nodes, then does the rest as an operator would. */
 function restore(run: Run): void {
   const { world, roster } = run;
   for (const process of world.up) if (world.disk(process).damaged) world.retire(process);
   // Duplicates of the operator's requests may still arrive, and so may reports of a full disk, which count for a while.
   world.runFor(REPETITION_US[1] / 1000 + FULL_DISK_REPORT_MS);
-  // A server whose -s node was lost before it ever answered knows no member, until the operator names another one.
-  for (const process of world.up.filter((up) => world.node(up)?.clusterId === '')) {
-    const member = roster.members.find((each) => world.up.includes(each));
-    world.wipe(process, member);
-    world.start(process);
-  }
+  redirectStrays(run);
   const lost = lostNodes(run);
   const staying = (): number => roster.layout.nodes.filter(({ id, leaving }) => !leaving && !lost.includes(id)).length;
   const { groups, goal } = roster.layout;
@@ -188,7 +195,12 @@ function restore(run: Run): void {
   }
   begin(run, { type: 'cancel' });
   const outside = world.up.filter((process) => roster.isOutside(process));
+  // Otherwise the cluster could take a returned node back during the final checks.
+  const returned = outside.filter(
+    (process) => roster.idOf(process) !== 0 && world.node(process)?.status()['state'] === 'spare',
+  );
   if (staying() < REPLICATION) begin(run, add(run, outside));
+  else if (world.options.zones !== undefined && returned.length > 0) begin(run, add(run, returned));
   begin(run, { type: 'replication', factor: REPLICATION });
   if (lost.length > 0) begin(run, { type: 'drain', nodes: lost });
   begin(run, { type: 'rebalance' });
