@@ -137,10 +137,11 @@ async function startServer(flags: ServerFlags, logger: ThrottledLogger): Promise
     logger,
     ...settings,
   });
-  watchDirectory(directory.path, settings.timings.directoryWatchMs, (error) => {
+  const onGone = (error: Error): void => {
     running.storageFailure = error.message;
     fail(describeFailure(error, flags));
-  });
+  };
+  watchDirectory(directory.path, settings.timings.directoryWatchMs, onGone, () => storages.isErasing);
   // The node checks this too, but by then the port is open.
   if (security === undefined) checkMayRunOpen(storages.records);
   const processMetrics = watchProcess(metrics, systemClock, settings.timings, directory.path);
@@ -162,6 +163,7 @@ async function startServer(flags: ServerFlags, logger: ThrottledLogger): Promise
       stateStorage: storages.state,
       nodeRecords: storages.records,
       disposal: fileDisposal(directory.path, storages, logger, onStorageFailure),
+      rebuildStorage: storages.rebuild,
       metrics,
     },
     {

@@ -82,6 +82,8 @@ function peerPart(message: Exclude<PeerMessage, { type: 'commits' }>, { from, to
       return part('layout', NO_GROUP, 'a spare is waiting');
     case 'disk-full':
     case 'disk-space':
+    case 'size-request':
+    case 'size-reply':
       return part('layout', NO_GROUP, 'disk full');
     case 'silence-request':
       return part('heartbeat', NO_GROUP, 'silence request');

@@ -8,6 +8,7 @@ import type { ControlMessage } from './peer-protocol.ts';
 import type { ProtocolTable } from './replication/replication-protocol.ts';
 import type { StateMachineFactory } from './state/state-machine.ts';
 import type { Disposal } from './storage/disposal.ts';
+import type { RebuildStorage } from './storage/rebuild-storage.ts';
 import type { AppliedStateStorage, ReplicatedLogStorage } from './storage/storage-ports.ts';
 
 export interface HostPorts {
@@ -19,6 +20,8 @@ export interface HostPorts {
   readonly stateStorage: AppliedStateStorage;
   /** Without it, a removed node keeps the data that it would set aside. @internal */
   readonly disposal?: Disposal;
+  /** Without it, a node with a full disk waits for space. @internal */
+  readonly rebuildStorage?: RebuildStorage;
 }
 
 export interface HostOptions {
@@ -62,4 +65,6 @@ export interface HostOptions {
   readonly onOtherLog: (group: GroupId, leader: NodeId) => void;
   /** A peer has seen `count` WAL writes of this node, more than its disk holds: the data directory is stale. */
   readonly onForgotten: (witness: NodeId, count: number) => void;
+  /** The disk is full, and the replicas may be erased and fetched again. @internal */
+  readonly onRebuild?: () => void;
 }

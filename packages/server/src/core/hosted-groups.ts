@@ -12,6 +12,7 @@ import { answersByGroup, Heartbeats } from './membership/heartbeats.ts';
 import { LayoutManager } from './membership/layout-manager.ts';
 import { LeaderBalancer } from './membership/leader-balancer.ts';
 import { LearnerGroups } from './membership/learner-groups.ts';
+import { RebuildGuard } from './membership/rebuild-guard.ts';
 import { reconcile } from './membership/reconcile.ts';
 import { isLayoutChange } from './membership/replicated-layout.ts';
 import { NodeFitness } from './node-fitness.ts';
@@ -35,7 +36,7 @@ import { Router } from './requests/router.ts';
 import { fitToVolume } from './storage/fit-to-volume.ts';
 import { WatchHub } from './watch/watch-hub.ts';
 
-/** Each incarnation numbers its snapshot transfers within its own range of this size. */
+/** Each incarnation numbers its snapshot transfers and its disk shortages within its own range of this size. */
 const TRANSFERS_PER_INCARNATION = 2 ** 20;
 
 export class HostedGroups {
@@ -57,6 +58,7 @@ export class HostedGroups {
   readonly #receiver: SnapshotReceiver;
   readonly #flusher: Flusher;
   readonly #diskGuard: DiskGuard;
+  readonly #rebuildGuard: RebuildGuard;
   readonly #dispatcher: PeerDispatcher;
   readonly #set: ReplicaSet;
   readonly #learning: LearnerGroups;
@@ -180,6 +182,16 @@ export class HostedGroups {
       missedForMs: (peer) => heartbeats.missedForMs(peer),
       isAvailable: (node) => liveness.isAvailable(node),
     });
+    const rebuildHost = {
+      ...peers,
+      self,
+      replicas,
+      layout,
+      isAvailable: (node: NodeId) => liveness.isAvailable(node),
+      isLearner: () => !this.#learning.isEmpty,
+      rebuild: () => options.onRebuild?.(),
+    };
+    this.#rebuildGuard = new RebuildGuard(ports, rebuildHost, firstTransfer);
     this.exports = new Exports(
       stateStorage,
       clock,
@@ -211,6 +223,7 @@ export class HostedGroups {
       layouts: this.#layouts,
       router: this.router,
       diskGuard: this.#diskGuard,
+      rebuildGuard: this.#rebuildGuard,
       sender: this.#sender,
       receiver: this.#receiver,
       send,
@@ -298,6 +311,7 @@ export class HostedGroups {
     this.#dispatcher.stop();
     this.#heartbeats.stop();
     this.#flusher.stop();
+    this.#rebuildGuard.stop();
     this.#sender.close();
     this.#receiver.close();
     this.exports.close();
@@ -430,6 +444,7 @@ export class HostedGroups {
     const stalled = this.#loop.onHeartbeatRound();
     this.#isDiskStalled = stalled || this.#ports.logStorage.isFull;
     this.#diskGuard.onHeartbeatRound();
+    this.#rebuildGuard.onHeartbeatRound();
     this.#eventLog.onHeartbeatRound(this.#loop.hungCommitMs);
     this.#liveness.onRound(
       replies,

@@ -384,6 +384,7 @@ export class NodeCore {
       onDelayed: () => this.#gateway.reportDelay(),
       onAlone: () => this.#joiner.startIfIdle(),
       onForgotten: (witness, count) => this.#recovery.onStaleData(groups, witness, count),
+      onRebuild: () => this.#recovery.rebuild(groups),
       onLearnt: (done) => this.#recovery.onCaughtUp(groups, done),
       onOtherLog: (group, leader) => this.#recovery.onLogDivergence(groups, group, leader),
     });

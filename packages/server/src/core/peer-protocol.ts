@@ -57,6 +57,14 @@ export type PeerMessage =
       readonly isBacklogged: boolean;
       readonly spareBytes: number;
     }
+  /** From a node with a full disk: how large are the groups? Both need cluster version 3. See rebuild-guard.ts. */
+  | { readonly type: 'size-request'; readonly shortage: number }
+  | {
+      readonly type: 'size-reply';
+      readonly shortage: number;
+      readonly epoch: number;
+      readonly groups: readonly { readonly group: GroupId; readonly bytes: number }[];
+    }
   /** Are you there? To every peer, each round. */
   | { readonly type: 'heartbeat-request'; readonly round: number }
   /**
@@ -155,6 +163,8 @@ const kinds = [
   'silence-request',
   'silence-reply',
   'disk-space',
+  'size-request',
+  'size-reply',
 ] as const;
 
 /** How often a node can be started, far beyond any that is. */
@@ -204,6 +214,13 @@ export function writePeerMessage(writer: Writer, message: PeerMessage): void {
       return;
     case 'disk-space':
       writer.bool(message.isLow).bool(message.isBacklogged).uint(message.spareBytes);
+      return;
+    case 'size-request':
+      writer.uint(message.shortage);
+      return;
+    case 'size-reply':
+      writer.uint(message.shortage).uint(message.epoch);
+      writer.list(message.groups, (w, { group, bytes }) => w.uint(group).uint(bytes));
       return;
     case 'spare':
       writeAddress(writer.text(message.spare.instance), message.spare.address);
@@ -288,6 +305,15 @@ function readPeerMessage(reader: Reader, before: readonly GroupHeartbeat[]): Pee
       return { type };
     case 'disk-space':
       return { type, isLow: reader.bool(), isBacklogged: reader.bool(), spareBytes: reader.uint() };
+    case 'size-request':
+      return { type, shortage: reader.uint() };
+    case 'size-reply':
+      return {
+        type,
+        shortage: reader.uint(),
+        epoch: reader.uint(),
+        groups: reader.list(PARTITIONS_MAX + 1, (r) => ({ group: r.uint(), bytes: r.uint() })),
+      };
     case 'spare':
       return { type, spare: { instance: reader.text(64), address: readAddress(reader), ...readZone(reader) } };
     case 'silence-request':

@@ -41,6 +41,13 @@ const message: fc.Arbitrary<PeerMessage> = fc.oneof(
   fc.record({ type: type('snapshot-retain'), group, index: uint }),
   fc.record({ type: type('disk-full') }),
   fc.record({ type: type('disk-space'), isLow: fc.boolean(), isBacklogged: fc.boolean(), spareBytes: fc.nat() }),
+  fc.record({ type: type('size-request'), shortage: uint }),
+  fc.record({
+    type: type('size-reply'),
+    shortage: uint,
+    epoch: uint,
+    groups: fc.array(fc.record({ group, bytes: uint })),
+  }),
   fc.record({ type: type('silence-request'), nodes: fc.array(uint) }),
   fc.record({ type: type('silence-reply'), silences: fc.array(fc.record({ node: uint, ms: uint })) }),
   fc.record({

@@ -8,7 +8,7 @@ import { appendFile, stat, truncate } from 'node:fs/promises';
 import path from 'node:path';
 import { Serial } from './lsm-tree/serial.ts';
 
-/** What a start writes: the lock file and a journal of the node records. A running node never gives this part up. */
+/** What a start writes: the lock file and a journal of the node records. A running node gives this part up only to erase its replicas. */
 export const START_BYTES = 256 * 1024;
 const PIECE_BYTES = 1024 * 1024;
 
@@ -43,10 +43,10 @@ export class Ballast {
   }
 
   /** Returns whether that freed any space. */
-  async release(): Promise<boolean> {
-    if (this.#bytes <= START_BYTES) return false;
-    await this.#change(() => truncate(this.#file, START_BYTES));
-    return this.#bytes <= START_BYTES;
+  async release(keptBytes = START_BYTES): Promise<boolean> {
+    if (this.#bytes <= keptBytes) return false;
+    await this.#change(() => truncate(this.#file, keptBytes));
+    return this.#bytes <= keptBytes;
   }
 
   #change(change: () => Promise<void>): Promise<void> {

@@ -29,6 +29,7 @@ export class CommitQueue {
   #waiting: Write[] = [];
   /** Also after a failure: nothing is written any more then. */
   #isBusy = false;
+  #isAbandoned = false;
   #work: Promise<void> = Promise.resolve();
 
   constructor(tree: Tree, room: DiskRoom, onFailure: (error: Error) => void, hooks?: CommitHooks) {
@@ -54,6 +55,11 @@ export class CommitQueue {
     this.#work = this.#writeAll();
   }
 
+  /** From now on commits complete without being written, also one that waits for space. */
+  abandon(): void {
+    this.#isAbandoned = true;
+  }
+
   /** Closes the tree once everything that was asked for is written. */
   async close(): Promise<void> {
     await this.#work;
@@ -68,11 +74,11 @@ export class CommitQueue {
       const inOrder = writes[0]?.inOrder;
       try {
         if (this.#hooks !== undefined) await this.#hooks.before();
-        await this.#room.write(() =>
-          inOrder === undefined
-            ? this.#tree.commit(writes.flatMap(({ records }) => records))
-            : this.#tree.commitInOrder(inOrder),
-        );
+        await this.#room.write(async () => {
+          if (this.#isAbandoned) return;
+          if (inOrder === undefined) await this.#tree.commit(writes.flatMap(({ records }) => records));
+          else await this.#tree.commitInOrder(inOrder);
+        });
       } catch (error) {
         this.#onFailure(error as Error);
         return;

@@ -76,10 +76,9 @@ export interface OwnState extends AppliedStateStorage {
 /** Rejects with CorruptRecord or UnknownFormat. */
 export async function openState(directory: string, options: DatabaseOptions): Promise<OwnState & StateUpkeep> {
   const generations: Generations = new Map();
-  const database = await openDatabase(path.join(directory, 'state'), options, (record) =>
-    isOfFormerGeneration(record, generations),
-  );
-  return new TreeStateStorage(database, generations);
+  const open = (): Promise<Database> =>
+    openDatabase(path.join(directory, 'state'), options, (record) => isOfFormerGeneration(record, generations));
+  return new TreeStateStorage(await open(), generations, open);
 }
 
 /** What the watch of the disk needs of the state. */
@@ -89,6 +88,12 @@ export interface StateUpkeep {
   readonly isBacklogged: boolean;
   /** Drops garbage if the volume is filling up. */
   relieve(): Promise<void>;
+  /** The live data of each group, from a sample. Rejects with CorruptRecord. */
+  estimateSizes(): Promise<ReadonlyMap<GroupId, number>>;
+  /** Closes the tree. Until `reopen`, commits complete without being written, also one that waits for space. */
+  abandon(): Promise<void>;
+  /** Begins an empty tree, once the files of the abandoned one are removed. May reject with NoRoom. */
+  reopen(): Promise<void>;
 }
 
 /** A tree with its writer and its background work. */
@@ -256,19 +261,15 @@ type Generations = Map<GroupId, Generation>;
 const first: Generation = { current: 0, latest: 0 };
 
 class TreeStateStorage implements OwnState, StateUpkeep {
-  readonly #tree: LsmTree;
-  readonly #commits: CommitQueue;
-  readonly #reclaimer: Reclaimer;
+  #database: Database;
   readonly #generations: Generations;
-  readonly close: () => Promise<void>;
+  readonly #open: () => Promise<Database>;
 
-  constructor({ tree, commits, reclaimer, close }: Database, generations: Generations) {
-    this.close = close;
-    this.#reclaimer = reclaimer;
-    this.#tree = tree;
-    this.#commits = commits;
+  constructor(database: Database, generations: Generations, open: () => Promise<Database>) {
+    this.#database = database;
     this.#generations = generations;
-    const snapshot = tree.snapshot(keysWith(Uint8Array.of(GENERATION)), false);
+    this.#open = open;
+    const snapshot = database.tree.snapshot(keysWith(Uint8Array.of(GENERATION)), false);
     for (const { key, value = empty } of snapshot.next(Infinity)) {
       const group = new Reader(key, 1).uint();
       generations.set(group, readGeneration(value, group));
@@ -277,43 +278,67 @@ class TreeStateStorage implements OwnState, StateUpkeep {
   }
 
   get bytes(): number {
-    return this.#tree.bytes;
+    return this.#database.tree.bytes;
   }
 
   get isCompacting(): boolean {
-    return this.#tree.isCompacting || this.#reclaimer.isWorking;
+    return this.#database.tree.isCompacting || this.#database.reclaimer.isWorking;
   }
 
   get isBacklogged(): boolean {
-    return this.#reclaimer.isBacklogged;
+    return this.#database.reclaimer.isBacklogged;
   }
 
   relieve(): Promise<void> {
-    return this.#reclaimer.relieve();
+    return this.#database.reclaimer.relieve();
+  }
+
+  async estimateSizes(): Promise<ReadonlyMap<GroupId, number>> {
+    const sizes = new Map<GroupId, number>();
+    await this.#database.tree.estimateGarbage(({ bytes, start }, representedBytes) => {
+      if (bytes[start] !== DATA) return;
+      const group = new Reader(bytes, start + 1).uint();
+      sizes.set(group, (sizes.get(group) ?? 0) + representedBytes);
+    });
+    return sizes;
+  }
+
+  abandon(): Promise<void> {
+    this.#database.commits.abandon();
+    return this.close();
+  }
+
+  async reopen(): Promise<void> {
+    this.#generations.clear();
+    this.#database = await this.#open();
+  }
+
+  close(): Promise<void> {
+    return this.#database.close();
   }
 
   get id(): number | undefined {
-    const record = this.#tree.get(idKey);
+    const record = this.#database.tree.get(idKey);
     return record && readSealed(record, 'the ID of the state', ID_FORMAT, (reader) => reader.u32());
   }
 
   setId(id: number, done: () => void): void {
-    this.#commits.add([{ key: idKey, value: seal(ID_FORMAT, (writer) => writer.u32(id)) }], done);
+    this.#database.commits.add([{ key: idKey, value: seal(ID_FORMAT, (writer) => writer.u32(id)) }], done);
   }
 
   purge(): Promise<void> {
-    return this.#tree.compact(0);
+    return this.#database.tree.compact(0);
   }
 
   get(group: GroupId, key: Uint8Array): Uint8Array | undefined {
-    return this.#tree.get(dataKey(group, this.#generation(group).current, key));
+    return this.#database.tree.get(dataKey(group, this.#generation(group).current, key));
   }
 
   snapshot(group: GroupId, range: KeyRange = allKeys, reverse = false): StateSnapshot {
     const prefix = dataKey(group, this.#generation(group).current, empty);
     const start = dataKey(group, this.#generation(group).current, range.start);
     const end = range.end && dataKey(group, this.#generation(group).current, range.end);
-    const snapshot = this.#tree.snapshot({ start, end: end ?? keysWith(prefix).end }, reverse);
+    const snapshot = this.#database.tree.snapshot({ start, end: end ?? keysWith(prefix).end }, reverse);
     return {
       next: (maxBytes, budget) =>
         snapshot.next(maxBytes, budget).map(({ key, value }) => ({ key: key.subarray(prefix.length), value })),
@@ -325,7 +350,7 @@ class TreeStateStorage implements OwnState, StateUpkeep {
     const parts = mutations
       .map(({ group, records }) => ({ prefix: dataKey(group, this.#generation(group).current, empty), records }))
       .sort((a, b) => compareKey(a.prefix, b.prefix));
-    this.#commits.addInOrder({ [Symbol.iterator]: () => withPrefixes(parts, this.#reclaimer) }, done);
+    this.#database.commits.addInOrder({ [Symbol.iterator]: () => withPrefixes(parts, this.#database.reclaimer) }, done);
   }
 
   install(group: GroupId): StateInstall {
@@ -338,18 +363,18 @@ class TreeStateStorage implements OwnState, StateUpkeep {
     // Compaction drops the records of an aborted install, so from then on it writes nothing and never takes effect.
     return {
       add: (records, done) => {
-        if (phase === 'aborted') return this.#commits.add([], done);
+        if (phase === 'aborted') return this.#database.commits.add([], done);
         this.#generations.set(group, begun);
         const own = records.map(({ key, value }) => ({ key: new Writer().raw(prefix).raw(key).finish(), value }));
-        this.#commits.add([mark(begun), ...own], done);
+        this.#database.commits.add([mark(begun), ...own], done);
       },
       finish: (done) => {
-        if (phase === 'aborted') return this.#commits.add([], done);
+        if (phase === 'aborted') return this.#database.commits.add([], done);
         phase = 'finishing';
         const finished = { current: generation, latest: generation };
-        this.#commits.add([mark(finished)], () => {
+        this.#database.commits.add([mark(finished)], () => {
           this.#generations.set(group, finished);
-          this.#reclaimer.onObsolete();
+          this.#database.reclaimer.onObsolete();
           done();
         });
       },
@@ -357,7 +382,7 @@ class TreeStateStorage implements OwnState, StateUpkeep {
         if (phase !== 'open') return;
         phase = 'aborted';
         if (this.#generation(group) === begun) this.#generations.set(group, { ...begun, isInstalling: false });
-        this.#reclaimer.onObsolete();
+        this.#database.reclaimer.onObsolete();
       },
     };
   }

@@ -16,18 +16,19 @@ const GONE_CODES = ['ENOENT', 'ENOTDIR', 'ESTALE'];
 /** Each part has one of these files at all times, and appends to it. */
 const APPENDED_NAME = /^(?:segment|journal)-/;
 
-/** To be called once the storage is open. Calls `onGone` at most once. */
+/** To be called once the storage is open. Calls `onGone` at most once. `isErasing`: the server itself is emptying the parts. */
 export function watchDirectory(
   directory: string,
   intervalMs: number,
   onGone: (error: DirectoryUnusable) => void,
+  isErasing = (): boolean => false,
 ): void {
   const parts = DATA_PARTS.map((name) => path.join(directory, name));
   const inodes = parts.map((part) => statSync(part, { bigint: true }).ino);
   const check = async (): Promise<void> => {
     for (const [at, part] of parts.entries()) {
-      const fate = await fateOf(part, inodes[at]);
-      if (fate === undefined) continue;
+      const fate = isErasing() ? undefined : await fateOf(part, inodes[at]);
+      if (fate === undefined || isErasing()) continue;
       return onGone(
         new DirectoryUnusable(
           `the data directory is gone: ${part} was ${fate} while the server ran, so the server stops. If the directory was moved or ` +

@@ -95,6 +95,14 @@ export class DiskWatch implements DiskSpace {
     return this.log.headroomBytes < Math.min(TIGHT.reserves * this.log.reserveBytes, TIGHT.bytes);
   }
 
+  /** How much state the fullest volume could hold without the present state and WAL. Under a quota, `df` overstates the free space. */
+  capacityBytes(walBytes: number): number {
+    const volume = this.#tightest;
+    const { freeBytes, reserveBytes } = volume;
+    const ownBytes = volume.dataBytes() + (volume === this.log ? walBytes : 0);
+    return Math.max(0, ownBytes + Math.min(freeBytes, reserveBytes) - (1 + RESUME_SHARE) * reserveBytes);
+  }
+
   get #tightest(): Volume {
     return this.log.headroomBytes < this.state.headroomBytes ? this.log : this.state;
   }
@@ -104,9 +112,9 @@ export class DiskWatch implements DiskSpace {
   }
 
   /** Returns whether that freed any space. */
-  releaseBallast(): Promise<boolean> {
+  releaseBallast(keptBytes?: number): Promise<boolean> {
     this.#growsFromMs = this.#options.clock.monotonicMs() + BALLAST_PAUSE_MS;
-    return this.#ballast.release();
+    return this.#ballast.release(keptBytes);
   }
 
   /** Calls `onMeasured` after each periodic measurement. */

@@ -32,7 +32,7 @@ interface Commit {
 
 export class LogStorage implements ReplicatedLogStorage {
   readonly space: DiskWatch | undefined;
-  readonly #log: WriteAheadLog;
+  #log: WriteAheadLog;
   readonly #registers: RegisterStorage;
   readonly #room: DiskRoom;
   readonly #note: () => void;
@@ -46,6 +46,7 @@ export class LogStorage implements ReplicatedLogStorage {
   readonly #full: Gauge;
   readonly #commits: Commit[] = [];
   #isShrinking = false;
+  #isAbandoned = false;
   /** Settles when there is nothing left to write. */
   #work: Promise<void> = Promise.resolve();
   /** Undefined while nothing is to be noted. */
@@ -109,13 +110,26 @@ export class LogStorage implements ReplicatedLogStorage {
 
   /** Gives back some of the WAL's unused space, unless that needs more than there is. */
   shrink(): void {
-    if (this.#isShrinking) return;
+    if (this.#isShrinking || this.#isAbandoned) return;
     this.#isShrinking = true;
     const shrink = (): Promise<void> =>
       this.#log.shrink().catch((error: unknown) => {
         if (!(error instanceof NoRoom)) throw error;
       });
     this.#enqueue(shrink, () => (this.#isShrinking = false), false);
+  }
+
+  /** Until `resume`, commits complete without being written, also one that waits for space. Resolves when none is in flight. */
+  abandon(): Promise<void> {
+    this.#isAbandoned = true;
+    this.#cancelNote?.();
+    this.#cancelNote = undefined;
+    return this.#work;
+  }
+
+  resume(log: WriteAheadLog): void {
+    this.#log = log;
+    this.#isAbandoned = false;
   }
 
   #enqueue(write: Commit['write'], done: () => void, isTimed = true): void {
@@ -126,6 +140,7 @@ export class LogStorage implements ReplicatedLogStorage {
   /** What was asked for is written before. */
   async close(): Promise<void> {
     await this.#work;
+    if (this.#isAbandoned) return;
     this.#cancelNote?.();
     this.#note();
     await this.#log.close();
@@ -152,7 +167,8 @@ export class LogStorage implements ReplicatedLogStorage {
     const ofRegisters = writes.filter(({ records }) => records !== undefined);
     if (ofRegisters.length > 0) await new Promise<void>((done) => this.#registers.commit(ofRegisters, done));
     if (ofLogs.length === 0) return;
-    const bytes = await this.#room.write(() => this.#log.commit(ofLogs));
+    const bytes = await this.#room.write(() => (this.#isAbandoned ? Promise.resolve(0) : this.#log.commit(ofLogs)));
+    if (this.#isAbandoned) return;
     this.space?.log.charge(bytes);
     this.#commitBytes.observe(bytes);
     this.#cancelNote ??= this.#clock.setTimer(this.#noteMs, () => {

@@ -6,10 +6,12 @@ import path from 'node:path';
 import type { Limits, Reader } from '@kvorum/common';
 import type { AppliedStateStorage, NodeRecord, NodeRecords, ReplicatedLogStorage } from '../../core/index.ts';
 import { CorruptRecord, readSealed, seal } from '../../core/index.ts';
+import type { RebuildStorage } from '../../core/storage/rebuild-storage.ts';
 import { isEmptyDirectory } from './data-parts.ts';
 import type { DatabaseOptions, OwnState } from './databases.ts';
 import { DiskWatch } from './disk-watch.ts';
 import { openRecords, openState } from './databases.ts';
+import { ERASED_LOG, removeReplicaFiles } from './erasure.ts';
 import { refuseOtherFormats } from './format-file.ts';
 import type { StorageOptions } from './log-storage.ts';
 import { LogStorage } from './log-storage.ts';
@@ -22,6 +24,9 @@ export interface Storages {
   readonly log: ReplicatedLogStorage;
   readonly state: AppliedStateStorage;
   readonly records: NodeRecords;
+  readonly rebuild: RebuildStorage;
+  /** Whether a rebuild is replacing the files of the WAL and the state. */
+  readonly isErasing: boolean;
   /** Takes down what is only worth looking at when somebody asks. */
   collect(): void;
   /** Removes what deleted replicas have left in the files. Waits for disk space if it needs some, and `close` waits for it. */
@@ -55,11 +60,9 @@ export async function openStorages(
   // All three are read before a tree begins a new journal: a start that is refused leaves them as they were.
   const known = await checkTrees(directory, { ...databaseOptions, readOnly: true });
   const files = openFiles(path.join(directory, 'log'));
-  const writeAheadLog = await WriteAheadLog.open(files, {
-    known,
-    newId: randomInt(1, 2 ** 32),
-    segmentBytes: limits.logSegmentBytes,
-  });
+  const openLog = (expected: KnownLog | undefined): Promise<WriteAheadLog> =>
+    WriteAheadLog.open(files, { known: expected, newId: randomInt(1, 2 ** 32), segmentBytes: limits.logSegmentBytes });
+  let writeAheadLog = await openLog(known);
   const own = await openRecords(directory, databaseOptions);
   const { records, registers } = own;
   const host = { space: disk.state, makeRoom: () => disk.releaseBallast(), ...reclaimReports(directory, options) };
@@ -72,7 +75,10 @@ export async function openStorages(
   const log = new LogStorage(writeAheadLog, registers, room, note, onFailure, options, disk);
   disk.state.dataBytes = () => state.bytes;
   disk.tree = state;
+  /** Defined from `abandonWrites` until the new files are open. Resolves when no write is in flight. */
+  let abandoning: Promise<unknown> | undefined;
   await disk.start(() => {
+    if (abandoning !== undefined) return;
     state.relieve().catch(onFailure);
     if (disk.isLogTight) log.shrink();
   });
@@ -81,10 +87,35 @@ export async function openStorages(
     await room.write(() => state.purge());
     await new Promise<void>((done) => log.purge(done));
   };
+  let erasing = Promise.resolve();
+  const erase = async (written: readonly NodeRecord[]): Promise<void> => {
+    await abandoning;
+    await writeAheadLog.close();
+    await disk.releaseBallast(0);
+    await new Promise<void>((done) => records.write([...written, logRecord(ERASED_LOG)], done));
+    removeReplicaFiles(directory);
+    writeAheadLog = await room.write(() => openLog(undefined));
+    await room.write(() => state.reopen());
+    await claimState(directory, records, state);
+    await new Promise<void>(note);
+    log.resume(writeAheadLog);
+    abandoning = undefined;
+  };
   return {
     log,
     state,
     records,
+    rebuild: {
+      get capacityBytes() {
+        return disk.capacityBytes(writeAheadLog.retainedBytes);
+      },
+      estimateSizes: (done) => void state.estimateSizes().then(done, onFailure),
+      abandonWrites: () => void (abandoning = Promise.all([log.abandon(), state.abandon()])),
+      erase: (written, done) => void (erasing = erase(written)).then(done, onFailure),
+    },
+    get isErasing() {
+      return abandoning !== undefined;
+    },
     collect: () => {
       log.collect();
       disk.collect();
@@ -92,10 +123,10 @@ export async function openStorages(
     purge: () => (purging = purge()),
     close: async () => {
       // An operator stops a removed node at once, and may never start it again.
-      await Promise.allSettled([purging]);
+      await Promise.allSettled([purging, erasing]);
       await disk.stop();
       await log.close();
-      await Promise.all([own.close(), state.close()]);
+      await Promise.all([own.close(), abandoning ?? state.close()]);
     },
   };
 }
@@ -111,14 +142,16 @@ function fitFiles(limits: Limits, volumeBytes: number): Limits {
   };
 }
 
-/** Returns what the records know of the log. */
+/** Returns what the records know of the log. Completes an interrupted erasure. */
 async function checkTrees(directory: string, options: DatabaseOptions): Promise<KnownLog | undefined> {
   const own = await openRecords(directory, options);
+  const known = readLogRecord(own.records);
+  const isErased = known?.id === ERASED_LOG.id;
+  if (isErased) removeReplicaFiles(directory);
   const state = await openState(directory, options);
   checkState(directory, own.records, state);
-  const known = readLogRecord(own.records);
   await Promise.all([own.close(), state.close()]);
-  return known;
+  return isErased ? undefined : known;
 }
 
 /** Of the state that belongs to the other data. */

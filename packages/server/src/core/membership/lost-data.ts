@@ -23,6 +23,8 @@ const FORMAT = 1;
 /** An older copy may be so many starts behind the latest data, and so many commits behind what others have told of yet. */
 const STARTS_MAX = 2 ** 14;
 const COMMITS_MAX = 2 ** 30;
+/** More than the commits that can be in flight. */
+const PENDING_COMMITS_MAX = 2 ** 16;
 
 export function readLostData(records: Pick<NodeRecords, 'read'>): LostData {
   const record = records.read(RECORD);
@@ -46,6 +48,14 @@ export function afterLoss(identity: Identity, layout: Layout, heard: number): { 
   return {
     identity: { ...identity, incarnation: identity.incarnation + losses * STARTS_MAX },
     lost: { learning: groups.map(({ id }) => id), commits: heard + COMMITS_MAX },
+  };
+}
+
+/** The same for a member that erases its own latest data. It knows how far it has come, so it skips no incarnations, of which there are few. */
+export function afterErasure(identity: Identity, layout: Layout, commits: number): ReturnType<typeof afterLoss> {
+  return {
+    identity: { ...identity, incarnation: identity.incarnation + 1 },
+    lost: { learning: layout.groups.map(({ id }) => id), commits: commits + PENDING_COMMITS_MAX },
   };
 }
 

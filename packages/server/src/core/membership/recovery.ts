@@ -1,6 +1,6 @@
 /**
- * Recovers a member that has lost durable state, because its data directory is stale or because it replaces another node. The member
- * restarts as a learner, and votes again in each group once it has caught up.
+ * Recovers a member that has lost durable state, because its data directory is stale, its disk was full, or it replaces another node.
+ * The member restarts as a learner, and votes again in each group once it has caught up.
  *
  * State: the groups in which the node is a learner, and the number of WAL writes that it lost. Invariants: a loss is persisted before the
  * replicas reopen; a node that cannot recover safely stops.
@@ -15,6 +15,7 @@ import type { NodeRecord } from '../storage/storage-ports.ts';
 import type { LocalNode } from './local-node.ts';
 import type { LostData } from './lost-data.ts';
 import {
+  afterErasure,
   afterLoss,
   learningUnder,
   lostBefore,
@@ -25,7 +26,7 @@ import {
 } from './lost-data.ts';
 import type { PeerCommits } from './peer-commits.ts';
 
-type RecoveryPorts = Pick<NodePorts, 'nodeRecords' | 'stateStorage' | 'logger'>;
+type RecoveryPorts = Pick<NodePorts, 'nodeRecords' | 'logStorage' | 'stateStorage' | 'rebuildStorage' | 'logger'>;
 
 export interface RecoveryHost {
   readonly local: LocalNode;
@@ -99,6 +100,30 @@ export class Recovery {
           peerCommits.lost = lost.commits;
           this.#host.startMember(layout);
         });
+      });
+    });
+  }
+
+  /** Erases the replicas of a node whose disk is full, and reopens them as learners. rebuild-guard.ts decides when. */
+  rebuild(groups: HostedGroups): void {
+    const { local, loop, peerCommits } = this.#host;
+    const { logStorage, rebuildStorage, logger } = this.#ports;
+    const { layout } = groups;
+    if (rebuildStorage === undefined || whyNoLearner(layout, local.identity.node, this.#protocols) !== undefined)
+      return;
+    logger.warn(
+      'the disk is full of outdated data, and the current data fits: this node erases its replicas and fetches them from the other members',
+      { event: 'disk.rebuild' },
+    );
+    groups.close();
+    const { identity, lost } = afterErasure(local.identity, layout, this.#lost.commits + logStorage.commitCount);
+    local.beginRestart(identity);
+    this.#lost = lost;
+    rebuildStorage.abandonWrites();
+    loop.whenCommitted(() => {
+      rebuildStorage.erase(recordsAfterLoss(identity, lost), () => {
+        peerCommits.lost = lost.commits;
+        this.#host.startMember(layout);
       });
     });
   }

@@ -9,6 +9,7 @@ import { DecodeError, nodeName } from '@kvorum/common';
 import type { HostOptions, HostPorts } from '../host-options.ts';
 import type { Heartbeats } from '../membership/heartbeats.ts';
 import type { LayoutManager } from '../membership/layout-manager.ts';
+import type { RebuildGuard } from '../membership/rebuild-guard.ts';
 import type { CommitCount } from '../membership/peer-commits.ts';
 import type { PeerMessage } from '../peer-protocol.ts';
 import { decodePeerFrame, SNAPSHOT_WINDOW } from '../peer-protocol.ts';
@@ -29,6 +30,7 @@ export interface PeerHandlers {
   readonly layouts: LayoutManager;
   readonly router: Router;
   readonly diskGuard: DiskGuard;
+  readonly rebuildGuard: RebuildGuard;
   readonly sender: SnapshotSender;
   readonly receiver: SnapshotReceiver;
   send(to: NodeId, message: PeerMessage): void;
@@ -129,6 +131,12 @@ export class PeerDispatcher {
         return;
       case 'disk-space':
         this.#handlers.diskGuard.onReport(from, message);
+        return;
+      case 'size-request':
+        this.#handlers.rebuildGuard.onRequest(from, message);
+        return;
+      case 'size-reply':
+        this.#handlers.rebuildGuard.onReply(from, message);
         return;
       case 'spare':
       case 'disk-full':

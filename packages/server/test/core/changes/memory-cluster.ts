@@ -25,12 +25,15 @@ import {
 } from '@kvorum/testing';
 import type { NodeOptions } from '../../../src/core/index.ts';
 import { Node } from '../../../src/core/index.ts';
+import type { RebuildStorage } from '../../../src/core/storage/rebuild-storage.ts';
+import { tombstoneWrite } from '../../../src/core/storage/tombstone.ts';
 
 export const at = (port: number): Address => ({ host: 'h', port });
 
 export const NODE_CERTIFICATE: Credential = { type: 'node', mayClaim: (host) => host === 'h' };
 
 export const DEAD_AFTER_MS = 10_000;
+const PARTITIONS = 3;
 const STEP_MS = 10;
 const WAIT_MS_MAX = 60_000;
 
@@ -49,6 +52,22 @@ export class Server {
   canSetAside = true;
   /** Whether dials get no answer at all while the server is down. */
   isBlackHole = false;
+
+  /** Each group reports 100 bytes of live data, which fit only if a test says so. */
+  readonly rebuildStorage = {
+    capacityBytes: 0,
+    estimateSizes: (done) => done(new Map(this.node.layout?.groups.map(({ id }) => [id, 100]))),
+    abandonWrites: () => undefined,
+    erase: (records, done) => {
+      const groups = Array.from({ length: PARTITIONS + 1 }, (_, group) => group);
+      this.disposed.push('erase');
+      this.isFull = false;
+      for (const group of groups) this.stateStorage.install(group).finish(() => undefined);
+      this.logStorage.commit(groups.map(tombstoneWrite), () => {
+        this.stateStorage.commit([], () => this.nodeRecords.write(records, done));
+      });
+    },
+  } satisfies RebuildStorage;
 
   get node(): Node {
     if (this.running === undefined) throw new Error('the server is down');
@@ -140,6 +159,7 @@ export class MemoryCluster {
           setAside: () => server.canSetAside && server.disposed.push('set aside') > 0,
           purge: () => void server.disposed.push('purge'),
         },
+        rebuildStorage: server.rebuildStorage,
         transport: { ...transport, send, isSecure },
         dialer: { dial: (address, handlers) => this.#dial(server, clock, address, handlers) },
       },
@@ -148,7 +168,7 @@ export class MemoryCluster {
         join: port === 1 ? undefined : at(1),
         clusterSize: 3,
         replication: 3,
-        partitions: 3,
+        partitions: PARTITIONS,
         settings: settingsWith({ timings: { deadAfterMs: DEAD_AFTER_MS } }),
         onRejected: (reason) => {
           throw new Error(`server ${port} was rejected: ${reason}`);

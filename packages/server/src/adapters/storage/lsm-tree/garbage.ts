@@ -23,10 +23,11 @@ const LARGE_BLOCK_BYTES = 64 * 1024;
 /** Its multiples modulo 1 spread evenly, and do not fall in step with a regular pattern of deletes. */
 const GOLDEN_RATIO = (1 + Math.sqrt(5)) / 2;
 
-/** `tables`: the newest first. Checks one record per turn. Rejects with CorruptRecord. */
+/** `tables`: the newest first. Checks one record per turn; `onLive` gets each live one, with the bytes that it represents. Rejects with CorruptRecord. */
 export async function estimateGarbage(
   tables: readonly SortedTable[],
   isObsolete: (record: RecordSpan) => boolean,
+  onLive?: (record: RecordSpan, bytes: number) => void,
 ): Promise<Garbage> {
   const totalBytes = bytesOf(tables);
   let bytes = 0;
@@ -44,6 +45,7 @@ export async function estimateGarbage(
       if (isRemoved) tombstones += bytesPerSample / storedBytes(record);
       if (isRemoved || isObsolete(record) || newer.some((each) => each.find(key, fnv1a(key)) !== undefined))
         bytes += bytesPerSample;
+      else onLive?.(record, bytesPerSample);
       await setImmediate();
     }
   }

@@ -230,11 +230,11 @@ export class LsmTree {
   }
 
   /** Rejects with CorruptRecord. */
-  async estimateGarbage(): Promise<Garbage> {
+  async estimateGarbage(onLive?: (record: RecordSpan, bytes: number) => void): Promise<Garbage> {
     const tables = this.#tables;
     for (const table of tables) table.retain();
     try {
-      const { bytes, tombstones } = await estimateGarbage(this.#all, this.#options.isObsolete);
+      const { bytes, tombstones } = await estimateGarbage(this.#all, this.#options.isObsolete, onLive);
       return { bytes: tables.reduce((sum, { gapBytes }) => sum + gapBytes, bytes), tombstones };
     } finally {
       for (const table of tables) table.release();

@@ -1,0 +1,85 @@
+/** The erasure of a node's replicas, on real files. */
+import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { defaultSettings, MetricsRegistry } from '@kvorum/common';
+import { expect, it, onTestFinished } from 'vitest';
+import { ERASED_LOG } from '../../src/adapters/storage/erasure.ts';
+import type { Storages } from '../../src/adapters/storage/storages.ts';
+import { logRecord, openStorages } from '../../src/adapters/storage/storages.ts';
+import { spansOf } from '../../src/core/index.ts';
+import { b, entries } from '../core/values.ts';
+import { ManualClock } from './manual-clock.ts';
+
+const MARK = { name: 'mark', value: b('erased') };
+
+async function write({ log, state }: Storages, group: number, value: string) {
+  const append = { from: 0, entries: entries(value) };
+  const records = spansOf([{ key: b('key'), value: b(value) }]);
+  await new Promise<void>((done) =>
+    log.commit([{ group, hardState: undefined, compactedIndex: undefined, append }], done),
+  );
+  await new Promise<void>((done) => state.commit([{ group, records }], done));
+}
+
+const groupsIn = ({ log, state }: Storages) =>
+  [1, 2, 3].filter((group) => (log.readLog(group) ?? state.get(group, b('key'))) !== undefined);
+
+async function setUp() {
+  const directory = mkdtempSync(path.join(tmpdir(), 'kvorum-erasure-'));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const events = { onFailure: (error: Error) => expect.fail(error.message), onFull: () => undefined };
+  const open = () =>
+    openStorages(directory, events, { clock: new ManualClock(), metrics: new MetricsRegistry(), ...defaultSettings });
+  const storages = await open();
+  await write(storages, 1, 'v'.repeat(100_000));
+  return { directory, open, storages };
+}
+
+it('estimates the live data of each group', async () => {
+  const { storages } = await setUp();
+  await write(storages, 2, 'v'.repeat(100_000));
+  await new Promise<void>((done) => storages.state.install(1).finish(done));
+  const sizes = await new Promise<ReadonlyMap<number, number>>((done) => storages.rebuild.estimateSizes(done));
+  expect([...sizes.keys()]).toEqual([2]);
+  expect((sizes.get(2) ?? 0) / 100_000).toBeCloseTo(1, 1);
+  await storages.close();
+});
+
+it('drops what came before the erasure, and keeps what follows', async () => {
+  const { open, storages } = await setUp();
+  storages.rebuild.abandonWrites();
+  await write(storages, 2, 'abandoned');
+  await new Promise<void>((done) => storages.rebuild.erase([MARK], done));
+  await write(storages, 3, 'fetched');
+  expect(groupsIn(storages)).toEqual([3]);
+  await storages.close();
+  const reopened = await open();
+  expect([groupsIn(reopened), reopened.records.read('mark')?.length]).toEqual([[3], MARK.value.length]);
+  await reopened.close();
+});
+
+it('keeps the data of a node that stops before the erasure', async () => {
+  const { open, storages } = await setUp();
+  storages.rebuild.abandonWrites();
+  await write(storages, 2, 'abandoned');
+  await storages.close();
+  const reopened = await open();
+  expect(groupsIn(reopened)).toEqual([1]);
+  await reopened.close();
+});
+
+it.for([[], ['log'], ['log', 'state']])('completes an erasure that ended after emptying %j', async (emptied) => {
+  const { directory, open, storages } = await setUp();
+  storages.rebuild.abandonWrites();
+  await new Promise<void>((done) => storages.records.write([logRecord(ERASED_LOG)], done));
+  await storages.close();
+  for (const part of emptied.map((name) => path.join(directory, name)))
+    for (const name of readdirSync(part)) rmSync(path.join(part, name));
+  const reopened = await open();
+  await write(reopened, 3, 'fetched');
+  await reopened.close();
+  const again = await open();
+  expect(groupsIn(again)).toEqual([3]);
+  await again.close();
+});

@@ -1,0 +1,71 @@
+/** When whole nodes with full disks erase their replicas, and when they must not. */
+import { expect, it } from 'vitest';
+import { MemoryCluster } from '../changes/memory-cluster.ts';
+
+const AMPLE_BYTES = 1000;
+const SEVERAL_REQUESTS_MS = 8000;
+
+function withFullDisks(size: number, full: number[], capacityBytes = AMPLE_BYTES) {
+  const cluster = MemoryCluster.form(size, { replication: size });
+  for (const server of full.map((port) => cluster.server(port))) {
+    server.isFull = true;
+    server.rebuildStorage.capacityBytes = capacityBytes;
+  }
+  const erased = () => full.filter((port) => cluster.server(port).disposed.includes('erase'));
+  return { cluster, erased };
+}
+
+it('a full node waits until the data fits, then rebuilds as a learner and votes again', () => {
+  const { cluster, erased } = withFullDisks(3, [3], 400);
+  const server = cluster.server(3);
+  cluster.run(SEVERAL_REQUESTS_MS);
+  expect(erased()).toEqual([]);
+  expect(server.log.match(/the replicas of this node need about/g)).toHaveLength(1);
+  server.rebuildStorage.capacityBytes = AMPLE_BYTES;
+  cluster.until(() => server.log.includes('recovery complete'));
+  cluster.kill(1);
+  cluster.run(SEVERAL_REQUESTS_MS);
+  expect([server.disposed, server.node.healthy]).toEqual([['erase'], true]);
+  expect(server.log).not.toContain('stale');
+});
+
+it.for([
+  { size: 1, full: [1], rebuilt: [] },
+  { size: 2, full: [2], rebuilt: [] },
+  { size: 3, full: [2, 3], rebuilt: [] },
+  { size: 5, full: [3, 4, 5], rebuilt: [] },
+  { size: 5, full: [4, 5], rebuilt: [4, 5] },
+])('a majority keeps its data: %j', ({ size, full, rebuilt }) => {
+  const { cluster, erased } = withFullDisks(size, full);
+  cluster.run(SEVERAL_REQUESTS_MS);
+  expect(erased()).toEqual(rebuilt);
+});
+
+it.for([3, 5])('no node of %i rebuilds while a member is down, because a learner needs them all', (size) => {
+  const { cluster, erased } = withFullDisks(size, [3]);
+  cluster.kill(2);
+  cluster.run(SEVERAL_REQUESTS_MS);
+  expect(erased()).toEqual([]);
+  cluster.start(2);
+  cluster.until(() => erased().length > 0);
+});
+
+it('a brief shortage erases nothing', () => {
+  const { cluster, erased } = withFullDisks(3, [3]);
+  cluster.run(2000);
+  cluster.server(3).isFull = false;
+  cluster.run(SEVERAL_REQUESTS_MS);
+  expect(erased()).toEqual([]);
+});
+
+it('a node does not answer a request from before its own disk filled', () => {
+  const { cluster, erased } = withFullDisks(3, [3]);
+  const { rebuildStorage } = cluster.server(2);
+  const { estimateSizes } = rebuildStorage;
+  rebuildStorage.estimateSizes = (done) => {
+    cluster.server(2).isFull = true;
+    estimateSizes(done);
+  };
+  cluster.run(SEVERAL_REQUESTS_MS);
+  expect(erased()).toEqual([]);
+});
