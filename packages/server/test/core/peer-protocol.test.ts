@@ -92,7 +92,7 @@ describe('peer messages', () => {
       expect(decodePeerFrame(encode(sent))).toEqual(sent);
     });
     fc.assert(property, { seed: 20260101, numRuns: 400 });
-    expect(seen.size).toBe(17);
+    expect(seen.size).toBe(19);
   });
 
   it('read the same whatever their sender said before, and keep what it says again', () => {
