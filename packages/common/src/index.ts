@@ -49,6 +49,7 @@ export * from './metrics/metrics-registry.ts';
 export * from './number-map.ts';
 export * from './layout/placement.ts';
 export * from './layout/planner.ts';
+export * from './partial-records.ts';
 export * from './ports.ts';
 export * from './receipts.ts';
 export * from './settings.ts';

@@ -4,6 +4,7 @@
  *
  * A receipt is an unsolicited WebSocket pong (RFC 6455, section 5.5.3), which needs no answer and which older releases ignore.
  */
+import type { CountingStream, PartialRecords } from './partial-records.ts';
 import type { Clock, ConnectionHandlers } from './ports.ts';
 import type { ChunkStream, MessageEmitter } from './whole-messages.ts';
 import { shortcutWholeMessages } from './whole-messages.ts';
@@ -40,16 +41,20 @@ export function atReceiptRate(clock: Pick<Clock, 'monotonicMs'>, act: () => void
 /** `shortcutWholeMessages` for the dialling end of a client connection, with receipts and reports of progress. @internal */
 export function readAsClient(
   socket: MessageEmitter & ReceiptSocket,
-  stream: ChunkStream,
+  stream: ChunkStream & CountingStream,
   clock: Pick<Clock, 'monotonicMs'>,
+  records: PartialRecords,
   afterCallback: (callback: () => void) => void,
   handlers: Pick<ConnectionHandlers, 'onProgress'>,
 ): void {
   const confirm = atReceiptRate(clock, () => sendReceipt(socket));
   socket.on('pong', (payload) => handlers.onProgress?.(payload.length > 0));
-  shortcutWholeMessages(socket, stream, true, afterCallback, (_bytes, isPartial) => {
-    if (!isPartial) return;
+  const onPart = (): void => {
     confirm();
     handlers.onProgress?.(false);
+  };
+  records.watch(stream, onPart);
+  shortcutWholeMessages(socket, stream, true, afterCallback, (_bytes, isPartial) => {
+    if (isPartial) onPart();
   });
 }

@@ -11,12 +11,14 @@ import { isIP } from 'node:net';
 import type { Address, Connection, ConnectionHandlers, Dialer, ErrorCode, NodeIdentity } from '@kvorum/common';
 import {
   CLIENT_PATH,
+  CLIENT_RECORD_POLL_MS,
   clientProtocols,
   formatAddress,
   FRAME_BYTES_MAX,
   frameShortMessage,
   HostResolver,
   identityHeaders,
+  PartialRecords,
   readAsClient,
   readIdentityHeaders,
   SHORT_MESSAGE_BYTES_MAX,
@@ -57,6 +59,7 @@ const CLOSE_REASON_BYTES_MAX = 123;
 const TEXT_FRAME_REASON = 'protocol error: the server sent a text frame';
 
 const clock = new SystemClock();
+const records = new PartialRecords(clock, CLIENT_RECORD_POLL_MS);
 /** One for all clients of the process, like the threads that run the lookups. */
 const resolver = new HostResolver(clock, (host, options, done) => dns.lookup(host, options, done));
 
@@ -238,7 +241,9 @@ class WsConnection implements Connection {
     socket.on('upgrade', (response) => {
       this.identity = readIdentityHeaders(response.headers);
       if (all.generateMask !== undefined) this.#unmaskedStream = response.socket;
-      socket.prependOnceListener('open', () => readAsClient(socket, response.socket, clock, queueMicrotask, handlers));
+      socket.prependOnceListener('open', () =>
+        readAsClient(socket, response.socket, clock, records, queueMicrotask, handlers),
+      );
     });
     socket.on('open', () => {
       this.#opened = true;

@@ -11,13 +11,13 @@ import { ThrottlingProxy } from './support/throttling-proxy.ts';
 
 const TIMEOUT_MS = 60_000;
 
-/** Two nodes, so that every write needs the link between them. */
-async function launch(mode: 'open' | 'secured', quality: Partial<LinkQuality> = {}) {
+/** Two nodes by default, so that every write needs the link between them. */
+async function launch(mode: 'open' | 'secured', quality: Partial<LinkQuality> = {}, size = 2) {
   const bench = testBench();
   const cluster = new SecuredCluster(bench);
   if (mode === 'secured') await cluster.security('init', '--hosts', HOST);
   const nodes = [];
-  while (nodes.length < 2) {
+  while (nodes.length < size) {
     const [port, proxyPort, proxy] = [await freePort(), await freePort(), new ThrottlingProxy()];
     Object.assign(proxy.quality, quality);
     await proxy.listen(proxyPort, port);
@@ -47,6 +47,23 @@ it('writes and reads a value that takes longer than any silence may, over the sa
   await client.put('key', value);
   expect(value.equals((await client.get('key'))?.value ?? new Uint8Array())).toBe(true);
   for (const server of servers) expect(server.output).not.toContain('was lost');
+}, 120_000);
+
+it('replicates over TLS at 256 kbit/s, where a record takes five heartbeat rounds', async () => {
+  const { client, servers, proxies } = await launch('secured');
+  await client.put('key', 'small');
+  for (const { quality } of proxies) quality.bytesPerSecond = 32_000;
+  await client.put('key', randomBytes(100_000));
+  for (const server of servers) expect(server.output).not.toContain('was lost');
+}, 120_000);
+
+it('keeps a client connection on which a TLS record takes two attempt timeouts', async () => {
+  const { client, proxies } = await launch('secured', {}, 1);
+  await client.put('key', 'small');
+  for (const { quality } of proxies) quality.bytesPerSecond = 8000;
+  const value = randomBytes(17_000);
+  await client.put('key', value);
+  expect(value.equals((await client.get('key'))?.value ?? new Uint8Array())).toBe(true);
 }, 120_000);
 
 it('bootstraps, serves and finalizes over TLS at a round trip of 600 ms', async () => {

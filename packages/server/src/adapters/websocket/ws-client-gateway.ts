@@ -7,9 +7,11 @@ import { TLSSocket } from 'node:tls';
 import type { Clock, Connection, Counter, Credential, Metrics, Settings, Timings } from '@kvorum/common';
 import {
   atReceiptRate,
+  CLIENT_RECORD_POLL_MS,
   clientProtocols,
   DELAY_NOTICE,
   FrameMeter,
+  PartialRecords,
   sendReceipt,
   shortcutWholeMessages,
 } from '@kvorum/common';
@@ -40,6 +42,7 @@ export class WsClientGateway {
   readonly #timings: Timings;
   readonly #scheduler: FrameScheduler;
   readonly #unfinished: UnfinishedFrames;
+  readonly #records: PartialRecords;
   readonly #silent: Counter;
   readonly #slowReaders: Counter;
 
@@ -48,6 +51,7 @@ export class WsClientGateway {
     this.#timings = settings.timings;
     this.#scheduler = new FrameScheduler(clock, metrics, settings);
     this.#unfinished = new UnfinishedFrames(clock, metrics, settings);
+    this.#records = new PartialRecords(clock, CLIENT_RECORD_POLL_MS);
     this.#silent = metrics.counter('connections_evicted_total', { reason: 'silent' });
     this.#slowReaders = metrics.counter('connections_evicted_total', { reason: 'slow-reader' });
   }
@@ -112,6 +116,7 @@ export class WsClientGateway {
       this.#unfinished.grow(sender, meter.unfinishedBytes);
     };
     stream.on('data', onData);
+    this.#records.watch(stream, confirm);
     socket.on('close', () => this.#unfinished.end(sender));
   }
 

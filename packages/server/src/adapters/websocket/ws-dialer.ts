@@ -3,13 +3,22 @@
  */
 import { TLSSocket } from 'node:tls';
 import type { Dialer } from '@kvorum/common';
-import { CLIENT_PATH, clientProtocols, formatAddress, readAsClient } from '@kvorum/common';
+import {
+  CLIENT_PATH,
+  CLIENT_RECORD_POLL_MS,
+  clientProtocols,
+  formatAddress,
+  PartialRecords,
+  readAsClient,
+} from '@kvorum/common';
 import { WebSocket } from 'ws';
 import { systemClock } from '../process/system-clock.ts';
 import type { NodeTls } from '../tls/node-tls.ts';
 import { openWebSocket } from './open-websocket.ts';
 import type { Refusal } from './read-refusal.ts';
 import { readRefusal } from './read-refusal.ts';
+
+const records = new PartialRecords(systemClock, CLIENT_RECORD_POLL_MS);
 
 /** `tls` is undefined on an open node. */
 export const createWsDialer = (
@@ -33,7 +42,7 @@ export const createWsDialer = (
     socket.on('upgrade', (response) => {
       isEncrypted = response.socket instanceof TLSSocket;
       socket.once('open', () => {
-        readAsClient(socket, response.socket, systemClock, queueMicrotask, handlers);
+        readAsClient(socket, response.socket, systemClock, records, queueMicrotask, handlers);
         onStage();
         handlers.onOpen();
       });

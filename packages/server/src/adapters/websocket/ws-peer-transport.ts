@@ -4,6 +4,7 @@
  */
 import { randomUUID } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
+import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { TLSSocket } from 'node:tls';
 import type {
@@ -27,6 +28,8 @@ import {
   formatAddress,
   FRAME_BYTES_MAX,
   nodeName,
+  PartialRecords,
+  RECEIPT_INTERVAL_MS,
   sendReceipt,
   shortcutWholeMessages,
 } from '@kvorum/common';
@@ -90,6 +93,7 @@ export class WsPeerTransport implements PeerTransport {
   readonly #metrics: Metrics;
   readonly #tls: NodeTls | undefined;
   readonly #links = new Map<NodeId, Link>();
+  readonly #records = new PartialRecords(systemClock, RECEIPT_INTERVAL_MS);
   readonly #run = randomUUID();
   #self: PeerIdentity | undefined;
   #listening: Address;
@@ -262,7 +266,7 @@ export class WsPeerTransport implements PeerTransport {
   }
 
   /** Counts bytes as progress in both directions, since a message can take many heartbeat rounds on a slow link. */
-  #read(link: Link, socket: WebSocket, stream: Duplex, isDialler: boolean): void {
+  #read(link: Link, socket: WebSocket, stream: Socket, isDialler: boolean): void {
     const onProgress = (direction: 'inbound' | 'outbound'): void => {
       if (link.socket !== socket) return;
       link.silentLooks = 0;
@@ -274,6 +278,7 @@ export class WsPeerTransport implements PeerTransport {
       onProgress('inbound');
     });
     socket.on('pong', () => onProgress('outbound'));
+    this.#records.watch(stream, onBulk);
     shortcutWholeMessages(socket, stream, isDialler, queueMicrotask, (bytes, isPartial) => {
       if (isPartial || bytes >= BULK_BYTES_MIN) onBulk();
     });
