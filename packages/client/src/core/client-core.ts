@@ -187,6 +187,11 @@ export class ClientCore {
     return this.#routes.patienceMs(address);
   }
 
+  /** When any connection last made progress on a slow link. @internal */
+  get advancedMs(): number {
+    return this.#routes.advancedMs;
+  }
+
   /** Caches the layout in a node's reply, if it is newer than the cached one. */
   adoptLayout(from: Address, reply: ReplyBody): void {
     this.#routes.adopt(from, reply);

@@ -22,13 +22,13 @@ export async function openMirror(context: ClientContext, prefix: Bytes, options:
 }
 
 /** Reads the watch up to its first `synced`, and leaves it open. */
-async function load({ clock }: ClientContext, watch: Watch, timeoutMs: number): Promise<MirroredKeys> {
+async function load({ clock, core }: ClientContext, watch: Watch, timeoutMs: number): Promise<MirroredKeys> {
   const keys = new MirroredKeys();
   let failure = new KvorumError('closed', 'the client was closed');
   let progressMs = clock.monotonicMs();
   const checkProgress = (): void => {
-    const leftMs = progressMs + timeoutMs - clock.monotonicMs();
-    if (leftMs > 0) cancelTimer = clock.setTimer(leftMs, checkProgress);
+    const leftMs = Math.max(progressMs, core.advancedMs) + timeoutMs - clock.monotonicMs();
+    if (leftMs > 0) cancelTimer = clock.setTimer(Math.ceil(leftMs), checkProgress);
     else {
       const remedy = 'check that every partition has a quorum';
       failure = new KvorumError('unavailable', `loading the mirror made no progress for ${timeoutMs} ms; ${remedy}`);
