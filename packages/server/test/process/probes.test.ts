@@ -44,7 +44,7 @@ it('a lost majority makes the one that is left unhealthy, and neither dead nor u
   // Once a dial has failed, the reason names its cause too.
   expect((await probe(last, '/servingz')).body).toEqual({
     serving: false,
-    reason: expect.stringMatching(/^the node reaches no quorum(?:$|; cannot join through )/) as string,
+    reason: expect.stringMatching(/^the node reaches no quorum(?:$|; cannot reach )/) as string,
   });
   expect(await probe(last, '/livez?verbose')).toEqual({
     status: 200,

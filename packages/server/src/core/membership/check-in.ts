@@ -76,10 +76,9 @@ export class CheckInLoop {
   }
 
   /** Why no node has answered since the last one did; undefined after an answer. */
-  get problem(): string | undefined {
-    return (
-      [...this.#failures].map(([where, trouble]) => `cannot join through ${where}: ${trouble}`).join('; ') || undefined
-    );
+  problem(isMember: boolean): string | undefined {
+    const failure = isMember ? 'cannot reach' : 'cannot join through';
+    return [...this.#failures].map(([where, trouble]) => `${failure} ${where}: ${trouble}`).join('; ') || undefined;
   }
 
   /** Asks there if the next request fails, so that a series of dead nodes cannot keep this one silent. */

@@ -56,7 +56,8 @@ export class Joiner {
   /** Why this node does not get into its cluster; undefined while nothing is known to be wrong. */
   get problem(): string | undefined {
     // A member that reaches its peers does not depend on its join requests.
-    return this.#local.groups?.healthy === true ? undefined : (this.#loop?.problem ?? this.#obstacle);
+    if (this.#local.groups?.healthy === true) return undefined;
+    return this.#loop?.problem(this.#local.role === 'member') ?? this.#obstacle;
   }
 
   start(): void {

@@ -239,12 +239,12 @@ it('healing waits for a spare that is low on disk space, instead of using it up'
   cluster.until(() => cluster.ids.join() === '1,2,4');
 });
 
-it("the load balancer's probe of a member says why it cannot join", () => {
+it("the load balancer's probe of a member says why it reaches no quorum", () => {
   const cluster = MemoryCluster.form(3);
   cluster.kill(1, 2, 3);
   const { node } = cluster.start(2);
   cluster.run(CHECK_INS_MS);
-  expect(servingChecks(viewOf(node))[0]?.trouble).toMatch(/no quorum; cannot join through h:1: connection refused/);
+  expect(servingChecks(viewOf(node))[0]?.trouble).toMatch(/no quorum; cannot reach h:1: connection refused/);
 });
 
 it('a node reports why it cannot join, until it has joined', () => {
