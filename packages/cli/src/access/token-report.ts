@@ -2,6 +2,7 @@
  * What `backup`, `restore` and `token revoke` say about the tokens that they have handled.
  */
 import type { SkippedToken, TokenReport } from '@kvorum/client';
+import { counted } from '../cluster/change-text.ts';
 
 /** The name under which a cluster holds the token whose hash is in the host folders. */
 export const FIRST_ADMIN = 'admin';
@@ -20,7 +21,7 @@ const SKIPPED: Readonly<Record<SkippedToken['reason'], string>> = {
 /** Continues the line that counts the keys. */
 export function tokenCounts(report: TokenReport | undefined): string {
   if (report === undefined || report.status === 'omitted') return '';
-  return `, ${report.tokens} tokens, ${report.revocations} revocations`;
+  return `, ${counted(report.tokens, 'token')}, ${counted(report.revocations, 'revocation')}`;
 }
 
 export function tokenNotices(report: TokenReport | undefined): string[] {
