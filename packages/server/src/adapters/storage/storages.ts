@@ -24,8 +24,9 @@ export interface Storages {
   readonly log: ReplicatedLogStorage;
   readonly state: AppliedStateStorage;
   readonly records: NodeRecords;
+  /** @internal */
   readonly rebuild: RebuildStorage;
-  /** Whether a rebuild is replacing the files of the WAL and the state. */
+  /** Whether a rebuild is replacing the files of the WAL and the state. @internal */
   readonly isErasing: boolean;
   /** Takes down what is only worth looking at when somebody asks. */
   collect(): void;
