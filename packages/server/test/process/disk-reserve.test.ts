@@ -146,3 +146,26 @@ it('deletes of small values leave the compaction its space, although their tombs
   await until('free space', WAIT_MS, () => disks.every((disk) => usedShare(disk) < 0.8));
   expect(await cluster.server(0).status()).toMatchObject({ diskFull: false });
 });
+
+it('a mass expiry leaves the compaction its space, although renewals keep adding log entries', async ({ skip }) => {
+  const { cluster, client, disks } = await onVolumes(skip, [16]);
+  const lease = await client.lease({ ttlMs: 600_000 });
+  const deadlineMs = performance.now() + 6000;
+  const put = (number: number): Promise<unknown> =>
+    client.put(keyOf(number).padEnd(150, '.'), 'small', {
+      ttlMs: Math.max(100, Math.round(deadlineMs - performance.now())),
+    });
+  const putAll = (from: number, count: number): Promise<unknown> =>
+    Promise.all(Array.from({ length: count }, (_, place) => put(from + place)));
+  // A slow machine may reach the deadline before the volume is full. The expiry must be harmless then too.
+  for (let from = 0, isFull = false; !isFull && performance.now() < deadlineMs; from += 500)
+    await putAll(from, 500).catch((error: unknown) => {
+      expect(error).toMatchObject({ code: 'too-large' });
+      isFull = true;
+    });
+  await until('the keys to expire and free their space', 2 * WAIT_MS, async () => {
+    for (let renewals = 0; renewals < 30; renewals += 1) await client.leases.renew(lease.id);
+    return (await cluster.server(0).status()).diskLow !== true && disks.every((disk) => usedShare(disk) < 0.5);
+  });
+  await writesResume(client);
+}, 120_000);

@@ -39,6 +39,7 @@ import { mark } from '../marks.ts';
 import type { ReplySink } from '../replies.ts';
 import { notLeader, refusal } from '../replies.ts';
 import type { LoggedCommand } from '../state/batch.ts';
+import type { Elapsed } from '../state/batch.ts';
 import { isBlank } from '../state/batch.ts';
 import { GroupState, storedApplied } from '../state/group-state.ts';
 import { isRepeat } from '../state/growing-commands.ts';
@@ -46,6 +47,7 @@ import type { LogWrite, StateRecord } from '../storage/storage-ports.ts';
 import { Applier } from './applier.ts';
 import { assign } from './assignment.ts';
 import { Deferral } from './deferral.ts';
+import { ExpiryPacer } from './expiry-pacer.ts';
 import { LogClock } from './log-clock.ts';
 import type { LogProtocol } from './log-protocol.ts';
 import { encodeOpaque, recoverLog, writeHardState } from './log-protocol.ts';
@@ -68,7 +70,7 @@ import type {
   Traits,
   Urgency,
 } from './replication-protocol.ts';
-import { silenceMsMax, tickInMs } from './ticker.ts';
+import { dueAfterMs, silenceMsMax, tickInMs } from './ticker.ts';
 import { TimeEstimate } from './time-estimate.ts';
 
 export const logTraits: Traits = {
@@ -85,6 +87,12 @@ const LEADER_CHANGED = 'the leader changed';
 const none: readonly never[] = [];
 
 export class LogReplica<T extends LogTypes> implements Replica, AppliedState, LogView {
+  /** @internal */
+  readonly expiryPacer = new ExpiryPacer({
+    appliedIndex: () => this.#state.applied.index,
+    logLength: () => this.#log.logLength,
+    needsPause: () => this.#seat.shouldPaceExpiry?.() === true,
+  });
   readonly #seat: ReplicaSeat;
   readonly #limits: Limits;
   readonly #protocol: LogProtocol<T>;
@@ -101,6 +109,7 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
   /** Holds the payloads of the log's entries. */
   readonly #arena = new Arena({ inOrder: true });
   readonly #heartbeats: PeerHeartbeats<T>;
+  readonly #isExpiryPaused = (): boolean => this.expiryPacer.isPaused;
 
   #isLearner: boolean;
   /** While this replica is a candidate: the heartbeat rounds for which requests still wait for its election. Otherwise 0. */
@@ -394,13 +403,22 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
     if (this.#reads.hasQueued) this.#inputs.push({ type: 'read', ticket: this.#reads.closeBatch() });
     // A replica that becomes leader in this step may adopt entries that have told the same time already.
     const passed = this.#log.leading ? this.#clock.peek(nowMs) : noTime;
-    const proposals =
-      !this.#proposals.hasQueued && this.#tickInMs(nowMs) <= 0
-        ? [this.#proposals.tick(passed, nowMs)]
-        : this.#proposals.propose(passed, nowMs, this.#state.applied.revision);
+    const { hasQueued } = this.#proposals;
+    if (!hasQueued && this.#tickInMs(nowMs) > 0) return;
+    const tombstoneLimit = this.#tombstoneLimit(passed, nowMs);
+    const proposals = hasQueued
+      ? this.#proposals.propose(passed, nowMs, this.#state.applied.revision, tombstoneLimit)
+      : [this.#proposals.tick(passed, nowMs, tombstoneLimit)];
     for (const { ticket, payload } of proposals) {
       this.#inputs.push({ type: 'propose', ticket, entry: { kind: 'command', payload } });
     }
+  }
+
+  #tombstoneLimit(passed: Elapsed, nowMs: number): number | undefined {
+    if (this.expiryPacer.bytesMax === undefined) return undefined;
+    const { machine, applied } = this.#state;
+    const hasUse = dueAfterMs(machine, applied, passed) <= 0 || this.#proposals.hasQueuedRevocation;
+    return this.expiryPacer.take(hasUse, nowMs);
   }
 
   /** Only a leader that has applied its whole log knows what is due. That also keeps a second tick from following an undecided one. */
@@ -408,7 +426,7 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
     const { machine, applied, isBeingReplaced } = this.#state;
     const mayTick = this.serves && this.#log.hasQuorum && !this.#isParking && !isBeingReplaced;
     if (!mayTick || applied.index < this.#log.logLength) return Infinity;
-    return tickInMs(machine, applied, this.#clock.peek(nowMs), this.#seat.shouldPaceExpiry);
+    return tickInMs(machine, applied, this.#clock.peek(nowMs), this.#isExpiryPaused);
   }
 
   /** Restarts the clock if the log got an entry that tells the time. A refused proposal leaves its time to the next one. */

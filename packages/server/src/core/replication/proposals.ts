@@ -8,6 +8,7 @@ import type { Arena, Histogram, Limits, Metrics, Version } from '@kvorum/common'
 import { NumberMap } from '@kvorum/common';
 import type { Elapsed, LoggedCommand } from '../state/batch.ts';
 import { encodeBatch, loggedBytes, loggedCount } from '../state/batch.ts';
+import { hasRevocation } from '../state/growing-commands.ts';
 
 /** An entry to be ordered. */
 export interface Proposal {
@@ -77,8 +78,12 @@ export class Proposals {
     return this.#queue.length > 0;
   }
 
-  /** What was taken, as few entries, for a group that has reached this revision. */
-  propose(passed: Elapsed, nowMs: number, revision: Version): readonly Proposal[] {
+  get hasQueuedRevocation(): boolean {
+    return this.#queue.some(({ command }) => command.type === 'execute' && hasRevocation(command.commands));
+  }
+
+  /** What was taken, as few entries, for a group that has reached this revision. The first one gets all of `tombstoneLimit`. */
+  propose(passed: Elapsed, nowMs: number, revision: Version, tombstoneLimit?: number): readonly Proposal[] {
     if (this.#queue.length === 0) return none;
     const proposals: Proposal[] = [];
     // All that passed belongs to the first of them.
@@ -97,7 +102,8 @@ export class Proposals {
         commands += loggedCount(command);
       }
       const { elapsedMs, outageMs } = elapsed;
-      const payload = encodeBatch({ elapsedMs, outageMs, commands: logged }, revision, this.#arena);
+      const tombstoneBytesMax = tombstoneLimit === undefined || proposals.length === 0 ? tombstoneLimit : 0;
+      const payload = encodeBatch({ elapsedMs, outageMs, commands: logged, tombstoneBytesMax }, revision, this.#arena);
       elapsed = noTime;
       this.#lastProposal += 1;
       this.#proposed.set(this.#lastProposal, { proposedMs: nowMs, payload, commands, tickets, index: undefined });
@@ -110,8 +116,8 @@ export class Proposals {
   }
 
   /** An entry without commands, which only advances log time. */
-  tick(passed: Elapsed, nowMs: number): Proposal {
-    const payload = encodeBatch({ ...passed, commands: none }, 0, this.#arena);
+  tick(passed: Elapsed, nowMs: number, tombstoneBytesMax?: number): Proposal {
+    const payload = encodeBatch({ ...passed, commands: none, tombstoneBytesMax }, 0, this.#arena);
     this.#lastProposal += 1;
     this.#proposed.set(this.#lastProposal, {
       proposedMs: nowMs,

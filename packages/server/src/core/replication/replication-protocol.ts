@@ -272,6 +272,8 @@ export interface AppliedState {
   query(query: Query): Answer;
   /** Whether every growing command of the request has been executed or is in the log, so that it adds no data. @internal */
   isRepeat?(request: Extract<GroupRequest, { type: 'execute' }>): boolean;
+  /** Limits the tombstones of the entries that this replica proposes. @internal */
+  readonly expiryPacer?: { bytesMax: number | undefined; readonly isInFlight: boolean };
   /** There are decided entries that it has not come to yet. */
   readonly isBehind: boolean;
   readonly hasUnflushed: boolean;

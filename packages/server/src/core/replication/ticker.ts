@@ -9,7 +9,7 @@
 import type { Elapsed } from '../state/batch.ts';
 import type { LogTime, StateMachine } from '../state/state-machine.ts';
 
-/** Deadlines that follow each other closely share a tick. */
+/** Deadlines that follow each other closely share a tick. A pause for the disks is checked as often. */
 const PAUSE_MS_MIN = 25;
 /** Log time is rounded down, so a deadline in it may be this much before the real one. */
 const ROUNDING_MS = 1;
@@ -17,19 +17,21 @@ const NEAR_MS = 60_000;
 const NEAR_INTERVAL_MS = 1000;
 const FAR_INTERVAL_MS = 10_000;
 
-/** The time until the next tick, at most 0 if it is due, or Infinity. `applied` is the time of the log's last entry. */
-export function tickInMs(
-  machine: StateMachine,
-  applied: LogTime,
-  { elapsedMs, outageMs }: Elapsed,
-  shouldPace?: () => boolean,
-): number {
+/** The time until the next tick or the next look at a pause: at most 0 if a tick is due, or Infinity. `applied` is the time of the last entry. */
+export function tickInMs(machine: StateMachine, applied: LogTime, passed: Elapsed, shouldPace?: () => boolean): number {
+  const { elapsedMs } = passed;
   const dueAfterEntryMs = machine.dueInMs?.(applied) ?? Infinity;
-  if (dueAfterEntryMs <= 0 && shouldPace?.() === true) return NEAR_INTERVAL_MS - elapsedMs;
+  if (dueAfterEntryMs <= 0 && shouldPace?.() === true) return Math.min(PAUSE_MS_MIN, NEAR_INTERVAL_MS - elapsedMs);
   if (dueAfterEntryMs === Infinity || dueAfterEntryMs <= 0) return dueAfterEntryMs;
-  const now = { logMs: applied.logMs + elapsedMs, leaseMs: applied.leaseMs + elapsedMs - outageMs };
-  const dueInMs = machine.dueInMs?.(now) ?? Infinity;
+  const dueInMs = dueAfterMs(machine, applied, passed);
   return Math.min(Math.max(dueInMs + ROUNDING_MS, PAUSE_MS_MIN - elapsedMs), intervalMs(dueInMs) - elapsedMs);
+}
+
+/** The time until the next deadline, once this much has passed since the applied entry. */
+export function dueAfterMs(machine: StateMachine, applied: LogTime, { elapsedMs, outageMs }: Elapsed): number {
+  return (
+    machine.dueInMs?.({ logMs: applied.logMs + elapsedMs, leaseMs: applied.leaseMs + elapsedMs - outageMs }) ?? Infinity
+  );
 }
 
 /** For how long after an entry a follower believes that its leader serves. A leader that did would have ticked by then. */

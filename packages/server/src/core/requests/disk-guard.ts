@@ -9,7 +9,7 @@
  * 5. A write is refused only after a quorum has confirmed the leader, and only if the group has not seen it before. So `not-applied`
  *    also holds for earlier attempts.
  * 6. Deletes are delayed as `busy` while their tombstones would take the space that a member needs for its compaction.
- *    A mass expiry slows down likewise.
+ *    Expiry and revocations pause likewise, and proceed in small steps while a member has little to spare (expiry-pacer.ts).
  *
  * State: the peers' last reports, and the bytes of the growing writes that were admitted and that have completed.
  */
@@ -56,6 +56,12 @@ const AMPLE_BYTES = 2 ** 30;
 const OVERDRAFT_SHARE = 1 / 4;
 /** Deletes slow down when the next flush would reach the reserve and take this share of the free space. */
 const UNWRITTEN_SHARE = 1 / 4;
+/** With less to spare on any member, entries limit their tombstones. */
+const LIMITED_BELOW_BYTES = 64 * 2 ** 20;
+/** The largest limit. An entry in flight counts as this much, because a lease ends as a whole and can exceed a smaller one. */
+const ENTRY_TOMBSTONE_BYTES = 2 ** 20;
+/** The limit while a peer has nothing to spare; its report does not say how much of its reserve is left. */
+const LOW_PEER_TOMBSTONE_BYTES = 64 * 1024;
 /** A write is stored in the WAL and in a table. */
 const COPIES = 2;
 /** A report counts for so many heartbeat rounds. */
@@ -91,14 +97,18 @@ export class DiskGuard {
 
   /** Rule 6. Deletes can outrun even the flushes. If a flush waits for space, they pass, because they may cancel its values. */
   shouldPaceDeletes(group: GroupId): boolean {
-    const { space, flusher, replicas } = this.#host;
+    const { space, replicas } = this.#host;
     if (space === undefined) return false;
     if (replicas.get(group)?.members.some((node) => this.#isBacklogged(node)) === true) return true;
-    const { freeBytes, reserveBytes } = space;
-    const isCrowded = flusher.unwrittenBytes > Math.max(freeBytes - reserveBytes, UNWRITTEN_SHARE * freeBytes);
-    if (!isCrowded || this.#host.isDiskFull?.() === true) return false;
-    this.#flush();
-    return true;
+    if (this.#isCrowded(0)) {
+      this.#flush();
+      return true;
+    }
+    if (this.#isAmple) return false;
+    const expiring = [...replicas.values()].filter(
+      ({ healthy, applied }) => healthy && applied?.expiryPacer?.isInFlight === true,
+    );
+    return this.#isCrowded(ENTRY_TOMBSTONE_BYTES * expiring.length);
   }
 
   submit(replica: GroupReplica, request: GroupRequest, waiter: Waiter): void {
@@ -139,12 +149,13 @@ export class DiskGuard {
     if (spareBytes === 0 && this.#hadSpace) this.#host.flusher.trimLogs();
     this.#hadSpace = spareBytes > 0;
     this.#isAmple = spareBytes >= AMPLE_BYTES;
+    this.#limitTombstones(spareBytes);
     if (this.#isAmple) return;
-    if (spareBytes === 0 && !isLow) this.#flush();
+    if ((spareBytes === 0 && !isLow) || this.#isCrowded(0)) this.#flush();
     if (clusterVersionOf(this.#host.layout()) < 3) return;
     const peers = new Set([...this.#host.replicas.values()].flatMap(({ members }) => members));
     peers.delete(this.#host.self);
-    const isBacklogged = this.#isBacklogged(this.#host.self);
+    const isBacklogged = this.#isBacklogged(this.#host.self) || this.#isCrowded(0);
     for (const peer of peers) this.#host.send(peer, { type: 'disk-space', isLow, isBacklogged, spareBytes });
   }
 
@@ -155,6 +166,33 @@ export class DiskGuard {
     const { freeBytes, reserveBytes, isLow } = space;
     if (isLow || freeBytes < reserveBytes) return 0;
     return Math.max(0, Math.floor(freeBytes - (1 - OVERDRAFT_SHARE) * reserveBytes - flusher.unwrittenBytes));
+  }
+
+  /** What the next flush may take. */
+  get #flushableBytes(): number {
+    const { freeBytes = Infinity, reserveBytes = 0 } = this.#host.space ?? {};
+    return Math.max(freeBytes - reserveBytes, UNWRITTEN_SHARE * freeBytes);
+  }
+
+  #isCrowded(furtherBytes: number): boolean {
+    return (
+      this.#host.flusher.unwrittenBytes + furtherBytes > this.#flushableBytes && this.#host.isDiskFull?.() !== true
+    );
+  }
+
+  /** Rule 6. Every member may lead groups, so each takes only its share of the space. */
+  #limitTombstones(spareBytes: number): void {
+    const canLimit = clusterVersionOf(this.#host.layout()) >= 3;
+    for (const { group, members, applied } of this.#host.replicas.values()) {
+      if (applied?.expiryPacer === undefined || group === METADATA_GROUP) continue;
+      let peerBytes = Infinity;
+      for (const node of members)
+        peerBytes = Math.min(peerBytes, this.#reports.get(node)?.report.spareBytes ?? Infinity);
+      const ownBytes = this.#host.isDiskFull?.() === true ? 0 : this.#flushableBytes / 2 / members.length;
+      const bytes = Math.min(ENTRY_TOMBSTONE_BYTES, ownBytes, Math.max(LOW_PEER_TOMBSTONE_BYTES, peerBytes));
+      const isShort = Math.min(spareBytes, peerBytes) < LIMITED_BELOW_BYTES;
+      applied.expiryPacer.bytesMax = canLimit && isShort ? Math.floor(bytes) : undefined;
+    }
   }
 
   #isLow(node: NodeId): boolean {

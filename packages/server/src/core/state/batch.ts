@@ -31,6 +31,8 @@ export interface Elapsed {
 
 export interface Batch extends Elapsed {
   readonly commands: readonly LoggedCommand[];
+  /** Bounds the tombstones of the entry's expiry and revocations. It follows the commands, and needs cluster version 3. @internal */
+  readonly tombstoneBytesMax?: number | undefined;
 }
 
 const kinds = [
@@ -83,12 +85,13 @@ export function loggedCount(logged: LoggedCommand): number {
 
 /** `revision` is one that the group has reached: what comes after that anyway need not say so. */
 export function encodeBatch(
-  { elapsedMs, outageMs, commands }: Batch,
+  { elapsedMs, outageMs, commands, tombstoneBytesMax }: Batch,
   revision: Version = 0,
   arena?: Arena,
 ): Uint8Array {
   const writer = new Writer().uint(elapsedMs, ELAPSED_MS_MAX).uint(outageMs, elapsedMs).uint(commands.length);
   for (const command of commands) writeLoggedCommand(writer, command, revision);
+  if (tombstoneBytesMax !== undefined) writer.uint(tombstoneBytesMax);
   return writer.finish(arena);
 }
 
@@ -100,7 +103,7 @@ export function isBlank(payload: Uint8Array): boolean {
 export function decodeBatch(payload: Uint8Array): Batch {
   return decodeAll(payload, (reader) => {
     const elapsedMs = reader.uint(ELAPSED_MS_MAX);
-    return {
+    const batch = {
       elapsedMs,
       outageMs: reader.uint(elapsedMs),
       commands: reader.list(COMMANDS_MAX, (r): LoggedCommand => {
@@ -126,6 +129,7 @@ export function decodeBatch(payload: Uint8Array): Batch {
         return { type: 'execute', session: r.uint(), floor: r.uint(), after, commands: readCommandBlock(r) };
       }),
     };
+    return reader.remaining === 0 ? batch : { ...batch, tombstoneBytesMax: reader.uint() };
   });
 }
 

@@ -10,17 +10,19 @@ export class EntryContext implements ApplyContext {
   leaseMs = 0;
   principal = 0;
   workBytes = 0;
+  tombstoneBytesLeft = Infinity;
   #revision: Version = 0;
 
   get revision(): Version {
     return this.#revision;
   }
 
-  begin(revision: Version, logMs: number, leaseMs: number): void {
+  begin(revision: Version, logMs: number, leaseMs: number, tombstoneBytesMax = Infinity): void {
     this.#revision = revision;
     this.logMs = logMs;
     this.leaseMs = leaseMs;
     this.workBytes = 0;
+    this.tombstoneBytesLeft = tombstoneBytesMax;
   }
 
   /** `after` is the highest revision that the command's client had seen in any group. */

@@ -159,7 +159,7 @@ export class GroupState {
   apply(index: number, payload: Uint8Array): AppliedReply[] {
     const batch = this.#decode(payload);
     const { logMs, leaseMs } = this.#timeAfter(batch);
-    this.#context.begin(this.#applied.revision, logMs, leaseMs);
+    this.#context.begin(this.#applied.revision, logMs, leaseMs, batch.tombstoneBytesMax);
     this.#sessions.expire(leaseMs);
     this.machine.expire?.(this.#context);
     const replies = batch.commands.map((command) => this.#applyLogged(command, leaseMs));

@@ -50,6 +50,11 @@ function deletes(command: Command): boolean {
   return command.type === 'delete' || command.type === 'delete-range';
 }
 
+export function hasRevocation(commands: CommandBlock): boolean {
+  for (const cursor = new CommandCursor(commands); cursor.next();) if (cursor.type === 'lease-revoke') return true;
+  return false;
+}
+
 /** Whether each growing command of the request has been executed, or is in `unapplied`: by its session, or by its idempotency key. */
 export function isRepeat(request: ExecuteRequest, state: GroupState, unapplied: readonly Entry[]): boolean {
   const pending = new Set<string>();

@@ -49,6 +49,8 @@ export interface ApplyContext extends LogTime {
    * amounts that are the same on every replica.
    */
   workBytes: number;
+  /** What is left of the entry's limit on tombstones; Infinity if it has none. The machine deducts from it. @internal */
+  tombstoneBytesLeft: number;
   /** Takes a further revision, above `after`. */
   nextRevision(after?: Version): Version;
 }

@@ -78,6 +78,10 @@ it('holds commits back while tombstones crowd the reserve, until their compactio
   const ignore = (): void => undefined;
   const reports = { onStarted: ignore, onReclaimed: ignore, onNoRoom: ignore };
   const reclaimer = new Reclaimer(tree, { space, makeRoom: () => Promise.resolve(false), ...reports });
+  // A restart may have interrupted a compaction.
+  expect(reclaimer.isBacklogged).toBe(true);
+  await reclaimer.relieve();
+  reclaimer.onObsolete();
   // This check began too early to see the tombstones.
   void reclaimer.relieve();
   await write(tree, numbers(0, 400));

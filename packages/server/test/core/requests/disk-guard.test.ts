@@ -36,10 +36,13 @@ function rig(low: readonly number[], down: readonly number[] = [], clusterVersio
   const reports: unknown[] = [];
   const served = { node: 1, ballot: 1, revision: 1 };
   const group = { isRepeat: false, downForMs: 60_000, confirmation: { type: 'revision', served } as GroupReply };
+  const expiryPacer = { bytesMax: undefined as number | undefined, isInFlight: false };
   const replica = {
+    group: 1,
+    healthy: true,
     members: [1, 2, 3],
     protocol: { traits: { leader: 'one' } },
-    applied: { isRepeat: () => group.isRepeat },
+    applied: { isRepeat: () => group.isRepeat, expiryPacer },
     submit: ({ type }: GroupRequest, waiter: Waiter) =>
       type === 'revision' ? waiter.reply(group.confirmation) : void proposed.push(waiter),
   } as unknown as GroupReplica;
@@ -64,7 +67,7 @@ function rig(low: readonly number[], down: readonly number[] = [], clusterVersio
     });
     return code;
   };
-  return { guard, space, flusher, replica, group, proposed, reports, served, outcome };
+  return { guard, space, flusher, replica, group, proposed, reports, served, outcome, expiryPacer };
 }
 
 it.each([
@@ -118,15 +121,35 @@ it('delays deletes, but no renewal, while the tombstones of any member wait for 
 it('slows a mass expiry to one tick a second while its tombstones crowd the reserve', () => {
   const { guard, space, flusher, outcome } = rig([1, 2, 3]);
   const overdue = { dueInMs: () => 0 } as unknown as StateMachine;
-  const nextTickMs = (): number =>
-    tickInMs(overdue, { logMs: 0, leaseMs: 0 }, { elapsedMs: 100, outageMs: 0 }, () => guard.shouldPaceDeletes(1));
+  const nextTickMs = (elapsedMs = 100): number =>
+    tickInMs(overdue, { logMs: 0, leaseMs: 0 }, { elapsedMs, outageMs: 0 }, () => guard.shouldPaceDeletes(1));
   expect(nextTickMs()).toBe(0);
   flusher.unwrittenBytes = space.freeBytes / 2;
-  expect(nextTickMs()).toBe(900);
+  expect([100, 999, 1000].map(nextTickMs)).toEqual([25, 1, 0]);
   expect(outcome(remove)).toBe('busy');
   flusher.unwrittenBytes = 0;
   space.isBacklogged = true;
-  expect(nextTickMs()).toBe(900);
+  expect([100, 999, 1000].map(nextTickMs)).toEqual([25, 1, 0]);
+});
+
+it('limits the tombstones of entries only at cluster version 3, and only while a member is short of space', () => {
+  const limitWith = (low: readonly number[], freeBytes: number, clusterVersion = 3): number | undefined => {
+    const { guard, space, expiryPacer } = rig(low, [], clusterVersion);
+    space.freeBytes = freeBytes;
+    guard.onHeartbeatRound();
+    return expiryPacer.bytesMax;
+  };
+  expect(limitWith([1], 96_000)).toBe(4000);
+  expect(limitWith([2], 2 ** 31)).toBe(64 * 1024);
+  expect(limitWith([], 2 ** 29)).toBeUndefined();
+  expect(limitWith([1], 96_000, 2)).toBeUndefined();
+});
+
+it('counts an expiry that is not applied yet against the space for tombstones', () => {
+  const { guard, expiryPacer } = rig([1]);
+  expect(guard.shouldPaceDeletes(1)).toBe(false);
+  expiryPacer.isInFlight = true;
+  expect(guard.shouldPaceDeletes(1)).toBe(true);
 });
 
 it('refuses neither a repeated write, nor on a leader that was deposed', () => {

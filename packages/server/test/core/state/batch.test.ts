@@ -35,6 +35,8 @@ describe('a batch', () => {
     for (const batch of [
       { elapsedMs: 0, outageMs: 0, commands: [] },
       { elapsedMs: 12, outageMs: 12, commands },
+      { elapsedMs: 12, outageMs: 0, commands, tombstoneBytesMax: 0 },
+      { elapsedMs: 12, outageMs: 0, commands: [], tombstoneBytesMax: 4096 },
       { elapsedMs: 2 ** 42, outageMs: 5, commands: commands.slice(1) },
     ]) {
       expect(decodeBatch(encodeBatch(batch))).toEqual(batch);

@@ -54,6 +54,8 @@ export class Reclaimer {
   #intervalsToWait = 0;
   /** Of the tombstones that were written since the last completed check began. */
   #tombstoneBytes = 0;
+  /** Until the first check has ended, the tree may hold a backlog from before a restart. */
+  #mayHaveOldBacklog = true;
 
   constructor(tree: Tree, host?: ReclaimerHost) {
     this.#host = host;
@@ -67,6 +69,7 @@ export class Reclaimer {
 
   /** Whether further tombstones would take the space that the running compaction needs to drop them. */
   get isBacklogged(): boolean {
+    if (this.#mayHaveOldBacklog && (this.#host?.space.headroomBytes ?? 0) < 0) return true;
     return this.#isWorking && this.#hasManyTombstones;
   }
 
@@ -115,6 +118,7 @@ export class Reclaimer {
   /** Like `tick`, for a volume that is filling up. The owner calls it after each measurement of the free space. */
   async relieve(): Promise<void> {
     const { bytes, committedBytes } = this.#tree;
+    if (bytes < this.#scarceBytes) this.#mayHaveOldBacklog = false;
     if (this.#isWorking || this.#intervalsToWait > 0 || bytes < this.#scarceBytes) return;
     if (committedBytes - this.#relievedAt <= Math.max(0, this.#host?.space.headroomBytes ?? 0) / 8) return;
     this.#relievedAt = committedBytes;
@@ -133,6 +137,7 @@ export class Reclaimer {
     const garbage = await this.#tree.estimateGarbage();
     if (this.#isWorthCompacting(garbage, isIdle)) await this.#compact(garbage.bytes);
     this.#tombstoneBytes -= tombstoneBytes;
+    this.#mayHaveOldBacklog = false;
     this.#isWorking = false;
   }
 

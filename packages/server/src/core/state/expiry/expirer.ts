@@ -10,10 +10,13 @@ import type { Keyspace } from '../key-value/keyspace.ts';
 import type { Leases } from '../leases/leases.ts';
 import type { ApplyContext, LogTime } from '../state-machine.ts';
 import { KEY_WORK_BYTES } from '../state-machine.ts';
+import { chargeLease, tombstoneBytes } from '../tombstone-limit.ts';
 
 /** An entry stops with the lease or key that reaches one of these. They are not settings, because replicas must agree on them. */
 const EXPIRED_KEYS_MAX = 1000;
 const EXPIRED_BYTES_MAX = 1024 * 1024;
+/** The key, its deadline and its timer. */
+const RECORDS_PER_KEY = 3;
 
 export class Expirer {
   readonly #keys: Keyspace;
@@ -43,6 +46,7 @@ export class Expirer {
     while (count < EXPIRED_KEYS_MAX) {
       const lease = this.#leases.table.first;
       if (lease === undefined || lease.deadlineMs > context.leaseMs) break;
+      if (!chargeLease(context, this.#leases.tombstoneBytesOf(lease.id), 'expiry')) break;
       count += Math.max(1, this.#leases.end(lease, context.nextRevision(), 'expired'));
       this.#expiredLeases.add(1);
     }
@@ -52,12 +56,14 @@ export class Expirer {
 
   #expireKeys(context: ApplyContext, counted: number): void {
     for (let count = counted, bytes = 0; count < EXPIRED_KEYS_MAX && bytes < EXPIRED_BYTES_MAX; count += 1) {
+      if (context.tombstoneBytesLeft <= 0) return;
       const timer = this.#keys.timers.takeDue(context.logMs);
       if (timer === undefined) return;
       const key = mapKeyToBytes(timer.id);
       const found = this.#keys.get(key);
       const readBytes = key.length + (found?.value.length ?? 0);
       bytes += readBytes;
+      context.tombstoneBytesLeft -= RECORDS_PER_KEY * tombstoneBytes(key.length);
       context.workBytes += KEY_WORK_BYTES + readBytes;
       if (found?.deadlineMs !== timer.atMs) continue;
       this.#keys.end(key, context.nextRevision(), 'expired');

@@ -11,6 +11,7 @@ import type { GroupStorage } from '../side-records.ts';
 import { joinFlushes, numberToName, SideRecords } from '../side-records.ts';
 import type { ApplyContext, LogTime } from '../state-machine.ts';
 import { KEY_WORK_BYTES } from '../state-machine.ts';
+import { tombstoneBytes } from '../tombstone-limit.ts';
 import type { ResultDeadline, ResultQueue, StoredResult } from './result-records.ts';
 import { deadlineRecords, queueRecords, resultRecords } from './result-records.ts';
 
@@ -65,8 +66,12 @@ export class ResultTable {
   }
 
   expire(context: ApplyContext): void {
-    for (let count = 0; count < EXPIRED_RESULTS_MAX && this.#removeDue(context.leaseMs); count += 1)
+    for (let count = 0; count < EXPIRED_RESULTS_MAX && context.tombstoneBytesLeft > 0; count += 1) {
+      const nameBytes = this.#first()?.name.length ?? 0;
+      if (!this.#removeDue(context.leaseMs)) return;
       context.workBytes += KEY_WORK_BYTES;
+      context.tombstoneBytesLeft -= tombstoneBytes(nameBytes) + tombstoneBytes(0);
+    }
   }
 
   startFlush(): Flush {

@@ -1,8 +1,9 @@
 /** The commands on leases, which leases.ts in @kvorum/common describes. Stateless. Invariant: no command moves a deadline closer. */
 import type { CommandResult, GroupId, LeaseCommand, LeaseStatus, Version } from '@kvorum/common';
 import { homeOfLease, LEASE_PARTS_MAX, LEASES_PER_COMMAND_MAX, LEASES_PER_GROUP_MAX } from '@kvorum/common';
-import type { ApplyContext } from '../state-machine.ts';
+import type { ApplyContext, Execution } from '../state-machine.ts';
 import { failed, KEY_WORK_BYTES } from '../state-machine.ts';
+import { chargeLease } from '../tombstone-limit.ts';
 import type { Lease } from './lease-record.ts';
 import type { Leases } from './leases.ts';
 import { LINK_BYTES } from './leases.ts';
@@ -79,10 +80,16 @@ export function revoke(
   command: Of<'lease-revoke'>,
   revision: Version,
   context: ApplyContext,
-): CommandResult {
+): Execution {
   const lease = leases.ownedBy(context.principal, command.lease);
   if (lease === 'forbidden') return failed(lease);
   if (lease === 'lease-expired') return { type: 'revoked', existed: false, parts: [] };
+  if (!chargeLease(context, leases.tombstoneBytesOf(lease.id), 'revocation'))
+    return {
+      type: 'not-executed',
+      code: 'busy',
+      message: 'the group is reclaiming the disk space of earlier deletes; retry later',
+    };
   context.workBytes += KEY_WORK_BYTES * leases.end(lease, revision, 'delete');
   return { type: 'revoked', existed: true, parts: lease.links };
 }

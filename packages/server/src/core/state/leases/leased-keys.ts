@@ -52,9 +52,13 @@ export class LeasedKeys {
     return this.#keysByLease.get(lease)?.size ?? 0;
   }
 
+  namesOf(lease: number): Iterable<string> {
+    return this.#keysByLease.get(lease) ?? [];
+  }
+
   /** In key order. */
   keysOf(lease: number): readonly Uint8Array[] {
-    return [...(this.#keysByLease.get(lease) ?? [])].sort().map(mapKeyToBytes);
+    return [...this.namesOf(lease)].sort().map(mapKeyToBytes);
   }
 
   attach(key: Uint8Array, lease: number): void {

@@ -10,6 +10,7 @@ import { CorruptRecord } from '../../storage/storage-ports.ts';
 import type { ChangeSink } from '../../watch/change-sink.ts';
 import type { Keyspace } from '../key-value/keyspace.ts';
 import type { GroupStorage } from '../side-records.ts';
+import { tombstoneBytes } from '../tombstone-limit.ts';
 import type { Claim, Lease } from './lease-record.ts';
 import { LeaseTable } from './lease-table.ts';
 
@@ -39,6 +40,13 @@ export class Leases {
 
   keyCountOf({ id }: Lease): number {
     return this.#keys.leased.countOf(id);
+  }
+
+  /** Each key leaves two: its own, and that of its index record. */
+  tombstoneBytesOf(id: number): number {
+    let bytes = 0;
+    for (const { length } of this.#keys.leased.namesOf(id)) bytes += 2 * tombstoneBytes(length);
+    return bytes;
   }
 
   /** Whether the claim with this token holds the lock. */
