@@ -132,4 +132,6 @@ export interface Dialer {
    * The connection closes with the code `unavailable` if the relay cannot reach the member.
    */
   dialVia?(relay: Address, target: NodeIdentity, handlers: ConnectionHandlers): Connection;
+  /** How long connecting should take, if the dialer knows the distance of the servers before it has dialled one. @internal */
+  expectedConnectMs?(): number;
 }

@@ -55,7 +55,7 @@ export interface LinkHost {
   onUnreachable(): void;
   /** A refusal has named the epoch of the node's layout. */
   onEpoch?(epoch: number): void;
-  /** The shortest time that connecting to any node has taken; 0 if unknown. */
+  /** The dialer's estimate, or else the shortest time that connecting to any node has taken; 0 if unknown. */
   nearestConnectMs?(): number;
 }
 

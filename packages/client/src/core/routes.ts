@@ -329,7 +329,7 @@ export class Routes {
         },
         onDisconnected: (_, reason) => onDown(reason),
         onUnreachable: () => onDown('timed out'),
-        nearestConnectMs: () => this.#nearestConnectMs,
+        nearestConnectMs: () => this.#ports.dialer.expectedConnectMs?.() ?? this.#nearestConnectMs,
         onEpoch: (epoch) => {
           if (epoch > (this.#layout?.epoch ?? Infinity)) this.#fetchFrom(address);
         },

@@ -5,6 +5,7 @@ import { describe, expect, it } from 'vitest';
 import { LinkProgress } from '../../src/core/link-progress.ts';
 import type { Answer } from '../../src/core/node-link.ts';
 import { NodeLink } from '../../src/core/node-link.ts';
+import { Routes } from '../../src/core/routes.ts';
 import { defaultClientTimings as timings } from '../../src/core/timings.ts';
 
 const doNothing = (): void => undefined;
@@ -60,6 +61,27 @@ describe('a dial that exceeds the connect timeout', () => {
     link.close();
     expect(open()).toBe(0);
   });
+});
+
+it('waits for the first dial as long as the dialer expects it to take', () => {
+  const clock = new ManualClock();
+  const dialer = Object.assign(new FakeDialer(), { expectedConnectMs: () => 1200 });
+  const host = {
+    atEndOfTurn: doNothing,
+    onEvent: doNothing,
+    onTrouble: doNothing,
+    onLayout: doNothing,
+    onForeign: doNothing,
+    isAwaited: () => false,
+  };
+  const address = { host: 'n', port: 1 };
+  const routes = new Routes({ clock, dialer, timings, random: { nextUint32: () => 0 } }, [address], host);
+  const replies: unknown[] = [];
+  routes.ask(address, { type: 'cancel', of: 1 }, 10_000, (reply) => replies.push(reply));
+  clock.advance(2399);
+  expect(replies).toEqual([]);
+  clock.advance(1);
+  expect(replies).toMatchObject([{ code: 'unavailable' }]);
 });
 
 it('counts silence from the last byte', () => {

@@ -181,6 +181,11 @@ export class NodeCore {
     return this.#local.knownLayout;
   }
 
+  /** The current length of a heartbeat round, which spans the round trip to every peer; 0 unless the node is a member. @internal */
+  get heartbeatRoundMs(): number {
+    return this.#local.groups?.heartbeatDelayMs ?? 0;
+  }
+
   /** The number of client requests in flight. */
   get pendingRequests(): number {
     return this.#gateway.unanswered;

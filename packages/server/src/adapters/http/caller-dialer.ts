@@ -12,7 +12,7 @@ import type { LocalEndpoint } from './local-connection.ts';
 import { connectLocally } from './local-connection.ts';
 
 export interface DialingNode {
-  readonly node: LocalEndpoint;
+  readonly node: LocalEndpoint & { readonly heartbeatRoundMs: number };
   /** The advertised address. */
   readonly address: Address;
   /** Undefined on an open node. */
@@ -26,5 +26,7 @@ export function callerDialer({ node, address, tls }: DialingNode, credential: Cr
   return {
     dial: (to, handlers) =>
       isSameAddress(to, address) ? connectLocally(node, credential, handlers) : remote.dial(to, handlers),
+    // The TCP and WebSocket handshakes take a round trip each. The client allows twice as long, which covers TLS.
+    expectedConnectMs: () => 2 * node.heartbeatRoundMs,
   };
 }
