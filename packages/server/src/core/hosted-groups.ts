@@ -188,6 +188,7 @@ export class HostedGroups {
       replicas,
       layout,
       isAvailable: (node: NodeId) => liveness.isAvailable(node),
+      flusher: this.#flusher,
       isLearner: () => !this.#learning.isEmpty,
       rebuild: () => options.onRebuild?.(),
     };

@@ -1,10 +1,15 @@
 /** The erasure of a node's replicas, on real files. */
-import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import { mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { defaultSettings, MetricsRegistry } from '@kvorum/common';
-import { expect, it, onTestFinished } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { ballastPath, START_BYTES } from '../../src/adapters/storage/ballast.ts';
+import { asNoRoom } from '../../src/adapters/storage/disk-room.ts';
+import { DiskWatch } from '../../src/adapters/storage/disk-watch.ts';
 import { ERASED_LOG } from '../../src/adapters/storage/erasure.ts';
+import { checkDataFormat } from '../../src/adapters/storage/format-file.ts';
+import { inspect } from '../../src/adapters/storage/inspection.ts';
 import type { Storages } from '../../src/adapters/storage/storages.ts';
 import { logRecord, openStorages } from '../../src/adapters/storage/storages.ts';
 import { spansOf } from '../../src/core/index.ts';
@@ -28,6 +33,7 @@ const groupsIn = ({ log, state }: Storages) =>
 async function setUp() {
   const directory = mkdtempSync(path.join(tmpdir(), 'kvorum-erasure-'));
   onTestFinished(() => rmSync(directory, { recursive: true }));
+  checkDataFormat(directory);
   const events = { onFailure: (error: Error) => expect.fail(error.message), onFull: () => undefined };
   const open = () =>
     openStorages(directory, events, { clock: new ManualClock(), metrics: new MetricsRegistry(), ...defaultSettings });
@@ -46,6 +52,19 @@ it('estimates the live data of each group', async () => {
   await storages.close();
 });
 
+it.for([
+  { code: 'ENOSPC', countsFreeSpace: true },
+  { code: 'EDQUOT', countsFreeSpace: false },
+])('counts the free space as capacity unless a quota hides it: %j', async ({ code, countsFreeSpace }) => {
+  const clock = new ManualClock();
+  const disk = new DiskWatch(tmpdir(), 1, () => undefined, { clock, metrics: new MetricsRegistry() });
+  vi.spyOn(disk.state, 'freeBytes', 'get').mockReturnValue(1000);
+  vi.spyOn(disk.state, 'reserveBytes', 'get').mockReturnValue(100);
+  vi.spyOn(disk, 'releaseBallast').mockResolvedValue(true);
+  await disk.room.write(vi.fn().mockRejectedValueOnce(asNoRoom(Object.assign(new Error(code), { code }))));
+  expect(disk.capacityBytes(0) > 0).toBe(countsFreeSpace);
+});
+
 it('drops what came before the erasure, and keeps what follows', async () => {
   const { open, storages } = await setUp();
   storages.rebuild.abandonWrites();
@@ -57,6 +76,14 @@ it('drops what came before the erasure, and keeps what follows', async () => {
   const reopened = await open();
   expect([groupsIn(reopened), reopened.records.read('mark')?.length]).toEqual([[3], MARK.value.length]);
   await reopened.close();
+});
+
+it('holds the space for a start again before it fetches anything', async () => {
+  const { directory, storages } = await setUp();
+  storages.rebuild.abandonWrites();
+  await new Promise<void>((done) => storages.rebuild.erase([MARK], done));
+  expect(statSync(ballastPath(directory)).size).toBeGreaterThanOrEqual(START_BYTES);
+  await storages.close();
 });
 
 it('keeps the data of a node that stops before the erasure', async () => {
@@ -76,6 +103,7 @@ it.for([[], ['log'], ['log', 'state']])('completes an erasure that ended after e
   await storages.close();
   for (const part of emptied.map((name) => path.join(directory, name)))
     for (const name of readdirSync(part)) rmSync(path.join(part, name));
+  expect((await inspect(directory)).damage).toEqual([]);
   const reopened = await open();
   await write(reopened, 3, 'fetched');
   await reopened.close();

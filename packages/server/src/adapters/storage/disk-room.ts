@@ -22,6 +22,7 @@ export class DiskRoom {
   readonly #makeRoom: () => Promise<boolean>;
   /** Writes that wait for room. */
   #waiting = 0;
+  #isOverQuota = false;
 
   /** `onChange` is told when writes begin to wait, and when none does any more. `makeRoom` returns whether it freed space. */
   constructor(
@@ -40,6 +41,11 @@ export class DiskRoom {
     return this.#waiting > 0;
   }
 
+  /** Whether the last write that found no space hit a quota, which `df` does not show. */
+  get isOverQuota(): boolean {
+    return this.#isOverQuota;
+  }
+
   /** Makes the write, again and again while it rejects with {@link NoRoom}. Rejects as it does otherwise. */
   async write<Result>(attempt: () => Promise<Result>): Promise<Result> {
     for (let isWaiting = false; ;) {
@@ -49,6 +55,7 @@ export class DiskRoom {
         return result;
       } catch (error) {
         if (!(error instanceof NoRoom)) throw error;
+        this.#isOverQuota = (error.cause as NodeJS.ErrnoException | undefined)?.code === 'EDQUOT';
       }
       if (await this.#makeRoom()) continue;
       if (!isWaiting) this.#count(1);

@@ -100,7 +100,9 @@ export class DiskWatch implements DiskSpace {
     const volume = this.#tightest;
     const { freeBytes, reserveBytes } = volume;
     const ownBytes = volume.dataBytes() + (volume === this.log ? walBytes : 0);
-    return Math.max(0, ownBytes + Math.min(freeBytes, reserveBytes) - (1 + RESUME_SHARE) * reserveBytes);
+    // One large write can wait although much space is free.
+    const usableBytes = this.room.isOverQuota ? Math.min(freeBytes, reserveBytes) : freeBytes;
+    return Math.max(0, ownBytes + usableBytes - (1 + RESUME_SHARE) * reserveBytes);
   }
 
   get #tightest(): Volume {
@@ -115,6 +117,12 @@ export class DiskWatch implements DiskSpace {
   releaseBallast(keptBytes?: number): Promise<boolean> {
     this.#growsFromMs = this.#options.clock.monotonicMs() + BALLAST_PAUSE_MS;
     return this.#ballast.release(keptBytes);
+  }
+
+  /** Takes back the space that a start needs, after an erasure: the disk may be full again before the ballast grows by itself. */
+  restoreBallast(): Promise<void> {
+    this.#growsFromMs = -Infinity;
+    return this.#ballast.grow(START_BYTES);
   }
 
   /** Calls `onMeasured` after each periodic measurement. */

@@ -15,6 +15,7 @@ import { DiskRoom } from './disk-room.ts';
 import { readDataFormat } from './format-file.ts';
 import type { DatabaseOptions } from './databases.ts';
 import { openRecords, openState } from './databases.ts';
+import { ERASED_LOG } from './erasure.ts';
 import { checkState, readLogRecord } from './storages.ts';
 import { viewFiles } from './storage-files.ts';
 import { recoverLog } from './write-ahead-log/recovery.ts';
@@ -93,12 +94,16 @@ export async function inspect(directory: string): Promise<Inspection> {
     }
   };
   const own = await steadily(attempts, () => openRecords(directory, options)).catch(note);
-  const states = await steadily(attempts, () => openState(directory, options)).catch(note);
+  const known = whole(() => own && readLogRecord(own.records));
+  // The next start removes whatever an interrupted erasure has left of the WAL and the state.
+  const isErased = known?.id === ERASED_LOG.id;
+  const states = isErased ? undefined : await steadily(attempts, () => openState(directory, options)).catch(note);
   whole(() => own && states && checkState(directory, own.records, states));
   const identity = whole(() => own && readIdentity(own.records));
   const layout = whole(() => own && readStoredLayout(own.records));
   const files = viewFiles(path.join(directory, 'log'));
-  const log = own && (await steadily(attempts, () => recoverLog(files, readLogRecord(own.records))).catch(note));
+  const log =
+    own === undefined || isErased ? undefined : await steadily(attempts, () => recoverLog(files, known)).catch(note);
   const node = identity?.node ?? 0;
   const groups = (layout?.groups ?? [])
     .filter((group) => hostsOf(group).includes(node))

@@ -95,6 +95,7 @@ export async function openStorages(
     await disk.releaseBallast(0);
     await new Promise<void>((done) => records.write([...written, logRecord(ERASED_LOG)], done));
     removeReplicaFiles(directory);
+    await disk.restoreBallast();
     writeAheadLog = await room.write(() => openLog(undefined));
     await room.write(() => state.reopen());
     await claimState(directory, records, state);

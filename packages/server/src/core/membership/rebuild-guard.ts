@@ -12,6 +12,7 @@
 import type { Clock, GroupId, Layout, Logger, NodeId } from '@kvorum/common';
 import { clusterVersionOf } from '@kvorum/common';
 import type { PeerMessageOf } from '../peer-protocol.ts';
+import type { Flusher } from '../replication/flusher.ts';
 import type { GroupReplica } from '../replication/group-replica.ts';
 import { describeBytes } from '../storage/describe-bytes.ts';
 import type { RebuildStorage } from '../storage/rebuild-storage.ts';
@@ -30,6 +31,7 @@ interface RebuildPorts {
 export interface RebuildHost {
   readonly self: NodeId;
   readonly replicas: ReadonlyMap<GroupId, GroupReplica>;
+  readonly flusher: Pick<Flusher, 'flushAll' | 'trimLogs'>;
   layout(): Layout;
   isAlive(peer: NodeId): boolean;
   /** Whether the peer has disk space and is caught up, as of the last heartbeat round. */
@@ -97,9 +99,14 @@ export class RebuildGuard {
     const isEstimating = this.#requests.size > 0;
     this.#requests.set(from, request);
     if (isEstimating) return;
-    this.#ports.rebuildStorage?.estimateSizes((sizes) => {
-      for (const [peer, { shortage }] of this.#requests) this.#answer(peer, shortage, sizes);
-      this.#requests.clear();
+    const { flusher } = this.#host;
+    // The estimate covers only flushed state, and holds only for a snapshot: a complete log also has the deleted values.
+    flusher.flushAll(() => {
+      flusher.trimLogs(true);
+      this.#ports.rebuildStorage?.estimateSizes((sizes) => {
+        for (const [peer, { shortage }] of this.#requests) this.#answer(peer, shortage, sizes);
+        this.#requests.clear();
+      });
     });
   }
 

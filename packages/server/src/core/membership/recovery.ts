@@ -2,8 +2,8 @@
  * Recovers a member that has lost durable state, because its data directory is stale, its disk was full, or it replaces another node.
  * The member restarts as a learner, and votes again in each group once it has caught up.
  *
- * State: the groups in which the node is a learner, and the number of WAL writes that it lost. Invariants: a loss is persisted before the
- * replicas reopen; a node that cannot recover safely stops.
+ * State: the groups in which the node is a learner, and the number of WAL writes that it lost, and its last rebuild. Invariants: a loss is
+ * persisted before the replicas reopen; a node that cannot recover safely stops.
  */
 import type { GroupId, Layout, NodeId } from '@kvorum/common';
 import { nodeName } from '@kvorum/common';
@@ -26,7 +26,13 @@ import {
 } from './lost-data.ts';
 import type { PeerCommits } from './peer-commits.ts';
 
-type RecoveryPorts = Pick<NodePorts, 'nodeRecords' | 'logStorage' | 'stateStorage' | 'rebuildStorage' | 'logger'>;
+type RecoveryPorts = Pick<
+  NodePorts,
+  'nodeRecords' | 'logStorage' | 'stateStorage' | 'rebuildStorage' | 'logger' | 'clock'
+>;
+
+/** A node that fills its disk again and again must not keep the others copying. The pause doubles with each rebuild in a series. */
+const REBUILD_PAUSE_MS = { min: 5000, max: 300_000 };
 
 export interface RecoveryHost {
   readonly local: LocalNode;
@@ -43,6 +49,7 @@ export class Recovery {
   readonly #protocols: ProtocolTable;
   readonly #host: RecoveryHost;
   #lost: LostData;
+  #lastRebuild = { atMs: -Infinity, pauseMs: 0 };
 
   constructor(ports: RecoveryPorts, protocols: ProtocolTable, host: RecoveryHost) {
     this.#ports = ports;
@@ -107,10 +114,15 @@ export class Recovery {
   /** Erases the replicas of a node whose disk is full, and reopens them as learners. rebuild-guard.ts decides when. */
   rebuild(groups: HostedGroups): void {
     const { local, loop, peerCommits } = this.#host;
-    const { logStorage, rebuildStorage, logger } = this.#ports;
+    const { logStorage, rebuildStorage, logger, clock } = this.#ports;
     const { layout } = groups;
     if (rebuildStorage === undefined || whyNoLearner(layout, local.identity.node, this.#protocols) !== undefined)
       return;
+    const nowMs = clock.monotonicMs();
+    const { atMs, pauseMs } = this.#lastRebuild;
+    if (nowMs < atMs + pauseMs) return;
+    const { min, max } = REBUILD_PAUSE_MS;
+    this.#lastRebuild = { atMs: nowMs, pauseMs: nowMs - atMs > 2 * max ? min : Math.min(2 * pauseMs, max) };
     logger.warn(
       'the disk is full of outdated data, and the current data fits: this node erases its replicas and fetches them from the other members',
       { event: 'disk.rebuild' },

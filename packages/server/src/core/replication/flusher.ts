@@ -72,10 +72,11 @@ export class Flusher {
     return this.#allBytes + this.#writingBytes;
   }
 
-  /** Has each log trimmed now, rather than after its next flush. */
-  trimLogs(): void {
+  /** Has each log trimmed now, rather than after its next flush. `dropsStart`: by one entry at least, if it is still complete. */
+  trimLogs(dropsStart = false): void {
     for (const [group, replica] of this.#host.replicas)
-      if (replica.applied !== undefined) replica.input({ type: 'flushed', retainFrom: this.#host.retainFrom(group) });
+      if (replica.applied !== undefined)
+        replica.input({ type: 'flushed', retainFrom: this.#host.retainFrom(group), dropsStart });
   }
 
   onApplied(group: GroupId): void {

@@ -520,7 +520,7 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
         });
         return;
       case 'flushed':
-        this.#compact(input.retainFrom);
+        this.#compact(input.retainFrom, input.dropsStart === true);
         return;
       case 'snapshot-installed':
         this.#state.reload();
@@ -585,8 +585,10 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
   }
 
   /** Compacts the log after a flush of the applied state. */
-  #compact(retainFrom: number): void {
-    const index = compactionIndex(this.#log, this.#state.durableIndex, retainFrom, this.#limits);
+  #compact(retainFrom: number, dropsStart: boolean): void {
+    const { durableIndex } = this.#state;
+    let index = compactionIndex(this.#log, durableIndex, retainFrom, this.#limits);
+    if (dropsStart && this.#log.compactedIndex === 0 && Math.min(durableIndex, retainFrom) > 0) index ??= 1;
     if (index === undefined) return;
     if (this.#log.compactedIndex <= retainFrom && retainFrom < index) this.#events.push({ type: 'retention-exceeded' });
     this.#inputs.push({ type: 'compact', index });

@@ -161,7 +161,12 @@ export type ReplicaInput =
   /** What a member said of itself between two rounds. */
   | { readonly type: 'heartbeat-news'; readonly from: NodeId; readonly body: Uint8Array }
   /** What `applied` gave to be flushed is on disk. Entries from `retainFrom` on are wanted by a snapshot under way. */
-  | { readonly type: 'flushed'; readonly retainFrom: number }
+  | {
+      readonly type: 'flushed';
+      readonly retainFrom: number;
+      /** A member that has nothing must get a snapshot, not the whole history. @internal */
+      readonly dropsStart?: boolean;
+    }
   /** The storage holds a state of another replica now. */
   | { readonly type: 'snapshot-installed' };
 

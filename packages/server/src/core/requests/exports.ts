@@ -39,6 +39,7 @@ interface Export {
 }
 
 const NO_SPACE = 'the disk of this node has no space for the flush that a backup needs; free some disk space';
+const CLOSED = refusal('unavailable', 'this node closed its replicas during the export; retry later');
 
 export class Exports {
   readonly #storage: AppliedStateStorage;
@@ -48,6 +49,8 @@ export class Exports {
   /** Those that were asked for and have no view yet, too. */
   #count = 0;
   readonly #open = new Set<Export>();
+  /** The exports that wait for a flush. */
+  readonly #flushing = new Set<Responder>();
 
   constructor(storage: AppliedStateStorage, clock: Pick<Clock, 'defer'>, host: ExportHost, settings: Settings) {
     this.#storage = storage;
@@ -73,7 +76,12 @@ export class Exports {
     const reply = (answer: GroupReply): void => {
       if (answer.type !== 'page') this.#refuse(responder, answer);
       else if (this.#host.isDiskFull?.() === true) this.#refuse(responder, refusal('unavailable', NO_SPACE));
-      else this.#host.flush(() => this.#begin(group, answer.served, responder));
+      else {
+        this.#flushing.add(responder);
+        this.#host.flush(() => {
+          if (this.#flushing.delete(responder)) this.#begin(group, answer.served, responder);
+        });
+      }
     };
     // Any page will do: what counts is that this member has applied everything that was acknowledged.
     const latest = {
@@ -156,9 +164,14 @@ export class Exports {
     }
   }
 
-  /** Closes every view. */
+  /** Closes every view, and tells the clients, whose connections may outlive the replicas. */
   close(): void {
-    for (const one of this.#open) this.#end(one);
+    for (const responder of this.#flushing) this.#refuse(responder, CLOSED);
+    this.#flushing.clear();
+    for (const one of this.#open) {
+      this.#end(one);
+      one.responder.reply(CLOSED);
+    }
   }
 }
 

@@ -1,6 +1,9 @@
 /** When whole nodes with full disks erase their replicas, and when they must not. */
+import { decodeReplies } from '@kvorum/common';
 import { expect, it } from 'vitest';
+import { ANONYMOUS, Caller, execute } from '../access/secured-cluster.ts';
 import { MemoryCluster } from '../changes/memory-cluster.ts';
+import { put } from '../values.ts';
 
 const AMPLE_BYTES = 1000;
 const SEVERAL_REQUESTS_MS = 8000;
@@ -48,6 +51,43 @@ it.for([3, 5])('no node of %i rebuilds while a member is down, because a learner
   expect(erased()).toEqual([]);
   cluster.start(2);
   cluster.until(() => erased().length > 0);
+});
+
+function writeKey(cluster: MemoryCluster): void {
+  const writer = new Caller(cluster, 1, ANONYMOUS);
+  writer.ask(execute(writer.openSession(), [put('a', '1')]));
+}
+
+it('a rebuild fetches a snapshot, because a complete log may be larger than the disk', () => {
+  const { cluster, erased } = withFullDisks(3, [3]);
+  writeKey(cluster);
+  const { node } = cluster.server(3);
+  cluster.until(() => erased().length > 0);
+  cluster.run(SEVERAL_REQUESTS_MS);
+  expect(node.healthy).toBe(true);
+  expect(node.group(1)?.log?.compactedIndex).toBeGreaterThan(0);
+});
+
+it('a node that keeps filling its disk rebuilds less and less often', () => {
+  const { cluster } = withFullDisks(3, [3]);
+  const server = cluster.server(3);
+  for (let second = 0; second < 60; second += 1) {
+    server.isFull = true;
+    cluster.run(1000);
+  }
+  expect(server.disposed).toHaveLength(4);
+});
+
+it('a rebuild ends the exports of the node with a retryable refusal', () => {
+  const cluster = MemoryCluster.form(3);
+  writeKey(cluster);
+  const caller = new Caller(cluster, 3, ANONYMOUS);
+  expect(caller.send({ type: 'export', group: 1 }, 1)().type).toBe('page');
+  const server = cluster.server(3);
+  server.isFull = true;
+  server.rebuildStorage.capacityBytes = AMPLE_BYTES;
+  cluster.until(() => server.disposed.length > 0);
+  expect(caller.connection.sent.flatMap(decodeReplies)).toMatchObject([{ body: { code: 'unavailable' } }]);
 });
 
 it('a brief shortage erases nothing', () => {
