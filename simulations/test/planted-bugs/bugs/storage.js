@@ -160,8 +160,8 @@ export const storageBugs = [
     edits: [
       {
         at: 'LogReplica.#compact',
-        find: 'this.#state.durableIndex',
-        replace: 'this.#state.applied.index',
+        find: 'const { durableIndex } = this.#state;',
+        replace: 'const durableIndex = this.#state.applied.index;',
       },
     ],
   },
@@ -489,8 +489,8 @@ export const storageBugs = [
     edits: [
       {
         at: 'Exports.start',
-        find: 'this.#host.flush(() => this.#begin(group, answer.served, responder));',
-        replace: 'this.#begin(group, answer.served, responder);',
+        find: 'this.#host.flush(',
+        replace: '((done) => done())(',
       },
     ],
   },
