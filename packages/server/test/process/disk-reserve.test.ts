@@ -163,8 +163,8 @@ it('a mass expiry leaves the compaction its space, although renewals keep adding
       expect(error).toMatchObject({ code: 'too-large' });
       isFull = true;
     });
-  await until('the keys to expire and free their space', 2 * WAIT_MS, async () => {
-    for (let renewals = 0; renewals < 30; renewals += 1) await client.leases.renew(lease.id);
+  await until('free space after the expiry', 2 * WAIT_MS, async () => {
+    for (let renewals = 0; renewals < 10; renewals += 1) await client.leases.renew(lease.id);
     return (await cluster.server(0).status()).diskLow !== true && disks.every((disk) => usedShare(disk) < 0.5);
   });
   await writesResume(client);

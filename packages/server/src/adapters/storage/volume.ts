@@ -4,6 +4,7 @@
  * State: the last measurement, less the WAL bytes written since. Invariant: the reserve is at most a tenth of the volume.
  */
 import { statfs } from 'node:fs/promises';
+import { START_BYTES } from './ballast.ts';
 
 const MIB = 1024 * 1024;
 const RESERVE_SHARE_MAX = 1 / 10;
@@ -51,7 +52,9 @@ export class Volume implements TreeSpace {
   }
 
   get scratchBytes(): number {
-    return Math.max(this.headroomBytes, Math.min(this.freeBytes, this.reserveBytes)) / 2;
+    // A running node never gives this part of the ballast back.
+    const usableBytes = Math.max(0, this.freeBytes - Math.min(this.heldBytes(), START_BYTES));
+    return Math.max(this.headroomBytes, Math.min(usableBytes, this.reserveBytes)) / 2;
   }
 
   /** Counts a write that is too frequent to be followed by a measurement. */

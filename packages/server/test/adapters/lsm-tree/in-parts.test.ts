@@ -111,6 +111,21 @@ it('uses released space for the compaction before a held commit can take it', as
   expect(tree.bytes).toBeLessThan(0.62 * before);
 });
 
+it('keeps deletes waiting for two retries of a compaction that found no space', async () => {
+  const [files, space] = [new CountedFiles(), { ...tight(100 * KIB), headroomBytes: -KIB }];
+  const tree = await open(files, space);
+  await write(tree, all, KIB);
+  await write(tree, numbers(0, 400));
+  files.make = () => Promise.reject(new NoRoom('full'));
+  const ignore = (): void => undefined;
+  const reports = { onStarted: ignore, onReclaimed: ignore, onNoRoom: ignore };
+  const reclaimer = new Reclaimer(tree, { space, makeRoom: () => Promise.resolve(false), ...reports });
+  for (const isBacklogged of [true, true, false]) {
+    await reclaimer.tick();
+    expect(reclaimer.isBacklogged).toBe(isBacklogged);
+  }
+});
+
 it('merges neighbours when the parts become many', async () => {
   const files = new CountedFiles();
   const tree = await open(files, tight(30 * KIB));

@@ -27,6 +27,8 @@ const INTERVALS_AFTER_NO_ROOM = 12;
 const RESERVE_SHARE_MIN = 1 / 16;
 /** Below the reserve, tombstones that wait for a compaction may take this share of the free space. */
 const TOMBSTONE_SHARE_MAX = 1 / 4;
+/** Deletes wait for so many retries of a compaction that found no space. Then they go on, because more garbage may let it fit. */
+const PROTECTED_RETRIES = 2;
 const BACKLOG_POLL_MS = 25;
 
 type Tree = Pick<LsmTree, 'bytes' | 'committedBytes' | 'estimateGarbage' | 'compact'>;
@@ -56,6 +58,8 @@ export class Reclaimer {
   #tombstoneBytes = 0;
   /** Until the first check has ended, the tree may hold a backlog from before a restart. */
   #mayHaveOldBacklog = true;
+  /** Consecutive checks whose compaction found no space. */
+  #failures = 0;
 
   constructor(tree: Tree, host?: ReclaimerHost) {
     this.#host = host;
@@ -67,9 +71,10 @@ export class Reclaimer {
     return this.#isWorking;
   }
 
-  /** Whether further tombstones would take the space that the running compaction needs to drop them. */
+  /** Whether further tombstones would take the space that the running or the next compaction needs to drop them. */
   get isBacklogged(): boolean {
-    if (this.#mayHaveOldBacklog && (this.#host?.space.headroomBytes ?? 0) < 0) return true;
+    const awaitsRetry = this.#failures > 0 && this.#failures <= PROTECTED_RETRIES;
+    if ((this.#mayHaveOldBacklog || awaitsRetry) && (this.#host?.space.headroomBytes ?? 0) < 0) return true;
     return this.#isWorking && this.#hasManyTombstones;
   }
 
@@ -118,7 +123,7 @@ export class Reclaimer {
   /** Like `tick`, for a volume that is filling up. The owner calls it after each measurement of the free space. */
   async relieve(): Promise<void> {
     const { bytes, committedBytes } = this.#tree;
-    if (bytes < this.#scarceBytes) this.#mayHaveOldBacklog = false;
+    if (bytes < this.#scarceBytes) [this.#mayHaveOldBacklog, this.#failures] = [false, 0];
     if (this.#isWorking || this.#intervalsToWait > 0 || bytes < this.#scarceBytes) return;
     if (committedBytes - this.#relievedAt <= Math.max(0, this.#host?.space.headroomBytes ?? 0) / 8) return;
     this.#relievedAt = committedBytes;
@@ -136,6 +141,7 @@ export class Reclaimer {
     const tombstoneBytes = this.#tombstoneBytes;
     const garbage = await this.#tree.estimateGarbage();
     if (this.#isWorthCompacting(garbage, isIdle)) await this.#compact(garbage.bytes);
+    this.#failures = this.#intervalsToWait > 0 ? this.#failures + 1 : 0;
     this.#tombstoneBytes -= tombstoneBytes;
     this.#mayHaveOldBacklog = false;
     this.#isWorking = false;
