@@ -165,7 +165,8 @@ it('a mass expiry leaves the compaction its space, although renewals keep adding
     });
   await until('free space after the expiry', 2 * WAIT_MS, async () => {
     for (let renewals = 0; renewals < 10; renewals += 1) await client.leases.renew(lease.id);
-    return (await cluster.server(0).status()).diskLow !== true && disks.every((disk) => usedShare(disk) < 0.5);
+    return disks.every((disk) => usedShare(disk) < 0.5);
   });
   await writesResume(client);
+  expect(await cluster.server(0).status()).toMatchObject({ diskLow: false, diskFull: false });
 }, 120_000);
