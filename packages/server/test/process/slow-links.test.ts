@@ -12,7 +12,7 @@ import { ThrottlingProxy } from './support/throttling-proxy.ts';
 const TIMEOUT_MS = 60_000;
 
 /** Two nodes by default, so that every write needs the link between them. */
-async function launch(mode: 'open' | 'secured', quality: Partial<LinkQuality> = {}, size = 2) {
+async function launch(mode: 'open' | 'secured', quality: Partial<LinkQuality> = {}, size = 2, ...flags: string[]) {
   const bench = testBench();
   const cluster = new SecuredCluster(bench);
   if (mode === 'secured') await cluster.security('init', '--hosts', HOST);
@@ -28,7 +28,7 @@ async function launch(mode: 'open' | 'secured', quality: Partial<LinkQuality> = 
   const servers = nodes.map(({ port, address }) =>
     bench.start(
       ...['-p', `${port}`, '--data-dir', bench.directory(`node-${port}`), '--advertise', address],
-      ...['--seeds', addresses.join(), '--partitions', '1'],
+      ...['--seeds', addresses.join(), '--partitions', '1', ...flags],
       ...(mode === 'secured' ? ['--security-dir', cluster.file(HOST)] : []),
     ),
   );
@@ -49,12 +49,13 @@ it('writes and reads a value that takes longer than any silence may, over the sa
   for (const server of servers) expect(server.output).not.toContain('was lost');
 }, 120_000);
 
-it('replicates over TLS at 256 kbit/s, where a record takes five heartbeat rounds', async () => {
-  const { client, servers, proxies } = await launch('secured');
+it('suspects no peer while a TLS record takes two election timeouts', async () => {
+  const { client, servers, proxies } = await launch('secured', {}, 2, '--election-timeout', '1000');
   await client.put('key', 'small');
-  for (const { quality } of proxies) quality.bytesPerSecond = 32_000;
-  await client.put('key', randomBytes(100_000));
-  for (const server of servers) expect(server.output).not.toContain('was lost');
+  for (const { quality } of proxies) quality.bytesPerSecond = 8000;
+  const logged = servers.map(({ output }) => output.length);
+  await client.put('key', randomBytes(17_000));
+  for (const [place, { output }] of servers.entries()) expect(output.slice(logged[place])).not.toContain('suspected');
 }, 120_000);
 
 it('keeps a client connection on which a TLS record takes two attempt timeouts', async () => {
