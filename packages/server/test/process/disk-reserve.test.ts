@@ -1,39 +1,16 @@
 /** Volumes that fill up: growing writes are refused, everything else works, and deletes give the space back. */
-import { statfsSync } from 'node:fs';
 import type { Client } from '@kvorum/client';
-import { connect } from '@kvorum/client';
-import type { TestContext } from 'vitest';
 import { expect, it } from 'vitest';
-import { testBench } from './support/bench.ts';
-import { Cluster } from './support/cluster.ts';
 import { until } from './support/deadline.ts';
-import { fill, smallDisk } from './support/disks.ts';
+import { fill } from './support/disks.ts';
+import { onVolumes, usedShare, WAIT_MS } from './support/volumes.ts';
 
 const VALUE = 'v'.repeat(50_000);
-const WAIT_MS = 30_000;
 const REFUSAL = {
   code: 'too-large',
   outcome: 'not-applied',
   message: expect.stringMatching(/disks? of n\d/) as string,
 };
-
-/** One server for each size in MiB. */
-async function onVolumes(skip: TestContext['skip'], sizes: readonly number[], partitions = 1) {
-  const bench = testBench();
-  const cluster = await Cluster.plan(bench, sizes.length, ['--partitions', `${partitions}`]);
-  const disks = cluster.addresses.map(
-    ({ port }, place) =>
-      smallDisk(bench, `node-${port}`, sizes[place] ?? 0) ?? skip('only root may mount a small disk'),
-  );
-  cluster.startAll();
-  await cluster.healthy();
-  const client = await connect({
-    servers: cluster.addresses.map(({ host, port }) => `${host}:${port}`),
-    timeoutMs: WAIT_MS,
-  });
-  bench.atEnd(() => client.close());
-  return { cluster, client, disks };
-}
 
 const keyOf = (number: number): string => `k/${number % 5}/${number}`;
 
@@ -60,11 +37,6 @@ async function backupBytes(client: Client): Promise<number> {
   let bytes = 0;
   for await (const { length } of client.backup()) bytes += length;
   return bytes;
-}
-
-function usedShare(disk: string): number {
-  const { bavail, blocks } = statfsSync(disk);
-  return 1 - bavail / blocks;
 }
 
 it('a full node serves all but growing writes, restarts, and resumes after deletes', async ({ skip }) => {

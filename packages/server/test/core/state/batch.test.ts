@@ -31,6 +31,11 @@ const commands: readonly LoggedCommand[] = [
 ];
 
 describe('a batch', () => {
+  it('with a tombstone limit is read as data directory 6 stores it', () => {
+    const stored = Uint8Array.of(12, 0, 0, 0x80, 0x20);
+    expect(decodeBatch(stored)).toEqual({ elapsedMs: 12, outageMs: 0, commands: [], tombstoneBytesMax: 4096 });
+  });
+
   it('is read as it was written', () => {
     for (const batch of [
       { elapsedMs: 0, outageMs: 0, commands: [] },
