@@ -1,7 +1,7 @@
 /**
  * Runs the examples of the README and the guide against one real cluster, whose addresses replace those in the examples.
  *
- * - A `ts` or `js` block is a program. It must print exactly what its `// =>` comments say.
+ * - A `ts` or `js` block is a program, run untransformed as an `.mjs` file. It must print exactly what its `// =>` comments say.
  * - A `console` block is a session at the prompt. Its output must match, apart from version numbers.
  * - In an `sh` block, each line that runs `kvorum client` or `kvorum levels` must succeed and print a result. Other lines install
  *   software or bind fixed ports, and are not run.
@@ -12,7 +12,6 @@ import { mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import ts from 'typescript';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { Bench } from '../../../server/test/process/support/bench.ts';
 import { Cluster } from '../../../server/test/process/support/cluster.ts';
@@ -89,10 +88,11 @@ describe('programs', () => {
   it.each(programs)('$place prints what its comments say', async ({ code }) => {
     // A client without `servers` would dial the default address, which is not this test's cluster.
     expect(code).not.toMatch(/(?<!cluster\.)\b(connect|createClient)\((?!\{ servers: \['127)/);
-    const compilerOptions = { target: ts.ScriptTarget.ES2022, module: ts.ModuleKind.ES2022 };
-    const { outputText } = ts.transpileModule(withRealAddresses(code), { compilerOptions });
+    // Node.js 24 would run a `using` declaration, which is a syntax error in the older supported versions.
+    expect(code).not.toMatch(/\busing \w+ (=|of)/);
+    writeFileSync(path.join(project, 'example.mjs'), withRealAddresses(code));
     const expected = [...code.matchAll(/\/\/ => (.*)/g)].map(([, line = '']) => line);
-    expect(await run(process.execPath, ['--input-type=module'], outputText)).toBe(asOutput(expected));
+    expect(await run(process.execPath, ['example.mjs'])).toBe(asOutput(expected));
   });
 });
 
