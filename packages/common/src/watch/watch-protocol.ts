@@ -20,7 +20,12 @@ export const WATCH_PROGRESS_MS = 500;
 export type WatchTarget =
   | { readonly type: 'key'; readonly key: Uint8Array }
   | ({ readonly type: 'range' } & KeyRange)
-  /** The claims of a lock; with a token, only that claim, so that a handover wakes one waiter. */
+  /**
+   * The claims of a lock; with a token, only that claim, so that a handover wakes one waiter.
+   *
+   * From cluster version 3 on, the empty name is the group's lease feed. Its tokens are the revisions that created lease parts, which
+   * for a claim is its fencing token. It has `released` when a part ends, and `granted`, without a value, when a waiter gets its lock.
+   */
   | { readonly type: 'lock'; readonly name: Uint8Array; readonly token: Version | undefined };
 
 /** @internal */

@@ -4,6 +4,7 @@
  * Invariant: every table lists all types of its kind, so a new request, operation or role does not compile without a rule.
  */
 import type { AccessRequest, GroupRequest, RequestBody, Role } from '@kvorum/common';
+import { isLeaseFeed } from '../watch/check-watch.ts';
 import { hasCommands, hasForcedFence } from './command-rules.ts';
 import { hasKey, hasKeys, hasRange } from './prefixes.ts';
 
@@ -86,6 +87,8 @@ const requestRules: Rules<RequestBody> = {
   watch: {
     rank: () => 'reader',
     isWithin: ({ target }, prefixes) => {
+      // The lease feed reveals only revisions.
+      if (isLeaseFeed(target)) return true;
       if (target.type === 'range') return hasRange(prefixes, target.start, target.end);
       const key = target.type === 'key' ? target.key : target.name;
       return hasKey(prefixes, key, 0, key.length);

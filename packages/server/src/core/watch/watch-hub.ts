@@ -19,6 +19,7 @@ import type {
   Version,
   WatchEnd,
   WatchRequest,
+  WatchTarget,
 } from '@kvorum/common';
 import { Arena, WATCH_PROGRESS_MS } from '@kvorum/common';
 import { instantOf } from '../instant.ts';
@@ -29,7 +30,7 @@ import { refusal } from '../replies.ts';
 import type { Responder } from '../requests/responder.ts';
 import { ChangeRing } from './change-ring.ts';
 import type { ChangeSink } from './change-sink.ts';
-import { checkWatch } from './check-watch.ts';
+import { checkWatch, isLeaseFeed } from './check-watch.ts';
 import { RingBudget } from './ring-budget.ts';
 import { SendQueue } from './send-queue.ts';
 import type { Turn } from './subscription.ts';
@@ -59,6 +60,8 @@ export class WatchHub implements WatchOwner {
   readonly #groups = new Map<GroupId, WatchedGroup>();
   readonly #watches = new Set<Watch>();
   readonly #watchesByLink = new Map<WatchLink, number>();
+  /** Counted apart, so that a client's leases leave the whole limit to the application's watches. */
+  readonly #leaseWatchesByLink = new Map<WatchLink, number>();
   #subscriptions = 0;
   readonly #queue = new SendQueue();
   readonly #budget: RingBudget;
@@ -126,7 +129,8 @@ export class WatchHub implements WatchOwner {
     if (refused !== undefined) return responder.reply(refused);
     const watch = new Watch(request, responder, link, this);
     this.#watches.add(watch);
-    this.#watchesByLink.set(link, (this.#watchesByLink.get(link) ?? 0) + 1);
+    const counts = this.#countsOf(request.target);
+    counts.set(link, (counts.get(link) ?? 0) + 1);
     this.#subscriptions += request.groups.length;
     this.#open.set(this.#watches.size);
     if (this.#cancelTick === undefined) this.#scheduleTick(true);
@@ -176,19 +180,24 @@ export class WatchHub implements WatchOwner {
   }
 
   onClosed(watch: Watch): void {
-    const left = (this.#watchesByLink.get(watch.link) as number) - 1;
-    if (left === 0) this.#watchesByLink.delete(watch.link);
-    else this.#watchesByLink.set(watch.link, left);
+    const counts = this.#countsOf(watch.target);
+    const left = (counts.get(watch.link) as number) - 1;
+    if (left === 0) counts.delete(watch.link);
+    else counts.set(watch.link, left);
     this.#watches.delete(watch);
     this.#queue.delete(watch);
     this.#open.set(this.#watches.size);
   }
 
-  #admit({ groups }: WatchRequest, responder: Responder, link: WatchLink): Refused | undefined {
+  #countsOf(target: WatchTarget): Map<WatchLink, number> {
+    return isLeaseFeed(target) ? this.#leaseWatchesByLink : this.#watchesByLink;
+  }
+
+  #admit({ target, groups }: WatchRequest, responder: Responder, link: WatchLink): Refused | undefined {
     const { watchesPerConnectionMax, watchesPerNodeMax, subscriptionsPerNodeMax } = this.#host.settings.limits;
     if (responder.credit === 0) return refusal('bad-request', 'a watch is a stream and needs initial credit');
     const remedy = 'close some, or watch a common prefix';
-    if ((this.#watchesByLink.get(link) ?? 0) >= watchesPerConnectionMax) {
+    if ((this.#countsOf(target).get(link) ?? 0) >= watchesPerConnectionMax) {
       const message = `the connection has reached its limit of ${watchesPerConnectionMax} watches; ${remedy}`;
       return refusal('limit-exceeded', message);
     }

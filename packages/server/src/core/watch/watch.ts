@@ -31,7 +31,7 @@ export interface WatchOwner {
 
 export class Watch {
   readonly link: WatchLink;
-  readonly #target: WatchTarget;
+  readonly target: WatchTarget;
   readonly #responder: Responder;
   readonly #owner: WatchOwner;
   /** A group has no subscription while it waits for its starting revision. */
@@ -41,7 +41,7 @@ export class Watch {
 
   constructor({ target, groups }: WatchRequest, responder: Responder, link: WatchLink, owner: WatchOwner) {
     this.link = link;
-    this.#target = target;
+    this.target = target;
     this.#responder = responder;
     this.#owner = owner;
     for (const { group } of groups) this.#groups.set(group, undefined);
@@ -53,7 +53,7 @@ export class Watch {
   }
 
   subscribe(group: SubscribedGroup, from: Version): void {
-    const subscription = new Subscription(group, this.#target, from, this.#onDue);
+    const subscription = new Subscription(group, this.target, from, this.#onDue);
     this.#groups.set(group.id, subscription);
     this.#onDue(subscription);
   }

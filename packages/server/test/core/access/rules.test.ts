@@ -249,7 +249,8 @@ const table: Record<Exclude<RequestBody['type'], 'credit' | 'cancel'>, readonly 
     return targets.map((target): Row => [
       `watch ${target.type} "${name}"`,
       { type: 'watch', target, groups: [{ group: 1, from: 0 }] },
-      INSIDE.includes(name) ? READERS : ALL_READERS,
+      // The empty lock name is the lease feed.
+      INSIDE.includes(name) || (target.type === 'lock' && name === '') ? READERS : ALL_READERS,
     ]);
   }),
   finalize: [['finalize', { type: 'finalize' }, ADMINS]],

@@ -5,7 +5,7 @@
  * lock at that revision.
  */
 import type { Version } from '@kvorum/common';
-import { bytesToMapKey, LEASE_KEYS_MAX, LEASED_BYTES_PER_GROUP_MAX, mapKeyToBytes } from '@kvorum/common';
+import { bytesToMapKey, LEASE_KEYS_MAX, LEASED_BYTES_PER_GROUP_MAX, mapKeyToBytes, NO_KEY } from '@kvorum/common';
 import { CorruptRecord } from '../../storage/storage-ports.ts';
 import type { ChangeSink } from '../../watch/change-sink.ts';
 import type { Keyspace } from '../key-value/keyspace.ts';
@@ -66,7 +66,12 @@ export class Leases {
     for (const key of keys) this.#keys.end(key, revision, event);
     const successor = this.table.remove(lease);
     if (lease.claim !== undefined) this.#changes.released(mapKeyToBytes(lease.claim.name), revision, lease.claim.token);
-    if (successor !== undefined) this.reportGranted(successor, revision);
+    // The empty name is the lease feed: see `WatchTarget`.
+    this.#changes.released(NO_KEY, revision, lease.grantedAt);
+    if (successor !== undefined) {
+      this.reportGranted(successor, revision);
+      this.#changes.granted(NO_KEY, revision, successor.token, NO_KEY);
+    }
     return keys.length;
   }
 

@@ -123,8 +123,9 @@ export class Replica<Storage extends AppliedStateStorage> {
         note(revision, `put ${text(key.subarray(keyStart, keyEnd))}=${text(value.subarray(start, end))}`),
       delete: (key, revision) => note(revision, `delete ${text(key)}`),
       expired: (key, revision) => note(revision, `expired ${text(key)}`),
-      granted: (name, revision, token) => note(revision, `granted ${text(name)} ${token}`),
-      released: (name, revision, token) => note(revision, `released ${text(name)} ${token}`),
+      // The lease feed, whose name is empty, is tested through the client.
+      granted: (name, revision, token) => name.length > 0 && note(revision, `granted ${text(name)} ${token}`),
+      released: (name, revision, token) => name.length > 0 && note(revision, `released ${text(name)} ${token}`),
       reset: (revision, reason) => note(revision, `reset ${reason}`),
     };
     const { storage, metrics } = this;
