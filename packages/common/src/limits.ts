@@ -56,6 +56,8 @@ export const LEASES_PER_COMMAND_MAX = 1000;
 export const LOCK_PERMITS_MAX = 1000;
 /** Size of the value of a lock claim, such as that of an election's candidate. @internal */
 export const LOCK_VALUE_BYTES_MAX = 1024;
+/** Size of the label of a lock claim, in UTF-8. @internal */
+export const LOCK_LABEL_BYTES_MAX = 256;
 /** Size of an `Idempotency-Key` header. @internal */
 export const IDEMPOTENCY_KEY_BYTES_MAX = 1024;
 /** Time for which the result of a write with an idempotency key is kept: ten minutes, not counting outages. @internal */

@@ -105,8 +105,18 @@ const plainCommand: fc.Arbitrary<Command> = fc.oneof(
   tagged('lease-link', { key: bytes, lease: uint, part: optional(part) }),
   tagged('lease-renew', { key: bytes, leases: few(uint) }),
   tagged('lease-revoke', { key: bytes, lease: uint }),
+  tagged('lease-break', { key: bytes, lease: uint }),
   tagged('lease-list', { key: bytes, after: uint }),
   tagged('lock', { key: bytes, lease: uint, ttlMs: uint, permits: uint, value: bytes, waits: fc.boolean() }),
+  tagged('lock', {
+    key: bytes,
+    lease: uint,
+    ttlMs: uint,
+    permits: uint,
+    value: bytes,
+    waits: fc.boolean(),
+    label: fc.string(),
+  }),
   tagged('fence', { key: bytes, after: uint, force: fc.boolean() }),
 );
 
@@ -155,6 +165,7 @@ const query = fc.oneof(
   fc.record({ type: fc.constant('get' as const), key: bytes }),
   tagged('ttl', { key: bytes }),
   tagged('lock-state', { key: bytes, token: uint }),
+  tagged('lock-list', { key: bytes, end: expected, locksMax: uint }),
   fc.record({
     type: fc.constant('scan' as const),
     key: bytes,
@@ -210,6 +221,18 @@ export const groupReply: fc.Arbitrary<GroupReply> = fc.oneof(
     holders: few(fc.record({ token: uint, value: bytes })),
     waiting: uint,
     claim: fc.constantFrom('held', 'waiting', 'gone'),
+    served,
+  }),
+  tagged('lock-list', {
+    locks: few(
+      fc.record({
+        name: bytes,
+        permits: uint,
+        holders: few(fc.record({ token: uint, lease: uint, label: fc.string(), ageMs: optional(uint), value: bytes })),
+        waiting: uint,
+      }),
+    ),
+    next: expected,
     served,
   }),
   tagged('page', {

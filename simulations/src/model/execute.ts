@@ -44,6 +44,7 @@ export function execute(model: GroupModel, command: Command): void {
       }
       return;
     case 'lease-revoke':
+    case 'lease-break':
       return model.endLease(command.lease, 'delete');
     case 'lease-list':
       return;

@@ -156,6 +156,7 @@ function replyText(reply: GroupReply): string {
       return `page of ${reply.count}`;
     case 'ttl':
     case 'lock-state':
+    case 'lock-list':
       return reply.type;
     case 'revision':
       return `revision ${reply.served.revision}`;

@@ -164,7 +164,14 @@ export type ReadReply = (Answer | Values) & { readonly served: Served };
 
 export function isReadReply(body: ReplyBody): body is ReadReply {
   const { type } = body;
-  return type === 'value' || type === 'values' || type === 'page' || type === 'ttl' || type === 'lock-state';
+  return (
+    type === 'value' ||
+    type === 'values' ||
+    type === 'page' ||
+    type === 'ttl' ||
+    type === 'lock-state' ||
+    type === 'lock-list'
+  );
 }
 
 export type GroupReply =

@@ -17,6 +17,7 @@ import { DecodeError, Reader, Writer } from '../codec.ts';
 import { errorCodes } from '../errors.ts';
 import { readTtlAnswer, writeTtlAnswer } from '../key-value/expiry.ts';
 import { hasExpiringKeys, readExpiringPage, writeExpiringPage } from '../key-value/export-page.ts';
+import { readLockList, writeLockList } from '../key-value/lock-list.ts';
 import { readLockState, writeLockState } from '../key-value/locks.ts';
 import type { CommandResult } from '../key-value/results.ts';
 import { readFound, readKind, writeFound } from '../key-value/fields.ts';
@@ -48,6 +49,7 @@ const replyKinds = [
   'expiring-page',
   'token-set',
   'token-merge',
+  'lock-list',
 ] as const;
 
 export function encodeReplies(replies: readonly Reply[]): Uint8Array {
@@ -139,6 +141,10 @@ export function writeGroupReply(writer: Writer, reply: GroupReply): void {
       writeLockState(writer, reply);
       writeServed(writer, reply.served);
       return;
+    case 'lock-list':
+      writeLockList(writer, reply);
+      writeServed(writer, reply.served);
+      return;
     case 'revision':
       writeServed(writer, reply.served);
       return;
@@ -185,6 +191,8 @@ function readReplyBody(reader: Reader): ReplyBody {
       return { ...readTtlAnswer(reader), served: readServed(reader) };
     case 'lock-state':
       return { ...readLockState(reader), served: readServed(reader) };
+    case 'lock-list':
+      return { ...readLockList(reader), served: readServed(reader) };
     case 'revision':
       return { type, served: readServed(reader) };
     case 'refused': {

@@ -20,6 +20,8 @@ export type LeaseCommand = { readonly key: Uint8Array } & (
   | { readonly type: 'lease-renew'; readonly leases: readonly LeaseId[] }
   /** Deletes the part with its keys and its claim, at one revision. Result: `revoked`. */
   | { readonly type: 'lease-revoke'; readonly lease: LeaseId }
+  /** Like `lease-revoke`, for a part of any principal. Needs the role admin. */
+  | { readonly type: 'lease-break'; readonly lease: LeaseId }
   /** Reads the principal's leases that have their home in the group and an id above `after`. Result: `leases`. */
   | { readonly type: 'lease-list'; readonly after: number }
 );
@@ -84,6 +86,14 @@ export const leaseCommands: CommandDefinitions<LeaseCommand> = {
     read: (reader, key) => ({ type: 'lease-revoke', key, lease: reader.uint() }),
     payloadBytes: () => 0,
     problem: (revoke) => keylessProblem(revoke) ?? leaseIdProblem(revoke.lease),
+  },
+  'lease-break': {
+    tag: 15,
+    isGroupAddressed: true,
+    write: (writer, { lease }) => void writer.uint(lease),
+    read: (reader, key) => ({ type: 'lease-break', key, lease: reader.uint() }),
+    payloadBytes: () => 0,
+    problem: (command) => keylessProblem(command) ?? leaseIdProblem(command.lease),
   },
   'lease-list': {
     tag: 11,

@@ -3,7 +3,8 @@
  * hold it. A claim is a lease, and leaves the queue when that lease ends. Lock names are routed and authorised like keys.
  */
 import type { Reader, Writer } from '../codec.ts';
-import { LOCK_PERMITS_MAX, LOCK_VALUE_BYTES_MAX } from '../limits.ts';
+import { encodeUtf8 } from '../codec.ts';
+import { LOCK_LABEL_BYTES_MAX, LOCK_PERMITS_MAX, LOCK_VALUE_BYTES_MAX } from '../limits.ts';
 import type { CommandDefinition, Definition, KeyLimits, Problem } from './definitions.ts';
 import { badRequest, integerProblem, tooLarge } from './definitions.ts';
 import { anyBytes, readKind } from './fields.ts';
@@ -24,6 +25,8 @@ export interface LockCommand {
   readonly value: Uint8Array;
   /** If false and no permit is free, nothing is created. */
   readonly waits: boolean;
+  /** Names the claimant in listings, and may be empty. A command with this field needs cluster version 3. */
+  readonly label?: string | undefined;
 }
 
 /** @internal */
@@ -65,24 +68,29 @@ export interface LockStateAnswer {
 
 const claimStates = ['held', 'waiting', 'gone'] as const;
 
+/** The bits of the byte after a claim's value. Release 0.2.0 reads that byte as a boolean. */
+const WAITS = 1;
+const HAS_LABEL = 2;
+
 export const lockCommand: CommandDefinition<LockCommand> = {
   tag: 12,
-  write: (writer, { lease, ttlMs, permits, value, waits }) =>
-    void writer.uint(lease).uint(ttlMs).uint(permits).bytes(value).bool(waits),
-  read: (reader, key) => ({
-    type: 'lock',
-    key,
-    lease: reader.uint(),
-    ttlMs: reader.uint(),
-    permits: reader.uint(),
-    value: reader.bytes(anyBytes),
-    waits: reader.bool(),
-  }),
-  payloadBytes: ({ value }) => value.length,
-  problem: ({ key, lease, ttlMs, permits, value }, limits) =>
+  write: (writer, { lease, ttlMs, permits, value, waits, label }) => {
+    writer.uint(lease).uint(ttlMs).uint(permits).bytes(value);
+    writer.u8((waits ? WAITS : 0) | (label === undefined ? 0 : HAS_LABEL));
+    if (label !== undefined) writer.text(label);
+  },
+  read: (reader, key) => {
+    const claim = { lease: reader.uint(), ttlMs: reader.uint(), permits: reader.uint(), value: reader.bytes(anyBytes) };
+    const flags = reader.uint(WAITS | HAS_LABEL);
+    const labelled = (flags & HAS_LABEL) !== 0 && { label: reader.text(anyBytes) };
+    return { type: 'lock', key, ...claim, waits: (flags & WAITS) !== 0, ...labelled };
+  },
+  payloadBytes: ({ value, label = '' }) => value.length + encodeUtf8(label).length,
+  problem: ({ key, lease, ttlMs, permits, value, label = '' }, limits) =>
     nameProblem(key, limits) ??
     leaseIdProblem(lease) ??
     leaseTtlProblem(ttlMs) ??
+    lockLabelProblem(label) ??
     integerProblem('the number of permits', permits, 1, LOCK_PERMITS_MAX) ??
     (value.length > LOCK_VALUE_BYTES_MAX ? tooLarge("lock's value", value.length, LOCK_VALUE_BYTES_MAX) : undefined),
 };
@@ -108,6 +116,14 @@ export function readLockState(reader: Reader): LockStateAnswer {
     waiting: reader.uint(),
     claim: readKind(reader, claimStates),
   };
+}
+
+/** A label is one line of text. @internal */
+export function lockLabelProblem(label: string): Problem | undefined {
+  if (/[\p{Cc}\p{Cs}\p{Zl}\p{Zp}]/u.test(label))
+    return badRequest("the lock's label has a control character or an unpaired surrogate; use one line of text");
+  const { length } = encodeUtf8(label);
+  return length > LOCK_LABEL_BYTES_MAX ? tooLarge("lock's label", length, LOCK_LABEL_BYTES_MAX) : undefined;
 }
 
 function nameProblem({ length }: Uint8Array, { keyBytesMax }: KeyLimits): Problem | undefined {

@@ -6,19 +6,22 @@ import { sizeProblem } from './definitions.ts';
 import type { TtlAnswer, TtlQuery } from './expiry.ts';
 import { ttlQuery } from './expiry.ts';
 import { anyBytes, byTag, readTag } from './fields.ts';
+import type { LockListAnswer, LockListQuery } from './lock-list.ts';
+import { lockListQuery } from './lock-list.ts';
 import type { LockStateAnswer, LockStateQuery } from './locks.ts';
 import { lockStateQuery } from './locks.ts';
 import type { OrderedRecords, Versioned } from './records.ts';
 import type { Page, ScanQuery } from './scan.ts';
 import { pageOf, scanQuery } from './scan.ts';
 
-export type Query = { readonly type: 'get'; readonly key: Uint8Array } | ScanQuery | TtlQuery | LockStateQuery;
+export type Query =
+  { readonly type: 'get'; readonly key: Uint8Array } | ScanQuery | TtlQuery | LockStateQuery | LockListQuery;
 
 /** The answer to a get or a scan. */
 export type BasicAnswer =
   { readonly type: 'value'; readonly found: Versioned | undefined } | ({ readonly type: 'page' } & Page);
 
-export type Answer = BasicAnswer | TtlAnswer | LockStateAnswer;
+export type Answer = BasicAnswer | TtlAnswer | LockStateAnswer | LockListAnswer;
 
 export const queries: Definitions<Query> = {
   get: {
@@ -30,6 +33,7 @@ export const queries: Definitions<Query> = {
   scan: scanQuery,
   ttl: ttlQuery,
   'lock-state': lockStateQuery,
+  'lock-list': lockListQuery,
 };
 
 const queriesByTag = byTag(queries);

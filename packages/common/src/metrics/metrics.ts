@@ -22,9 +22,12 @@ export interface MetricFamily {
   readonly labels: Readonly<Record<string, typeof OPEN | readonly string[]>>;
 }
 
-/** What a group is asked. The commands on leases count together, as `lease`. An idempotency wrapper counts as its command. */
+/**
+ * What a group is asked. The commands on leases count together, as `lease`, and a listing of locks as `lock-state`. An idempotency
+ * wrapper counts as its command.
+ */
 export type RequestOperation =
-  Exclude<OperationType, `lease-${string}` | 'idempotent'> | 'lease' | 'open-session' | 'revision';
+  Exclude<OperationType, `lease-${string}` | 'idempotent' | 'lock-list'> | 'lease' | 'open-session' | 'revision';
 export const requestOperations: readonly RequestOperation[] = [
   ...new Set([...allOperationTypes].filter((type) => type !== 'idempotent').map(requestOperationOf)),
   'open-session',
@@ -33,6 +36,7 @@ export const requestOperations: readonly RequestOperation[] = [
 
 /** @internal */
 export function requestOperationOf(type: OperationType): RequestOperation {
+  if (type === 'lock-list') return 'lock-state';
   return type.startsWith('lease-') ? 'lease' : (type as RequestOperation);
 }
 

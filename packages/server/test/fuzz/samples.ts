@@ -130,8 +130,17 @@ function command(target: Target): Command {
     }),
     'lease-renew': () => ({ key: NO_KEY, leases: [lease, lease] }),
     'lease-revoke': () => ({ key: NO_KEY, lease }),
+    'lease-break': () => ({ key: NO_KEY, lease }),
     'lease-list': () => ({ key: NO_KEY, after: 0 }),
-    lock: () => ({ key, lease, ttlMs: 1000, permits: mutator.pick([1, 2]), value, waits: mutator.oneIn(2) }),
+    lock: () => ({
+      key,
+      lease,
+      ttlMs: 1000,
+      permits: mutator.pick([1, 2]),
+      value,
+      waits: mutator.oneIn(2),
+      label: mutator.pick([undefined, 'host']),
+    }),
     fence: () => ({ key: NO_KEY, after: 1, force: mutator.oneIn(2) }),
     idempotent: () => {
       const digest = (): Uint8Array => new Uint8Array(16).fill(mutator.pick([1, 2]));
@@ -159,6 +168,7 @@ function groupRequest(target: Target): GroupRequest {
     { ...ANY_PAGE, end: key },
     { type: 'ttl', key } as const,
     { type: 'lock-state', key, token: 1 } as const,
+    { type: 'lock-list', key: NO_KEY, end: key, locksMax: 2 } as const,
   ]);
   return oneOf<GroupRequest>(target, {
     'open-session': () => ({ group }),

@@ -7,9 +7,10 @@ import type { AtomicCommand, Command, CommandBlock, IdempotentCommand } from '@k
 import { CommandCursor } from '@kvorum/common';
 import { hasKey, hasRange } from './prefixes.ts';
 
-/** A forced fence ends the leases and locks of all principals. */
-export function hasForcedFence(commands: CommandBlock): boolean {
+/** A forced fence and `lease-break` end the leases and locks of other principals. */
+export function needsAdmin(commands: CommandBlock): boolean {
   for (const cursor = new CommandCursor(commands); cursor.next();) {
+    if (cursor.type === 'lease-break') return true;
     const command = cursor.type === 'fence' ? cursor.decode() : undefined;
     if (command?.type === 'fence' && command.force) return true;
   }
@@ -52,6 +53,7 @@ function hasCommand(prefixes: readonly Uint8Array[], cursor: CommandCursor): boo
     case 'lease-revoke':
     case 'lease-list':
       return true;
+    case 'lease-break':
     case 'fence':
       return false;
   }

@@ -5,7 +5,7 @@
  */
 import type { AccessRequest, GroupRequest, RequestBody, Role } from '@kvorum/common';
 import { isLeaseFeed } from '../watch/check-watch.ts';
-import { hasCommands, hasForcedFence } from './command-rules.ts';
+import { hasCommands, needsAdmin } from './command-rules.ts';
 import { hasKey, hasKeys, hasRange } from './prefixes.ts';
 
 /** Each rank includes the lower ones. Only a node certificate has the rank `node`. */
@@ -39,12 +39,18 @@ const oneKeyQuery: Rule<{ readonly key: Uint8Array }> = {
   isWithin: ({ key }, prefixes) => hasKey(prefixes, key, 0, key.length),
 };
 
+const rangeQuery: Rule<{ readonly key: Uint8Array; readonly end: Uint8Array | undefined }> = {
+  rank: () => 'reader',
+  isWithin: ({ key, end }, prefixes) => hasRange(prefixes, key, end),
+};
+
 const queryRules: Rules<Read['query']> = {
   get: oneKeyQuery,
   ttl: oneKeyQuery,
   'lock-state': oneKeyQuery,
   gets: { rank: () => 'reader', isWithin: (gets, prefixes) => hasKeys(prefixes, gets) },
-  scan: { rank: () => 'reader', isWithin: ({ key, end }, prefixes) => hasRange(prefixes, key, end) },
+  scan: rangeQuery,
+  'lock-list': rangeQuery,
 };
 
 const readRule: Rule<Read> = {
@@ -58,7 +64,7 @@ const groupRules: Rules<GroupRequest> = {
   'local-read': readRule,
   'open-session': keyless('writer'),
   execute: {
-    rank: ({ commands }) => (hasForcedFence(commands) ? 'admin' : 'writer'),
+    rank: ({ commands }) => (needsAdmin(commands) ? 'admin' : 'writer'),
     isWithin: ({ commands }, prefixes) => hasCommands(prefixes, commands),
   },
 };

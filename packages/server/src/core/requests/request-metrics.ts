@@ -106,7 +106,7 @@ function operationOf(request: Exclude<GroupRequest, { type: 'execute' }>): Reque
       return 'open-session';
     case 'read':
     case 'local-read':
-      return request.query.type === 'gets' ? 'get' : request.query.type;
+      return request.query.type === 'gets' ? 'get' : requestOperationOf(request.query.type);
     case 'revision':
       return request.type;
   }
@@ -120,6 +120,7 @@ function outcomeOf(reply: GroupReply): RequestOutcome {
     case 'values':
     case 'results':
     case 'lock-state':
+    case 'lock-list':
       return 'ok';
     case 'value':
     case 'ttl':

@@ -34,7 +34,7 @@ import {
   unwrapped,
 } from '@kvorum/common';
 import { refusal, wrongGroup } from '../replies.ts';
-import { featureOf, gate, gateRestoreMarker } from '../versions/feature-gate.ts';
+import { featureOf, gate, gateLockLabel, gateRestoreMarker } from '../versions/feature-gate.ts';
 import { leaseHomeProblem } from './lease-homes.ts';
 import type { RouterHost } from './router-host.ts';
 
@@ -104,10 +104,12 @@ export class RequestValidator {
     // A restore begins with a scan, and only the groups that can scan keep a marker.
     if (changesRestoreMarker(operation))
       return this.#checkSupported(group, layout, 'scan') ?? gateRestoreMarker(clusterVersionOf(layout));
-    const unavailable =
-      this.#checkSupported(group, layout, operation.type) ?? gate(operation.type, clusterVersionOf(layout));
-    if (unavailable !== undefined) return unavailable;
     const inner = unwrapped(operation);
+    const unavailable =
+      this.#checkSupported(group, layout, operation.type) ??
+      gate(operation.type, clusterVersionOf(layout)) ??
+      (inner.type === 'lock' && inner.label !== undefined ? gateLockLabel(clusterVersionOf(layout)) : undefined);
+    if (unavailable !== undefined) return unavailable;
     const problem =
       operationProblem(operation, this.#host.settings.limits) ??
       (inner.type === 'atomic' ? tagProblem(layout, inner) : undefined);

@@ -33,7 +33,7 @@ import type { RecordCache } from './key-value/record-cache.ts';
 import { Transaction } from './key-value/transaction.ts';
 import { grant, link, list, renew, revoke } from './leases/lease-commands.ts';
 import { Leases } from './leases/leases.ts';
-import { claimLock, lockState } from './leases/lock-commands.ts';
+import { claimLock, listLocks, lockState } from './leases/lock-commands.ts';
 import { joinFlushes } from './side-records.ts';
 import type { ApplyContext, Execution, LogTime, StateMachine } from './state-machine.ts';
 import { ENTRY_WORK_BYTES_MAX, failed, tooMuchWork } from './state-machine.ts';
@@ -125,6 +125,7 @@ export class CoordinationMachine implements StateMachine {
       case 'lease-renew':
         return renew(leases, command, context);
       case 'lease-revoke':
+      case 'lease-break':
         return revoke(leases, command, revision, context);
       case 'lease-list':
         return list(leases, command, this.#group, context);
@@ -155,6 +156,7 @@ export class CoordinationMachine implements StateMachine {
 
   query(query: Query, now: LogTime): Answer {
     if (query.type === 'ttl') return { type: 'ttl', found: this.#lifetimeOf(query.key, now) };
+    if (query.type === 'lock-list') return listLocks(this.#parts.leases, query, now);
     return query.type === 'lock-state' ? lockState(this.#parts.leases, query) : this.#parts.keys.query(query);
   }
 

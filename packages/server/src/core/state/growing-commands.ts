@@ -26,6 +26,7 @@ function grows(command: Command): boolean {
     case 'delete-range':
     case 'lease-renew':
     case 'lease-revoke':
+    case 'lease-break':
     case 'lease-list':
       return false;
     case 'lease-link':
@@ -51,7 +52,8 @@ function deletes(command: Command): boolean {
 }
 
 export function hasRevocation(commands: CommandBlock): boolean {
-  for (const cursor = new CommandCursor(commands); cursor.next();) if (cursor.type === 'lease-revoke') return true;
+  for (const cursor = new CommandCursor(commands); cursor.next();)
+    if (cursor.type === 'lease-revoke' || cursor.type === 'lease-break') return true;
   return false;
 }
 

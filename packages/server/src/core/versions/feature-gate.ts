@@ -25,6 +25,8 @@ const introducedIn: Readonly<Record<OperationType, number>> = {
   idempotent: 2,
   ttl: 2,
   'lock-state': 2,
+  'lock-list': 3,
+  'lease-break': 3,
 };
 
 /** Names an operation to users, who know the client's calls and not the commands behind them. */
@@ -41,6 +43,9 @@ export function featureOf(type: OperationType): string {
     case 'lock':
     case 'lock-state':
       return 'a lock or an election';
+    case 'lock-list':
+    case 'lease-break':
+      return 'listing or breaking locks';
     default:
       return type.startsWith('lease-') ? 'a lease' : type;
   }
@@ -63,6 +68,12 @@ export function gateTokens(clusterVersion: number): GroupReply | undefined {
 /** After a rollback, no client of that release could read a backup with tokens. */
 export function gateTokenBackup(clusterVersion: number): GroupReply | undefined {
   return gateFeature('a backup or restore of tokens', 3, clusterVersion);
+}
+
+/** A client labels its claims only once it has seen cluster version 3, so this node lags, and the client should retry. */
+export function gateLockLabel(clusterVersion: number): GroupReply | undefined {
+  if (clusterVersion >= 3) return undefined;
+  return refusal('unavailable', "a lock's label needs cluster version 3, which this node has not seen yet");
 }
 
 export function gateWatch(clusterVersion: number): GroupReply | undefined {

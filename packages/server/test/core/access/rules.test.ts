@@ -124,6 +124,7 @@ const groupWide: Record<GroupWide, (readonly [Command, readonly string[]])[]> = 
   'lease-link': [[{ type: 'lease-link', key: NO_KEY, lease: LEASE, part: undefined }, WRITERS]],
   'lease-renew': [[{ type: 'lease-renew', key: NO_KEY, leases: [LEASE] }, WRITERS]],
   'lease-revoke': [[{ type: 'lease-revoke', key: NO_KEY, lease: LEASE }, WRITERS]],
+  'lease-break': [[{ type: 'lease-break', key: NO_KEY, lease: LEASE }, ADMINS]],
   'lease-list': [[{ type: 'lease-list', key: NO_KEY, after: 0 }, WRITERS]],
   fence: [
     [{ type: 'fence', key: NO_KEY, after: 0, force: false }, ALL_WRITERS],
@@ -168,6 +169,11 @@ const queries: Record<(Query | GetBlock)['type'], (readonly [string, Query | Get
     { type: 'lock-state', key: b(key), token: 0 },
     INSIDE.includes(key) ? READERS : ALL_READERS,
   ]),
+  'lock-list': [
+    ['locks in a prefix', { type: 'lock-list', key: b('app/'), end: b('app0'), locksMax: 1 }, READERS],
+    ['locks past a prefix', { type: 'lock-list', key: b('app/'), end: undefined, locksMax: 1 }, ALL_READERS],
+    ['locks before a prefix', { type: 'lock-list', key: NO_KEY, end: b('app0'), locksMax: 1 }, ALL_READERS],
+  ],
   gets: [...INSIDE, ...OUTSIDE].map((key) => [
     `get "${key}" in a batch`,
     encodeGets([b('app/a'), b(key), b('etc')]),

@@ -84,6 +84,23 @@ it.each([
   });
 });
 
+it.each<[string, GroupRequest, ErrorCode]>([
+  ['a listing of locks', read({ type: 'lock-list', key: NO_KEY, end: undefined, locksMax: 1 }), 'unsupported-version'],
+  ['a break', execute({ type: 'lease-break', key: NO_KEY, lease }), 'unsupported-version'],
+  ['a labelled claim', execute({ ...lock, label: 'host' }), 'unavailable'],
+  ['a wrapped claim with an empty label', execute(once({ ...lock, label: '' })), 'unavailable'],
+])('%s needs cluster version 3', (_what, request, code) => {
+  expect(check(request)).toMatchObject({ type: 'refused', code });
+  expect(check(request, { ...finalized, clusterVersion: 3 })).toBeUndefined();
+});
+
+it.each([
+  ['two\nlines', 'bad-request'],
+  ['é'.repeat(129), 'too-large'],
+])('refuses a label that is not one short line: %#', (label, code) => {
+  expect(check(execute({ ...lock, label }), { ...finalized, clusterVersion: 3 })).toMatchObject({ code });
+});
+
 it.each<[string, Command, ErrorCode]>([
   ['an operation on another tag', { ...atomic, operations: [{ type: 'get', key: b('other') }] }, 'cross-partition'],
   ['a guard with another tag', { ...atomic, checks: [{ type: 'lock', key: b('other'), token: 1 }] }, 'cross-partition'],

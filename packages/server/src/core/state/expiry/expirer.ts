@@ -47,7 +47,7 @@ export class Expirer {
       const lease = this.#leases.table.first;
       if (lease === undefined || lease.deadlineMs > context.leaseMs) break;
       if (!chargeLease(context, this.#leases.tombstoneBytesOf(lease.id), 'expiry')) break;
-      count += Math.max(1, this.#leases.end(lease, context.nextRevision(), 'expired'));
+      count += Math.max(1, this.#leases.end(lease, context.nextRevision(), 'expired', context));
       this.#expiredLeases.add(1);
     }
     context.workBytes += KEY_WORK_BYTES * count;

@@ -51,7 +51,7 @@ export function link(
   const listed = lease.links.find(({ group }) => group === part?.group);
   if (listed !== undefined && listed.grantedAt !== part?.grantedAt) {
     // The listed part has expired with its keys, and a lease must not outlive any of them.
-    context.workBytes += KEY_WORK_BYTES * leases.end(lease, revision, 'expired');
+    context.workBytes += KEY_WORK_BYTES * leases.end(lease, revision, 'expired', context);
     return failed('lease-expired');
   }
   if (part !== undefined && listed === undefined) {
@@ -77,11 +77,14 @@ export function renew(leases: Leases, command: Of<'lease-renew'>, context: Apply
 
 export function revoke(
   leases: Leases,
-  command: Of<'lease-revoke'>,
+  command: Of<'lease-revoke' | 'lease-break'>,
   revision: Version,
   context: ApplyContext,
 ): Execution {
-  const lease = leases.ownedBy(context.principal, command.lease);
+  const lease =
+    command.type === 'lease-break'
+      ? (leases.table.get(command.lease) ?? 'lease-expired')
+      : leases.ownedBy(context.principal, command.lease);
   if (lease === 'forbidden') return failed(lease);
   if (lease === 'lease-expired') return { type: 'revoked', existed: false, parts: [] };
   if (!chargeLease(context, leases.tombstoneBytesOf(lease.id), 'revocation'))
@@ -90,7 +93,7 @@ export function revoke(
       code: 'busy',
       message: 'the group is reclaiming the disk space of earlier deletes; retry later',
     };
-  context.workBytes += KEY_WORK_BYTES * leases.end(lease, revision, 'delete');
+  context.workBytes += KEY_WORK_BYTES * leases.end(lease, revision, 'delete', context);
   return { type: 'revoked', existed: true, parts: lease.links };
 }
 

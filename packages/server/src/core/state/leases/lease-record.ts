@@ -4,6 +4,7 @@ import {
   bytesToMapKey,
   LEASE_PARTS_MAX,
   LEASE_TTL_MS_MAX,
+  LOCK_LABEL_BYTES_MAX,
   LOCK_PERMITS_MAX,
   LOCK_VALUE_BYTES_MAX,
   mapKeyToBytes,
@@ -16,10 +17,13 @@ import { sideKinds } from '../side-records.ts';
 export interface Claim {
   /** The name of the lock, as a map key. */
   readonly name: string;
+  readonly lease: number;
   /** The revision that made the claim. */
   readonly token: Version;
   readonly permits: number;
   readonly value: Uint8Array;
+  /** Undefined if the command had none, as below cluster version 3. The record then keeps the encoding of version 2. */
+  readonly label: string | undefined;
 }
 
 export interface Lease {
@@ -33,37 +37,52 @@ export interface Lease {
   /** The parts in other groups, which only the home part lists. */
   readonly links: readonly LeasePart[];
   readonly claim: Claim | undefined;
+  /** The log time at which the claim got its lock. It is stored only with a label, so no command may depend on it. */
+  readonly heldSinceMs?: number | undefined;
 }
 
 /** No key of the storage is longer. */
 const NAME_BYTES_MAX = 2 ** 15;
 
+const NO_CLAIM = 0;
+const PLAIN_CLAIM = 1;
+const LABELLED_CLAIM = 2;
+
 /** Named by the id. */
 export const leaseRecords: RecordKind<Lease> = {
   tag: sideKinds.lease,
   what: 'a lease',
-  write: (writer, { id, principal, ttlMs, grantedAt, deadlineMs, links, claim }) => {
+  write: (writer, { id, principal, ttlMs, grantedAt, deadlineMs, links, claim, heldSinceMs }) => {
     writer.uint(id).uint(principal).uint(ttlMs).uint(grantedAt).uint(deadlineMs);
-    writer.list(links, (w, link) => w.uint(link.group).uint(link.grantedAt)).bool(claim !== undefined);
-    if (claim !== undefined)
-      writer.bytes(mapKeyToBytes(claim.name)).uint(claim.token).uint(claim.permits).bytes(claim.value);
+    writer.list(links, (w, link) => w.uint(link.group).uint(link.grantedAt));
+    if (claim === undefined) return void writer.u8(NO_CLAIM);
+    writer.u8(claim.label === undefined ? PLAIN_CLAIM : LABELLED_CLAIM);
+    writer.bytes(mapKeyToBytes(claim.name)).uint(claim.token).uint(claim.permits).bytes(claim.value);
+    if (claim.label === undefined) return;
+    writer.text(claim.label).bool(heldSinceMs !== undefined);
+    if (heldSinceMs !== undefined) writer.uint(heldSinceMs);
   },
-  read: (reader) => ({
-    id: reader.uint(),
-    principal: reader.uint(),
-    ttlMs: reader.uint(LEASE_TTL_MS_MAX),
-    grantedAt: reader.uint(),
-    deadlineMs: reader.uint(),
-    links: reader.list(LEASE_PARTS_MAX, (r) => ({ group: r.uint(PARTITIONS_MAX), grantedAt: r.uint() })),
-    claim: reader.bool()
-      ? {
-          name: bytesToMapKey(reader.bytes(NAME_BYTES_MAX)),
-          token: reader.uint(),
-          permits: reader.uint(LOCK_PERMITS_MAX),
-          value: reader.keptBytes(LOCK_VALUE_BYTES_MAX),
-        }
-      : undefined,
-  }),
+  read: (reader) => {
+    const part = {
+      id: reader.uint(),
+      principal: reader.uint(),
+      ttlMs: reader.uint(LEASE_TTL_MS_MAX),
+      grantedAt: reader.uint(),
+      deadlineMs: reader.uint(),
+      links: reader.list(LEASE_PARTS_MAX, (r) => ({ group: r.uint(PARTITIONS_MAX), grantedAt: r.uint() })),
+    };
+    const kind = reader.uint(LABELLED_CLAIM);
+    if (kind === NO_CLAIM) return { ...part, claim: undefined };
+    const claim = {
+      name: bytesToMapKey(reader.bytes(NAME_BYTES_MAX)),
+      lease: part.id,
+      token: reader.uint(),
+      permits: reader.uint(LOCK_PERMITS_MAX),
+      value: reader.keptBytes(LOCK_VALUE_BYTES_MAX),
+      label: kind === LABELLED_CLAIM ? reader.text(LOCK_LABEL_BYTES_MAX) : undefined,
+    };
+    return { ...part, claim, heldSinceMs: kind === LABELLED_CLAIM && reader.bool() ? reader.uint() : undefined };
+  },
 };
 
 /** Named by the key: the id of its lease. */

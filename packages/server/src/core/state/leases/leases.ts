@@ -10,6 +10,7 @@ import { CorruptRecord } from '../../storage/storage-ports.ts';
 import type { ChangeSink } from '../../watch/change-sink.ts';
 import type { Keyspace } from '../key-value/keyspace.ts';
 import type { GroupStorage } from '../side-records.ts';
+import type { LogTime } from '../state-machine.ts';
 import { tombstoneBytes } from '../tombstone-limit.ts';
 import type { Claim, Lease } from './lease-record.ts';
 import { LeaseTable } from './lease-table.ts';
@@ -61,7 +62,7 @@ export class Leases {
   }
 
   /** Ends the part, and reports `event` for each of its keys. Returns their number. */
-  end(lease: Lease, revision: Version, event: 'delete' | 'expired'): number {
+  end(lease: Lease, revision: Version, event: 'delete' | 'expired', now: LogTime): number {
     const keys = this.#keys.leased.keysOf(lease.id);
     for (const key of keys) this.#keys.end(key, revision, event);
     const successor = this.table.remove(lease);
@@ -69,13 +70,15 @@ export class Leases {
     // The empty name is the lease feed: see `WatchTarget`.
     this.#changes.released(NO_KEY, revision, lease.grantedAt);
     if (successor !== undefined) {
-      this.reportGranted(successor, revision);
+      this.grantLock(successor, revision, now);
       this.#changes.granted(NO_KEY, revision, successor.token, NO_KEY);
     }
     return keys.length;
   }
 
-  reportGranted({ name, token, value }: Claim, revision: Version): void {
+  /** Records and reports that the claim holds its lock from now on. */
+  grantLock({ name, lease, token, value }: Claim, revision: Version, { logMs }: LogTime): void {
+    this.table.set({ ...(this.table.get(lease) as Lease), heldSinceMs: logMs });
     this.#changes.granted(mapKeyToBytes(name), revision, token, value);
   }
 

@@ -1,9 +1,20 @@
-/** The command and the query on locks, which locks.ts in @kvorum/common describes. Stateless. */
-import type { CommandResult, LockCommand, LockStateAnswer, LockStateQuery, Version } from '@kvorum/common';
-import { bytesToMapKey, copyBytes } from '@kvorum/common';
-import type { ApplyContext } from '../state-machine.ts';
+/** The command and the queries on locks, which locks.ts and lock-list.ts in @kvorum/common describe. Stateless. */
+import type {
+  CommandResult,
+  ListedHolder,
+  ListedLock,
+  LockCommand,
+  LockListAnswer,
+  LockListQuery,
+  LockStateAnswer,
+  LockStateQuery,
+  Version,
+} from '@kvorum/common';
+import { bytesToMapKey, copyBytes, listedLockBytes, mapKeyToBytes, PAGE_BYTES_MAX } from '@kvorum/common';
+import type { ApplyContext, LogTime } from '../state-machine.ts';
 import { failed } from '../state-machine.ts';
 import { granted } from './lease-commands.ts';
+import type { Claim } from './lease-record.ts';
 import type { Leases } from './leases.ts';
 
 /** A command that is repeated with the same lease, for instance in a new session, finds its claim and keeps its place. */
@@ -13,7 +24,7 @@ export function claimLock(
   revision: Version,
   context: ApplyContext,
 ): CommandResult {
-  const { key, ttlMs, permits, waits } = command;
+  const { key, ttlMs, permits, waits, label } = command;
   const name = bytesToMapKey(key);
   const queue = leases.table.locks.queueOf(name);
   if ((queue[0]?.permits ?? permits) !== permits) return failed('permits-mismatch');
@@ -23,10 +34,17 @@ export function claimLock(
   if (lease.claim !== undefined && lease.claim.name !== name) return failed('limit-exceeded');
   if (lease.claim === undefined && !waits && queue.length >= permits) return { type: 'claim', token: 0, isHeld: false };
 
-  const claim = lease.claim ?? { name, token: revision, permits, value: copyBytes(command.value) };
+  const claim = lease.claim ?? {
+    name,
+    lease: lease.id,
+    token: revision,
+    permits,
+    value: copyBytes(command.value),
+    label,
+  };
   leases.table.set({ ...lease, claim });
   const isHeld = leases.holds(key, claim.token);
-  if (isHeld && lease.claim === undefined) leases.reportGranted(claim, revision);
+  if (isHeld && lease.claim === undefined) leases.grantLock(claim, revision, context);
   return { type: 'claim', token: claim.token, isHeld };
 }
 
@@ -42,4 +60,32 @@ export function lockState({ table: { locks } }: Leases, query: LockStateQuery): 
     waiting: queue.length - holders.length,
     claim: locks.stateOf(name, query.token),
   };
+}
+
+/** A page ends with the lock that takes it to `PAGE_BYTES_MAX`. */
+export function listLocks(
+  { table }: Leases,
+  { key, end, locksMax }: LockListQuery,
+  { logMs }: LogTime,
+): LockListAnswer {
+  const holderOf = ({ token, lease, label = '', value }: Claim): ListedHolder => {
+    const sinceMs = table.get(lease)?.heldSinceMs;
+    const ageMs = sinceMs === undefined ? undefined : Math.max(0, Math.floor(logMs - sinceMs));
+    return { token, lease, label, ageMs, value };
+  };
+  const endName = end && bytesToMapKey(end);
+  const locks: ListedLock[] = [];
+  let bytes = 0;
+  for (const name of table.locks.namesFrom(bytesToMapKey(key))) {
+    if (endName !== undefined && name >= endName) break;
+    if (locks.length >= locksMax || bytes >= PAGE_BYTES_MAX)
+      return { type: 'lock-list', locks, next: mapKeyToBytes(name) };
+    const queue = table.locks.queueOf(name);
+    const { permits } = queue[0] as Claim;
+    const holders = queue.slice(0, permits).map(holderOf);
+    const lock = { name: mapKeyToBytes(name), permits, holders, waiting: queue.length - holders.length };
+    locks.push(lock);
+    bytes += listedLockBytes(lock);
+  }
+  return { type: 'lock-list', locks, next: undefined };
 }

@@ -12,6 +12,8 @@ export type ClaimState = 'held' | 'waiting' | 'gone';
 
 export class LockTable {
   readonly #queues = new Map<string, Claim[]>();
+  /** The keys of `#queues`, sorted. Map keys sort as their bytes do. */
+  readonly #names: string[] = [];
   #claims = 0;
 
   /** The number of claims of all locks. */
@@ -21,6 +23,12 @@ export class LockTable {
 
   queueOf(name: string): readonly Claim[] {
     return this.#queues.get(name) ?? [];
+  }
+
+  /** The names of the locks from `start` on, in order. */
+  *namesFrom(start: string): Iterable<string> {
+    for (let place = this.#placeOfName(start); place < this.#names.length; place += 1)
+      yield this.#names[place] as string;
   }
 
   stateOf(name: string, token: Version): ClaimState {
@@ -34,8 +42,10 @@ export class LockTable {
   /** The claim's token must be the highest of its queue. */
   append(claim: Claim): void {
     const queue = this.#queues.get(claim.name);
-    if (queue === undefined) this.#queues.set(claim.name, [claim]);
-    else queue.push(claim);
+    if (queue === undefined) {
+      this.#queues.set(claim.name, [claim]);
+      this.#names.splice(this.#placeOfName(claim.name), 0, claim.name);
+    } else queue.push(claim);
     this.#claims += 1;
   }
 
@@ -44,8 +54,12 @@ export class LockTable {
     const queue = this.#queues.get(name) ?? [];
     const place = placeOf(queue, token);
     this.#claims -= queue.splice(place, 1).length;
-    if (queue.length === 0) this.#queues.delete(name);
+    if (queue.length === 0 && this.#queues.delete(name)) this.#names.splice(this.#placeOfName(name), 1);
     return place < permits ? queue[permits - 1] : undefined;
+  }
+
+  #placeOfName(name: string): number {
+    return countBefore(this.#names.length, (place) => (this.#names[place] as string) < name);
   }
 }
 
