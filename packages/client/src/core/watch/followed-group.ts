@@ -71,6 +71,12 @@ export class FollowedGroup {
     return choice.includes(leader) ? leader : (choice[host.random.nextUint32() % choice.length] ?? 0);
   }
 
+  /** Starts at a revision that the leader has confirmed. */
+  startAt(revision: Version): void {
+    this.revision = revision;
+    this.isAccepted = true;
+  }
+
   onProgress({ from, to, ageMs }: WatchProgress, nowMs: number): void {
     this.revision = to;
     this.isAccepted = true;

@@ -127,11 +127,14 @@ function fanOut(members: ReadonlySet<Member>): SubscriptionListener {
     for (const { listener } of members) call(listener);
   };
   return {
-    onProgress: (group, from, to, changes) => tell((each) => each.onProgress(group, from, to, changes)),
+    onProgress: (group, from, to, changes) => {
+      for (const { listener } of members) listener.onProgress(group, from, to, changes);
+    },
     hasBacklog: () => {
       for (const { listener } of members) if (listener.hasBacklog?.() === true) return true;
       return false;
     },
+    onStart: (group, revision) => tell((each) => each.onStart?.(group, revision)),
     onReset: (group, reason) => tell((each) => each.onReset(group, reason)),
     onStale: (groups, ageMs) => tell((each) => each.onStale?.(groups, ageMs)),
     onResumed: () => tell((each) => each.onResumed?.()),

@@ -15,6 +15,8 @@ import type { PageAt, WatchHost } from './watch-host.ts';
 import { retryDelayMs } from './watch-host.ts';
 
 export interface LoaderListener {
+  /** The host's `read`, paced together with that of other watches. */
+  readonly read: WatchHost['read'];
   isFull(): boolean;
   /** `load` is the group's progress after these entries. */
   onPage(group: GroupId, entries: readonly PageEntry[], load: Load): void;
@@ -85,7 +87,7 @@ export class StateLoader {
     const key = load.next !== undefined && load.next.length > 0 ? load.next : start;
     const query = { type: 'scan', key, end, reverse: false, detail: 'values', keysMax: PAGE_KEYS_MAX } as const;
     const changedKeys = new Set<string>();
-    const cancel = this.#host.read(group, query, (page) => {
+    const cancel = this.#listener.read(group, query, (page) => {
       this.#reads.delete(group);
       if (!(page instanceof KvorumError)) this.#onPage(scan, page, changedKeys);
       else if (page.retryable) this.#retry(scan);

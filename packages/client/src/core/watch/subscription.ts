@@ -1,8 +1,8 @@
 /**
  * Follows one target in some groups, across failures of members and changes of the layout.
  *
- * State: each group is served by a stream, waits for its retry, or is parked while the subscription is paused. A stream serves the
- * groups that were placed on one node at the same time, and has their share of the credit.
+ * State: each group is served by a stream, waits for its retry, is queued for its turn to open a stream, or is parked while the
+ * subscription is paused. A stream serves the groups that were placed on one node at the same time, and has their share of the credit.
  *
  * Invariants:
  * 1. The listener gets each group's changes once and in order: a part that does not start where the last one ended is dropped.
@@ -10,6 +10,7 @@
  * 3. While paused, no credit is granted and no stream is opened, except to find a starting point. So the bytes that still arrive are
  *    bounded, and a stream's silence proves nothing.
  * 4. Nothing is called back after `close` or `onError`.
+ * 5. An attempt counts against the client's pacing until its first progress, or until the back-off after its failure has passed.
  */
 import type {
   CancelTimer,
@@ -29,6 +30,7 @@ import type { ResetReason } from './followed-group.ts';
 import { FollowedGroup } from './followed-group.ts';
 import type { WatchHost } from './watch-host.ts';
 import { retryDelayMs } from './watch-host.ts';
+import type { WatchTraffic } from './watch-traffic.ts';
 
 export interface SubscriptionListener {
   /** All changes in (from, to], often none. A group's first call, also after a reset, says that the group is live. */
@@ -38,6 +40,8 @@ export interface SubscriptionListener {
    * are then copied, and a slow consumer retains at most one frame.
    */
   hasBacklog?(): boolean;
+  /** The group will be followed from `revision`, although no member serves it yet. */
+  onStart?(group: GroupId, revision: Version): void;
   /** Changes of `group` are lost. Every group starts again at the present. */
   onReset(group: GroupId, reason: ResetReason): void;
   /** A group has had no proof of freshness for `watchStaleMs`. Alternates with `onResumed`. */
@@ -53,16 +57,22 @@ interface Stream {
   readonly groups: Map<GroupId, FollowedGroup>;
   readonly credit: number;
   readonly replies: ReplyStream;
+  readonly endOpening: (hasSucceeded?: boolean) => void;
+  /** See `WatchTraffic.servedMs`. */
+  readonly servedMs: number[];
   /** Received, and not granted again yet. */
   usedBytes: number;
   heardMs: number;
 }
 
 const NO_CHANGES: readonly Change[] = [];
+/** A stream waits this many times longer for a member that is serving its group to other streams. */
+const BUSY_MEMBER_PATIENCE = 20;
 
 export class Subscription {
+  readonly target: WatchTarget;
   readonly #host: WatchHost;
-  readonly #target: WatchTarget;
+  readonly #traffic: WatchTraffic;
   readonly #listener: SubscriptionListener;
   readonly #onClosed: () => void;
   readonly #groups: readonly FollowedGroup[];
@@ -70,6 +80,8 @@ export class Subscription {
   readonly #retries = new Set<CancelTimer>();
   readonly #stale = new Set<FollowedGroup>();
   #parked: FollowedGroup[] = [];
+  #queued: FollowedGroup[] = [];
+  #hasProgressed = false;
   #isPaused = false;
   /** When the last pause ended. */
   #resumedMs = -Infinity;
@@ -79,13 +91,15 @@ export class Subscription {
   /** The layout must be known. The owner calls `check` periodically. */
   constructor(
     host: WatchHost,
+    traffic: WatchTraffic,
     target: WatchTarget,
     starts: readonly WatchStart[],
     listener: SubscriptionListener,
     onClosed: () => void,
   ) {
     this.#host = host;
-    this.#target = target;
+    this.#traffic = traffic;
+    this.target = target;
     this.#listener = listener;
     this.#onClosed = onClosed;
     this.#groups = starts.map(({ group, from }) => new FollowedGroup(host, group, from));
@@ -99,13 +113,26 @@ export class Subscription {
 
   /** True while every group is being served, and is not stale. */
   get isSteady(): boolean {
-    return !this.#isPaused && this.#stale.size === 0 && this.#groups.every((each) => each.isServed);
+    if (this.#isPaused || this.#stale.size > 0 || this.#queued.length > 0) return false;
+    return this.#groups.every((each) => each.isServed);
   }
 
   /** Takes over what a subscription at the same positions knows: that its revisions are genuine, and whether it is stale. */
   continueFrom(other: Subscription): void {
     for (const [place, each] of this.#groups.entries()) each.isAccepted = other.#groups[place]?.isAccepted === true;
     if (other.#stale.size > 0) this.markStale();
+  }
+
+  /** True if the group has never had a starting point, and waits for its turn to ask for one. */
+  awaitsStart(group: GroupId): boolean {
+    return this.#queued.some((each) => each.group === group && each.revision === undefined && !each.isAccepted);
+  }
+
+  /** Gives such a group a revision that its leader has confirmed since the subscription was created. */
+  startAt(group: GroupId, revision: Version): void {
+    if (!this.awaitsStart(group)) return;
+    this.#queued.find((each) => each.group === group)?.startAt(revision);
+    this.#listener.onStart?.(group, revision);
   }
 
   pause(): void {
@@ -127,8 +154,9 @@ export class Subscription {
     for (const each of this.#groups) this.#stale.add(each);
   }
 
-  /** Reopens the streams of these groups, because a new stream reports its progress at once. */
+  /** Reopens the streams of these groups, because a new stream reports its progress at once. Behind a backlog it would not. */
   requestProgress(groups: ReadonlySet<GroupId>): void {
+    if (this.#traffic.openings.hasBacklog) return;
     const streams = [...this.#streams].filter((stream) => [...stream.groups.keys()].some((id) => groups.has(id)));
     this.#place(streams.flatMap((stream) => this.#cancel(stream)));
   }
@@ -162,7 +190,10 @@ export class Subscription {
     for (const stream of [...this.#streams]) {
       const limitMs = Math.max(host.timings.watchMoveMs, host.attemptTimeoutMs(stream.node));
       if (nowMs - (host.advancedMs?.(stream.node) ?? -Infinity) < limitMs) continue;
-      const stuck = [...stream.groups.values()].filter((each) => this.#waitedMs(each, each.usefulMs, nowMs) >= limitMs);
+      const stuck = [...stream.groups.values()].filter((each) => {
+        const isMemberBusy = nowMs - (stream.servedMs[each.group] ?? -Infinity) < limitMs;
+        return this.#waitedMs(each, each.usefulMs, nowMs) >= limitMs * (isMemberBusy ? BUSY_MEMBER_PATIENCE : 1);
+      });
       if (stuck.length === 0) continue;
       if (nowMs - stream.heardMs >= limitMs) host.checkConnection(stream.node);
       for (const { group } of stuck) stream.groups.delete(group);
@@ -174,6 +205,8 @@ export class Subscription {
   /** Groups report at different moments, so those that are nearly stale count too: they belong to the same outage. */
   #reportStaleGroups(nowMs: number): void {
     const { watchMoveMs, watchStaleMs } = this.#host.timings;
+    // Waiting for the first turn in a queue that moves is no outage.
+    if (!this.#hasProgressed && nowMs - this.#traffic.openings.advancedMs < watchStaleMs) return;
     const late = this.#groups.filter((each) => this.#waitedMs(each, each.freshMs, nowMs) >= watchMoveMs);
     if (this.#isClosed || !late.some((each) => this.#waitedMs(each, each.freshMs, nowMs) >= watchStaleMs)) return;
     const wasStale = this.#stale.size > 0;
@@ -193,6 +226,14 @@ export class Subscription {
   }
 
   #place(groups: readonly FollowedGroup[]): void {
+    if (groups.length === 0) return;
+    this.#queued.push(...groups);
+    this.#traffic.openings.run(this.#placeQueued);
+  }
+
+  readonly #placeQueued = (): void => {
+    const groups = this.#queued;
+    this.#queued = [];
     const byNode = new Map<NodeId, FollowedGroup[]>();
     for (const each of groups) {
       if (this.#isPaused && each.revision !== undefined) {
@@ -205,12 +246,14 @@ export class Subscription {
       if (byNode.get(node)?.push(each) === undefined) byNode.set(node, [each]);
     }
     for (const [node, placed] of byNode) this.#open(node, placed);
-  }
+  };
 
-  #open(node: NodeId, groups: readonly FollowedGroup[]): void {
+  #open(node: NodeId, groups: FollowedGroup[]): void {
     const host = this.#host;
     const nowMs = host.clock.monotonicMs();
     for (const each of groups) each.usefulMs = nowMs;
+    if (this.#traffic.isCrowded && !this.#isPaused)
+      for (const other of this.#streams) if (other.node === node) groups.push(...this.#cancel(other));
     const credit = Math.ceil((host.timings.watchCreditBytes * groups.length) / this.#groups.length);
     const starts = groups.map(({ group, revision }) => ({ group, from: revision }));
     const stream: Stream = {
@@ -219,9 +262,11 @@ export class Subscription {
       credit,
       usedBytes: 0,
       heardMs: nowMs,
+      endOpening: this.#traffic.beginOpening(groups.length),
+      servedMs: this.#traffic.servedMs(node),
       replies: host.open(
         node,
-        { type: 'watch', target: this.#target, groups: starts },
+        { type: 'watch', target: this.target, groups: starts },
         credit,
         (body, bytes) => this.#onPushed(stream, body, bytes),
         (answer) => this.#onEnded(stream, answer),
@@ -243,8 +288,7 @@ export class Subscription {
         stream.groups.delete(part.group);
         ended.push(followed);
         if (!this.#onGroupEnded(followed, stream.node, part.end)) return;
-      } else if (part.from === (followed.revision ?? part.from))
-        this.#onProgress(followed, part, stream.heardMs, mustCopy);
+      } else if (part.from === (followed.revision ?? part.from)) this.#onProgress(stream, followed, part, mustCopy);
       else ended.push(...this.#cancel(stream));
     }
     // The listener may have closed the subscription, or resumed it and so caused a reset, which has placed every group.
@@ -254,9 +298,13 @@ export class Subscription {
     this.#grant(stream);
   }
 
-  #onProgress(followed: FollowedGroup, part: WatchProgress, nowMs: number, mustCopy: boolean): void {
-    const { group, from, to } = part;
+  #onProgress(stream: Stream, followed: FollowedGroup, part: WatchProgress, mustCopy: boolean): void {
+    const { group, from, to, ageMs = Infinity } = part;
+    const { heardMs: nowMs, servedMs } = stream;
     followed.onProgress(part, nowMs);
+    servedMs[group] = Math.max(servedMs[group] ?? -Infinity, to > from ? nowMs : nowMs - ageMs);
+    stream.endOpening(true);
+    this.#hasProgressed = true;
     let changes = NO_CHANGES;
     if (part.changes.length > 0) {
       changes = decodeChanges(mustCopy ? copyBytes(part.changes) : part.changes);
@@ -295,6 +343,8 @@ export class Subscription {
   #isPermanent({ code, retryable }: KvorumError, { groups }: Stream): boolean {
     // The client's writes wait for a new watch, so it must not wait for capacity.
     if (code === 'busy') return [...groups.values()].some((each) => each.isLastChanceToStart);
+    // A failover can bring more watches to a connection than it takes. Other members may have capacity.
+    if (code === 'limit-exceeded') return !this.#hasProgressed;
     // One node's word is not final: see denial.ts.
     if (code === 'unauthenticated') return false;
     const layout = this.#host.layout();
@@ -314,10 +364,16 @@ export class Subscription {
     if (groups.length === 0 || this.#isClosed) return;
     const delayMs = retryDelayMs(this.#host, Math.min(...groups.map(({ failures }) => failures)));
     for (const each of groups) each.onFailure(node);
-    const cancel = this.#host.clock.setTimer(delayMs, () => {
-      this.#retries.delete(cancel);
+    const endOpening = this.#traffic.beginOpening(groups.length);
+    const cancelTimer = this.#host.clock.setTimer(delayMs, () => {
+      cancel();
       this.#place(groups);
     });
+    const cancel = (): void => {
+      this.#retries.delete(cancel);
+      cancelTimer();
+      endOpening();
+    };
     this.#retries.add(cancel);
   }
 
@@ -333,6 +389,7 @@ export class Subscription {
   #cancel(stream: Stream): FollowedGroup[] {
     const groups = [...stream.groups.values()];
     stream.groups.clear();
+    stream.endOpening();
     if (this.#streams.delete(stream)) stream.replies.cancel();
     return groups;
   }
@@ -340,7 +397,8 @@ export class Subscription {
   #stopAll(): void {
     for (const stream of this.#streams) this.#cancel(stream);
     for (const cancel of this.#retries) cancel();
-    this.#retries.clear();
+    this.#traffic.openings.cancel(this.#placeQueued);
+    this.#queued = [];
     this.#parked = [];
   }
 }

@@ -42,6 +42,7 @@ export interface WatcherListener {
 
 export interface WatcherOwner {
   subscribe(keys: KeySelection, starts: readonly WatchStart[], listener: SubscriptionListener): Seat;
+  readonly read: WatchHost['read'];
   onReady(): void;
   /** Delays the client's writes to a group until the returned function is called. */
   holdWrites(group: GroupId): () => void;
@@ -81,6 +82,7 @@ export class Watcher {
     this.#isWithholding = spec.start === 'now';
     this.#buffer = new WatchBuffer(host.timings.watchBufferBytes);
     this.#loader = new StateLoader(host, rangeOf(spec.keys), {
+      read: owner.read,
       isFull: () => this.#buffer.isFull,
       onPage: (group, entries, load) => this.#onPage(group, entries, load),
       onError: (error) => this.fail(error),
@@ -92,6 +94,11 @@ export class Watcher {
     const { cursor } = this.#taken.trail;
     if (cursor.groups.length === 0) return typeof this.#spec.start === 'string' ? undefined : cursor;
     return cursor.isLoading || cursor.groups.some(({ revision }) => revision !== undefined) ? cursor : undefined;
+  }
+
+  /** True if `take` would return an item. */
+  get hasItems(): boolean {
+    return !this.#isWithholding && !this.#buffer.isEmpty;
   }
 
   /** Called once, when the layout is known. */
@@ -113,6 +120,7 @@ export class Watcher {
     const starts = this.#journal.trail.cursor.groups.map(({ group, revision }) => ({ group, from: revision }));
     this.#subscription = this.#owner.subscribe(keys, starts, {
       onProgress: (group, from, to, changes) => this.#onProgress(group, from, to, changes),
+      onStart: (group, revision) => this.#start(group, revision),
       hasBacklog: () => !this.#buffer.isEmpty,
       onReset: (group, reason) => {
         this.#reset(group, reason);
@@ -203,7 +211,7 @@ export class Watcher {
       this.#loader.onChanges(group, changes);
       if (load !== undefined) this.#loader.start(group, load);
       this.#checkSynced(group);
-    }
+    } else if (to === from && this.#unaccepted === undefined && !this.#isWithholding) return;
     this.#publish();
   }
 

@@ -8,12 +8,17 @@ import type { CancelTimer, Layout, WatchStart, WatchTarget } from '@kvorum/commo
 import { KvorumError } from '@kvorum/common';
 import type { Denial } from '../denial.ts';
 import { SharedSubscriptions } from './shared-subscriptions.ts';
+import { StartingPoints } from './starting-points.ts';
 import type { SubscriptionListener } from './subscription.ts';
 import { Subscription } from './subscription.ts';
 import type { WatchHost } from './watch-host.ts';
+import { WatchTraffic } from './watch-traffic.ts';
 import type { WatcherListener, WatcherOwner, WatchSpec } from './watcher.ts';
 import { Watcher } from './watcher.ts';
 import { WriteGate } from './write-gate.ts';
+
+/** Each time that a client has this many more subscriptions, they are checked one tick less often. */
+const SUBSCRIPTIONS_PER_CHECK = 2000;
 
 export class Watches {
   readonly gate = new WriteGate();
@@ -23,6 +28,9 @@ export class Watches {
   readonly #awaitingLayout = new Map<Watcher, number>();
   readonly #subscriptions = new Map<Subscription, number>();
   readonly #shared: SharedSubscriptions;
+  readonly #traffic: WatchTraffic;
+  readonly #startingPoints: StartingPoints;
+  #skippedChecks = 0;
   #cancelTimer: CancelTimer | undefined;
   #isClosed = false;
 
@@ -30,6 +38,13 @@ export class Watches {
     this.#host = host;
     this.#denial = denial;
     this.#shared = new SharedSubscriptions(host.clock, (...args) => this.subscribe(...args));
+    this.#traffic = new WatchTraffic(host, this.#subscriptions);
+    this.#startingPoints = new StartingPoints(host);
+  }
+
+  /** When the watches that wait for their turn last came closer to it. */
+  get advancedMs(): number {
+    return this.#traffic.advancedMs;
   }
 
   get isAwaitingLayout(): boolean {
@@ -41,6 +56,7 @@ export class Watches {
     const startMs = this.#host.clock.monotonicMs();
     const owner: WatcherOwner = {
       subscribe: (keys, starts, onChanges) => this.#shared.join(keys, starts, onChanges),
+      read: this.#traffic.read,
       onReady: () => this.#shared.mergeSoon(),
       holdWrites: (group) => this.gate.hold(group, startMs),
       onClosed: () => {
@@ -62,10 +78,17 @@ export class Watches {
 
   /** Follows a target without buffering or state. The layout must be known. Never calls back before it has returned. */
   subscribe(target: WatchTarget, starts: readonly WatchStart[], listener: SubscriptionListener): Subscription {
-    const subscription = new Subscription(this.#host, target, this.#isClosed ? [] : starts, listener, () => {
-      this.#subscriptions.delete(subscription);
-      this.#updateTimer();
-    });
+    const subscription = new Subscription(
+      this.#host,
+      this.#traffic,
+      target,
+      this.#isClosed ? [] : starts,
+      listener,
+      () => {
+        this.#subscriptions.delete(subscription);
+        this.#updateTimer();
+      },
+    );
     this.#subscriptions.set(subscription, this.#host.clock.monotonicMs());
     if (this.#isClosed) this.#host.clock.defer(() => subscription.fail(closed()));
     this.#updateTimer();
@@ -107,6 +130,11 @@ export class Watches {
     const nowMs = this.#host.clock.monotonicMs();
     for (const [watcher, startMs] of this.#awaitingLayout)
       if (nowMs - startMs >= this.#host.timings.watchStaleMs) watcher.onStale([], Math.round(nowMs - startMs));
+    if (this.#traffic.openings.hasBacklog)
+      for (const group of this.gate.blockedGroups) this.#startingPoints.find(group, this.#subscriptions.keys());
+    this.#skippedChecks += 1;
+    if (this.#skippedChecks * SUBSCRIPTIONS_PER_CHECK < this.#subscriptions.size) return;
+    this.#skippedChecks = 0;
     const denial = this.#denial();
     for (const [subscription, startMs] of this.#subscriptions) {
       if (denial === undefined || denial.sinceMs < startMs) subscription.check(nowMs);

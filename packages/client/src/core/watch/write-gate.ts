@@ -19,6 +19,11 @@ export class WriteGate {
     return this.#holds.size === 0;
   }
 
+  /** The groups in which a write waits. Writes always wait at the oldest hold. */
+  get blockedGroups(): GroupId[] {
+    return [...this.#holds].filter(([, [oldest]]) => (oldest?.waiting.size ?? 0) > 0).map(([group]) => group);
+  }
+
   /** Returns the function that ends the hold. */
   hold(group: GroupId, sinceMs: number): () => void {
     const hold: Hold = { sinceMs, waiting: new Set() };

@@ -1,0 +1,37 @@
+/**
+ * Finds a starting point for the subscriptions that wait for their turn, when writes wait for them at the write gate. One linearizable
+ * read serves all that were created before it: its revision covers every earlier write, and none that the gate holds.
+ *
+ * State: the read in flight of each group.
+ */
+import type { GroupId } from '@kvorum/common';
+import { KvorumError } from '@kvorum/common';
+import { keyAfter } from './key-selection.ts';
+import type { Subscription } from './subscription.ts';
+import type { WatchHost } from './watch-host.ts';
+
+export class StartingPoints {
+  readonly #host: WatchHost;
+  readonly #reading = new Set<GroupId>();
+
+  constructor(host: WatchHost) {
+    this.#host = host;
+  }
+
+  /** Does nothing while a read of the group is in flight. A failure is ignored, because the caller repeats the call. */
+  find(group: GroupId, subscriptions: Iterable<Subscription>): void {
+    if (this.#reading.has(group)) return;
+    // Newest first: the writes wait for the oldest, and are then retried only once.
+    const waiting = [...subscriptions].filter((each) => each.awaitsStart(group)).reverse();
+    const target = waiting[this.#host.random.nextUint32() % waiting.length]?.target;
+    if (target === undefined || target.type === 'lock') return;
+    // A token that may watch a key may also read it.
+    const key = target.type === 'key' ? target.key : target.start;
+    const query = { type: 'scan', key, end: keyAfter(key), reverse: false, detail: 'keys', keysMax: 1 } as const;
+    this.#reading.add(group);
+    this.#host.read(group, query, (page) => {
+      this.#reading.delete(group);
+      if (!(page instanceof KvorumError)) for (const each of waiting) each.startAt(group, page.revision);
+    });
+  }
+}
