@@ -46,15 +46,17 @@ async function watch({ watchers, clients: count, puts, outstanding, rate, valueB
     calledMs[number] = performance.now();
     return writer.put(`${prefix}${number}`, value);
   };
-  const consume = async (events) => {
+  const consume = async (watch) => {
+    const batches = watch.batches();
     for (let left = puts; left > 0;) {
-      const { value: event } = await events.next();
-      if (event.type === 'reset') throw new Error('a watcher fell too far behind; use fewer --puts');
-      if (event.type !== 'put') continue;
-      left -= 1;
-      if (rate === undefined) continue;
-      const number = new DataView(event.value.buffer, event.value.byteOffset).getUint32(0);
-      latencies.push(performance.now() - calledMs[number]);
+      for (const event of (await batches.next()).value) {
+        if (event.type === 'reset') throw new Error('a watcher fell too far behind; use fewer --puts');
+        if (event.type !== 'put') continue;
+        left -= 1;
+        if (rate === undefined) continue;
+        const number = new DataView(event.value.buffer, event.value.byteOffset).getUint32(0);
+        latencies.push(performance.now() - calledMs[number]);
+      }
     }
   };
   const startMs = performance.now();

@@ -4,6 +4,7 @@
 import { crc32, decodeAll, DecodeError, FRAME_BYTES_MAX, KvorumError, Reader } from '@kvorum/common';
 import type { Block } from '../core/backup-blocks.ts';
 import { HEAD_BYTES, readBlock } from '../core/backup-blocks.ts';
+import { timeSlice } from './time-slices.ts';
 
 export { type BackupEntry, type Block, encodeBlock } from '../core/backup-blocks.ts';
 
@@ -28,6 +29,7 @@ export async function* readBlocks(chunks: AsyncIterable<Uint8Array>): AsyncGener
       if (rest.length < HEAD_BYTES + length) break;
       const body = rest.subarray(HEAD_BYTES, HEAD_BYTES + length);
       if (crc32(body) !== checksum) throw damaged('checksum mismatch');
+      await timeSlice();
       try {
         yield decodeAll(body, readBlock);
       } catch (error) {

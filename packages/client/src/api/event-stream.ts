@@ -2,12 +2,15 @@
  * A client's connection events, for any number of readers. Each reader has a buffer of its own; one that does not keep up
  * loses the oldest events, so memory is bounded. Nobody listening is fine, and nothing here can throw at the client.
  */
+import { timeSlice } from './time-slices.ts';
 
 const BUFFERED_EVENTS_MAX = 256;
 
 interface Reader<Event> {
   readonly buffer: Event[];
-  wake: (() => void) | undefined;
+  /** The calls of `next` that wait. */
+  readonly waiting: (() => void)[];
+  readonly onEnd: (() => void) | undefined;
 }
 
 /** Broadcasts events to async iterators. Each iterator buffers up to 256 events and drops the oldest beyond that. */
@@ -27,41 +30,41 @@ export class EventStream<Event> {
   /** Ends every iterator once it has yielded its buffered events. */
   close(): void {
     this.#closed = true;
-    for (const reader of this.#readers) wake(reader);
+    for (const reader of this.#readers) this.#end(reader);
   }
 
-  /** Returns an iterator that yields `initial`, then every later event. */
-  subscribe(initial: readonly Event[]): AsyncIterableIterator<Event> {
-    const reader: Reader<Event> = { buffer: [...initial], wake: undefined };
+  /** Returns an iterator that yields `initial`, then every later event. `onEnd` is called once no more can come. */
+  subscribe(initial: readonly Event[], onEnd?: () => void): AsyncIterableIterator<Event> {
+    const reader: Reader<Event> = { buffer: [...initial], waiting: [], onEnd };
     this.#readers.add(reader);
-    let returned = false;
+    if (this.#closed) this.#end(reader);
     const next = async (): Promise<IteratorResult<Event>> => {
       for (;;) {
+        await timeSlice();
         const event = reader.buffer.shift();
         if (event !== undefined) return { done: false, value: event };
-        if (this.#closed || returned) {
-          this.#readers.delete(reader);
-          return { done: true, value: undefined };
-        }
-        await new Promise<void>((resolve) => (reader.wake = resolve));
+        if (!this.#readers.has(reader)) return { done: true, value: undefined };
+        await new Promise<void>((resolve) => reader.waiting.push(resolve));
       }
     };
     const iterator: AsyncIterableIterator<Event> = {
       next,
       return: () => {
-        returned = true;
         reader.buffer.length = 0;
-        this.#readers.delete(reader);
-        wake(reader);
+        this.#end(reader);
         return Promise.resolve({ done: true, value: undefined });
       },
       [Symbol.asyncIterator]: () => iterator,
     };
     return iterator;
   }
+
+  #end(reader: Reader<Event>): void {
+    if (this.#readers.delete(reader)) reader.onEnd?.();
+    wake(reader);
+  }
 }
 
 function wake(reader: Reader<unknown>): void {
-  reader.wake?.();
-  reader.wake = undefined;
+  for (const resume of reader.waiting.splice(0)) resume();
 }

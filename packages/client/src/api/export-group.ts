@@ -5,6 +5,7 @@ import type { Clock, GroupId, NodeId, Version } from '@kvorum/common';
 import { KvorumError } from '@kvorum/common';
 import type { ClientCore, ClientTimings } from '../core/index.ts';
 import type { BackupEntry, Block } from './backup-file.ts';
+import { timeSlice } from './time-slices.ts';
 
 export interface ExportSettings {
   readonly clock: Pick<Clock, 'setTimer' | 'monotonicMs'>;
@@ -71,6 +72,7 @@ export async function* exportGroup(
       }
       for (const { part, bytes } of came.splice(0)) {
         if (part instanceof KvorumError) throw part;
+        await timeSlice();
         yield part;
         if (part.type === 'group-end') return;
         stream.grant(bytes);

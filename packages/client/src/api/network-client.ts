@@ -43,6 +43,7 @@ import type { NodeStatus } from './node-status.ts';
 import { countKeys, scanKeys, scanValues } from './range-reads.ts';
 import { addResult, casResult, deleteResult, getResult, putResult } from './results.ts';
 import { formatToken } from './session-token.ts';
+import { statusEvents } from './status-events.ts';
 import { AtomicBuilder } from './transactions/atomic-builder.ts';
 import { runTransaction } from './transactions/run-transaction.ts';
 import type { Atomic, Transaction, TransactionOptions } from './transactions/transactions.ts';
@@ -246,9 +247,7 @@ export class NetworkClient implements Client {
   }
 
   status(): AsyncIterableIterator<ConnectionEvent> {
-    const now: ConnectionEvent[] = this.connected.map((address) => ({ type: 'connected', address }));
-    if (this.layout !== undefined) now.push({ type: 'layout', layout: this.layout });
-    return this.#context.connections.events.subscribe(now);
+    return statusEvents(this.#context);
   }
 
   ready(options: CallOptions = {}): Promise<Layout> {

@@ -79,7 +79,7 @@ function keyText(this: { readonly key: Uint8Array }): string {
 }
 
 /** An enumerable one, in a third of the time of `Object.defineProperty`, which was a tenth of a get. */
-function withGetter<T extends object>(result: T, name: string, get: (this: T) => unknown): T {
+export function withGetter<T extends object>(result: T, name: string, get: (this: T) => unknown): T {
   (result as T & { __defineGetter__(name: string, get: () => unknown): void }).__defineGetter__(name, get);
   return result;
 }

@@ -5,6 +5,7 @@
 import type { GroupId, KeyRange, Page, PageEntry, ScanDetail, ScanQuery } from '@kvorum/common';
 import { bytesToMapKey, PAGE_KEYS_MAX } from '@kvorum/common';
 import type { ServedBy } from './client.ts';
+import { timeSlice } from './time-slices.ts';
 
 export interface PartOfRange {
   readonly range: KeyRange;
@@ -107,6 +108,7 @@ export async function* scanGroups(
       if (part.first !== undefined && (next?.first === undefined || isBefore(part.first, next.first))) next = part;
     const entry = next?.take();
     if (entry === undefined) return;
+    await timeSlice();
     yield entry;
   }
 }

@@ -6,6 +6,8 @@
  */
 import type { KvorumError } from '@kvorum/common';
 import { callReporting, Listeners } from '../listeners.ts';
+import { forEachInSlices } from '../time-slices.ts';
+import type { OpenMirror } from '../watch/open-mirror.ts';
 import type { Mirror, MirrorChange } from '../watch/watch.ts';
 import type { BucketFormat } from './bucket-format.ts';
 import type { BucketChange, BucketEntry, BucketMirror } from './buckets.ts';
@@ -23,17 +25,20 @@ export class DecodedMirror<Value> implements BucketMirror<Value> {
   /** The last step that was scheduled. It never rejects. */
   #step: Promise<void> = Promise.resolve();
 
+  /** `source` must come from `Client.mirror`. */
   static async open<Value>(source: Mirror, format: BucketFormat<Value>): Promise<BucketMirror<Value>> {
-    const mirror = new DecodedMirror(source, format);
+    const mirror = new DecodedMirror(source as OpenMirror, format);
     await mirror.#step;
     return mirror;
   }
 
-  private constructor(source: Mirror, format: BucketFormat<Value>) {
+  private constructor(source: OpenMirror, format: BucketFormat<Value>) {
     this.#source = source;
     this.#format = format;
     for (const [key, entry] of source.entries()) this.#enqueue(key, { type: 'put', entry });
-    source.onChange((change) => this.#enqueue(change.keyText, change));
+    source.onApplied = (changes) => {
+      for (const change of changes) this.#enqueue(change.keyText, change);
+    };
   }
 
   get size(): number {
@@ -84,13 +89,15 @@ export class DecodedMirror<Value> implements BucketMirror<Value> {
   async #takeStep(): Promise<void> {
     const taken = [...this.#waiting];
     this.#waiting.clear();
-    const decoded = await Promise.all(
-      taken.map(async ([key, { entry }]) => entry && this.#format.entryOrError(key, entry)),
+    const decoding: Promise<BucketEntry<Value> | InvalidValueError | undefined>[] = [];
+    await forEachInSlices(taken, ([key, { entry }]) =>
+      decoding.push(Promise.resolve(entry && this.#format.entryOrError(key, entry))),
     );
+    const decoded = await Promise.all(decoding);
     const changes = taken.flatMap(([key, { type }], index) => this.#show(key, type, decoded[index]) ?? []);
     for (const error of decoded)
       if (error instanceof InvalidValueError) callReporting(() => this.#format.report(error));
-    for (const change of changes) this.#listeners.notify(change);
+    await forEachInSlices(changes, (change) => this.#listeners.notify(change));
   }
 
   /** Returns undefined for the removal of a key that was never shown. */

@@ -4,6 +4,8 @@
  * State: the last call of `next`, and the last position returned. Invariants: events keep their order, however long a validator
  * takes; `cursor` does not pass an event that is still being validated.
  */
+import { timeSlice } from '../time-slices.ts';
+import { batchesOf } from '../watch/batches.ts';
 import type { Watch, WatchEvent, WatchKeyEvent } from '../watch/watch.ts';
 import type { BucketFormat } from './bucket-format.ts';
 import type { BucketEvent } from './buckets.ts';
@@ -33,9 +35,12 @@ export class BucketWatch<Value> implements Watch<BucketEvent<Value>> {
   }
 
   next(): Promise<Next<Value>> {
-    const next = this.#previousCall.then(() => this.#take());
-    this.#previousCall = next.catch(() => this.close());
-    return next;
+    return this.#read(this.#source, (event) => this.#decode(event));
+  }
+
+  batches(): AsyncIterableIterator<BucketEvent<Value>[]> {
+    const source = this.#source.batches();
+    return batchesOf(this, () => this.#read(source, (events) => this.#decodeAll(events)));
   }
 
   async return(): Promise<Next<Value>> {
@@ -55,14 +60,30 @@ export class BucketWatch<Value> implements Watch<BucketEvent<Value>> {
     return this.close();
   }
 
-  async #take(): Promise<Next<Value>> {
-    const next = await this.#source.next();
-    if (next.done === true) return { done: true, value: undefined };
-    this.#isDecoding = true;
-    const value = await this.#decode(next.value);
-    this.#isDecoding = false;
-    this.#returned = next.value;
-    return { done: false, value };
+  #read<Raw extends WatchEvent | WatchEvent[], Decoded>(
+    source: AsyncIterator<Raw>,
+    decode: (raw: Raw) => Promise<Decoded>,
+  ): Promise<IteratorResult<Decoded, undefined>> {
+    const result = this.#previousCall.then(async (): Promise<IteratorResult<Decoded, undefined>> => {
+      const next = await source.next();
+      if (next.done === true) return { done: true, value: undefined };
+      this.#isDecoding = true;
+      const value = await decode(next.value);
+      this.#isDecoding = false;
+      const raw: WatchEvent | WatchEvent[] = next.value;
+      this.#returned = Array.isArray(raw) ? (raw.at(-1) as WatchEvent) : raw;
+      return { done: false, value };
+    });
+    this.#previousCall = result.catch(() => this.close());
+    return result;
+  }
+
+  async #decodeAll(events: readonly WatchEvent[]): Promise<BucketEvent<Value>[]> {
+    const decoded: BucketEvent<Value>[] = [];
+    for (const event of events) decoded.push(await this.#decode(event));
+    // Decoding takes many microtasks, in which the batches of other watches were released too.
+    await timeSlice();
+    return decoded;
   }
 
   async #decode(event: WatchEvent): Promise<BucketEvent<Value>> {

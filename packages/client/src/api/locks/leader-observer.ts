@@ -8,6 +8,7 @@ import { setMaxListeners } from 'node:events';
 import { KvorumError } from '@kvorum/common';
 import type { Holder, LeaseEngine, Stop } from '../../core/index.ts';
 import { textDecoder } from '../results.ts';
+import { timeSlice } from '../time-slices.ts';
 import type { LockHolder } from './locks.ts';
 
 export function holderOf({ token, value }: Holder): LockHolder {
@@ -51,7 +52,10 @@ export function observeLeader(
   const iterator: AsyncIterableIterator<LockHolder | undefined> = {
     async next() {
       if (stop === undefined && !isOver) start();
-      while (latest === undefined && !isOver) await new Promise<void>((resume) => waiting.push(resume));
+      do {
+        if (latest === undefined && !isOver) await new Promise<void>((resume) => waiting.push(resume));
+        await timeSlice();
+      } while (latest === undefined && !isOver);
       if (isOver || latest === undefined) {
         const error = failure;
         failure = undefined;

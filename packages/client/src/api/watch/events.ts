@@ -2,11 +2,12 @@
  * Turns the engine's items into the events that users see.
  *
  * The cost per event bounds the throughput of a watch, so an event of a key only wraps its item: copies, text and the cursor are made
- * on access, by getters of the prototype.
+ * on access, by getters of the prototype. A single event also gets them as its own properties, which takes longer than all the rest.
  */
 import { inspect } from 'node:util';
 import type { GroupId, Version } from '@kvorum/common';
 import type { ChangeItem, Trail, WatchItem } from '../../core/index.ts';
+import { withGetter } from '../results.ts';
 import type { WatchEvent, WatchKeyEvent, WatchPutEvent, WatchRemoveEvent } from './watch.ts';
 
 export type FormatTrail = (trail: Trail) => string;
@@ -87,4 +88,19 @@ class PutEvent extends KeyEvent<'put'> implements WatchPutEvent {
     const { value, text, isState } = this;
     return { ...super.toJSON(), value, text, isState };
   }
+}
+
+const KEY_GETTERS = gettersOf(KeyEvent.prototype);
+const PUT_GETTERS = [...KEY_GETTERS, ...gettersOf(PutEvent.prototype)];
+
+/** Makes the fields that are computed on access visible to a spread and to `structuredClone`. */
+export function withOwnFields(event: WatchEvent): WatchEvent {
+  if (event instanceof KeyEvent)
+    for (const { name, get } of event.type === 'put' ? PUT_GETTERS : KEY_GETTERS) withGetter(event, name, get);
+  return event;
+}
+
+function gettersOf(prototype: object): { readonly name: string; readonly get: () => unknown }[] {
+  const descriptors: Record<string, { get?: () => unknown }> = Object.getOwnPropertyDescriptors(prototype);
+  return Object.entries(descriptors).flatMap(([name, { get }]) => (get === undefined ? [] : { name, get }));
 }

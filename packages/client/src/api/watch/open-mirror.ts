@@ -8,6 +8,7 @@ import { checkSignal, keyBytes } from '../arguments.ts';
 import type { ClientContext } from '../context.ts';
 import type { Bytes } from '../key-value.ts';
 import { Listeners } from '../listeners.ts';
+import { forEachInSlices } from '../time-slices.ts';
 import { MirroredKeys } from './mirrored-keys.ts';
 import { OpenWatch } from './open-watch.ts';
 import type { Mirror, MirrorChange, MirrorEntry, MirrorOptions, Watch } from './watch.ts';
@@ -21,13 +22,13 @@ export async function openMirror(context: ClientContext, prefix: Bytes, options:
   return new OpenMirror(watch, await load(context, watch, timeoutMs));
 }
 
-/** Reads the watch up to its first `synced`, and leaves it open. */
+/** Reads the watch up to the batch with its first `synced`, and leaves it open. */
 async function load({ clock, core }: ClientContext, watch: Watch, timeoutMs: number): Promise<MirroredKeys> {
   const keys = new MirroredKeys();
   let failure = new KvorumError('closed', 'the client was closed');
   let progressMs = clock.monotonicMs();
   const checkProgress = (): void => {
-    const leftMs = Math.max(progressMs, core.advancedMs) + timeoutMs - clock.monotonicMs();
+    const leftMs = Math.max(progressMs, core.advancedMs, core.watches.advancedMs) + timeoutMs - clock.monotonicMs();
     if (leftMs > 0) cancelTimer = clock.setTimer(Math.ceil(leftMs), checkProgress);
     else {
       const remedy = 'check that every partition has a quorum';
@@ -37,11 +38,12 @@ async function load({ clock, core }: ClientContext, watch: Watch, timeoutMs: num
   };
   let cancelTimer = clock.setTimer(timeoutMs, checkProgress);
   try {
-    for (let next = await watch.next(); next.done !== true; next = await watch.next()) {
-      const event = next.value;
-      keys.apply(event);
-      if (event.type === 'synced') return keys;
-      if (event.type === 'put' && event.isState) progressMs = clock.monotonicMs();
+    const batches = watch.batches();
+    for (let next = await batches.next(); next.done !== true; next = await batches.next()) {
+      const events = next.value;
+      for (const event of events) keys.apply(event);
+      if (events.some(({ type }) => type === 'synced')) return keys;
+      if (events.some((event) => event.type === 'put' && event.isState)) progressMs = clock.monotonicMs();
     }
     throw failure;
   } finally {
@@ -49,8 +51,10 @@ async function load({ clock, core }: ClientContext, watch: Watch, timeoutMs: num
   }
 }
 
-class OpenMirror implements Mirror {
+export class OpenMirror implements Mirror {
   readonly closed: Promise<KvorumError | undefined>;
+  /** Receives each transaction or reload whole. The listeners may get a large one over several turns of the event loop. */
+  onApplied: ((changes: readonly MirrorChange[]) => void) | undefined;
   readonly #watch: Watch;
   readonly #keys: MirroredKeys;
   readonly #listeners = new Listeners<MirrorChange>();
@@ -99,8 +103,11 @@ class OpenMirror implements Mirror {
 
   async #follow(): Promise<KvorumError | undefined> {
     try {
-      for await (const event of this.#watch)
-        for (const change of this.#keys.apply(event)) this.#listeners.notify(change);
+      for await (const event of this.#watch) {
+        const changes = this.#keys.apply(event);
+        this.onApplied?.(changes);
+        await forEachInSlices(changes, (change) => this.#listeners.notify(change));
+      }
       return undefined;
     } catch (error) {
       if (!(error instanceof KvorumError)) throw error;

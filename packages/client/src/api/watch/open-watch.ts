@@ -2,27 +2,36 @@
  * The async iterator over a watcher of the core.
  *
  * State: the calls of `next` that wait, and how the watch has ended. Invariants: an error is thrown once, after the events that preceded
- * it; an abort discards the buffered events; an ended watch holds no listener, hook, timer or stream.
+ * it; an abort discards the buffered events; an ended watch holds no listener, hook, timer or stream; an event leaves the buffer only in
+ * the time slice in which it is returned.
  */
 import { setMaxListeners } from 'node:events';
 import { KvorumError } from '@kvorum/common';
-import type { KeySelection, Watcher } from '../../core/index.ts';
+import type { KeySelection, Watcher, WatchItem } from '../../core/index.ts';
 import { checkSignal } from '../arguments.ts';
 import type { ClientContext } from '../context.ts';
+import { runInSlice } from '../time-slices.ts';
+import { batchesOf } from './batches.ts';
 import { formatCursor } from './cursor-text.ts';
 import type { FormatTrail } from './events.ts';
-import { eventOf } from './events.ts';
+import { eventOf, withOwnFields } from './events.ts';
 import { specOf } from './watch-options.ts';
 import type { Watch, WatchEvent, WatchOptions } from './watch.ts';
 
-type Next = IteratorResult<WatchEvent, undefined>;
+type Next<Value = WatchEvent> = IteratorResult<Value, undefined>;
 
 interface Waiter<T> {
   readonly resolve: (result: T) => void;
   readonly reject: (error: KvorumError) => void;
 }
 
-const DONE: Next = { done: true, value: undefined };
+/** A call of `next`. It receives the first item, or undefined at the end, and may take further items. */
+type Reader = Waiter<WatchItem | undefined>;
+
+/** A consumer handles a batch without yielding to the event loop, so batches are small. */
+const BATCH_EVENTS_MAX = 256;
+
+const DONE = { done: true, value: undefined } as const;
 const doNothing = (): void => undefined;
 
 export class OpenWatch implements Watch {
@@ -30,12 +39,13 @@ export class OpenWatch implements Watch {
   readonly #keys: KeySelection;
   readonly #format: FormatTrail;
   readonly #watcher: Watcher;
-  readonly #waiters: Waiter<Next>[] = [];
+  readonly #waiters: Reader[] = [];
   readonly #cleanups: (() => void)[] = [];
   #readiness: Waiter<void> = { resolve: doNothing, reject: doNothing };
   /** The error that the iterator has yet to throw. */
   #error: KvorumError | undefined;
   #isEnded = false;
+  #isScheduled = false;
 
   constructor(context: ClientContext, options: WatchOptions) {
     const signal = checkSignal(options);
@@ -48,7 +58,7 @@ export class OpenWatch implements Watch {
     this.ready.catch(doNothing);
     this.#watcher = context.core.watches.watch(spec, {
       onReady: () => this.#readiness.resolve(),
-      onItems: () => this.#serveWaiters(),
+      onItems: () => this.#schedule(),
       onError: (error) => this.#end(error),
     });
     if (signal?.aborted === true) this.#abort(signal);
@@ -62,12 +72,11 @@ export class OpenWatch implements Watch {
   }
 
   next(): Promise<Next> {
-    const item = this.#waiters.length === 0 ? this.#watcher.take() : undefined;
-    if (item !== undefined) return Promise.resolve({ done: false, value: eventOf(item, this.#format) });
-    return new Promise((resolve, reject) => {
-      this.#waiters.push({ resolve, reject });
-      if (this.#isEnded) this.#serveWaiters();
-    });
+    return this.#read((item) => withOwnFields(eventOf(item, this.#format)));
+  }
+
+  batches(): AsyncIterableIterator<WatchEvent[]> {
+    return batchesOf(this, () => this.#read((first) => this.#batchFrom(first)));
   }
 
   return(): Promise<Next> {
@@ -101,18 +110,44 @@ export class OpenWatch implements Watch {
     this.#cleanups.push(() => signal.removeEventListener('abort', onAbort));
   }
 
-  #serveWaiters(): void {
-    while (this.#waiters.length > 0) {
-      const item = this.#watcher.take();
-      if (item === undefined && !this.#isEnded) return;
-      const waiter = this.#waiters.shift();
-      if (item !== undefined) waiter?.resolve({ done: false, value: eventOf(item, this.#format) });
-      else if (this.#error === undefined) waiter?.resolve(DONE);
-      else {
-        waiter?.reject(this.#error);
-        this.#error = undefined;
-      }
+  #read<Value>(valueOf: (item: WatchItem) => Value): Promise<Next<Value>> {
+    return new Promise((resolve, reject) => {
+      this.#waiters.push({ resolve: (item) => resolve(item ? { done: false, value: valueOf(item) } : DONE), reject });
+      this.#schedule();
+    });
+  }
+
+  #batchFrom(first: WatchItem): WatchEvent[] {
+    const events: WatchEvent[] = [];
+    for (let item: WatchItem | undefined = first; item !== undefined; item = this.#watcher.take()) {
+      events.push(eventOf(item, this.#format));
+      if (events.length >= BATCH_EVENTS_MAX && !(item.type === 'change' && item.hasMore)) break;
     }
+    return events;
+  }
+
+  get #canServe(): boolean {
+    return this.#waiters.length > 0 && (this.#isEnded || this.#watcher.hasItems);
+  }
+
+  #schedule(): void {
+    if (this.#isScheduled || !this.#canServe) return;
+    this.#isScheduled = true;
+    runInSlice(this.#onSlice);
+  }
+
+  readonly #onSlice = (): void => {
+    if (this.#canServe) this.#serveWaiter();
+    this.#isScheduled = false;
+    this.#schedule();
+  };
+
+  #serveWaiter(): void {
+    const waiter = this.#waiters.shift();
+    const item = this.#watcher.take();
+    if (item !== undefined || this.#error === undefined) return waiter?.resolve(item);
+    waiter?.reject(this.#error);
+    this.#error = undefined;
   }
 
   #abort(signal: AbortSignal): void {
@@ -129,6 +164,7 @@ export class OpenWatch implements Watch {
     this.#error = error;
     this.#readiness.reject(error ?? new KvorumError('closed', 'the watch was closed before it was ready'));
     for (const cleanup of this.#cleanups.splice(0)) cleanup();
-    this.#serveWaiters();
+    while (this.#waiters.length > 0 && !this.#watcher.hasItems) this.#serveWaiter();
+    this.#schedule();
   }
 }

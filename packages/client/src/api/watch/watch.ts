@@ -105,6 +105,19 @@ export interface Watch<Event = WatchEvent> extends AsyncIterableIterator<Event>,
   readonly ready: Promise<void>;
   /** The position after the last event that the iterator returned. Undefined until the starting point is known. */
   readonly cursor: string | undefined;
+  /**
+   * Iterates over the same events in arrays, which is several times faster. A batch has the events that have arrived: at
+   * least one, and at most 256 unless it needs more to complete a transaction. Leaving the loop ends the watch.
+   *
+   * In a batch, `key`, `keyText`, `value`, `text` and `cursor` are inherited getters, which a spread and `structuredClone`
+   * omit.
+   *
+   * @example
+   * ```ts
+   * for await (const events of client.watch({ prefix: 'orders/' }).batches()) console.log(events.length);
+   * ```
+   */
+  batches(): AsyncIterableIterator<Event[]>;
   /** Ends the watch and discards its buffered events. Safe to call more than once. */
   close(): Promise<void>;
 }
