@@ -9,6 +9,7 @@ import type { ClusterAction } from './cluster/run-command.ts';
 import { printerOf, runClusterCommand } from './cluster/run-command.ts';
 import { exitStatus } from './exit-status.ts';
 import { collectServers, parseTimeout } from './flag-values.ts';
+import { endByInterrupt } from './interrupt.ts';
 import { Output } from './output.ts';
 import type { SecurityFlags } from './security-flags.ts';
 import { addSecurityFlags, securityOptions } from './security-flags.ts';
@@ -69,7 +70,10 @@ async function inProcess(flags: Flags, action: ClusterAction, ifUnknown: string 
     return output.finish(exitStatus.usage);
   }
   const interrupted = new AbortController();
-  const interrupt = (): void => interrupted.abort();
+  const interrupt = (): void => {
+    endByInterrupt();
+    interrupted.abort();
+  };
   process.once('SIGINT', interrupt);
   try {
     const context = { client, json, timeoutMs, input: process.stdin, output, signal: interrupted.signal };

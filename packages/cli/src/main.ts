@@ -7,6 +7,7 @@ import { createClient } from '@kvorum/client';
 import { ClaimableOutput } from './claimable-output.ts';
 import { exitStatus, SIGNALLED } from './exit-status.ts';
 import { runCommands, runSession } from './index.ts';
+import { endByInterrupt } from './interrupt.ts';
 import { explainAlteredArguments } from './process-arguments.ts';
 import type { Invocation } from './program.ts';
 import { parseInvocation } from './program.ts';
@@ -39,6 +40,9 @@ export async function main(argv: readonly string[]): Promise<number> {
     if (error instanceof CommanderError) return error.exitCode === 0 ? exitStatus.done : exitStatus.usage;
     throw error;
   }
+  // These are for the program of `lock`. Without a listener, SIGUSR1 opens the debugger of Node.js.
+  for (const name of ['SIGUSR1', 'SIGUSR2']) process.on(name, () => undefined);
+  process.once('SIGINT', endByInterrupt);
   const stop = new AbortController();
   let signalled = 0;
   for (const name of Object.keys(signals) as (keyof typeof signals)[]) {

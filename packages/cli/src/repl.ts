@@ -4,6 +4,7 @@
  * State: the lines that wait to be run, the command that runs, what is open and goes on in the next line. Invariants: one command runs at a time, in the order the
  * lines came; the prompt stands only while none runs; whatever was typed ahead is still there afterwards.
  */
+import { EventEmitter } from 'node:events';
 import { clearScreenDown, createInterface, cursorTo, moveCursor } from 'node:readline';
 import type { Interface } from 'node:readline';
 import type { Readable } from 'node:stream';
@@ -51,6 +52,7 @@ class Repl {
   readonly #questions: Questions;
   readonly #watch: HealthWatch;
   readonly #reader = new CommandReader();
+  readonly #keyboard = new EventEmitter();
   #queue: string[] = [];
   #running: AbortController | undefined;
   #pumping = false;
@@ -163,7 +165,7 @@ class Repl {
       }
       const complete = await this.#complete(commands);
       refuseUndecoded(complete);
-      const { exit } = await session.run(complete, { signal: this.#running.signal });
+      const { exit } = await session.run(complete, { signal: this.#running.signal, keyboard: this.#keyboard });
       output.endLine();
       return exit;
     } catch (error) {
@@ -210,6 +212,7 @@ class Repl {
     if (this.#running !== undefined) {
       const dropped = this.#queue.length;
       this.#queue = [];
+      this.#keyboard.emit('SIGINT');
       this.#running.abort();
       output.printLine('^C');
       if (dropped > 0) output.notice(`${dropped} more ${dropped === 1 ? 'line is' : 'lines are'} dropped`);

@@ -1,6 +1,7 @@
 /**
  * The interface between a session and the command families, each of which formats its own results.
  */
+import type { EventEmitter } from 'node:events';
 import type { Readable } from 'node:stream';
 import type { Output } from './output.ts';
 
@@ -24,6 +25,8 @@ export interface Report extends Message {
 export interface Foreground {
   /** Aborts on Ctrl-C, and when the output is lost. */
   readonly signal: AbortSignal;
+  /** At the prompt, emits SIGINT for every Ctrl-C. */
+  readonly keyboard?: EventEmitter | undefined;
   /** Applies to each request, not to the command. */
   readonly timeoutMs: number;
   /** Standard input, unless it carries the commands. */

@@ -4,6 +4,7 @@
  * State: whether timing is on, what reads promise, which keys were seen, the open transaction.
  * Invariant: `run` never throws for what a user can cause.
  */
+import type { EventEmitter } from 'node:events';
 import type { Readable } from 'node:stream';
 import type { Client, ReadLevel, ServedBy } from '@kvorum/client';
 import type { ClaimableOutput } from './claimable-output.ts';
@@ -47,6 +48,8 @@ export interface SessionContext {
 
 export interface RunOptions {
   readonly signal: AbortSignal;
+  /** At the prompt, emits SIGINT for every Ctrl-C. */
+  readonly keyboard?: EventEmitter;
   /** The line of a script, for messages. */
   readonly line?: number | undefined;
   readonly turn?: Turn;
@@ -174,10 +177,11 @@ export class Session {
     return exitStatus.done;
   }
 
-  #runForeground(command: ForegroundCommand, { signal }: RunOptions): Promise<number> {
+  #runForeground(command: ForegroundCommand, { signal, keyboard }: RunOptions): Promise<number> {
     const { client, input, output, values, timeoutMs } = this.#context;
     return runForeground(client, command, values, {
       signal: AbortSignal.any([signal, output.broken]),
+      keyboard,
       timeoutMs: command.timeoutMs ?? timeoutMs,
       input,
       output,

@@ -2,7 +2,12 @@
  * The program `kvorum`: hands everything after the name of a program on to that program.
  */
 import { readFileSync } from 'node:fs';
-import { explainAlteredArguments, guardStandardOutput } from '@kvorum/cli/internal';
+import {
+  endByInterrupt,
+  endByInterruptIfReported,
+  explainAlteredArguments,
+  guardStandardOutput,
+} from '@kvorum/cli/internal';
 import type { ImportModule } from './simulate.ts';
 import { simulate } from './simulate.ts';
 
@@ -40,6 +45,7 @@ const programs: Readonly<Record<string, Run>> = {
   },
   migrate: async (argv) => {
     const { main } = await import('@kvorum/migrate/main');
+    process.once('SIGINT', endByInterrupt);
     process.exitCode = await main(argv);
   },
   local: async (argv) => {
@@ -90,6 +96,8 @@ export async function main([command, ...rest]: readonly string[], importModule: 
   const altered = command === 'client' ? undefined : explainAlteredArguments(rest);
   if (altered !== undefined) return fail(altered);
   if (!startsServer(command, rest)) guardStandardOutput();
+  // The status of the client may be that of a program under a lock.
+  if (command !== 'client') endByInterruptIfReported();
   if (command === 'help' || command === '--help' || command === '-h') await showHelp(rest, importModule);
   else if (isVersion(command) || (isVersion(rest[0]) && rest.length === 1)) process.stdout.write(`${version()}\n`);
   else if (command !== undefined && Object.hasOwn(programs, command)) await programs[command]?.(rest, importModule);

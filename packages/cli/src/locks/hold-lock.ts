@@ -75,8 +75,8 @@ async function acquire(
 }
 
 async function hold(client: Client, held: HeldLock, command: HoldCommand, foreground: Foreground): Promise<number> {
-  const { signal, input, output, isJson, print } = foreground;
-  const { program, killAfterMs } = command;
+  const { signal, input, output, isJson, keyboard, print } = foreground;
+  const { program, killAfterMs, drainMs } = command;
   const { token } = held;
   const json = { ...eventOf(command, 'acquired'), token };
   const hasProgram = program.length > 0;
@@ -95,6 +95,8 @@ async function hold(client: Client, held: HeldLock, command: HoldCommand, foregr
       output,
       endsLine: isJson,
       killAfterMs,
+      drainMs,
+      keyboard,
       interrupt: signal,
       lost: held.signal,
     });

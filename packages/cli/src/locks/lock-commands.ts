@@ -22,7 +22,7 @@ const claimFlags: readonly FlagSpec[] = [
   {
     name: '--kill-after',
     value: 'DURATION',
-    summary: 'time from SIGTERM to SIGKILL (default: a tenth of --ttl, at most 2s)',
+    summary: 'time until SIGKILL (default: a tenth of --ttl, at most 2s, if the lock is lost; otherwise no limit)',
   },
 ];
 
@@ -43,9 +43,9 @@ export const lockSpecs: readonly CommandSpec[] = [
     details: [
       'Contenders are served in order of arrival. Without COMMAND, prints the fencing token once the lock is held.',
       '',
-      'COMMAND runs without a shell, with KVORUM_LOCK_NAME and KVORUM_FENCING_TOKEN in its environment. It receives the',
-      'signals of this process, and the lock is released after it has ended. If the lock is lost, COMMAND and its',
-      'descendants get SIGTERM, then SIGKILL.',
+      'COMMAND runs without a shell, with KVORUM_LOCK_NAME and KVORUM_FENCING_TOKEN in its environment. Each signal to this',
+      'process is forwarded to it once. If COMMAND ends on a signal, its remaining descendants get that signal, and the lock is',
+      'held until they have ended or --kill-after has passed. If the lock is lost, they all get SIGTERM, then SIGKILL.',
       '',
       'A paused holder can lose the lock without noticing. Guard its writes, with keys that have NAME as their {tag}:',
       `  kvorum client put '{nightly}/done' 1 --lock "$KVORUM_LOCK_NAME" --fencing-token "$KVORUM_FENCING_TOKEN"`,
@@ -81,6 +81,8 @@ interface Claim {
   /** Undefined: no limit. */
   readonly waitMs: number | undefined;
   readonly killAfterMs: number;
+  /** How long descendants may outlive a program that ended on a signal. Undefined: no limit. */
+  readonly drainMs: number | undefined;
   /** The program and its arguments; empty to hold until Ctrl-C. */
   readonly program: readonly string[];
 }
@@ -126,12 +128,14 @@ function parseClaim(given: Given): Claim {
   };
   const program = parseProgram(given);
   const ttlMs = duration('--ttl', leaseTtlRange) ?? TTL_MS;
+  const drainMs = duration('--kill-after');
   return {
     program,
     lockName: (given.operands[0] as Word).bytes,
     ttlMs,
     waitMs: duration('--wait'),
-    killAfterMs: duration('--kill-after') ?? Math.min(KILL_AFTER_SHARE * ttlMs, KILL_AFTER_MS_MAX),
+    killAfterMs: drainMs ?? Math.min(KILL_AFTER_SHARE * ttlMs, KILL_AFTER_MS_MAX),
+    drainMs,
   };
 }
 

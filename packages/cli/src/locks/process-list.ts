@@ -8,21 +8,24 @@ export interface ProcessEntry {
   readonly pid: number;
   readonly parent: number;
   readonly group: number;
-  /** The foreground process group of its terminal. */
-  readonly foregroundGroup: number;
 }
 
 /** Leaves out zombies, which stay for ever in a container without an init process. */
 export function listProcesses(): ProcessEntry[] {
+  if (process.platform === 'win32') return [];
   const rows = process.platform === 'linux' ? rowsOfProc() : rowsOfPs();
   return rows
     .filter(([, state]) => state !== undefined && !state.startsWith('Z'))
-    .map(([pid, , parent, group, foregroundGroup]) => ({
+    .map(([pid, , parent, group]) => ({
       pid: Number(pid),
       parent: Number(parent),
       group: Number(group),
-      foregroundGroup: Number(foregroundGroup),
     }));
+}
+
+/** Whether a process was started with NAME=VALUE in its environment. Only Linux tells. */
+export function hasVariable(pid: number, variable: string): boolean {
+  return unlessGone(() => readFileSync(`/proc/${pid}/environ`, 'latin1').split('\0').includes(variable)) ?? false;
 }
 
 type Row = (string | undefined)[];
@@ -32,13 +35,13 @@ function rowsOfProc(): Row[] {
   return pids.map((pid) => {
     const stat = unlessGone(() => readFileSync(`/proc/${pid}/stat`, 'latin1'));
     // The fields follow the program's name, which may contain spaces and parentheses.
-    const [state, parent, group, , , foregroundGroup] = stat?.slice(stat.lastIndexOf(')') + 2).split(' ') ?? [];
-    return [pid, state, parent, group, foregroundGroup];
+    const [state, parent, group] = stat?.slice(stat.lastIndexOf(')') + 2).split(' ') ?? [];
+    return [pid, state, parent, group];
   });
 }
 
 function rowsOfPs(): Row[] {
-  const columns = ['pid', 'state', 'ppid', 'pgid', 'tpgid'].flatMap((name) => ['-o', `${name}=`]);
+  const columns = ['pid', 'state', 'ppid', 'pgid'].flatMap((name) => ['-o', `${name}=`]);
   const { stdout, error } = spawnSync('ps', ['-A', ...columns], { encoding: 'latin1' });
   return error === undefined ? stdout.split('\n').map((line) => line.trim().split(/\s+/)) : [];
 }
