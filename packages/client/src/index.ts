@@ -4,6 +4,7 @@ export type {
   CallOptions,
   CasResult,
   Client,
+  CloseOptions,
   ConnectOptions,
   DeleteResult,
   Expectation,

@@ -366,11 +366,11 @@ describe('cancelling', () => {
 });
 
 describe('closing', () => {
-  test('fails what is under way, and what comes later', async () => {
+  test('fails a call that outlasts the grace period, and later calls', async () => {
     const { server, client } = await start();
     server.silentFor.add('read');
     const read = failure(client.get('a'));
-    await client.close();
+    await client.close({ timeoutMs: 20 });
     expect(await read).toMatchObject({ code: 'closed' });
     expect(await failure(client.get('a'))).toMatchObject({ code: 'closed' });
     const [address] = client.servers;
@@ -487,7 +487,7 @@ describe('a session', () => {
     const foreign = formatToken({ clusterId: 'other', revisions: new Map([[1, 7]]) });
     const other = await connect({ servers: server.name, after: foreign });
     cleanups.push(() => other.close());
-    const message = 'the session token belongs to cluster other, but this is cluster c0ffee';
+    const message = 'the session token belongs to cluster other, but this is cluster c0ffee (get "a")';
     expect(await failure(other.get('a'))).toMatchObject({ code: 'foreign-session', message });
     expect(other.session.token()).toBe(foreign);
     const beyond = formatToken({ clusterId: 'c0ffee', revisions: new Map([[1, Number.MAX_SAFE_INTEGER]]) });

@@ -54,7 +54,7 @@ it('warns in every call, under the name of that call alone', async () => {
     client.ready(typo),
     client.inspect(server.address, typo),
     client.cluster.finalize(typo),
-    client.close(),
+    client.close({ force: true }),
   ]);
   expect(warnings.map((warning) => warning.split('(')[0]).join(' ')).toBe(
     'connect createClient get getMany scan keys count put cas add delete backup restore verify ready inspect cluster.finalize',

@@ -118,11 +118,20 @@ export class KvorumError extends Error {
   readonly code: ErrorCode;
   readonly retryable: boolean;
   readonly outcome: Outcome;
+  /** The method of the client that failed, such as `put` or `mutex.acquire`. */
+  declare readonly operation?: string;
+  /** The key, prefix or lock name of that call: text, unless its bytes are not UTF-8. */
+  declare readonly key?: string | Uint8Array;
 
   constructor(code: ErrorCode, message: string, options: KvorumErrorOptions = {}) {
     super(message, options.cause === undefined ? undefined : { cause: options.cause });
     this.code = code;
     this.retryable = facts[code].retryable;
     this.outcome = options.outcome ?? facts[code].outcome;
+  }
+
+  /** The message without the operation and key at its end. */
+  get detail(): string {
+    return this.message;
   }
 }

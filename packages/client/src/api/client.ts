@@ -91,6 +91,14 @@ export interface ConnectOptions {
   readonly after?: string | undefined;
 }
 
+/** Options of `close`. */
+export interface CloseOptions {
+  /** How long started calls and the bodies of `run` may take to finish, in milliseconds; may be 0. Default: 3000. */
+  readonly timeoutMs?: number | undefined;
+  /** Closes at once: started calls reject with `closed`, and leases and locks expire instead of being released. */
+  readonly force?: boolean | undefined;
+}
+
 /**
  * A client of one cluster. Operations are linearizable unless a read asks for a weaker level. The client routes each
  * operation to the right node and retries it until its timeout; a write executes at most once, however often it is
@@ -211,8 +219,15 @@ export interface Client
    * consumer that falls behind loses the oldest events.
    */
   status(): AsyncIterableIterator<ConnectionEvent>;
-  /** Rejects the operations in flight with `closed` and closes all connections. Safe to call more than once. */
-  close(): Promise<void>;
+  /**
+   * Closes gracefully. It ends watches and waits for locks, aborts the signals of leases and locks, and lets started
+   * calls and the bodies of `run` finish within `timeoutMs`. Then it releases leases and locks, and disconnects. A lock
+   * whose body is still running is not released; its lease expires.
+   *
+   * New calls reject with `closed`, except while a body of `run` is finishing. Safe to call more than once; the options
+   * of a later call can shorten the wait.
+   */
+  close(options?: CloseOptions): Promise<void>;
 
   readonly session: {
     /**

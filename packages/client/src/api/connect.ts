@@ -5,6 +5,7 @@ import type { Address, Dialer, GroupId } from '@kvorum/common';
 import type { Seen } from '../core/index.ts';
 import type { ClientTimings } from '../core/index.ts';
 import { checkLocalPort, checkSeeds, checkTimeout, DEFAULT_TIMEOUT_MS } from './arguments.ts';
+import { callError } from './call-error.ts';
 import type { CallOptions, Client, ConnectOptions } from './client.ts';
 import { ClientContext } from './context.ts';
 import { resolveCredentials } from './credentials.ts';
@@ -30,7 +31,7 @@ export async function connect(options: ConnectOptions = {}): Promise<Client> {
     return client;
   } catch (error) {
     await client.close();
-    throw error;
+    throw callError(error, 'connect');
   }
 }
 

@@ -1,7 +1,7 @@
 /**
  * What the features of a client share: the core, its ports, and promises with cancellation around its callbacks.
  *
- * State: the core, the close hooks, the layout poll. Invariants: each call settles once, by the core's own deadline; the core
+ * State: the core, the calls in progress, the close hooks, the layout poll. Invariants: each call settles once, by the core's own deadline; the core
  * stays open until the close hooks have finished.
  */
 import type { Address, Clock, GroupId, Layout, Random } from '@kvorum/common';
@@ -19,6 +19,8 @@ import type {
 } from '../core/index.ts';
 import { ClientCore, defaultClientTimings } from '../core/index.ts';
 import { checkLevel, checkSignal, checkTimeout } from './arguments.ts';
+import { callError, rejectInCaller } from './call-error.ts';
+import { Calls, clientClosed } from './calls.ts';
 import { Connections } from './connections.ts';
 import type { CallOptions, GetOptions, ServedBy } from './key-value.ts';
 import type { Convert } from './results.ts';
@@ -49,6 +51,8 @@ export type CloseHook = () => Promise<void> | void;
 /** Node.js fires a longer timer at once. */
 const TIMER_MS_MAX = 2 ** 31 - 1;
 
+const NAMED_BUSY_ERRORS_MAX = 32;
+
 const doNothing = (): void => undefined;
 
 export class ClientContext {
@@ -60,11 +64,16 @@ export class ClientContext {
   /** Awaited before each write that names a lease. The lease feature installs it. */
   prepareLease: PrepareLease = () => Promise.resolve();
   readonly #clock = new SystemClock();
+  readonly calls = new Calls(this.#clock);
   readonly #giveUpRefusedMs: number;
   readonly #closeHooks = new Set<CloseHook>();
   /** Runs from the first layout until `close`, and never keeps the process alive. */
   #layoutPoll: NodeJS.Timeout | undefined;
+  #busyCallers = 0;
   #isClosing = false;
+  #closed: Promise<void> | undefined;
+  /** Resolves `#closed`. Set from the call of `close` until the client disconnects. */
+  #onClosed: ((disconnected: Promise<void>) => void) | undefined;
 
   constructor({ servers, transport, timeoutMs, giveUpRefusedMs, after, timings: overrides }: ContextOptions) {
     this.timeoutMs = timeoutMs;
@@ -81,7 +90,7 @@ export class ClientContext {
     return this.#clock;
   }
 
-  /** True from the call of `close` on. */
+  /** True once `close` no longer waits for started calls. */
   get isClosing(): boolean {
     return this.#isClosing;
   }
@@ -147,23 +156,39 @@ export class ClientContext {
     });
   }
 
-  /** Runs an operation that is routed by its key, with a single promise. What `create` or `convert` throws rejects it. */
-  call<Result>(create: () => Operation, options: GetOptions, convert: Convert<Result>): Promise<Result> {
+  /**
+   * Runs an operation that is routed by its key, with a single promise. What `create` or `convert` throws rejects it. `method` and `key`
+   * name an error that precedes the operation.
+   */
+  call<Result>(
+    create: () => Operation,
+    options: GetOptions,
+    convert: Convert<Result>,
+    method = 'call',
+    key?: unknown,
+  ): Promise<Result> {
     return new Promise((resolve, reject) => {
       const { core } = this;
-      // Checked first, so that overload costs no allocation.
-      if (core.isBusy) return core.sayBusy(reject);
-      const signal = checkSignal(options);
-      const operation = create();
-      if (this.#isClosing) throw new KvorumError('closed', 'the client is closed');
-      const freshness = operation.type === 'get' ? checkLevel(options) : undefined;
-      const done = this.#settler(resolve, reject, options, convert);
-      if (signal !== undefined || core.layout === undefined) {
-        this.submit(operation, options, freshness).then(({ reply, group }) => done(reply, group), reject);
-        return;
+      // Checked first, so that overload costs few allocations.
+      if (core.isBusy) return this.#rejectAsBusy(resolve, reject, method, key);
+      try {
+        const signal = checkSignal(options);
+        const operation = create();
+        if (this.#isClosing) throw clientClosed();
+        const freshness = operation.type === 'get' ? checkLevel(options) : undefined;
+        const timeoutMs = this.timeoutOf(options);
+        const done = this.#settler(resolve, operation, options, convert);
+        this.calls.begin();
+        // The common case: only the core can end the call.
+        if (signal === undefined && core.layout !== undefined) core.submit(operation, timeoutMs, done, freshness);
+        else
+          this.submit(operation, options, freshness).then(
+            ({ reply, group }) => done(reply, group),
+            (error: KvorumError) => done(error, 0),
+          );
+      } catch (error) {
+        reject(callError(error, method, key));
       }
-      // The common case: only the core can end the call.
-      core.submit(operation, this.timeoutOf(options), done, freshness);
     });
   }
 
@@ -174,38 +199,76 @@ export class ClientContext {
     return by;
   }
 
-  /** Returns a function that removes the hook. A hook that is added once `isClosing` is true never runs. */
+  /**
+   * The hook runs when the started calls have had their time; `calls.onDrain` runs before that. Returns a function that removes the hook.
+   * A hook that is added once `isClosing` is true never runs.
+   */
   onClose(hook: CloseHook): () => void {
     this.#closeHooks.add(hook);
     return () => this.#closeHooks.delete(hook);
   }
 
-  /** Call it once. */
-  async close(): Promise<void> {
+  /** Every call returns the same promise. The earliest end of a grace period applies; only the first call has a default. */
+  close(graceMs: number | undefined, isForced: boolean): Promise<void> {
+    const isFirst = this.#closed === undefined;
+    const closed = (this.#closed ??= new Promise((resolve) => (this.#onClosed = resolve)));
+    if (isFirst) this.calls.drain(() => this.#endGrace());
+    if (isForced || graceMs === 0 || this.calls.isIdle) this.#endGrace();
+    else if (!this.#isClosing && (isFirst || graceMs !== undefined))
+      this.#clock.setTimer(graceMs ?? defaultClientTimings.closeGraceMs, () => this.#endGrace());
+    if (isForced) this.#disconnect();
+    return closed;
+  }
+
+  #endGrace(): void {
+    if (this.#isClosing) return;
     this.#isClosing = true;
     const running = [...this.#closeHooks].flatMap((hook) => hook() ?? []);
-    if (running.length > 0) await Promise.allSettled(running);
+    if (running.length === 0) this.#disconnect();
+    else void Promise.allSettled(running).then(() => this.#disconnect());
+  }
+
+  #disconnect(): void {
+    const onClosed = this.#onClosed;
+    if (onClosed === undefined) return;
+    this.#onClosed = undefined;
     clearInterval(this.#layoutPoll);
     this.core.close();
     this.#clock.release();
-    await this.connections.close();
+    onClosed(this.connections.close());
   }
 
   /** Separate from `call`, so that an operation in flight retains none of its arguments. */
   #settler<Result>(
-    resolve: (result: Result) => void,
-    reject: (error: unknown) => void,
+    resolve: (result: Result | Promise<never>) => void,
+    operation: Operation,
     options: GetOptions,
     convert: Convert<Result>,
   ): Done {
     return (outcome, group) => {
-      if (outcome instanceof KvorumError) return reject(outcome);
+      this.calls.end();
+      if (outcome instanceof KvorumError) return resolve(failureOf(operation, outcome));
       try {
         resolve(convert(outcome, this.servedBy(outcome, group, options)));
       } catch (error) {
-        reject(error);
+        resolve(failureOf(operation, error));
       }
     };
+  }
+
+  /** A stack costs more than a put. Under overload, the callers beyond the first of a turn therefore share one plain error. */
+  #rejectAsBusy(
+    resolve: (result: Promise<never>) => void,
+    reject: (error: unknown) => void,
+    method: string,
+    key: unknown,
+  ): void {
+    if (this.#busyCallers === NAMED_BUSY_ERRORS_MAX) return this.core.sayBusy(reject);
+    this.#busyCallers += 1;
+    this.core.sayBusy((error) => {
+      this.#busyCallers = 0;
+      resolve(rejectInCaller(error, method, key));
+    });
   }
 
   /** A failure of the seeds matters only until the first layout has arrived. */
@@ -221,4 +284,8 @@ export class ClientContext {
       this.#layoutPoll ??= setInterval(() => this.core.pollLayout(), defaultClientTimings.layoutPollMs).unref();
     this.connections.onEvent(event);
   }
+}
+
+function failureOf({ type, key }: Operation, error: unknown): Promise<never> {
+  return rejectInCaller(error, type === 'cas-version' ? 'cas' : type, key);
 }

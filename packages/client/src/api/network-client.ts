@@ -1,21 +1,24 @@
 /**
  * Assembles the `Client` from its features. Each feature lives in its own file and works through the `ClientContext`.
  *
- * State: the context, and the promise of `close`.
+ * Every call of the application passes the boundary of calls.ts.
  */
-import type { Address, GroupId, Layout, NodeId } from '@kvorum/common';
+import type { Address, BasicCommand, GroupId, Layout, NodeId } from '@kvorum/common';
 import { KvorumError } from '@kvorum/common';
-import type { ConnectionEvent, Seen } from '../core/index.ts';
+import type { ConnectionEvent, Operation, Seen } from '../core/index.ts';
 import type { Tokens } from './access/access.ts';
 import { tokenManagement } from './access/token-management.ts';
 import { backUp, clusterCalls, clusterContext, inspect, restore, verify } from './administration.ts';
-import { keyBytes } from './arguments.ts';
+import { describe, keyBytes } from './arguments.ts';
 import type { BackupOptions, BackupTokenOptions } from './backup.ts';
 import type { FormatOptions } from './buckets/bucket-format.ts';
 import type { Bucket } from './buckets/buckets.ts';
 import { ClientBucket } from './buckets/client-bucket.ts';
+import { keepingErrors, rejectInCaller } from './call-error.ts';
+import type { Boundary } from './calls.ts';
+import { clientClosed, withinCall } from './calls.ts';
 import { catchUp } from './catch-up.ts';
-import type { Client } from './client.ts';
+import type { Client, CloseOptions } from './client.ts';
 import type { ClientContext } from './context.ts';
 import type {
   AddResult,
@@ -40,7 +43,9 @@ import type { Lease, LeaseOptions, Leases } from './leases/leases.ts';
 import { createElection, createLock } from './locks/lock-calls.ts';
 import type { Election, Lock, LockOptions } from './locks/locks.ts';
 import type { NodeStatus } from './node-status.ts';
+import { publicAtomic, publicBucket, publicLock, publicMethods } from './public-methods.ts';
 import { countKeys, scanKeys, scanValues } from './range-reads.ts';
+import type { Convert } from './results.ts';
 import { addResult, casResult, deleteResult, getResult, putResult } from './results.ts';
 import { formatToken } from './session-token.ts';
 import { statusEvents } from './status-events.ts';
@@ -55,7 +60,16 @@ import { waitFor } from './watch/wait-for.ts';
 import type { Mirror, MirrorOptions, Watch, Watching, WatchOptions } from './watch/watch.ts';
 import { deletePrefix } from './writes/delete-prefix.ts';
 import type { TouchResult, TtlResult } from './writes/key-expiry.ts';
-import { addCommand, casCommand, persist, putCommand, readTtl, touch, write } from './writes/key-writes.ts';
+import {
+  addCommand,
+  casCommand,
+  isPlainWrite,
+  persist,
+  putCommand,
+  readTtl,
+  touch,
+  writeWithOptions,
+} from './writes/key-writes.ts';
 import type { DeletePrefixOptions, DeletePrefixResult } from './writes/prefix-deletion.ts';
 
 const NO_OPTIONS = {};
@@ -65,102 +79,145 @@ export class NetworkClient implements Client {
   readonly tokens: Tokens;
   readonly leases: Leases;
   readonly #context: ClientContext;
+  readonly #boundary: Boundary;
   readonly #leaseContext: LeaseContext;
-  #closing: Promise<void> | undefined;
+  /** The same client without the boundary, for the steps of a bucket's calls. */
+  #inner: NetworkClient | undefined;
 
-  constructor(context: ClientContext) {
+  constructor(context: ClientContext, boundary: Boundary = context.calls, leaseContext = new LeaseContext(context)) {
     this.#context = context;
-    this.#leaseContext = new LeaseContext(context);
-    this.leases = leasesById(this.#leaseContext);
-    this.cluster = clusterCalls(context);
-    this.tokens = tokenManagement((options) => clusterContext(context, options));
+    this.#boundary = boundary;
+    this.#leaseContext = leaseContext;
+    this.leases = publicMethods(boundary, 'leases', leasesById(leaseContext));
+    this.cluster = publicMethods(boundary, 'cluster', clusterCalls(context));
+    this.tokens = publicMethods(
+      boundary,
+      'tokens',
+      tokenManagement((options) => clusterContext(context, options)),
+    );
   }
 
   // ---- reads ----
 
   get(key: Bytes, options: GetOptions = NO_OPTIONS): Promise<GetResult | undefined> {
     warnOfUnknownOptions.get(options);
-    return this.#context.call(() => ({ type: 'get', key: keyBytes(key) }), options, getResult);
+    return this.#call('get', key, () => ({ type: 'get', key: keyBytes(key) }), options, getResult);
   }
 
-  async getMany(keys: readonly Bytes[], options: GetOptions = {}): Promise<(GetResult | undefined)[]> {
-    warnOfUnknownOptions.getMany(options);
-    const isList: boolean = Array.isArray(keys);
-    if (!isList) throw new KvorumError('bad-request', 'getMany takes an array of keys');
-    return Promise.all(
-      keys.map((key) => this.#context.call(() => ({ type: 'get', key: keyBytes(key) }), options, getResult)),
-    );
+  getMany(keys: readonly Bytes[], options: GetOptions = {}): Promise<(GetResult | undefined)[]> {
+    return this.#boundary.run('getMany', undefined, () => {
+      warnOfUnknownOptions.getMany(options);
+      const isList: boolean = Array.isArray(keys);
+      if (!isList) throw new KvorumError('bad-request', 'getMany takes an array of keys');
+      return Promise.all(
+        keys.map((key) => this.#call('get', key, () => ({ type: 'get', key: keyBytes(key) }), options, getResult)),
+      );
+    });
   }
 
   scan(options: ScanOptions = {}): AsyncIterableIterator<ScanResult> {
-    return scanValues(this.#context, options);
+    return this.#boundary.iterate('scan', startOf(options), scanValues(this.#context, options));
   }
 
   keys(options: ScanOptions = {}): AsyncIterableIterator<KeyResult> {
-    return scanKeys(this.#context, options);
+    return this.#boundary.iterate('keys', startOf(options), scanKeys(this.#context, options));
   }
 
   count(options: RangeOptions = {}): Promise<number> {
-    return countKeys(this.#context, options);
+    return this.#boundary.run('count', startOf(options), () => countKeys(this.#context, options));
   }
 
   // ---- writes ----
 
   put(key: Bytes, value: Bytes, options: WriteOptions = NO_OPTIONS): Promise<PutResult> {
     warnOfUnknownOptions.put(options);
-    return write(this.#context, () => putCommand(key, value), options, putResult);
+    return this.#write('put', key, () => putCommand(key, value), options, putResult);
   }
 
   cas(key: Bytes, expectation: Expectation, next: Bytes, options: WriteOptions = NO_OPTIONS): Promise<CasResult> {
     warnOfUnknownOptions.cas(options);
-    return write(this.#context, () => casCommand(key, expectation, next), options, casResult);
+    return this.#write('cas', key, () => casCommand(key, expectation, next), options, casResult);
   }
 
   add(key: Bytes, delta: number | bigint, options: WriteOptions = NO_OPTIONS): Promise<AddResult> {
     warnOfUnknownOptions.add(options);
-    return write(this.#context, () => addCommand(key, delta), options, addResult);
+    return this.#write('add', key, () => addCommand(key, delta), options, addResult);
   }
 
   delete(key: Bytes, options: GuardOptions = NO_OPTIONS): Promise<DeleteResult> {
     warnOfUnknownOptions.delete(options);
-    return write(this.#context, () => ({ type: 'delete', key: keyBytes(key) }), options, deleteResult);
+    return this.#write('delete', key, () => ({ type: 'delete', key: keyBytes(key) }), options, deleteResult);
   }
 
   deletePrefix(prefix: Bytes, options: DeletePrefixOptions = {}): Promise<DeletePrefixResult> {
-    return deletePrefix(this.#context, prefix, options);
+    return this.#boundary.run('deletePrefix', prefix, () => deletePrefix(this.#context, prefix, options));
   }
 
-  async touch(key: Bytes, ttlMs: number, options: GuardOptions = {}): Promise<TouchResult> {
-    refuseUnknownOptions.touch(options);
-    return touch(this.#context, key, ttlMs, options);
+  touch(key: Bytes, ttlMs: number, options: GuardOptions = {}): Promise<TouchResult> {
+    return this.#boundary.run('touch', key, async () => {
+      refuseUnknownOptions.touch(options);
+      return touch(this.#context, key, ttlMs, options);
+    });
   }
 
-  async persist(key: Bytes, options: GuardOptions = {}): Promise<TouchResult> {
-    refuseUnknownOptions.persist(options);
-    return persist(this.#context, key, options);
+  persist(key: Bytes, options: GuardOptions = {}): Promise<TouchResult> {
+    return this.#boundary.run('persist', key, async () => {
+      refuseUnknownOptions.persist(options);
+      return persist(this.#context, key, options);
+    });
   }
 
-  async ttl(key: Bytes, options: CallOptions = {}): Promise<TtlResult | undefined> {
-    refuseUnknownOptions.ttl(options);
-    return readTtl(this.#context, key, options);
+  ttl(key: Bytes, options: CallOptions = {}): Promise<TtlResult | undefined> {
+    return this.#boundary.run('ttl', key, () => {
+      refuseUnknownOptions.ttl(options);
+      return readTtl(this.#context, key, options);
+    });
   }
 
   atomic(options?: unknown): Atomic {
     refuseUnknownOptions.atomic(options);
-    return new AtomicBuilder(this.#context);
+    return publicAtomic(this.#boundary, new AtomicBuilder(this.#context));
   }
 
-  async transaction<Result>(
+  transaction<Result>(
     body: (tx: Transaction) => Result | Promise<Result>,
     options: TransactionOptions = {},
   ): Promise<Result> {
-    refuseUnknownOptions.transaction(options);
-    return runTransaction(this.#context, body, options);
+    // A bucket's `update` has its own body, whose errors are not the application's.
+    const given = this.#boundary === withinCall ? body : keepingErrors(body);
+    return this.#boundary.run('transaction', undefined, () => {
+      refuseUnknownOptions.transaction(options);
+      return runTransaction(this.#context, given, options);
+    });
   }
 
   bucket<Output, Input>(name: string, options: FormatOptions<Output> = {}): Bucket<Output, Input> {
     refuseUnknownOptions.bucket(options);
-    return new ClientBucket<Output, Input>(this, name, options);
+    this.#inner ??= new NetworkClient(this.#context, withinCall, this.#leaseContext);
+    return publicBucket<Output, Input>(this.#boundary, new ClientBucket<Output, Input>(this.#inner, name, options));
+  }
+
+  /** The context counts a single operation and names its error, without a second promise. */
+  #call<Result>(
+    method: string,
+    key: Bytes,
+    create: () => Operation,
+    options: GetOptions,
+    convert: Convert<Result>,
+  ): Promise<Result> {
+    if (this.#boundary.isRefusing) return rejectInCaller(clientClosed(), method, key);
+    return this.#context.call(create, options, convert, method, key);
+  }
+
+  #write<Result>(
+    method: string,
+    key: Bytes,
+    create: () => BasicCommand,
+    options: WriteOptions,
+    convert: Convert<Result>,
+  ): Promise<Result> {
+    if (isPlainWrite(options)) return this.#call(method, key, create, options, convert);
+    return this.#boundary.run(method, key, () => writeWithOptions(this.#context, create, options, convert));
   }
 
   // ---- coordination ----
@@ -170,51 +227,57 @@ export class NetworkClient implements Client {
     return new OpenWatch(this.#context, options);
   }
 
-  async mirror(prefix: Bytes, options: MirrorOptions = {}): Promise<Mirror> {
-    refuseUnknownOptions.mirror(options);
-    return openMirror(this.#context, prefix, options);
+  mirror(prefix: Bytes, options: MirrorOptions = {}): Promise<Mirror> {
+    const start = (): Promise<Mirror> => {
+      refuseUnknownOptions.mirror(options);
+      return openMirror(this.#context, prefix, options);
+    };
+    return this.#boundary.run('mirror', prefix, start, 'waiting');
   }
 
-  async waitFor(...[key, predicate, options = {}]: Parameters<Watching['waitFor']>): ReturnType<Watching['waitFor']> {
-    refuseUnknownOptions.waitFor(options);
-    return waitFor(this.#context, key, predicate, options);
+  waitFor(...[key, predicate, options = {}]: Parameters<Watching['waitFor']>): ReturnType<Watching['waitFor']> {
+    const start = (): ReturnType<Watching['waitFor']> => {
+      refuseUnknownOptions.waitFor(options);
+      return waitFor(this.#context, key, keepingErrors(predicate), options);
+    };
+    return this.#boundary.run('waitFor', key, start, 'waiting');
   }
 
   lease(options: LeaseOptions): Promise<Lease> {
-    return grantLease(this.#leaseContext, options);
+    return this.#boundary.run('lease', undefined, () => grantLease(this.#leaseContext, options));
   }
 
   mutex(name: Bytes, options?: LockOptions): Lock {
     refuseUnknownOptions.mutex(options);
-    return createLock(this.#leaseContext, name, 1, options);
+    return publicLock(this.#boundary, 'mutex', name, createLock(this.#leaseContext, name, 1, options));
   }
 
   semaphore(name: Bytes, permits: number, options?: LockOptions): Lock {
     refuseUnknownOptions.semaphore(options);
-    return createLock(this.#leaseContext, name, permits, options);
+    return publicLock(this.#boundary, 'semaphore', name, createLock(this.#leaseContext, name, permits, options));
   }
 
   election(name: Bytes, options?: LockOptions): Election {
     refuseUnknownOptions.election(options);
-    return createElection(this.#leaseContext, name, options);
+    return publicLock(this.#boundary, 'election', name, createElection(this.#leaseContext, name, options));
   }
 
   // ---- administration ----
 
   backup(options: BackupTokenOptions = {}): AsyncIterableIterator<Uint8Array> {
-    return backUp(this.#context, options);
+    return this.#boundary.iterate('backup', undefined, backUp(this.#context, options));
   }
 
   restore(read: () => AsyncIterable<Uint8Array>, options: BackupTokenOptions = {}): Promise<number> {
-    return restore(this.#context, read, options);
+    return this.#boundary.run('restore', undefined, () => restore(this.#context, read, options));
   }
 
   verify(options: BackupOptions = {}): Promise<Verification> {
-    return verify(this.#context, options);
+    return this.#boundary.run('verify', undefined, () => verify(this.#context, options));
   }
 
   inspect(address: Address, options: CallOptions = {}): Promise<NodeStatus> {
-    return inspect(this.#context, address, options);
+    return this.#boundary.run('inspect', undefined, () => inspect(this.#context, address, options));
   }
 
   // ---- connections ----
@@ -252,15 +315,25 @@ export class NetworkClient implements Client {
 
   ready(options: CallOptions = {}): Promise<Layout> {
     warnOfUnknownOptions.ready(options);
-    return this.#context.ready(options);
+    return this.#boundary.run('ready', undefined, () => this.#context.ready(options), 'waiting');
   }
 
-  close(): Promise<void> {
-    this.#closing ??= this.#context.close();
-    return this.#closing;
+  close(options?: CloseOptions): Promise<void> {
+    // As an event listener, this method receives arguments that are no options.
+    const { timeoutMs, force } = options ?? {};
+    warnOfUnknownOptions.close(options);
+    if (timeoutMs === undefined || (typeof timeoutMs === 'number' && timeoutMs >= 0))
+      return this.#context.close(timeoutMs, force === true);
+    const message = `timeoutMs must be a number from 0 on; got ${describe(timeoutMs)}`;
+    return rejectInCaller(new KvorumError('bad-request', message), 'close');
   }
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }
+}
+
+/** The key that an error of a range read names. */
+function startOf(options: RangeOptions | null): Bytes | undefined {
+  return options?.prefix ?? options?.from;
 }

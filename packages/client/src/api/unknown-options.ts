@@ -6,7 +6,7 @@ import { KvorumError } from '@kvorum/common';
 import { describe } from './arguments.ts';
 import type { BackupOptions, BackupTokenOptions } from './backup.ts';
 import type { SchemaBucketOptions, UpdateOptions } from './buckets/buckets.ts';
-import type { ConnectOptions } from './client.ts';
+import type { CloseOptions, ConnectOptions } from './client.ts';
 import type { ChangeOptions, ClusterOptions } from './cluster/cluster.ts';
 import type { LeaseOptions, RequestOptions } from './leases/leases.ts';
 import type { LockOptions } from './locks/locks.ts';
@@ -55,6 +55,7 @@ const wait: Names<WaitForOptions> = { signal: true, timeoutMs: true };
 const request: Names<RequestOptions> = { signal: true, timeoutMs: true };
 const lease: Names<LeaseOptions> = { ...request, ttlMs: true, renew: true };
 const lock: Names<LockOptions> = { ttlMs: true };
+const close: Names<CloseOptions> = { timeoutMs: true, force: true };
 const connect: Names<ConnectOptions> = {
   servers: true,
   timeoutMs: true,
@@ -125,6 +126,7 @@ function refusalOf(method: string, names: object): OptionCheck {
 export const warnOfUnknownOptions = {
   connect: checkOf('connect', connect),
   createClient: checkOf('createClient', connect),
+  close: checkOf('close', close),
   get: checkOf('get', get),
   getMany: checkOf('getMany', get),
   scan: checkOf('scan', scan),

@@ -62,6 +62,8 @@ export const defaultClientTimings = {
   /** A server may take so long to answer the handshake of a websocket, and a close. */
   handshakeTimeoutMs: 5000,
   closeTimeoutMs: 500,
+  /** How long `close` waits for started calls: longer than an election, and well within the grace period of a process manager. */
+  closeGraceMs: 3000,
   /** What a server sends of a backup before it waits for more to be read. */
   backupCreditBytes: 1024 * 1024,
   /** A group that breaks off is begun again so often, after pauses that grow: as long as an election takes, and a restart. */

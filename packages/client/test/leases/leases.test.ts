@@ -4,6 +4,7 @@ import { KvorumError } from '@kvorum/common';
 import type { TestCluster } from '@kvorum/testing';
 import { ManualClock, startTestCluster } from '@kvorum/testing';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
+import { Calls } from '../../src/api/calls.ts';
 import { lossSignal } from '../../src/api/leases/loss-signal.ts';
 import { KeptLease } from '../../src/core/leases/kept-lease.ts';
 import type { Client } from '../../src/index.ts';
@@ -89,7 +90,7 @@ it.each<[string, (signal: AbortSignal) => boolean]>([
   ['AbortSignal.any', (signal) => AbortSignal.any([signal]).aborted],
 ])('shows a loss in %s after a pause, before any timer has fired', (_name, isLost) => {
   const clock = new ManualClock();
-  const signal = lossSignal(new KeptLease(clock, 1024, 1000, 0), (end) => end);
+  const signal = lossSignal(new Calls(clock), new KeptLease(clock, 1024, 1000, 0), (end) => end);
   expect(isLost(signal)).toBe(false);
   vi.spyOn(clock, 'monotonicMs').mockReturnValue(900);
   expect(isLost(signal)).toBe(true);

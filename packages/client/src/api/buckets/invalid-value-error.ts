@@ -12,7 +12,7 @@ export class InvalidValueError extends KvorumError {
   /** The name of the bucket. */
   readonly bucket: string;
   /** The key within the bucket. */
-  readonly key: string;
+  override readonly key: string;
   /** The schema's issues. If the codec or the validator threw, one issue with its message; `cause` is then the exception. */
   readonly issues: readonly SchemaIssue[];
   /** The version of the stored value; `undefined` if a write was refused. */

@@ -7,18 +7,24 @@
 import { setMaxListeners } from 'node:events';
 import type { GroupId, LeaseId } from '@kvorum/common';
 import { KvorumError } from '@kvorum/common';
-import type { Callback, Stop } from '../../core/index.ts';
+import type { Callback, KeptLease, Stop } from '../../core/index.ts';
 import { LeaseEngine } from '../../core/index.ts';
 import { checkSignal } from '../arguments.ts';
+import type { Calls } from '../calls.ts';
+import { clientClosed } from '../calls.ts';
 import type { ClientContext } from '../context.ts';
 import type { RequestOptions } from './leases.ts';
 
 export class LeaseContext {
   readonly engine: LeaseEngine;
+  readonly calls: Calls;
   readonly #client: ClientContext;
+  /** The leases of the locks whose `run` has not ended. */
+  readonly #inUse = new Set<KeptLease>();
 
   constructor(client: ClientContext) {
     this.engine = new LeaseEngine(client, client.core);
+    this.calls = client.calls;
     this.#client = client;
     client.prepareLease = (id, group, options) => this.#attach(id, group, options);
     client.onClose(() => this.#close());
@@ -51,6 +57,34 @@ export class LeaseContext {
     });
   }
 
+  /** Like `request`, for an action that `close` stops instead of awaiting it. */
+  async waitFor<Result>(
+    options: RequestOptions,
+    start: (timeoutMs: number, done: Callback<Result>) => Stop,
+  ): Promise<Result> {
+    let stop: Stop | undefined;
+    const removeHook = this.calls.onDrain(() => stop?.(clientClosed()));
+    try {
+      return await this.request<Result>(options, (timeoutMs, done) => {
+        if (!this.calls.isDraining) return (stop = start(timeoutMs, done));
+        done(clientClosed());
+        return () => undefined;
+      });
+    } finally {
+      removeHook();
+    }
+  }
+
+  /** `close` waits for `body`. If that takes too long, it lets the lease expire instead of revoking it. */
+  async runHolding<Result>(lease: KeptLease, body: () => Promise<Result>): Promise<Result> {
+    this.#inUse.add(lease);
+    try {
+      return await this.calls.runBody(body);
+    } finally {
+      this.#inUse.delete(lease);
+    }
+  }
+
   /** Resolves with whether the lease existed. The signal ends the wait, but not the revocation. */
   revoke(id: LeaseId, options: RequestOptions): Promise<boolean> {
     return this.request(options, (timeoutMs, done) => {
@@ -67,6 +101,7 @@ export class LeaseContext {
   /** Returns no promise if there is nothing to revoke, so that such a client closes at once. */
   #close(): Promise<void> | undefined {
     const { core, connections, timeoutMs } = this.#client;
+    for (const lease of this.#inUse) lease.end(clientClosed());
     // A revocation takes several round trips, which are long to a distant cluster.
     const waitMs = Math.min(timeoutMs, Math.max(0, ...connections.open.map((address) => core.patienceMs(address))));
     let isClosed = false;

@@ -36,7 +36,7 @@ export class LeaseHandle implements Lease {
   }
 
   get signal(): AbortSignal {
-    return (this.#signal ??= lossSignal(this.#lease, (end) => end));
+    return (this.#signal ??= lossSignal(this.#context.calls, this.#lease, (end) => end));
   }
 
   get heldUntil(): number {
@@ -45,7 +45,7 @@ export class LeaseHandle implements Lease {
 
   async revoke(options: RequestOptions = {}): Promise<void> {
     refuseUnknownOptions.revokeLease(options);
-    await this.end(options);
+    await this.#context.calls.run('lease.revoke', undefined, () => this.end(options), 'cleanup');
   }
 
   /** Revokes the lease. Resolves with whether it was held until then. */

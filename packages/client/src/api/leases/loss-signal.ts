@@ -5,9 +5,18 @@
 import { setMaxListeners } from 'node:events';
 import type { KvorumError } from '@kvorum/common';
 import type { KeptLease } from '../../core/index.ts';
+import type { Calls } from '../calls.ts';
+import { clientClosed } from '../calls.ts';
 
-/** `reasonFor` turns the end of the lease into the signal's reason. If it returns undefined, the signal never aborts. */
-export function lossSignal(lease: KeptLease, reasonFor: (end: KvorumError) => KvorumError | undefined): AbortSignal {
+/**
+ * `reasonFor` turns the end of the lease into the signal's reason. If it returns undefined, the signal never aborts. The signal also
+ * aborts when the client begins to close, while the lease is still renewed.
+ */
+export function lossSignal(
+  calls: Calls,
+  lease: KeptLease,
+  reasonFor: (end: KvorumError) => KvorumError | undefined,
+): AbortSignal {
   const controller = new AbortController();
   const { signal } = controller;
   const onEnd = (end: KvorumError): void => {
@@ -15,8 +24,12 @@ export function lossSignal(lease: KeptLease, reasonFor: (end: KvorumError) => Kv
     if (reason !== undefined) controller.abort(reason);
   };
   const { endReason } = lease;
-  if (endReason === undefined) lease.onEnd(onEnd);
-  else onEnd(endReason);
+  if (endReason !== undefined) onEnd(endReason);
+  else if (calls.isDraining) onEnd(clientClosed());
+  else {
+    lease.onEnd(onEnd);
+    lease.onEnd(calls.onDrain(() => onEnd(lease.endReason ?? clientClosed())));
+  }
   setMaxListeners(0, signal);
   for (const name of ['aborted', 'reason', 'throwIfAborted']) {
     const get = (): unknown => {

@@ -92,7 +92,7 @@ async function claim(
   waits: boolean,
   options: AcquireOptions,
 ): Promise<LockHandle | undefined> {
-  const held = await context.request<HeldClaim | undefined>(options, (timeoutMs, done) =>
+  const held = await context.waitFor<HeldClaim | undefined>(options, (timeoutMs, done) =>
     context.engine.claim({ name, ttlMs, permits, value, waits, idempotency: options.idempotency }, timeoutMs, done),
   );
   return held && new LockHandle(context, given, held);

@@ -6,6 +6,7 @@
  */
 import { KvorumError } from '@kvorum/common';
 import type { HeldClaim, KeptLease } from '../../core/index.ts';
+import { clientClosed } from '../calls.ts';
 import type { Bytes } from '../key-value.ts';
 import type { LeaseContext } from '../leases/lease-context.ts';
 import { LeaseHandle } from '../leases/lease-handle.ts';
@@ -18,6 +19,7 @@ export class LockHandle implements Leadership {
   readonly name: Bytes;
   readonly token: number;
   readonly lease: LeaseHandle;
+  readonly #context: LeaseContext;
   readonly #kept: KeptLease;
   #signal: AbortSignal | undefined;
   /** `release` was called while the lease was held. */
@@ -29,6 +31,7 @@ export class LockHandle implements Leadership {
     this.name = name;
     this.token = token;
     this.lease = new LeaseHandle(context, lease);
+    this.#context = context;
     this.#kept = lease;
   }
 
@@ -37,12 +40,14 @@ export class LockHandle implements Leadership {
     held: LockHandle,
     body: (held: LockHandle) => Result | PromiseLike<Result>,
   ): Promise<Result> {
-    let result: Result;
-    try {
-      result = await body(held);
-    } finally {
-      await held[Symbol.asyncDispose]();
-    }
+    const result = await held.#context.runHolding(held.#kept, async () => {
+      try {
+        if (held.#context.calls.isDraining) throw clientClosed();
+        return await body(held);
+      } finally {
+        await held[Symbol.asyncDispose]();
+      }
+    });
     const { endReason } = held.#kept;
     const cause = endReason === undefined || held.#isRelease(endReason) ? undefined : endReason;
     if (cause === undefined && !held.#wasGone) return result;
@@ -51,14 +56,14 @@ export class LockHandle implements Leadership {
   }
 
   get signal(): AbortSignal {
-    return (this.#signal ??= lossSignal(this.#kept, (end) => this.#lossBy(end)));
+    return (this.#signal ??= lossSignal(this.#context.calls, this.#kept, (end) => this.#lossBy(end)));
   }
 
   async release(options: RequestOptions = {}): Promise<void> {
     refuseUnknownOptions.release(options);
     const isHeld = this.#kept.isHeld;
     this.#isReleased ||= isHeld;
-    const existed = await this.lease.end(options);
+    const existed = await this.#context.calls.run('lock.release', this.name, () => this.lease.end(options), 'cleanup');
     this.#wasGone ||= isHeld && !existed;
   }
 

@@ -37,19 +37,13 @@ export function casCommand(key: Bytes, expectation: Expectation, next: Bytes): B
   return { type: 'cas', ...common, expected: absent ? undefined : valueBytes(expected, 'the expected value') };
 }
 
-/** `convert` gets the result that the basic command would have had, whichever way it is sent. */
-export function write<Result>(
-  context: ClientContext,
-  create: () => BasicCommand,
-  options: WriteOptions,
-  convert: Convert<Result>,
-): Promise<Result> {
-  return hasExpiryOrGuard(options) || options?.idempotency !== undefined
-    ? writeWithOptions(context, create, options, convert)
-    : context.call(create, options, convert);
+/** Whether the write is its basic command and nothing else. */
+export function isPlainWrite(options: WriteOptions): boolean {
+  return !hasExpiryOrGuard(options) && options?.idempotency === undefined;
 }
 
-async function writeWithOptions<Result>(
+/** `convert` gets the result that the basic command would have had, whichever way it is sent. */
+export async function writeWithOptions<Result>(
   context: ClientContext,
   create: () => BasicCommand,
   options: WriteOptions,

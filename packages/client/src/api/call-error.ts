@@ -1,0 +1,92 @@
+/**
+ * Gives the error of a failed call its operation, its key and the caller's stack. Nothing here runs for a call that succeeds.
+ *
+ * V8 records the functions that await a promise only for an error that is created in a continuation of that promise. The core reports
+ * failures from sockets and timers, and often one object for a whole batch, so each caller gets a copy that is created there.
+ */
+import { isUtf8 } from 'node:buffer';
+import { defaultLimits, KvorumError } from '@kvorum/common';
+import { InvalidValueError } from './buckets/invalid-value-error.ts';
+import { hideTokens } from './secret.ts';
+
+const SHOWN_KEY_LENGTH_MAX = 100;
+/** Control characters that JSON leaves unescaped, line separators and bidirectional overrides. */
+const INVISIBLE = /[\x7f-\x9f\u2028-\u202e\u2066-\u2069]/g;
+
+/** The messages of these calls name a server and its state, and are shown as that server's status. */
+const ABOUT_SERVERS = new Set(['connect', 'ready', 'inspect']);
+
+/** Errors that a function of the application has thrown. */
+const thrownByApplication = new WeakSet<object>();
+
+/** Wraps a function of the application, so that what it throws reaches its caller unchanged. Returns any other value as it is. */
+export function keepingErrors<Callback>(callback: Callback): Callback {
+  if (typeof callback !== 'function') return callback;
+  return (async (...args: unknown[]) => {
+    try {
+      return await (callback as (...args: unknown[]) => unknown)(...args);
+    } catch (error) {
+      if (error instanceof KvorumError) thrownByApplication.add(error);
+      throw error;
+    }
+  }) as Callback;
+}
+
+/** Returns the error to throw to the caller. Without `key`, it keeps the key of the step that failed. */
+export function callError(error: unknown, operation: string, key?: unknown): unknown {
+  if (!(error instanceof KvorumError) || thrownByApplication.has(error)) return error;
+  if (error instanceof InvalidValueError) return withCallerStack(Object.assign(error, { operation }), error.stack);
+  if (error.constructor !== KvorumError) return error;
+  const { code, detail, cause, outcome } = error;
+  const named = boundedKey(key) ?? error.key;
+  const call = named === undefined ? operation : `${operation} ${quote(named)}`;
+  const message = ABOUT_SERVERS.has(operation) ? detail : `${detail} (${call})`;
+  const copy = new KvorumError(code, message, { cause, outcome });
+  Object.defineProperty(copy, 'detail', { value: detail });
+  return withCallerStack(Object.assign(copy, { operation }, named !== undefined && { key: named }), error.stack);
+}
+
+/** For a failure that a callback reports: resolve the caller's promise with the result. */
+export async function rejectInCaller(error: unknown, operation: string, key?: unknown): Promise<never> {
+  // The caller's promise adopts this one in the second microtask from now.
+  await Promise.resolve();
+  await Promise.resolve();
+  throw callError(error, operation, key);
+}
+
+/** The frames of `origin` come first. Those of an invalid argument lead even to a caller that does not await. */
+function withCallerStack(error: KvorumError, origin: unknown): KvorumError {
+  const before = framesOf(origin);
+  Error.captureStackTrace(error, callError);
+  if (before.length > 0)
+    error.stack = [`${error.name}: ${error.message}`, ...new Set([...before, ...framesOf(error.stack)])].join('\n');
+  return error;
+}
+
+function framesOf(stack: unknown): string[] {
+  return typeof stack === 'string' ? stack.split('\n').filter((line) => line.startsWith('    at ')) : [];
+}
+
+/** Text, unless the bytes are not UTF-8. Undefined for an argument that is no key. */
+function boundedKey(key: unknown): string | Uint8Array | undefined {
+  if (typeof key === 'string') return key.slice(0, defaultLimits.keyBytesMax);
+  if (!(key instanceof Uint8Array)) return undefined;
+  const bytes = Buffer.from(key.subarray(0, defaultLimits.keyBytesMax));
+  return isUtf8(bytes) ? bytes.toString() : new Uint8Array(bytes);
+}
+
+function quote(key: string | Uint8Array): string {
+  const units = typeof key === 'string' ? [...hideTokens(key)] : [...key].map(byteText);
+  const text = units.slice(0, SHOWN_KEY_LENGTH_MAX).join('');
+  const quoted = typeof key === 'string' ? JSON.stringify(text).replaceAll(INVISIBLE, escaped) : `"${text}"`;
+  return units.length > SHOWN_KEY_LENGTH_MAX ? `${quoted}...` : quoted;
+}
+
+function escaped(character: string): string {
+  return `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`;
+}
+
+function byteText(byte: number): string {
+  const character = String.fromCharCode(byte);
+  return /[^ -~]|["\\]/.test(character) ? `\\x${byte.toString(16).padStart(2, '0')}` : character;
+}

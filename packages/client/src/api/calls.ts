@@ -1,0 +1,156 @@
+/**
+ * The boundary between the application and the client: admits calls, counts those in progress for a graceful close, and names their
+ * errors. The steps within a call do not pass through here, so a call that has started can finish while new ones are refused.
+ *
+ * State: the calls in progress, the running bodies of `run`, and the drain. Invariant: each `begin` is followed by one `end`.
+ */
+import type { Clock } from '@kvorum/common';
+import { KvorumError } from '@kvorum/common';
+import { callError, rejectInCaller } from './call-error.ts';
+
+/**
+ * How a call relates to `close`. `finite`: refused afterwards, and awaited. `waiting`: may wait indefinitely, so it is not awaited.
+ * `cleanup`: awaited, and never refused.
+ */
+export type CallKind = 'finite' | 'waiting' | 'cleanup';
+
+export interface Boundary {
+  /** Whether `close` refuses new calls. */
+  readonly isRefusing: boolean;
+  run<Result>(operation: string, key: unknown, start: () => Promise<Result>, kind?: CallKind): Promise<Result>;
+  /** Each `next` counts as a call, so that an abandoned iterator does not delay `close`. Only the first one can be refused. */
+  iterate<Items extends AsyncIterator<unknown>>(operation: string, key: unknown, items: Items, kind?: CallKind): Items;
+}
+
+/** For the steps of a call that has passed the boundary. */
+export const withinCall: Boundary = {
+  isRefusing: false,
+  run: (_operation, _key, start) => start(),
+  iterate: (_operation, _key, items) => items,
+};
+
+export function clientClosed(): KvorumError {
+  return new KvorumError('closed', 'the client is closed');
+}
+
+export class Calls implements Boundary {
+  readonly #clock: Clock;
+  readonly #drainHooks = new Set<() => void>();
+  #open = 0;
+  #bodies = 0;
+  #isDraining = false;
+  #onIdle: (() => void) | undefined;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /** True from the call of `close` on. */
+  get isDraining(): boolean {
+    return this.#isDraining;
+  }
+
+  /** A body of `run` may need the client to finish its work, and its calls cannot be told from others. */
+  get isRefusing(): boolean {
+    return this.#isDraining && this.#bodies === 0;
+  }
+
+  get isIdle(): boolean {
+    return this.#open === 0;
+  }
+
+  begin(): void {
+    this.#open += 1;
+  }
+
+  end(): void {
+    this.#open -= 1;
+    if (this.#open === 0 && this.#onIdle !== undefined) this.#clock.defer(this.#checkIdle);
+  }
+
+  run<Result>(
+    operation: string,
+    key: unknown,
+    start: () => Promise<Result>,
+    kind: CallKind = 'finite',
+  ): Promise<Result> {
+    // The caller may reuse its array.
+    const named = key instanceof Uint8Array ? new Uint8Array(key) : key;
+    let result: Promise<Result>;
+    try {
+      if (kind !== 'cleanup' && this.isRefusing) throw clientClosed();
+      result = this.#count(kind, start);
+    } catch (error) {
+      return rejectInCaller(error, operation, named);
+    }
+    const isCounted = kind !== 'waiting';
+    return result.then(isCounted ? this.#endWith : undefined, (error: unknown) => {
+      if (isCounted) this.end();
+      throw callError(error, operation, named);
+    });
+  }
+
+  iterate<Items extends AsyncIterator<unknown>>(
+    operation: string,
+    key: unknown,
+    items: Items,
+    kind: CallKind = 'finite',
+  ): Items {
+    const next = items.next.bind(items);
+    let nextKind = kind;
+    items.next = () => {
+      const result = this.run(operation, key, next, nextKind);
+      if (kind === 'finite' && !this.isRefusing) nextKind = 'cleanup';
+      return result;
+    };
+    return items;
+  }
+
+  /** Runs the body of a lock's `run`, and the release that follows it. */
+  async runBody<Result>(body: () => Promise<Result>): Promise<Result> {
+    this.#bodies += 1;
+    this.begin();
+    try {
+      return await body();
+    } finally {
+      this.#bodies -= 1;
+      this.end();
+    }
+  }
+
+  /** Calls `hook` when `close` is called, unless that has happened. Returns a function that removes the hook. */
+  onDrain(hook: () => void): () => void {
+    this.#drainHooks.add(hook);
+    return () => void this.#drainHooks.delete(hook);
+  }
+
+  /** Refuses new calls and runs the hooks. `onIdle` is called when the last call in progress has ended. */
+  drain(onIdle: () => void): void {
+    this.#isDraining = true;
+    this.#onIdle = onIdle;
+    for (const hook of this.#drainHooks) hook();
+    this.#drainHooks.clear();
+  }
+
+  /** The call counts while `start` runs, because a function of the application may close the client from there. */
+  #count<Result>(kind: CallKind, start: () => Promise<Result>): Promise<Result> {
+    if (kind === 'waiting') return start();
+    this.begin();
+    try {
+      return start();
+    } catch (error) {
+      this.end();
+      throw error;
+    }
+  }
+
+  readonly #endWith = <Result>(result: Result): Result => {
+    this.end();
+    return result;
+  };
+
+  /** Runs a turn after the last call has ended, when the consumer of a scan has asked for its next item. */
+  readonly #checkIdle = (): void => {
+    if (this.#open === 0) this.#onIdle?.();
+  };
+}

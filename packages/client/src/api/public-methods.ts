@@ -1,0 +1,58 @@
+/**
+ * Puts the methods of buckets, locks and the client's namespaces behind the call boundary of calls.ts. Stateless.
+ */
+import type { Bucket } from './buckets/buckets.ts';
+import { keepingErrors } from './call-error.ts';
+import type { Boundary, CallKind } from './calls.ts';
+import type { Bytes } from './key-value.ts';
+import type { Atomic } from './transactions/transactions.ts';
+
+type Method = (...args: unknown[]) => Promise<unknown>;
+type KeyOf = (first: unknown) => unknown;
+
+/** The methods that wait for other processes, or for data to move. */
+const WAITING = new Set(['acquire', 'tryAcquire', 'run', 'campaign', 'mirror', 'change', 'recover']);
+
+/** Wraps every method of an object literal. An error names the operation `prefix.method`, and the key that `keyOf` returns. */
+export function publicMethods<Target extends object>(
+  boundary: Boundary,
+  prefix: string,
+  target: Target,
+  keyOf: KeyOf = () => undefined,
+): Target {
+  for (const name of Object.keys(target)) wrap(boundary, prefix, target, name, keyOf);
+  return target;
+}
+
+export function publicLock<Lock extends object>(boundary: Boundary, prefix: string, name: Bytes, lock: Lock): Lock {
+  const key = typeof name === 'string' ? name : new Uint8Array(name);
+  return publicMethods(boundary, prefix, lock, () => key);
+}
+
+export function publicBucket<Output, Input>(boundary: Boundary, bucket: Bucket<Output, Input>): Bucket<Output, Input> {
+  const prefix = `${bucket.name}/`;
+  const fullKey: KeyOf = (key) => (typeof key === 'string' ? prefix + key : undefined);
+  for (const name of ['get', 'getMany', 'put', 'cas', 'update', 'delete', 'touch', 'persist', 'ttl'])
+    wrap(boundary, 'bucket', bucket, name, fullKey);
+  for (const name of ['scan', 'keys', 'clear', 'mirror']) wrap(boundary, 'bucket', bucket, name, () => prefix);
+  return bucket;
+}
+
+export function publicAtomic(boundary: Boundary, atomic: Atomic): Atomic {
+  wrap(boundary, 'atomic', atomic, 'commit', () => undefined);
+  return atomic;
+}
+
+function wrap(boundary: Boundary, prefix: string, target: object, name: string, keyOf: KeyOf): void {
+  const methods = target as Record<string, unknown>;
+  const method = methods[name] as Method;
+  const operation = `${prefix}.${name}`;
+  const kind: CallKind = WAITING.has(name) ? 'waiting' : 'finite';
+  methods[name] = (...args: unknown[]): unknown => {
+    const start = () => method.apply(target, name === 'run' || name === 'update' ? args.map(keepingErrors) : args);
+    if (name !== 'scan' && name !== 'keys' && name !== 'observe')
+      return boundary.run(operation, keyOf(args[0]), start, kind);
+    const items = start() as unknown as AsyncIterator<unknown>;
+    return boundary.iterate(operation, keyOf(args[0]), items, name === 'observe' ? 'waiting' : 'finite');
+  };
+}
