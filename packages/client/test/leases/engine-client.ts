@@ -54,6 +54,9 @@ export class EngineClient {
     this.core = core;
     this.engine = new LeaseEngine(ports, {
       watches: core.watches,
+      get layout() {
+        return core.layout;
+      },
       cancel: (call) => core.cancel(call),
       whenReady: (timeoutMs, done) => core.whenReady(timeoutMs, done),
       submit: (operation, ...rest) => {

@@ -22,8 +22,8 @@ export class Draft {
   }
 
   /** Performs the command that creates the lease. */
-  *create<Reply>(id: LeaseId, ttlMs: number, command: Action<Reply>): Steps<Reply> {
-    this.record(id, ttlMs);
+  *create<Reply>(id: LeaseId, command: Action<Reply>): Steps<Reply> {
+    this.record(id);
     try {
       return yield* perform(command);
     } catch (error) {
@@ -32,8 +32,8 @@ export class Draft {
     }
   }
 
-  record(id: LeaseId, ttlMs: number): void {
-    this.#lease = { id, ttlMs, groups: new Set() };
+  record(id: LeaseId): void {
+    this.#lease = { id, groups: new Set() };
   }
 
   /** Leaves the lease alone from now on. */

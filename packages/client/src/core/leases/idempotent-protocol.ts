@@ -20,7 +20,7 @@ const REPEAT_MS_MAX = 1000;
 const REPEATS_PER_TTL_MIN = 3;
 
 export function* grantIdempotently(
-  { requests, random, keeper }: Omit<ClaimContext, 'draft'>,
+  { requests, random, keeper }: Pick<ClaimContext, 'requests' | 'random' | 'keeper'>,
   ttlMs: number,
   idempotency: Idempotency,
 ): Steps<KeptLease> {
@@ -69,7 +69,7 @@ export function* claimIdempotently(context: ClaimContext, spec: ClaimSpec): Step
         }
         if (reply.token === 0) return undefined;
         mayBeStored = false;
-        draft.record(id, ttlMs);
+        draft.record(id);
         yield* awaitChange(requests, { name, group, token: reply.token }, repeatMs);
       } catch (error) {
         if (!waits || !isPassing(error)) throw error;

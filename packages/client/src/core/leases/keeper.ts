@@ -5,10 +5,11 @@
  * State: the held leases by id. Invariants: a lease is here until it ends; it has at most one background renewal in flight. A lease
  * that ends because its time has passed is not revoked: the rest of its TTL is the holder's time to stop working.
  */
-import type { CancelTimer, GroupId, LeaseId } from '@kvorum/common';
-import { formatLeaseId, KvorumError } from '@kvorum/common';
+import type { CancelTimer, GroupId, LeaseId, Version } from '@kvorum/common';
+import { formatLeaseId, homeOfLease, KvorumError } from '@kvorum/common';
 import { failure } from '../tasks.ts';
 import { KeptLease } from './kept-lease.ts';
+import { LeaseFeed } from './lease-feed.ts';
 import { leaseExpired, renewLease } from './lease-protocol.ts';
 import { Renewals } from './renewals.ts';
 import type { Requests } from './requests.ts';
@@ -36,6 +37,7 @@ export class Keeper {
   readonly #revoker: Revoker;
   readonly #renewals: Renewals;
   readonly #entries = new Map<LeaseId, Entry>();
+  readonly #feeds: LeaseFeed[] = [];
 
   constructor(requests: Requests, revoker: Revoker) {
     this.#requests = requests;
@@ -54,19 +56,39 @@ export class Keeper {
    * it renews first. Throws `lease-expired` if the lease has ended.
    */
   *hold(id: LeaseId, ttlMs: number, sentMs: number, tenure: Tenure): Steps<KeptLease> {
-    if (this.#requests.nowMs() - sentMs > ttlMs / RENEWALS_PER_TTL) sentMs = yield* this.renew(id, ttlMs);
+    if (this.#requests.nowMs() - sentMs > ttlMs / RENEWALS_PER_TTL) sentMs = yield* this.renew(id);
     for (;;) {
       const lease = this.#keep(id, ttlMs, sentMs, tenure);
       if (lease.isHeld) return lease;
-      sentMs = yield* this.renew(id, ttlMs);
+      sentMs = yield* this.renew(id);
     }
   }
 
+  feedOf(group: GroupId): LeaseFeed {
+    return (this.#feeds[group] ??= new LeaseFeed(this.#requests, group));
+  }
+
+  /** Ends the lease as soon as its home reports the end. The revision `grantedAt` created it, and it still existed at `from`. */
+  watch(lease: KeptLease, grantedAt: Version, from = grantedAt): KeptLease {
+    if (!lease.isHeld) return lease;
+    const stop = this.feedOf(homeOfLease(lease.id)).follow(grantedAt, from, {
+      onChange: ({ type }) => {
+        if (type === 'released') this.lose(lease);
+      },
+      onGap: () => {
+        if (this.#entries.get(lease.id)?.tenure === 'tracked') return;
+        this.#requests.run(this.renew(lease.id), RENEWAL_TIMEOUT_MS, () => undefined);
+      },
+    });
+    lease.onEnd(stop);
+    return lease;
+  }
+
   /** Renews a lease once, whether or not this client holds it. Returns the time at which the renewal was sent. */
-  *renew(id: LeaseId, ttlMs: number): Steps<number> {
+  *renew(id: LeaseId): Steps<number> {
     const sentMs = this.#requests.nowMs();
     const groups = new Set<GroupId>();
-    if (!(yield* renewLease(this.#renewals.renewPart, id, groups))) throw this.lose({ id, ttlMs, groups });
+    if (!(yield* renewLease(this.#renewals.renewPart, id, groups))) throw this.lose({ id, groups });
     this.find(id)?.extend(sentMs);
     return sentMs;
   }

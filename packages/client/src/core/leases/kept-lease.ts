@@ -4,7 +4,7 @@
  * Invariants: `heldUntilMs` derives from the time at which an acknowledged grant or renewal was sent; once that time has passed the
  * lease has ended, whether or not the timer has fired; a lease ends once and is never revived.
  */
-import type { CancelTimer, Clock, GroupId, LeaseId } from '@kvorum/common';
+import type { CancelTimer, Clock, GroupId, LeaseId, Version } from '@kvorum/common';
 import { formatLeaseId, KvorumError } from '@kvorum/common';
 
 /** The share of the TTL that the holder relies on. The rest covers clocks whose rates differ by 5 % in either direction. */
@@ -16,6 +16,8 @@ export class KeptLease {
   readonly ttlMs: number;
   /** The groups, besides the home, whose parts the home part is known to list. */
   readonly groups = new Set<GroupId>();
+  /** The fencing token, if the lease is that of a held claim. */
+  token: Version | undefined;
   /** Why the latest renewal failed; undefined if it succeeded. */
   lastError: KvorumError | undefined;
   readonly #clock: Clock;

@@ -6,15 +6,16 @@
  * returns; a grant or claim that fails is withdrawn; after `close` no procedure starts. A timeout may be `Infinity`.
  */
 import type { GroupId, Idempotency, LeaseId, LeaseStatus, LockStateAnswer, Random } from '@kvorum/common';
-import { drawLeaseId, homeOfLease, KvorumError, LEASE_TTL_MS_MIN, NO_KEY } from '@kvorum/common';
+import { drawLeaseId, homeOfLease, KvorumError, NO_KEY } from '@kvorum/common';
 import type { ClientPorts } from '../routes.ts';
+import { ClaimWaits } from './claim-waits.ts';
 import { Draft } from './draft.ts';
 import { claimIdempotently, grantIdempotently } from './idempotent-protocol.ts';
 import { Keeper } from './keeper.ts';
 import type { KeptLease } from './kept-lease.ts';
 import { dataGroupsOf, describeLease, ensurePart, listLeases, readHome } from './lease-protocol.ts';
 import type { ClaimSpec, HeldClaim, Holder } from './lock-protocol.ts';
-import { claimLock, observeLock, readLock } from './lock-protocol.ts';
+import { claimLock, observeLock, readHolders } from './lock-protocol.ts';
 import type { RequestCore } from './requests.ts';
 import { Requests } from './requests.ts';
 import { Revoker } from './revoker.ts';
@@ -29,6 +30,7 @@ export class LeaseEngine {
   readonly #requests: Requests;
   readonly #revoker: Revoker;
   readonly #keeper: Keeper;
+  readonly #claimWaits: ClaimWaits;
   readonly #running = new Set<{ stop?: Stop }>();
   #closed: KvorumError | undefined;
 
@@ -37,6 +39,7 @@ export class LeaseEngine {
     this.#requests = new Requests(clock, core);
     this.#revoker = new Revoker(this.#requests);
     this.#keeper = new Keeper(this.#requests, this.#revoker);
+    this.#claimWaits = new ClaimWaits(this.#requests, this.#keeper);
   }
 
   /** Grants a lease. If `renews`, the engine renews it, and revokes it on `close`. */
@@ -78,10 +81,10 @@ export class LeaseEngine {
     return this.#run(this.#attach(id, group), timeoutMs, done);
   }
 
-  /** Revokes a lease, or releases a claim. The result says whether it existed. If this client holds it, retries continue after a failure. */
+  /** Revokes a lease, or releases a claim. The result says whether it existed. Retries continue after a transient failure. */
   revoke(id: LeaseId, timeoutMs: number, done: Callback<boolean>): void {
     if (this.#closed !== undefined) return done(this.#closed);
-    const lease = this.#keeper.find(id) ?? { id, ttlMs: 0, groups: new Set() };
+    const lease = this.#keeper.find(id) ?? { id, groups: new Set() };
     // The revocation starts first, because a listener of the lease may close the client.
     this.#revoker.revoke(lease, timeoutMs, done);
     this.#keeper.forget(id);
@@ -100,18 +103,23 @@ export class LeaseEngine {
 
   /** Acquires a lock. */
   claim(spec: ClaimSpec, timeoutMs: number, done: Callback<HeldClaim | undefined>): Stop {
-    const context = { requests: this.#requests, random: this.#random, keeper: this.#keeper };
+    const context = {
+      requests: this.#requests,
+      random: this.#random,
+      keeper: this.#keeper,
+      claimWaits: this.#claimWaits,
+    };
     const claim = spec.idempotency === undefined ? claimLock : claimIdempotently;
     return this.#create((draft) => claim({ ...context, draft }, spec), timeoutMs, done);
   }
 
   lockState(name: Uint8Array, timeoutMs: number, done: Callback<LockStateAnswer>): Stop {
-    return this.#run(readLock(this.#requests, name), timeoutMs, done);
+    return this.#run(readHolders(this.#requests, this.#revoker, name), timeoutMs, done);
   }
 
   /** Reports the lock's first holder now and after each change. `onEnd` receives the reason of a stop, or a permanent error. */
   observe(name: Uint8Array, onHolder: (holder: Holder | undefined) => void, onEnd: (error: KvorumError) => void): Stop {
-    return this.#run(observeLock(this.#requests, name, onHolder), Infinity, onEnd);
+    return this.#run(observeLock(this.#requests, this.#revoker, name, onHolder), Infinity, onEnd);
   }
 
   /** Ends every lease and procedure. The core must stay open until `done`, for the revocations, which get `waitMs`. */
@@ -130,9 +138,10 @@ export class LeaseEngine {
       const lease = drawLeaseId(this.#random, home);
       const sentMs = this.#requests.nowMs();
       const command = { type: 'lease-grant', key: NO_KEY, lease, ttlMs, remainingMs: ttlMs } as const;
-      yield* draft.create(lease, ttlMs, this.#requests.send(command, 'lease', home));
+      const { grantedAt } = yield* draft.create(lease, this.#requests.send(command, 'lease', home));
       try {
-        return yield* this.#keeper.hold(lease, ttlMs, sentMs, renews ? 'owned' : 'tracked');
+        const kept = yield* this.#keeper.hold(lease, ttlMs, sentMs, renews ? 'owned' : 'tracked');
+        return this.#keeper.watch(kept, grantedAt);
       } catch (error) {
         // The reply took longer than the TTL.
         if (!(error instanceof KvorumError && error.code === 'lease-expired')) throw error;
@@ -141,21 +150,22 @@ export class LeaseEngine {
   }
 
   *#keep(id: LeaseId): Steps<KeptLease> {
-    const { ttlMs } = yield* readHome(this.#requests, id);
-    return yield* this.#keeper.hold(id, ttlMs, yield* this.#keeper.renew(id, ttlMs), 'adopted');
+    const { ttlMs, grantedAt } = yield* readHome(this.#requests, id);
+    const kept = yield* this.#keeper.hold(id, ttlMs, yield* this.#keeper.renew(id), 'adopted');
+    return this.#keeper.watch(kept, grantedAt);
   }
 
   *#renew(id: LeaseId): Steps<number> {
     // A renewal alone would not tell the TTL, nor a foreign lease from an expired one.
     const { ttlMs } = this.#keeper.find(id) ?? (yield* readHome(this.#requests, id));
-    yield* this.#keeper.renew(id, ttlMs);
+    yield* this.#keeper.renew(id);
     return ttlMs;
   }
 
   *#attach(id: LeaseId, group: GroupId): Steps<void> {
     if (this.isAttached(id, group)) return;
     if (yield* ensurePart(this.#requests, id, group)) this.#keeper.find(id)?.groups.add(group);
-    else throw this.#keeper.lose({ id, ttlMs: LEASE_TTL_MS_MIN, groups: new Set([group]) });
+    else throw this.#keeper.lose({ id, groups: new Set([group]) });
   }
 
   #create<Result>(steps: (draft: Draft) => Steps<Result>, timeoutMs: number, done: Callback<Result>): Stop {

@@ -6,14 +6,17 @@
  * 2. A waiter follows the changes of its own claim, so a handover takes one commit and one pushed change. It reads the lock's state
  *    only if changes were lost, its stream is stale or its lease has lapsed.
  * 3. A waiter keeps its place for as long as its claim exists, and otherwise joins the end of the queue.
+ * 4. A client does not read a holder that it has released itself, even if the release is still being retried.
  */
 import type { Change, Idempotency, LeaseId, LockStateAnswer, Random, Version } from '@kvorum/common';
 import { drawLeaseId, groupOfKey, homeOfLease, KvorumError } from '@kvorum/common';
+import type { ClaimWaits } from './claim-waits.ts';
 import type { Draft } from './draft.ts';
 import type { Keeper } from './keeper.ts';
 import type { KeptLease } from './kept-lease.ts';
 import { leaseExpired } from './lease-protocol.ts';
 import type { ReplyOf, Requests } from './requests.ts';
+import type { Revoker } from './revoker.ts';
 import type { Action, Steps } from './steps.ts';
 import { perform } from './steps.ts';
 
@@ -41,6 +44,7 @@ export interface ClaimContext {
   readonly requests: Requests;
   readonly random: Random;
   readonly keeper: Keeper;
+  readonly claimWaits: ClaimWaits;
   readonly draft: Draft;
 }
 
@@ -50,6 +54,16 @@ export const RETRY_PAUSE_MS = 50;
 
 export function readLock(requests: Requests, name: Uint8Array, token = 0): Steps<ReplyOf<'lock-state'>> {
   return perform(requests.send({ type: 'lock-state', key: name, token }, 'lock-state'));
+}
+
+/** Reads the state of a lock by rule 4. */
+export function* readHolders(requests: Requests, revoker: Revoker, name: Uint8Array): Steps<ReplyOf<'lock-state'>> {
+  for (;;) {
+    const state = yield* readLock(requests, name);
+    const group = groupOfKey(yield* requests.layout(), name);
+    if (!state.holders.some(({ token }) => revoker.isReleasing(group, token))) return state;
+    yield* requests.pause(RETRY_PAUSE_MS);
+  }
 }
 
 export function* claimLock(context: ClaimContext, spec: ClaimSpec): Steps<HeldClaim | undefined> {
@@ -70,6 +84,7 @@ export function* claimLock(context: ClaimContext, spec: ClaimSpec): Steps<HeldCl
 /** Reports the first holder now and after each change, until the run is stopped. */
 export function* observeLock(
   requests: Requests,
+  revoker: Revoker,
   name: Uint8Array,
   onHolder: (holder: Holder | undefined) => void,
 ): Steps<never> {
@@ -82,7 +97,7 @@ export function* observeLock(
   };
   for (;;) {
     try {
-      const state = yield* readLock(requests, name);
+      const state = yield* readHolders(requests, revoker, name);
       let { holders } = state;
       report(holders);
       const consume = (changes: readonly Change[]): boolean => {
@@ -101,24 +116,28 @@ export function* observeLock(
 
 /** Throws `lease-expired` if the claim ends before it holds the lock. */
 function* claimOnce(context: ClaimContext, spec: ClaimSpec, id: LeaseId): Steps<HeldClaim | undefined> {
-  const { requests, keeper, draft } = context;
+  const { requests, keeper, claimWaits, draft } = context;
   const { name, ttlMs, permits, value, waits } = spec;
   const sentMs = requests.nowMs();
   const command = requests.send({ type: 'lock', key: name, lease: id, ttlMs, permits, value, waits }, 'claim');
-  const { token, isHeld } = yield* draft.create(id, ttlMs, command);
+  const { token, isHeld } = yield* draft.create(id, command);
   if (token === 0) return undefined;
   let claim: LockStateAnswer['claim'] = isHeld ? 'held' : 'waiting';
   let from = token;
-  const consume = (changes: readonly Change[]): boolean => {
-    claim = changes.at(-1)?.type === 'granted' ? 'held' : 'gone';
-    return true;
-  };
   while (claim !== 'gone') {
     // A lease that has lapsed here may still exist, because an outage does not count against it.
     const lease = keeper.find(id) ?? (yield* keeper.hold(id, ttlMs, sentMs, 'owned'));
-    if (claim === 'held') return { token, lease };
-    const change = requests.follow({ type: 'lock', name, token }, { group: homeOfLease(id), from }, consume);
-    if (yield* perform(whileHeld(lease, change))) continue;
+    if (claim === 'held') {
+      lease.token = token;
+      return { token, lease: keeper.watch(lease, token, from) };
+    }
+    const next = claimWaits.next({ name, group: homeOfLease(id), token, from });
+    const change: Change | undefined = yield* perform(whileHeld(lease, next));
+    if (change !== undefined) {
+      claim = change.type === 'granted' ? 'held' : 'gone';
+      from = change.revision;
+      continue;
+    }
     const state = yield* readLock(requests, name, token);
     claim = state.claim;
     from = state.served.revision;
@@ -126,13 +145,13 @@ function* claimOnce(context: ClaimContext, spec: ClaimSpec, id: LeaseId): Steps<
   throw leaseExpired(id);
 }
 
-/** Ends the action with the result false when the lease ends. The action must not complete before it returns. */
-function whileHeld(lease: KeptLease, action: Action<boolean>): Action<boolean> {
+/** Ends the action with the result undefined when the lease ends. The action must not complete before it returns. */
+function whileHeld<Result>(lease: KeptLease, action: Action<Result | undefined>): Action<Result | undefined> {
   return (timeoutMs, done) => {
     let endReason: KvorumError | undefined;
     const stop = action(timeoutMs, (outcome) => {
       stopListening();
-      done(outcome === endReason ? false : outcome);
+      done(outcome === endReason ? undefined : outcome);
     });
     const stopListening = lease.onEnd((reason) => stop((endReason = reason)));
     return stop;

@@ -1,12 +1,16 @@
-/** The client core and the clock as actions for procedures. Stateless. */
+/** The client core and the clock as actions for procedures. State: the pacer of each group. */
 import type { Change, Clock, CommandResult, GroupId, Layout, WatchStart, WatchTarget } from '@kvorum/common';
-import { KvorumError } from '@kvorum/common';
+import { clusterVersionOf, groupOfKey, KvorumError } from '@kvorum/common';
 import type { ClientCore } from '../client-core.ts';
 import type { Operation, OperationResult } from '../task.ts';
+import type { Subscription, SubscriptionListener } from '../watch/subscription.ts';
+import { Pacer } from './pacer.ts';
 import type { Action, Callback, Steps, Stop } from './steps.ts';
 import { deadlinePassed, perform, run } from './steps.ts';
 
-export type RequestCore = Pick<ClientCore, 'submit' | 'cancel' | 'whenReady' | 'watches'>;
+export type RequestCore = Pick<ClientCore, 'submit' | 'cancel' | 'whenReady' | 'watches' | 'layout'>;
+
+const LEASE_FEED_CLUSTER_VERSION = 3;
 
 type Reply = CommandResult | Exclude<OperationResult, { type: 'result' }>;
 export type ReplyOf<Type> = Extract<Reply, { type: Type }>;
@@ -14,6 +18,7 @@ export type ReplyOf<Type> = Extract<Reply, { type: Type }>;
 export class Requests {
   readonly clock: Clock;
   readonly #core: RequestCore;
+  readonly #pacers: Pacer[] = [];
 
   constructor(clock: Clock, core: RequestCore) {
     this.clock = clock;
@@ -21,6 +26,11 @@ export class Requests {
   }
 
   readonly nowMs = (): number => this.clock.monotonicMs();
+
+  get hasLeaseFeed(): boolean {
+    const { layout } = this.#core;
+    return layout !== undefined && clusterVersionOf(layout) >= LEASE_FEED_CLUSTER_VERSION;
+  }
 
   run<Result>(steps: Steps<Result>, timeoutMs: number, done: Callback<Result>): Stop {
     return run(steps, this.nowMs, timeoutMs, done);
@@ -32,7 +42,7 @@ export class Requests {
     type: Type | readonly Type[],
     group?: GroupId,
   ): Action<ReplyOf<Type>> {
-    return (timeoutMs, done) => {
+    const submit: Action<ReplyOf<Type>> = (timeoutMs, done) => {
       let stopReason: KvorumError | undefined;
       const onOutcome = (outcome: OperationResult | KvorumError): void => {
         if (outcome instanceof KvorumError) return done(stopReason ? withOutcomeOf(stopReason, outcome) : outcome);
@@ -47,6 +57,14 @@ export class Requests {
         this.#core.cancel(call);
       };
     };
+    const { layout } = this.#core;
+    // A renewal must not be late, and serves many leases.
+    if (layout === undefined || operation.type === 'lease-renew') return submit;
+    return (this.#pacers[group ?? groupOfKey(layout, operation.key)] ??= new Pacer(this.clock)).pace(submit);
+  }
+
+  subscribe(target: WatchTarget, start: WatchStart, listener: SubscriptionListener): Subscription {
+    return this.#core.watches.subscribe(target, [start], listener);
   }
 
   /** Passes pushed changes to `consume` until it returns true. The result is false if changes were lost, or may be overdue. */
@@ -59,7 +77,7 @@ export class Requests {
       };
       const cancelTimer =
         timeoutMs < Infinity ? this.clock.setTimer(timeoutMs, () => finish(deadlinePassed())) : undefined;
-      const subscription = this.#core.watches.subscribe(target, [start], {
+      const subscription = this.subscribe(target, start, {
         onProgress: (_group, _from, _to, changes) => {
           if (changes.length > 0 && consume(changes)) finish(true);
         },

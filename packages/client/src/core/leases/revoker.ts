@@ -1,22 +1,25 @@
 /**
  * Revokes leases, and keeps trying in the background so that no abandoned claim blocks a lock longer than it must.
  *
- * State: the revocations in progress. Invariant: each ends by success, a permanent error, its own deadline or `close`.
+ * State: the revocations in progress. Invariant: each ends by success, a permanent error or `close`. The TTL is no reason to stop
+ * trying, because an outage does not count against a lease.
  */
-import type { GroupId, LeaseId } from '@kvorum/common';
-import { KvorumError } from '@kvorum/common';
+import type { GroupId, LeaseId, Version } from '@kvorum/common';
+import { homeOfLease, KvorumError } from '@kvorum/common';
 import { revokeLease } from './lease-protocol.ts';
 import type { Requests } from './requests.ts';
 import type { Callback, Steps, Stop } from './steps.ts';
 
-const RETRY_PAUSE_MS = 100;
+const RETRY_PAUSE_MS = 250;
+/** Bounds the memory of a client that is asked to revoke ever new ids during an outage. */
+const RETRIED_MAX = 500_000;
 /** How long a caller that has no use for the result waits for it: enough for a healthy cluster. */
 const DISCARD_WAIT_MS = 250;
 
 export interface Revocable {
   readonly id: LeaseId;
-  /** Retries end after this time, when the lease has expired anyway. */
-  readonly ttlMs: number;
+  /** The fencing token, if the lease is that of a held claim. */
+  readonly token?: Version | undefined;
   /** The groups, besides the home, that are known to have a part. */
   readonly groups: Set<GroupId>;
 }
@@ -24,6 +27,8 @@ export interface Revocable {
 export class Revoker {
   readonly #requests: Requests;
   readonly #running = new Set<{ stop?: Stop }>();
+  readonly #retried = new Map<LeaseId, Revocable>();
+  readonly #releasing = new Set<string>();
   readonly #onIdle: (() => void)[] = [];
 
   constructor(requests: Requests) {
@@ -32,23 +37,27 @@ export class Revoker {
 
   /** `done` learns whether the lease existed, or why the first attempt failed. */
   revoke(lease: Revocable, timeoutMs: number, done: Callback<boolean>): void {
-    const giveUpMs = this.#requests.nowMs() + lease.ttlMs;
-    this.#run(revokeLease(this.#requests, lease.id, lease.groups), timeoutMs, (outcome) => {
-      const leftMs = giveUpMs - this.#requests.nowMs();
-      if (outcome instanceof KvorumError && outcome.retryable) this.#run(this.#retry(lease), leftMs, () => undefined);
-      done(outcome);
+    this.#run(this.#noting(lease, revokeLease(this.#requests, lease.id, lease.groups)), timeoutMs, (outcome) => {
+      if (!isUndecided(outcome)) return done(outcome);
+      this.#persist(lease, () => undefined);
+      done(new KvorumError(outcome.code, outcome.message, { cause: outcome.cause, outcome: 'unknown' }));
     });
   }
 
-  /** Revokes in the background. Calls `done` when the first attempt has ended, or after a brief wait. */
+  /** Revokes in the background. Calls `done` when the revocation is decided, or after a brief wait. */
   discard(lease: Revocable, done?: () => void): void {
-    if (done === undefined) return this.revoke(lease, lease.ttlMs, () => undefined);
+    if (done === undefined) return this.#persist(lease, () => undefined);
     const finish = once(done);
     const cancelTimer = this.#requests.clock.setTimer(DISCARD_WAIT_MS, finish);
-    this.revoke(lease, lease.ttlMs, () => {
+    this.#persist(lease, () => {
       cancelTimer();
       finish();
     });
+  }
+
+  /** True while the release of the claim with this token is undecided. */
+  isReleasing(group: GroupId, token: Version): boolean {
+    return this.#releasing.has(`${group} ${token}`);
   }
 
   /** Calls `done` once no revocation is in progress. After `waitMs` the remaining ones fail with `reason`. */
@@ -63,15 +72,39 @@ export class Revoker {
     });
   }
 
+  /** Calls `done` at once if the lease is being retried already, or too many are. */
+  #persist(lease: Revocable, done: () => void): void {
+    const known = this.#retried.get(lease.id);
+    for (const group of lease.groups) known?.groups.add(group);
+    if (known !== undefined || this.#retried.size >= RETRIED_MAX) return done();
+    this.#retried.set(lease.id, lease);
+    this.#run(this.#noting(lease, this.#retry(lease)), Infinity, () => {
+      this.#retried.delete(lease.id);
+      done();
+    });
+  }
+
   *#retry({ id, groups }: Revocable): Steps<void> {
     for (;;) {
-      yield* this.#requests.pause(RETRY_PAUSE_MS);
       try {
         yield* revokeLease(this.#requests, id, groups);
         return;
       } catch (error) {
-        if (!(error instanceof KvorumError && error.retryable)) throw error;
+        if (!isUndecided(error)) throw error;
       }
+      yield* this.#requests.pause(RETRY_PAUSE_MS);
+    }
+  }
+
+  /** Makes `isReleasing` true while the steps run. */
+  *#noting<Result>({ id, token }: Revocable, steps: Steps<Result>): Steps<Result> {
+    if (token === undefined) return yield* steps;
+    const claim = `${homeOfLease(id)} ${token}`;
+    this.#releasing.add(claim);
+    try {
+      return yield* steps;
+    } finally {
+      this.#releasing.delete(claim);
     }
   }
 
@@ -84,6 +117,11 @@ export class Revoker {
       if (this.#running.size === 0) for (const onIdle of this.#onIdle.splice(0)) onIdle();
     });
   }
+}
+
+/** A refused token may be accepted again, for instance once a node's token table is fresh after an outage. */
+function isUndecided(outcome: unknown): outcome is KvorumError {
+  return outcome instanceof KvorumError && (outcome.retryable || outcome.code === 'unauthenticated');
 }
 
 function once(callback: () => void): () => void {

@@ -1,0 +1,86 @@
+/**
+ * Waits for the change of a claim. The first waiters of a client each watch their own claim. Further ones use the lease feed, so the
+ * number of watches does not grow with the number of waiters.
+ *
+ * State: the number of waiters with a watch of their own.
+ */
+import type { Change, GroupId, Version } from '@kvorum/common';
+import type { Keeper } from './keeper.ts';
+import type { Requests } from './requests.ts';
+import type { Action, Callback } from './steps.ts';
+import { deadlinePassed } from './steps.ts';
+
+export const OWN_WATCHES_MAX = 128;
+/** Without a lease feed, the waiters beyond this number poll. */
+const OWN_WATCHES_WITHOUT_FEED_MAX = 1024;
+const POLL_MS = 1000;
+
+export interface WaitingClaim {
+  readonly name: Uint8Array;
+  readonly group: GroupId;
+  readonly token: Version;
+  /** The claim was waiting at this revision. */
+  readonly from: Version;
+}
+
+export class ClaimWaits {
+  readonly #requests: Requests;
+  readonly #keeper: Keeper;
+  #ownWatches = 0;
+
+  constructor(requests: Requests, keeper: Keeper) {
+    this.#requests = requests;
+    this.#keeper = keeper;
+  }
+
+  /** The result is undefined if the caller must read the claim's state. Never completes before it has returned. */
+  next(claim: WaitingClaim): Action<Change | undefined> {
+    return (timeoutMs, done) => {
+      const { hasLeaseFeed, clock } = this.#requests;
+      let stop: (() => void) | undefined;
+      const finish: Callback<Change | undefined> = (outcome) => {
+        if (stop === undefined) return;
+        stop();
+        stop = undefined;
+        cancelTimer?.();
+        done(outcome);
+      };
+      const read = (): void => finish(undefined);
+      const cancelTimer = timeoutMs < Infinity ? clock.setTimer(timeoutMs, () => finish(deadlinePassed())) : undefined;
+      if (this.#ownWatches < (hasLeaseFeed ? OWN_WATCHES_MAX : OWN_WATCHES_WITHOUT_FEED_MAX))
+        stop = this.#watch(claim, finish);
+      else if (hasLeaseFeed) {
+        const listener = { onChange: finish, onGap: read, onUnavailable: read };
+        stop = this.#keeper.feedOf(claim.group).follow(claim.token, claim.from, listener);
+      } else stop = clock.setTimer(POLL_MS, read);
+      return finish;
+    };
+  }
+
+  #watch({ name, group, token, from }: WaitingClaim, finish: Callback<Change | undefined>): () => void {
+    const read = (): void => finish(undefined);
+    let cancelPoll: (() => void) | undefined;
+    const subscription = this.#requests.subscribe(
+      { type: 'lock', name, token },
+      { group, from },
+      {
+        onProgress: (_group, _from, _to, changes) => {
+          if (changes.length > 0) finish(changes.at(-1));
+        },
+        onReset: read,
+        onStale: read,
+        onError: (error) => {
+          // The application's watches may have used up the connection's limit.
+          if (error.code === 'limit-exceeded') cancelPoll = this.#requests.clock.setTimer(POLL_MS, read);
+          else finish(error);
+        },
+      },
+    );
+    this.#ownWatches += 1;
+    return () => {
+      this.#ownWatches -= 1;
+      subscription.close();
+      cancelPoll?.();
+    };
+  }
+}
