@@ -80,7 +80,7 @@ async function inProcess(flags: Flags, action: ClusterAction, ifUnknown: string 
     return await runClusterCommand(context, action, ifUnknown);
   } finally {
     process.off('SIGINT', interrupt);
-    await client.close();
+    await client.close({ timeoutMs: 0 });
     // An open pipe that was read from would keep the process alive.
     process.stdin.destroy();
   }

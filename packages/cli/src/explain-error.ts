@@ -13,25 +13,25 @@ export function explainError(error: unknown, command: ParsedCommand | undefined,
     return { code: 'usage', message: error.message, outcome: 'not-applied' } satisfies ShownError;
   }
   if (!(error instanceof KvorumError)) return undefined;
-  const { code, message, outcome } = error;
+  const { code, detail, outcome } = error;
   return {
     code,
     message: sentence(error, command),
     outcome,
-    hint: hintFor(error, message, servers),
+    hint: hintFor(error, detail, servers),
   } satisfies ShownError;
 }
 
 function sentence(error: KvorumError, command: ParsedCommand | undefined): string {
   // The hint gives this advice in terms of flags.
-  if (error.code === 'bad-cursor') return error.message.replace('; start a new watch without a cursor', '');
+  if (error.code === 'bad-cursor') return error.detail.replace('; start a new watch without a cursor', '');
   if (error.outcome === 'not-applied') {
-    return error.code === 'cancelled' ? 'cancelled; nothing was changed' : error.message;
+    return error.code === 'cancelled' ? 'cancelled; nothing was changed' : error.detail;
   }
   // It says how far it came.
-  if (command?.name === 'restore' || (command?.name === 'delete' && 'prefix' in command)) return error.message;
+  if (command?.name === 'restore' || (command?.name === 'delete' && 'prefix' in command)) return error.detail;
   const what = command?.name === 'txn' ? 'transaction' : (command?.name ?? 'write');
-  const why = error.code === 'cancelled' ? 'cancelled' : error.message;
+  const why = error.code === 'cancelled' ? 'cancelled' : error.detail;
   const repeat = repeatAdvice(command);
   return `${why}: the outcome of the ${what} is unknown, it may still take effect; ${repeat}`;
 }

@@ -66,7 +66,7 @@ export async function main(argv: readonly string[]): Promise<number> {
     const status = await run(invocation, client, stop.signal);
     return status === exitStatus.unknown || signalled === 0 ? status : signalled;
   } finally {
-    await client.close();
+    await client.close({ timeoutMs: 0 });
     // A script that was left early would otherwise go on waiting for its input.
     process.stdin.destroy();
   }

@@ -78,6 +78,7 @@ export class ClientPool {
       clearInterval(this.#sweeper);
       this.#sweeper = undefined;
     }
-    return client.close();
+    // The API has had its own grace period.
+    return client.close({ timeoutMs: 0 });
   }
 }

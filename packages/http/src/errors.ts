@@ -95,7 +95,7 @@ export function errorReply(error: unknown): Reply {
   const outcome = isOwn ? 'not-applied' : error.outcome;
   const status = isOwn ? error.status : outcome === 'unknown' ? 504 : statusOf(error);
   const headers = { ...requiredHeaders[status], ...(isOwn && error.headers) };
-  return json({ error: error.message, code: error.code, outcome }, status, headers);
+  return json({ error: isOwn ? error.message : error.detail, code: error.code, outcome }, status, headers);
 }
 
 /** Quotes a user's text in a message, shortened. */

@@ -92,7 +92,7 @@ async function openSession(cluster: LocalCluster, interactive: boolean): Promise
     return await runSession({ client, interactive, news: cluster.news.subscribe([]) });
   } finally {
     await dashboard?.close();
-    await client.close();
+    await client.close({ timeoutMs: 0 });
   }
 }
 

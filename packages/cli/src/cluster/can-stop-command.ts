@@ -34,7 +34,7 @@ async function awaitVerdict({ client, output, signal }: ClusterCommandContext, n
       reason = blockerLines(verdict).join('; ');
     } catch (error) {
       if (!(error instanceof KvorumError) || (error.code !== 'unavailable' && error.code !== 'timeout')) throw error;
-      reason = error.message;
+      reason = error.detail;
     }
     if (reason !== shown) output.notice(`waiting: ${reason}`);
     shown = reason;

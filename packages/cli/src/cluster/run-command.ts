@@ -40,8 +40,8 @@ function showError(context: ClusterCommandContext, error: unknown, ifUnknown: st
     return exitStatus.usage;
   }
   const isInterrupted = error.code === 'cancelled' && context.signal.aborted;
-  if (error.outcome === 'unknown') printerOf(context).error({ ...shown, message: error.message, hint: ifUnknown });
-  else printerOf(context).error(isInterrupted ? shown : { ...shown, message: error.message });
+  if (error.outcome === 'unknown') printerOf(context).error({ ...shown, message: error.detail, hint: ifUnknown });
+  else printerOf(context).error(isInterrupted ? shown : { ...shown, message: error.detail });
   if (isInterrupted) return exitStatus.interrupted;
   return error.code === 'cancelled' ? exitStatus.mismatch : statusOfError(error);
 }

@@ -34,7 +34,7 @@ export async function keepLease(client: Client, id: string, { signal, timeoutMs,
       }
       if (!error.retryable) throw error;
       // A lease outlives an outage of the cluster, so only the cluster can say that it is lost.
-      if (!isFailing) tell('stale', `cannot renew lease ${id}, retrying: ${escapeControls(error.message)}`);
+      if (!isFailing) tell('stale', `cannot renew lease ${id}, retrying: ${escapeControls(error.detail)}`);
       isFailing = true;
     }
   }

@@ -26,7 +26,7 @@ export async function diagnose(client: Client, name: Uint8Array, signal: AbortSi
   } catch (error) {
     if (!(error instanceof KvorumError)) throw error;
     if (error.code !== 'timeout' && error.code !== 'unavailable')
-      return { reason: error.code, text: escapeControls(error.message) };
+      return { reason: error.code, text: escapeControls(error.detail) };
     return { reason: 'unavailable', text: 'the cluster is unavailable ("status" shows which nodes are up)' };
   }
 }

@@ -42,7 +42,7 @@ export async function holdLock(
     await held.release({ timeoutMs }).catch((error: unknown) => {
       if (!(error instanceof KvorumError)) throw error;
       if (held.signal.aborted) return;
-      output.notice(`cannot release ${titleOf(command)}, so it will expire: ${escapeControls(error.message)}`);
+      output.notice(`cannot release ${titleOf(command)}, so it will expire: ${escapeControls(error.detail)}`);
     });
   }
 }

@@ -110,8 +110,8 @@ async function* eventsOf(watch: Watch, startsOver: boolean, signal: AbortSignal)
     for await (const event of watch) yield () => ({ type: event.type, id: idOf(event.cursor), data: dataOf(event) });
   } catch (error) {
     if (!(error instanceof KvorumError)) throw error;
-    const { message, code, outcome } = error;
-    if (!signal.aborted) yield () => ({ type: 'error', data: { type: 'error', error: message, code, outcome } });
+    const { detail, code, outcome } = error;
+    if (!signal.aborted) yield () => ({ type: 'error', data: { type: 'error', error: detail, code, outcome } });
   }
 }
 

@@ -120,7 +120,7 @@ class InProcessCluster implements TestCluster {
   async #close(): Promise<void> {
     // A client revokes its leases when it closes, and would wait for that in vain behind a split.
     this.#topology.split([]);
-    await Promise.allSettled([...this.#clients.keys()].map((client) => client.close()));
+    await Promise.allSettled([...this.#clients.keys()].map((client) => client.close({ timeoutMs: 0 })));
     for (const node of this.#nodes) node.kill();
   }
 
