@@ -36,6 +36,7 @@ export type CommandName =
   | 'token'
   | 'timing'
   | 'history'
+  | 'dashboard'
   | 'help'
   | 'exit';
 
@@ -82,6 +83,11 @@ export const sections = {
   cluster: 'The cluster',
   session: 'This session',
 } as const;
+
+export type Topic = keyof typeof sections;
+
+/** The words that `help` takes for the sections. */
+export const topics = Object.keys(sections) as readonly Topic[];
 
 export const keyArgument: ArgumentSpec = { name: 'KEY', kind: 'key' };
 

@@ -5,7 +5,7 @@ import { nodeName } from '@kvorum/common';
 import type { Client } from '@kvorum/client';
 import { levelNames } from '@kvorum/client';
 import type { ArgumentKind } from './command-spec.ts';
-import { commonFlags } from './command-spec.ts';
+import { commonFlags, topics } from './command-spec.ts';
 import { commandTable, findCommand } from './command-table.ts';
 import { looksLikeJson } from './json-word.ts';
 
@@ -56,7 +56,7 @@ function candidatesOf(kind: ArgumentKind, { client, keysSeen }: CompletionSource
     case 'switch':
       return ['on', 'off'];
     case 'command':
-      return commandNames();
+      return [...new Set([...commandNames(), ...topics])];
     case 'value':
     case 'text':
       return [];

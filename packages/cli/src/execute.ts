@@ -21,7 +21,10 @@ import type { ValueSource } from './value-source.ts';
 import { UsageError } from './words.ts';
 import { guardOption } from './keys/write-flags.ts';
 
-export type SessionCommand = Extract<ParsedCommand, { readonly name: 'level' | 'timing' | 'history' | 'help' }>;
+export type SessionCommand = Extract<
+  ParsedCommand,
+  { readonly name: 'level' | 'timing' | 'history' | 'dashboard' | 'help' }
+>;
 
 /** The commands that ask the cluster for one result. */
 export type ClusterCommand =

@@ -1,29 +1,50 @@
 /**
- * The help texts of the commands.
+ * The help texts of the commands. The overview and each topic fit a screen of 80 columns.
  */
-import type { CommandSpec } from './command-spec.ts';
-import { commonFlags, sections, usageOf } from './command-spec.ts';
+import type { CommandSpec, Topic } from './command-spec.ts';
+import { commonFlags, sections, topics, usageOf } from './command-spec.ts';
 import { commandTable } from './command-table.ts';
 import type { Paint } from './style.ts';
 import { alignColumns } from './table.ts';
 
-/** All commands, grouped, with one example each. */
-export function helpOverview(paint: Paint): string[] {
-  const lines: string[] = [];
-  for (const section of Object.values(sections)) {
-    const specs = commandTable.filter((spec) => spec.section === section);
-    lines.push(paint('bold', section));
-    const rows = specs.map((spec) => [`  ${usageOf(spec)}`, spec.summary, paint('dim', spec.example)]);
-    lines.push(...alignColumns(rows), '');
-  }
-  lines.push(
-    'Quotes preserve spaces in a value: put city "New York". JSON is stored verbatim. An open quote continues on the',
-    'next line. ";" separates commands. "help COMMAND" explains one command.',
-  );
-  return lines;
+const COLUMNS = 80;
+
+/** A word may name a command and a topic at once. Neither: the overview. */
+export interface HelpSubject {
+  readonly about: CommandSpec | undefined;
+  readonly topic?: Topic | undefined;
 }
 
-export function helpAbout(spec: CommandSpec, paint: Paint): string[] {
+export function helpText({ about, topic }: HelpSubject, paint: Paint): string[] {
+  if (about === undefined) return topic === undefined ? helpOverview(paint) : helpTopic(topic, paint);
+  const hasOthers = topic !== undefined && commandsOf(topic).some((spec) => spec !== about);
+  return [...helpAbout(about, paint), ...(hasOthers ? ['', ...helpTopic(topic, paint)] : [])];
+}
+
+function helpOverview(paint: Paint): string[] {
+  const indent = Math.max(...topics.map((topic) => topic.length)) + 2;
+  const rows = topics.flatMap((topic) => {
+    const usages = commandsOf(topic).map((spec, i, all) => `${usageOf(spec)}${i < all.length - 1 ? ',' : ''}`);
+    return fill(usages, COLUMNS - indent).map((line, i) => [i === 0 ? paint('bold', topic) : '', line]);
+  });
+  return [
+    ...alignColumns([[paint('dim', 'TOPIC'), paint('dim', 'COMMANDS')], ...rows]),
+    '',
+    '"help TOPIC" describes the commands of a topic, "help COMMAND" explains one.',
+    'Quotes preserve spaces: put city "New York". ";" separates commands.',
+  ];
+}
+
+function helpTopic(topic: Topic, paint: Paint): string[] {
+  const specs = commandsOf(topic);
+  const indent = Math.max(...specs.map((spec) => usageOf(spec).length)) + 4;
+  const rows = specs.flatMap((spec) =>
+    fill(spec.summary.split(' '), COLUMNS - indent).map((line, i) => [i === 0 ? `  ${usageOf(spec)}` : '', line]),
+  );
+  return [paint('bold', sections[topic]), ...alignColumns(rows), '', '"help COMMAND" shows its flags and an example.'];
+}
+
+function helpAbout(spec: CommandSpec, paint: Paint): string[] {
   const also = spec.aliases.length === 0 ? '' : ` (also: ${spec.aliases.join(', ')})`;
   const flags = [...spec.flags, ...commonFlags].map((flag) => [
     `  ${flag.value === undefined ? flag.name : `${flag.name} ${flag.value}`}`,
@@ -39,4 +60,19 @@ export function helpAbout(spec: CommandSpec, paint: Paint): string[] {
     '',
     `Example: ${spec.example}`,
   ];
+}
+
+function commandsOf(topic: Topic): CommandSpec[] {
+  return commandTable.filter((spec) => spec.section === sections[topic]);
+}
+
+/** Joins `items` with spaces into lines of at most `width` characters, without splitting an item. */
+function fill(items: readonly string[], width: number): string[] {
+  const lines: string[] = [];
+  for (const item of items) {
+    const last = lines.at(-1);
+    if (last !== undefined && last.length + 1 + item.length <= width) lines[lines.length - 1] = `${last} ${item}`;
+    else lines.push(item);
+  }
+  return lines;
 }

@@ -6,12 +6,13 @@ import { fallbacks, levelNames, parseLevel } from '@kvorum/client';
 import type { Flags, Given } from './command-arguments.ts';
 import { checkCount, splitFlags, unquoteFlags, wholeNumber } from './command-arguments.ts';
 import type { BackupCommand } from './backup-file.ts';
-import type { CommandName, CommandSpec } from './command-spec.ts';
-import { usageOf } from './command-spec.ts';
+import type { CommandName } from './command-spec.ts';
+import { topics, usageOf } from './command-spec.ts';
 import { commandTable, findCommand } from './command-table.ts';
 import { didYouMean } from './did-you-mean.ts';
 import { keyTtlRange, parseDuration } from './duration.ts';
 import { fileNameOf } from './file-name.ts';
+import type { HelpSubject } from './help.ts';
 import { equivalentCommand, explainName } from './hints.ts';
 import type { DeletePrefixCommand } from './keys/delete-prefix.ts';
 import { parseDeletePrefix } from './keys/delete-prefix.ts';
@@ -88,7 +89,8 @@ export type ParsedCommand = CommonFlags &
     | { readonly name: 'level'; readonly level: ReadLevel | undefined }
     | { readonly name: 'timing'; readonly on: boolean }
     | { readonly name: 'history'; readonly search: string }
-    | { readonly name: 'help'; readonly about: CommandSpec | undefined }
+    | { readonly name: 'dashboard' }
+    | (HelpSubject & { readonly name: 'help' })
   );
 
 export function parseCommand(words: readonly Word[]): ParsedCommand {
@@ -139,9 +141,9 @@ function parseArguments(given: Given): CommandPart {
   }
 }
 
-function unknownCommand({ text, bytes }: Word): string {
+function unknownCommand({ text, bytes }: Word, otherNames: readonly string[] = []): string {
   const names = commandTable.flatMap((spec) => [spec.name, ...spec.aliases]);
-  const meant = equivalentCommand(text) ?? didYouMean(text, names);
+  const meant = equivalentCommand(text) ?? didYouMean(text, [...names, ...otherNames]);
   const hint = meant === undefined ? '"help" lists the commands' : `did you mean "${meant}"?`;
   return `unknown command "${showBytes(bytes)}"; ${explainName(text) ?? hint}`;
 }
@@ -227,8 +229,10 @@ function build(name: WithOneForm, operands: readonly Word[], flags: Flags): Comm
       return { name, on: onOff(first.text) };
     case 'history':
       return { name, search: operands[0]?.text ?? '' };
+    case 'dashboard':
+      return { name };
     case 'help':
-      return { name, about: operands[0] && aboutCommand(operands[0]) };
+      return { name, ...helpSubject(operands[0]) };
   }
 }
 
@@ -250,10 +254,12 @@ function counterDelta(text: string): bigint {
   throw new UsageError(`DELTA must be a 64-bit integer, not "${text}"`);
 }
 
-function aboutCommand(name: Word): CommandSpec {
-  const spec = findCommand(name.text.toLowerCase());
-  if (spec === undefined) throw new UsageError(unknownCommand(name));
-  return spec;
+function helpSubject(word: Word | undefined): HelpSubject {
+  if (word === undefined) return { about: undefined };
+  const name = word.text.toLowerCase();
+  const subject = { about: findCommand(name), topic: topics.find((topic) => topic === name) };
+  if (subject.about === undefined && subject.topic === undefined) throw new UsageError(unknownCommand(word, topics));
+  return subject;
 }
 
 function onOff(text: string): boolean {

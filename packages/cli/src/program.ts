@@ -42,7 +42,7 @@ interface Flags extends SecurityFlags {
 const PARALLEL_MAX = 1000;
 
 const moreHelp = `
-Commands: "kvorum client help" lists them, "kvorum client help COMMAND" explains one. Without a COMMAND: a prompt on a
+Commands: "kvorum client help" lists them, "kvorum client help TOPIC|COMMAND" has details. Without a COMMAND: a prompt on a
 terminal, else a script from standard input, a line at a time. A script is UTF-8 or UTF-16 with any line ending. A comment
 begins with # and needs a line of its own.
 

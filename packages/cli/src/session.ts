@@ -15,7 +15,7 @@ import { exitStatus, isCutOff, statusOfError } from './exit-status.ts';
 import { explainError } from './explain-error.ts';
 import type { ForegroundCommand } from './foreground.ts';
 import { isForeground, runForeground } from './foreground.ts';
-import { helpAbout, helpOverview } from './help.ts';
+import { helpText } from './help.ts';
 import { curlyQuoteWarning, patternHint } from './hints.ts';
 import { HumanPrinter } from './human-printer.ts';
 import { JsonPrinter } from './json-printer.ts';
@@ -42,6 +42,8 @@ export interface SessionContext {
   readonly timeoutMs: number;
   readonly level?: ReadLevel | undefined;
   readonly values: ValueSource;
+  /** The link to the dashboard. */
+  readonly dashboard?: string | undefined;
   /** The commands of this and earlier sessions, newest last. */
   readonly history?: () => readonly string[];
 }
@@ -262,14 +264,19 @@ export class Session {
   }
 
   #runLocal(command: SessionCommand): number {
-    const { output, history } = this.#context;
+    const { output, history, dashboard: link } = this.#context;
     switch (command.name) {
-      case 'help': {
-        const paint = output.paintData;
-        const lines = command.about === undefined ? helpOverview(paint) : helpAbout(command.about, paint);
-        for (const line of lines) output.printLine(line);
+      case 'help':
+        for (const line of helpText(command, output.paintData)) output.printLine(line);
         break;
-      }
+      case 'dashboard':
+        if (link === undefined)
+          throw new UsageError('this session has no link; each node serves a dashboard at /ui/ on its port');
+        this.#printer(command.json).result(
+          { type: 'report', json: { command: 'dashboard', link }, lines: [link] },
+          undefined,
+        );
+        break;
       case 'level':
         if (command.level === undefined)
           this.#printer(command.json).result({ type: 'level', level: this.level }, undefined);
@@ -309,5 +316,5 @@ export class Session {
 }
 
 function isAboutSession(command: ParsedCommand): command is SessionCommand {
-  return ['help', 'level', 'timing', 'history'].includes(command.name);
+  return ['help', 'level', 'timing', 'history', 'dashboard'].includes(command.name);
 }

@@ -2,9 +2,7 @@ import { showDuration } from '@kvorum/common';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { CommandReader } from '../src/command-reader.ts';
-import { commandTable } from '../src/command-table.ts';
 import { parseDuration } from '../src/duration.ts';
-import { helpOverview } from '../src/help.ts';
 import { parseCommand } from '../src/parse-command.ts';
 import { shellWord } from '../src/words.ts';
 
@@ -97,11 +95,3 @@ test.each([
   ['elect a b --observe', 'nothing else'],
   ['expire k 10', 'did you mean "touch"?'],
 ])('%s is refused', (line, message) => expect(() => parse(line)).toThrow(message));
-
-test('the help lists every command under its topic', () => {
-  const topics = helpOverview((_style, text) => text)
-    .join('\n')
-    .split('\n\n');
-  for (const { name, section } of commandTable)
-    expect(topics.find((topic) => topic.startsWith(section))).toContain(`\n  ${name} `);
-});

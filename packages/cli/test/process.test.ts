@@ -76,6 +76,13 @@ test('help explains every flag, and goes to standard output', async () => {
   }
 });
 
+test.each([
+  ['127.0.0.1:1,127.0.0.1:2', 'http://127.0.0.1:1/ui/'],
+  ['wss://127.0.0.1:1/', 'https://127.0.0.1:1/ui/'],
+])('the dashboard of -s %s is %s', async (servers, link) => {
+  expect(await run(['-s', servers, 'dashboard'])).toMatchObject({ status: 0, out: `${link}\n` });
+});
+
 test('the version is that of the package', async () => {
   const manifest = JSON.parse(readFileSync(new URL('../package.json', import.meta.url), 'utf8')) as { version: string };
   expect(await run(['--version'])).toMatchObject({ status: 0, out: `${manifest.version}\n`, err: '' });

@@ -48,6 +48,16 @@ function run(script: string, args: readonly string[], env: NodeJS.ProcessEnv) {
   return spawnSync(process.execPath, [`scripts/${script}`, ...args], options);
 }
 
+it('start says that it is building, on standard error', () => {
+  const { scripts } = JSON.parse(readFileSync(new URL('package.json', root), 'utf8')) as { scripts: { start: string } };
+  const [, first = ''] = /^node scripts\/(\S+) && npm run --silent build/.exec(scripts.start) ?? [];
+  expect(run(first, [], {})).toMatchObject({
+    status: 0,
+    stdout: '',
+    stderr: expect.stringMatching(/^Building/) as string,
+  });
+});
+
 it('prepare builds unless npx runs it', () => {
   const statusUnder = (command: string): number | null => run('started-by-npx.js', [], { npm_command: command }).status;
   expect(['exec', 'ci', 'install'].map(statusUnder)).toEqual([0, 1, 1]);

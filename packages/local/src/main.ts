@@ -20,6 +20,7 @@ The servers listen on loopback without TLS, and ignore KVORUM_* variables.
 
 It prints the link to a dashboard that can also kill, pause, restart and add nodes (up to ${NODES_MAX} in all) and run a small load.
 The link contains a token that is valid until the prompt exits; without a terminal, the link goes to standard error.
+The command "dashboard" prints it again.
 A node that is killed there stays down until it is restarted. Added nodes start again with the cluster.
 
   -p, --port PORT  the first of three ports (default: ${FIRST_PORT}, others if they are taken; 0 picks free ports)
@@ -89,7 +90,7 @@ async function openSession(cluster: LocalCluster, interactive: boolean): Promise
     // All servers run this binary, so an upgrade is complete.
     await client.cluster.finalize({ timeoutMs: FINALIZE_TIMEOUT_MS });
     dashboard = await openDashboard(cluster, client, interactive);
-    return await runSession({ client, interactive, news: cluster.news.subscribe([]) });
+    return await runSession({ client, interactive, dashboard: dashboard.link, news: cluster.news.subscribe([]) });
   } finally {
     await dashboard?.close();
     await client.close({ timeoutMs: 0 });

@@ -66,6 +66,12 @@ describe.runIf(isPosix)('the dashboard of kvorum local', () => {
   const pidOf = (node: string) => Number(/\d+/.exec(readFileSync(fileOf(node, 'LOCK'), 'utf8'))?.[0]);
   const lockedNodes = () => readdirSync(fileOf('.', '.')).filter((node) => existsSync(fileOf(node, 'LOCK')));
 
+  test('"dashboard" prints the link again', async () => {
+    local.child.stdin.write('dashboard\n');
+    await expect.poll(() => local.output.stdout, WAIT).toBe(`${local.origin}/ui/#control=${local.token}\n`);
+    local.output.stdout = '';
+  });
+
   test('every control route needs the token', async () => {
     const wrong = [{}, ...['', 'é', '0'.repeat(32), `${local.token}0`].map((token) => ({ [TOKEN_HEADER]: token }))];
     for (const headers of wrong) {

@@ -1,0 +1,44 @@
+import { expect, test } from 'vitest';
+import { sections, topics, usageOf } from '../src/command-spec.ts';
+import { commandTable } from '../src/command-table.ts';
+import { complete } from '../src/completion.ts';
+import { helpText } from '../src/help.ts';
+import { start } from './cluster-session.ts';
+import { FakeClient } from './fake-client.ts';
+
+const run = (line: string, dashboard = 'http://db1:45678/ui/') =>
+  start(line, { client: new FakeClient(), dashboard }).done;
+
+/** The typed command and the next prompt take a line each. */
+function expectOneScreen(lines: readonly string[]): void {
+  expect(lines.length).toBeLessThanOrEqual(24 - 2);
+  expect(lines.filter((line) => line.length > 80)).toEqual([]);
+}
+
+test('the overview lists every command under its topic, on one screen', async () => {
+  const { out } = await run('help');
+  expectOneScreen(out.trimEnd().split('\n'));
+  const blocks = out.split(/\n(?=\S)/);
+  for (const spec of commandTable) {
+    const topic = topics.find((name) => sections[name] === spec.section);
+    expect(blocks.find((block) => block.startsWith(`${topic} `))).toContain(` ${usageOf(spec)}`);
+  }
+});
+
+test.each(topics)('"help %s" describes the commands of the topic', async (topic) => {
+  const { status, out } = await run(`help ${topic}`);
+  expect(status).toBe(0);
+  for (const spec of commandTable.filter(({ section }) => section === sections[topic]))
+    expect(out.replaceAll(/\s+/g, ' ')).toContain(`${usageOf(spec)} ${spec.summary}`);
+  expectOneScreen(helpText({ about: undefined, topic }, (_style, text) => text));
+});
+
+test('topics are completed and suggested', async () => {
+  expect(complete('help clu', { client: new FakeClient(), keysSeen: [] })[0]).toEqual(['cluster ']);
+  expect((await run('help clustre')).err).toContain('did you mean "cluster"?');
+});
+
+test('"dashboard" prints the link', async () => {
+  const { out } = await run('dashboard; dashboard --json', 'http://a:1/ui/#control=1');
+  expect(out).toBe('http://a:1/ui/#control=1\n{"command":"dashboard","link":"http://a:1/ui/#control=1"}\n');
+});
