@@ -65,6 +65,7 @@ export class FakeClient implements Client {
   readonly waitFor = needsCluster;
   readonly lease = needsCluster;
   readonly mutex = needsCluster;
+  readonly locks: Client['locks'] = { list: needsCluster, get: needsCluster, break: needsCluster };
   readonly semaphore = needsCluster;
   readonly election = needsCluster;
   readonly leases: Client['leases'] = {

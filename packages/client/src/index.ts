@@ -93,6 +93,14 @@ export type {
   RequestOptions,
 } from './api/leases/leases.ts';
 export type {
+  BreakLockOptions,
+  ListLocksOptions,
+  LockHolderInfo,
+  LockInfo,
+  LockPage,
+  Locks,
+} from './api/locks/lock-directory.ts';
+export type {
   AcquireOptions,
   Election,
   HeldLock,

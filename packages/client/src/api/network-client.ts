@@ -40,7 +40,9 @@ import type {
 import { grantLease, leasesById } from './leases/lease-calls.ts';
 import { LeaseContext } from './leases/lease-context.ts';
 import type { Lease, LeaseOptions, Leases } from './leases/leases.ts';
+import { lockNameIn, locksByName } from './locks/directory-calls.ts';
 import { createElection, createLock } from './locks/lock-calls.ts';
+import type { Locks } from './locks/lock-directory.ts';
 import type { Election, Lock, LockOptions } from './locks/locks.ts';
 import type { NodeStatus } from './node-status.ts';
 import { publicAtomic, publicBucket, publicLock, publicMethods } from './public-methods.ts';
@@ -78,6 +80,7 @@ export class NetworkClient implements Client {
   readonly cluster: Client['cluster'];
   readonly tokens: Tokens;
   readonly leases: Leases;
+  readonly locks: Locks;
   readonly #context: ClientContext;
   readonly #boundary: Boundary;
   readonly #leaseContext: LeaseContext;
@@ -89,6 +92,7 @@ export class NetworkClient implements Client {
     this.#boundary = boundary;
     this.#leaseContext = leaseContext;
     this.leases = publicMethods(boundary, 'leases', leasesById(leaseContext));
+    this.locks = publicMethods(boundary, 'locks', locksByName(leaseContext), lockNameIn);
     this.cluster = publicMethods(boundary, 'cluster', clusterCalls(context));
     this.tokens = publicMethods(
       boundary,

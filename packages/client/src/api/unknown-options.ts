@@ -9,6 +9,7 @@ import type { SchemaBucketOptions, UpdateOptions } from './buckets/buckets.ts';
 import type { CloseOptions, ConnectOptions } from './client.ts';
 import type { ChangeOptions, ClusterOptions } from './cluster/cluster.ts';
 import type { LeaseOptions, RequestOptions } from './leases/leases.ts';
+import type { BreakLockOptions, ListLocksOptions } from './locks/lock-directory.ts';
 import type { LockOptions } from './locks/locks.ts';
 import type { WaitForOptions, WatchOptions } from './watch/watch.ts';
 import type {
@@ -54,7 +55,9 @@ const watch: Names<WatchOptions> = { key: true, prefix: true, from: true, start:
 const wait: Names<WaitForOptions> = { signal: true, timeoutMs: true };
 const request: Names<RequestOptions> = { signal: true, timeoutMs: true };
 const lease: Names<LeaseOptions> = { ...request, ttlMs: true, renew: true };
-const lock: Names<LockOptions> = { ttlMs: true };
+const lock: Names<LockOptions> = { ttlMs: true, label: true };
+const listLocks: Names<ListLocksOptions> = { prefix: true, limit: true, cursor: true, ...request };
+const breakLock: Names<BreakLockOptions> = { token: true, ...request };
 const close: Names<CloseOptions> = { timeoutMs: true, force: true };
 const connect: Names<ConnectOptions> = {
   servers: true,
@@ -178,6 +181,9 @@ export const refuseUnknownOptions = {
   tryAcquire: refusalOf('tryAcquire', { ...request, ...internal }),
   release: refusalOf('release', request),
   lockState: refusalOf('state', request),
+  listLocks: refusalOf('locks.list', listLocks),
+  getLock: refusalOf('locks.get', request),
+  breakLock: refusalOf('locks.break', breakLock),
   observe: refusalOf('observe', { signal: true }),
   watch: refusalOf('watch', watch),
   mirror: refusalOf('mirror', wait),

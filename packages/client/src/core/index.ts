@@ -2,6 +2,7 @@ export { type BackupEntry, encodeBlock as encodeBackupBlock } from './backup-blo
 export * from './client-core.ts';
 export type { KeptLease } from './leases/kept-lease.ts';
 export { LeaseEngine } from './leases/lease-engine.ts';
+export type { ListedLocks } from './leases/lock-listing.ts';
 export type { ClaimSpec, HeldClaim, Holder } from './leases/lock-protocol.ts';
 export type { Callback, Stop } from './leases/steps.ts';
 export * from './levels.ts';

@@ -416,8 +416,7 @@ export class NodeLink {
     const outstanding = this.#outstanding.get(id);
     if (outstanding === undefined) return;
     this.#outstanding.delete(id);
-    const { type } = outstanding.body;
-    const feature = type === 'group' ? 'transactions, TTLs, prefix deletes, leases or locks' : type;
+    const feature = featureOf(outstanding.body);
     const message = `${formatAddress(this.address)} runs an older release that does not support ${feature}; upgrade every member first`;
     outstanding.done({
       type: 'reply',
@@ -478,4 +477,11 @@ function requestBytes(body: RequestBody): number {
   const { request } = body;
   if (request.type === 'execute') return 64 + request.commands.weight;
   return 64 + ('query' in request && request.query.type === 'gets' ? request.query.bytes.length : 0);
+}
+
+/** Names a request that an older release does not support. */
+function featureOf(body: RequestBody): string {
+  if (body.type !== 'group') return body.type;
+  const isListing = 'query' in body.request && body.request.query.type === 'lock-list';
+  return isListing ? 'listing or breaking locks' : 'transactions, TTLs, prefix deletes, leases or locks';
 }

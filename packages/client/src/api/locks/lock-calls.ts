@@ -10,6 +10,7 @@ import type { RequestOptions } from '../leases/leases.ts';
 import { refuseUnknownOptions } from '../unknown-options.ts';
 import { holderOf, observeLeader } from './leader-observer.ts';
 import { LockHandle } from './lock-handle.ts';
+import { checkLabel } from './lock-label.ts';
 import type { AcquireOptions, Election, Lock, LockOptions, LockState } from './locks.ts';
 
 const DEFAULT_TTL_MS = 10_000;
@@ -23,6 +24,7 @@ interface Definition {
   readonly name: Uint8Array;
   readonly ttlMs: number;
   readonly permits: number;
+  readonly label: string;
 }
 
 export function createLock(context: LeaseContext, name: Bytes, permits: number, options: LockOptions = {}): Lock {
@@ -60,7 +62,14 @@ function define(context: LeaseContext, given: Bytes, permits: number, options: L
   if (name.length === 0) throw new KvorumError('bad-request', "the lock's name is empty; it has at least one byte");
   const ttlMs = checkLeaseTtl(options, DEFAULT_TTL_MS);
   checkInteger('permits', permits, 1, LOCK_PERMITS_MAX);
-  return { context, given: typeof given === 'string' ? given : name.slice(), name, ttlMs, permits };
+  return {
+    context,
+    given: typeof given === 'string' ? given : name.slice(),
+    name,
+    ttlMs,
+    permits,
+    label: checkLabel(options.label),
+  };
 }
 
 /** Returns bytes of their own, because they may live long. */
@@ -87,13 +96,17 @@ async function acquire(lock: Definition, value: Uint8Array, options: AcquireOpti
 }
 
 async function claim(
-  { context, given, name, ttlMs, permits }: Definition,
+  { context, given, name, ttlMs, permits, label }: Definition,
   value: Uint8Array,
   waits: boolean,
   options: AcquireOptions,
 ): Promise<LockHandle | undefined> {
   const held = await context.waitFor<HeldClaim | undefined>(options, (timeoutMs, done) =>
-    context.engine.claim({ name, ttlMs, permits, value, waits, idempotency: options.idempotency }, timeoutMs, done),
+    context.engine.claim(
+      { name, ttlMs, permits, value, waits, label, idempotency: options.idempotency },
+      timeoutMs,
+      done,
+    ),
   );
   return held && new LockHandle(context, given, held);
 }

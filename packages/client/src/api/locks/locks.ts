@@ -4,6 +4,7 @@
  */
 import type { Idempotency } from '@kvorum/common';
 import type { Lease, RequestOptions } from '../leases/leases.ts';
+import type { Locks } from './lock-directory.ts';
 
 /** Options of a mutex, a semaphore or an election. */
 export interface LockOptions {
@@ -12,6 +13,11 @@ export interface LockOptions {
    * second to one day. Default: 10,000.
    */
   readonly ttlMs?: number | undefined;
+  /**
+   * Names the holder in `locks.list`, for everyone who may read the lock: one line of at most 256 bytes. Default: the
+   * host name and the process id, as in "web-1 pid 4711". It is dropped below cluster version 3.
+   */
+  readonly label?: string | undefined;
 }
 
 /** Options of a call that waits for a lock. */
@@ -128,4 +134,6 @@ export interface LockClient {
   semaphore(name: string | Uint8Array, permits: number, options?: LockOptions): Lock;
   /** Returns a leader election. Sends no request. */
   election(name: string | Uint8Array, options?: LockOptions): Election;
+  /** Lists and breaks the locks of all clients. */
+  readonly locks: Locks;
 }

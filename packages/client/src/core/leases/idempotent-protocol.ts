@@ -10,7 +10,7 @@ import { drawLeaseId, groupOfKey, KvorumError, NO_KEY, withIdempotency } from '@
 import type { KeptLease } from './kept-lease.ts';
 import { dataGroupsOf } from './lease-protocol.ts';
 import type { ClaimContext, ClaimSpec, HeldClaim } from './lock-protocol.ts';
-import { isPassing, readLock, RETRY_PAUSE_MS } from './lock-protocol.ts';
+import { claimCommand, isPassing, readLock, RETRY_PAUSE_MS } from './lock-protocol.ts';
 import type { ReplyOf, Requests } from './requests.ts';
 import type { Action, Steps } from './steps.ts';
 import { perform } from './steps.ts';
@@ -43,10 +43,11 @@ export function* grantIdempotently(
  */
 export function* claimIdempotently(context: ClaimContext, spec: ClaimSpec): Steps<HeldClaim | undefined> {
   const { requests, random, keeper, draft } = context;
-  const { name, ttlMs, permits, value, waits, idempotency } = spec;
-  const group = groupOfKey(yield* requests.layout(), name);
+  const { name, ttlMs, waits, idempotency } = spec;
+  const layout = yield* requests.layout();
+  const group = groupOfKey(layout, name);
   const id = drawLeaseId(random, group);
-  const command = withIdempotency({ type: 'lock', key: name, lease: id, ttlMs, permits, value, waits }, idempotency);
+  const command = withIdempotency(claimCommand(layout, spec, id), idempotency);
   const repeatMs = Math.min(REPEAT_MS_MAX, ttlMs / REPEATS_PER_TTL_MIN);
   let mayBeStored = false;
   const send: Action<ReplyOf<'claim' | 'acquired'>> = (timeoutMs, done) =>

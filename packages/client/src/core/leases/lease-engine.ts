@@ -5,7 +5,16 @@
  * State: the running procedures, and whether the engine is closed. Invariants: each method calls `done` once, possibly before it
  * returns; a grant or claim that fails is withdrawn; after `close` no procedure starts. A timeout may be `Infinity`.
  */
-import type { GroupId, Idempotency, LeaseId, LeaseStatus, LockStateAnswer, Random } from '@kvorum/common';
+import type {
+  GroupId,
+  Idempotency,
+  KeyRange,
+  LeaseId,
+  LeaseStatus,
+  ListedLock,
+  LockStateAnswer,
+  Random,
+} from '@kvorum/common';
 import { drawLeaseId, homeOfLease, KvorumError, NO_KEY } from '@kvorum/common';
 import type { ClientPorts } from '../routes.ts';
 import { ClaimWaits } from './claim-waits.ts';
@@ -14,6 +23,8 @@ import { claimIdempotently, grantIdempotently } from './idempotent-protocol.ts';
 import { Keeper } from './keeper.ts';
 import type { KeptLease } from './kept-lease.ts';
 import { dataGroupsOf, describeLease, ensurePart, listLeases, readHome } from './lease-protocol.ts';
+import type { ListedLocks } from './lock-listing.ts';
+import { breakClaim, describeLock, listLocks } from './lock-listing.ts';
 import type { ClaimSpec, HeldClaim, Holder } from './lock-protocol.ts';
 import { claimLock, observeLock, readHolders } from './lock-protocol.ts';
 import type { RequestCore } from './requests.ts';
@@ -115,6 +126,19 @@ export class LeaseEngine {
 
   lockState(name: Uint8Array, timeoutMs: number, done: Callback<LockStateAnswer>): Stop {
     return this.#run(readHolders(this.#requests, this.#revoker, name), timeoutMs, done);
+  }
+
+  listLocks(range: KeyRange, locksMax: number, timeoutMs: number, done: Callback<ListedLocks>): Stop {
+    return this.#run(listLocks(this.#requests, range, locksMax), timeoutMs, done);
+  }
+
+  describeLock(name: Uint8Array, timeoutMs: number, done: Callback<ListedLock | undefined>): Stop {
+    return this.#run(describeLock(this.#requests, name), timeoutMs, done);
+  }
+
+  /** Ends the claim of any client. Even for a claim of this client, that is a loss and not a release. */
+  breakClaim(id: LeaseId, timeoutMs: number, done: Callback<boolean>): Stop {
+    return this.#run(breakClaim(this.#requests, id), timeoutMs, done);
   }
 
   /** Reports the lock's first holder now and after each change. `onEnd` receives the reason of a stop, or a permanent error. */

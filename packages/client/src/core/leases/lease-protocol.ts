@@ -85,9 +85,14 @@ export function* renewLease(renewPart: RenewPart, lease: LeaseId, groups: Set<Gr
 /**
  * Returns whether the home part existed. Adds the groups that it listed to `groups`, because a retry no longer finds them there.
  */
-export function* revokeLease(requests: Requests, lease: LeaseId, groups: Set<GroupId>): Steps<boolean> {
+export function* revokeLease(
+  requests: Requests,
+  lease: LeaseId,
+  groups: Set<GroupId>,
+  type: 'lease-revoke' | 'lease-break' = 'lease-revoke',
+): Steps<boolean> {
   if (!(yield* hasHome(requests, lease))) return false;
-  const revoke = (group: GroupId) => requests.send({ type: 'lease-revoke', key: NO_KEY, lease }, 'revoked', group);
+  const revoke = (group: GroupId) => requests.send({ type, key: NO_KEY, lease }, 'revoked', group);
   const home = yield* perform(revoke(homeOfLease(lease)));
   for (const { group } of home.parts) groups.add(group);
   try {

@@ -8,8 +8,17 @@
  * 3. A waiter keeps its place for as long as its claim exists, and otherwise joins the end of the queue.
  * 4. A client does not read a holder that it has released itself, even if the release is still being retried.
  */
-import type { Change, Idempotency, LeaseId, LockStateAnswer, Random, Version } from '@kvorum/common';
-import { drawLeaseId, groupOfKey, homeOfLease, KvorumError } from '@kvorum/common';
+import type {
+  Change,
+  Idempotency,
+  Layout,
+  LeaseId,
+  LockCommand,
+  LockStateAnswer,
+  Random,
+  Version,
+} from '@kvorum/common';
+import { clusterVersionOf, drawLeaseId, groupOfKey, homeOfLease, KvorumError } from '@kvorum/common';
 import type { ClaimWaits } from './claim-waits.ts';
 import type { Draft } from './draft.ts';
 import type { Keeper } from './keeper.ts';
@@ -28,6 +37,7 @@ export interface ClaimSpec {
   readonly value: Uint8Array;
   /** If false, the result is undefined unless a permit is free. */
   readonly waits: boolean;
+  readonly label?: string | undefined;
   readonly idempotency?: Idempotency | undefined;
 }
 
@@ -64,6 +74,12 @@ export function* readHolders(requests: Requests, revoker: Revoker, name: Uint8Ar
     if (!state.holders.some(({ token }) => revoker.isReleasing(group, token))) return state;
     yield* requests.pause(RETRY_PAUSE_MS);
   }
+}
+
+/** Leaves out the label below cluster version 3, where a server may be unable to decode it. */
+export function claimCommand(layout: Layout, spec: ClaimSpec, lease: LeaseId): LockCommand {
+  const { name: key, ttlMs, permits, value, waits, label } = spec;
+  return { type: 'lock', key, lease, ttlMs, permits, value, waits, ...(clusterVersionOf(layout) >= 3 && { label }) };
 }
 
 export function* claimLock(context: ClaimContext, spec: ClaimSpec): Steps<HeldClaim | undefined> {
@@ -117,9 +133,10 @@ export function* observeLock(
 /** Throws `lease-expired` if the claim ends before it holds the lock. */
 function* claimOnce(context: ClaimContext, spec: ClaimSpec, id: LeaseId): Steps<HeldClaim | undefined> {
   const { requests, keeper, claimWaits, draft } = context;
-  const { name, ttlMs, permits, value, waits } = spec;
+  const { name, ttlMs } = spec;
+  const layout = yield* requests.layout();
   const sentMs = requests.nowMs();
-  const command = requests.send({ type: 'lock', key: name, lease: id, ttlMs, permits, value, waits }, 'claim');
+  const command = requests.send(claimCommand(layout, spec, id), 'claim');
   const { token, isHeld } = yield* draft.create(id, command);
   if (token === 0) return undefined;
   let claim: LockStateAnswer['claim'] = isHeld ? 'held' : 'waiting';

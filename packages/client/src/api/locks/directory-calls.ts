@@ -1,0 +1,80 @@
+/** Implements `client.locks`. Stateless. */
+import type { ListedHolder, ListedLock } from '@kvorum/common';
+import { formatLeaseId, KvorumError, PAGE_KEYS_MAX } from '@kvorum/common';
+import type { ListedLocks } from '../../core/index.ts';
+import { keyBytes, scanRange } from '../arguments.ts';
+import type { Bytes } from '../key-value.ts';
+import { checkInteger } from '../leases/lease-arguments.ts';
+import type { LeaseContext } from '../leases/lease-context.ts';
+import type { RequestOptions } from '../leases/leases.ts';
+import { textDecoder } from '../results.ts';
+import { throwAsNotApplied } from '../transactions/commit.ts';
+import { refuseUnknownOptions } from '../unknown-options.ts';
+import { holderOf } from './leader-observer.ts';
+import type { LockHolderInfo, LockInfo, Locks } from './lock-directory.ts';
+
+const DEFAULT_LIMIT = 100;
+
+export function locksByName(context: LeaseContext): Locks {
+  const { engine } = context;
+  const find = (given: Bytes, options: RequestOptions): Promise<ListedLock | undefined> => {
+    const name = keyBytes(given, "the lock's name").slice();
+    return context.request<ListedLock | undefined>(options, (ms, done) => engine.describeLock(name, ms, done));
+  };
+  return {
+    async list(options = {}) {
+      refuseUnknownOptions.listLocks(options);
+      const range = scanRange(options);
+      const limit = checkInteger('limit', options.limit ?? DEFAULT_LIMIT, 1, PAGE_KEYS_MAX);
+      const page = await context.request<ListedLocks>(options, (ms, done) => engine.listLocks(range, limit, ms, done));
+      const locks = page.locks.map(lockInfoOf);
+      return { locks, cursor: page.hasMore ? locks.at(-1)?.name : undefined };
+    },
+
+    async get(name, options = {}) {
+      refuseUnknownOptions.getLock(options);
+      const lock = await find(name, options);
+      return lock && lockInfoOf(lock);
+    },
+
+    async break(name, options = {}) {
+      refuseUnknownOptions.breakLock(options);
+      const { token } = options;
+      if (token !== undefined) checkInteger('token', token, 1, Number.MAX_SAFE_INTEGER);
+      const holder = choose((await find(name, options).catch(throwAsNotApplied))?.holders ?? [], token);
+      if (holder === undefined) return undefined;
+      try {
+        const existed = await context.request<boolean>(options, (ms, done) =>
+          engine.breakClaim(holder.lease, ms, done),
+        );
+        return existed ? holderInfoOf(holder) : undefined;
+      } catch (cause) {
+        if (!(cause instanceof KvorumError) || cause.outcome === 'not-applied') throw cause;
+        const message = `${cause.message}; the holder to break has the fencing token ${holder.token}`;
+        throw new KvorumError(cause.code, message, { cause, outcome: 'unknown' });
+      }
+    },
+  };
+}
+
+/** The first argument of a method, if it is a name. */
+export function lockNameIn(first: unknown): Bytes | undefined {
+  return typeof first === 'string' || first instanceof Uint8Array ? first : undefined;
+}
+
+function choose(holders: readonly ListedHolder[], token: number | undefined): ListedHolder | undefined {
+  if (token !== undefined) return holders.find((holder) => holder.token === token);
+  if (holders.length <= 1) return holders[0];
+  const message = `the lock has ${holders.length} holders; list them, and give the fencing token of the one to break`;
+  throw new KvorumError('bad-request', message);
+}
+
+function lockInfoOf({ name, permits, holders, waiting }: ListedLock): LockInfo {
+  const nameText = textDecoder.decode(name);
+  return { name: new Uint8Array(name), nameText, permits, holders: holders.map(holderInfoOf), waiting };
+}
+
+function holderInfoOf(holder: ListedHolder): LockHolderInfo {
+  const { label, lease, ageMs } = holder;
+  return { ...holderOf(holder), label: label === '' ? undefined : label, lease: formatLeaseId(lease), ageMs };
+}

@@ -1,0 +1,29 @@
+/** The label that names a claim's process in listings. */
+import { hostname } from 'node:os';
+import { KvorumError, lockLabelProblem } from '@kvorum/common';
+import { describe } from '../arguments.ts';
+
+/** Leaves space for the pid, at three bytes per character. */
+const HOST_LENGTH_MAX = 80;
+
+let processLabel: string | undefined;
+
+/** Returns the `label` of a lock's options, or the default. */
+export function checkLabel(label: unknown): string {
+  if (label === undefined) return (processLabel ??= `${hostName()} pid ${process.pid}`);
+  if (typeof label !== 'string') throw new KvorumError('bad-request', `label must be a string; got ${describe(label)}`);
+  const problem = lockLabelProblem(label);
+  if (problem !== undefined) throw new KvorumError(problem.code, problem.message);
+  return label;
+}
+
+/** Never fails a claim: a sandbox may deny the call, and Linux allows any bytes in the name. */
+function hostName(): string {
+  try {
+    const name = hostname().slice(0, HOST_LENGTH_MAX);
+    if (lockLabelProblem(name) === undefined) return name;
+  } catch {
+    // The pid alone is still of use.
+  }
+  return 'unknown host';
+}

@@ -1,0 +1,51 @@
+/**
+ * The procedures that list locks and break them. Stateless.
+ *
+ * Invariant: a break names the lease of one claim, never the lock, so no retry of it can end a later claim.
+ */
+import type { KeyRange, LeaseId, ListedLock } from '@kvorum/common';
+import { bytesToMapKey, groupOfKey, KvorumError } from '@kvorum/common';
+import { dataGroupsOf, revokeLease } from './lease-protocol.ts';
+import type { Requests } from './requests.ts';
+import type { Steps } from './steps.ts';
+import { perform, performAll } from './steps.ts';
+
+/** @internal */
+export interface ListedLocks {
+  readonly locks: readonly ListedLock[];
+  /** If true, `locks` is not empty. */
+  readonly hasMore: boolean;
+}
+
+/** Merges one page of each group. The result ends where the first of those pages does, because later names may be missing. */
+export function* listLocks(requests: Requests, { start, end }: KeyRange, locksMax: number): Steps<ListedLocks> {
+  const query = { type: 'lock-list', key: start, end, locksMax } as const;
+  const groups = dataGroupsOf(yield* requests.layout());
+  const pages = yield* performAll(groups.map((group) => requests.send(query, 'lock-list', group)));
+  const [bound] = pages.flatMap(({ next }) => (next === undefined ? [] : bytesToMapKey(next))).sort();
+  const complete = pages
+    .flatMap(({ locks }) => locks.map((lock) => ({ lock, name: bytesToMapKey(lock.name) })))
+    .filter(({ name }) => bound === undefined || name < bound)
+    .sort((a, b) => (a.name < b.name ? -1 : 1));
+  const locks = complete.slice(0, locksMax).map(({ lock }) => lock);
+  return { locks, hasMore: bound !== undefined || locks.length < complete.length };
+}
+
+/** Returns undefined if the lock is free. */
+export function* describeLock(requests: Requests, name: Uint8Array): Steps<ListedLock | undefined> {
+  const query = { type: 'lock-list', key: name, end: Uint8Array.of(...name, 0), locksMax: 1 } as const;
+  const group = groupOfKey(yield* requests.layout(), name);
+  return (yield* perform(requests.send(query, 'lock-list', group))).locks[0];
+}
+
+/** Ends a claim's lease as its owner, or else as an admin. Returns whether the claim still existed. */
+export function* breakClaim(requests: Requests, lease: LeaseId): Steps<boolean> {
+  for (const type of ['lease-revoke', 'lease-break'] as const) {
+    try {
+      return yield* revokeLease(requests, lease, new Set(), type);
+    } catch (error) {
+      if (!(error instanceof KvorumError && error.code === 'forbidden' && error.outcome === 'not-applied')) throw error;
+    }
+  }
+  throw new KvorumError('forbidden', 'only the access token that acquired a lock, or an admin, may break it');
+}
