@@ -44,6 +44,14 @@ describe('a lease', () => {
   });
 });
 
+/** A holder that came over HTTP without a label, as a listing shows it. */
+const listed = ({ token, lease }: Held) => ({
+  token,
+  lease,
+  label: 'HTTP 127.0.0.1',
+  ageMs: expect.any(Number) as number,
+});
+
 describe('a lock', () => {
   it('admits as many holders as it has permits', async () => {
     const holders = [await acquire('a/b?permits=2'), await acquire('a/b?permits=2')];
@@ -53,9 +61,7 @@ describe('a lock', () => {
         json: { code: 'conflict' },
       });
     expect(await acquire('a/b')).toMatchObject({ code: 'permits-mismatch' });
-    await expect
-      .poll(() => get('locks/a/b'), POLL)
-      .toEqual({ holders: holders.map(({ token }) => ({ token })), waiting: 0 });
+    await expect.poll(() => get('locks/a/b'), POLL).toEqual({ holders: holders.map(listed), waiting: 0 });
   });
 
   it('passes to the waiter when its lease is revoked, and skips a waiter that has disconnected', async () => {
@@ -70,13 +76,37 @@ describe('a lock', () => {
     await expect.poll(() => get('locks/queue'), POLL).toMatchObject({ waiting: 1 });
 
     await api.send('DELETE', `/v1/leases/${held.lease}`);
-    const { token } = await waiter;
-    expect(await get('locks/queue')).toEqual({ holders: [{ token }], waiting: 0 });
+    const next = await waiter;
+    expect(await get('locks/queue')).toEqual({ holders: [listed(next)], waiting: 0 });
   });
 
   it("shows the value of an election's leader", async () => {
-    await using leader = await cluster.client.election('primary').campaign('10.0.0.7');
-    expect(await get('locks/primary')).toEqual({ holders: [{ token: leader.token, value: '10.0.0.7' }], waiting: 0 });
+    await using leader = await cluster.client.election('primary', { label: 'ann' }).campaign('10.0.0.7');
+    const holder = { ...listed({ token: leader.token, lease: leader.lease.id }), label: 'ann', value: '10.0.0.7' };
+    expect(await get('locks/primary')).toEqual({ holders: [holder], waiting: 0 });
+  });
+
+  it('is listed in pages, with its name and label as they were given', async () => {
+    const [first, second] = [await acquire('list/a?label=007'), await acquire('list/%FF')];
+    const page = (await get('locks?prefix=list/&limit=1')) as { next: string };
+    expect(page).toEqual({
+      locks: [{ name: 'list/a', permits: 1, holders: [{ ...listed(first), label: '007' }], waiting: 0 }],
+      next: expect.any(String) as string,
+    });
+    expect(await get(`locks?prefix=list/&page=${page.next}`)).toEqual({
+      locks: [{ nameBase64: 'bGlzdC//', permits: 1, holders: [listed(second)], waiting: 0 }],
+    });
+  });
+
+  it('is broken only with a fencing token, so a repeated request spares the next holder', async () => {
+    const held = await acquire('stuck?ttl=1h');
+    const waiter = acquire('stuck?wait=1h');
+    expect((await api.send('DELETE', '/v1/locks/stuck')).status).toBe(400);
+    const breakIt = async () => (await api.send('DELETE', `/v1/locks/stuck?token=${held.token}`)).json;
+    expect(await breakIt()).toEqual({ broken: true, holder: listed(held) });
+    const next = await waiter;
+    expect(await breakIt()).toEqual({ broken: false });
+    expect(await get('locks/stuck')).toEqual({ holders: [listed(next)], waiting: 0 });
   });
 });
 
@@ -112,9 +142,15 @@ describe('the node that granted leases and locks', () => {
   });
 });
 
-it.each(['leases?ttl=10', 'leases?ttl=1ms', 'leases/xyz/renew', 'locks/', 'locks/a?permits=0', 'locks/a?wait=2h'])(
-  'refuses POST /v1/%s',
-  async (path) => {
-    expect(await api.send('POST', `/v1/${path}`)).toMatchObject({ status: 400, json: { code: 'bad-request' } });
-  },
-);
+it.each([
+  'leases?ttl=10',
+  'leases?ttl=1ms',
+  'leases/xyz/renew',
+  'locks/',
+  'locks/a?permits=0',
+  'locks/a?wait=2h',
+  'locks/a?label=%FF',
+  'locks/a?label=a%0Ab',
+])('refuses POST /v1/%s', async (path) => {
+  expect(await api.send('POST', `/v1/${path}`)).toMatchObject({ status: 400, json: { code: 'bad-request' } });
+});

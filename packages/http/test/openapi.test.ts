@@ -187,6 +187,11 @@ it('describes the responses of every route', async () => {
   await check('POST /v1/locks/job?ttl=1h&wait=1m&permits=1', 200);
   await check('POST /v1/locks/job', 409);
   await check('GET /v1/locks/job', 200);
+  await check('POST /v1/locks/named?ttl=1h&label=cron', 200);
+  await check('GET /v1/locks?prefix=&limit=1', 200);
+  await check('GET /v1/locks?page=am9i', 200);
+  const [holder] = (await cluster.client.mutex('named').state()).holders;
+  await check(`DELETE /v1/locks/named?token=${holder?.token}`, 200);
   await check('GET /v1/watch?prefix=&start=state', 200);
   await check('GET /v1/watch?key=a', 400, { headers: { 'Last-Event-ID': 'nonsense' } });
 

@@ -12,12 +12,12 @@ import { after, beforeRead, beforeWrite, Session, sessionHeader } from '../sessi
 import { readQuery } from './options.ts';
 
 const path = '/v1/kv';
-const LIMIT_DEFAULT = 100;
-const LIMIT_MAX = 1000;
+export const LIMIT_DEFAULT = 100;
+export const LIMIT_MAX = 1000;
 /** A page ends with the entry that reaches this size. */
 const PAGE_BYTES = 1024 * 1024;
 
-const page = parameters.parsed('The `next` of the previous page.', string.json, (token) => {
+export const page = parameters.parsed('The `next` of the previous page.', string.json, (token) => {
   const key = Buffer.from(token, 'base64url');
   if (key.length > 0 && key.toString('base64url') === token) return key;
   throw badRequest('page must be the field next of the previous page; omit it for the first page');
