@@ -1,19 +1,18 @@
 /**
  * The commands `backup` and `restore`, on regular files, pipes and the standard streams.
  */
-import { lstat, open, stat } from 'node:fs/promises';
+import { lstat, stat } from 'node:fs/promises';
 import type { Readable } from 'node:stream';
-import { addAbortSignal } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import type { Client, TokenReport } from '@kvorum/client';
 import { writeNewFile } from '@kvorum/client/new-file';
 import { KvorumError } from '@kvorum/common';
 import type { ClaimableOutput } from './claimable-output.ts';
 import { fileFault } from './file-fault.ts';
+import { readRepeatedly } from './input-file.ts';
 import type { Result } from './result.ts';
-import { isSpecialFile, readSpecialFile, writeSpecialFile } from './special-file.ts';
-import { chunksOf, withSpool } from './spool.ts';
-import { isTerminal } from './style.ts';
+import { isSpecialFile, writeSpecialFile } from './special-file.ts';
+import { TextLines, UnsupportedEncoding } from './text-lines.ts';
 import { UsageError } from './words.ts';
 
 export interface BackupContext {
@@ -27,8 +26,8 @@ export interface BackupContext {
 }
 
 /** These paths cannot be opened if the stream is a socket, and look like an existing file if it is redirected to one. */
-const STANDARD_INPUT = new Set(['-', '/dev/stdin', '/dev/fd/0', '/proc/self/fd/0']);
 const STANDARD_OUTPUT = new Set(['-', '/dev/stdout', '/dev/fd/1', '/proc/self/fd/1']);
+const SAMPLE_BYTES = 256;
 
 /** The file "-" is standard output or standard input. */
 export interface BackupCommand {
@@ -89,44 +88,39 @@ export async function restoreBackup(
   const onProgress = (restored: number): void => context.onProgress(`restore: ${restored} keys`);
   let report: TokenReport | undefined;
   const onTokens = (each: TokenReport): void => void (report = each);
+  let start: Uint8Array = new Uint8Array();
+  async function* sampled(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void, undefined> {
+    for await (const chunk of chunks) {
+      if (start.length < SAMPLE_BYTES) start = Buffer.concat([start, chunk]);
+      yield chunk;
+    }
+  }
   try {
-    const keys = await readFrom(file, context, (read) =>
-      client.restore(read, { timeoutMs, signal, onProgress, tokens, onTokens }),
+    const keys = await readRepeatedly(file, context, (read) =>
+      client.restore(() => sampled(read()), { timeoutMs, signal, onProgress, tokens, onTokens }),
     );
     return { type: 'restored', file, keys, tokens: report };
   } catch (error) {
     if (!(error instanceof KvorumError)) throw explain(error, `cannot read ${name}`);
-    const { code, message, outcome } = error;
+    const { code, outcome } = error;
+    const isForImport = code === 'bad-request' && isText(start);
+    const message = isForImport
+      ? `it is text, not a backup; to load JSON or CSV, run: kvorum client import ${file}`
+      : error.message;
     throw new KvorumError(code, `${name} was not restored: ${message}`, { cause: error, outcome });
   }
 }
 
-async function readFrom<T>(
-  file: string,
-  { input, signal }: BackupContext,
-  use: (read: () => AsyncIterable<Uint8Array>) => Promise<T>,
-): Promise<T> {
-  if (STANDARD_INPUT.has(file)) return withSpool(untilAborted(pipedInput(input), signal), use);
-  const stats = await stat(file);
-  if (isSpecialFile(stats)) {
-    const stream = readSpecialFile(file, stats);
-    return withSpool(untilAborted(stream, signal), use).finally(() => stream.destroy());
+/** Every backup has control characters in its first block. */
+function isText(start: Uint8Array): boolean {
+  try {
+    const lines = new TextLines(SAMPLE_BYTES);
+    const text = [...lines.push(start.subarray(0, SAMPLE_BYTES)), ...lines.end()].map((line) => line.text).join('');
+    return /^[\P{Cc}\t]+$/u.test(text);
+  } catch (error) {
+    if (error instanceof UnsupportedEncoding) return false;
+    throw error;
   }
-  const handle = await open(file);
-  return use(() => chunksOf(handle)).finally(() => handle.close());
-}
-
-/** Listens to the signal only once the stream is being read, since until then nothing would handle its error. */
-async function* untilAborted(stream: Readable, signal: AbortSignal): AsyncGenerator<Uint8Array, void, undefined> {
-  yield* addAbortSignal(signal, stream) as AsyncIterable<Uint8Array>;
-}
-
-function pipedInput(input: Readable | undefined): Readable {
-  if (input === undefined)
-    throw new UsageError('standard input carries the commands here, so it cannot carry a backup; name a file');
-  if (isTerminal(input))
-    throw new UsageError('a backup is binary and is not read from a terminal; pipe one in, or name a file');
-  return input;
 }
 
 /** Turns the errors of files and streams into those that a session shows. Returns others unchanged. */

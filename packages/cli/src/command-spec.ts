@@ -12,6 +12,8 @@ export type CommandName =
   | 'cas'
   | 'delete'
   | 'add'
+  | 'export'
+  | 'import'
   | 'txn'
   | 'check'
   | 'commit'

@@ -10,6 +10,7 @@ import { expiryFlags, guardFlags } from './keys/write-flags.ts';
 import { leaseSpec } from './leases/lease-command.ts';
 import { lockSpecs } from './locks/lock-commands.ts';
 import { transactionSpecs } from './transactions/transaction-commands.ts';
+import { transferSpecs } from './transfer/transfer-commands.ts';
 import { watchSpec } from './watch/watch-command.ts';
 
 export { commonFlags } from './command-spec.ts';
@@ -159,6 +160,7 @@ export const commandTable: readonly CommandSpec[] = [
       'The counter keeps its TTL or lease, unless --ttl or --lease replaces it.',
     ],
   },
+  ...transferSpecs,
   ...transactionSpecs,
   watchSpec,
   ...ttlSpecs,

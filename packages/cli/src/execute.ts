@@ -109,6 +109,8 @@ export async function execute(
     case 'lease':
       await layoutOf(client, call);
       return runLeaseCommand(client, command, { signal: call.signal, timeoutMs: call.timeoutMs });
+    case 'import':
+      return (await import('./transfer/import-keys.ts')).importKeys(client, command, options);
     case 'backup':
       return saveBackup(client, command, options);
     case 'restore':

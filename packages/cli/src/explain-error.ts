@@ -29,7 +29,8 @@ function sentence(error: KvorumError, command: ParsedCommand | undefined): strin
     return error.code === 'cancelled' ? 'cancelled; nothing was changed' : error.detail;
   }
   // It says how far it came.
-  if (command?.name === 'restore' || (command?.name === 'delete' && 'prefix' in command)) return error.detail;
+  if (command?.name === 'restore' || command?.name === 'import' || (command?.name === 'delete' && 'prefix' in command))
+    return error.detail;
   const what = command?.name === 'txn' ? 'transaction' : (command?.name ?? 'write');
   const why = error.code === 'cancelled' ? 'cancelled' : error.detail;
   const repeat = repeatAdvice(command);

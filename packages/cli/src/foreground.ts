@@ -1,5 +1,5 @@
 /**
- * Starts the commands that run until they are stopped.
+ * Starts the commands that print as they go, most of them until they are stopped.
  */
 import type { Client } from '@kvorum/client';
 import { keepLease } from './leases/keep-lease.ts';
@@ -13,11 +13,14 @@ import { printWatch } from './watch/print-watch.ts';
 
 export type ForegroundCommand = Extract<
   ParsedCommand,
-  { readonly name: 'watch' | 'lock' | 'elect' } | { readonly action: 'keep' }
+  { readonly name: 'export' | 'watch' | 'lock' | 'elect' } | { readonly action: 'keep' }
 >;
 
 export function isForeground(command: ParsedCommand): command is ForegroundCommand {
-  return ['watch', 'lock', 'elect'].includes(command.name) || (command.name === 'lease' && command.action === 'keep');
+  return (
+    ['export', 'watch', 'lock', 'elect'].includes(command.name) ||
+    (command.name === 'lease' && command.action === 'keep')
+  );
 }
 
 /** Returns the exit status. */
@@ -28,6 +31,8 @@ export async function runForeground(
   foreground: Foreground,
 ): Promise<number> {
   const { output, signal, timeoutMs } = foreground;
+  if (command.name === 'export')
+    return (await import('./transfer/export-keys.ts')).exportKeys(client, command, foreground);
   // These commands wait out an outage, but a wrong address must fail.
   if (client.layout === undefined)
     await withSpinner(output, 'connecting ...', () => client.ready({ signal, timeoutMs }));

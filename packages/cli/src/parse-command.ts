@@ -26,6 +26,8 @@ import { parseElect, parseLock } from './locks/lock-commands.ts';
 import { showBytes } from './show-bytes.ts';
 import type { CheckCommand, Expected, TxnCommand } from './transactions/transaction-commands.ts';
 import { parseCheck, parseTxn } from './transactions/transaction-commands.ts';
+import type { ExportCommand, ImportCommand } from './transfer/transfer-commands.ts';
+import { parseExport, parseImport } from './transfer/transfer-commands.ts';
 import type { WatchCommand } from './watch/watch-command.ts';
 import { parseWatch } from './watch/watch-command.ts';
 import type { Word } from './words.ts';
@@ -77,6 +79,8 @@ export type ParsedCommand = CommonFlags &
     | CheckCommand
     | { readonly name: 'commit' }
     | { readonly name: 'discard' }
+    | ExportCommand
+    | ImportCommand
     | WatchCommand
     | LeaseCommand
     | HoldCommand
@@ -127,6 +131,10 @@ function parseArguments(given: Given): CommandPart {
       return parseTxn(given);
     case 'check':
       return parseCheck(given);
+    case 'export':
+      return parseExport(given);
+    case 'import':
+      return parseImport(given);
     case 'watch':
       return parseWatch(given);
     case 'lease':
@@ -171,7 +179,10 @@ function writeOf(key: Word, flags: Flags): Write {
 /** The command's own part, once the number of its operands is right. */
 type CommandPart = ParsedCommand extends infer C ? (C extends CommonFlags ? Omit<C, keyof CommonFlags> : never) : never;
 
-type WithOneForm = Exclude<CommandName, 'cas' | 'txn' | 'check' | 'watch' | 'lease' | 'lock' | 'elect'>;
+type WithOneForm = Exclude<
+  CommandName,
+  'cas' | 'txn' | 'check' | 'export' | 'import' | 'watch' | 'lease' | 'lock' | 'elect'
+>;
 
 function build(name: WithOneForm, operands: readonly Word[], flags: Flags): CommandPart {
   const [first, second] = operands as [Word, Word];

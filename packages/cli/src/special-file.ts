@@ -38,5 +38,5 @@ function openDevice(file: string, flags: number): number {
   const descriptor = openSync(file, flags);
   if (!isatty(descriptor)) return descriptor;
   closeSync(descriptor);
-  throw new UsageError(`${file} is a terminal, and a backup is binary; name a file or a pipe`);
+  throw new UsageError(`${file} is a terminal; name a file or a pipe`);
 }

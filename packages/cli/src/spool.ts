@@ -17,8 +17,7 @@ export async function withSpool<T>(
   source: AsyncIterable<Uint8Array>,
   use: (read: () => AsyncIterable<Uint8Array>) => Promise<T>,
 ): Promise<T> {
-  const name = path.join(tmpdir(), `kvorum-restore-${randomUUID()}`);
-  const spool = await open(name, 'wx+', 0o600).catch(failToSpool);
+  const spool = await openSpoolFile();
   let isCopied = false;
   async function* copy(): AsyncGenerator<Uint8Array, void, undefined> {
     for await (const chunk of source) {
@@ -28,12 +27,18 @@ export async function withSpool<T>(
     isCopied = true;
   }
   try {
-    // Without a name, the file is gone even if the process is killed.
-    await unlink(name).catch(failToSpool);
     return await use(() => (isCopied ? chunksOf(spool) : copy()));
   } finally {
     await spool.close();
   }
+}
+
+/** A temporary file without a name, which is gone even if the process is killed. */
+export async function openSpoolFile(): Promise<FileHandle> {
+  const name = path.join(tmpdir(), `kvorum-spool-${randomUUID()}`);
+  const spool = await open(name, 'wx+', 0o600).catch(failToSpool);
+  await unlink(name).catch((error: unknown) => spool.close().then(() => failToSpool(error)));
+  return spool;
 }
 
 /** Reads from the beginning, and leaves the file open. */
@@ -46,7 +51,7 @@ export async function* chunksOf(file: FileHandle): AsyncGenerator<Uint8Array, vo
   }
 }
 
-function failToSpool(error: unknown): never {
+export function failToSpool(error: unknown): never {
   const fault = fileFault(error as NodeJS.ErrnoException);
-  throw new UsageError(`cannot keep a copy of the backup in ${tmpdir()}: ${fault}; set TMPDIR to another directory`);
+  throw new UsageError(`cannot keep a copy of the input in ${tmpdir()}: ${fault}; set TMPDIR to another directory`);
 }

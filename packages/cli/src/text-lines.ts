@@ -7,7 +7,8 @@
  */
 import { isUtf8 } from 'node:buffer';
 
-type Encoding = 'UTF-8' | 'UTF-16LE' | 'UTF-16BE';
+/** @internal */
+export type Encoding = 'UTF-8' | 'UTF-16LE' | 'UTF-16BE';
 
 /** @internal */
 export interface TextLine {
@@ -95,8 +96,8 @@ export class TextLines {
   }
 }
 
-/** Without a byte order mark, the zero bytes of the first character tell: scripts, TOML and JSON all begin with ASCII. */
-function encodingOf(start: Buffer): Encoding {
+/** Without a byte order mark, the zero bytes of the first character tell: scripts, TOML and JSON all begin with ASCII. @internal */
+export function encodingOf(start: Buffer): Encoding {
   const signature = start.toString('hex', 0, SIGNATURE_BYTES);
   if (/^(?:fffe0000|0000feff|(?!00)..000000|000000(?!00)..)$/.test(signature)) {
     throw new UnsupportedEncoding('is UTF-32; save it as UTF-8');

@@ -1,0 +1,91 @@
+/**
+ * What the readers of all import formats have in common: the entry that they produce, and the error that they throw.
+ */
+import type { Bytes } from '@kvorum/client';
+import { defaultLimits, KEY_TTL_MS_MAX, KEY_TTL_MS_MIN } from '@kvorum/common';
+import { showBytes } from '../show-bytes.ts';
+
+export interface Entry<Data extends Bytes = Bytes> {
+  /** The line of the input on which the entry begins. */
+  readonly line: number;
+  readonly key: Data;
+  readonly value: Data;
+  readonly ttlMs: number | undefined;
+}
+
+export type OnEntry = (entry: Entry) => void;
+
+/** Parses one format incrementally. Both methods throw a BadInput. */
+export interface EntryReader {
+  write(text: string): void;
+  /** Returns warnings for the user. */
+  end(): readonly string[];
+}
+
+export class BadInput extends Error {
+  constructor(line: number | undefined, cause: string) {
+    super(line === undefined ? cause : `line ${line}: ${cause}`);
+  }
+}
+
+/** The longest text of one entry: JSON may spend six characters on a byte. */
+export const ENTRY_TEXT_MAX = 7 * defaultLimits.valueBytesMax;
+
+/** The optional fields of a JSON record, which a table may have as columns. */
+export const optionalFields = ['keyEncoding', 'encoding', 'ttlMs', 'ttlSeconds', 'ttl'] as const;
+
+export type Fields = { readonly [Name in 'key' | 'value' | (typeof optionalFields)[number]]?: string | undefined };
+
+export function entryOf(line: number, fields: Fields): Entry {
+  const { key, value } = fields;
+  if (key === undefined) throw new BadInput(line, 'the record has no "key"');
+  if (value === undefined) throw new BadInput(line, `the key ${quote(key)} has no "value"`);
+  return {
+    line,
+    key: decode(line, 'key', key, fields.keyEncoding),
+    value: decode(line, 'value', value, fields.encoding),
+    ttlMs: ttlOf(line, fields),
+  };
+}
+
+function decode(line: number, what: string, text: string, encoding: string | undefined): Bytes {
+  if (encoding === 'base64') {
+    const bytes = fromBase64(text);
+    if (bytes === undefined) throw new BadInput(line, `the ${what} ${quote(text)} is not valid base64`);
+    return bytes;
+  }
+  if (encoding && !/^utf-?8$/i.test(encoding))
+    throw new BadInput(line, `the encoding of the ${what} is ${quote(encoding)}; use "base64", or none for text`);
+  if (/\p{Surrogate}/u.test(text))
+    throw new BadInput(line, `the ${what} has half of a surrogate pair, which is not text; give binary data as base64`);
+  return text;
+}
+
+/** `Buffer.from` alone skips what it does not understand. */
+export function fromBase64(text: string): Buffer | undefined {
+  const bytes = Buffer.from(text, 'base64');
+  return bytes.toString('base64') === text.padEnd(Math.ceil(text.length / 4) * 4, '=') ? bytes : undefined;
+}
+
+function ttlOf(line: number, { ttlMs, ttlSeconds, ttl }: Fields): number | undefined {
+  if (ttl) throw new BadInput(line, '"ttl" has no unit; rename it to "ttlMs" or "ttlSeconds"');
+  if (ttlMs && ttlSeconds) throw new BadInput(line, 'give "ttlMs" or "ttlSeconds", not both');
+  const text = (ttlMs || ttlSeconds)?.trim();
+  // Redis reports -1 for a key that does not expire.
+  if (!text || text === '-1') return undefined;
+  const ms = /^\d+(?:\.0)?$/.test(text) ? Number(text) * (ttlMs ? 1 : 1000) : NaN;
+  if (ms >= KEY_TTL_MS_MIN && ms <= KEY_TTL_MS_MAX) return ms;
+  throw new BadInput(line, `the TTL ${quote(text)} is not a whole number, from ${KEY_TTL_MS_MIN} ms to 365 days`);
+}
+
+const QUOTED_BYTES_MAX = 80;
+
+/** A piece of the input, for a message. */
+export function quote(data: Bytes): string {
+  const bytes = Buffer.from(data);
+  return `"${showBytes(bytes.subarray(0, QUOTED_BYTES_MAX))}${bytes.length > QUOTED_BYTES_MAX ? '...' : ''}"`;
+}
+
+export function plural(count: number, noun: string): string {
+  return `${count} ${noun}${count === 1 ? '' : 's'}`;
+}

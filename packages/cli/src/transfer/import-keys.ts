@@ -1,0 +1,108 @@
+/**
+ * The command `import`: checks the whole input, then writes it.
+ */
+import type { Client } from '@kvorum/client';
+import { KvorumError } from '@kvorum/common';
+import type { BackupContext } from '../backup-file.ts';
+import { exitStatus } from '../exit-status.ts';
+import { fileFault } from '../file-fault.ts';
+import { readOnce } from '../input-file.ts';
+import type { Report } from '../report.ts';
+import { UsageError } from '../words.ts';
+import { EntrySpool } from './entry-spool.ts';
+import { BadInput, plural, quote } from './entry.ts';
+import { findDuplicates } from './find-duplicates.ts';
+import type { Parsed } from './read-entries.ts';
+import { readEntries } from './read-entries.ts';
+import type { ImportCommand } from './transfer-commands.ts';
+import { Tally, writeEntries } from './write-entries.ts';
+
+const DUPLICATES_NAMED_MAX = 10;
+
+export async function importKeys(client: Client, command: ImportCommand, context: BackupContext): Promise<Report> {
+  const { timeoutMs, signal } = context;
+  const spool = new EntrySpool(command.keyPrefix);
+  const tally = new Tally();
+  const onProgress = (): void =>
+    context.onProgress(
+      `import: ${tally.done} of ${spool.count} keys (${Math.floor((100 * tally.done) / spool.count)}%)`,
+    );
+  let isWriting = false;
+  try {
+    const parsed = await check(command, spool, context);
+    if (client.layout === undefined) await client.ready({ timeoutMs, signal });
+    // A cluster without TTLs refuses this read, before any key is written.
+    if (spool.keyWithTtl !== undefined)
+      await client.ttl(spool.keyWithTtl, { timeoutMs, signal }).catch(unlessForbidden);
+    isWriting = !command.dryRun;
+    await writeEntries(client, spool.read(signal), command, { timeoutMs, signal, tally, onProgress });
+    return report(command, parsed, tally);
+  } catch (error) {
+    const cause = signal.aborted ? new KvorumError('cancelled', 'the import was cancelled') : error;
+    throw isWriting ? explainPartial(cause, tally, spool.count) : explain(cause, command);
+  } finally {
+    await spool.close();
+  }
+}
+
+async function check(command: ImportCommand, spool: EntrySpool, context: BackupContext): Promise<Parsed> {
+  const flush = (): Promise<void> => {
+    context.signal.throwIfAborted();
+    context.onProgress(`import: checked ${spool.count} keys`);
+    return spool.flush();
+  };
+  const parsed = await readEntries(readOnce(command.file, context), command, { add: spool.add, flush });
+  const duplicates = await findDuplicates(spool, DUPLICATES_NAMED_MAX + 1, context.signal);
+  const [first] = duplicates;
+  if (first === undefined) return parsed;
+  const named = duplicates
+    .slice(0, DUPLICATES_NAMED_MAX)
+    .map(({ key, lines }) => `${quote(key.subarray(command.keyPrefix.length))} (lines ${lines.join(' and ')})`);
+  const more = duplicates.length > DUPLICATES_NAMED_MAX ? ' and more' : '';
+  const cause = `duplicate key${named.length > 1 ? 's' : ''} ${named.join(', ')}${more}; keep one entry for each key`;
+  throw new BadInput(first.lines[1], cause);
+}
+
+/** A token may be allowed to write keys that it cannot read. */
+function unlessForbidden(error: unknown): void {
+  if (!(error instanceof KvorumError) || error.code !== 'forbidden') throw error;
+}
+
+function explain(error: unknown, { file }: ImportCommand): unknown {
+  const name = file === '-' ? 'standard input' : file;
+  if (error instanceof BadInput) return new UsageError(`${name}: ${error.message}; nothing was written`);
+  if (!(error instanceof Error) || !('syscall' in error)) return error;
+  const hint = file.startsWith('@') ? '; name the file without "@"' : '';
+  return new UsageError(`cannot read ${name}: ${fileFault(error as NodeJS.ErrnoException)}${hint}`);
+}
+
+function explainPartial(error: unknown, { done, written }: Tally, total: number): unknown {
+  if (!(error instanceof KvorumError)) return error;
+  const { code } = error;
+  const outcome = written > 0 || code === 'cancelled' ? 'unknown' : error.outcome;
+  const progress = `${done} of ${plural(total, 'key')} were processed: run the import again to complete it`;
+  return new KvorumError(code, `${error.message}; ${outcome === 'unknown' ? progress : 'nothing was written'}`, {
+    cause: error,
+    outcome,
+  });
+}
+
+function report({ file, dryRun }: ImportCommand, { format, warnings }: Parsed, tally: Tally): Report {
+  const { done: keys, written, unchanged, kept, keptKeys, replaced } = tally;
+  const counts = [
+    `${plural(written, 'key')} ${dryRun ? 'would be imported' : 'imported'}${format ? ` from ${format}` : ''}`,
+    ...(replaced > 0 ? [`${replaced} of them overwritten`] : []),
+    ...(unchanged > 0 ? [`${unchanged} unchanged`] : []),
+    ...(kept > 0 ? [`${kept} skipped`] : []),
+  ];
+  const names = `${keptKeys.map(quote).join(', ')}${kept > keptKeys.length ? ' and more' : ''}`;
+  const conflict = `${kept === 1 ? '1 key exists' : `${kept} keys exist`} with another value: ${names}; --overwrite replaces existing keys`;
+  const notices = [...warnings, ...(kept > 0 ? [conflict] : [])];
+  return {
+    type: 'report',
+    json: { command: 'import', file, format, dryRun, keys, written, unchanged, skipped: kept, warnings: notices },
+    lines: [`${dryRun ? 'dry run: ' : kept > 0 ? '' : 'OK '}${counts.join(', ')}`],
+    notices,
+    status: kept > 0 && !dryRun ? exitStatus.mismatch : exitStatus.done,
+  };
+}

@@ -1,0 +1,78 @@
+/**
+ * Reads the rows of a CSV or TSV file. Cells are neither trimmed nor converted.
+ *
+ * State: the text of the unfinished row, and its line.
+ */
+import Papa from 'papaparse';
+import { countLineEnds } from './decode-text.ts';
+import type { EntryReader, OnEntry } from './entry.ts';
+import { BadInput, ENTRY_TEXT_MAX, entryOf, plural, quote } from './entry.ts';
+import type { TableLayout } from './table-layout.ts';
+
+const QUOTING = 'a cell that begins with a quote must end with one, and quotes inside it are doubled';
+
+/** `head` is the start of the text in which the layout was found; it is still to be written. */
+export function tableReader(layout: TableLayout, head: string, onEntry: OnEntry): EntryReader {
+  const { delimiter, header, width, columns } = layout;
+  // With LF, rows may end in LF or CRLF.
+  const newline = /^[\r\n]*[^\r\n]*\r+(?![\r\n])/.test(head) ? '\r' : '\n';
+  const needed = 1 + Math.max(...columns.slice(0, 2).map(([, index]) => index));
+  const warnings = [...layout.warnings];
+  let toSkip = layout.skipped.length;
+  let line = layout.skipped.lines + 1;
+  let text = '';
+  let cursor = 0;
+  let hasRepeatedHeader = false;
+
+  function readRow(cells: readonly string[], source: string): void {
+    if (cells.every((cell) => cell.trim() === '') && !/"\s+"/.test(source)) return;
+    if (cells.length < needed || cells.some((cell, index) => index >= width && cell.trim() !== '')) {
+      const remedy = cells.length > width ? `; put double quotes around a value that contains ${quote(delimiter)}` : '';
+      throw new BadInput(line, `expected ${width} columns, but ${quote(source.trim())} has ${cells.length}${remedy}`);
+    }
+    if (!hasRepeatedHeader && header?.every((name, index) => name === cells[index])) {
+      hasRepeatedHeader = true;
+      warnings.push(`line ${line} repeats the header and is taken as data`);
+    }
+    const fields: Record<string, string | undefined> = {};
+    for (const [field, index] of columns) fields[field] = cells[index];
+    onEntry(entryOf(line, fields));
+  }
+
+  const parser = new Papa.Parser({
+    delimiter,
+    newline,
+    // The fast mode does not report the cursor.
+    fastMode: false,
+    step({ data, errors, meta }: Papa.ParseStepResult<string[][]>) {
+      if (errors.length > 0) throw new BadInput(line, `text follows a closing quote; ${QUOTING}`);
+      const source = text.slice(cursor, meta.cursor);
+      const cells = data[0] as string[];
+      const last = cells.at(-1) as string;
+      if (last.endsWith('\r') && source.endsWith(`${delimiter}${last}\n`))
+        cells[cells.length - 1] = last.replace(/\r+$/, '');
+      readRow(cells, source);
+      line += countLineEnds(source);
+      cursor = meta.cursor;
+    },
+  });
+
+  function write(more: string): void {
+    text += more.slice(toSkip);
+    toSkip = Math.max(0, toSkip - more.length);
+    parser.parse(text, 0, true);
+    text = text.slice(cursor);
+    cursor = 0;
+    if (text.length > ENTRY_TEXT_MAX)
+      throw new BadInput(line, `the row has more than ${plural(ENTRY_TEXT_MAX, 'character')}; ${QUOTING}`);
+  }
+
+  return {
+    write,
+    end() {
+      write(newline);
+      if (text !== '') throw new BadInput(line, `a quote is not closed; ${QUOTING}`);
+      return warnings;
+    },
+  };
+}

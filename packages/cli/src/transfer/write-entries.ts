@@ -1,0 +1,96 @@
+/**
+ * Sends the entries of an import to the cluster, many at a time.
+ *
+ * Invariant: no request starts after one has failed or the import was cancelled.
+ */
+import type { Client } from '@kvorum/client';
+import type { Entry } from './entry.ts';
+import type { ImportCommand } from './transfer-commands.ts';
+
+/** In a dry run, what would happen. */
+export class Tally {
+  written = 0;
+  /** Keys that existed with the value of the input. */
+  unchanged = 0;
+  /** Keys that existed with another value, and the first few of them. */
+  kept = 0;
+  readonly keptKeys: Uint8Array[] = [];
+  /** In a dry run with --overwrite: the written keys that exist. */
+  replaced = 0;
+
+  get done(): number {
+    return this.written + this.unchanged + this.kept;
+  }
+}
+
+const NAMED_KEYS_MAX = 5;
+const IN_FLIGHT_MAX = 4000;
+const IN_FLIGHT_BYTES_MAX = 2 * 1024 * 1024;
+
+export interface WriteContext {
+  readonly timeoutMs: number;
+  readonly signal: AbortSignal;
+  readonly tally: Tally;
+  readonly onProgress: () => void;
+}
+
+/** Rejects with the first failure once the requests in flight have ended, and with the signal's reason at once. */
+export async function writeEntries(
+  client: Client,
+  blocks: AsyncIterable<readonly Entry<Buffer>[]>,
+  command: Pick<ImportCommand, 'overwrite' | 'dryRun'>,
+  { timeoutMs, signal, tally, onProgress }: WriteContext,
+): Promise<void> {
+  const { overwrite, dryRun } = command;
+  let [inFlight, inFlightBytes] = [0, 0];
+  let failure: { readonly error: unknown } | undefined;
+  let wake = (): void => undefined;
+  const changed = (): Promise<void> => new Promise((resolve) => (wake = resolve));
+
+  function count({ key, value }: Entry<Buffer>, existing: Uint8Array | undefined): void {
+    if (existing === undefined || overwrite) {
+      tally.written += 1;
+      if (existing !== undefined) tally.replaced += 1;
+    } else if (value.equals(existing)) tally.unchanged += 1;
+    else if ((tally.kept += 1) <= NAMED_KEYS_MAX) tally.keptKeys.push(key);
+  }
+
+  // The requests get no signal, because thousands of listeners on one signal cost more than the writes.
+  async function send(entry: Entry<Buffer>): Promise<void> {
+    const { key, value, ttlMs } = entry;
+    inFlight += 1;
+    inFlightBytes += key.length + value.length;
+    try {
+      if (dryRun) count(entry, (await client.get(key, { timeoutMs }))?.value);
+      else if (overwrite) count(entry, void (await client.put(key, value, { timeoutMs, ttlMs })));
+      else {
+        const result = await client.cas(key, { expectedVersion: 0 }, value, { timeoutMs, ttlMs });
+        count(entry, result.applied ? undefined : result.value);
+      }
+    } catch (error) {
+      failure ??= { error };
+    }
+    inFlight -= 1;
+    inFlightBytes -= key.length + value.length;
+    wake();
+  }
+
+  const onAbort = (): void => wake();
+  const isStopped = (): boolean => failure !== undefined || signal.aborted;
+  signal.addEventListener('abort', onAbort);
+  try {
+    for await (const entries of blocks) {
+      for (const entry of entries) {
+        while (!isStopped() && (inFlight >= IN_FLIGHT_MAX || inFlightBytes >= IN_FLIGHT_BYTES_MAX)) await changed();
+        if (!isStopped()) void send(entry);
+      }
+      if (isStopped()) break;
+      onProgress();
+    }
+    while (inFlight > 0 && !signal.aborted) await changed();
+    signal.throwIfAborted();
+    if (failure !== undefined) throw failure.error;
+  } finally {
+    signal.removeEventListener('abort', onAbort);
+  }
+}

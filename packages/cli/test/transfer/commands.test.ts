@@ -1,0 +1,187 @@
+/** `export` and `import` against a cluster in this process. */
+import { readFileSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
+import { Readable, Writable } from 'node:stream';
+import { fileURLToPath } from 'node:url';
+import fc from 'fast-check';
+import { afterEach, expect, test, vi } from 'vitest';
+import { KvorumError } from '@kvorum/common';
+import { objectsOf, useCluster } from '../cluster-session.ts';
+import { temporaryDirectory } from '../temporary-directory.ts';
+
+const { cluster, begin, run } = useCluster();
+const fixture = (name: string): string => fileURLToPath(new URL(`../../../../fixtures/${name}`, import.meta.url));
+const pipe = (text: string | Buffer, ...flags: string[]) =>
+  run(['import', '-', ...flags], { input: Readable.from([Buffer.from(text)]) });
+const rows = (count: number): string =>
+  `key,value\n${Array.from({ length: count }, (_, at) => `k${at},${'v'.repeat(50)}\n`).join('')}`;
+const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString('hex');
+
+async function contents(prefix = '') {
+  const { client } = cluster();
+  const found: Record<string, [string, number | undefined]> = {};
+  for await (const { key, value } of client.scan({ prefix })) {
+    const leftMs = (await client.ttl(key))?.expiresInMs;
+    found[hex(key.subarray(prefix.length))] = [hex(value), leftMs && Math.round(leftMs / 3_600_000)];
+  }
+  return found;
+}
+
+afterEach(async () => {
+  vi.restoreAllMocks();
+  await cluster().client.deletePrefix('', { all: true });
+});
+
+test('any keys, values and TTLs survive the round trip', async () => {
+  const { client } = cluster();
+  const text = fc
+    .string({ unit: fc.constantFrom(...'a"\\\n\0\ufeff\u2028😀') })
+    .map((each) => new TextEncoder().encode(each));
+  const bytes = fc.oneof(fc.uint8Array(), text);
+  const entry = fc.record({ key: bytes.filter((key) => key.length > 0), value: bytes, hours: fc.nat(2) });
+  const property = fc.asyncProperty(fc.array(entry, { minLength: 1 }), async (entries) => {
+    await Promise.all(
+      entries.map(({ key, value, hours }) => client.put(key, value, { ttlMs: hours * 3_600_000 || undefined })),
+    );
+    const before = await contents();
+    const { out } = await run(['export']);
+    await client.deletePrefix('', { all: true });
+    expect((await pipe(out)).status).toBe(0);
+    expect(await contents()).toEqual(before);
+    await client.deletePrefix('', { all: true });
+  });
+  await fc.assert(property, { seed: 1, numRuns: 25 });
+});
+
+test('the largest key and value survive the round trip', async () => {
+  const [key, value] = [Buffer.alloc(1024, 1), Buffer.alloc(1 << 20, 1)];
+  await cluster().client.put(key, value);
+  const { out } = await run(['export']);
+  expect((await pipe(out)).out).toContain('1 unchanged');
+});
+
+test('the released format is read, and still written', async () => {
+  expect((await run(['import', fixture('export-1.jsonl')])).out).toBe('OK 5 keys imported from jsonl\n');
+  expect(await contents()).toEqual({
+    '61': ['47c3b67465626f7267', undefined],
+    '62': ['00ff', undefined],
+    '63': ['', undefined],
+    '64': ['310a32', 8760],
+    ff00: ['78', undefined],
+  });
+  const withoutTimes = (text: string): string => text.replace(/"ttlMs":\d+/, '"ttlMs":');
+  expect(withoutTimes((await run(['export'])).out)).toBe(withoutTimes(readFileSync(fixture('export-1.jsonl'), 'utf8')));
+});
+
+test('export takes a prefix, leaves out leased keys, and prints only keys with --json', async () => {
+  const { client } = cluster();
+  const lease = await client.lease({ ttlMs: 60_000 });
+  await Promise.all([client.put('p/a', '1'), client.put('p/b', '2', { lease }), client.put('q', '3')]);
+  expect(await run(['export', 'p/', '--json'])).toEqual({
+    status: 0,
+    out: '{"key":"p/a","value":"1"}\n',
+    err: 'left out 1 key with a lease\n',
+  });
+  await lease.revoke();
+});
+
+test('export pairs a TTL with the value that it belongs to', async () => {
+  const { client } = cluster();
+  await client.put('a', 'old', { ttlMs: 60_000 });
+  vi.spyOn(client, 'ttl').mockImplementationOnce((key) => client.put(key, 'new').then(() => client.ttl(key)));
+  expect((await run(['export'])).out).toBe('{"key":"a","value":"new"}\n');
+});
+
+test('the output of a failed export is refused', async () => {
+  await pipe(rows(600));
+  const { client } = cluster();
+  const ttl = client.ttl.bind(client);
+  let calls = 0;
+  vi.spyOn(client, 'ttl').mockImplementation((key) =>
+    ++calls > 550 ? Promise.reject(new KvorumError('unavailable', 'down')) : ttl(key),
+  );
+  const { status, out } = await run(['export']);
+  expect(status).toBe(2);
+  expect((await pipe(out)).err).toContain('line 501: the command that wrote this file failed');
+});
+
+test('export ends quietly when its pipe is closed', async () => {
+  await pipe(rows(10));
+  const output = new Writable({
+    write: (_chunk, _encoding, done) => done(Object.assign(new Error(), { code: 'EPIPE' })),
+  });
+  expect(await run(['export'], { output })).toMatchObject({ status: 141, err: '' });
+});
+
+test('import reads scan --json, under a prefix', async () => {
+  await run(String.raw`put a 1; put \xff \xfe`);
+  const before = await contents();
+  await pipe((await run(['scan', '--json'])).out, '--prefix', 'copy/');
+  expect(await contents('copy/')).toEqual(before);
+});
+
+test('existing keys are replaced only with --overwrite, and a dry run writes nothing', async () => {
+  await run('put a 1; put b 2');
+  const input = '{"a": 1, "b": 20, "c": 30}';
+  const before = await contents();
+  const dry = await pipe(input, '--dry-run', '--json');
+  expect(objectsOf(dry.out)).toMatchObject([{ format: 'json', keys: 3, written: 1, unchanged: 1, skipped: 1 }]);
+  expect((await pipe(input, '--dry-run', '--overwrite')).out).toContain('2 of them overwritten');
+  expect(await contents()).toEqual(before);
+  expect(await pipe(input)).toEqual({
+    status: 3,
+    out: '1 key imported from json, 1 unchanged, 1 skipped\n',
+    err: '1 key exists with another value: "b"; --overwrite replaces existing keys\n',
+  });
+  expect((await run(['scan'])).out).toBe('a\t1\nb\t2\nc\t30\n');
+  expect((await pipe(input, '--overwrite')).status).toBe(0);
+  expect((await run(['scan'])).out).toBe('a\t1\nb\t20\nc\t30\n');
+});
+
+test.each([
+  ['k7,again\nk8,again\n', 'duplicate keys "k7" (lines 9 and 10002), "k8" (lines 10 and 10003)'],
+  [',x\n', 'the key is empty'],
+  [`${'k'.repeat(1025)},x\n`, 'has 1025 bytes; the limit is 1024'],
+  [`big,${'x'.repeat(2 ** 20 + 1)}\n`, 'the value of "big" has 1048577 bytes'],
+])('a fault at the end of a pipe writes nothing: %#', async (last, message) => {
+  const { status, err } = await pipe(rows(10_000) + last);
+  expect({ status, keys: await cluster().client.count() }).toEqual({ status: 1, keys: 0 });
+  expect(err).toContain('standard input: line 10002: ');
+  expect(err).toContain(message);
+});
+
+test.each([
+  ['fails', 4],
+  ['is cancelled', 4],
+])('an import that %s says how far it came, and a rerun completes it', async (how, status) => {
+  const { client } = cluster();
+  const cas = client.cas.bind(client);
+  let calls = 0;
+  const spy = vi.spyOn(client, 'cas').mockImplementation((...args) => {
+    if (++calls !== 5000) return cas(...args);
+    if (how !== 'fails') void running.stop();
+    return Promise.reject(new KvorumError('unavailable', 'down'));
+  });
+  const running = begin(['import', '-'], { input: Readable.from([Buffer.from(rows(10_000))]) });
+  const ran = await running.done;
+  expect(ran.status).toBe(status);
+  expect(ran.err).toMatch(/\d+ of 10000 keys were processed: run the import again/);
+  spy.mockRestore();
+  expect((await pipe(rows(10_000))).status).toBe(0);
+  expect(await client.count()).toBe(10_000);
+});
+
+test('Ctrl-C ends the wait for a pipe', async () => {
+  const running = begin(['import', '-']);
+  running.streams.input.write('key,value\na,1\n');
+  expect(await running.stop()).toMatchObject({ status: 130 });
+});
+
+test('restore and import point to each other', async () => {
+  const file = path.join(temporaryDirectory(), 'data');
+  for (const text of ['{}', rows(100), Buffer.from(`\ufeff${rows(1)}`, 'utf16le')]) {
+    writeFileSync(file, text);
+    expect((await run(['restore', file])).err).toContain(`kvorum client import ${file}`);
+  }
+  expect((await run(['import', fixture('backup-3.kvorum')])).err).toContain('is a backup; use "restore"');
+});
