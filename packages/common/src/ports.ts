@@ -134,4 +134,6 @@ export interface Dialer {
   dialVia?(relay: Address, target: NodeIdentity, handlers: ConnectionHandlers): Connection;
   /** How long connecting should take, if the dialer knows the distance of the servers before it has dialled one. @internal */
   expectedConnectMs?(): number;
+  /** True if all connections use one local port, so that a server accepts only one of them at a time. @internal */
+  readonly hasFixedPort?: boolean;
 }

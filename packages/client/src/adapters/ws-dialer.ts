@@ -77,6 +77,11 @@ export class WsDialer implements Dialer {
     this.#options = { ...defaultClientTimings, ...options };
   }
 
+  /** @internal */
+  get hasFixedPort(): boolean {
+    return this.#options.localPort !== undefined;
+  }
+
   /**
    * Returns why the last direct connection attempt to `address` failed; `undefined` if it succeeded or none was made.
    */

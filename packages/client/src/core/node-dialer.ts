@@ -59,6 +59,12 @@ export class NodeDialer implements Dialer {
     return mismatchOf(this.#identities.get(formatAddress(address)), this.#expectedAt(address)) !== undefined;
   }
 
+  /** Whether the last connection to `alias` ended at the node that the layout names at `address`. */
+  isAliasOf(alias: Address, address: Address): boolean {
+    const [found, expected] = [this.#identities.get(formatAddress(alias)), this.#expectedAt(address)];
+    return found !== undefined && expected !== undefined && mismatchOf(found, expected) === undefined;
+  }
+
   dial(address: Address, handlers: ConnectionHandlers): Connection {
     const { clock, timings } = this.#ports;
     const [relay] = this.#relays;

@@ -129,7 +129,7 @@ export class Routes {
       return;
     }
     const deadlineMs = this.#ports.clock.monotonicMs() + timeoutMs;
-    const link = this.#link(address);
+    const link = this.#linkTo(address);
     this.#askOver(link, body, timeoutMs, (reply) => {
       // These two questions change nothing, and their answers name the node and cluster that gave them.
       const isHarmless = body.type === 'layout' || body.type === 'status';
@@ -145,7 +145,7 @@ export class Routes {
 
   /** How long a reply from the address may take, given its distance. */
   patienceMs(address: Address): number {
-    return this.#link(address).patienceMs;
+    return this.#linkTo(address).patienceMs;
   }
 
   /** When any connection last made progress on a slow link. */
@@ -296,12 +296,24 @@ export class Routes {
 
   #nodeLink(node: NodeId): NodeLink {
     let link = this.#nodeLinks.get(node);
-    if (link === undefined) {
+    if (link === undefined || this.#ports.dialer.hasFixedPort === true) {
       const address = this.#layout?.nodes.find((entry) => entry.id === node)?.address;
-      link = this.#link(address ?? (this.#seeds[0] as Address));
+      link = this.#linkTo(address ?? (this.#seeds[0] as Address));
       if (address !== undefined) this.#nodeLinks.set(node, link);
     }
     return link;
+  }
+
+  /**
+   * From a fixed local port, a node cannot be dialled while it is connected under another name, such as that of a seed. That
+   * connection is shared instead, but only while it is open: the next one to the seed may reach another node.
+   */
+  #linkTo(address: Address): NodeLink {
+    const own = this.#link(address);
+    if (own.connected || this.#ports.dialer.hasFixedPort !== true) return own;
+    return (
+      [...this.#links.values()].find((link) => link.connected && this.#dialer.isAliasOf(link.address, address)) ?? own
+    );
   }
 
   #link(address: Address): NodeLink {
