@@ -158,6 +158,7 @@ export const commandTable: readonly CommandSpec[] = [
       'A counter is a signed 64-bit integer stored as decimal text. An absent key counts as 0, and DELTA defaults to 1.',
       'If the value is not a number or the sum overflows, nothing changes and the exit status is 3.',
       'The counter keeps its TTL or lease, unless --ttl or --lease replaces it.',
+      'With both --ttl and --keep-ttl, only a new counter gets the TTL, as a rate limiter needs.',
     ],
   },
   ...transferSpecs,

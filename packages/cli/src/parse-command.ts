@@ -172,8 +172,8 @@ function parseCas(given: Given): CommandPart {
   return { name: 'cas', ...writeOf(key, flags), expected, next: second };
 }
 
-function writeOf(key: Word, flags: Flags): Write {
-  return { key, expiry: parseExpiryFlags(flags), ...parseGuardFlags(flags) };
+function writeOf(key: Word, flags: Flags, isAdd = false): Write {
+  return { key, expiry: parseExpiryFlags(flags, isAdd), ...parseGuardFlags(flags) };
 }
 
 /** The command's own part, once the number of its operands is right. */
@@ -217,7 +217,11 @@ function build(name: WithOneForm, operands: readonly Word[], flags: Flags): Comm
     case 'touch':
       return { name, key: first, ttlMs: parseDuration('the TTL', second, keyTtlRange), ...parseGuardFlags(flags) };
     case 'add':
-      return { name, ...writeOf(first, flags), delta: operands[1] === undefined ? 1n : counterDelta(operands[1].text) };
+      return {
+        name,
+        ...writeOf(first, flags, true),
+        delta: operands[1] === undefined ? 1n : counterDelta(operands[1].text),
+      };
     case 'backup':
     case 'restore':
       return { name, file: fileNameOf(first), ...(flags.has('--no-tokens') && { tokens: false }) };

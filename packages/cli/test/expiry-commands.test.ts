@@ -13,6 +13,12 @@ test('put, cas and add take a TTL, which ttl, touch and persist read and change'
   expect((await run(['ttl', 'a'])).out).toBe('none\n');
 });
 
+test('add with --ttl and --keep-ttl sets the TTL only on a new key', async () => {
+  const ran = await run('add hits --ttl 1h --keep-ttl; add hits --ttl 9h --keep-ttl; ttl hits', { json: true });
+  expect(Math.round((objectsOf(ran.out).at(-1)?.['expiresInMs'] as number) / 3_600_000)).toBe(1);
+  expect((await run('put hits 1 --ttl 1h --keep-ttl')).err).toContain('--keep-ttl');
+});
+
 test.each([['ttl'], ['persist'], ['touch', '1s']])('%s of an absent key', async (name, ...rest) => {
   expect(await run([name, 'absent', ...rest])).toEqual({ status: 3, out: '', err: 'not found\n' });
 });

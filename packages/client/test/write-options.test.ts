@@ -108,6 +108,36 @@ it('refuses new operations for an old server, and still sends the puts of their 
   expect(outcomes).toMatchObject([{ status: 'fulfilled' }, refused, refused]);
 });
 
+describe('add with ttlMs and keepTtl', () => {
+  const window = (hours: number) => ({ ttlMs: hours * HOUR_MS, keepTtl: true });
+  const hoursOf = async (key: string) => Math.round(((await client.ttl(key))?.expiresInMs ?? Infinity) / HOUR_MS);
+
+  it.each<[string, (key: string, options: ReturnType<typeof window>) => Promise<unknown>]>([
+    ['add', (key, options) => client.add(key, 1, options)],
+    ['atomic', (key, options) => client.atomic().add(key, 1, options).commit()],
+    ['transaction', (key, options) => client.transaction((tx) => tx.add(key, 1, options))],
+  ])('sets the TTL only on a new key: %s', async (key, add) => {
+    await add(key, window(1));
+    await add(key, window(9));
+    expect([(await client.get(key))?.text, await hoursOf(key)]).toEqual(['2', 1]);
+    await client.persist(key);
+    await add(key, window(9));
+    expect(await hoursOf(key)).toBe(Infinity);
+  });
+
+  it.each([{ ttlMs: 5 }, { lease: '00000000000400' }])('refuses %o', async (bad) => {
+    await expect(client.add('bad', 1, { ...window(1), ...bad })).rejects.toMatchObject(refusal('bad-request'));
+  });
+
+  it('is not sent to a server of release 0.2', async () => {
+    const server = await FakeServer.start({ subprotocol: 'kvorum.client.11' });
+    onTestFinished(() => server.stop());
+    await using old = await connect({ servers: server.name });
+    const outcomes = await Promise.allSettled([old.put('a', ''), old.add('b', 1, window(1))]);
+    expect(outcomes).toMatchObject([{ status: 'fulfilled' }, { reason: refusal('unsupported-version', /upgrade/) }]);
+  });
+});
+
 describe('deletePrefix', () => {
   const fill = (prefix: string, count: number): Promise<unknown> =>
     Promise.all(Array.from({ length: count }, (_, index) => client.put(`${prefix}${index}`, '')));

@@ -68,6 +68,7 @@ const expiry = fc.oneof(
   tagged('none', {}),
   tagged('keep', {}),
   tagged('ttl', { ttlMs: uint }),
+  tagged('initial-ttl', { ttlMs: uint }),
   tagged('lease', { lease: uint }),
 );
 const check = fc.oneof(

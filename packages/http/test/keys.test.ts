@@ -67,6 +67,12 @@ describe('a key', () => {
     await fc.assert(property, { seed: 1, numRuns: 30 });
   });
 
+  it('gives only a new counter the TTL of an addition with keepTtl', async () => {
+    for (const ttl of ['1h', '9h']) await api.send('POST', `/v1/add/hits?ttl=${ttl}&keepTtl=true`);
+    expect((await get('hits')).bytes).toEqual(Buffer.from('2'));
+    expect(Math.round(((await cluster.client.ttl('hits'))?.expiresInMs ?? 0) / 3_600_000)).toBe(1);
+  });
+
   it('expires by a TTL or with a lease', async () => {
     const ttl = async () => (await api.send('GET', '/v1/ttl/t')).json as { expiresInMs?: number };
     await put('t?ttl=1h');

@@ -86,9 +86,13 @@ function operate(model: GroupModel, operation: TransactionOperation): void {
   const key = decodeUtf8(operation.key);
   if (operation.type === 'get') return;
   if (operation.type === 'delete') return model.remove(key, 'delete');
+  const isNew = !model.values.has(key);
   if (operation.type === 'put') model.put(key, decodeUtf8(operation.value));
   if (operation.type === 'add') model.put(key, `${BigInt(model.values.get(key)?.value ?? 0) + operation.delta}`);
-  if (operation.expiry.type !== 'keep' && model.values.has(key)) model.setLifetime(key, operation.expiry);
+  const { expiry } = operation;
+  if (expiry.type === 'keep' || !model.values.has(key)) return;
+  if (expiry.type !== 'initial-ttl') model.setLifetime(key, expiry);
+  else if (isNew) model.setLifetime(key, { ...expiry, type: 'ttl' });
 }
 
 function deleteRange(model: GroupModel, start: string, end: string | undefined): void {

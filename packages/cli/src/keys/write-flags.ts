@@ -38,10 +38,13 @@ export function guardOption({ guard }: Guarded): Guarded {
   return guard === undefined ? {} : { guard };
 }
 
-export function parseExpiryFlags(flags: Flags): Expiry {
-  atMostOne(flags, ['--ttl', '--lease', '--keep-ttl']);
+/** Only `add` takes --ttl together with --keep-ttl. */
+export function parseExpiryFlags(flags: Flags, isAdd = false): Expiry {
+  const isInitialTtl = isAdd && flags.has('--ttl') && flags.has('--keep-ttl');
+  atMostOne(flags, isInitialTtl ? ['--ttl', '--lease'] : ['--ttl', '--lease', '--keep-ttl']);
   const ttl = flags.get('--ttl');
-  if (ttl !== undefined) return { ttlMs: parseDuration('--ttl', ttl, keyTtlRange) };
+  if (ttl !== undefined)
+    return { ttlMs: parseDuration('--ttl', ttl, keyTtlRange), ...(isInitialTtl && { keepTtl: true }) };
   const lease = flags.get('--lease');
   if (lease !== undefined) return { lease: lease.text };
   return flags.has('--keep-ttl') ? { keepTtl: true } : {};

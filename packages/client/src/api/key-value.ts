@@ -26,7 +26,10 @@ export interface Guard {
   readonly token: number;
 }
 
-/** The lifetime of a written key. Give at most one of these options. */
+/**
+ * The lifetime of a written key. Give at most one of these options. Only `add` and `update` take `ttlMs` together with
+ * `keepTtl`: a new key then gets the TTL, and an existing key keeps its expiry.
+ */
 export interface ExpiryOptions {
   /** Deletes the key this many milliseconds after the write, from 100 ms to one year. */
   readonly ttlMs?: number | undefined;

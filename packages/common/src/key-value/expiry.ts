@@ -15,6 +15,8 @@ export type Expiry =
   /** The key keeps the TTL or lease that it has. */
   | { readonly type: 'keep' }
   | { readonly type: 'ttl'; readonly ttlMs: number }
+  /** A new key gets this TTL, and an existing one keeps its expiry. Needs cluster version 3. */
+  | { readonly type: 'initial-ttl'; readonly ttlMs: number }
   /** The key is deleted when the lease ends. The lease must have a part in the key's group. */
   | { readonly type: 'lease'; readonly lease: LeaseId };
 
@@ -23,24 +25,23 @@ export const NO_EXPIRY: Expiry = { type: 'none' };
 /** @internal */
 export const KEEP_EXPIRY: Expiry = { type: 'keep' };
 
-const expiryTypes = ['none', 'keep', 'ttl', 'lease'] as const;
+const expiryTypes = ['none', 'keep', 'ttl', 'lease', 'initial-ttl'] as const;
 
 export function writeExpiry(writer: Writer, expiry: Expiry): void {
   writer.u8(expiryTypes.indexOf(expiry.type));
-  if (expiry.type === 'ttl') writer.uint(expiry.ttlMs);
+  if ('ttlMs' in expiry) writer.uint(expiry.ttlMs);
   if (expiry.type === 'lease') writer.uint(expiry.lease);
 }
 
 export function readExpiry(reader: Reader): Expiry {
   const type = readKind(reader, expiryTypes);
-  if (type === 'ttl') return { type, ttlMs: reader.uint() };
+  if (type === 'ttl' || type === 'initial-ttl') return { type, ttlMs: reader.uint() };
   if (type === 'lease') return { type, lease: reader.uint() };
   return type === 'none' ? NO_EXPIRY : KEEP_EXPIRY;
 }
 
 export function expiryProblem(expiry: Expiry): Problem | undefined {
-  if (expiry.type === 'ttl')
-    return integerProblem('a TTL in milliseconds', expiry.ttlMs, KEY_TTL_MS_MIN, KEY_TTL_MS_MAX);
+  if ('ttlMs' in expiry) return integerProblem('a TTL in milliseconds', expiry.ttlMs, KEY_TTL_MS_MIN, KEY_TTL_MS_MAX);
   return expiry.type === 'lease' ? leaseIdProblem(expiry.lease) : undefined;
 }
 

@@ -42,3 +42,11 @@ function definitionOfOperation(operation: Command | Query): Definition<Command |
 function typesIn<Type extends string>(table: Readonly<Record<Type, unknown>>): Type[] {
   return Object.keys(table) as Type[];
 }
+
+/** Whether a write sets a TTL only if it creates the key. Releases before 0.3 cannot decode that. @internal */
+export function hasInitialTtl(operation: Command | Query): boolean {
+  const inner = unwrapped(operation);
+  return (
+    inner.type === 'atomic' && inner.operations.some((step) => 'expiry' in step && step.expiry.type === 'initial-ttl')
+  );
+}

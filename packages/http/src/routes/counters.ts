@@ -20,14 +20,15 @@ const add = route({
   id: 'add',
   summary: 'Add to a counter',
   takesIdempotencyKey: true,
-  description: 'A counter is a value in decimal. An absent key counts as 0.',
+  description:
+    'A counter is a value in decimal. An absent key counts as 0. With both `ttl` and `keepTtl`, only a new counter gets the TTL.',
   query: { delta, ...expiryQuery, ...writeQuery },
   responses: {
     200: { description: 'The addition was applied.', schema: sum.json, headers: versionHeaders },
     409: { description: 'The value is not a number, or the sum would not fit into 64 bits.' },
   },
   async handle(call) {
-    const options = { ...guardOptions(call), ...expiryOptions(call.query) };
+    const options = { ...guardOptions(call), ...expiryOptions(call.query, true) };
     await beforeWrite(call);
     const { value, version, served } = await call.client.add(call.name, call.query.delta ?? 1, options);
     return json({ value: String(value), version }, 200, keyHeaders(call, served, version));

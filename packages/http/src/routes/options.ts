@@ -45,8 +45,13 @@ export function guardOptions({ query: { lock, token }, options }: Call<QueryOf<t
   return { ...options, guard: { name: lock, token } };
 }
 
-export function expiryOptions({ ttl, lease, keepTtl }: QueryOf<typeof expiryQuery>): ExpiryOptions | undefined {
+export function expiryOptions(
+  { ttl, lease, keepTtl }: QueryOf<typeof expiryQuery>,
+  isAddition = false,
+): ExpiryOptions | undefined {
   if (ttl === undefined && lease === undefined && keepTtl === undefined) return undefined;
-  if ([ttl, lease, keepTtl].filter(Boolean).length > 1) throw badRequest('give only one of ttl, lease and keepTtl');
+  const given = isAddition ? [ttl ?? keepTtl, lease] : [ttl, lease, keepTtl];
+  if (given.filter(Boolean).length > 1)
+    throw badRequest('give only one of ttl, lease and keepTtl; only an addition takes ttl with keepTtl');
   return { ttlMs: ttl, lease, keepTtl };
 }

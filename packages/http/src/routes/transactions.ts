@@ -32,7 +32,7 @@ const operation = described(
       keepTtl: boolean,
     },
   ),
-  '`put` needs a value. `add` takes `delta` (default 1), `min` and `max`, each also as a string of digits. Both take one of `ttlMs`, `lease` and `keepTtl`.',
+  '`put` needs a value. `add` takes `delta` (default 1), `min` and `max`, each also as a string of digits. Both take one of `ttlMs`, `lease` and `keepTtl`. With both `ttlMs` and `keepTtl`, `add` sets the TTL only on a new key.',
 );
 
 const expiryFields = ['ttlMs', 'lease', 'keepTtl'];

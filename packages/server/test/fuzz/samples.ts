@@ -85,6 +85,7 @@ function transaction(target: Target, key: Uint8Array, lease: LeaseId): Omit<Atom
     none: () => ({}),
     keep: () => ({}),
     ttl: () => ({ ttlMs: 100 }),
+    'initial-ttl': () => ({ ttlMs: 100 }),
     lease: () => ({ lease }),
   });
   const check = oneOf<TransactionCheck>(target, {

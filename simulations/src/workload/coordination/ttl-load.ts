@@ -57,8 +57,9 @@ function randomOperation({ host }: Application, name: string): TransactionOperat
   const { random } = host;
   const key = encodeUtf8(name);
   // Equal TTLs in one transaction give equal deadlines.
-  const ttl: Expiry = { type: 'ttl', ttlMs: random.pick([100, 500, 1000, random.int(100, TTL_MS_MAX)]) };
-  const expiry = random.pick([ttl, ttl, ttl, ttl, KEEP_EXPIRY, NO_EXPIRY]);
+  const ttl = { type: 'ttl', ttlMs: random.pick([100, 500, 1000, random.int(100, TTL_MS_MAX)]) } as const;
+  const initial: Expiry = name.endsWith('count') ? { ...ttl, type: 'initial-ttl' } : ttl;
+  const expiry = random.pick([ttl, ttl, initial, initial, KEEP_EXPIRY, NO_EXPIRY]);
   const dice = random.int(0, 9);
   if (dice === 0) return { type: 'delete', key };
   if (dice <= 2) return { type: 'touch', key, expiry };

@@ -2,11 +2,11 @@
  * Builds the checks and operations of a transaction from a caller's arguments. Every function validates them and copies their bytes.
  */
 import type { Expiry, TransactionCheck, TransactionOperation } from '@kvorum/common';
-import { KEEP_EXPIRY, KvorumError, NO_EXPIRY } from '@kvorum/common';
+import { KvorumError, NO_EXPIRY } from '@kvorum/common';
 import { checkVersion, counterDelta, keyBytes, valueBytes } from '../arguments.ts';
 import type { Bytes, ExpiryOptions } from '../key-value.ts';
 import { refuseUnknownOptions } from '../unknown-options.ts';
-import { checkExpiry } from '../writes/write-options.ts';
+import { checkCounterExpiry, checkExpiry } from '../writes/write-options.ts';
 import type { Check, CounterOptions } from './transactions.ts';
 
 const conditions = ['version', 'exists', 'absent', 'value'] as const;
@@ -40,7 +40,7 @@ export function putStep(
 }
 
 export function addStep(key: Bytes, delta: number | bigint, options: CounterOptions = {}): TransactionOperation {
-  const expiry = checkExpiry(options, KEEP_EXPIRY);
+  const expiry = checkCounterExpiry(options);
   const min = options.min === undefined ? undefined : counterDelta(options.min, 'min');
   const max = options.max === undefined ? undefined : counterDelta(options.max, 'max');
   if (min !== undefined && max !== undefined && min > max)

@@ -13,7 +13,7 @@ import { unexpected } from '../results.ts';
 import type { Verdict } from '../transactions/commit.ts';
 import { atomicCommand, commit } from '../transactions/commit.ts';
 import type { TouchResult, TtlResult } from './key-expiry.ts';
-import { checkExpiry, guardOf, hasExpiryOrGuard, ttlExpiry } from './write-options.ts';
+import { checkCounterExpiry, checkExpiry, guardOf, hasExpiryOrGuard, ttlExpiry } from './write-options.ts';
 
 export function putCommand(key: Bytes, value: Bytes): BasicCommand {
   return { type: 'put', key: keyBytes(key), value: valueBytes(value) };
@@ -51,7 +51,8 @@ export async function writeWithOptions<Result>(
 ): Promise<Result> {
   const basic = create();
   const usual = basic.type === 'add' ? KEEP_EXPIRY : NO_EXPIRY;
-  const expiry = basic.type === 'delete' ? usual : checkExpiry(options, usual);
+  const expiry =
+    basic.type === 'delete' ? usual : basic.type === 'add' ? checkCounterExpiry(options) : checkExpiry(options, usual);
   if (expiry === usual && guardOf(options) === undefined)
     return context.call(() => withIdempotency(basic, options.idempotency), options, convert);
   const operation: TransactionOperation =

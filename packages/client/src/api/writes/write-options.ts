@@ -32,11 +32,22 @@ export function checkExpiry(options: WithTtl<ExpiryOptions>, usual: Expiry): Exp
   if (keepTtl !== undefined && typeof keepTtl !== 'boolean')
     throw new KvorumError('bad-request', `keepTtl must be true or false; got ${describe(keepTtl)}`);
   if (Number(ttlMs !== undefined) + Number(lease !== undefined) + Number(keepTtl === true) > 1)
-    throw new KvorumError('bad-request', 'give only one of ttlMs, keepTtl and lease');
+    throw new KvorumError(
+      'bad-request',
+      'give only one of ttlMs, keepTtl and lease; only add and update take ttlMs with keepTtl',
+    );
   if (ttlMs !== undefined) return ttlExpiry(ttlMs);
   if (lease !== undefined) return leaseExpiry(lease);
   if (keepTtl === true) return KEEP_EXPIRY;
   return keepTtl === false && usual.type === 'keep' ? NO_EXPIRY : usual;
+}
+
+/** Like `checkExpiry`, but accepts `ttlMs` together with `keepTtl`: the TTL then applies only to a new key. */
+export function checkCounterExpiry(options: ExpiryOptions): Expiry {
+  const { ttlMs, keepTtl, lease } = checkOptions(options);
+  if (ttlMs === undefined || keepTtl !== true || lease !== undefined) return checkExpiry(options, KEEP_EXPIRY);
+  checkExpiry({ ...options, keepTtl: undefined }, KEEP_EXPIRY);
+  return { type: 'initial-ttl', ttlMs };
 }
 
 export function ttlExpiry(ttlMs: unknown): Expiry {

@@ -24,6 +24,7 @@ import {
   CommandCursor,
   GetCursor,
   groupOfKey,
+  hasInitialTtl,
   METADATA_GROUP,
   METADATA_PROTOCOL,
   operationProblem,
@@ -34,7 +35,7 @@ import {
   unwrapped,
 } from '@kvorum/common';
 import { refusal, wrongGroup } from '../replies.ts';
-import { featureOf, gate, gateLockLabel, gateRestoreMarker } from '../versions/feature-gate.ts';
+import { featureOf, gate, gateInitialTtl, gateLockLabel, gateRestoreMarker } from '../versions/feature-gate.ts';
 import { leaseHomeProblem } from './lease-homes.ts';
 import type { RouterHost } from './router-host.ts';
 
@@ -107,6 +108,7 @@ export class RequestValidator {
     const inner = unwrapped(operation);
     const unavailable =
       this.#checkSupported(group, layout, operation.type) ??
+      (hasInitialTtl(inner) ? gateInitialTtl(clusterVersionOf(layout)) : undefined) ??
       gate(operation.type, clusterVersionOf(layout)) ??
       (inner.type === 'lock' && inner.label !== undefined ? gateLockLabel(clusterVersionOf(layout)) : undefined);
     if (unavailable !== undefined) return unavailable;

@@ -76,6 +76,10 @@ export function gateLockLabel(clusterVersion: number): GroupReply | undefined {
   return refusal('unavailable', "a lock's label needs cluster version 3, which this node has not seen yet");
 }
 
+export function gateInitialTtl(clusterVersion: number): GroupReply | undefined {
+  return gateFeature('an add that both sets and keeps a TTL', 3, clusterVersion);
+}
+
 export function gateWatch(clusterVersion: number): GroupReply | undefined {
   return gateFeature('watch', 2, clusterVersion);
 }

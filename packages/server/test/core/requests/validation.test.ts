@@ -68,6 +68,15 @@ const queries: Query[] = [
   { type: 'lock-state', key, token: 0 },
 ];
 
+it('an initial TTL needs cluster version 3', () => {
+  const operations = [{ type: 'add', key, delta: 1n, expiry: { type: 'initial-ttl', ttlMs: 1000 } }] as const;
+  const add = { type: 'atomic', key, checks: [], operations } as const;
+  for (const request of [execute(add), execute(once(add))]) {
+    expect(check(request, { ...released, clusterVersion: 3 })).toBeUndefined();
+    expect(check(request, { ...released, clusterVersion: 2 })).toMatchObject({ code: 'unsupported-version' });
+  }
+});
+
 it.each([
   ...commands.map((command) => [command.type, execute(command)] as const),
   ...queries.map((query) => [query.type, read(query)] as const),

@@ -19,7 +19,7 @@ import type {
   TransactionOperation,
   Version,
 } from '@kvorum/common';
-import { encodeUtf8, equalBytes, TRANSACTION_BYTES_MAX, TRANSACTION_READ_BYTES_MAX } from '@kvorum/common';
+import { encodeUtf8, equalBytes, KEEP_EXPIRY, TRANSACTION_BYTES_MAX, TRANSACTION_READ_BYTES_MAX } from '@kvorum/common';
 import type { Leases } from '../leases/leases.ts';
 import type { ApplyContext } from '../state-machine.ts';
 import { Draft } from './draft.ts';
@@ -109,7 +109,8 @@ export class Transaction {
   #step(operation: TransactionOperation): StepResult | FailureCode {
     const { key } = operation;
     const version = this.#version;
-    const isBlind = operation.type === 'put' && operation.expiry.type !== 'keep';
+    const isBlind =
+      operation.type === 'put' && operation.expiry.type !== 'keep' && operation.expiry.type !== 'initial-ttl';
     const found = isBlind ? undefined : this.#draft.get(key);
     switch (operation.type) {
       case 'put':
@@ -145,6 +146,8 @@ export class Transaction {
         return found?.lease === undefined ? undefined : { lease: found.lease };
       case 'ttl':
         return { deadlineMs: this.#context.logMs + expiry.ttlMs };
+      case 'initial-ttl':
+        return this.#lifetime(found === undefined ? { ...expiry, type: 'ttl' } : KEEP_EXPIRY, found);
       case 'lease':
         return { lease: expiry.lease };
     }

@@ -95,13 +95,14 @@ class Model {
       if (expiry.type === 'lease' && !this.leases.has(expiry.lease)) return;
       let value = operation.type === 'put' ? text(operation.value) : old?.value;
       if (operation.type === 'add') value = String(BigInt(value ?? 0) + operation.delta);
-      if (value !== undefined) keys.set(name, { ...(expiry.type === 'keep' ? old : this.#lifetime(expiry)), value });
+      const keeps = expiry.type === 'keep' || (expiry.type === 'initial-ttl' && old !== undefined);
+      if (value !== undefined) keys.set(name, { ...(keeps ? old : this.#lifetime(expiry)), value });
     }
     this.keys = keys;
   }
 
   #lifetime(expiry: Expiry): Omit<Key, 'value'> {
-    if (expiry.type === 'ttl') return { deadlineMs: this.logMs + expiry.ttlMs };
+    if ('ttlMs' in expiry) return { deadlineMs: this.logMs + expiry.ttlMs };
     return expiry.type === 'lease' ? { lease: expiry.lease } : {};
   }
 
@@ -124,7 +125,8 @@ function drawCommand(noise: Noise, model: Model): Command {
   const pick = <T>(items: readonly T[]): T => items[noise.below(items.length)] as T;
   const lease = 1 + noise.below(4);
   const drawStep = (): TransactionOperation => {
-    const [key, expiry] = [pick(KEYS), pick([NO_EXPIRY, KEEP_EXPIRY, ttl(100 * (1 + noise.below(9))), leased(lease)])];
+    const [key, ttlMs] = [pick(KEYS), 100 * (1 + noise.below(9))];
+    const expiry = pick<Expiry>([NO_EXPIRY, KEEP_EXPIRY, ttl(ttlMs), { type: 'initial-ttl', ttlMs }, leased(lease)]);
     return pick([
       step.put(key, String(noise.below(9)), expiry),
       step.add(key, 1n, { expiry }),

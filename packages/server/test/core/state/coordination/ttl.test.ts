@@ -33,6 +33,11 @@ describe('a key with a TTL', () => {
     ['persist', atomic([step.touch('a', NO_EXPIRY)]), undefined],
     ['add', add('a', 1n), 1000],
     ['put that keeps it', putWith('a', KEEP_EXPIRY), 1000],
+    [
+      'counter with an initial TTL',
+      atomic([step.add('a', 1n, { expiry: { type: 'initial-ttl', ttlMs: 3000 } })]),
+      1000,
+    ],
     ['longer TTL', putWith('a', ttl(3000)), 3000],
     ['shorter touch', atomic([step.touch('a', ttl(200))]), 200],
   ])('after a %s has the right deadline', (_, command, expiresInMs) => {
