@@ -54,6 +54,7 @@ import { statusEvents } from './status-events.ts';
 import { AtomicBuilder } from './transactions/atomic-builder.ts';
 import { runTransaction } from './transactions/run-transaction.ts';
 import type { Atomic, Transaction, TransactionOptions } from './transactions/transactions.ts';
+import { UpdateQueue } from './transactions/update-queue.ts';
 import { refuseUnknownOptions, warnOfUnknownOptions } from './unknown-options.ts';
 import type { Verification } from './verify.ts';
 import { openMirror } from './watch/open-mirror.ts';
@@ -84,6 +85,7 @@ export class NetworkClient implements Client {
   readonly #context: ClientContext;
   readonly #boundary: Boundary;
   readonly #leaseContext: LeaseContext;
+  readonly #updates: UpdateQueue;
   /** The same client without the boundary, for the steps of a bucket's calls. */
   #inner: NetworkClient | undefined;
 
@@ -91,6 +93,7 @@ export class NetworkClient implements Client {
     this.#context = context;
     this.#boundary = boundary;
     this.#leaseContext = leaseContext;
+    this.#updates = new UpdateQueue(context);
     this.leases = publicMethods(boundary, 'leases', leasesById(leaseContext));
     this.locks = publicMethods(boundary, 'locks', locksByName(leaseContext), lockNameIn);
     this.cluster = publicMethods(boundary, 'cluster', clusterCalls(context));
@@ -198,7 +201,10 @@ export class NetworkClient implements Client {
   bucket<Output, Input>(name: string, options: FormatOptions<Output> = {}): Bucket<Output, Input> {
     refuseUnknownOptions.bucket(options);
     this.#inner ??= new NetworkClient(this.#context, withinCall, this.#leaseContext);
-    return publicBucket<Output, Input>(this.#boundary, new ClientBucket<Output, Input>(this.#inner, name, options));
+    return publicBucket<Output, Input>(
+      this.#boundary,
+      new ClientBucket<Output, Input>(this.#inner, this.#updates, name, options),
+    );
   }
 
   /** The context counts a single operation and names its error, without a second promise. */

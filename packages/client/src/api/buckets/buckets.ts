@@ -81,7 +81,7 @@ export type BucketCasResult<Value> =
       readonly served: ServedBy;
     };
 
-/** Options of `Bucket.update`. `timeoutMs` limits all attempts together. */
+/** Options of `Bucket.update`. `timeoutMs` limits the wait for earlier updates and all attempts together. */
 export interface UpdateOptions extends WriteOptions {
   /** As for `Client.transaction`. */
   readonly attempts?: number | undefined;
@@ -154,7 +154,7 @@ export interface Bucket<Output = unknown, Input = Output> {
   /**
    * Replaces a value by a function of it, in a transaction; `change` runs again after a conflict. `undefined` stands for
    * an absent key, so returning it deletes the key. The key keeps its TTL or lease, unless the options or the bucket set
-   * one.
+   * one; with `keepTtl`, that TTL applies only to a new key. A client runs its updates of one key in call order.
    *
    * @returns The new value, as a read would return it.
    */

@@ -16,11 +16,12 @@ import type {
   ScanOptions,
   WriteOptions,
 } from '../key-value.ts';
+import type { UpdateQueue } from '../transactions/update-queue.ts';
 import { refuseUnknownOptions } from '../unknown-options.ts';
 import type { MirrorOptions, Watch } from '../watch/watch.ts';
 import type { TouchResult, TtlResult } from '../writes/key-expiry.ts';
 import type { DeletePrefixOptions, DeletePrefixResult } from '../writes/prefix-deletion.ts';
-import { checkExpiry } from '../writes/write-options.ts';
+import { checkCounterExpiry, checkExpiry } from '../writes/write-options.ts';
 import type { FormatOptions } from './bucket-format.ts';
 import { BucketFormat, registerFormat } from './bucket-format.ts';
 import { DecodedMirror } from './bucket-mirror.ts';
@@ -41,11 +42,13 @@ import { InvalidValueError } from './invalid-value-error.ts';
 export class ClientBucket<Output, Input> implements Bucket<Output, Input> {
   readonly name: string;
   readonly #client: Client;
+  readonly #updates: UpdateQueue;
   readonly #format: BucketFormat<Output>;
 
-  constructor(client: Client, name: string, options: FormatOptions<Output>) {
+  constructor(client: Client, updates: UpdateQueue, name: string, options: FormatOptions<Output>) {
     this.name = name;
     this.#client = client;
+    this.#updates = updates;
     this.#format = new BucketFormat(name, options);
     registerFormat(this, this.#format);
   }
@@ -95,20 +98,25 @@ export class ClientBucket<Output, Input> implements Bucket<Output, Input> {
       throw new KvorumError('bad-request', `update takes a function; got ${describe(change)}`);
     const format = this.#format;
     const fullKey = format.fullKey(key);
-    checkExpiry(options, format.expiry);
-    const { ttlMs, keepTtl, lease, attempts, signal, timeoutMs, onServed } = this.#withDefaultTtl(options);
-    const expiry: ExpiryOptions = { ttlMs, lease, keepTtl: keepTtl ?? (ttlMs === undefined && lease === undefined) };
-    const updated = await this.#client.transaction(
-      async (tx) => {
-        const next = await change((await tx.in(this).get(key))?.value);
-        if (next === undefined) return void tx.delete(fullKey);
-        const value = format.encode(key, next);
-        // Validates the value as a reader will see it, which also yields the schema's output.
-        const output = await format.decode(key, value);
-        tx.put(fullKey, value, expiry);
-        return output.value;
-      },
-      { attempts, signal, timeoutMs, onServed, ...('guard' in options && { guard: options.guard }) },
+    checkCounterExpiry(options);
+    const { ttlMs: ownTtlMs, keepTtl, lease, attempts } = options;
+    const { ttlMs } = this.#withDefaultTtl({ ttlMs: ownTtlMs, lease });
+    const keeps = keepTtl ?? (ttlMs === undefined && lease === undefined);
+    const guarded = 'guard' in options && { guard: options.guard };
+    const updated = await this.#updates.run(fullKey, options, (callOptions, supervise) =>
+      this.#client.transaction(
+        async (tx) => {
+          const found = await tx.in(this).get(key);
+          const next = await supervise(() => change(found?.value));
+          if (next === undefined) return void tx.delete(fullKey);
+          const value = format.encode(key, next);
+          // Validates the value as a reader will see it, which also yields the schema's output.
+          const output = await format.decode(key, value);
+          tx.put(fullKey, value, keeps && found !== undefined ? { keepTtl: true } : { ttlMs, lease });
+          return output.value;
+        },
+        { ...callOptions, attempts, ...guarded },
+      ),
     );
     return updated as Output;
   }
