@@ -134,7 +134,10 @@ describe('add with ttlMs and keepTtl', () => {
     onTestFinished(() => server.stop());
     await using old = await connect({ servers: server.name });
     const outcomes = await Promise.allSettled([old.put('a', ''), old.add('b', 1, window(1))]);
-    expect(outcomes).toMatchObject([{ status: 'fulfilled' }, { reason: refusal('unsupported-version', /upgrade/) }]);
+    expect(outcomes).toMatchObject([
+      { status: 'fulfilled' },
+      { reason: refusal('unsupported-version', /keeps a TTL; upgrade/) },
+    ]);
   });
 });
 

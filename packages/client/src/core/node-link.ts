@@ -23,11 +23,13 @@ import { LinkProgress } from './link-progress.ts';
 import type { ClientTimings } from './timings.ts';
 import {
   Arena,
+  decodeCommands,
   DecodeError,
   decodeReplies,
   dialectOf,
   encodeRequests,
   formatAddress,
+  hasInitialTtl,
   nodeName,
   NumberMap,
   REQUESTS_PER_FRAME_MAX,
@@ -482,6 +484,8 @@ function requestBytes(body: RequestBody): number {
 /** Names a request that an older release does not support. */
 function featureOf(body: RequestBody): string {
   if (body.type !== 'group') return body.type;
+  const commands = body.request.type === 'execute' ? decodeCommands(body.request.commands) : [];
+  if (commands.some(({ command }) => hasInitialTtl(command))) return 'an add that both sets and keeps a TTL';
   const isListing = 'query' in body.request && body.request.query.type === 'lock-list';
   return isListing ? 'listing or breaking locks' : 'transactions, TTLs, prefix deletes, leases or locks';
 }

@@ -104,8 +104,15 @@ it('bounds the waiting updates, and rejects them when the client closes', async 
     bucket.update('full', increment).catch(({ code }: { code: string }) => code),
   );
   await expect(bucket.update('full', increment)).rejects.toMatchObject(refusal('busy'));
-  await own.close();
+  await own.close({ force: true });
   expect(new Set(await Promise.all(codes))).toEqual(new Set(['closed']));
+});
+
+it('finishes the waiting updates in a graceful close', async () => {
+  const own = await cluster.connect();
+  const updates = [1, 2, 3].map(() => own.bucket<number>('counts').update('closing', increment));
+  await own.close();
+  expect(await Promise.all(updates)).toEqual([1, 2, 3]);
 });
 
 it('with keepTtl, gives the TTL of the call or bucket only to a new key', async () => {
