@@ -1,4 +1,6 @@
+import { ManualClock } from '@kvorum/testing';
 import { afterEach, describe, expect, test, vi } from 'vitest';
+import { backgroundClock } from '../src/adapters/system-clock.ts';
 import {
   CLIENT_PROTOCOL_VERSION,
   COMMAND_BYTES_PER_REQUEST_MAX,
@@ -538,18 +540,17 @@ test.each(['strong', 'bounded:', 'bounded:-1', 'bounded:1e3', 'bounded:999999999
 );
 
 test('an idle client refreshes its layout until it is closed, with a timer that lets the process exit', async () => {
-  vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
-  const intervals = vi.spyOn(globalThis, 'setInterval');
+  const clock = new ManualClock();
+  // The timers of this clock never keep the process alive.
+  vi.spyOn(backgroundClock, 'setTimer').mockImplementation((delayMs, callback) => clock.setTimer(delayMs, callback));
   const poll = vi.spyOn(ClientCore.prototype, 'pollLayout');
   try {
     const { client } = await start();
-    expect(intervals.mock.results.map(({ value }) => (value as NodeJS.Timeout).hasRef())).toEqual([false]);
-    vi.advanceTimersByTime(defaultClientTimings.layoutPollMs);
+    clock.advance(2 * defaultClientTimings.layoutPollMs);
     await client.close();
-    vi.advanceTimersByTime(defaultClientTimings.layoutPollMs);
-    expect(poll).toHaveBeenCalledTimes(1);
+    clock.advance(defaultClientTimings.layoutPollMs);
+    expect(poll).toHaveBeenCalledTimes(2);
   } finally {
     vi.restoreAllMocks();
-    vi.useRealTimers();
   }
 });

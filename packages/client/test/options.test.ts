@@ -1,6 +1,8 @@
 /** Unknown options and large timeouts. */
 import { Readable } from 'node:stream';
 import { afterEach, expect, it, onTestFinished, vi } from 'vitest';
+import type { RealTimer } from '../src/adapters/real-timers.ts';
+import { realTimers } from '../src/adapters/real-timers.ts';
 import { SystemClock } from '../src/adapters/system-clock.ts';
 import type { Client } from '../src/index.ts';
 import { connect, createClient } from '../src/index.ts';
@@ -10,6 +12,11 @@ afterEach(() => {
   vi.useRealTimers();
   vi.restoreAllMocks();
 });
+
+function fakeTimeout(callback: () => void, delayMs: number): RealTimer {
+  const timer = setTimeout(callback, delayMs);
+  return { unref: () => undefined, close: () => clearTimeout(timer) };
+}
 
 async function start(options: object = {}): Promise<{ client: Client; server: FakeServer; warnings: string[] }> {
   const warnings: string[] = [];
@@ -79,6 +86,7 @@ it.each([2 ** 31, Number.MAX_VALUE, Infinity])('accepts a timeout of %d ms', asy
 
 it('fires a timer beyond 2^31 ms on time, unless it is cancelled', () => {
   vi.useFakeTimers();
+  vi.spyOn(realTimers, 'setTimeout').mockImplementation(fakeTimeout);
   const [kept, cancelled] = [vi.fn(), vi.fn()];
   const clock = new SystemClock();
   clock.setTimer(2 ** 33, kept);

@@ -4,7 +4,7 @@
 import { performance } from 'node:perf_hooks';
 import { Readable } from 'node:stream';
 import type { Client } from '@kvorum/client';
-import { createClientOver } from '@kvorum/client';
+import { createClientOver, SystemClock } from '@kvorum/client';
 import type { Connection, ConnectionHandlers, Dialer } from '@kvorum/common';
 import { copyBytes } from '@kvorum/common';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
@@ -81,6 +81,12 @@ let far: Client;
 
 beforeEach(async () => {
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'setInterval', 'clearInterval', 'setImmediate', 'Date'] });
+  // The client's clock ignores fake timers by design.
+  vi.spyOn(SystemClock.prototype, 'defer').mockImplementation((callback) => void setImmediate(callback));
+  vi.spyOn(SystemClock.prototype, 'setTimer').mockImplementation((delayMs, callback) => {
+    const timer = setTimeout(callback, Math.min(delayMs, 2 ** 31 - 1));
+    return () => clearTimeout(timer);
+  });
   const startMs = Date.now();
   vi.spyOn(performance, 'now').mockImplementation(() => Date.now() - startMs);
   const topology = new Topology();

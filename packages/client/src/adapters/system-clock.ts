@@ -4,13 +4,15 @@
 // The global one is a getter, which takes as long as to read the clock.
 import { performance } from 'node:perf_hooks';
 import type { CancelTimer, Clock } from '@kvorum/common';
+import type { RealTimer } from './real-timers.ts';
+import { realTimers } from './real-timers.ts';
 
 /** What setTimeout can hold; a longer delay would fire at once. */
 const DELAY_MS_MAX = 2 ** 31 - 1;
 
-/** The `Clock` port, implemented with Node.js timers. */
+/** The `Clock` port, implemented with Node.js timers. Fake timers do not affect it. */
 export class SystemClock implements Clock {
-  readonly #timers = new Set<NodeJS.Timeout>();
+  readonly #timers = new Set<RealTimer>();
   #released = false;
 
   monotonicMs(): number {
@@ -23,14 +25,14 @@ export class SystemClock implements Clock {
 
   setTimer(delayMs: number, callback: () => void): CancelTimer {
     if (delayMs > DELAY_MS_MAX) return this.#setLongTimer(delayMs, callback);
-    const timer = setTimeout(() => {
+    const timer = realTimers.setTimeout(() => {
       this.#timers.delete(timer);
       callback();
     }, delayMs);
     if (this.#released) timer.unref();
     this.#timers.add(timer);
     return () => {
-      clearTimeout(timer);
+      timer.close();
       this.#timers.delete(timer);
     };
   }
@@ -41,7 +43,7 @@ export class SystemClock implements Clock {
   }
 
   defer(callback: () => void): void {
-    setImmediate(callback);
+    realTimers.setImmediate(callback);
   }
 
   /** Stops current and future timers from keeping the process alive. They still fire while it runs. */
@@ -49,4 +51,21 @@ export class SystemClock implements Clock {
     this.#released = true;
     for (const timer of this.#timers) timer.unref();
   }
+}
+
+/** For timers that never keep the process alive. */
+export const backgroundClock = new SystemClock();
+backgroundClock.release();
+
+/** Resolves after `delayMs`, or as soon as `signal` is aborted. */
+export function delay(delayMs: number, signal?: AbortSignal): Promise<void> {
+  return new Promise((resolve) => {
+    const finish = (): void => {
+      timer.close();
+      signal?.removeEventListener('abort', finish);
+      resolve();
+    };
+    const timer = realTimers.setTimeout(finish, signal?.aborted === true ? 0 : delayMs);
+    signal?.addEventListener('abort', finish);
+  });
 }

@@ -8,7 +8,15 @@ import dns from 'node:dns';
 import type { ClientRequest, IncomingMessage } from 'node:http';
 import type { LookupFunction, Socket } from 'node:net';
 import { isIP } from 'node:net';
-import type { Address, Connection, ConnectionHandlers, Dialer, ErrorCode, NodeIdentity } from '@kvorum/common';
+import type {
+  Address,
+  CancelTimer,
+  Connection,
+  ConnectionHandlers,
+  Dialer,
+  ErrorCode,
+  NodeIdentity,
+} from '@kvorum/common';
 import {
   CLIENT_PATH,
   CLIENT_RECORD_POLL_MS,
@@ -28,7 +36,7 @@ import { WebSocket } from 'ws';
 import { defaultClientTimings } from '../core/timings.ts';
 import type { DialTrouble } from './dial-trouble.ts';
 import { explainClose, explainDialError, explainStatus } from './dial-trouble.ts';
-import { SystemClock } from './system-clock.ts';
+import { backgroundClock, delay, SystemClock } from './system-clock.ts';
 import { explainTlsError } from './tls-trouble.ts';
 
 /** What a TLS connection trusts and presents. */
@@ -140,7 +148,7 @@ export class WsDialer implements Dialer {
     } catch (error) {
       const reason = `invalid address: ${(error as Error).message}`;
       onOutcome({ reason, refused: true });
-      setImmediate(() => handlers.onClose(reason));
+      clock.defer(() => handlers.onClose(reason));
       return { remote: formatAddress(address), send: noop, backlogBytes: () => 0, close: noop };
     }
     this.#sockets.add(connection.socket);
@@ -153,9 +161,13 @@ export class WsDialer implements Dialer {
       [...this.#sockets].map(
         (socket) =>
           new Promise<void>((resolve) => {
-            const cutOff = setTimeout(() => socket.terminate(), this.#options.closeTimeoutMs);
+            const cancelCutOff = clock.setTimer(this.#options.closeTimeoutMs, () => {
+              socket.terminate();
+              // ws may report the close through `process.nextTick`, which a test may have faked.
+              void delay(1).then(resolve);
+            });
             socket.once('close', () => {
-              clearTimeout(cutOff);
+              cancelCutOff();
               resolve();
             });
           }),
@@ -207,7 +219,7 @@ class WsConnection implements Connection {
   dialTrouble: DialTrouble | undefined;
   readonly #handlers: ConnectionHandlers;
   /** Undefined until the host name is resolved. */
-  #handshakeTimer: NodeJS.Timeout | undefined;
+  #cancelHandshakeTimer: CancelTimer | undefined;
   #cancelLookup: (() => void) | undefined;
   /** What the WebSocket runs on, if its frames have a mask of zero. */
   #unmaskedStream: Socket | undefined;
@@ -247,12 +259,12 @@ class WsConnection implements Connection {
       this.identity = readIdentityHeaders(response.headers);
       if (all.generateMask !== undefined) this.#unmaskedStream = response.socket;
       socket.prependOnceListener('open', () =>
-        readAsClient(socket, response.socket, clock, records, queueMicrotask, handlers),
+        readAsClient(socket, response.socket, clock, records, afterCallback, handlers),
       );
     });
     socket.on('open', () => {
       this.#opened = true;
-      clearTimeout(this.#handshakeTimer);
+      this.#cancelHandshakeTimer?.();
       if (this.#closeReason === undefined) handlers.onOpen();
     });
     socket.on('message', (data, isBinary) => this.#onMessage(data, isBinary));
@@ -282,7 +294,7 @@ class WsConnection implements Connection {
   }
 
   close(reason: string): void {
-    const isResolving = this.#handshakeTimer === undefined;
+    const isResolving = this.#cancelHandshakeTimer === undefined;
     this.#giveUp({ reason: isResolving ? 'the DNS lookup took too long' : reason, refused: false });
     this.socket.close(1000, clip(reason));
   }
@@ -292,7 +304,7 @@ class WsConnection implements Connection {
       this.#giveUp({ reason: 'timed out', refused: false });
       this.socket.terminate();
     };
-    this.#handshakeTimer = setTimeout(expire, timeoutMs).unref();
+    this.#cancelHandshakeTimer = backgroundClock.setTimer(timeoutMs, expire);
   }
 
   #onMessage(data: RawData, isBinary: boolean): void {
@@ -312,11 +324,16 @@ class WsConnection implements Connection {
   }
 
   #onClose(code: number, reason: string): void {
-    clearTimeout(this.#handshakeTimer);
+    this.#cancelHandshakeTimer?.();
     this.#cancelLookup?.();
     if (!this.#opened) this.dialTrouble ??= { reason: explainClose(code, reason), refused: false };
     this.#handlers.onClose(this.#closeReason ?? explainClose(code, reason));
   }
+}
+
+/** Like `queueMicrotask`, which fake timers may replace. */
+function afterCallback(callback: () => void): void {
+  void Promise.resolve().then(callback);
 }
 
 function allocate(bytes: number): Uint8Array {

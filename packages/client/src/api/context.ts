@@ -4,9 +4,9 @@
  * State: the core, the calls in progress, the close hooks, the layout poll. Invariants: each call settles once, by the core's own deadline; the core
  * stays open until the close hooks have finished.
  */
-import type { Address, Clock, GroupId, Layout, Random } from '@kvorum/common';
+import type { Address, CancelTimer, Clock, GroupId, Layout, Random } from '@kvorum/common';
 import { KvorumError, METADATA_GROUP, METADATA_PROTOCOL } from '@kvorum/common';
-import { SystemClock } from '../adapters/system-clock.ts';
+import { backgroundClock, SystemClock } from '../adapters/system-clock.ts';
 import { SystemRandom } from '../adapters/system-random.ts';
 import type {
   ClientTimings,
@@ -68,7 +68,7 @@ export class ClientContext {
   readonly #giveUpRefusedMs: number;
   readonly #closeHooks = new Set<CloseHook>();
   /** Runs from the first layout until `close`, and never keeps the process alive. */
-  #layoutPoll: NodeJS.Timeout | undefined;
+  #cancelLayoutPoll: CancelTimer | undefined;
   #busyCallers = 0;
   #isClosing = false;
   #closed: Promise<void> | undefined;
@@ -113,7 +113,9 @@ export class ClientContext {
           settle(connections.explain(new KvorumError('unavailable', '')));
       });
       const unwatch = this.watchSeeds(settle);
+      const removeHook = this.onClose(() => settle(clientClosed()));
       const release = (): void => {
+        removeHook();
         stop();
         cancelTimer();
         unwatch();
@@ -232,7 +234,7 @@ export class ClientContext {
     const onClosed = this.#onClosed;
     if (onClosed === undefined) return;
     this.#onClosed = undefined;
-    clearInterval(this.#layoutPoll);
+    this.#cancelLayoutPoll?.();
     this.core.close();
     this.#clock.release();
     onClosed(this.connections.close());
@@ -280,9 +282,15 @@ export class ClientContext {
   }
 
   #onEvent(event: ConnectionEvent): void {
-    if (event.type === 'layout')
-      this.#layoutPoll ??= setInterval(() => this.core.pollLayout(), defaultClientTimings.layoutPollMs).unref();
+    if (event.type === 'layout' && this.#cancelLayoutPoll === undefined) this.#scheduleLayoutPoll();
     this.connections.onEvent(event);
+  }
+
+  #scheduleLayoutPoll(): void {
+    this.#cancelLayoutPoll = backgroundClock.setTimer(defaultClientTimings.layoutPollMs, () => {
+      this.#scheduleLayoutPoll();
+      this.core.pollLayout();
+    });
   }
 }
 

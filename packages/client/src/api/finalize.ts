@@ -2,9 +2,10 @@
  * The client's side of finalizing an upgrade: checks that every member is up and upgraded, then asks each until all have the new cluster
  * version.
  */
-import { setTimeout as delay } from 'node:timers/promises';
+import { performance } from 'node:perf_hooks';
 import type { Layout, NodeLayout, ReplyBody, RequestBody } from '@kvorum/common';
 import { clusterVersionOf, KvorumError, nodeName } from '@kvorum/common';
+import { delay } from '../adapters/system-clock.ts';
 import type { ClientCore } from '../core/index.ts';
 import { askAll } from './cluster/ask-all.ts';
 import type { NodeStatus } from './node-status.ts';

@@ -1,8 +1,8 @@
 /**
  * The retry policy for reading a whole group, shared by backup and verify. It outlasts an election and the restart of a node.
  */
-import { setTimeout as delay } from 'node:timers/promises';
 import { KvorumError } from '@kvorum/common';
+import { delay } from '../adapters/system-clock.ts';
 import type { ExportSettings } from './export-group.ts';
 
 /** Runs `attempt` until it succeeds, or until {@link pauseBeforeRetry} rejects. */
@@ -25,7 +25,6 @@ export async function pauseBeforeRetry(
   const isTransient = error instanceof KvorumError && error.retryable && error.code !== 'cancelled';
   if (!isTransient || attempt >= timings.backupAttemptsMax) throw error;
   const pauseMs = Math.min(timings.backupPauseMsMax, timings.backupPauseMsMin * 2 ** attempt);
-  await delay(pauseMs, undefined, { signal }).catch(() => {
-    throw new KvorumError('cancelled', 'the operation was cancelled', { cause: signal?.reason });
-  });
+  await delay(pauseMs, signal);
+  if (signal?.aborted) throw new KvorumError('cancelled', 'the operation was cancelled', { cause: signal.reason });
 }

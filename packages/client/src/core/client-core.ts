@@ -20,6 +20,7 @@ import type { RetriesHost } from './retries.ts';
 import { Retries } from './retries.ts';
 import type { ClientPorts, ConnectionEvent } from './routes.ts';
 import { Routes } from './routes.ts';
+import { Stopwatch } from './stopwatch.ts';
 import { Streams } from './streams.ts';
 import type { Block, Call, Done, Operation, Task } from './task.ts';
 import { groupOf, isUnderWay, mayBeApplied, openOf, operationOf } from './task.ts';
@@ -50,6 +51,8 @@ export class ClientCore {
   readonly #writes: WritePath;
   readonly #streams: Streams;
   readonly #deadlines: Deadlines;
+  /** Restarted by every task and every poll of the layout. */
+  readonly #inactivity: Stopwatch;
   /** The session token that this client started from. */
   readonly #token: Seen | undefined;
   readonly #waitingForLayout = new Set<Task>();
@@ -71,6 +74,7 @@ export class ClientCore {
     };
     this.#ports = ports;
     this.#token = after;
+    this.#inactivity = new Stopwatch(ports.clock);
     this.#backlog = new Backlog(ports.clock, ports.timings);
     this.#batcher = new Batcher(ports.clock, ports.timings, (block) => this.#startBatch(block));
     const tasks = new Tasks(ports, { attempt: (task) => this.#attempt(task), onEnded: (task) => this.#onEnded(task) });
@@ -199,6 +203,7 @@ export class ClientCore {
 
   /** Refreshes the layout unless that has just happened. The host calls this every `layoutPollMs`. */
   pollLayout(): void {
+    this.#checkForFreeze();
     this.#routes.poll();
   }
 
@@ -237,6 +242,11 @@ export class ClientCore {
     this.sayBusy((error) => this.#tasks.end(call, error));
   }
 
+  /** Finding out that a connection is dead would take an attempt's timeout for each node. */
+  #checkForFreeze(): void {
+    if (this.#inactivity.restart() >= this.#ports.timings.frozenAfterMs) this.#routes.replaceConnections();
+  }
+
   /** Returns false if the call is invalid, and has failed. */
   #admit(call: Call, layout: Layout): boolean {
     const problem = admissionProblem(call, layout);
@@ -256,6 +266,7 @@ export class ClientCore {
   }
 
   #start(calls: readonly Call[], timeoutMs: number, block?: Block, wanted?: Freshness): void {
+    this.#checkForFreeze();
     const task = this.#tasks.add(calls, timeoutMs, block, wanted, (calls[0] as Call).group);
     if (this.#closed) this.#tasks.fail(task, 'closed', 'the client is closed');
     else if (this.#clusterMismatch !== undefined) {

@@ -5,11 +5,15 @@
  * command is not settled, so the group never forgets a reply that may still be asked for.
  */
 import type { GroupId, NodeId, Problem, Version } from '@kvorum/common';
+import type { Stopwatch } from './stopwatch.ts';
 import type { OperationResult, Task } from './task.ts';
 import type { Window } from './window.ts';
 
 export type SessionState =
-  { readonly type: 'none' } | { readonly type: 'opening' } | { readonly type: 'open'; readonly id: number };
+  | { readonly type: 'none' }
+  | { readonly type: 'opening' }
+  /** `idle` runs from the request that opened the session, or from the latest command that was given a sequence in it. */
+  | { readonly type: 'open'; readonly id: number; readonly idle: Stopwatch };
 
 export class GroupChannel {
   readonly group: GroupId;
@@ -48,6 +52,11 @@ export class GroupChannel {
     return this.#floor;
   }
 
+  /** Whether no command of the session is in flight. */
+  get isSettled(): boolean {
+    return this.#floor > this.#lastSequence;
+  }
+
   /** That node does not answer for the group; `successor` leads it now, 0 for not known. */
   lost(node: NodeId, successor: NodeId = 0): void {
     if (this.leader === node) this.leader = successor;
@@ -80,8 +89,8 @@ export class GroupChannel {
     while (this.#settled.size > 0 && this.#settled.delete(this.#floor)) this.#floor += 1;
   }
 
-  sessionOpened(id: number): void {
-    this.session = { type: 'open', id };
+  sessionOpened(id: number, idle: Stopwatch): void {
+    this.session = { type: 'open', id, idle };
     this.#wake();
   }
 

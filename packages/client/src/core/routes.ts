@@ -351,6 +351,11 @@ export class Routes {
     return link;
   }
 
+  /** Stops using the open connections for new requests. */
+  replaceConnections(): void {
+    for (const { address, connected } of [...this.#links.values()]) if (connected) this.#replaceLink(address);
+  }
+
   /** The next request to the address opens a new connection; requests in flight finish on the old one. */
   #replaceLink(address: Address): void {
     const link = this.#links.get(formatAddress(address));

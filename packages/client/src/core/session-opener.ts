@@ -7,6 +7,7 @@ import type { GroupChannel } from './group-channel.ts';
 import type { Answer } from './node-link.ts';
 import type { ClientPorts, Routes } from './routes.ts';
 import { backoffMs } from './routes.ts';
+import { Stopwatch } from './stopwatch.ts';
 
 export class SessionOpener {
   readonly #ports: ClientPorts;
@@ -43,6 +44,7 @@ export class SessionOpener {
       again(target.message);
       return;
     }
+    const idle = new Stopwatch(clock);
     let settled = false;
     const settle = (answer: Answer): void => {
       if (settled) return;
@@ -51,7 +53,7 @@ export class SessionOpener {
       const body = answer.type === 'reply' ? answer.body : undefined;
       if (body?.type === 'session') {
         channel.leader = body.served.node;
-        channel.sessionOpened(body.session);
+        channel.sessionOpened(body.session, idle);
         return;
       }
       if (body?.type === 'refused' && body.code === 'forbidden') return channel.sessionRefused(body);

@@ -27,6 +27,10 @@ export const defaultClientTimings = {
   layoutAgeMsMax: 5000,
   /** An idle client asks a connected node for the layout this often, so that it outlives the nodes that it knows. */
   layoutPollMs: 2000,
+  /** A client that has not even polled for this long was frozen. Servers and NATs may have dropped its connections without its noticing. */
+  frozenAfterMs: 20_000,
+  /** A session that was unused for this long is replaced before the next write. Servers keep one for twice as long. */
+  sessionIdleMsMax: 5 * 60_000,
   /** The pause before another attempt grows from the first to the second. */
   backoffMsMin: 10,
   backoffMsMax: 60,

@@ -30,6 +30,7 @@ export class WritePath {
   readonly #retries: Retries;
   readonly #host: RetriesHost;
   readonly #sessions: SessionOpener;
+  readonly #sessionIdleMsMax: number;
 
   constructor({ ports, routes, channels, tasks, retries, host }: PathContext) {
     this.#routes = routes;
@@ -37,6 +38,7 @@ export class WritePath {
     this.#tasks = tasks;
     this.#retries = retries;
     this.#host = host;
+    this.#sessionIdleMsMax = ports.timings.sessionIdleMsMax;
     this.#sessions = new SessionOpener(ports, routes, (error) => tasks.noteTrouble(error));
   }
 
@@ -54,6 +56,11 @@ export class WritePath {
 
   /** Numbers the task's commands in the open session and returns its id. Undefined if the task now waits for a session, or has failed. */
   #bindSession(task: Task, channel: GroupChannel): number | undefined {
+    if (task.place === undefined && this.#mayHaveExpired(channel)) {
+      // Commands in flight need the session for their retries.
+      if (!channel.isSettled) return void this.#retries.retry(task, channel, 'earlier writes are still in flight');
+      channel.sessionLost();
+    }
     if (channel.session.type !== 'open') {
       if (task.place !== undefined && task.maybeApplied) return this.#failOnExpiredSession(task);
       task.place = undefined;
@@ -64,13 +71,19 @@ export class WritePath {
       this.#sessions.open(channel);
       return undefined;
     }
-    const { id: session } = channel.session;
+    const { id: session, idle } = channel.session;
     if (task.place?.session !== session || task.place.channel !== channel) {
       if (task.maybeApplied) return this.#failOnExpiredSession(task);
       task.place = { channel, session };
+      idle.restart();
       for (const call of task.calls) if (isOpen(call)) call.sequence = channel.nextSequence();
     }
     return session;
+  }
+
+  /** If a first attempt in an expired session were lost, the refusal of the second would leave the outcome unknown. */
+  #mayHaveExpired({ session }: GroupChannel): boolean {
+    return session.type === 'open' && session.idle.elapsedMs >= this.#sessionIdleMsMax;
   }
 
   /** The group has dropped the session's deduplication state, so a retry could execute the commands twice. */

@@ -3,8 +3,14 @@ import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { askAll } from '../../src/api/cluster/ask-all.ts';
 import type { NodeStatus } from '../../src/api/node-status.ts';
 
-beforeEach(() => void vi.useFakeTimers({ toFake: ['setTimeout', 'performance'] }));
-afterEach(() => void vi.useRealTimers());
+beforeEach(() => {
+  vi.useFakeTimers({ toFake: ['setTimeout', 'Date'] });
+  vi.spyOn(performance, 'now').mockImplementation(() => Date.now());
+});
+afterEach(() => {
+  vi.restoreAllMocks();
+  vi.useRealTimers();
+});
 
 /** Node 1 answers at once, and node 2 after `answerMs`. Returns who has answered, and when the call ended. */
 async function survey(answerMs: number, suspected: readonly NodeId[], timeoutMs: number) {

@@ -3,11 +3,13 @@
  *
  * State: the running members. Invariant: a frame reaches only the incarnation of a node that it was sent to.
  */
+import { SystemClock } from '@kvorum/client';
 import type { NodeId, PeerHandlers, PeerTransport } from '@kvorum/common';
 import { copyBytes } from '@kvorum/common';
 import type { Topology } from './topology.ts';
 
 export class PeerNetwork {
+  readonly #clock = new SystemClock();
   readonly #topology: Topology;
   readonly #members = new Map<NodeId, PeerHandlers>();
 
@@ -47,7 +49,7 @@ export class PeerNetwork {
   #deliver(from: NodeId, to: NodeId, tell: (receiver: PeerHandlers) => void): void {
     const receiver = this.#members.get(to);
     if (receiver === undefined || !this.#topology.reaches(from, to)) return;
-    setImmediate(() => {
+    this.#clock.defer(() => {
       if (this.#members.get(to) === receiver) tell(receiver);
     });
   }

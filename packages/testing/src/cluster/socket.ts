@@ -4,9 +4,12 @@
  * State: the events in flight in each direction. Invariants: events arrive in order and in a later turn of the event loop; each
  * end learns of the close once, and receives nothing after that.
  */
+import { SystemClock } from '@kvorum/client';
 import type { Connection, ConnectionHandlers } from '@kvorum/common';
 import { copyBytes } from '@kvorum/common';
 import type { Host, Topology } from './topology.ts';
+
+const clock = new SystemClock();
 
 /** The listening side. */
 export interface Listener {
@@ -34,7 +37,7 @@ class Pipe {
   }
 
   resume(): void {
-    setImmediate(() => {
+    clock.defer(() => {
       if (!this.#isPassable()) return;
       this.#bytes = 0;
       for (const event of this.#events.splice(0)) event();
@@ -74,7 +77,7 @@ class End implements Connection {
   close(reason: string): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
-    setImmediate(() => this.handlers?.onClose(reason));
+    clock.defer(() => this.handlers?.onClose(reason));
     this.pipe.send(() => this.other.close(reason));
   }
 }

@@ -3,9 +3,8 @@
  *
  * State: the nodes, the clients and the split of the network. Invariant: after `close` no timer of the cluster is left.
  */
-import { setTimeout as sleep } from 'node:timers/promises';
 import type { Bytes, Client } from '@kvorum/client';
-import { createClientOver, KvorumError } from '@kvorum/client';
+import { createClientOver, KvorumError, SystemClock } from '@kvorum/client';
 import type { Dialer } from '@kvorum/common';
 import { isSameAddress } from '@kvorum/common';
 import { PeerNetwork } from './peer-network.ts';
@@ -167,9 +166,9 @@ function checkCount(name: string, count: number, max: number): number {
 }
 
 async function until(isDone: () => boolean): Promise<void> {
+  const clock = new SystemClock();
   for (let polls = 0; !isDone(); polls += 1) {
-    if (polls === START_POLLS_MAX)
-      throw new KvorumError('unavailable', 'the test cluster did not form; it needs real timers, not fake ones');
-    await sleep(POLL_MS);
+    if (polls === START_POLLS_MAX) throw new KvorumError('unavailable', 'the test cluster did not form in time');
+    await new Promise<void>((resolve) => clock.setTimer(POLL_MS, resolve));
   }
 }

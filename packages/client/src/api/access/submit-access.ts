@@ -3,9 +3,10 @@
  *
  * Invariant: an error has the outcome `unknown` if any attempt may have been proposed.
  */
-import { setTimeout as delay } from 'node:timers/promises';
+import { performance } from 'node:perf_hooks';
 import type { AccessReply, AccessRequest, Address, NodeLayout, ReplyBody } from '@kvorum/common';
 import { formatAddress, isSameAddress, KvorumError, nodeName } from '@kvorum/common';
+import { delay } from '../../adapters/system-clock.ts';
 import type { ClusterContext } from '../cluster/survey.ts';
 import { ask, attemptMsAt, statusAt } from '../cluster/survey.ts';
 import type { NodeStatus } from '../node-status.ts';

@@ -3,6 +3,7 @@
  *
  * Invariant: a silent node that a peer suspects costs the first attempt only. Any other is waited for until the caller's timeout.
  */
+import { performance } from 'node:perf_hooks';
 import type { NodeId } from '@kvorum/common';
 import type { NodeStatus } from '../node-status.ts';
 

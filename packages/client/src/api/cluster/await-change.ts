@@ -1,9 +1,10 @@
 /**
  * Waits for the end of an accepted change. It surveys all nodes, so it depends on no leader and on no single node. Stateless.
  */
-import { setTimeout as delay } from 'node:timers/promises';
+import { performance } from 'node:perf_hooks';
 import type { ClusterChange, GroupLayout, Layout } from '@kvorum/common';
 import { KvorumError } from '@kvorum/common';
+import { delay } from '../../adapters/system-clock.ts';
 import { hasNode } from './change-plan.ts';
 import { describeProgress, isChanging } from './change-progress.ts';
 import type { ChangeOptions } from './cluster.ts';

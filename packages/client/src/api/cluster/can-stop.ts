@@ -4,9 +4,9 @@
  * Invariant: a positive verdict rests on a survey that waited for no silent node and showed no newer layout. Any other survey holds
  * answers that may be as old as a timeout.
  */
-import { setTimeout as delay } from 'node:timers/promises';
 import type { Layout, NodeId } from '@kvorum/common';
 import { formatAddress, isSameAddress, KvorumError, nodeName } from '@kvorum/common';
+import { delay } from '../../adapters/system-clock.ts';
 import { parseSeed } from '../arguments.ts';
 import type { StopBlocker, StopVerdict } from './cluster.ts';
 import { stopBlockers } from './stop-blockers.ts';

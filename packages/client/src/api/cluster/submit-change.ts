@@ -3,9 +3,10 @@
  *
  * Invariant: an error has the outcome `unknown` if any attempt may have been proposed.
  */
-import { setTimeout as delay } from 'node:timers/promises';
+import { performance } from 'node:perf_hooks';
 import type { ClusterChange, Layout, NodeLayout } from '@kvorum/common';
 import { formatAddress, KvorumError, METADATA_GROUP } from '@kvorum/common';
+import { delay } from '../../adapters/system-clock.ts';
 import type { ClusterContext, Survey } from './survey.ts';
 import { ask, attemptMsAt } from './survey.ts';
 

@@ -9,6 +9,7 @@ import { setMaxListeners } from 'node:events';
 import { KvorumError } from '@kvorum/common';
 import type { KeySelection, Watcher, WatchItem } from '../../core/index.ts';
 import { checkSignal } from '../arguments.ts';
+import { rejectInCaller } from '../call-error.ts';
 import type { ClientContext } from '../context.ts';
 import { runInSlice } from '../time-slices.ts';
 import { batchesOf } from './batches.ts';
@@ -33,15 +34,18 @@ const BATCH_EVENTS_MAX = 256;
 
 const DONE = { done: true, value: undefined } as const;
 const doNothing = (): void => undefined;
+const SETTLED: Waiter<void> = { resolve: doNothing, reject: doNothing };
 
 export class OpenWatch implements Watch {
   readonly ready: Promise<void>;
   readonly #keys: KeySelection;
+  /** The key or prefix that errors name. */
+  readonly #subject: unknown;
   readonly #format: FormatTrail;
   readonly #watcher: Watcher;
   readonly #waiters: Reader[] = [];
   readonly #cleanups: (() => void)[] = [];
-  #readiness: Waiter<void> = { resolve: doNothing, reject: doNothing };
+  #readiness: Waiter<void> = SETTLED;
   /** The error that the iterator has yet to throw. */
   #error: KvorumError | undefined;
   #isEnded = false;
@@ -53,16 +57,20 @@ export class OpenWatch implements Watch {
     const { keys } = spec;
     this.#keys = keys;
     this.#format = ({ cursor }) => formatCursor(cursor, keys);
-    this.ready = new Promise((resolve, reject) => (this.#readiness = { resolve, reject }));
-    // The iterator reports the same error.
-    this.ready.catch(doNothing);
+    this.#subject = options.key ?? options.prefix;
+    this.ready = new Promise((resolve) => {
+      this.#readiness = { resolve, reject: (error) => resolve(this.#failReady(error)) };
+    });
     this.#watcher = context.core.watches.watch(spec, {
-      onReady: () => this.#readiness.resolve(),
+      onReady: () => {
+        this.#readiness.resolve();
+        this.#readiness = SETTLED;
+      },
       onItems: () => this.#schedule(),
       onError: (error) => this.#end(error),
     });
     if (signal?.aborted === true) this.#abort(signal);
-    else if (context.isClosing) this.#discard(new KvorumError('closed', 'the client is closed'));
+    else if (context.calls.isDraining) this.#discard(new KvorumError('closed', 'the client is closed'));
     if (!this.#isEnded) this.#listenForEnd(context, signal);
   }
 
@@ -99,7 +107,7 @@ export class OpenWatch implements Watch {
 
   #listenForEnd(context: ClientContext, signal: AbortSignal | undefined): void {
     this.#cleanups.push(
-      context.onClose(() => this.#discard()),
+      context.calls.onDrain(() => this.#discard()),
       context.watchSeeds((error) => this.#discard(error)),
     );
     if (signal === undefined) return;
@@ -111,10 +119,22 @@ export class OpenWatch implements Watch {
   }
 
   #read<Value>(valueOf: (item: WatchItem) => Value): Promise<Next<Value>> {
-    return new Promise((resolve, reject) => {
-      this.#waiters.push({ resolve: (item) => resolve(item ? { done: false, value: valueOf(item) } : DONE), reject });
+    return new Promise((resolve) => {
+      this.#waiters.push({
+        resolve: (item) => resolve(item ? { done: false, value: valueOf(item) } : DONE),
+        reject: (error) => resolve(rejectInCaller(error, 'watch', this.#subject)),
+      });
       this.#schedule();
     });
+  }
+
+  async #failReady(error: KvorumError): Promise<void> {
+    try {
+      await rejectInCaller(error, 'watch', this.#subject);
+    } finally {
+      // The iterator reports the same error. An earlier handler would keep the caller out of the stack.
+      this.ready.catch(doNothing);
+    }
   }
 
   #batchFrom(first: WatchItem): WatchEvent[] {
@@ -163,6 +183,7 @@ export class OpenWatch implements Watch {
     this.#isEnded = true;
     this.#error = error;
     this.#readiness.reject(error ?? new KvorumError('closed', 'the watch was closed before it was ready'));
+    this.#readiness = SETTLED;
     for (const cleanup of this.#cleanups.splice(0)) cleanup();
     while (this.#waiters.length > 0 && !this.#watcher.hasItems) this.#serveWaiter();
     this.#schedule();

@@ -66,7 +66,8 @@ function leaseExpiry(given: unknown): Expiry {
       `lease must be a lease or its id of 14 hexadecimal digits; got ${describe(id)}`,
     );
   // A handle reports the loss a little before the servers end the lease, and nobody renews it afterwards.
-  if (signal?.aborted === true)
+  // A closing client aborts the signal early, and renews the lease while started calls finish.
+  if (signal?.aborted === true && (signal.reason as Partial<KvorumError> | undefined)?.code !== 'closed')
     throw new KvorumError('lease-expired', failureText('lease-expired'), { cause: signal.reason });
   return { type: 'lease', lease };
 }

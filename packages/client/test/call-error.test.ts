@@ -1,0 +1,98 @@
+/** Errors name their operation and key, and their stacks lead to the caller. */
+import { expect, it, onTestFinished } from 'vitest';
+import type { Client } from '../src/index.ts';
+import { KvorumError } from '../src/index.ts';
+import { collect, sharedCluster } from './shared-cluster.ts';
+
+const cluster = await sharedCluster();
+const { client } = cluster;
+
+async function failureOf(call: () => Promise<unknown>): Promise<KvorumError> {
+  async function applicationCode(): Promise<void> {
+    await call();
+  }
+  try {
+    await applicationCode();
+  } catch (error) {
+    return error as KvorumError;
+  }
+  throw new Error('the call succeeded');
+}
+
+const soon = { timeoutMs: 20 };
+const aborted = { signal: AbortSignal.abort() };
+
+it.each<[string, string | undefined, (client: Client) => Promise<unknown>]>([
+  ['get', 'k', (client) => client.get('k', soon)],
+  ['get', 'k', (client) => client.get('k', aborted)],
+  ['getMany', 'k', (client) => client.getMany(['k'], soon)],
+  ['put', 'k', (client) => client.put('k', '', soon)],
+  ['put', 'k', (client) => client.put('k', 7 as never)],
+  ['put', 'k', (client) => client.put('k', '', { ttlMs: 1000, ...soon })],
+  ['cas', 'k', (client) => client.cas('k', { expectedVersion: 0 }, '', soon)],
+  ['delete', 'k', (client) => client.delete('k', soon)],
+  ['touch', 'k', (client) => client.touch('k', 1000, soon)],
+  ['ttl', 'k', (client) => client.ttl('k', soon)],
+  ['scan', 'k', (client) => collect(client.scan({ prefix: 'k', ...soon }))],
+  ['count', 'k', (client) => client.count({ prefix: 'k', ...soon })],
+  ['deletePrefix', 'k', (client) => client.deletePrefix('k', soon)],
+  ['atomic.commit', 'k', (client) => client.atomic().put('k', '').commit(soon)],
+  ['transaction', 'k', (client) => client.transaction((tx) => void tx.put('k', ''), soon)],
+  ['bucket.get', 'b/k', (client) => client.bucket('b').get('k', soon)],
+  ['bucket.update', 'b/k', (client) => client.bucket('b').update('k', () => 1, soon)],
+  ['bucket.scan', 'b/', (client) => collect(client.bucket('b').scan(soon))],
+  ['watch', 'k', (client) => client.watch({ key: 'k', ...aborted }).next()],
+  ['watch', 'k', (client) => client.watch({ key: 'k', ...aborted }).ready],
+  ['watch', 'k', (client) => collect(client.watch({ prefix: 'k', ...aborted }).batches())],
+  ['mirror', 'k', (client) => client.mirror('k', soon)],
+  ['waitFor', 'k', (client) => client.waitFor('k', () => false, soon)],
+  ['mutex.run', 'k', (client) => client.mutex('k').run(() => 1, aborted)],
+  ['election.leader', 'k', (client) => client.election('k').leader(soon)],
+  ['leases.list', undefined, (client) => client.leases.list(soon)],
+])('an error of %s names the call and leads to the caller', async (operation, key, call) => {
+  const isolated = await cluster.connect();
+  cluster.partition([isolated]);
+  onTestFinished(() => isolated.close({ force: true }));
+  const error = await failureOf(() => call(isolated));
+  expect([error.operation, error.key]).toEqual([operation, key]);
+  expect(error.message).toBe(`${error.detail} (${operation}${key === undefined ? '' : ` "${key}"`})`);
+  expect(error.detail).not.toMatch(/ "k"\)$/);
+  expect(error.stack).toContain(error.message);
+  expect(error.stack).toContain('applicationCode');
+});
+
+it('gives each call of a failed batch its own error', async () => {
+  const closing = await cluster.connect();
+  const failures = Promise.all(['{a}1', '{a}2'].map((key) => failureOf(() => closing.put(key, ''))));
+  await closing.close({ force: true });
+  expect((await failures).map(({ key }) => key)).toEqual(['{a}1', '{a}2']);
+});
+
+it.each<[string | Uint8Array, string]>([
+  ['größe/$&', '"größe/$&"'],
+  [new TextEncoder().encode('bytes/é'), '"bytes/é"'],
+  ['a\n    at b\u001b[2J\u009b\u202e', String.raw`"a\n    at b\u001b[2J\u009b\u202e"`],
+  [Uint8Array.of(0x61, 0xff, 0), String.raw`"a\xff\x00"`],
+  ['😀'.repeat(101), `"${'😀'.repeat(100)}"...`],
+])('shows the key %j on one bounded line', async (key, shown) => {
+  await client.put(key, 'text');
+  const error = await failureOf(() => client.add(key, 1));
+  expect(error).toMatchObject({ code: 'not-a-number', message: `${error.detail} (add ${shown})` });
+});
+
+it('does not retain a key that is too large', async () => {
+  const error = await failureOf(() => client.get('k'.repeat(1_000_000)));
+  expect(JSON.stringify([error, error.stack]).length).toBeLessThan(20_000);
+});
+
+it("passes on what the application's functions throw", async () => {
+  const own = new KvorumError('conflict', 'mine');
+  const fail = (): never => {
+    throw own;
+  };
+  await expect(client.transaction(fail)).rejects.toBe(own);
+  await expect(client.bucket('b').update('k', fail)).rejects.toBe(own);
+  await expect(client.mutex('own').run(fail)).rejects.toBe(own);
+  await expect(client.waitFor('k', fail)).rejects.toBe(own);
+  expect(own.message).toBe('mine');
+});
