@@ -4,6 +4,7 @@ export type { KeptLease } from './leases/kept-lease.ts';
 export { LeaseEngine } from './leases/lease-engine.ts';
 export type { ListedLocks } from './leases/lock-listing.ts';
 export type { ClaimSpec, HeldClaim, Holder } from './leases/lock-protocol.ts';
+export { Pacer } from './leases/pacer.ts';
 export type { Callback, Stop } from './leases/steps.ts';
 export * from './levels.ts';
 export type { Answer, OnPushed, ReplyStream } from './node-link.ts';

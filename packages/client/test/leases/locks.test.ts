@@ -24,6 +24,46 @@ function untilWaiting(lock: Lock, waiting: number): Promise<void> {
   return vi.waitFor(async () => expect((await lock.state()).waiting).toBe(waiting), { timeout: 30_000, interval: 5 });
 }
 
+describe('a nested run', () => {
+  /** The messages of the warnings that `act` causes. */
+  async function warningsOf(act: () => Promise<unknown>): Promise<unknown[]> {
+    const emit = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined);
+    try {
+      await act();
+      return emit.mock.calls.map(([message]) => message);
+    } finally {
+      emit.mockRestore();
+    }
+  }
+  const waitsInVain = (lock: Lock) =>
+    expect(lock.run(vi.fn(), { timeoutMs: 20 })).rejects.toMatchObject({ code: 'timeout' });
+
+  it('warns that it waits for itself, also through another lock and another object', async () => {
+    const nest = () =>
+      client.mutex('nest', LONG).run(() => client.mutex('between', LONG).run(() => waitsInVain(client.mutex('nest'))));
+    expect(await warningsOf(nest)).toEqual([expect.stringMatching(/"nest".*waits for itself/)]);
+  });
+
+  it('of a semaphore warns only when the enclosing runs hold every permit', async () => {
+    const pair = client.semaphore('nest-pair', 2, LONG);
+    expect(await warningsOf(() => pair.run(() => pair.run(vi.fn())))).toEqual([]);
+    expect(await warningsOf(() => pair.run(() => pair.run(() => waitsInVain(pair))))).toHaveLength(1);
+  });
+
+  it('is not confused with runs that are concurrent, follow a release, or outlive the body', async () => {
+    const mutex = client.mutex('no-nest', LONG);
+    const warnings = await warningsOf(async () => {
+      await Promise.all([1, 2, 3].map(() => mutex.run(() => client.get('any'))));
+      await mutex.run((held) => held.release().then(() => mutex.run(vi.fn())));
+      const gate = new EventTarget();
+      const { later } = await mutex.run(() => ({ later: once(gate, 'end').then(() => mutex.run(vi.fn())) }));
+      await mutex.run(() => void gate.dispatchEvent(new Event('end')));
+      await later;
+    });
+    expect(warnings).toEqual([]);
+  });
+});
+
 describe('mutex', () => {
   it('serves claims in their order, one at a time, with rising tokens', async () => {
     const mutex = client.mutex('fair', LONG);

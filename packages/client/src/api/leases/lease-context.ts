@@ -8,17 +8,21 @@ import { setMaxListeners } from 'node:events';
 import type { GroupId, LeaseId } from '@kvorum/common';
 import { KvorumError } from '@kvorum/common';
 import type { Callback, KeptLease, Stop } from '../../core/index.ts';
-import { LeaseEngine } from '../../core/index.ts';
+import { LeaseEngine, Pacer } from '../../core/index.ts';
 import { checkSignal } from '../arguments.ts';
 import type { Calls } from '../calls.ts';
 import { clientClosed } from '../calls.ts';
 import type { ClientContext } from '../context.ts';
 import type { RequestOptions } from './leases.ts';
 
+/** Further calls with the default timeout wait for their turn, so that a burst of any size does not time out. */
+const CALLS_IN_FLIGHT_MAX = 1024;
+
 export class LeaseContext {
   readonly engine: LeaseEngine;
   readonly calls: Calls;
   readonly #client: ClientContext;
+  readonly #pacer: Pacer;
   /** The leases of the locks whose `run` has not ended. */
   readonly #inUse = new Set<KeptLease>();
 
@@ -26,12 +30,24 @@ export class LeaseContext {
     this.engine = new LeaseEngine(client, client.core);
     this.calls = client.calls;
     this.#client = client;
+    this.#pacer = new Pacer(client.clock, CALLS_IN_FLIGHT_MAX, 'patient');
     client.prepareLease = (id, group, options) => this.#attach(id, group, options);
     client.onClose(() => this.#close());
   }
 
+  nowMs(): number {
+    return this.#client.clock.monotonicMs();
+  }
+
   /** Starts an action of the engine, which `options.signal` stops. */
-  async request<Result>(
+  request<Result>(
+    options: RequestOptions,
+    start: (timeoutMs: number, done: Callback<Result>) => Stop,
+  ): Promise<Result> {
+    return this.#start(options, options?.timeoutMs === undefined ? this.#pacer.pace(start) : start);
+  }
+
+  async #start<Result>(
     options: RequestOptions,
     start: (timeoutMs: number, done: Callback<Result>) => Stop,
   ): Promise<Result> {
@@ -87,7 +103,7 @@ export class LeaseContext {
 
   /** Resolves with whether the lease existed. The signal ends the wait, but not the revocation. */
   revoke(id: LeaseId, options: RequestOptions): Promise<boolean> {
-    return this.request(options, (timeoutMs, done) => {
+    return this.#start(options, (timeoutMs, done) => {
       this.engine.revoke(id, timeoutMs, done);
       return ({ code, message, cause }) => done(new KvorumError(code, message, { cause, outcome: 'unknown' }));
     });

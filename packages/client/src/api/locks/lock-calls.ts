@@ -12,6 +12,7 @@ import { holderOf, observeLeader } from './leader-observer.ts';
 import { LockHandle } from './lock-handle.ts';
 import { checkLabel } from './lock-label.ts';
 import type { AcquireOptions, Election, Lock, LockOptions, LockState } from './locks.ts';
+import { runBody, warnIfNested } from './nested-runs.ts';
 
 const DEFAULT_TTL_MS = 10_000;
 const NO_VALUE = new Uint8Array();
@@ -38,7 +39,7 @@ export function createLock(context: LeaseContext, name: Bytes, permits: number, 
     async run(body, options = {}) {
       if (typeof body !== 'function')
         throw new KvorumError('bad-request', `run takes a function; got ${describe(body)}`);
-      return LockHandle.run(await acquire(lock, NO_VALUE, options), body);
+      return LockHandle.run(await acquire(lock, NO_VALUE, options), (held) => runBody(lock, held, body));
     },
     state: (options = {}) => stateOf(lock, options),
   };
@@ -83,6 +84,7 @@ async function acquire(lock: Definition, value: Uint8Array, options: AcquireOpti
   refuseUnknownOptions.acquire(options);
   const signal = checkSignal(options);
   const timeoutMs = options.timeoutMs ?? Infinity;
+  warnIfNested(lock);
   try {
     return (await claim(lock, value, true, { ...options, signal, timeoutMs })) as LockHandle;
   } catch (cause) {

@@ -62,9 +62,11 @@ export class LockHandle implements Leadership {
   async release(options: RequestOptions = {}): Promise<void> {
     refuseUnknownOptions.release(options);
     const isHeld = this.#kept.isHeld;
+    const { heldUntilMs } = this.#kept;
     this.#isReleased ||= isHeld;
     const existed = await this.#context.calls.run('lock.release', this.name, () => this.lease.end(options), 'cleanup');
-    this.#wasGone ||= isHeld && !existed;
+    // A slow release may find that the claim has expired since, which is no loss.
+    this.#wasGone ||= isHeld && !existed && this.#context.nowMs() < heldUntilMs;
   }
 
   resign(options?: RequestOptions): Promise<void> {

@@ -61,6 +61,8 @@ export interface ClaimContext {
 /** A procedure that waits without a limit starts over after these errors. The core retries the other transient ones itself. */
 const PASSING_CODES: ReadonlySet<KvorumError['code']> = new Set(['lease-expired', 'busy', 'outcome-unknown']);
 export const RETRY_PAUSE_MS = 50;
+/** A claim with less than this share of its TTL left is renewed before it is returned. */
+const HELD_SHARE_MIN = 1 / 3;
 
 export function readLock(requests: Requests, name: Uint8Array, token = 0): Steps<ReplyOf<'lock-state'>> {
   return perform(requests.send({ type: 'lock-state', key: name, token }, 'lock-state'));
@@ -145,6 +147,9 @@ function* claimOnce(context: ClaimContext, spec: ClaimSpec, id: LeaseId): Steps<
     // A lease that has lapsed here may still exist, because an outage does not count against it.
     const lease = keeper.find(id) ?? (yield* keeper.hold(id, ttlMs, sentMs, 'owned'));
     if (claim === 'held') {
+      // Renewals are late, as after an outage, and the holder would lose the lock as soon as it has it.
+      if (lease.heldUntilMs - requests.nowMs() < ttlMs * HELD_SHARE_MIN) yield* keeper.renew(id);
+      if (!lease.isHeld) continue;
       lease.token = token;
       return { token, lease: keeper.watch(lease, token, from) };
     }

@@ -10,6 +10,7 @@ import { deadlinePassed, perform, run } from './steps.ts';
 
 export type RequestCore = Pick<ClientCore, 'submit' | 'cancel' | 'whenReady' | 'watches' | 'layout'>;
 
+export const REQUESTS_PER_GROUP_MAX = 512;
 const LEASE_FEED_CLUSTER_VERSION = 3;
 
 type Reply = CommandResult | Exclude<OperationResult, { type: 'result' }>;
@@ -60,7 +61,11 @@ export class Requests {
     const { layout } = this.#core;
     // A renewal must not be late, and serves many leases.
     if (layout === undefined || operation.type === 'lease-renew') return submit;
-    return (this.#pacers[group ?? groupOfKey(layout, operation.key)] ??= new Pacer(this.clock)).pace(submit);
+    return (this.#pacers[group ?? groupOfKey(layout, operation.key)] ??= new Pacer(
+      this.clock,
+      REQUESTS_PER_GROUP_MAX,
+      'strict',
+    )).pace(submit);
   }
 
   subscribe(target: WatchTarget, start: WatchStart, listener: SubscriptionListener): Subscription {
