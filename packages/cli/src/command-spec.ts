@@ -25,6 +25,7 @@ export type CommandName =
   | 'lease'
   | 'lock'
   | 'elect'
+  | 'locks'
   | 'backup'
   | 'restore'
   | 'verify'

@@ -9,6 +9,7 @@ import { ttlSpecs } from './keys/ttl.ts';
 import { expiryFlags, guardFlags } from './keys/write-flags.ts';
 import { leaseSpec } from './leases/lease-command.ts';
 import { lockSpecs } from './locks/lock-commands.ts';
+import { locksSpec } from './locks/locks-command.ts';
 import { transactionSpecs } from './transactions/transaction-commands.ts';
 import { transferSpecs } from './transfer/transfer-commands.ts';
 import { watchSpec } from './watch/watch-command.ts';
@@ -167,6 +168,7 @@ export const commandTable: readonly CommandSpec[] = [
   ...ttlSpecs,
   leaseSpec,
   ...lockSpecs,
+  locksSpec,
   {
     name: 'backup',
     aliases: [],

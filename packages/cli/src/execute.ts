@@ -14,6 +14,7 @@ import { deletePrefix } from './keys/delete-prefix.ts';
 import { getMany } from './keys/mget.ts';
 import { runTtlCommand } from './keys/ttl.ts';
 import { runLeaseCommand } from './leases/lease-command.ts';
+import { runLocksCommand } from './locks/locks-command.ts';
 import type { ParsedCommand, Range } from './parse-command.ts';
 import type { Listing, Result } from './result.ts';
 import type { Commit } from './transactions/transaction-block.ts';
@@ -111,6 +112,9 @@ export async function execute(
       return runLeaseCommand(client, command, { signal: call.signal, timeoutMs: call.timeoutMs });
     case 'import':
       return (await import('./transfer/import-keys.ts')).importKeys(client, command, options);
+    case 'locks':
+      await layoutOf(client, call);
+      return runLocksCommand(client, command, { signal: call.signal, timeoutMs: call.timeoutMs });
     case 'backup':
       return saveBackup(client, command, options);
     case 'restore':

@@ -31,8 +31,10 @@ function sentence(error: KvorumError, command: ParsedCommand | undefined): strin
   // It says how far it came.
   if (command?.name === 'restore' || command?.name === 'import' || (command?.name === 'delete' && 'prefix' in command))
     return error.detail;
-  const what = command?.name === 'txn' ? 'transaction' : (command?.name ?? 'write');
-  const why = error.code === 'cancelled' ? 'cancelled' : error.detail;
+  const what =
+    command?.name === 'txn' ? 'transaction' : command?.name === 'locks' ? 'break' : (command?.name ?? 'write');
+  // The message of a break names the fencing token.
+  const why = error.code === 'cancelled' && command?.name !== 'locks' ? 'cancelled' : error.detail;
   const repeat = repeatAdvice(command);
   return `${why}: the outcome of the ${what} is unknown, it may still take effect; ${repeat}`;
 }
@@ -43,6 +45,8 @@ function repeatAdvice(command: ParsedCommand | undefined): string {
       return 'repeating it is safe: if it did take effect, the repeat finds the new value and changes nothing';
     case 'add':
       return 'check the value before you repeat it, or the delta may be added twice';
+    case 'locks':
+      return 'repeat it only with --fencing-token, or it may break the next holder';
     case 'txn':
     case 'commit':
       return 'all of it or none applies, so read one of its keys before you repeat it';

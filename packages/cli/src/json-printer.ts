@@ -124,7 +124,10 @@ export function resultToJson(result: Result): Record<string, unknown> {
 }
 
 /** Text where it is UTF-8; else base64, marked: "encoding" for a value, "keyEncoding" for a key, and so on. */
-export function bytesToJson(name: 'key' | 'value' | 'prefix' | 'name', bytes: Uint8Array): Record<string, string> {
+export function bytesToJson(
+  name: 'key' | 'value' | 'prefix' | 'name' | 'cursor',
+  bytes: Uint8Array,
+): Record<string, string> {
   const text = textOf(bytes);
   if (text !== undefined) return { [name]: text };
   return {

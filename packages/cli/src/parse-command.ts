@@ -23,6 +23,8 @@ import type { LeaseCommand } from './leases/lease-command.ts';
 import { parseLease } from './leases/lease-command.ts';
 import type { HoldCommand, ObserveCommand } from './locks/lock-commands.ts';
 import { parseElect, parseLock } from './locks/lock-commands.ts';
+import type { LocksCommand } from './locks/locks-command.ts';
+import { parseLocks } from './locks/locks-command.ts';
 import { showBytes } from './show-bytes.ts';
 import type { CheckCommand, Expected, TxnCommand } from './transactions/transaction-commands.ts';
 import { parseCheck, parseTxn } from './transactions/transaction-commands.ts';
@@ -83,6 +85,7 @@ export type ParsedCommand = CommonFlags &
     | ImportCommand
     | WatchCommand
     | LeaseCommand
+    | LocksCommand
     | HoldCommand
     | ObserveCommand
     | { readonly name: 'where'; readonly key: Word }
@@ -141,6 +144,8 @@ function parseArguments(given: Given): CommandPart {
       return parseLease(given);
     case 'lock':
       return parseLock(given);
+    case 'locks':
+      return parseLocks(given);
     case 'elect':
       return parseElect(given);
     default:
@@ -181,7 +186,7 @@ type CommandPart = ParsedCommand extends infer C ? (C extends CommonFlags ? Omit
 
 type WithOneForm = Exclude<
   CommandName,
-  'cas' | 'txn' | 'check' | 'export' | 'import' | 'watch' | 'lease' | 'lock' | 'elect'
+  'cas' | 'txn' | 'check' | 'export' | 'import' | 'watch' | 'lease' | 'lock' | 'locks' | 'elect'
 >;
 
 function build(name: WithOneForm, operands: readonly Word[], flags: Flags): CommandPart {

@@ -17,7 +17,7 @@ export interface Diagnosis {
   readonly text: string;
 }
 
-export const HELD: Diagnosis = { reason: 'held', text: 'it is held by another claim' };
+export const HELD: Diagnosis = { reason: 'held', text: 'it is held by another claim ("locks list" shows whose)' };
 
 export async function diagnose(client: Client, name: Uint8Array, signal: AbortSignal): Promise<Diagnosis> {
   try {

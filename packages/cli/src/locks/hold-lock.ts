@@ -54,7 +54,7 @@ async function acquire(
   values: ValueSource,
   { signal, timeoutMs, output }: Foreground,
 ): Promise<HeldLock | undefined> {
-  const { lockName, ttlMs, waitMs } = command;
+  const { lockName, ttlMs, label, waitMs } = command;
   const wait = { signal, timeoutMs: waitMs };
   const waiting = new AbortController();
   const reporting = reportOutages(client, lockName, waiting.signal, (text) =>
@@ -62,8 +62,8 @@ async function acquire(
   );
   try {
     if (command.name === 'elect')
-      return await client.election(lockName, { ttlMs }).campaign(await values.read(command.value), wait);
-    const lock = client.semaphore(lockName, command.permits, { ttlMs });
+      return await client.election(lockName, { ttlMs, label }).campaign(await values.read(command.value), wait);
+    const lock = client.semaphore(lockName, command.permits, { ttlMs, label });
     return await (command.waits ? lock.acquire(wait) : lock.tryAcquire({ signal, timeoutMs }));
   } catch (error) {
     if (waitMs !== undefined && error instanceof KvorumError && error.code === 'timeout') return undefined;

@@ -8,6 +8,7 @@ import type { CommandSpec, FlagSpec } from '../command-spec.ts';
 import { sections, usageOf } from '../command-spec.ts';
 import type { DurationRange } from '../duration.ts';
 import { leaseTtlRange, parseDuration } from '../duration.ts';
+import { textOf } from '../show-bytes.ts';
 import type { Word } from '../words.ts';
 import { UsageError } from '../words.ts';
 
@@ -18,6 +19,7 @@ const KILL_AFTER_MS_MAX = 2000;
 
 const claimFlags: readonly FlagSpec[] = [
   { name: '--ttl', value: 'DURATION', summary: 'how long a crashed holder blocks the others (default: 10s)' },
+  { name: '--label', value: 'TEXT', summary: 'the name of the holder in "locks list" (default: host and pid)' },
   { name: '--wait', value: 'DURATION', summary: 'exit with status 75 after waiting this long (default: no limit)' },
   {
     name: '--kill-after',
@@ -78,6 +80,7 @@ export const lockSpecs: readonly CommandSpec[] = [
 interface Claim {
   readonly lockName: Uint8Array;
   readonly ttlMs: number;
+  readonly label: string | undefined;
   /** Undefined: no limit. */
   readonly waitMs: number | undefined;
   readonly killAfterMs: number;
@@ -133,10 +136,17 @@ function parseClaim(given: Given): Claim {
     program,
     lockName: (given.operands[0] as Word).bytes,
     ttlMs,
+    label: parseLabel(given.flags.get('--label')),
     waitMs: duration('--wait'),
     killAfterMs: drainMs ?? Math.min(KILL_AFTER_SHARE * ttlMs, KILL_AFTER_MS_MAX),
     drainMs,
   };
+}
+
+function parseLabel(word: Word | undefined): string | undefined {
+  const label = word && textOf(word.bytes);
+  if (word !== undefined && label === undefined) throw new UsageError('--label must be text in UTF-8');
+  return label;
 }
 
 /**
