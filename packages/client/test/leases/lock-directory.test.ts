@@ -2,7 +2,7 @@
 import { once } from 'node:events';
 import { hostname } from 'node:os';
 import type { Layout, ListedLock } from '@kvorum/common';
-import { dialectOf, homeOfLease, keysWith, NO_KEY } from '@kvorum/common';
+import { dialectOf, formatLeaseId, homeOfLease, keysWith, NO_KEY } from '@kvorum/common';
 import { describe, expect, it } from 'vitest';
 import { create, manage, token, withTls } from '../../../server/test/core/access/secured-cluster.ts';
 import { MemoryCluster } from '../../../server/test/core/changes/memory-cluster.ts';
@@ -148,6 +148,8 @@ it('lets readers list within their prefixes, and only the owner or an admin brea
   ann.attach(lease.id, away);
   ann.loses = 'everything';
   expect(startBreak(root, lease.id).wait()).toBe(true);
+  const logs = nodes.ids.map((id) => nodes.server(id).log).join();
+  expect(logs).toContain(`token root requests: break of the lock with the lease ${formatLeaseId(lease.id)}`);
   expect(holdersOf(root, 'ann/job')).toBeUndefined();
   expect(() => as('ann').submit({ type: 'lease-link', key: NO_KEY, lease: lease.id, part: undefined }, away)).toThrow(
     /has expired/,

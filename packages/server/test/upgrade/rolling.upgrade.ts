@@ -135,6 +135,38 @@ it('upgrades node by node under load, with one rollback', async () => {
   expect(await previous.kvorum('client', '-s', seed(cluster), 'verify')).toMatchObject({ status: 0 });
 });
 
+it('locks on every mix of releases, and labels, lists and breaks locks after finalize', async () => {
+  const cluster = await form(previous, previous, previous);
+  const [old, client] = [await connect(cluster, previous), await connect(cluster, current)];
+  const oldHeld = await old.mutex('old').acquire();
+  await client.mutex('early', { label: 'dropped' }).acquire();
+  for (const place of [0, 1, 2, undefined]) {
+    await client.mutex('each').run(() => undefined);
+    await expect(client.locks.list()).rejects.toMatchObject({
+      code: 'unsupported-version',
+      message: expect.stringContaining('listing or breaking locks') as string,
+    });
+    if (place !== undefined) await restart(cluster, place, current);
+  }
+  expect(await (await cluster.server(0).http('/v1/locks/old')).json()).toEqual({
+    holders: [{ token: oldHeld.token }],
+    waiting: 0,
+  });
+
+  await client.cluster.finalize();
+  await expect.poll(() => client.layout?.clusterVersion, { timeout: 30_000 }).toBe(3);
+  await client.mutex('late', { label: 'kept' }).acquire();
+  const { locks } = await client.locks.list();
+  expect(locks.map(({ nameText, holders }) => [nameText, holders[0]?.label])).toEqual([
+    ['early', undefined],
+    ['late', 'kept'],
+    ['old', undefined],
+  ]);
+  expect(await client.locks.break('old')).toMatchObject({ lease: oldHeld.lease.id });
+  await expect.poll(() => oldHeld.signal.aborted, { timeout: 30_000 }).toBe(true);
+  expect((await cluster.statuses()).map(({ badFrames }) => badFrames)).toEqual([0, 0, 0]);
+});
+
 it('upgrades directly from the oldest release under load, with one rollback', async () => {
   const cluster = await form(oldest, oldest, oldest);
   await expectEveryCall(cluster, current, oldest);

@@ -4,8 +4,17 @@
  * State: the lines written and dropped in the current period of `logThrottleMs`. Invariant: each kind has its own budget, so a
  * flood of denials hides no admin action.
  */
-import type { AccessRequest, Clock, ClusterChange, Logger, Metrics, RequestBody, Timings } from '@kvorum/common';
-import { formatAddress, isTokenName, nodeName } from '@kvorum/common';
+import type {
+  AccessRequest,
+  Clock,
+  ClusterChange,
+  CommandBlock,
+  Logger,
+  Metrics,
+  RequestBody,
+  Timings,
+} from '@kvorum/common';
+import { CommandCursor, formatAddress, formatLeaseId, isTokenName, nodeName } from '@kvorum/common';
 import type { Refused } from '../replies.ts';
 
 type Kind = 'action' | 'denial';
@@ -69,7 +78,7 @@ export class AuditLog {
   }
 }
 
-/** Describes a request that changes the cluster or copies all its data; undefined for any other. */
+/** Describes a request that changes the cluster, copies all its data or breaks the lock of another token; undefined for any other. */
 export function adminAction(body: RequestBody): string | undefined {
   switch (body.type) {
     case 'change':
@@ -80,9 +89,20 @@ export function adminAction(body: RequestBody): string | undefined {
       return `backup of group ${body.group}`;
     case 'access':
       return describeAccess(body.request);
+    case 'group':
+      return body.request.type === 'execute' ? describeBreaks(body.request.commands) : undefined;
     default:
       return undefined;
   }
+}
+
+/** Names the first lease only, which bounds the line. */
+function describeBreaks(commands: CommandBlock): string | undefined {
+  for (const cursor = new CommandCursor(commands); cursor.next();) {
+    const command = cursor.type === 'lease-break' ? cursor.decode() : undefined;
+    if (command?.type === 'lease-break') return `break of the lock with the lease ${formatLeaseId(command.lease)}`;
+  }
+  return undefined;
 }
 
 function describeChange(change: ClusterChange): string {
