@@ -19,14 +19,18 @@ export function locksByName(context: LeaseContext): Locks {
   const { engine } = context;
   const find = (given: Bytes, options: RequestOptions): Promise<ListedLock | undefined> => {
     const name = keyBytes(given, "the lock's name").slice();
-    return context.request<ListedLock | undefined>(options, (ms, done) => engine.describeLock(name, ms, done));
+    return context
+      .request<ListedLock | undefined>(options, (ms, done) => engine.describeLock(name, ms, done))
+      .catch(throwAsNotApplied);
   };
   return {
     async list(options = {}) {
       refuseUnknownOptions.listLocks(options);
       const range = scanRange(options);
       const limit = checkInteger('limit', options.limit ?? DEFAULT_LIMIT, 1, PAGE_KEYS_MAX);
-      const page = await context.request<ListedLocks>(options, (ms, done) => engine.listLocks(range, limit, ms, done));
+      const page = await context
+        .request<ListedLocks>(options, (ms, done) => engine.listLocks(range, limit, ms, done))
+        .catch(throwAsNotApplied);
       const locks = page.locks.map(lockInfoOf);
       return { locks, cursor: page.hasMore ? locks.at(-1)?.name : undefined };
     },
@@ -41,7 +45,7 @@ export function locksByName(context: LeaseContext): Locks {
       refuseUnknownOptions.breakLock(options);
       const { token } = options;
       if (token !== undefined) checkInteger('token', token, 1, Number.MAX_SAFE_INTEGER);
-      const holder = choose((await find(name, options).catch(throwAsNotApplied))?.holders ?? [], token);
+      const holder = choose((await find(name, options))?.holders ?? [], token);
       if (holder === undefined) return undefined;
       try {
         const existed = await context.request<boolean>(options, (ms, done) =>
