@@ -87,6 +87,7 @@ export class ModelServers implements WatchHost {
   lossPercent = 0;
   refusal: KvorumError | undefined;
   pushedBytes = 0;
+  readonly #links = NODES.map(() => ({}));
   readonly #groups = GROUPS.map(() => new ModelGroup());
   readonly #faults = new Map<NodeId, { fault: Fault; sinceMs: number; revisions: Version[] }>();
   #layout = this.#currentLayout();
@@ -129,6 +130,7 @@ export class ModelServers implements WatchHost {
   leaderOf = (): NodeId => 0;
   isReachable = (node: NodeId): boolean => this.#faults.get(node)?.fault !== 'down';
   attemptTimeoutMs = (): number => this.timings.attemptTimeoutMs;
+  linkOf = (node: NodeId): object => this.#links[node - 1] as object;
   checkConnection = (): void => undefined;
   observe = (): void => undefined;
 

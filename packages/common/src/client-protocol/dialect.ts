@@ -8,6 +8,8 @@ import { protocol11 } from './protocol-11.ts';
 
 /** @internal */
 export interface Dialect {
+  /** True if a client of this version judges the freshness of each watch only by that watch's own stream. */
+  readonly needsEveryProgressReport?: boolean;
   /** Whether a server of this version can decode the request. */
   supports(request: RequestBody): boolean;
   /** Adds to a received request what its version implies. */

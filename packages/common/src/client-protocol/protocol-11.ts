@@ -9,6 +9,8 @@ import { hasInitialTtl, operationTypes } from '../key-value/operations.ts';
 import type { ReplyBody, RequestBody } from './client-protocol.ts';
 
 export const protocol11 = {
+  needsEveryProgressReport: true,
+
   supports: (body: RequestBody): boolean => {
     if (body.type === 'group' && body.request.type === 'execute') return !hasInitialTtlIn(body.request.commands);
     if (body.type === 'group') return !('query' in body.request) || body.request.query.type !== 'lock-list';

@@ -5,7 +5,8 @@
  * Invariants, for each group of a stream:
  * 1. The first part is sent as soon as the subscription is live, with or without changes. Its `from` is the request's, if that had one.
  * 2. The `from` of each further part is the `to` of the one before, and a revision is never split between parts.
- * 3. While the stream has credit, a part arrives about every `WATCH_PROGRESS_MS`, even if nothing changes.
+ * 3. While the stream has credit, a part arrives about every `WATCH_PROGRESS_MS`, even if nothing changes. From protocol 12 on, a
+ *    node may omit it if the last part was caught up, nothing has changed since, and another stream of the connection gets a part of the group.
  * 4. `ended` is the group's last part, and may be its first. The reply that ends the last group ends the stream.
  *
  * A `refused` reply ends the stream for all groups, at its start or later (a revoked token).
@@ -15,6 +16,11 @@ import type { KeyRange, Version } from '../key-value/records.ts';
 
 /** The interval of progress reports. @internal */
 export const WATCH_PROGRESS_MS = 500;
+
+/** True if the stream of this part may take its freshness from the other streams of its connection. @internal */
+export function isCaughtUp({ ageMs }: WatchProgress): boolean {
+  return ageMs !== undefined && ageMs <= 2 * WATCH_PROGRESS_MS;
+}
 
 /** @internal */
 export type WatchTarget =

@@ -5,7 +5,9 @@
  * it, or has been tried in vain for `watchSearchMs`.
  */
 import type { FloorReason, GroupId, NodeId, Version, WatchProgress } from '@kvorum/common';
+import { isCaughtUp } from '@kvorum/common';
 import type { WatchHost } from './watch-host.ts';
+import type { Service } from './watch-traffic.ts';
 
 export type ResetReason = 'compacted' | 'recovered';
 
@@ -19,6 +21,8 @@ export class FollowedGroup {
   freshMs: number;
   /** The latest time at which the present member was chosen, advanced the group or proved its freshness. */
   usefulMs: number;
+  /** Set while the last part of the present stream was caught up: the group is then as fresh as any on that connection. */
+  service: Service | undefined;
   /** Failed attempts since the last useful part. */
   failures = 0;
   readonly #host: WatchHost;
@@ -77,10 +81,21 @@ export class FollowedGroup {
     this.isAccepted = true;
   }
 
-  onProgress({ from, to, ageMs }: WatchProgress, nowMs: number): void {
+  /** Takes over the freshness that other streams have proven. */
+  refresh(): void {
+    const freshMs = this.service?.freshMs ?? -Infinity;
+    if (freshMs > this.freshMs) this.freshMs = freshMs;
+    if (freshMs > this.usefulMs) this.usefulMs = freshMs;
+  }
+
+  onProgress(part: WatchProgress, nowMs: number, service: Service): void {
+    const { from, to, ageMs } = part;
     this.revision = to;
     this.isAccepted = true;
     const currentMs = nowMs - (ageMs ?? Infinity);
+    this.service = isCaughtUp(part) ? service : undefined;
+    service.freshMs = Math.max(service.freshMs, currentMs);
+    if (to > from) service.advancedMs = nowMs;
     this.freshMs = Math.max(this.freshMs, currentMs);
     this.usefulMs = Math.max(this.usefulMs, to > from ? nowMs : currentMs);
     // A member that is cut off accepts an old cursor too, which says nothing about the changes after it.
@@ -90,7 +105,14 @@ export class FollowedGroup {
     this.#tried.clear();
   }
 
+  /** The stream has ended, so the proofs of its connection no longer apply. */
+  onUnserved(): void {
+    this.refresh();
+    this.service = undefined;
+  }
+
   onFailure(node: NodeId): void {
+    this.onUnserved();
     this.failures += 1;
     this.#tried.add(node);
     this.#search?.asked.add(node);

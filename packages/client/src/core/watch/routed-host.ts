@@ -25,6 +25,7 @@ export function routedHost(ports: ClientPorts, routes: Routes, channels: Channel
     isReachable: (node) => routes.isReachable(node),
     attemptTimeoutMs: (node) => routes.reader(node).link.patienceMs,
     advancedMs: (node) => routes.reader(node).link.advancedMs(),
+    linkOf: (node) => routes.reader(node).link,
     checkConnection: (node) => routes.checkConnection(node),
     open: (node, request, credit, onPushed, done) =>
       routes.reader(node).link.openStream(request, credit, onPushed, done),

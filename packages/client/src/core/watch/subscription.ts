@@ -30,7 +30,7 @@ import type { ResetReason } from './followed-group.ts';
 import { FollowedGroup } from './followed-group.ts';
 import type { WatchHost } from './watch-host.ts';
 import { retryDelayMs } from './watch-host.ts';
-import type { WatchTraffic } from './watch-traffic.ts';
+import type { Service, WatchTraffic } from './watch-traffic.ts';
 
 export interface SubscriptionListener {
   /** All changes in (from, to], often none. A group's first call, also after a reset, says that the group is live. */
@@ -58,8 +58,7 @@ interface Stream {
   readonly credit: number;
   readonly replies: ReplyStream;
   readonly endOpening: (hasSucceeded?: boolean) => void;
-  /** See `WatchTraffic.servedMs`. */
-  readonly servedMs: number[];
+  readonly services: Service[];
   /** Received, and not granted again yet. */
   usedBytes: number;
   heardMs: number;
@@ -81,7 +80,8 @@ export class Subscription {
   readonly #stale = new Set<FollowedGroup>();
   #parked: FollowedGroup[] = [];
   #queued: FollowedGroup[] = [];
-  #hasProgressed = false;
+  /** Set at the first progress: until when the subscription may have waited for its turn. */
+  #startedMs: number | undefined;
   #isPaused = false;
   /** When the last pause ended. */
   #resumedMs = -Infinity;
@@ -154,19 +154,24 @@ export class Subscription {
     for (const each of this.#groups) this.#stale.add(each);
   }
 
-  /** Reopens the streams of these groups, because a new stream reports its progress at once. Behind a backlog it would not. */
+  /** Reopens the streams of the groups that the set still has in the subscription's turn: a new stream reports its progress at once. */
   requestProgress(groups: ReadonlySet<GroupId>): void {
-    if (this.#traffic.openings.hasBacklog) return;
-    const streams = [...this.#streams].filter((stream) => [...stream.groups.keys()].some((id) => groups.has(id)));
-    this.#place(streams.flatMap((stream) => this.#cancel(stream)));
+    if (groups.size === 0) return;
+    this.#traffic.openings.run(() => {
+      const streams = [...this.#streams].filter((stream) => [...stream.groups.keys()].some((id) => groups.has(id)));
+      this.#queued.push(...streams.flatMap((stream) => this.#cancel(stream)));
+      this.#placeQueued();
+    });
   }
 
   /** Reports stale groups, and moves groups away from members that are of no use. */
   check(nowMs: number): void {
     const { watchMoveMs, watchStaleMs } = this.#host.timings;
     let isOverdue = false;
-    for (const each of this.#groups)
+    for (const each of this.#groups) {
+      each.refresh();
       isOverdue ||= nowMs - each.usefulMs >= watchMoveMs || nowMs - each.freshMs >= watchStaleMs;
+    }
     if (!isOverdue) return;
     this.#moveStuckGroups(nowMs);
     this.#reportStaleGroups(nowMs);
@@ -191,7 +196,8 @@ export class Subscription {
       const limitMs = Math.max(host.timings.watchMoveMs, host.attemptTimeoutMs(stream.node));
       if (nowMs - (host.advancedMs?.(stream.node) ?? -Infinity) < limitMs) continue;
       const stuck = [...stream.groups.values()].filter((each) => {
-        const isMemberBusy = nowMs - (stream.servedMs[each.group] ?? -Infinity) < limitMs;
+        const service = stream.services[each.group];
+        const isMemberBusy = service !== undefined && nowMs - Math.max(service.advancedMs, service.freshMs) < limitMs;
         return this.#waitedMs(each, each.usefulMs, nowMs) >= limitMs * (isMemberBusy ? BUSY_MEMBER_PATIENCE : 1);
       });
       if (stuck.length === 0) continue;
@@ -206,7 +212,7 @@ export class Subscription {
   #reportStaleGroups(nowMs: number): void {
     const { watchMoveMs, watchStaleMs } = this.#host.timings;
     // Waiting for the first turn in a queue that moves is no outage.
-    if (!this.#hasProgressed && nowMs - this.#traffic.openings.advancedMs < watchStaleMs) return;
+    if (nowMs - (this.#startedMs ?? this.#traffic.openings.advancedMs) < watchStaleMs) return;
     const late = this.#groups.filter((each) => this.#waitedMs(each, each.freshMs, nowMs) >= watchMoveMs);
     if (this.#isClosed || !late.some((each) => this.#waitedMs(each, each.freshMs, nowMs) >= watchStaleMs)) return;
     const wasStale = this.#stale.size > 0;
@@ -263,7 +269,7 @@ export class Subscription {
       usedBytes: 0,
       heardMs: nowMs,
       endOpening: this.#traffic.beginOpening(groups.length),
-      servedMs: this.#traffic.servedMs(node),
+      services: this.#traffic.servicesOf(node),
       replies: host.open(
         node,
         { type: 'watch', target: this.target, groups: starts },
@@ -299,12 +305,11 @@ export class Subscription {
   }
 
   #onProgress(stream: Stream, followed: FollowedGroup, part: WatchProgress, mustCopy: boolean): void {
-    const { group, from, to, ageMs = Infinity } = part;
-    const { heardMs: nowMs, servedMs } = stream;
-    followed.onProgress(part, nowMs);
-    servedMs[group] = Math.max(servedMs[group] ?? -Infinity, to > from ? nowMs : nowMs - ageMs);
+    const { group, from, to } = part;
+    const { heardMs: nowMs, services } = stream;
+    followed.onProgress(part, nowMs, (services[group] ??= { advancedMs: -Infinity, freshMs: -Infinity }));
     stream.endOpening(true);
-    this.#hasProgressed = true;
+    this.#startedMs ??= this.#traffic.openings.advancedMs;
     let changes = NO_CHANGES;
     if (part.changes.length > 0) {
       changes = decodeChanges(mustCopy ? copyBytes(part.changes) : part.changes);
@@ -337,14 +342,16 @@ export class Subscription {
       if (refusal !== undefined && this.#isPermanent(refusal, stream)) return this.fail(refusal);
       this.#onPushed(stream, body, 0);
     }
-    this.#retry(this.#cancel(stream), stream.node);
+    // In an outage, each of the queued watches would otherwise go through the short back-offs.
+    const isOutage = answer.type === 'lost' && this.#traffic.openings.hasBacklog;
+    this.#retry(this.#cancel(stream), stream.node, isOutage ? Infinity : undefined);
   }
 
   #isPermanent({ code, retryable }: KvorumError, { groups }: Stream): boolean {
     // The client's writes wait for a new watch, so it must not wait for capacity.
     if (code === 'busy') return [...groups.values()].some((each) => each.isLastChanceToStart);
     // A failover can bring more watches to a connection than it takes. Other members may have capacity.
-    if (code === 'limit-exceeded') return !this.#hasProgressed;
+    if (code === 'limit-exceeded') return this.#startedMs === undefined;
     // One node's word is not final: see denial.ts.
     if (code === 'unauthenticated') return false;
     const layout = this.#host.layout();
@@ -360,9 +367,9 @@ export class Subscription {
   }
 
   /** Places the groups again after a back-off, because `node` has failed them. */
-  #retry(groups: readonly FollowedGroup[], node: NodeId): void {
+  #retry(groups: readonly FollowedGroup[], node: NodeId, failures?: number): void {
     if (groups.length === 0 || this.#isClosed) return;
-    const delayMs = retryDelayMs(this.#host, Math.min(...groups.map(({ failures }) => failures)));
+    const delayMs = retryDelayMs(this.#host, failures ?? Math.min(...groups.map((each) => each.failures)));
     for (const each of groups) each.onFailure(node);
     const endOpening = this.#traffic.beginOpening(groups.length);
     const cancelTimer = this.#host.clock.setTimer(delayMs, () => {
@@ -388,6 +395,7 @@ export class Subscription {
   /** Ends a stream, and returns the groups that it served. */
   #cancel(stream: Stream): FollowedGroup[] {
     const groups = [...stream.groups.values()];
+    for (const each of groups) each.onUnserved();
     stream.groups.clear();
     stream.endOpening();
     if (this.#streams.delete(stream)) stream.replies.cancel();

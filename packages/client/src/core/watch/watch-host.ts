@@ -33,6 +33,8 @@ export interface WatchHost {
   attemptTimeoutMs(node: NodeId): number;
   /** When the connection to the node last made progress on a slow link. Its streams may be queued behind that. */
   advancedMs?(node: NodeId): number;
+  /** Identifies the connection that `open` would use. */
+  linkOf(node: NodeId): object;
   /** A stream of the node has fallen silent, so its connection may be dead. */
   checkConnection(node: NodeId): void;
   /** Never calls back before it has returned. */

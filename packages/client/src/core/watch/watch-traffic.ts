@@ -2,14 +2,14 @@
  * What the watches of a client share so that thousands of them do not overload it or its servers: the pacing of new streams and of page
  * reads, and the knowledge of which members are serving.
  *
- * State: the pacers, and when each member last served each group.
+ * State: the pacers, and what each connection has delivered for each group.
  */
 import type { GroupId, NodeId } from '@kvorum/common';
 import { Pacer } from './pacer.ts';
 import type { WatchHost } from './watch-host.ts';
 
 /** The groups of the streams that are being opened. A stream itself costs about as much as `STREAM_WEIGHT` groups. */
-const OPENING_WEIGHT_MAX = 2048;
+const OPENING_WEIGHT_MAX = 1024;
 const STREAM_WEIGHT = 4;
 /** Page reads in flight. Each group has its own share, so that one without a quorum delays no other. */
 const READS_MAX = 256;
@@ -17,12 +17,20 @@ const GROUP_READS_MIN = 4;
 /** With fewer subscriptions, even a stream for each group stays below a connection's limit in a cluster of usual size. */
 const CROWD_SUBSCRIPTIONS = 256;
 
+/** What the streams of one connection have received for one group. */
+export interface Service {
+  /** When a stream last advanced. */
+  advancedMs: number;
+  /** The latest time at which a stream is known to have been current. */
+  freshMs: number;
+}
+
 export class WatchTraffic {
   readonly openings: Pacer;
   readonly #host: WatchHost;
   readonly #subscriptions: { readonly size: number };
   readonly #reads = new Map<GroupId, Pacer>();
-  readonly #servedMs = new Map<NodeId, number[]>();
+  readonly #services = new WeakMap<object, Service[]>();
 
   constructor(host: WatchHost, subscriptions: { readonly size: number }) {
     this.#host = host;
@@ -45,11 +53,12 @@ export class WatchTraffic {
     return this.openings.occupy(STREAM_WEIGHT + groups);
   }
 
-  /** By group, when the node last advanced any stream or proved its freshness. The streams of the node update the array. */
-  servedMs(node: NodeId): number[] {
-    const times = this.#servedMs.get(node) ?? [];
-    this.#servedMs.set(node, times);
-    return times;
+  /** The records, by group, that the streams of the node's connection share and update. */
+  servicesOf(node: NodeId): Service[] {
+    const link = this.#host.linkOf(node);
+    const services = this.#services.get(link) ?? [];
+    this.#services.set(link, services);
+    return services;
   }
 
   /** Reads a page in its turn. */

@@ -5,6 +5,7 @@
  * feed, or its owner knows that it is due.
  */
 import type { Arena, GroupId, Version, WatchEnd, WatchProgress, WatchTarget } from '@kvorum/common';
+import { isCaughtUp } from '@kvorum/common';
 import type { Instant } from '../instant.ts';
 import type { Confirmations } from './confirmations.ts';
 import type { Batch, Feed, FeedReader } from './feed.ts';
@@ -37,6 +38,7 @@ export class Subscription implements FeedReader {
   #sent: Version;
   #scanned: Version;
   #hasSent = false;
+  #wasCaughtUp = false;
 
   /** It is due at once. The member must have applied `from`. */
   constructor(group: SubscribedGroup, target: WatchTarget, from: Version, onDue: (subscription: Subscription) => void) {
@@ -53,6 +55,11 @@ export class Subscription implements FeedReader {
 
   get isBehind(): boolean {
     return this.#scanned < this.#feed.lastMatch;
+  }
+
+  /** True if the client knows that it is caught up, and it still is. */
+  get isIdle(): boolean {
+    return this.#wasCaughtUp && !this.isBehind;
   }
 
   wake(quietThrough: Version): void {
@@ -101,6 +108,8 @@ export class Subscription implements FeedReader {
     this.#sent = to;
     this.#hasSent = true;
     turn.cost += PART_COST + changes.length;
-    return { type: 'progress', group, from, to, changes, ageMs: confirmations.ageMsOf(to, turn.now) };
+    const part = { type: 'progress', group, from, to, changes, ageMs: confirmations.ageMsOf(to, turn.now) } as const;
+    this.#wasCaughtUp = isCaughtUp(part);
+    return part;
   }
 }

@@ -31,6 +31,7 @@ import type { Responder } from '../requests/responder.ts';
 import { ChangeRing } from './change-ring.ts';
 import type { ChangeSink } from './change-sink.ts';
 import { checkWatch, isLeaseFeed } from './check-watch.ts';
+import { ProgressRound } from './progress-round.ts';
 import { RingBudget } from './ring-budget.ts';
 import { SendQueue } from './send-queue.ts';
 import type { Turn } from './subscription.ts';
@@ -69,8 +70,7 @@ export class WatchHub implements WatchOwner {
   /** The watched groups that have something to do, and all groups whose ring has changed. */
   readonly #awake = new Set<WatchedGroup>();
   readonly #unchargedRings = new Set<ChangeRing>();
-  /** The watches that the current round of progress reports has not reached. */
-  #unreported: Iterator<Watch> | undefined;
+  #round: ProgressRound | undefined;
   #cancelTick: CancelTimer | undefined;
   #cancelPoll: CancelTimer | undefined;
   #pollMs = POLL_MS.min;
@@ -233,7 +233,7 @@ export class WatchHub implements WatchOwner {
   }
 
   get #hasWork(): boolean {
-    return this.#awake.size > 0 || this.#queue.hasWork || this.#unreported !== undefined;
+    return this.#awake.size > 0 || this.#queue.hasWork || this.#round !== undefined;
   }
 
   #work(): void {
@@ -244,7 +244,7 @@ export class WatchHub implements WatchOwner {
     turn.cost = 0;
     const hasFilledLink = this.#queue.serve(turn, costMax);
     turn.cost = 0;
-    this.#reportProgress(turn, costMax);
+    if (this.#round?.proceed(turn, costMax) === true) this.#round = undefined;
     this.#sentChanges.add(turn.sentChanges);
     if (hasFilledLink) this.#restartPolling();
     // A connection often takes a whole frame at once, and has room again in the next turn.
@@ -262,14 +262,6 @@ export class WatchHub implements WatchOwner {
     }
   }
 
-  #reportProgress(turn: Turn, costMax: number): void {
-    while (this.#unreported !== undefined && turn.cost < costMax) {
-      const next = this.#unreported.next();
-      if (next.done === true) this.#unreported = undefined;
-      else next.value.reportProgress(turn);
-    }
-  }
-
   /** Ticks alternate: one asks the leaders, and the next reports progress with their answers. */
   #scheduleTick(reports: boolean): void {
     if (this.#isStopped) return;
@@ -277,7 +269,7 @@ export class WatchHub implements WatchOwner {
       this.#cancelTick = undefined;
       if (this.#watches.size === 0) return;
       this.#scheduleTick(!reports);
-      if (reports) this.#unreported ??= this.#watches.values();
+      if (reports) this.#round ??= new ProgressRound(this.#watches.values(), this.#watchesByLink);
       for (const group of this.#groups.values()) {
         if (reports ? !group.hasStarts : !group.isWatched) continue;
         group.refresh();

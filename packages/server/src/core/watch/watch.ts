@@ -4,7 +4,16 @@
  * State: the groups that have not ended, and the subscriptions that are due, in the order of their turns. Invariants: changes and
  * progress are sent only while the stream has credit; each group ends once, and the last one ends the stream.
  */
-import type { GroupId, Version, WatchEnd, WatchPart, WatchRequest, WatchTarget } from '@kvorum/common';
+import type {
+  Dialect,
+  GroupId,
+  Version,
+  WatchEnd,
+  WatchPart,
+  WatchProgress,
+  WatchRequest,
+  WatchTarget,
+} from '@kvorum/common';
 import type { Responder } from '../requests/responder.ts';
 import type { SubscribedGroup, Turn } from './subscription.ts';
 import { Subscription } from './subscription.ts';
@@ -14,9 +23,12 @@ import { REPLY_COST } from './work.ts';
 const REPLY_BYTES_MAX = 64 * 1024;
 /** The same for the work of a reply, since a scan may find nothing. */
 const REPLY_COST_MAX = 4 * REPLY_BYTES_MAX;
+/** A new watch skips none of these reports, because its client may be waiting for them to complete a state. */
+const FIRST_REPORTS = 2;
 
 /** The connection as its watches see it. */
 export interface WatchLink {
+  readonly dialect: Dialect;
   /** Whether more may be pushed now without delaying the connection's other replies. */
   readonly hasRoomToPush: boolean;
 }
@@ -38,6 +50,8 @@ export class Watch {
   readonly #groups = new Map<GroupId, Subscription | undefined>();
   readonly #due = new Set<Subscription>();
   #owesProgress = false;
+  #reports = 0;
+  #skippedReports = 0;
 
   constructor({ target, groups }: WatchRequest, responder: Responder, link: WatchLink, owner: WatchOwner) {
     this.link = link;
@@ -63,13 +77,25 @@ export class Watch {
     this.#send([{ type: 'ended', group, end }]);
   }
 
-  /** Reports progress at once if the stream and the connection allow it, and otherwise when they do. */
-  reportProgress(turn: Turn): void {
+  /** Reports progress at once if the stream and the connection allow it, and otherwise when they do. Returns the parts sent now. */
+  reportProgress(turn: Turn): readonly WatchProgress[] {
     turn.cost += REPLY_COST;
     this.#owesProgress = true;
-    if (!this.isReady) return;
-    if (this.link.hasRoomToPush) this.#sendProgress(turn);
-    else this.#owner.onReady(this);
+    this.#reports += 1;
+    this.#skippedReports = 0;
+    if (!this.isReady) return [];
+    if (this.link.hasRoomToPush) return this.#sendProgress(turn);
+    this.#owner.onReady(this);
+    return [];
+  }
+
+  /** Leaves out this round's report if the watch is idle, its groups are `proven`, and it has had a report within `rounds`. */
+  skipsReport(rounds: number, proven: ReadonlySet<GroupId>): boolean {
+    if (this.#reports < FIRST_REPORTS || this.#skippedReports + 1 >= rounds) return false;
+    for (const [group, subscription] of this.#groups)
+      if (subscription?.isIdle !== true || !proven.has(group)) return false;
+    this.#skippedReports += 1;
+    return true;
   }
 
   /** Sends one reply with changes, and the progress that is owed. */
@@ -97,14 +123,15 @@ export class Watch {
     if (this.#owesProgress && this.isReady) this.#sendProgress(turn);
   }
 
-  #sendProgress(turn: Turn): void {
+  #sendProgress(turn: Turn): WatchProgress[] {
     this.#owesProgress = false;
-    const parts: WatchPart[] = [];
+    const parts: WatchProgress[] = [];
     for (const subscription of this.#groups.values()) {
       const part = subscription?.progress(turn);
       if (part !== undefined) parts.push(part);
     }
     this.#send(parts);
+    return parts;
   }
 
   #send(parts: readonly WatchPart[]): void {
