@@ -8,7 +8,7 @@
 import { spawn } from 'node:child_process';
 import type { Lineage } from './process-tree.ts';
 
-const SCRIPT = `
+export const WATCHDOG_SCRIPT = `
 trap '' HUP INT QUIT TERM USR1 USR2
 seconds=$1 fraction=$2
 read -r child mark shared || exit
@@ -53,7 +53,7 @@ export class Watchdog {
   constructor(killAfterMs: number) {
     // Its arguments omit "kvorum", so that it survives `pkill -9 -f kvorum`.
     const grace = [Math.floor(killAfterMs / 1000), (killAfterMs % 1000) / 1000].map(String);
-    this.#shell = spawn('/bin/sh', ['-c', SCRIPT, 'lock-watchdog', ...grace], {
+    this.#shell = spawn('/bin/sh', ['-c', WATCHDOG_SCRIPT, 'lock-watchdog', ...grace], {
       detached: true,
       stdio: ['pipe', 'ignore', 'ignore'],
     });
