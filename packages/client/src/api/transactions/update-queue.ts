@@ -13,7 +13,7 @@ import type { CallOptions } from '../key-value.ts';
 import { settleOnce } from '../settle-once.ts';
 
 /** For all keys together. A further update that would have to wait fails with `busy`. */
-export const WAITING_UPDATES_MAX = 65_536;
+export const WAITING_UPDATES_MAX = 16_384;
 
 /** Runs the caller's callback. Rejects if the update is cancelled or times out while the callback is pending. */
 export type Supervise = <Value>(callback: () => Value | Promise<Value>) => Promise<Value>;
