@@ -57,7 +57,7 @@ describe('requests', () => {
       'access cancel check-in credit group layout status create enforce fetch backup restore list revoke',
       'execute local-read open-session read revision get gets scan ttl lock-state lock-list',
       'add cas cas-version delete put atomic delete-range lock fence lease-grant lease-link lease-list lease-renew lease-revoke lease-break',
-      'version exists value touch none keep lease idempotent',
+      'version exists value touch none keep initial-ttl lease idempotent',
     ];
     expect(kinds.seen).toEqual(new Set(expected.join(' ').split(' ')));
   });

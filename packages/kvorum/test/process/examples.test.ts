@@ -4,7 +4,7 @@
  * - A `ts` or `js` block is a program, run untransformed as an `.mjs` file. It must print exactly what its `// =>` comments say.
  * - A `console` block is a session at the prompt. Its output must match, apart from version numbers.
  * - In an `sh` block, each line that runs `kvorum client` or `kvorum levels` must succeed and print a result. Other lines install
- *   software or bind fixed ports, and are not run.
+ *   software or bind fixed ports, and are not run. Nor are lines that need servers besides this cluster.
  * - A `python` block, or an `sh` block with `# =>` comments, is a script. It must print what those comments say; `…` stands for any text.
  */
 import { execFile, spawnSync } from 'node:child_process';
@@ -19,6 +19,7 @@ import { isPosix } from '../../../server/test/process/support/platform.ts';
 
 const EXAMPLE_PORTS = [45678, 45679, 45680];
 const PROMPT = /^kvorum \S+> /;
+const OTHER_SERVERS = /\b(etcdctl|consul) |-s [A-Z]+\b/;
 const RUN_MS_MAX = 30_000;
 
 const root = fileURLToPath(new URL('../../../..', import.meta.url));
@@ -38,7 +39,7 @@ const sessions = blocks.filter(({ language }) => language === 'console');
 const commands = blocks
   .filter(({ language }) => language === 'sh')
   .flatMap(({ place, code }) => code.split('\n').map((line) => ({ place, line })))
-  .filter(({ line }) => /^[^#]*\bkvorum (client|levels)\b/.test(line));
+  .filter(({ line }) => /^[^#]*\bkvorum (client|levels)\b/.test(line) && !OTHER_SERVERS.test(line));
 const pythonScripts = blocks.filter(({ language }) => language === 'python');
 const shellScripts = blocks.filter(({ language, code }) => language === 'sh' && code.includes('# => '));
 const hasPython = process.env['CI'] !== undefined || spawnSync('python3', ['--version']).status === 0;
@@ -54,6 +55,7 @@ beforeAll(async () => {
   symlinkSync(path.join(root, 'node_modules/zod'), path.join(project, 'node_modules/zod'), 'junction');
   symlinkSync(path.join(root, 'simulations'), path.join(project, 'simulations'), 'junction');
   for (const file of ['script.txt', 'notes.txt', 'logo.png']) writeFileSync(path.join(project, file), 'put a 1\n');
+  writeFileSync(path.join(project, 'users.csv'), 'key,value\nzoe,Zoe\n');
   cluster = await Cluster.form(bench, EXAMPLE_PORTS.length);
 }, 60_000);
 afterAll(() => bench.close());
@@ -110,7 +112,8 @@ describe.runIf(isPosix)('shell commands', () => {
   it.each(commands)('$place: $line', async ({ line }) => {
     const script = withRealAddresses(line)
       .replace(/kvorum client(?! -s )/, `kvorum client -s ${address(0)}`)
-      .replace(/(npx )?kvorum /, () => '"$0" "$1" ');
+      .replace(/(npx )?kvorum /, () => '"$0" "$1" ')
+      .replace(/ > ([\w.]+)$/, ' > $1 && cat $1');
     // The line that opens the prompt reads its commands from standard input instead.
     expect(await run('sh', ['-c', `exec < script.txt; ${script}`, process.execPath, kvorum])).not.toBe('');
   });
