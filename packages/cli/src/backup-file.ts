@@ -106,7 +106,7 @@ export async function restoreBackup(
     const isForImport = code === 'bad-request' && isText(start);
     const message = isForImport
       ? `it is text, not a backup; to load JSON or CSV, run: kvorum client import ${file}`
-      : error.message;
+      : error.detail;
     throw new KvorumError(code, `${name} was not restored: ${message}`, { cause: error, outcome });
   }
 }

@@ -61,6 +61,18 @@ it.each<[string, string | undefined, (client: Client) => Promise<unknown>]>([
   expect(error.stack).toContain('applicationCode');
 });
 
+it('names the first key of a transaction that conflicts', async () => {
+  const conflicting = client.transaction(
+    async (tx) => {
+      await tx.get('contended');
+      await client.add('contended', 1);
+      tx.put('contended', '0');
+    },
+    { attempts: 1 },
+  );
+  await expect(conflicting).rejects.toMatchObject({ code: 'conflict', operation: 'transaction', key: 'contended' });
+});
+
 it('gives each call of a failed batch its own error', async () => {
   const closing = await cluster.connect();
   const failures = Promise.all(['{a}1', '{a}2'].map((key) => failureOf(() => closing.put(key, ''))));

@@ -103,11 +103,41 @@ it('aborts the signal, and releases the lock only after the body has ended', asy
   expect(await isHeld('{job}')).toBe(false);
 });
 
-it('lets the lease run out if the body outlasts the grace period, as one that awaits close does', async () => {
+it('lets the lease run out if the body outlasts the grace period', async () => {
   const client = await cluster.connect();
-  const running = client.mutex('outlasted', LONG).run(() => client.close({ timeoutMs: 20 }));
+  const [entered, finish] = [gate(), gate()];
+  const running = client.mutex('outlasted', LONG).run(() => {
+    entered.open();
+    return finish.opened;
+  });
+  await entered.opened;
+  const closing = client.close({ timeoutMs: 20 });
+  await expect(client.get('outside')).rejects.toMatchObject(refusal('closed'));
+  await closing;
+  finish.open();
   await expect(running).rejects.toMatchObject({ code: 'lock-lost', cause: { code: 'closed' } });
   expect(await isHeld('outlasted')).toBe(true);
+});
+
+it('waits for the other calls when a body awaits it, and releases the lock afterwards', async () => {
+  const client = await cluster.connect();
+  const seen = await client.mutex('awaited', LONG).run(async () => {
+    let isWritten = false;
+    void client.put('awaited', '').then(() => (isWritten = true));
+    await client.close(PATIENT);
+    return { isWritten, isHeld: await isHeld('awaited') };
+  });
+  expect(seen).toEqual({ isWritten: true, isHeld: true });
+  await client.close();
+  expect(await isHeld('awaited')).toBe(false);
+});
+
+it('finishes a write that a listener of a signal starts', async () => {
+  const client = await cluster.connect();
+  const held = await client.mutex('listener', LONG).acquire();
+  held.signal.addEventListener('abort', () => void client.put('farewell', 'written'));
+  await client.close();
+  expect(await other.get('farewell')).toMatchObject({ text: 'written' });
 });
 
 it('can be started from a body, and again from a listener of its signal', async () => {

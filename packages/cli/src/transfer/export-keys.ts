@@ -59,7 +59,7 @@ export async function exportKeys(client: Client, { prefix }: ExportCommand, fore
   } catch (error) {
     // With --json the session prints the error object.
     if (error instanceof KvorumError && !isJson && !isTerminal(output.data))
-      output.printJson({ error: { code: error.code, message: error.message, outcome: error.outcome } });
+      output.printJson({ error: { code: error.code, message: error.detail, outcome: error.outcome } });
     throw error;
   }
   if (leased > 0) output.notice(`left out ${plural(leased, 'key')} with a lease`);

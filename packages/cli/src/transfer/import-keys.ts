@@ -81,7 +81,7 @@ function explainPartial(error: unknown, { done, written }: Tally, total: number)
   const { code } = error;
   const outcome = written > 0 || code === 'cancelled' ? 'unknown' : error.outcome;
   const progress = `${done} of ${plural(total, 'key')} were processed: run the import again to complete it`;
-  return new KvorumError(code, `${error.message}; ${outcome === 'unknown' ? progress : 'nothing was written'}`, {
+  return new KvorumError(code, `${error.detail}; ${outcome === 'unknown' ? progress : 'nothing was written'}`, {
     cause: error,
     outcome,
   });

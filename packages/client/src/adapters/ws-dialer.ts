@@ -155,13 +155,13 @@ export class WsDialer implements Dialer {
     return connection;
   }
 
-  /** Resolves once all sockets have closed. A socket that is still open after `closeTimeoutMs` is destroyed. */
-  async closed(): Promise<void> {
+  /** Resolves once all sockets have closed. A socket that is still open after `timeoutMs` is destroyed. */
+  async closed(timeoutMs = this.#options.closeTimeoutMs): Promise<void> {
     await Promise.all(
       [...this.#sockets].map(
         (socket) =>
           new Promise<void>((resolve) => {
-            const cancelCutOff = clock.setTimer(this.#options.closeTimeoutMs, () => {
+            const cancelCutOff = clock.setTimer(timeoutMs, () => {
               socket.terminate();
               // ws may report the close through `process.nextTick`, which a test may have faked.
               void delay(1).then(resolve);

@@ -38,7 +38,7 @@ export function callError(error: unknown, operation: string, key?: unknown): unk
   if (error instanceof InvalidValueError) return withCallerStack(Object.assign(error, { operation }), error.stack);
   if (error.constructor !== KvorumError) return error;
   const { code, detail, cause, outcome } = error;
-  const named = boundedKey(key) ?? error.key;
+  const named = boundedKey(key ?? error.key);
   const call = named === undefined ? operation : `${operation} ${quote(named)}`;
   const message = ABOUT_SERVERS.has(operation) ? detail : `${detail} (${call})`;
   const copy = new KvorumError(code, message, { cause, outcome });

@@ -2,11 +2,13 @@
  * The boundary between the application and the client: admits calls, counts those in progress for a graceful close, and names their
  * errors. The steps within a call do not pass through here, so a call that has started can finish while new ones are refused.
  *
- * State: the calls in progress, the running bodies of `run`, and the drain. Invariant: each `begin` is followed by one `end`.
+ * State: the calls in progress, the drain, and the bodies of `run` that wait for it. Invariant: each `begin` is followed by one `end`.
  */
 import type { Clock } from '@kvorum/common';
 import { KvorumError } from '@kvorum/common';
 import { callError, rejectInCaller } from './call-error.ts';
+import type { RunningBody } from './locks/nested-runs.ts';
+import { enclosingBodies } from './locks/nested-runs.ts';
 
 /**
  * How a call relates to `close`. `finite`: refused afterwards, and awaited. `waiting`: may wait indefinitely, so it is not awaited.
@@ -37,8 +39,10 @@ export class Calls implements Boundary {
   readonly #clock: Clock;
   readonly #drainHooks = new Set<() => void>();
   #open = 0;
-  #bodies = 0;
+  readonly #closingBodies = new Set<RunningBody>();
+  readonly #onOthersEnded: (() => void)[] = [];
   #isDraining = false;
+  #isInHooks = false;
   #onIdle: (() => void) | undefined;
 
   constructor(clock: Clock) {
@@ -50,9 +54,9 @@ export class Calls implements Boundary {
     return this.#isDraining;
   }
 
-  /** A body of `run` may need the client to finish its work, and its calls cannot be told from others. */
+  /** A body of `run` may need the client to finish its work. So may a listener of a holder's signal, which a hook aborts. */
   get isRefusing(): boolean {
-    return this.#isDraining && this.#bodies === 0;
+    return this.#isDraining && !this.#isInHooks && enclosingBodies(this).length === 0;
   }
 
   get isIdle(): boolean {
@@ -65,7 +69,7 @@ export class Calls implements Boundary {
 
   end(): void {
     this.#open -= 1;
-    if (this.#open === 0 && this.#onIdle !== undefined) this.#clock.defer(this.#checkIdle);
+    if (this.#isDraining && this.#open <= this.#closingBodies.size) this.#clock.defer(this.#checkIdle);
   }
 
   run<Result>(
@@ -108,12 +112,10 @@ export class Calls implements Boundary {
 
   /** Runs the body of a lock's `run`, and the release that follows it. */
   async runBody<Result>(body: () => Promise<Result>): Promise<Result> {
-    this.#bodies += 1;
     this.begin();
     try {
       return await body();
     } finally {
-      this.#bodies -= 1;
       this.end();
     }
   }
@@ -128,8 +130,21 @@ export class Calls implements Boundary {
   drain(onIdle: () => void): void {
     this.#isDraining = true;
     this.#onIdle = onIdle;
+    this.#isInHooks = true;
     for (const hook of this.#drainHooks) hook();
+    this.#isInHooks = false;
     this.#drainHooks.clear();
+  }
+
+  /**
+   * A body of `run` cannot wait for its own end. For a caller in one, returns a promise that resolves once all other calls have ended.
+   */
+  othersEnded(): Promise<void> | undefined {
+    const bodies = enclosingBodies(this);
+    if (bodies.length === 0) return undefined;
+    for (const body of bodies) this.#closingBodies.add(body);
+    this.#clock.defer(this.#checkIdle);
+    return new Promise((resolve) => this.#onOthersEnded.push(resolve));
   }
 
   /** The call counts while `start` runs, because a function of the application may close the client from there. */
@@ -151,6 +166,8 @@ export class Calls implements Boundary {
 
   /** Runs a turn after the last call has ended, when the consumer of a scan has asked for its next item. */
   readonly #checkIdle = (): void => {
+    for (const body of this.#closingBodies) if (body.held === undefined) this.#closingBodies.delete(body);
+    if (this.#open <= this.#closingBodies.size) for (const resolve of this.#onOthersEnded.splice(0)) resolve();
     if (this.#open === 0) this.#onIdle?.();
   };
 }

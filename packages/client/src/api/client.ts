@@ -224,8 +224,9 @@ export interface Client
    * calls and the bodies of `run` finish within `timeoutMs`. Then it releases leases and locks, and disconnects. A lock
    * whose body is still running is not released; its lease expires.
    *
-   * New calls reject with `closed`, except while a body of `run` is finishing. Safe to call more than once; the options
-   * of a later call can shorten the wait.
+   * New calls reject with `closed`, except those of a body of `run`. Inside such a body, it resolves once all other
+   * calls have ended, and the client disconnects after the body. Safe to call more than once; the options of a later
+   * call can shorten the wait.
    */
   close(options?: CloseOptions): Promise<void>;
 

@@ -61,8 +61,9 @@ export class Connections {
     return `${formatAddress(address)}: ${this.transport.trouble(address)?.reason ?? 'timed out'}`;
   }
 
-  async close(): Promise<void> {
-    await this.transport.closed();
+  /** `isForced` skips the closing handshakes. */
+  async close(isForced: boolean): Promise<void> {
+    await this.transport.closed(isForced ? 0 : undefined);
     this.events.close();
   }
 }

@@ -71,6 +71,7 @@ export class ClientContext {
   #cancelLayoutPoll: CancelTimer | undefined;
   #busyCallers = 0;
   #isClosing = false;
+  #isForced = false;
   #closed: Promise<void> | undefined;
   /** Resolves `#closed`. Set from the call of `close` until the client disconnects. */
   #onClosed: ((disconnected: Promise<void>) => void) | undefined;
@@ -210,16 +211,18 @@ export class ClientContext {
     return () => this.#closeHooks.delete(hook);
   }
 
-  /** Every call returns the same promise. The earliest end of a grace period applies; only the first call has a default. */
+  /** The earliest end of a grace period applies; only the first call has a default. */
   close(graceMs: number | undefined, isForced: boolean): Promise<void> {
     const isFirst = this.#closed === undefined;
     const closed = (this.#closed ??= new Promise((resolve) => (this.#onClosed = resolve)));
+    this.#isForced ||= isForced;
     if (isFirst) this.calls.drain(() => this.#endGrace());
     if (isForced || graceMs === 0 || this.calls.isIdle) this.#endGrace();
     else if (!this.#isClosing && (isFirst || graceMs !== undefined))
       this.#clock.setTimer(graceMs ?? defaultClientTimings.closeGraceMs, () => this.#endGrace());
     if (isForced) this.#disconnect();
-    return closed;
+    const othersEnded = this.#isClosing ? undefined : this.calls.othersEnded();
+    return othersEnded === undefined ? closed : Promise.race([othersEnded, closed]);
   }
 
   #endGrace(): void {
@@ -237,7 +240,7 @@ export class ClientContext {
     this.#cancelLayoutPoll?.();
     this.core.close();
     this.#clock.release();
-    onClosed(this.connections.close());
+    onClosed(this.connections.close(this.#isForced));
   }
 
   /** Separate from `call`, so that an operation in flight retains none of its arguments. */

@@ -12,8 +12,8 @@ export interface Transport {
   readonly connectTimeoutMs: number;
   /** Why the last connection to the address failed, if that is known. */
   trouble(address: Address): DialTrouble | undefined;
-  /** Resolves once every connection has closed. */
-  closed(): Promise<void>;
+  /** Resolves once every connection has closed, or was cut off after `timeoutMs`. */
+  closed(timeoutMs?: number): Promise<void>;
 }
 
 /** The transport calls `onTrouble` whenever a connection attempt has failed. */
@@ -27,7 +27,7 @@ export function webSocketTransport(options: Pick<WsDialerOptions, 'credentials' 
       dialer,
       connectTimeoutMs: options.credentials ? tlsConnectTimeoutMs : connectTimeoutMs,
       trouble: (address) => dialer.trouble(address),
-      closed: () => dialer.closed(),
+      closed: (timeoutMs) => dialer.closed(timeoutMs),
     };
   };
 }

@@ -10,15 +10,18 @@ import type { HeldLock } from './locks.ts';
 
 interface LockIdentity {
   /** Stands for the client. */
-  readonly context: object;
+  readonly context: { readonly calls: object };
   readonly name: Uint8Array;
   readonly permits: number;
 }
 
-interface Run {
-  readonly lock: LockIdentity;
+export interface RunningBody {
   /** Undefined once the body has ended. */
   held: HeldLock | undefined;
+}
+
+interface Run extends RunningBody {
+  readonly lock: LockIdentity;
   hasWarned: boolean;
 }
 
@@ -51,6 +54,11 @@ export function warnIfNested({ context, name, permits }: LockIdentity): void {
     `a call inside run() of the lock ${JSON.stringify(textDecoder.decode(name))} asks for the same lock, so it waits for itself; ` +
     'locks are not reentrant: pass the held lock to the inner code instead';
   process.emitWarning(message, { type: 'KvorumWarning', code: 'KVORUM_NESTED_LOCK' });
+}
+
+/** The bodies of `run` that the caller is in, of the client with these `calls`. */
+export function enclosingBodies(calls: object): readonly RunningBody[] {
+  return (enclosing.getStore() ?? []).filter(({ lock, held }) => lock.context.calls === calls && held !== undefined);
 }
 
 function holdingRuns(): Run[] {

@@ -58,6 +58,10 @@ export class Attempt implements Transaction {
     this.#firstKey = scope.guard?.key;
   }
 
+  get firstKey(): Uint8Array | undefined {
+    return this.#firstKey;
+  }
+
   async get(key: Bytes, options?: unknown): Promise<TransactionRead | undefined> {
     refuseUnknownOptions.getStep(options);
     const bytes = keyBytes(key);

@@ -45,10 +45,12 @@ export async function runTransaction<Result>(
   for (let number = 1; ; number += 1) {
     if (context.isClosing) throw closed();
     if (signal?.aborted === true) throw cancelled(signal);
-    const committed = await runOnce(new Attempt(scope, number), body);
+    const attempt = new Attempt(scope, number);
+    const committed = await runOnce(attempt, body);
     if (committed !== undefined) return committed.result;
     const pauseMs = Math.min(PAUSE_MS_MAX, PAUSE_MS_FIRST * 2 ** (number - 1)) * (random.nextUint32() / 2 ** 32);
-    if (number >= attemptsMax || clock.monotonicMs() + pauseMs >= deadlineMs) throw conflict(number);
+    if (number >= attemptsMax || clock.monotonicMs() + pauseMs >= deadlineMs)
+      throw Object.assign(conflict(number), { key: attempt.firstKey });
     await pause(context, pauseMs, signal);
   }
 }
