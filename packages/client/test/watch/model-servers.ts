@@ -87,6 +87,8 @@ export class ModelServers implements WatchHost {
   lossPercent = 0;
   refusal: KvorumError | undefined;
   pushedBytes = 0;
+  /** Selects the streams that a step serves. */
+  choose = (streams: Stream[]): Stream[] => streams;
   readonly #links = NODES.map(() => ({}));
   readonly #groups = GROUPS.map(() => new ModelGroup());
   readonly #faults = new Map<NodeId, { fault: Fault; sinceMs: number; revisions: Version[] }>();
@@ -120,7 +122,7 @@ export class ModelServers implements WatchHost {
   run(ms: number, afterStep: () => void = () => undefined): void {
     for (let passed = 0; passed < ms; passed += STEP_MS) {
       this.clock.advance(STEP_MS);
-      for (const stream of [...this.streams]) if (this.streams.has(stream)) this.#serve(stream);
+      for (const stream of this.choose([...this.streams])) if (this.streams.has(stream)) this.#serve(stream);
       afterStep();
     }
   }

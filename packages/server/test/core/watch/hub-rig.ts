@@ -87,9 +87,9 @@ export class HubRig {
     return this.#replicas.get(group) as FakeReplica;
   }
 
-  connect(): WireClient {
+  connect(protocolVersion?: number): WireClient {
     return new WireClient((connection) => {
-      const link = this.#gateway.open(connection);
+      const link = this.#gateway.open(Object.assign(connection, { protocolVersion }));
       this.#links.set(connection, link);
       return (frame) => this.#gateway.onFrame(link, frame);
     });
