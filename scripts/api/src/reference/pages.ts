@@ -63,6 +63,7 @@ const COORDINATION_LIMITS: readonly ConstantName[] = [
   'LEASED_BYTES_PER_GROUP_MAX',
   'LOCK_PERMITS_MAX',
   'LOCK_VALUE_BYTES_MAX',
+  'LOCK_LABEL_BYTES_MAX',
 ];
 
 /** The pages whose files differ from what the code says. */
