@@ -62,8 +62,8 @@ test('a lease outlives the clients that grant and keep it', async () => {
     expect(await run(line), line).toMatchObject({ status: 3, out: '' });
 });
 
-test('lease keep ends when the lease does', async () => {
-  const { id } = await cluster().client.lease({ ttlMs: 3000, renew: false });
+test('lease keep ends as soon as the lease does', async () => {
+  const { id } = await cluster().client.lease({ ttlMs: 3_600_000, renew: false });
   const keeping = begin(['lease', 'keep', id]);
   await keeping.streams.seeError('until Ctrl-C');
   await cluster().client.leases.revoke(id);

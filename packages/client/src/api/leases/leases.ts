@@ -46,7 +46,8 @@ export interface Lease extends AsyncDisposable {
   readonly heldUntil: number;
   /**
    * Ends the lease and deletes its keys. Idempotent, and no error if the lease has already expired. `signal` only ends
-   * the wait, and is ignored if it has already aborted.
+   * the wait, and is ignored if it has already aborted. If it rejects because the cluster is unreachable, the client keeps
+   * trying until it is closed.
    */
   revoke(options?: RequestOptions): Promise<void>;
 }

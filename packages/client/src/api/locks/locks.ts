@@ -49,7 +49,7 @@ export interface HeldLock extends AsyncDisposable {
   readonly lease: Lease;
   /**
    * Releases the lock. Idempotent, and no error if the lock was lost. If it rejects because the cluster is unreachable,
-   * the lock is freed when its TTL has passed. `signal` only ends the wait, and is ignored if it has already aborted.
+   * the client keeps trying until it is closed. `signal` only ends the wait, and is ignored if it has already aborted.
    */
   release(options?: RequestOptions): Promise<void>;
 }
