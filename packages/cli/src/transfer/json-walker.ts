@@ -37,6 +37,8 @@ export class JsonWalker {
   #captured: number | undefined;
   #counted = 0;
   #line = 1;
+  /** Spares the counting of lines in a document that has only one. */
+  #hasLineEnds = false;
 
   constructor(visitor: Visitor) {
     this.#visitor = visitor;
@@ -62,6 +64,7 @@ export class JsonWalker {
       throw new BadInput(keptLine, 'the value is larger than the limit of 1 MiB, or a quote or bracket is not closed');
     this.#bytes = Buffer.concat([kept, Buffer.from(text)]);
     this.#base = keepFrom;
+    this.#hasLineEnds ||= /[\r\n]/.test(text);
     this.#tokenizer.write(this.#bytes.subarray(kept.length));
   }
 
@@ -141,7 +144,7 @@ export class JsonWalker {
   /** Counts forwards only. Offsets are those of tokens, so none splits a CRLF. */
   #lineAt(offset: number): number {
     if (offset > this.#counted) {
-      this.#line += countLineEnds(this.#slice(this.#counted, offset));
+      if (this.#hasLineEnds) this.#line += countLineEnds(this.#slice(this.#counted, offset));
       this.#counted = offset;
     }
     return this.#line;

@@ -57,20 +57,31 @@ export async function readEntries(
 /** An object begins with a name, so "{tag}key,value" is a table. */
 const JSON_START =
   /^\s*(?:(?:\/\/.*|\/\*[^]{0,999}?\*\/)\s*)*(?:\{\s*(?:["'“}/]|\w+\s*:\s|$)|\[\s*(?:[{["/\d-]|true|false|null|\]\s*$|$))/;
-const ETCD_START =
-  /^\s*\{\s*(?:"count"\s*:\s*"?\d+"?\s*,\s*)?(?:"header"\s*:\s*\{\s*"(?:cluster_id|member_id|revision|raft_term)"|"kvs"\s*:\s*\[\s*\{\s*"(?:key|create_revision)")/;
+const TEXT_BEFORE_JSON = /^\s*([^,;|\t\r\n]{1,999})[\r\n]\s*(?:\[\s*)?\{\s*"/;
+/** Members may come in any order. */
+const ETCD_START = new RegExp(
+  String.raw`^\s*\{\s*(?:"(?:count|more)"\s*:\s*"?\w+"?\s*,\s*)*(?:` +
+    String.raw`"header"\s*:\s*\{\s*"(?:cluster_id|member_id|revision|raft_term)"|` +
+    String.raw`"kvs"\s*:\s*\[\s*\{[^}]*"(?:create|mod)_revision")`,
+);
 const RECORD_MEMBERS = new Set(['key', 'value', 'command', 'version', ...optionalFields]);
 
 function chooseReader(head: string, options: InputOptions, onEntry: OnEntry): [Format, EntryReader] {
   const { keyColumn, valueColumn, noHeader } = options;
   const isTable = noHeader === true || keyColumn !== undefined || valueColumn !== undefined || !JSON_START.test(head);
+  const stray = isTable && options.format === undefined ? TEXT_BEFORE_JSON.exec(head.slice(0, 2000))?.[1] : undefined;
+  if (stray !== undefined)
+    throw new BadInput(
+      1 + countLineEnds(head.slice(0, head.indexOf(stray))),
+      `${quote(stray)} is not JSON; delete this line`,
+    );
   const format = options.format ?? (isTable ? 'csv' : detectJson(head));
   const isArray = /^\s*\[/.test(head);
   switch (format) {
     case 'csv':
     case 'tsv': {
       const layout = findLayout(head, options);
-      return [layout.delimiter.startsWith('\t') ? 'tsv' : 'csv', tableReader(layout, head, onEntry)];
+      return [layout.delimiter === '\t' ? 'tsv' : 'csv', tableReader(layout, head, onEntry)];
     }
     case 'etcd':
       return [format, etcdReader(onEntry)];
@@ -85,6 +96,8 @@ function chooseReader(head: string, options: InputOptions, onEntry: OnEntry): [F
 
 function detectJson(head: string): Format {
   if (ETCD_START.test(head)) return 'etcd';
+  // The reader will refuse the comment.
+  if (/^\s*\//.test(head)) return 'json';
   const start = head.indexOf('{');
   const end = start === -1 ? undefined : new JsonScan().end(head, start);
   const first = parseObject(head.slice(start, end ?? start));

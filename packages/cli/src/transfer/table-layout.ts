@@ -8,6 +8,8 @@ import type { InputOptions } from './transfer-commands.ts';
 
 export interface TableLayout {
   readonly delimiter: string;
+  /** The header is written like "key, value", which announces a space after each delimiter. */
+  readonly isSpaced?: boolean;
   /** The number of lines before the data, and their length. */
   readonly skipped: { readonly lines: number; readonly length: number };
   readonly header: readonly string[] | undefined;
@@ -100,10 +102,10 @@ function looksLikeHeader({ cells }: Row, next: Row | undefined): boolean {
 }
 
 function withHeader(head: string, row: Row, lines: readonly Line[], options: InputOptions): TableLayout {
-  const { line, end } = row;
-  // "key, value" announces a space after every delimiter.
-  const spaced = split(head, row, `${row.delimiter} `);
-  const { cells, delimiter } = spaced.cells.length === row.cells.length ? spaced : row;
+  const { line, end, delimiter } = row;
+  const spaced = split(head, row, `${delimiter} `);
+  const isSpaced = spaced.cells.length === row.cells.length;
+  const { cells } = isSpaced ? spaced : row;
   const header = cells.map((cell) => cell.trim());
   const list = (names: readonly string[]): string => names.slice(0, SAMPLE_ROWS).map(quote).join(', ');
   const find = (name: string): number | undefined => {
@@ -141,7 +143,15 @@ function withHeader(head: string, row: Row, lines: readonly Line[], options: Inp
     ...(above > 0 ? [`skipped ${plural(above, 'line')} above the header on line ${line}`] : []),
     ...(ignored.length > 0 ? [`ignored the column${ignored.length > 1 ? 's' : ''} ${list(ignored)}`] : []),
   ];
-  return { delimiter, skipped: { lines: line, length: end }, header: cells, width: header.length, columns, warnings };
+  return {
+    delimiter,
+    isSpaced,
+    skipped: { lines: line, length: end },
+    header: cells,
+    width: header.length,
+    columns,
+    warnings,
+  };
 }
 
 /** Without a header nothing marks a title, so the data starts on the first line. */

@@ -13,7 +13,7 @@ const QUOTING = 'a cell that begins with a quote must end with one, and quotes i
 
 /** `head` is the start of the text in which the layout was found; it is still to be written. */
 export function tableReader(layout: TableLayout, head: string, onEntry: OnEntry): EntryReader {
-  const { delimiter, header, width, columns } = layout;
+  const { delimiter, isSpaced = false, header, width, columns } = layout;
   // With LF, rows may end in LF or CRLF.
   const newline = /^[\r\n]*[^\r\n]*\r+(?![\r\n])/.test(head) ? '\r' : '\n';
   const needed = 1 + Math.max(...columns.slice(0, 2).map(([, index]) => index));
@@ -39,6 +39,19 @@ export function tableReader(layout: TableLayout, head: string, onEntry: OnEntry)
     onEntry(entryOf(line, fields));
   }
 
+  /** Papa Parse does not see a quote that follows a space, so such a row is split again. */
+  function withoutSpaces(cells: readonly string[], source: string): readonly string[] {
+    if (source.includes(`${delimiter}"`)) return cells;
+    if (!cells.some((cell) => cell.startsWith(' "')))
+      return cells.map((cell, at) => (at > 0 ? cell.replace(/^ /, '') : cell));
+    const { data, errors } = Papa.parse<string[]>(source.replace(/[\r\n]+$/, ''), {
+      delimiter: `${delimiter} `,
+      newline,
+    });
+    if (errors.length > 0) throw new BadInput(line, `a quote is not closed on its line; ${QUOTING}`);
+    return data[0] ?? [];
+  }
+
   const parser = new Papa.Parser({
     delimiter,
     newline,
@@ -51,7 +64,7 @@ export function tableReader(layout: TableLayout, head: string, onEntry: OnEntry)
       const last = cells.at(-1) as string;
       if (last.endsWith('\r') && source.endsWith(`${delimiter}${last}\n`))
         cells[cells.length - 1] = last.replace(/\r+$/, '');
-      readRow(cells, source);
+      readRow(isSpaced ? withoutSpaces(cells, source) : cells, source);
       line += countLineEnds(source);
       cursor = meta.cursor;
     },

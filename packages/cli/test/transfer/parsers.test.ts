@@ -137,6 +137,11 @@ test.each<[string, string, InputOptions?]>([
   ['other columns, in another order', 'note,value,key,\nx,007,a,\ny,1e3,b,\n'],
   ['a space after each comma', 'key, value\na, 007\nb, "1e3"\n'],
   ['two columns of which one is named', 'name\tvalue\na\t007\nb\t1e3\n'],
+  ['a space after some commas', 'key, value, note\na, 007, "x, y"\nb,1e3,"x, y"\n'],
+  [
+    'etcd with its members in another order',
+    '{"count":2,"kvs":[{"value":"MDA3","mod_revision":2,"key":"YQ=="},{"key":"Yg==","value":"MWUz"}],"header":{}}',
+  ],
   ['no header', 'a,007\nb,1e3\n'],
   ['named columns', 'Report\nid;x;code\na;;007\nb;;1e3\n', { keyColumn: 'id', valueColumn: 'code' }],
   ['numbered columns', 'x,007,a\ny,1e3,b\n', { keyColumn: '3', valueColumn: '2', noHeader: true }],
@@ -188,6 +193,7 @@ test.each<[string | Buffer, string]>([
   ['{\n"a": 1,\n}', 'line 3: invalid JSON at "}"; expected a name'],
   ['{\r\n"a": 1,\r\n// note\r\n"b": 2}', 'line 3: invalid JSON at "// note"; JSON has no comments'],
   ['{\n"a": {\n"b": 1', 'line 3: the JSON ends too early'],
+  ['```json\n{"a":1,"b":2}\n```', 'line 1: "```json" is not JSON'],
   ['[\n1]', 'line 2: expected an object'],
 ])('refuses %j', async (input, message) => {
   for (const size of [1, 7, 1000]) await expect(parse(input, {}, size)).rejects.toThrow(message);
