@@ -23,6 +23,7 @@ const benchmarks = new Map([
   ['security', { file: 'security.js', summary: 'throughput with TLS and tokens against an open cluster' }],
   ['dashboard', { file: 'dashboard.js', summary: 'CPU time that one viewer of the dashboard costs a node' }],
   ['cli', { file: 'command-line.js', summary: 'run time of the command line' }],
+  ['import', { file: 'import.js', summary: 'rate and memory of an import, beside pipelined puts' }],
   ['follower-reads', { file: 'follower-reads.js', summary: 'CPU time of reads at the leader and at followers' }],
   ['idle', { file: 'idle.js', summary: 'frames of an idle node by cluster size, simulated' }],
   ['servers', { file: 'servers.js', summary: 'write latency by number of servers and protocol' }],
