@@ -57,7 +57,7 @@ it.each<[string, (client: Client) => PromiseLike<void>]>([
 
 it('refuses new calls and ends waits while it waits for a started call', async () => {
   const client = await cluster.connect();
-  await using _held = await other.mutex('taken', LONG).acquire();
+  await other.mutex('taken', LONG).acquire();
   const { opened, open } = gate();
   const slow = client.transaction(() => opened);
   const watch = client.watch({ key: 'quiet' });
