@@ -18,15 +18,20 @@ import type { ImportCommand } from './transfer-commands.ts';
 import { Tally, writeEntries } from './write-entries.ts';
 
 const DUPLICATES_NAMED_MAX = 10;
+/** Progress is shown at each percent, and at least this often. */
+const PROGRESS_KEYS = 10_000;
 
 export async function importKeys(client: Client, command: ImportCommand, context: BackupContext): Promise<Report> {
   const { timeoutMs, signal } = context;
   const spool = new EntrySpool(command.keyPrefix);
   const tally = new Tally();
-  const onProgress = (): void =>
-    context.onProgress(
-      `import: ${tally.done} of ${spool.count} keys (${Math.floor((100 * tally.done) / spool.count)}%)`,
-    );
+  let shownPercent = -1;
+  const onProgress = (): void => {
+    const percent = Math.floor((100 * tally.done) / spool.count);
+    if (percent === shownPercent && tally.done % PROGRESS_KEYS !== 0) return;
+    shownPercent = percent;
+    context.onProgress(`import: ${tally.done} of ${spool.count} keys (${percent}%)`);
+  };
   let isWriting = false;
   try {
     const parsed = await check(command, spool, context);

@@ -56,7 +56,7 @@ export async function readEntries(
 
 /** An object begins with a name, so "{tag}key,value" is a table. */
 const JSON_START =
-  /^\s*(?:(?:\/\/.*|\/\*[^]{0,999}?\*\/)\s*)*(?:\{\s*(?:["'“}/]|\w+\s*:\s|$)|\[\s*(?:[{["/\d-]|true|false|null|\]\s*$|$))/;
+  /^\s*(?:\/\/.*[\r\n]\s*)*(?:\/\*[^]{0,999}?\*\/\s*)?(?:\{\s*(?:["'“}/]|\w+\s*:\s|$)|\[\s*(?:[{["/\d-]|true|false|null|\]\s*$|$))/;
 const TEXT_BEFORE_JSON = /^\s*([^,;|\t\r\n]{1,999})[\r\n]\s*(?:\[\s*)?\{\s*"/;
 /** Members may come in any order. */
 const ETCD_START = new RegExp(

@@ -30,6 +30,7 @@ interface Row {
 
 const HEADER_LINES_MAX = 100;
 const SAMPLE_ROWS = 20;
+const NAMED_COLUMNS_MAX = 20;
 const CHOOSE = 'choose with --key-column and --value-column, by name or number';
 
 export function findLayout(head: string, options: InputOptions): TableLayout {
@@ -107,7 +108,8 @@ function withHeader(head: string, row: Row, lines: readonly Line[], options: Inp
   const isSpaced = spaced.cells.length === row.cells.length;
   const { cells } = isSpaced ? spaced : row;
   const header = cells.map((cell) => cell.trim());
-  const list = (names: readonly string[]): string => names.slice(0, SAMPLE_ROWS).map(quote).join(', ');
+  const list = (names: readonly string[]): string =>
+    names.slice(0, NAMED_COLUMNS_MAX).map(quote).join(', ') + (names.length > NAMED_COLUMNS_MAX ? ' and more' : '');
   const find = (name: string): number | undefined => {
     const [index, other] = isNumber(name) ? [numbered(name, row)] : indexesOf(header, name);
     if (index === undefined || other === undefined) return index;

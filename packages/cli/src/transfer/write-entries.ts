@@ -4,6 +4,7 @@
  * Invariant: no request starts after one has failed or the import was cancelled.
  */
 import type { Client } from '@kvorum/client';
+import { KvorumError } from '@kvorum/common';
 import type { Entry } from './entry.ts';
 import type { ImportCommand } from './transfer-commands.ts';
 
@@ -34,7 +35,7 @@ export interface WriteContext {
   readonly onProgress: () => void;
 }
 
-/** Rejects with the first failure once the requests in flight have ended, and with the signal's reason at once. */
+/** Rejects with a failure once the requests in flight have ended, and with the signal's reason at once. */
 export async function writeEntries(
   client: Client,
   blocks: AsyncIterable<readonly Entry<Buffer>[]>,
@@ -68,10 +69,12 @@ export async function writeEntries(
         count(entry, result.applied ? undefined : result.value);
       }
     } catch (error) {
-      failure ??= { error };
+      // One unknown outcome makes that of the import unknown.
+      if (failure === undefined || (error instanceof KvorumError && error.outcome === 'unknown')) failure = { error };
     }
     inFlight -= 1;
     inFlightBytes -= key.length + value.length;
+    onProgress();
     wake();
   }
 
@@ -85,7 +88,6 @@ export async function writeEntries(
         if (!isStopped()) void send(entry);
       }
       if (isStopped()) break;
-      onProgress();
     }
     while (inFlight > 0 && !signal.aborted) await changed();
     signal.throwIfAborted();

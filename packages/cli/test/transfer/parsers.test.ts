@@ -142,6 +142,7 @@ test.each<[string, string, InputOptions?]>([
     'etcd with its members in another order',
     '{"count":2,"kvs":[{"value":"MDA3","mod_revision":2,"key":"YQ=="},{"key":"Yg==","value":"MWUz"}],"header":{}}',
   ],
+  ['a banner of slashes', `${'/'.repeat(200)}\nkey,value\na,007\nb,1e3\n`],
   ['no header', 'a,007\nb,1e3\n'],
   ['named columns', 'Report\nid;x;code\na;;007\nb;;1e3\n', { keyColumn: 'id', valueColumn: 'code' }],
   ['numbered columns', 'x,007,a\ny,1e3,b\n', { keyColumn: '3', valueColumn: '2', noHeader: true }],

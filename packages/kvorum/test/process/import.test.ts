@@ -14,9 +14,7 @@ const hasEtcd = ['etcd', 'etcdctl'].every((name) => spawnSync(name, ['--help']).
 function run(program: string, args: readonly string[], input: string | Buffer = ''): Promise<Buffer> {
   return new Promise((resolve, reject) => {
     const options = { encoding: 'buffer', maxBuffer: Infinity } as const;
-    const child = execFile(program, args, options, (error, stdout) =>
-      error ? reject(error as Error) : resolve(stdout),
-    );
+    const child = execFile(program, args, options, (error, stdout) => (error ? reject(error) : resolve(stdout)));
     child.stdin?.on('error', () => undefined).end(input);
   });
 }
@@ -61,7 +59,7 @@ it.runIf(hasEtcd || process.env['CI'] !== undefined)('data from etcd arrives byt
   await etcdctl(['txn'], `\n${pairs.map((pair) => `put ${pair.map(literal).join(' ')}\n`).join('')}\n\n`);
 
   const exported = await etcdctl(['get', '', '--prefix', '-w', 'json']);
-  expect(`${await client(cluster, 0, ['import', '-'], exported)}`).toBe('OK 5 keys imported from etcd\n');
+  expect(String(await client(cluster, 0, ['import', '-'], exported))).toBe('OK 5 keys imported from etcd\n');
   for (const [key, value] of pairs) {
     const found = await client(cluster, 0, ['get', literal(key).slice(1, -1), '--raw']);
     expect(found.equals(value), key.toString()).toBe(true);
@@ -77,6 +75,6 @@ it('an import outlasts the loss of a leader, and counts each key once', async ()
   await vi.waitUntil(() => reader.get('k00000'), { timeout: 60_000, interval: 5 });
   // Every node leads some of the groups.
   cluster.server(0).signal('SIGKILL');
-  expect(`${await importing}`).toBe(`OK ${keys} keys imported from jsonl\n`);
-  expect(`${await client(cluster, 1, ['import', '-', '--dry-run'], lines.join(''))}`).toContain(`${keys} unchanged`);
+  expect(String(await importing)).toBe(`OK ${keys} keys imported from jsonl\n`);
+  expect(String(await client(cluster, 1, ['import', '-', '--dry-run'], lines.join('')))).toContain(`${keys} unchanged`);
 });
