@@ -14,7 +14,9 @@ const hasEtcd = ['etcd', 'etcdctl'].every((name) => spawnSync(name, ['--help']).
 function run(program: string, args: readonly string[], input: string | Buffer = ''): Promise<Buffer> {
   return new Promise((resolve, reject) => {
     const options = { encoding: 'buffer', maxBuffer: Infinity } as const;
-    const child = execFile(program, args, options, (error, stdout) => (error ? reject(error) : resolve(stdout)));
+    const child = execFile(program, args, options, (error, stdout) =>
+      error ? reject(new Error(error.message)) : resolve(stdout),
+    );
     child.stdin?.on('error', () => undefined).end(input);
   });
 }
