@@ -2,7 +2,7 @@
  * Lists routes, metrics and JSON fields by querying real servers: a cluster of one, its spare, a server that waits for its
  * peers, a cluster of two that runs a register protocol, and a secured cluster of one.
  */
-import { readFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import type { ClientCommands } from './flags.ts';
@@ -42,6 +42,7 @@ const NOT_RUN = ['help', 'exit', 'watch', 'lock', 'elect'];
 export async function listOutputs(kvorum: Program, { commandTable }: ClientCommands): Promise<string[]> {
   const examples = commandTable.filter(({ name }) => !NOT_RUN.includes(name)).map(({ example }) => example);
   const script = [CLIENT_SCRIPT, ...examples, 'timing on', 'put timed 1', 'get timed'].join('\n');
+  writeFileSync(path.join(kvorum.cwd, 'users.csv'), 'key,value\n1,Anna\n');
   const formed = await withServer(kvorum, ['--cluster-size', '1', '--data-dir', 'formed'], async (address) => {
     await healthy(address);
     return [
@@ -131,7 +132,8 @@ function* clientFields(kvorum: Program, address: string, script: string): Iterab
   const output = run(kvorum, ['client', '-s', address, '--json', '--timeout', `${TIMEOUT_MS}`], script);
   for (const line of output.trim().split('\n')) {
     const result = JSON.parse(line) as { command?: string };
-    yield* jsonFields(`json client ${result.command ?? 'error'}`, result);
+    // The lines of an export name no command.
+    yield* jsonFields(`json client ${result.command ?? ('error' in result ? 'error' : 'export')}`, result);
   }
 }
 
