@@ -190,7 +190,7 @@ export class ClientContext {
             (error: KvorumError) => done(error, 0),
           );
       } catch (error) {
-        reject(callError(error, method, key) as Error);
+        throw callError(error, method, key);
       }
     });
   }
