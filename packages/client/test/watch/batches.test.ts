@@ -78,3 +78,21 @@ it('a single event survives a spread and structuredClone', async () => {
       expect(copy).toMatchObject({ ...fields, cursor: event.cursor });
   }
 });
+
+it('watches of one prefix have their own bytes and their own cursors in batches', async () => {
+  await using first = client.watch({ prefix: '{shared}' });
+  await using second = client.watch({ prefix: '{shared}' });
+  await Promise.all([first.ready, second.ready]);
+  await client.atomic().put('{shared}a', '1').put('{shared}b', '2').commit();
+  for (const watch of [first, second]) {
+    for await (const events of watch.batches()) {
+      const puts = events.filter((event) => event.type === 'put');
+      if (puts.length === 0) continue;
+      expect(puts.map(({ value }) => value[0])).toEqual([0x31, 0x32]);
+      for (const { value } of puts) value.fill(0);
+      await using resumed = client.watch({ prefix: '{shared}', from: puts[0]?.cursor });
+      expect(await nextChange(resumed)).toMatchObject({ keyText: '{shared}b' });
+      break;
+    }
+  }
+});

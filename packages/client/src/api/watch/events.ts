@@ -5,7 +5,7 @@
  * on access, by getters of the prototype. A single event also gets them as its own properties, which takes longer than all the rest.
  */
 import { inspect } from 'node:util';
-import type { GroupId, Version } from '@kvorum/common';
+import type { Change, GroupId, Version } from '@kvorum/common';
 import type { ChangeItem, Trail, WatchItem } from '../../core/index.ts';
 import { withGetter } from '../results.ts';
 import type { WatchEvent, WatchKeyEvent, WatchPutEvent, WatchRemoveEvent } from './watch.ts';
@@ -14,14 +14,34 @@ export type FormatTrail = (trail: Trail) => string;
 
 const textDecoder = new TextDecoder('utf-8', { ignoreBOM: true });
 
-export function eventOf(item: WatchItem, format: FormatTrail): WatchEvent {
+export function eventOf(item: WatchItem, format: FormatTrail, isShared = false): WatchEvent {
   if (item.type !== 'change') {
     const { trail, ...status } = item;
     return { ...status, cursor: format(trail) };
   }
   const { change } = item;
-  if (change.type === 'put') return new PutEvent(item, format, change.value);
-  return new KeyEvent<WatchRemoveEvent['type']>(change.type === 'expired' ? 'expired' : 'delete', item, format);
+  if (change.type === 'put') return new PutEvent(item, format, isShared, change.value);
+  return new KeyEvent<WatchRemoveEvent['type']>(
+    change.type === 'expired' ? 'expired' : 'delete',
+    item,
+    format,
+    isShared,
+  );
+}
+
+/** By the list of their changes. */
+const commonEvents = new WeakMap<readonly Change[], WatchEvent[]>();
+
+/**
+ * The watches of a subscription share the events of their batches. A waiting loop retains its last batch, so events of their own
+ * would outlive the young generation, and the garbage collector would take most of the time.
+ */
+export function batchEventOf(item: WatchItem, format: FormatTrail): WatchEvent {
+  const list = item.type === 'change' ? item.commonList : undefined;
+  if (item.type !== 'change' || list === undefined) return eventOf(item, format);
+  let events = commonEvents.get(list);
+  if (events === undefined) commonEvents.set(list, (events = []));
+  return (events[item.index] ??= eventOf(item, format, true));
 }
 
 class KeyEvent<Type extends string> implements WatchKeyEvent {
@@ -32,9 +52,12 @@ class KeyEvent<Type extends string> implements WatchKeyEvent {
   readonly hasMore: boolean;
   readonly #item: ChangeItem;
   readonly #format: FormatTrail;
+  /** A shared event keeps no copy, so that no consumer can change the bytes of another. */
+  readonly #isShared: boolean;
   #key: Uint8Array | undefined;
 
-  constructor(type: Type, item: ChangeItem, format: FormatTrail) {
+  constructor(type: Type, item: ChangeItem, format: FormatTrail, isShared: boolean) {
+    this.#isShared = isShared;
     this.type = type;
     this.version = this.revision = item.change.revision;
     this.group = item.group;
@@ -44,7 +67,8 @@ class KeyEvent<Type extends string> implements WatchKeyEvent {
   }
 
   get key(): Uint8Array {
-    return (this.#key ??= new Uint8Array(this.#item.change.key));
+    const key = this.#key ?? new Uint8Array(this.#item.change.key);
+    return this.#isShared ? key : (this.#key = key);
   }
 
   get keyText(): string {
@@ -68,16 +92,19 @@ class KeyEvent<Type extends string> implements WatchKeyEvent {
 class PutEvent extends KeyEvent<'put'> implements WatchPutEvent {
   readonly isState: boolean;
   readonly #view: Uint8Array;
+  readonly #isShared: boolean;
   #value: Uint8Array | undefined;
 
-  constructor(item: ChangeItem, format: FormatTrail, value: Uint8Array) {
-    super('put', item, format);
+  constructor(item: ChangeItem, format: FormatTrail, isShared: boolean, value: Uint8Array) {
+    super('put', item, format, isShared);
+    this.#isShared = isShared;
     this.isState = item.isState;
     this.#view = value;
   }
 
   get value(): Uint8Array {
-    return (this.#value ??= new Uint8Array(this.#view));
+    const value = this.#value ?? new Uint8Array(this.#view);
+    return this.#isShared ? value : (this.#value = value);
   }
 
   get text(): string {

@@ -15,7 +15,7 @@ import { runInSlice } from '../time-slices.ts';
 import { batchesOf } from './batches.ts';
 import { formatCursor } from './cursor-text.ts';
 import type { FormatTrail } from './events.ts';
-import { eventOf, withOwnFields } from './events.ts';
+import { batchEventOf, eventOf, withOwnFields } from './events.ts';
 import { specOf } from './watch-options.ts';
 import type { Watch, WatchEvent, WatchOptions } from './watch.ts';
 
@@ -140,7 +140,7 @@ export class OpenWatch implements Watch {
   #batchFrom(first: WatchItem): WatchEvent[] {
     const events: WatchEvent[] = [];
     for (let item: WatchItem | undefined = first; item !== undefined; item = this.#watcher.take()) {
-      events.push(eventOf(item, this.#format));
+      events.push(batchEventOf(item, this.#format));
       if (events.length >= BATCH_EVENTS_MAX && !(item.type === 'change' && item.hasMore)) break;
     }
     return events;

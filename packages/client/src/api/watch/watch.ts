@@ -110,7 +110,7 @@ export interface Watch<Event = WatchEvent> extends AsyncIterableIterator<Event>,
    * least one, and at most 256 unless it needs more to complete a transaction. Leaving the loop ends the watch.
    *
    * In a batch, `key`, `keyText`, `value`, `text` and `cursor` are inherited getters, which a spread and `structuredClone`
-   * omit.
+   * omit. Watches of the same keys may share an event object, so each access to `key` or `value` may return a new copy.
    *
    * @example
    * ```ts

@@ -14,6 +14,8 @@ export interface Run {
   readonly group: GroupId;
   readonly changes: readonly Change[];
   readonly isState: boolean;
+  /** True if the cursors depend only on the subscription, so that all its watchers with this flag have the same items. */
+  readonly isCommon: boolean;
   /** The position of the watch before the run. */
   readonly before: Trail;
   /** The position of the group after the run. */
@@ -27,17 +29,22 @@ export interface Run {
 export class ChangeItem {
   readonly type = 'change';
   readonly change: Change;
+  readonly index: number;
   readonly #run: Run;
-  readonly #index: number;
 
   constructor(run: Run, index: number) {
     this.change = run.changes[index] as Change;
     this.#run = run;
-    this.#index = index;
+    this.index = index;
   }
 
   get group(): GroupId {
     return this.#run.group;
+  }
+
+  /** The list that has this change, if other watchers of that list have an identical item. */
+  get commonList(): readonly Change[] | undefined {
+    return this.#run.isCommon ? this.#run.changes : undefined;
   }
 
   /** True for a key of the state, which is a put with the key's version as its revision. */
@@ -48,7 +55,7 @@ export class ChangeItem {
   /** True if the next item is a change of the same revision. */
   get hasMore(): boolean {
     const { isState, changes } = this.#run;
-    const next = this.#index + 1;
+    const next = this.index + 1;
     return !isState && next < changes.length && (changes[next] as Change).revision === this.change.revision;
   }
 
@@ -60,10 +67,10 @@ export class ChangeItem {
   #position(): GroupPosition {
     const { group, changes, isState, revision, skip, load } = this.#run;
     if (isState) return { group, revision, skip, load: load && { ...load, next: keyAfter(this.change.key) } };
-    if (this.#index === changes.length - 1) return { group, revision, skip, load };
+    if (this.index === changes.length - 1) return { group, revision, skip, load };
     const own = this.change.revision;
     if (!this.hasMore) return { group, revision: own, skip: 0, load };
     const first = changes.findIndex((change) => change.revision === own);
-    return { group, revision: own - 1, skip: this.#index - first + 1, load };
+    return { group, revision: own - 1, skip: this.index - first + 1, load };
   }
 }

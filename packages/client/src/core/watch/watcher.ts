@@ -63,6 +63,8 @@ export class Watcher {
   #unaccepted: Set<GroupId> | undefined = new Set();
   /** The groups whose state is not exact yet. */
   readonly #loading = new Set<GroupId>();
+  /** The groups whose position is within a revision. */
+  readonly #skipping = new Set<GroupId>();
   #subscription: Seat | undefined;
   #journal: Journal;
   /** The consumer's position: that of the last item taken, or of the journal when the buffer was last empty. */
@@ -177,7 +179,9 @@ export class Watcher {
 
   #startFrom(cursor: Cursor): void {
     this.#journal = new Journal(cursor);
-    for (const { group, revision } of cursor.groups) {
+    this.#skipping.clear();
+    for (const { group, revision, skip } of cursor.groups) {
+      if (skip > 0) this.#skipping.add(group);
       if (revision === undefined && !this.#unstarted.has(group)) this.#unstarted.set(group, undefined);
       if (cursor.isLoading) this.#loading.add(group);
     }
@@ -227,7 +231,20 @@ export class Watcher {
     let next = 0;
     while (next < skip && changes[next]?.revision === from + 1) next += 1;
     const before = this.#journal.trail;
-    this.#buffer.push({ type: 'run', group, changes, isState: false, before, revision: to, skip: 0, load, next });
+    const isCommon = this.#loading.size === 0 && this.#skipping.size === 0;
+    if (skip > 0) this.#skipping.delete(group);
+    this.#buffer.push({
+      type: 'run',
+      group,
+      changes,
+      isState: false,
+      isCommon,
+      before,
+      revision: to,
+      skip: 0,
+      load,
+      next,
+    });
     this.#journal.advance(group, to, 0, load);
   }
 
@@ -240,7 +257,18 @@ export class Watcher {
       value,
     }));
     const before = this.#journal.trail;
-    this.#buffer.push({ type: 'run', group, changes, isState: true, before, revision, skip, load, next: 0 });
+    this.#buffer.push({
+      type: 'run',
+      group,
+      changes,
+      isState: true,
+      isCommon: false,
+      before,
+      revision,
+      skip,
+      load,
+      next: 0,
+    });
     this.#journal.advance(group, revision, skip, load);
     this.#checkSynced(group);
     // The remaining groups would otherwise wait for their next periodic progress report.
