@@ -1,5 +1,5 @@
 /**
- * The help texts of the commands. The overview and each topic fit a screen of 80 columns.
+ * The help texts of the commands. Every page fits 80 columns, and the overview fits one screen.
  */
 import type { CommandSpec, Topic } from './command-spec.ts';
 import { commonFlags, sections, topics, usageOf } from './command-spec.ts';
@@ -50,16 +50,31 @@ function helpAbout(spec: CommandSpec, paint: Paint): string[] {
     `  ${flag.value === undefined ? flag.name : `${flag.name} ${flag.value}`}`,
     flag.summary,
   ]);
-  const details = spec.details.length === 0 ? [] : ['', ...spec.details];
+  const details = spec.details.length === 0 ? [] : ['', ...joinSentences(spec.details)];
   return [
     `${paint('bold', usageOf(spec))}${also}`,
-    `  ${spec.summary}`,
-    ...details,
-    '',
-    ...alignColumns(flags),
-    '',
-    `Example: ${spec.example}`,
+    ...[`  ${spec.summary}`, ...details, '', ...alignColumns(flags), '', `Example: ${spec.example}`].flatMap(wrap),
   ];
+}
+
+/** Joins the lines of prose that end within a sentence. Indented lines and rows of tables stay apart. */
+function joinSentences(lines: readonly string[]): string[] {
+  const isProse = (line: string): boolean => line !== '' && !line.includes('  ');
+  const joined: string[] = [];
+  for (const line of lines) {
+    const last = joined.at(-1) ?? '';
+    const continues = last.length > COLUMNS && isProse(last) && isProse(line) && !last.endsWith('.');
+    joined.push(continues ? `${joined.pop()} ${line}` : line);
+  }
+  return joined;
+}
+
+/** Continues a long line under its last column. */
+function wrap(line: string): string[] {
+  if (line.length <= COLUMNS) return [line];
+  const start = /^.{0,40} {2}(?=\S)/.exec(line)?.[0] ?? '';
+  const lines = fill(line.slice(start.length).split(' '), COLUMNS - start.length);
+  return lines.map((text, i) => (i === 0 ? start : ' '.repeat(start.length)) + text);
 }
 
 function commandsOf(topic: Topic): CommandSpec[] {

@@ -33,6 +33,13 @@ test.each(topics)('"help %s" describes the commands of the topic', async (topic)
   expectOneScreen(helpText({ about: undefined, topic }, (_style, text) => text));
 });
 
+test.each([...topics, ...commandTable.map(({ name }) => name)])('"help %s" fits 80 columns', async (word) => {
+  const { out } = await run(`help ${word}`);
+  expect(out.split('\n').filter((line) => line.length > 80)).toEqual([]);
+  for (const line of commandTable.find(({ name }) => name === word)?.details ?? [])
+    expect(out.replaceAll(/\s+/g, ' ')).toContain(line.replaceAll(/\s+/g, ' '));
+});
+
 test('topics are completed and suggested', async () => {
   expect(complete('help clu', { client: new FakeClient(), keysSeen: [] })[0]).toEqual(['cluster ']);
   expect((await run('help clustre')).err).toContain('did you mean "cluster"?');
