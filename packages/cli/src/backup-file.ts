@@ -8,6 +8,7 @@ import type { Client, TokenReport } from '@kvorum/client';
 import { writeNewFile } from '@kvorum/client/new-file';
 import { KvorumError } from '@kvorum/common';
 import type { ClaimableOutput } from './claimable-output.ts';
+import { counted } from './cluster/change-text.ts';
 import { fileFault } from './file-fault.ts';
 import { readRepeatedly } from './input-file.ts';
 import type { Result } from './result.ts';
@@ -48,7 +49,7 @@ export async function saveBackup(
   const onTokens = (each: TokenReport): void => void (report = each);
   const onProgress = (saved: number): void => {
     keys = saved;
-    context.onProgress(`backup: ${keys} keys`);
+    context.onProgress(`backup: ${counted(keys, 'key')}`);
   };
   async function* chunks(): AsyncGenerator<Uint8Array, void, undefined> {
     for await (const chunk of client.backup({ timeoutMs, signal, onProgress, tokens, onTokens })) {
@@ -85,7 +86,7 @@ export async function restoreBackup(
 ): Promise<Result> {
   const { timeoutMs, signal } = context;
   const name = file === '-' ? 'standard input' : file;
-  const onProgress = (restored: number): void => context.onProgress(`restore: ${restored} keys`);
+  const onProgress = (restored: number): void => context.onProgress(`restore: ${counted(restored, 'key')}`);
   let report: TokenReport | undefined;
   const onTokens = (each: TokenReport): void => void (report = each);
   let start: Uint8Array = new Uint8Array();

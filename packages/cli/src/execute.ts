@@ -9,6 +9,7 @@ import type { BackupContext } from './backup-file.ts';
 import { restoreBackup, saveBackup } from './backup-file.ts';
 import type { AskOptions } from './cluster-view.ts';
 import { viewCluster } from './cluster-view.ts';
+import { counted } from './cluster/change-text.ts';
 import type { ForegroundCommand } from './foreground.ts';
 import { deletePrefix } from './keys/delete-prefix.ts';
 import { getMany } from './keys/mget.ts';
@@ -120,7 +121,7 @@ export async function execute(
     case 'restore':
       return restoreBackup(client, command, options);
     case 'verify': {
-      const onProgress = (keys: number): void => options.onProgress(`verify: ${keys} keys`);
+      const onProgress = (keys: number): void => options.onProgress(`verify: ${counted(keys, 'key')}`);
       const { timeoutMs, signal } = options;
       return { type: 'verified', ...(await client.verify({ timeoutMs, signal, onProgress })) };
     }

@@ -4,6 +4,7 @@
 import type { GroupStatus } from '@kvorum/client';
 import { METADATA_GROUP, nodeName } from '@kvorum/common';
 import { tokenCounts, tokenNotices } from './access/token-report.ts';
+import { counted } from './cluster/change-text.ts';
 import { LOW_DISK } from './cluster/disk-warnings.ts';
 import type { ClusterView, GroupView, NodeView } from './cluster-view.ts';
 import { countLed, groupTroubles } from './cluster-view.ts';
@@ -70,13 +71,13 @@ export class HumanPrinter implements Printer {
       case 'saved': {
         const place = result.file === '-' ? 'on standard output' : `in ${result.file}`;
         output.printLine(
-          `${paint('green', 'OK')} ${result.keys} keys${tokenCounts(result.tokens)}, ${result.bytes} bytes ${place}`,
+          `${paint('green', 'OK')} ${counted(result.keys, 'key')}${tokenCounts(result.tokens)}, ${result.bytes} bytes ${place}`,
         );
         for (const line of tokenNotices(result.tokens)) output.notice(line);
         return;
       }
       case 'restored':
-        output.printLine(`${paint('green', 'OK')} ${result.keys} keys${tokenCounts(result.tokens)}`);
+        output.printLine(`${paint('green', 'OK')} ${counted(result.keys, 'key')}${tokenCounts(result.tokens)}`);
         for (const line of tokenNotices(result.tokens)) output.notice(line);
         return;
       case 'counted':
@@ -113,14 +114,23 @@ function linesOf(result: ShownByLines, paint: Paint): string[] {
         ['leader', result.leader === 0 ? paint('red', 'none') : nodeName(result.leader)],
       ]);
     case 'verified': {
-      if (result.differing === 0) return [`${paint('green', 'OK')} ${result.keys} keys are the same on all members`];
+      if (result.differing === 0)
+        return [
+          `${paint('green', 'OK')} ${counted(result.keys, 'key')} ${result.keys === 1 ? 'is' : 'are'} the same on all members`,
+        ];
       const lines = result.differences.map(({ group, key, versions }) => {
         const has = [...versions].map(
           ([node, version]) => `${nodeName(node)} ${version === 0 ? 'nothing' : `version ${version}`}`,
         );
         return `${showBytes(key)}, group ${group}: ${has.join(', ')}`;
       });
-      return [...lines, paint('red', `${result.differing} of ${result.keys} keys differ`)];
+      return [
+        ...lines,
+        paint(
+          'red',
+          `${result.differing} of ${counted(result.keys, 'key')} ${result.keys === 1 ? 'differs' : 'differ'}`,
+        ),
+      ];
     }
     case 'finalized':
       return [

@@ -2,6 +2,7 @@
  * `delete PREFIX --prefix`: deletes a range of keys, in batches.
  */
 import type { CallOptions, Client } from '@kvorum/client';
+import { counted } from '../cluster/change-text.ts';
 import type { Given } from '../command-arguments.ts';
 import { checkCount } from '../command-arguments.ts';
 import type { FlagSpec } from '../command-spec.ts';
@@ -40,13 +41,13 @@ export async function deletePrefix(
   call: CallOptions,
   tell: (progress: string) => void,
 ): Promise<Report> {
-  const onProgress = (deleted: number): void => tell(`delete: ${deleted} keys`);
+  const onProgress = (deleted: number): void => tell(`delete: ${counted(deleted, 'key')}`);
   const { deleted } = await client.deletePrefix(prefix, { ...call, all, onProgress });
   const hint = deleted === 0 ? patternHint('delete', prefix, '--prefix') : undefined;
   return {
     type: 'report',
     json: { command: 'delete', ...bytesToJson('prefix', prefix), deleted },
-    lines: [`OK ${deleted} ${deleted === 1 ? 'key' : 'keys'} deleted`],
+    lines: [`OK ${counted(deleted, 'key')} deleted`],
     notices: hint === undefined ? [] : [hint],
   };
 }

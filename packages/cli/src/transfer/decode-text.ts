@@ -9,6 +9,7 @@ import { encodingOf, UnsupportedEncoding } from '../text-lines.ts';
 import { BadInput } from './entry.ts';
 
 const SIGNATURE_BYTES = 32;
+const SAMPLE_BYTES = 1024;
 
 const binaryFormats: readonly (readonly [RegExp, string])[] = [
   [/^1f8b/, 'is a gzip file; decompress it first: gunzip < FILE | kvorum client import -'],
@@ -38,7 +39,7 @@ export async function* decodeText(chunks: AsyncIterable<Uint8Array>): AsyncGener
   };
   for await (const chunk of chunks) {
     rest = Buffer.concat([rest, chunk]);
-    if (encoding !== undefined || rest.length >= SIGNATURE_BYTES) yield take(false);
+    if (encoding !== undefined || rest.length >= SAMPLE_BYTES) yield take(false);
   }
   yield take(true);
 }
@@ -56,10 +57,19 @@ function detectEncoding(start: Buffer): Encoding {
   const binary = binaryFormats.find(([pattern]) => pattern.test(signature));
   if (binary !== undefined) throw new BadInput(undefined, `it ${binary[1]}`);
   try {
-    return encodingOf(start);
+    const encoding = encodingOf(start);
+    return /^(?:fffe|feff|efbbbf)/.test(signature) ? encoding : (unmarkedUtf16(start) ?? encoding);
   } catch (error) {
     throw error instanceof UnsupportedEncoding ? new BadInput(undefined, `it ${error.message}`) : error;
   }
+}
+
+/** The first character tells the encoding only if it is Latin. A line ending and a delimiter tell it for any script. */
+function unmarkedUtf16(start: Buffer): Encoding | undefined {
+  const sample = Buffer.from(start.subarray(0, Math.min(SAMPLE_BYTES, start.length - (start.length % 2))));
+  const isTable = (text: string): boolean => /[\r\n]/.test(text) && /[,;|\t]/.test(text);
+  if (isTable(sample.toString('utf16le'))) return 'UTF-16LE';
+  return isTable(sample.swap16().toString('utf16le')) ? 'UTF-16BE' : undefined;
 }
 
 /** The length without a last character that may continue in the next chunk. */

@@ -85,7 +85,3 @@ export function quote(data: Bytes): string {
   const bytes = Buffer.from(data);
   return `"${showBytes(bytes.subarray(0, QUOTED_BYTES_MAX))}${bytes.length > QUOTED_BYTES_MAX ? '...' : ''}"`;
 }
-
-export function plural(count: number, noun: string): string {
-  return `${count} ${noun}${count === 1 ? '' : 's'}`;
-}

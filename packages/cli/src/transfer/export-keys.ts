@@ -5,6 +5,7 @@
  */
 import type { Client, ScanResult } from '@kvorum/client';
 import { KEY_TTL_MS_MAX, KEY_TTL_MS_MIN, KvorumError } from '@kvorum/common';
+import { counted } from '../cluster/change-text.ts';
 import { exitStatus } from '../exit-status.ts';
 import { patternHint } from '../hints.ts';
 import { bytesToJson } from '../json-printer.ts';
@@ -12,7 +13,6 @@ import type { Foreground } from '../report.ts';
 import { isWritten } from '../report.ts';
 import { isTerminal } from '../style.ts';
 import { toJsonLine } from '../terminal-text.ts';
-import { plural } from './entry.ts';
 import type { ExportCommand } from './transfer-commands.ts';
 
 const BATCH_KEYS_MAX = 500;
@@ -62,9 +62,9 @@ export async function exportKeys(client: Client, { prefix }: ExportCommand, fore
       output.printJson({ error: { code: error.code, message: error.detail, outcome: error.outcome } });
     throw error;
   }
-  if (leased > 0) output.notice(`left out ${plural(leased, 'key')} with a lease`);
+  if (leased > 0) output.notice(`left out ${counted(leased, 'key')} with a lease`);
   const hint = exported === 0 ? patternHint('export', prefix) : undefined;
-  if (!isJson) output.notice(hint ?? `OK ${plural(exported, 'key')} exported`);
+  if (!isJson) output.notice(hint ?? `OK ${counted(exported, 'key')} exported`);
   return exitStatus.done;
 }
 

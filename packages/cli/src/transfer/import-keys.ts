@@ -4,13 +4,14 @@
 import type { Client } from '@kvorum/client';
 import { KvorumError } from '@kvorum/common';
 import type { BackupContext } from '../backup-file.ts';
+import { counted } from '../cluster/change-text.ts';
 import { exitStatus } from '../exit-status.ts';
 import { fileFault } from '../file-fault.ts';
 import { readOnce } from '../input-file.ts';
 import type { Report } from '../report.ts';
 import { UsageError } from '../words.ts';
 import { EntrySpool } from './entry-spool.ts';
-import { BadInput, plural, quote } from './entry.ts';
+import { BadInput, quote } from './entry.ts';
 import { findDuplicates } from './find-duplicates.ts';
 import type { Parsed } from './read-entries.ts';
 import { readEntries } from './read-entries.ts';
@@ -30,7 +31,7 @@ export async function importKeys(client: Client, command: ImportCommand, context
     const percent = Math.floor((100 * tally.done) / spool.count);
     if (percent === shownPercent && tally.done % PROGRESS_KEYS !== 0) return;
     shownPercent = percent;
-    context.onProgress(`import: ${tally.done} of ${spool.count} keys (${percent}%)`);
+    context.onProgress(`import: ${tally.done} of ${counted(spool.count, 'key')} (${percent}%)`);
   };
   let isWriting = false;
   try {
@@ -53,7 +54,7 @@ export async function importKeys(client: Client, command: ImportCommand, context
 async function check(command: ImportCommand, spool: EntrySpool, context: BackupContext): Promise<Parsed> {
   const flush = (): Promise<void> => {
     context.signal.throwIfAborted();
-    context.onProgress(`import: checked ${spool.count} keys`);
+    context.onProgress(`import: checked ${counted(spool.count, 'key')}`);
     return spool.flush();
   };
   const parsed = await readEntries(readOnce(command.file, context), command, { add: spool.add, flush });
@@ -85,7 +86,7 @@ function explainPartial(error: unknown, { done, written }: Tally, total: number)
   if (!(error instanceof KvorumError)) return error;
   const { code } = error;
   const outcome = written > 0 || code === 'cancelled' ? 'unknown' : error.outcome;
-  const progress = `${done} of ${plural(total, 'key')} were processed: run the import again to complete it`;
+  const progress = `${done} of ${counted(total, 'key')} were processed: run the import again to complete it`;
   return new KvorumError(code, `${error.detail}; ${outcome === 'unknown' ? progress : 'nothing was written'}`, {
     cause: error,
     outcome,
@@ -95,7 +96,7 @@ function explainPartial(error: unknown, { done, written }: Tally, total: number)
 function report({ file, dryRun }: ImportCommand, { format, warnings }: Parsed, tally: Tally): Report {
   const { done: keys, written, unchanged, kept, keptKeys, replaced } = tally;
   const counts = [
-    `${plural(written, 'key')} ${dryRun ? 'would be imported' : 'imported'}${format ? ` from ${format}` : ''}`,
+    `${counted(written, 'key')} ${dryRun ? 'would be imported' : 'imported'}${format ? ` from ${format}` : ''}`,
     ...(replaced > 0 ? [`${replaced} of them overwritten`] : []),
     ...(unchanged > 0 ? [`${unchanged} unchanged`] : []),
     ...(kept > 0 ? [`${kept} skipped`] : []),

@@ -2,8 +2,9 @@
  * Reads the JSON formats: one object of keys and values, and records in JSON Lines, in an array, or in the output of etcd or Consul.
  */
 import { isUtf8 } from 'node:buffer';
+import { counted } from '../cluster/change-text.ts';
 import type { EntryReader, Fields, OnEntry } from './entry.ts';
-import { BadInput, ENTRY_TEXT_MAX, entryOf, fromBase64, optionalFields, plural, quote } from './entry.ts';
+import { BadInput, ENTRY_TEXT_MAX, entryOf, fromBase64, optionalFields, quote } from './entry.ts';
 import type { Path, Visitor } from './json-walker.ts';
 import { JsonWalker, textOfJson } from './json-walker.ts';
 
@@ -51,7 +52,7 @@ export function consulReader(onEntry: OnEntry): EntryReader {
     onEntry(entryOf(line, { key: get('key', 'Key'), value, encoding: 'base64' }));
     if ((get('flags', 'Flags') ?? '0') !== '0') flagged += 1;
   });
-  return readerOf(visitor, () => (flagged === 0 ? [] : [`the Consul flags of ${plural(flagged, 'key')} are dropped`]));
+  return readerOf(visitor, () => (flagged === 0 ? [] : [`the Consul flags of ${counted(flagged, 'key')} are dropped`]));
 }
 
 export function etcdReader(onEntry: OnEntry): EntryReader {
@@ -84,7 +85,7 @@ export function etcdReader(onEntry: OnEntry): EntryReader {
     },
   };
   return readerOf(visitor, () => [
-    ...(leased > 0 ? [`${plural(leased, 'key')} had a lease in etcd and will not expire here`] : []),
+    ...(leased > 0 ? [`${counted(leased, 'key')} had a lease in etcd and will not expire here`] : []),
     ...(hasMore ? ['etcd has more keys than the file holds; was it written with --limit?'] : []),
     ...(keys > 0 && empty === keys ? ['all values are empty; was the file written with --keys-only?'] : []),
   ]);
@@ -145,9 +146,10 @@ function recordFields(members: Members, line: number): Fields {
       line,
       'the command that wrote this file failed here, so keys are missing; to import the rest, delete this line',
     );
-  const value = members.get('value');
+  // PowerShell and .NET capitalize the names.
+  const value = members.get('value') ?? members.get('Value');
   const fields: Record<string, string | undefined> = {
-    key: memberText(members, 'key'),
+    key: memberText(members, 'key') ?? memberText(members, 'Key'),
     value: value && textOfJson(value),
   };
   for (const name of optionalFields) fields[name] = memberText(members, name);

@@ -54,9 +54,9 @@ export async function readEntries(
   }
 }
 
-/** An object begins with a name, so "{tag}key,value" is a table. */
+/** An object begins with a name, so "{tag}key,value" is a table, and so is a text under the title "[2024] Prices". */
 const JSON_START =
-  /^\s*(?:\/\/.*[\r\n]\s*)*(?:\/\*[^]{0,999}?\*\/\s*)?(?:\{\s*(?:["'“}/]|\w+\s*:\s|$)|\[\s*(?:[{["/\d-]|true|false|null|\]\s*$|$))/;
+  /^(?!\s*\[[\w :./-]+\]\s*\S)\s*(?:\/\/.*[\r\n]\s*)*(?:\/\*[^]{0,999}?\*\/\s*)?(?:\{\s*(?:["'“}/]|\w+\s*:\s|$)|\[\s*(?:[{["/\d-]|true|false|null|\]\s*$|$))/;
 const TEXT_BEFORE_JSON = /^\s*([^,;|\t\r\n]{1,999})[\r\n]\s*(?:\[\s*)?\{\s*"/;
 /** Members may come in any order. */
 const ETCD_START = new RegExp(
@@ -105,7 +105,8 @@ function detectJson(head: string): Format {
   if (/^\s*\[/.test(head)) return names.includes('flags') || names.includes('Flags') ? 'consul' : 'json';
   // The reader will explain what is wrong, or the object is too large to be a record.
   if (first === undefined) return /^\s*\{ ?"(?:key|command)"\s*:/.test(head) ? 'jsonl' : 'json';
-  if (/^\s*\{/.test(head.slice(end)) || first['command'] === 'scan' || first['command'] === 'keys') return 'jsonl';
+  if (/^\s*\{/.test(head.slice(end))) return 'jsonl';
+  if (names.includes('key') && (first['command'] === 'scan' || first['command'] === 'keys')) return 'jsonl';
   if (names.length === 1 && Object.hasOwn(Object(first['error']) as object, 'outcome')) return 'jsonl';
   if (!names.includes('key') || !names.includes('value')) return 'json';
   const other = names.find((name) => !RECORD_MEMBERS.has(name));

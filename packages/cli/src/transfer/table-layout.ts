@@ -2,8 +2,9 @@
  * Finds the delimiter, the header and the columns of a CSV or TSV file in its first lines. What is ambiguous is refused.
  */
 import Papa from 'papaparse';
+import { counted } from '../cluster/change-text.ts';
 import type { Fields } from './entry.ts';
-import { BadInput, optionalFields, plural, quote } from './entry.ts';
+import { BadInput, optionalFields, quote } from './entry.ts';
 import type { InputOptions } from './transfer-commands.ts';
 
 export interface TableLayout {
@@ -36,7 +37,8 @@ const CHOOSE = 'choose with --key-column and --value-column, by name or number';
 export function findLayout(head: string, options: InputOptions): TableLayout {
   const { format, keyColumn = 'key', valueColumn = 'value', noHeader = false } = options;
   const lines = firstLines(head);
-  const delimiters = format === 'tsv' ? ['\t'] : ['\t', ',', ';', '|'];
+  const declared = /^\s*"?sep=([^"\r\n])"?[\r\n]/i.exec(head)?.[1];
+  const delimiters = format === 'tsv' ? ['\t'] : declared === undefined ? ['\t', ',', ';', '|'] : [declared];
   const rows = lines.flatMap((line) => delimiters.map((delimiter) => split(head, line, delimiter)));
   const names = [keyColumn, valueColumn].filter((column) => !isNumber(column));
   const isHeader = ({ cells }: Row): boolean =>
@@ -44,18 +46,22 @@ export function findLayout(head: string, options: InputOptions): TableLayout {
   const named = noHeader ? undefined : rows.find(isHeader);
   if (named !== undefined) return withHeader(head, named, lines, options);
 
-  const [first, second] = tableRows(head, lines, delimiters);
+  const table = tableRows(head, lines, delimiters);
+  const [first] = table;
   if (first === undefined) {
     const cause = 'expected JSON, or a key and a value with a comma, semicolon or tab between them';
     throw new BadInput(lines[0]?.line, cause);
   }
   const isChosen = options.keyColumn !== undefined || options.valueColumn !== undefined;
   if (noHeader) return withoutHeader(first, lines, options, []);
-  if (!isChosen && first.cells.length === 2 && !looksLikeHeader(first, second))
+  // A spreadsheet pads a title with empty cells.
+  const start = table.findIndex(({ cells }) => cells.filter((cell) => cell.trim() !== '').length > 1);
+  const top = table[start] ?? first;
+  if (!isChosen && top.cells.length === 2 && !looksLikeHeader(top, table[start + 1]))
     return withoutHeader(first, lines, options, [
       `line ${first.line} is taken as data, since it does not look like a header`,
     ]);
-  return withHeader(head, first, lines, options);
+  return withHeader(head, top, lines, options);
 }
 
 type Line = Pick<Row, 'line' | 'start' | 'end'>;
@@ -141,8 +147,10 @@ function withHeader(head: string, row: Row, lines: readonly Line[], options: Inp
   }
   const ignored = header.filter((name, index) => name !== '' && columns.every(([, used]) => used !== index));
   const above = lines.filter((each) => each.line < line).length;
+  const isGuessed = [options.keyColumn, options.valueColumn].every((column) => isNumber(column ?? ''));
   const warnings = [
-    ...(above > 0 ? [`skipped ${plural(above, 'line')} above the header on line ${line}`] : []),
+    ...(isGuessed ? [`line ${line} is taken as the header; give --no-header if it is data`] : []),
+    ...(above > 0 ? [`skipped ${counted(above, 'line')} above the header on line ${line}`] : []),
     ...(ignored.length > 0 ? [`ignored the column${ignored.length > 1 ? 's' : ''} ${list(ignored)}`] : []),
   ];
   return {

@@ -4,9 +4,10 @@
  * State: the text of the unfinished row, and its line.
  */
 import Papa from 'papaparse';
+import { counted } from '../cluster/change-text.ts';
 import { countLineEnds } from './decode-text.ts';
 import type { EntryReader, OnEntry } from './entry.ts';
-import { BadInput, ENTRY_TEXT_MAX, entryOf, plural, quote } from './entry.ts';
+import { BadInput, ENTRY_TEXT_MAX, entryOf, quote } from './entry.ts';
 import type { TableLayout } from './table-layout.ts';
 
 const QUOTING = 'a cell that begins with a quote must end with one, and quotes inside it are doubled';
@@ -23,19 +24,30 @@ export function tableReader(layout: TableLayout, head: string, onEntry: OnEntry)
   let text = '';
   let cursor = 0;
   let hasRepeatedHeader = false;
+  let blankLine: number | undefined;
+  /** The first of the last rows, if they follow a blank row and have no values. */
+  let noteLine: number | undefined;
 
   function readRow(cells: readonly string[], source: string): void {
-    if (cells.every((cell) => cell.trim() === '') && !/"\s+"/.test(source)) return;
-    if (cells.length < needed || cells.some((cell, index) => index >= width && cell.trim() !== '')) {
-      const remedy = cells.length > width ? `; put double quotes around a value that contains ${quote(delimiter)}` : '';
-      throw new BadInput(line, `expected ${width} columns, but ${quote(source.trim())} has ${cells.length}${remedy}`);
+    if (cells.every((cell) => cell.trim() === '') && !/"\s+"/.test(source)) {
+      blankLine = line;
+      return;
     }
-    if (!hasRepeatedHeader && header?.every((name, index) => name === cells[index])) {
+    if (cells.length < needed || cells.some((cell, index) => index >= width && cell.trim() !== '')) {
+      const remedy =
+        cells.length > width
+          ? `put double quotes around a value that contains ${quote(delimiter)}`
+          : 'complete the row, or delete it if it is a note';
+      throw new BadInput(line, `expected ${width} columns, but ${quote(source.trim())} has ${cells.length}; ${remedy}`);
+    }
+    if (!hasRepeatedHeader && header?.every((name, index) => name.trim() === cells[index]?.trim())) {
       hasRepeatedHeader = true;
       warnings.push(`line ${line} repeats the header and is taken as data`);
     }
     const fields: Record<string, string | undefined> = {};
     for (const [field, index] of columns) fields[field] = cells[index];
+    if (fields['value'] !== '') noteLine = undefined;
+    else if (blankLine === line - 1) noteLine ??= line;
     onEntry(entryOf(line, fields));
   }
 
@@ -77,7 +89,7 @@ export function tableReader(layout: TableLayout, head: string, onEntry: OnEntry)
     text = text.slice(cursor);
     cursor = 0;
     if (text.length > ENTRY_TEXT_MAX)
-      throw new BadInput(line, `the row has more than ${plural(ENTRY_TEXT_MAX, 'character')}; ${QUOTING}`);
+      throw new BadInput(line, `the row has more than ${counted(ENTRY_TEXT_MAX, 'character')}; ${QUOTING}`);
   }
 
   return {
@@ -85,6 +97,8 @@ export function tableReader(layout: TableLayout, head: string, onEntry: OnEntry)
     end() {
       write(newline);
       if (text !== '') throw new BadInput(line, `a quote is not closed; ${QUOTING}`);
+      if (noteLine !== undefined)
+        warnings.push(`line ${noteLine} may be a note, but is taken as a key with an empty value`);
       return warnings;
     },
   };

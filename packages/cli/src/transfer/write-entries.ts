@@ -6,6 +6,7 @@
 import type { Client } from '@kvorum/client';
 import { KvorumError } from '@kvorum/common';
 import type { Entry } from './entry.ts';
+import { quote } from './entry.ts';
 import type { ImportCommand } from './transfer-commands.ts';
 
 /** In a dry run, what would happen. */
@@ -70,7 +71,8 @@ export async function writeEntries(
       }
     } catch (error) {
       // One unknown outcome makes that of the import unknown.
-      if (failure === undefined || (error instanceof KvorumError && error.outcome === 'unknown')) failure = { error };
+      if (failure === undefined || (error instanceof KvorumError && error.outcome === 'unknown'))
+        failure = { error: located(error, entry) };
     }
     inFlight -= 1;
     inFlightBytes -= key.length + value.length;
@@ -95,4 +97,11 @@ export async function writeEntries(
   } finally {
     signal.removeEventListener('abort', onAbort);
   }
+}
+
+/** Names the entry if the token may not access its key. */
+function located(error: unknown, { line, key }: Entry): unknown {
+  if (!(error instanceof KvorumError) || error.code !== 'forbidden') return error;
+  const { code, detail, outcome } = error;
+  return new KvorumError(code, `line ${line}, key ${quote(key)}: ${detail}`, { cause: error, outcome });
 }

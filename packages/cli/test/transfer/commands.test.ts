@@ -200,3 +200,16 @@ test('restore and import point to each other', async () => {
   }
   expect((await run(['import', fixture('backup-3.kvorum')])).err).toContain('is a backup; use "restore"');
 });
+
+test('a key that the token may not write is named with its line', async () => {
+  vi.spyOn(cluster().client, 'cas').mockRejectedValue(new KvorumError('forbidden', 'outside the prefixes'));
+  const { status, err } = await pipe('key,value\na,1\n');
+  expect(status).toBe(5);
+  expect(err).toContain('line 2, key "a": outside the prefixes');
+});
+
+test('one key is counted in the singular', async () => {
+  await pipe('key,value\na,1\n');
+  expect((await run(['verify'])).out).toBe('OK 1 key is the same on all members\n');
+  expect((await run(['backup', path.join(temporaryDirectory(), 'all')])).out).toMatch(/^OK 1 key, /);
+});

@@ -133,6 +133,11 @@ describe('properties', () => {
 test.each<[string, string, InputOptions?]>([
   ['a title and blank rows', 'Settings, "May\n,\n\nKey,Value\n\na,007\n , \nb,1e3\n\n'],
   ['a line that names the delimiter', 'sep=;\r\nkey;value\r\na;007\r\nb;1e3'],
+  ['a declared delimiter', 'sep=:\na:007\nb:1e3'],
+  ['a padded title above one named column', 'Title;;\n;;\nname;value;\na;007;\nb;1e3;\n'],
+  ['a padded title above numbered columns', 'T,,\nid,x,code\na,,007\nb,,1e3\n', { keyColumn: '1', valueColumn: '3' }],
+  ['a title in brackets', '[2024] Prices\nkey,value\na,007\nb,1e3\n'],
+  ['capitalized records', '[{"Key":"a","Value":"007"},{"Key":"b","Value":1e3}]'],
   ['mixed line endings', 'key,value\r\na,007\nb,"1e3"\r\n'],
   ['other columns, in another order', 'note,value,key,\nx,007,a,\ny,1e3,b,\n'],
   ['a space after each comma', 'key, value\na, 007\nb, "1e3"\n'],
@@ -161,6 +166,24 @@ test('keeps spaces and inner quotes of cells, and takes a tagged key for a table
     ['{t}a', ' 5" disk '],
     ['{t}b', '{"n":1}'],
   ]);
+});
+
+test.each(['設定', 'Настройки', '一覧'])('reads UTF-16 without a byte order mark under the title %s', async (title) => {
+  const bytes = Buffer.from(`${title}\r\nkey,value\r\na,1\r\n`, 'utf16le');
+  for (const input of [bytes, Buffer.from(bytes).swap16()])
+    expect((await parse(input, {}, 1)).pairs).toEqual([['a', '1']]);
+});
+
+test('takes an object with the member "command" for keys and values', async () => {
+  expect((await parse('{"command":"scan"}')).pairs).toEqual([['command', 'scan']]);
+});
+
+test.each<[string, string, InputOptions?]>([
+  ['key,value\na,1\n,\nExported in May,\n', 'line 4 may be a note'],
+  ['key,value\na,1\n\ufeffkey,value\n', 'line 3 repeats the header'],
+  ['a,1\nb,2\n', 'line 1 is taken as the header', { keyColumn: '1', valueColumn: '2' }],
+])('warns of %j', async (text, warning, options) => {
+  expect((await parse(text, options)).warnings).toEqual([expect.stringContaining(warning)]);
 });
 
 test('reads TTLs from columns', async () => {
