@@ -6,12 +6,19 @@
  */
 import { isUtf8 } from 'node:buffer';
 import { defaultLimits, KvorumError } from '@kvorum/common';
+import { backgroundClock } from '../adapters/system-clock.ts';
 import { InvalidValueError } from './buckets/invalid-value-error.ts';
 import { hideTokens } from './secret.ts';
 
 const SHOWN_KEY_LENGTH_MAX = 100;
 /** Control characters that JSON leaves unescaped, line separators and bidirectional overrides. */
 const INVISIBLE = /[\x7f-\x9f\u2028-\u202e\u2066-\u2069]/g;
+
+/** A stack costs more than a call. When many calls fail together, as in an outage, the further ones of a turn get none. */
+const STACKS_PER_TURN_MAX = 1024;
+let stacksInTurn = 0;
+/** A call of several steps copies its error once for each, which counts once. */
+const copiesWithStack = new WeakSet<object>();
 
 /** The messages of these calls name a server and its state, and are shown as that server's status. */
 const ABOUT_SERVERS = new Set(['connect', 'ready', 'inspect']);
@@ -41,9 +48,21 @@ export function callError(error: unknown, operation: string, key?: unknown): unk
   const named = boundedKey(key ?? error.key);
   const call = named === undefined ? operation : `${operation} ${quote(named)}`;
   const message = ABOUT_SERVERS.has(operation) ? detail : `${detail} (${call})`;
+  const { stackTraceLimit } = Error;
+  Error.stackTraceLimit = 0;
   const copy = new KvorumError(code, message, { cause, outcome });
+  Error.stackTraceLimit = stackTraceLimit;
   Object.defineProperty(copy, 'detail', { value: detail });
-  return withCallerStack(Object.assign(copy, { operation }, named !== undefined && { key: named }), error.stack);
+  Object.assign(copy, { operation }, named !== undefined && { key: named });
+  if (!copiesWithStack.has(error) && !mayCaptureStack()) return copy;
+  copiesWithStack.add(copy);
+  return withCallerStack(copy, error.stack);
+}
+
+function mayCaptureStack(): boolean {
+  if (stacksInTurn === 0) backgroundClock.defer(() => (stacksInTurn = 0));
+  stacksInTurn += 1;
+  return stacksInTurn <= STACKS_PER_TURN_MAX;
 }
 
 /** For a failure that a callback reports: resolve the caller's promise with the result. */
@@ -76,6 +95,8 @@ function boundedKey(key: unknown): string | Uint8Array | undefined {
 }
 
 function quote(key: string | Uint8Array): string {
+  if (typeof key === 'string' && key.length <= SHOWN_KEY_LENGTH_MAX)
+    return JSON.stringify(hideTokens(key)).replaceAll(INVISIBLE, escaped);
   const units = typeof key === 'string' ? [...hideTokens(key)] : [...key].map(byteText);
   const text = units.slice(0, SHOWN_KEY_LENGTH_MAX).join('');
   const quoted = typeof key === 'string' ? JSON.stringify(text).replaceAll(INVISIBLE, escaped) : `"${text}"`;
