@@ -3,6 +3,7 @@ import { mock } from 'node:test';
 import { startTestCluster } from '@kvorum/testing';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { realTimers as loadedTimers } from '../src/adapters/real-timers.ts';
+import { SystemClock } from '../src/adapters/system-clock.ts';
 import { connect } from '../src/index.ts';
 import { FakeServer } from './fake-server.ts';
 
@@ -24,6 +25,14 @@ describe.each([
     server.silentFor.clear();
     expect(await shared.get('k')).toMatchObject({ text: 'v' });
     await shared.close();
+  });
+
+  it('the fake date is not taken for a freeze', () => {
+    onTestFinished(uninstall);
+    const beforeMs = Date.now();
+    install();
+    if (vi.isFakeTimers()) vi.setSystemTime(0);
+    expect(new SystemClock().wallMs()).toBeGreaterThanOrEqual(beforeMs);
   });
 
   it('a test cluster runs', async () => {

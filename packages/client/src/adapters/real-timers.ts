@@ -5,6 +5,7 @@
  * already fake, substitutes use the timers that Node.js keeps for itself.
  */
 import { Socket } from 'node:net';
+import { performance } from 'node:perf_hooks';
 import timers from 'node:timers';
 import { scheduler } from 'node:timers/promises';
 import type { MessagePort } from 'node:worker_threads';
@@ -25,6 +26,13 @@ export const realTimers: {
   setTimeout: isFake(setTimeout) ? socketTimeout : setTimeout,
   setImmediate: isFake(setImmediate) ? (callback) => scheduler.yield().then(callback) : setImmediate,
 };
+
+const LoadedDate = Date;
+
+/** A fake date that a test advances would look like a freeze of the process. */
+export const realWallMs: () => number = !('clock' in LoadedDate || 'isMock' in LoadedDate)
+  ? () => LoadedDate.now()
+  : () => Math.floor(performance.timeOrigin + performance.now());
 
 /** The fakes of Sinon, Vitest and Jest refer to their clock; those of `node:test` are bound methods. */
 function isFake(timer: { readonly name: string }): boolean {

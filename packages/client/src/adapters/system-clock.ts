@@ -5,7 +5,7 @@
 import { performance } from 'node:perf_hooks';
 import type { CancelTimer, Clock } from '@kvorum/common';
 import type { RealTimer } from './real-timers.ts';
-import { realTimers } from './real-timers.ts';
+import { realTimers, realWallMs } from './real-timers.ts';
 
 /** What setTimeout can hold; a longer delay would fire at once. */
 const DELAY_MS_MAX = 2 ** 31 - 1;
@@ -20,7 +20,7 @@ export class SystemClock implements Clock {
   }
 
   wallMs(): number {
-    return Date.now();
+    return realWallMs();
   }
 
   setTimer(delayMs: number, callback: () => void): CancelTimer {
