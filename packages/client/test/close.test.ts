@@ -1,5 +1,6 @@
 /** What `close` lets finish, what it ends, and when it releases locks. */
 import { once } from 'node:events';
+import { setImmediate } from 'node:timers/promises';
 import { expect, it, onTestFinished } from 'vitest';
 import type { Client } from '../src/index.ts';
 import { collect, refusal, sharedCluster } from './shared-cluster.ts';
@@ -77,6 +78,21 @@ it('refuses new calls and ends waits while it waits for a started call', async (
   expect(await watch.next()).toMatchObject({ done: true });
   open();
   await Promise.all([slow, closing]);
+});
+
+it('waits for a scan whose consumer awaits other work between items', async () => {
+  const client = await cluster.connect();
+  await Promise.all(Array.from({ length: 300 }, (_, index) => other.put(`paused/${index}`, '')));
+  const seen: string[] = [];
+  let closing: Promise<void> | undefined;
+  for await (const { keyText } of client.keys({ prefix: 'paused/' })) {
+    closing ??= client.close(PATIENT).then(() => void seen.push('closed'));
+    await setImmediate();
+    await setImmediate();
+    seen.push(keyText);
+  }
+  await closing;
+  expect(seen.indexOf('closed')).toBe(300);
 });
 
 it('does not wait for an abandoned scan', async () => {

@@ -2,9 +2,9 @@
  * The boundary between the application and the client: admits calls, counts those in progress for a graceful close, and names their
  * errors. The steps within a call do not pass through here, so a call that has started can finish while new ones are refused.
  *
- * State: the calls in progress, the drain, and the bodies of `run` that wait for it. Invariant: each `begin` is followed by one `end`.
+ * State: the calls in progress, the iterators that are being read, the drain, and the bodies of `run` that wait for it. Invariant: each `begin` is followed by one `end`.
  */
-import type { Clock } from '@kvorum/common';
+import type { CancelTimer, Clock } from '@kvorum/common';
 import { KvorumError } from '@kvorum/common';
 import { callError, rejectInCaller } from './call-error.ts';
 import type { RunningBody } from './locks/nested-runs.ts';
@@ -20,9 +20,12 @@ export interface Boundary {
   /** Whether `close` refuses new calls. */
   readonly isRefusing: boolean;
   run<Result>(operation: string, key: unknown, start: () => Promise<Result>, kind?: CallKind): Promise<Result>;
-  /** Each `next` counts as a call, so that an abandoned iterator does not delay `close`. Only the first one can be refused. */
+  /** Each `next` counts as a call, and so does a short pause after it. Only the first one can be refused. */
   iterate<Items extends AsyncIterator<unknown>>(operation: string, key: unknown, items: Items, kind?: CallKind): Items;
 }
+
+/** `close` takes an iterator for abandoned if its consumer has not asked for another item within this time. */
+const READING_PAUSE_MS_MAX = 250;
 
 /** For the steps of a call that has passed the boundary. */
 export const withinCall: Boundary = {
@@ -39,6 +42,10 @@ export class Calls implements Boundary {
   readonly #clock: Clock;
   readonly #drainHooks = new Set<() => void>();
   #open = 0;
+  /** The iterators whose consumers are handling an item, and when the latest of those items was returned. */
+  #pausedIterators = 0;
+  #lastItemMs = 0;
+  #cancelIdleCheck: CancelTimer | undefined;
   readonly #closingBodies = new Set<RunningBody>();
   readonly #onOthersEnded: (() => void)[] = [];
   #isDraining = false;
@@ -60,7 +67,11 @@ export class Calls implements Boundary {
   }
 
   get isIdle(): boolean {
-    return this.#open === 0;
+    return this.#open === 0 && this.#pauseLeftMs <= 0;
+  }
+
+  get #pauseLeftMs(): number {
+    return this.#pausedIterators === 0 ? 0 : this.#lastItemMs + READING_PAUSE_MS_MAX - this.#clock.monotonicMs();
   }
 
   begin(): void {
@@ -100,7 +111,24 @@ export class Calls implements Boundary {
     items: Items,
     kind: CallKind = 'finite',
   ): Items {
-    const next = items.next.bind(items);
+    const [read, finish] = [items.next.bind(items), items.return?.bind(items)];
+    let isPaused = false;
+    const setPaused = (isNowPaused: boolean): void => {
+      this.#pausedIterators += Number(isNowPaused) - Number(isPaused);
+      isPaused = isNowPaused;
+      if (isPaused) this.#lastItemMs = this.#clock.monotonicMs();
+    };
+    const next = async (): Promise<IteratorResult<unknown>> => {
+      setPaused(false);
+      const result = await read();
+      setPaused(kind === 'finite' && result.done !== true);
+      return result;
+    };
+    if (finish !== undefined)
+      items.return = (value) => {
+        setPaused(false);
+        return finish(value);
+      };
     let nextKind = kind;
     items.next = () => {
       const result = this.run(operation, key, next, nextKind);
@@ -134,6 +162,7 @@ export class Calls implements Boundary {
     for (const hook of this.#drainHooks) hook();
     this.#isInHooks = false;
     this.#drainHooks.clear();
+    if (this.#pauseLeftMs > 0) this.#checkIdle();
   }
 
   /**
@@ -164,8 +193,14 @@ export class Calls implements Boundary {
     return result;
   };
 
-  /** Runs a turn after the last call has ended, when the consumer of a scan has asked for its next item. */
+  /** Runs a turn after the last call has ended. */
   readonly #checkIdle = (): void => {
+    this.#cancelIdleCheck?.();
+    const pauseLeftMs = this.#pauseLeftMs;
+    if (pauseLeftMs > 0) {
+      this.#cancelIdleCheck = this.#clock.setTimer(Math.ceil(pauseLeftMs), this.#checkIdle);
+      return;
+    }
     for (const body of this.#closingBodies) if (body.held === undefined) this.#closingBodies.delete(body);
     if (this.#open <= this.#closingBodies.size) for (const resolve of this.#onOthersEnded.splice(0)) resolve();
     if (this.#open === 0) this.#onIdle?.();
