@@ -8,6 +8,13 @@ export interface ProcessEntry {
   readonly pid: number;
   readonly parent: number;
   readonly group: number;
+  /** Clock ticks from the boot to its start. Only Linux tells. */
+  readonly started?: string | undefined;
+}
+
+/** Names a process apart from a later one that gets the same pid. */
+export function identityOf({ pid, started }: ProcessEntry): string {
+  return started === undefined ? String(pid) : `${pid}@${started}`;
 }
 
 /** Leaves out zombies, which stay for ever in a container without an init process. */
@@ -16,10 +23,11 @@ export function listProcesses(): ProcessEntry[] {
   const rows = process.platform === 'linux' ? rowsOfProc() : rowsOfPs();
   return rows
     .filter(([, state]) => state !== undefined && !state.startsWith('Z'))
-    .map(([pid, , parent, group]) => ({
+    .map(([pid, , parent, group, started]) => ({
       pid: Number(pid),
       parent: Number(parent),
       group: Number(group),
+      started,
     }));
 }
 
@@ -35,8 +43,8 @@ function rowsOfProc(): Row[] {
   return pids.map((pid) => {
     const stat = unlessGone(() => readFileSync(`/proc/${pid}/stat`, 'latin1'));
     // The fields follow the program's name, which may contain spaces and parentheses.
-    const [state, parent, group] = stat?.slice(stat.lastIndexOf(')') + 2).split(' ') ?? [];
-    return [pid, state, parent, group];
+    const fields = stat?.slice(stat.lastIndexOf(')') + 2).split(' ') ?? [];
+    return [pid, fields[0], fields[1], fields[2], fields[19]];
   });
 }
 

@@ -2,12 +2,13 @@
  * A child process and its descendants.
  *
  * State: the members found by the latest look, so that an orphan stays a member after its parent has died. A process that was
- * orphaned between two looks is found if it is in the child's own process group, or in the shared group with the mark.
+ * orphaned between two looks is found if it is in the child's own process group, or in the shared group with the mark. Days may
+ * pass between two looks, so a pid alone does not identify a member.
  */
 import type { ChildProcess } from 'node:child_process';
 import { spawnSync } from 'node:child_process';
 import type { ProcessEntry } from './process-list.ts';
-import { hasVariable, listProcesses } from './process-list.ts';
+import { hasVariable, identityOf, listProcesses } from './process-list.ts';
 
 /** What identifies the descendants of a child. */
 export interface Lineage {
@@ -21,7 +22,7 @@ export interface Lineage {
 export class ProcessTree {
   readonly #child: ChildProcess;
   readonly #lineage: Lineage;
-  #members = new Set<number>();
+  #members = new Set<string>();
 
   constructor(child: ChildProcess, lineage: Lineage) {
     this.#child = child;
@@ -41,13 +42,13 @@ export class ProcessTree {
     if (this.isChildRunning) members.set(child, { pid: child, parent: process.pid, group: sharedGroup ?? child });
     for (const entry of processes) {
       const { pid, group } = entry;
-      const isKnown = members.has(pid) || this.#members.has(pid);
+      const isKnown = members.has(pid) || this.#members.has(identityOf(entry));
       if (isKnown || group === child || (group === sharedGroup && hasVariable(pid, mark))) members.set(pid, entry);
     }
     // Iterating over a map also visits the entries that are added meanwhile.
     for (const member of members.keys())
       for (const entry of processes) if (entry.parent === member) members.set(entry.pid, entry);
-    this.#members = new Set(members.keys());
+    this.#members = new Set([...members.values()].map(identityOf));
     return [...members.values()];
   }
 }

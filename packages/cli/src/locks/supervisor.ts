@@ -19,6 +19,7 @@ import { markInterruptHandled } from '../interrupt.ts';
 import type { Output } from '../output.ts';
 import { GroupWitness } from './group-witness.ts';
 import type { ProcessEntry } from './process-list.ts';
+import { identityOf } from './process-list.ts';
 import type { Lineage } from './process-tree.ts';
 import { ProcessTree, sendSignal } from './process-tree.ts';
 import { Watchdog } from './watchdog.ts';
@@ -200,7 +201,7 @@ export class Supervisor {
 
   #look(): ProcessEntry[] {
     const members = this.#job?.tree.look() ?? [];
-    this.#watchdog.track(members.map(({ pid }) => pid));
+    this.#watchdog.track(members.map(identityOf));
     return members;
   }
 }

@@ -18,7 +18,7 @@ while read -r line; do members=$line; done
 list() {
   if [ -r /proc/self/stat ]; then
     for file in /proc/[0-9]*/stat; do
-      read -r stat <"$file" && set -- \${stat##*) } && echo "\${stat%% *} $1 $2 $3"
+      read -r stat <"$file" && set -- \${stat##*) } && echo "\${stat%% *} $1 $2 $3 \${20}"
     done
   else ps -A -o pid= -o state= -o ppid= -o pgid=; fi
 }
@@ -27,10 +27,11 @@ look() {
   known=$members members= before=none table=$(list)
   while [ "$members" != "$before" ]; do
     before=$members
-    while read -r pid state parent group; do
+    while read -r pid state parent group started; do
       case $state in Z* | '') continue ;; esac
       has "$members" "$pid" && continue
-      if has "$known" "$pid" || has "$members" "$parent" || [ "$group" = "$child" ] ||
+      if has "$known" "$pid" || has "$known" "$pid@$started" ||
+        has "$members" "$parent" || [ "$group" = "$child" ] ||
         { [ "$group" = "$shared" ] && tr '\\0' '\\n' <"/proc/$pid/environ" | grep -qxF "$mark"; }
       then members="$members $pid"; fi
     done <<END
@@ -65,9 +66,9 @@ export class Watchdog {
     this.#shell.stdin.write(`${pid} ${mark} ${sharedGroup ?? 'none'}\n`);
   }
 
-  /** Names the descendants that are known so far, which may be orphans by the time this process dies. */
-  track(pids: readonly number[]): void {
-    const members = pids.join(' ');
+  /** Names the descendants that are known so far, by `identityOf`. They may be orphans by the time this process dies. */
+  track(identities: readonly string[]): void {
+    const members = identities.join(' ');
     if (members !== this.#members) this.#shell.stdin.write(`${members}\n`);
     this.#members = members;
   }
