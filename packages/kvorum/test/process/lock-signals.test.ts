@@ -1,15 +1,17 @@
 /** Real signals to `kvorum client`, with and without a terminal. */
 import { spawn, spawnSync } from 'node:child_process';
+import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import { createServer } from 'node:net';
 import type { AddressInfo } from 'node:net';
 import { fileURLToPath } from 'node:url';
+import type { Client } from '@kvorum/client';
 import { connect } from '@kvorum/client';
-import { describe, expect, onTestFinished, test } from 'vitest';
+import { beforeAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest';
 import { listProcesses } from '../../../cli/src/locks/process-list.ts';
 import { sendSignal } from '../../../cli/src/locks/process-tree.ts';
 import { WATCHDOG_SCRIPT } from '../../../cli/src/locks/watchdog.ts';
-import { testBench } from '../../../server/test/process/support/bench.ts';
+import { sharedBench } from '../../../server/test/process/support/bench.ts';
 import { Cluster } from '../../../server/test/process/support/cluster.ts';
 import { isPosix } from '../../../server/test/process/support/platform.ts';
 
@@ -51,19 +53,28 @@ function start(line: string, onTerminal = false) {
 
 const parentOf = (pid: number) => listProcesses().find((entry) => entry.pid === pid)?.parent as number;
 
-async function startServer() {
-  const cluster = await Cluster.form(testBench(), 1);
+const bench = sharedBench();
+let client: Client;
+let kvorum: string;
+/** Each test has its own, because a killed holder keeps its lock for the TTL. */
+let lock: string;
+const holders = async () => (await client.mutex(lock).state()).holders.length;
+
+beforeAll(async () => {
+  const cluster = await Cluster.form(bench, 1);
   const servers = `127.0.0.1:${cluster.address(0).port}`;
-  const client = await connect({ servers });
-  onTestFinished(() => client.close());
-  const holders = async (name: string) => (await client.mutex(name).state()).holders.length;
-  return { client, holders, kvorum: `"$NODE" "$PROGRAM" client -s ${servers}` };
-}
+  client = await connect({ servers });
+  bench.atEnd(() => client.close());
+  kvorum = `"$NODE" "$PROGRAM" client -s ${servers}`;
+}, 60_000);
+
+beforeEach(() => {
+  lock = randomUUID();
+});
 
 describe.runIf(isPosix).each(hasScript ? [false, true] : [false])('on a terminal: %s', (onTerminal) => {
   test('each signal is forwarded once, to the child only', async () => {
-    const { kvorum } = await startServer();
-    const run = start(`${kvorum} lock a -- ${RECORD} child grandchild`, onTerminal);
+    const run = start(`${kvorum} lock ${lock} -- ${RECORD} child grandchild`, onTerminal);
     const [child, grandchild] = [await run.find('child'), await run.find('grandchild')];
     const names = ['SIGHUP', 'SIGUSR1', 'SIGUSR2', 'SIGALRM', 'SIGWINCH', 'SIGQUIT', 'SIGTERM', 'SIGINT'] as const;
     for (const name of names) {
@@ -83,27 +94,25 @@ describe.runIf(isPosix).each(hasScript ? [false, true] : [false])('on a terminal
     ['SIGTERM', 'group'],
     ['SIGINT', 'group'],
   ] as const)('after %s to the %s, an orphan gets it once and drains under the lock', async (name, target) => {
-    const { kvorum, holders } = await startServer();
-    const run = start(`${kvorum} lock a --ttl 5s -- ${WRAPPED}`, onTerminal);
+    const run = start(`${kvorum} lock ${lock} --ttl 5s -- ${WRAPPED}`, onTerminal);
     const app = await run.find('app');
     const holder = parentOf(app.parent);
     process.kill(target === 'group' ? -holder : holder, name);
     await run.see(`app got ${name}`);
     await expect.poll(() => isRunning(app.parent), WAIT).toBe(false);
     // Another contender waits for longer than the default of --kill-after.
-    expect(await start(`${kvorum} lock a --wait 600ms -- true`).ended).toEqual([75, null]);
+    expect(await start(`${kvorum} lock ${lock} --wait 600ms -- true`).ended).toEqual([75, null]);
     process.kill(holder, 'SIGUSR2');
     await run.see('app got SIGUSR2');
     app.finish();
     await run.ended;
     expect(run.received()).toEqual([`app got ${name}`, 'app got SIGUSR2']);
-    expect(await holders('a')).toBe(0);
+    expect(await holders()).toBe(0);
   });
 
   test('the whole tree is killed if kvorum dies', async () => {
-    const { kvorum } = await startServer();
     // The outer shell keeps the terminal open.
-    const line = `${kvorum} lock a --kill-after 50ms -- sh -c "$0"; read line`;
+    const line = `${kvorum} lock ${lock} --kill-after 50ms -- sh -c "$0"; read line`;
     const run = start(`sh -c '${line}' '(${RECORD} orphan &); exec ${RECORD} child grandchild'`, onTerminal);
     const tree = [await run.find('child'), await run.find('grandchild'), await run.find('orphan')] as const;
     process.kill(tree[0].parent, 'SIGKILL');
@@ -113,8 +122,7 @@ describe.runIf(isPosix).each(hasScript ? [false, true] : [false])('on a terminal
 
 describe.runIf(isPosix)('without a terminal', () => {
   test('--kill-after bounds the drain', async () => {
-    const { kvorum } = await startServer();
-    const run = start(`${kvorum} lock a --kill-after 50ms -- ${WRAPPED}`);
+    const run = start(`${kvorum} lock ${lock} --kill-after 50ms -- ${WRAPPED}`);
     const app = await run.find('app');
     run.child.kill('SIGTERM');
     expect(await run.ended).toEqual([143, null]);
@@ -122,11 +130,10 @@ describe.runIf(isPosix)('without a terminal', () => {
   });
 
   test('Ctrl-C ends a holder and a waiter by SIGINT, whatever the status of the program', async () => {
-    const { kvorum, client, holders } = await startServer();
-    const holder = start(`${kvorum} lock a -- ${RECORD} child`);
+    const holder = start(`${kvorum} lock ${lock} -- ${RECORD} child`);
     const child = await holder.find('child');
-    const waiter = start(`${kvorum} lock a -- true`);
-    await expect.poll(() => client.mutex('a').state(), WAIT).toMatchObject({ waiting: 1 });
+    const waiter = start(`${kvorum} lock ${lock} -- true`);
+    await expect.poll(() => client.mutex(lock).state(), WAIT).toMatchObject({ waiting: 1 });
     waiter.child.kill('SIGUSR1');
     waiter.child.kill('SIGINT');
     expect(await waiter.ended).toEqual([null, 'SIGINT']);
@@ -135,7 +142,7 @@ describe.runIf(isPosix)('without a terminal', () => {
     await holder.see('child got SIGINT');
     child.finish();
     expect(await holder.ended).toEqual([null, 'SIGINT']);
-    expect(await holders('a')).toBe(0);
+    expect(await holders()).toBe(0);
   });
 
   test.each(['client -s $0 get a', 'cluster status -s $0'])('Ctrl-C ends "%s" by SIGINT', async (command) => {
@@ -152,10 +159,9 @@ describe.runIf(isPosix)('without a terminal', () => {
 });
 
 test.runIf(hasScript)('every Ctrl-C at the prompt reaches the program', async () => {
-  const { kvorum } = await startServer();
   const run = start(kvorum, true);
   await run.see('> ');
-  run.child.stdin.write(`lock a --kill-after 1ms -- '${env.NODE}' '${env.RECORDER}' child\r`);
+  run.child.stdin.write(`lock ${lock} --kill-after 1ms -- '${env.NODE}' '${env.RECORDER}' child\r`);
   const child = await run.find('child');
   for (const count of [1, 2]) {
     run.child.stdin.write('\x03');
