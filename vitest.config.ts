@@ -24,8 +24,11 @@ const TIMED_TESTS = [
   ...ofSimulations(['report/page-speed']),
   'packages/dashboard/test/process/browser.test.ts',
 ];
-/** This one mocks a module, so it cannot share a process with other files. */
-const REPLACES_MODULES = 'packages/server/test/acceptance/peer-transport.test.ts';
+/** These mock a module, so they cannot share a process with other files. */
+const REPLACES_MODULES = [
+  'packages/server/test/acceptance/peer-transport.test.ts',
+  'packages/cli/test/process-tree.test.ts',
+];
 /** Many simulated runs each. They are a project of their own so that `npm test -w simulations` stays short. */
 const SAMPLED_TESTS = ofSimulations([
   'chaos',
@@ -79,7 +82,7 @@ export default defineConfig({
         test: {
           name: 'core',
           include: ['packages/*/test/**/*.test.ts', 'simulations/test/**/*.test.ts'],
-          exclude: [PROCESS_TESTS, REPLACES_MODULES, ...SAMPLED_TESTS, ...TIMED_TESTS, ...leftOut],
+          exclude: [PROCESS_TESTS, ...REPLACES_MODULES, ...SAMPLED_TESTS, ...TIMED_TESTS, ...leftOut],
           maxWorkers: 2,
           sequence: { groupOrder: 0 },
         },
@@ -92,7 +95,7 @@ export default defineConfig({
         extends: true,
         test: {
           name: 'isolated',
-          include: [REPLACES_MODULES],
+          include: REPLACES_MODULES,
           isolate: true,
           maxWorkers: 2,
           sequence: { groupOrder: 0 },

@@ -113,7 +113,7 @@ it('stops retrying when its signal is aborted, its time is up or its client clos
   await expect(late).rejects.toMatchObject({ retryable: true });
   const other = await cluster.connect();
   const closed = other.transaction(
-    doomed('closed', () => void other.close({ timeoutMs: 50 })),
+    doomed('closed', () => void other.close({ force: true })),
     { attempts },
   );
   await expect(closed).rejects.toMatchObject(refusal('closed'));
