@@ -140,7 +140,7 @@ export default tseslint.config(
         {
           patterns: [
             {
-              regex: '^(?!node:|\\.|@kvorum/(common|consensus|server/core)$)|adapters',
+              regex: '^(?!node:|\\.|@kvorum/(common|consensus|server/core)(/internal)?$)|adapters',
               message: 'Whoever has an adapter can run the suites: Node.js and the cores only.',
             },
           ],
@@ -164,7 +164,10 @@ export default tseslint.config(
         'error',
         {
           patterns: [
-            { regex: '^@kvorum/(server|client|testing)$|adapters', message: 'Simulations run the cores only.' },
+            {
+              regex: '^@kvorum/(server|client|testing)(/internal)?$|adapters',
+              message: 'Simulations run the cores only.',
+            },
           ],
         },
       ],

@@ -14,14 +14,15 @@ import { fromRoot } from './bundle/write-bundle.js';
 const common = fromRoot('packages/common/dist/bundle');
 const client = fromRoot('packages/client/dist/bundle');
 const kvorum = fromRoot('packages/kvorum/bundle');
+const CLIENT_EXPORTS = ['index', 'internal', 'core/index', 'core/internal'];
 const KVORUM_EXPORTS = ['index', 'cluster-file', 'file-source', 'testing'];
 
 for (const directory of [common, client, kvorum]) rmSync(directory, { recursive: true, force: true });
 
 const pages = await Promise.all(Object.values(PAGES).map(bundlePage));
-writeLicenses(common, await bundleLibrary('common', ['index'], common));
+writeLicenses(common, await bundleLibrary('common', ['index', 'internal'], common));
 // @kvorum/common stays a dependency, so that an application that imports both has one KvorumError class.
-writeLicenses(client, await bundleLibrary('client', ['index', 'core/index'], client, ['@kvorum/common']));
+writeLicenses(client, await bundleLibrary('client', CLIENT_EXPORTS, client, [/^@kvorum\/common(?:\/|$)/]));
 writeLicenses(kvorum, [
   // The library comes first: the simulations import it.
   ...(await bundleLibrary('kvorum', KVORUM_EXPORTS, `${kvorum}/library`)),

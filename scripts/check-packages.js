@@ -232,7 +232,9 @@ function writeSources(project, address) {
       .map((entry) => path.posix.join(name, entry)),
   );
   const namespaces = entries.map((entry, index) => ({ entry, name: `entry${index}` }));
-  const uses = `for (const entry of [${namespaces.map(({ name }) => name).join(', ')}]) if (Object.keys(entry).length === 0) process.exit(1);\n`;
+  // An internal entry point may have only types.
+  const filled = namespaces.filter(({ entry }) => !entry.endsWith('/internal'));
+  const uses = `for (const entry of [${filled.map(({ name }) => name).join(', ')}]) if (Object.keys(entry).length === 0) process.exit(1);\n`;
   const imports = namespaces.map(({ entry, name }) => `import * as ${name} from '${entry}';\n`).join('');
   writeFileSync(path.join(source, 'entries.ts'), imports + uses);
   const requires = namespaces.map(({ entry, name }) => `import ${name} = require('${entry}');\n`).join('');

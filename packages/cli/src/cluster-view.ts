@@ -4,7 +4,8 @@
  */
 import type { GroupId, Layout, NodeId } from '@kvorum/common';
 import type { Client, GroupState, GroupView, NodeStatus } from '@kvorum/client';
-import { askAll, askNode, viewGroups } from '@kvorum/client';
+import { askNode, viewGroups } from '@kvorum/client';
+import { askAll } from '@kvorum/client/internal';
 import { diskWarnings } from './cluster/disk-warnings.ts';
 import { viewRisks } from './cluster/risks.ts';
 import type { VersionView } from './version-view.ts';

@@ -23,12 +23,41 @@ export { formatToken, parseToken } from './api/session-token.ts';
 export type { ExpiryOptions, Guard, GuardOptions, WriteOptions } from './api/key-value.ts';
 export type { KeyExpiry, TouchResult, TtlResult } from './api/writes/key-expiry.ts';
 export type { DeletePrefixOptions, DeletePrefixResult, PrefixDeletion } from './api/writes/prefix-deletion.ts';
-export type * from './api/transactions/transactions.ts';
-export type * from './api/buckets/buckets.ts';
+export type {
+  Atomic,
+  AtomicOperationResult,
+  AtomicResult,
+  BucketAtomic,
+  BucketTransaction,
+  Check,
+  CounterOptions,
+  KeyState,
+  StepOptions,
+  Transaction,
+  TransactionOptions,
+  TransactionRead,
+  Transactions,
+} from './api/transactions/transactions.ts';
+export type {
+  Bucket,
+  BucketCasResult,
+  BucketChange,
+  BucketEntry,
+  BucketEvent,
+  BucketExpectation,
+  BucketMirror,
+  BucketOptions,
+  BucketResult,
+  Buckets,
+  BucketScanOptions,
+  BucketWatchOptions,
+  SchemaBucketOptions,
+  UpdateOptions,
+} from './api/buckets/buckets.ts';
 export type { Codec } from './api/buckets/codecs.ts';
 export { bytes, json, text } from './api/buckets/codecs.ts';
 export { InvalidValueError } from './api/buckets/invalid-value-error.ts';
-export type * from './api/buckets/standard-schema.ts';
+export type { SchemaIssue, SchemaResult, StandardSchema } from './api/buckets/standard-schema.ts';
 export type {
   CreatedToken,
   EnforceResult,
@@ -56,11 +85,30 @@ export type {
   StopVerdict,
 } from './api/cluster/cluster.ts';
 export type { GroupState, GroupView, NodeAnswer } from './api/cluster/group-views.ts';
-export { askAll } from './api/cluster/ask-all.ts';
 export { askNode, viewGroups } from './api/cluster/group-views.ts';
 export type { Difference, Verification } from './api/verify.ts';
 export type { FinalizeResult } from './api/finalize.ts';
-export type * from './api/watch/watch.ts';
+export type {
+  Mirror,
+  MirrorChange,
+  MirrorEntry,
+  MirrorOptions,
+  WaitForOptions,
+  Watch,
+  WatchEvent,
+  Watching,
+  WatchKeyEvent,
+  WatchOptions,
+  WatchPoint,
+  WatchPutEvent,
+  WatchRemoveEvent,
+  WatchResetEvent,
+  WatchResumedEvent,
+  WatchStaleEvent,
+  WatchStartOptions,
+  WatchStatusEvent,
+  WatchSyncedEvent,
+} from './api/watch/watch.ts';
 export { DEFAULT_SERVER, DEFAULT_TIMEOUT_MS, keyBytes, parseSeed, valueBytes } from './api/arguments.ts';
 export { EventStream } from './api/event-stream.ts';
 export type { ConnectionEvent, Fallback, ReadLevel } from './core/index.ts';
@@ -71,17 +119,8 @@ export { SystemClock } from './adapters/system-clock.ts';
 export { SystemRandom } from './adapters/system-random.ts';
 export { WsDialer } from './adapters/ws-dialer.ts';
 export type { DialCredentials, WsDialerOptions } from './adapters/ws-dialer.ts';
-export type {
-  Address,
-  ErrorCode,
-  Layout,
-  Outcome,
-  Role,
-  SecurityStatus,
-  SkippedToken,
-  TokenInfo,
-  Version,
-} from '@kvorum/common';
+export type { Address, ErrorCode, Layout, Outcome, Role, SecurityStatus, TokenInfo, Version } from '@kvorum/common';
+export type { SkippedToken } from '@kvorum/common/internal';
 export { KvorumError, limits } from '@kvorum/common';
 export type {
   Lease,

@@ -1,63 +1,176 @@
-export type {
-  AccessReply,
-  AccessRequest,
-  TokenMerge,
-  TokenMergeReply,
-  TokenSetReply,
-  TokenTableReply,
-} from './access/access-protocol.ts';
-export type { HashedToken, TokenSet } from './access/token-set.ts';
+export type { AccessReply, AccessRequest, TokenTableReply } from './access/access-protocol.ts';
+export { readTokenInfo, writeTokenInfo } from './access/token-set.ts';
+export type { Credential, Role, SecurityStatus, TokenInfo } from './access/tokens.ts';
 export {
-  fingerprintOf,
-  readTokenInfo,
-  readTokenSet,
-  revocationsOf,
-  REVOKED_TOKENS_MAX,
-  SEEDED_TOKENS_MAX,
-  writeTokenInfo,
-  writeTokenSet,
-} from './access/token-set.ts';
-export * from './access/tokens.ts';
-export * from './arena.ts';
-export * from './checksum.ts';
-export * from './client-protocol/client-protocol.ts';
+  isTokenHash,
+  isTokenName,
+  roles,
+  TOKEN_PREFIXES_MAX,
+  TOKEN_TABLE_BYTES_MAX,
+  tokenProblem,
+  TOKENS_MAX,
+} from './access/tokens.ts';
+export { Arena, ARENA_BYTES_MAX } from './arena.ts';
+export { crc32, useNativeCrc32 } from './checksum.ts';
+export type {
+  CheckInState,
+  CommandOutcome,
+  ExecuteRequest,
+  GroupReply,
+  GroupRequest,
+  LocalRead,
+  ReadAfter,
+  ReadReply,
+  Reply,
+  ReplyBody,
+  Request,
+  RequestBody,
+  Served,
+  Values,
+} from './client-protocol/client-protocol.ts';
+export {
+  AGE_MS_MAX,
+  CLIENT_PATH,
+  CLIENT_PROTOCOL_VERSION,
+  CLIENT_SUBPROTOCOL,
+  CREDIT_BYTES_MAX,
+  isRead,
+  isReadReply,
+  operationsIn,
+  RETRY_AFTER_MS_MAX,
+} from './client-protocol/client-protocol.ts';
 export type { ClusterChange } from './client-protocol/cluster-change.ts';
-export * from './client-protocol/dialect.ts';
-export * from './client-protocol/identity-headers.ts';
-export * from './client-protocol/negotiation.ts';
-export * from './client-protocol/reply-codec.ts';
-export * from './client-protocol/request-codec.ts';
-export * from './client-protocol/status-frame.ts';
+export type { Dialect } from './client-protocol/dialect.ts';
+export { dialectOf } from './client-protocol/dialect.ts';
+export { identityHeaders, readIdentityHeaders } from './client-protocol/identity-headers.ts';
+export { clientProtocols, ProtocolRange } from './client-protocol/negotiation.ts';
+export {
+  decodeReplies,
+  encodeReplies,
+  readGroupReply,
+  writeGroupReply,
+  writeReply,
+} from './client-protocol/reply-codec.ts';
+export {
+  decodeRequests,
+  encodeRequests,
+  readGroupRequest,
+  writeGroupRequest,
+} from './client-protocol/request-codec.ts';
+export { decodeIdentityReply, encodeIdentityRequest } from './client-protocol/status-frame.ts';
 export { closestName } from './closest-name.ts';
-export * from './codec.ts';
+export {
+  bytesToMapKey,
+  copyBytes,
+  decodeAll,
+  DecodeError,
+  decodeUtf8,
+  encodeUtf8,
+  equalBytes,
+  mapKeyToBytes,
+  OtherFormat,
+  Reader,
+  Writer,
+} from './codec.ts';
 export * from './deprecated.ts';
-export * from './duration.ts';
-export * from './errors.ts';
-export * from './fnv1a.ts';
-export * from './host-resolver.ts';
-export * from './ids.ts';
+export { readDuration, showDuration } from './duration.ts';
+export type { ErrorCode, KvorumErrorOptions, Outcome } from './errors.ts';
+export { errorCodes, KvorumError } from './errors.ts';
+export { fnv1a } from './fnv1a.ts';
+export { HostResolver } from './host-resolver.ts';
+export type { Address, GroupId, NodeId } from './ids.ts';
+export { formatAddress, isHost, isSameAddress, isWildcard, METADATA_GROUP, nodeName, parseAddress } from './ids.ts';
 export * from './key-value/index.ts';
-export * from './layout/key-hash.ts';
-export * from './layout/layout.ts';
-export * from './layout/layout-codec.ts';
-export * from './layout/zone.ts';
-export * from './limits.ts';
-export * from './marks.ts';
-export * from './metrics/metrics.ts';
-export * from './metrics/log-linear-histogram.ts';
-export * from './metrics/metrics-registry.ts';
-export * from './number-map.ts';
-export * from './layout/placement.ts';
-export * from './layout/planner.ts';
-export * from './partial-records.ts';
-export * from './ports.ts';
-export * from './receipts.ts';
-export * from './settings.ts';
-export * from './smoothed-time.ts';
-export * from './timings.ts';
+export { murmur3 } from './layout/key-hash.ts';
+export type { ChangeGoal, GroupLayout, GroupRecovery, Layout, Move, NodeLayout, Routing } from './layout/layout.ts';
+export { clusterVersionOf, EPOCH_MAX, groupOfHash, groupOfKey, hostsOf, keyHash, routingTag } from './layout/layout.ts';
+export { readAddress, readLayout, writeAddress, writeLayout } from './layout/layout-codec.ts';
+export { isZone, readZone } from './layout/zone.ts';
+export type { Limits } from './limits.ts';
+export {
+  COMMAND_BYTES_PER_REQUEST_MAX,
+  COMMANDS_PER_REQUEST_MAX,
+  defaultLimits,
+  DELETE_RANGE_BYTES_MAX,
+  DELETE_RANGE_KEYS_MAX,
+  FENCE_REVISION_MAX,
+  FRAME_BYTES_MAX,
+  IDEMPOTENCY_KEY_BYTES_MAX,
+  IDEMPOTENCY_RETENTION_MS,
+  KEY_TTL_MS_MAX,
+  KEY_TTL_MS_MIN,
+  LEASE_KEYS_MAX,
+  LEASE_PARTS_MAX,
+  LEASE_TTL_MS_MAX,
+  LEASE_TTL_MS_MIN,
+  LEASED_BYTES_PER_GROUP_MAX,
+  LEASES_PER_COMMAND_MAX,
+  LEASES_PER_GROUP_MAX,
+  LOCK_PERMITS_MAX,
+  LOCK_VALUE_BYTES_MAX,
+  NODES_MAX,
+  OPERATIONS_PER_FRAME_MAX,
+  PARTITIONS_MAX,
+  REQUESTS_PER_FRAME_MAX,
+  TRANSACTION_BYTES_MAX,
+  TRANSACTION_CHECKS_MAX,
+  TRANSACTION_OPERATIONS_MAX,
+  TRANSACTION_READ_BYTES_MAX,
+  ZONE_BYTES_MAX,
+} from './limits.ts';
+export { declareMarks, marked, marksPassed, takeMarks } from './marks.ts';
+export type {
+  Counter,
+  Gauge,
+  Histogram,
+  LabelArguments,
+  MetricFamily,
+  MetricName,
+  Metrics,
+  RequestOperation,
+} from './metrics/metrics.ts';
+export { metricFamilies, requestOperationOf, requestOperations, requestOutcomes } from './metrics/metrics.ts';
+export { exposedBounds, LogLinearHistogram } from './metrics/log-linear-histogram.ts';
+export type { FamilyView, SeriesView } from './metrics/metrics-registry.ts';
+export { MetricsRegistry, SERIES_MAX } from './metrics/metrics-registry.ts';
+export { NumberMap } from './number-map.ts';
+export type { PlacementOptions, ProtocolName } from './layout/placement.ts';
+export { computeLayout, hasLeader, METADATA_PROTOCOL, plainLevel, protocolNames } from './layout/placement.ts';
+export { planPlacement } from './layout/planner.ts';
+export type {
+  CancelTimer,
+  Clock,
+  Connection,
+  ConnectionHandlers,
+  Dialer,
+  Digest,
+  LogFields,
+  Logger,
+  NodeIdentity,
+  Peer,
+  PeerHandlers,
+  PeerTransport,
+  Random,
+} from './ports.ts';
+export type { Settings } from './settings.ts';
+export { checkSettings, defaultSettings, InvalidSettings, settingsWith } from './settings.ts';
+export { SmoothedTime } from './smoothed-time.ts';
+export type { Timings } from './timings.ts';
+export { defaultTimings } from './timings.ts';
 export type { Change } from './watch/changes.ts';
 export { changeKinds, decodeChanges, encodeChanges } from './watch/changes.ts';
-export * from './watch/watch-protocol.ts';
-export * from './frame-meter.ts';
-export * from './short-message.ts';
-export * from './whole-messages.ts';
+export type {
+  FloorReason,
+  WatchEnd,
+  WatchPart,
+  WatchProgress,
+  WatchReply,
+  WatchRequest,
+  WatchStart,
+  WatchTarget,
+} from './watch/watch-protocol.ts';
+export { floorReasons, WATCH_PROGRESS_MS } from './watch/watch-protocol.ts';
+export { FrameMeter } from './frame-meter.ts';
+export { frameShortMessage, messageStartIn, SHORT_MESSAGE_BYTES_MAX } from './short-message.ts';
+export type { ChunkStream, MessageEmitter } from './whole-messages.ts';
+export { shortcutWholeMessages } from './whole-messages.ts';

@@ -3,26 +3,56 @@ export { abdCodec, AtomicRegisters } from './abd/abd.ts';
 export type { BroadcastTypes } from './broadcast/total-order-broadcast.ts';
 export { broadcastCodec, TotalOrderBroadcast } from './broadcast/total-order-broadcast.ts';
 export * from './deprecated.ts';
-export * from './entry.ts';
+export type { Entry } from './entry.ts';
+export { entryBytes, readEntries, viewEntries, writeEntries } from './entry.ts';
 export type { FailureDetectorOptions, RoundEnd } from './failure-detector.ts';
-export * from './invariant.ts';
+export { invariant, InvariantViolation } from './invariant.ts';
 export type { LastWriterWinsTypes } from './last-writer-wins/last-writer-wins.ts';
 export { LastWriterWins, lastWriterWinsCodec } from './last-writer-wins/last-writer-wins.ts';
 export { Log } from './log.ts';
-export * from './protocol-limits.ts';
-export * from './marks.ts';
+export type { LogLimits, RegisterLimits } from './protocol-limits.ts';
+export { defaultProtocolLimits } from './protocol-limits.ts';
+export { mark } from './marks.ts';
 export * from './multi-paxos/index.ts';
 export type { PaxosRegisterTypes } from './paxos-register/messages.ts';
 export type { Recovery } from './paxos-register/collisions.ts';
 export type { Successor } from './paxos-register/proposer.ts';
 export { paxosRegisterCodec, PaxosRegisters } from './paxos-register/paxos-registers.ts';
-export * from './quorum.ts';
+export { majorityOf } from './quorum.ts';
 export * from './raft/index.ts';
 export type { ChainMessage, ChainTypes } from './reconfiguration/chain-messages.ts';
 export { chainCodec } from './reconfiguration/chain-messages.ts';
 export { ConfigurationChain } from './reconfiguration/configuration-chain.ts';
-export * from './replicated-log.ts';
-export * from './replicated-registers.ts';
+export type {
+  Configuration,
+  Effects,
+  Input,
+  LogCodec,
+  LogEvent,
+  LogTypes,
+  MessagePurpose,
+  Outgoing,
+  Persist,
+  ProposalOutcome,
+  ReadOutcome,
+  Reconfigurable,
+  RecoveredLog,
+  Refusal,
+  ReplicatedLog,
+  Term,
+} from './replicated-log.ts';
+export { formatTerm } from './replicated-log.ts';
+export type {
+  RegisterCodec,
+  RegisterEffects,
+  RegisterInput,
+  RegisterOperation,
+  RegisterOptions,
+  RegisterOutcome,
+  RegisterPersist,
+  RegisterTypes,
+  ReplicatedRegisters,
+} from './replicated-registers.ts';
 export * from './sequence-paxos/index.ts';
 export { timestampText } from './registers/timestamp.ts';
 export type { TermLogMessage } from './term-log/messages.ts';

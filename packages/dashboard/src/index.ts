@@ -2,4 +2,17 @@
 export type { ObservingNode } from './cluster-observer.ts';
 export { ClusterObserver } from './cluster-observer.ts';
 export { dashboardPage, isPageRequest, Page } from './page.ts';
-export type * from './view/cluster-view.ts';
+export type {
+  ClusterEvent,
+  ClusterView,
+  Election,
+  GroupView,
+  Health,
+  latencyBoundMs,
+  LatencyCounts,
+  Moved,
+  NodeReport,
+  NodeView,
+  Silence,
+  Vitals,
+} from './view/cluster-view.ts';

@@ -4,7 +4,8 @@
  * Invariant: the status is 504 if and only if a write may have been applied, except for an internal error (500).
  */
 import type { ErrorCode } from '@kvorum/common';
-import { DISK_REFUSAL, KvorumError } from '@kvorum/common';
+import { KvorumError } from '@kvorum/common';
+import { DISK_REFUSAL } from '@kvorum/common/internal';
 import type { Headers, Reply } from './reply.ts';
 import { json } from './reply.ts';
 

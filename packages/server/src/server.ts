@@ -12,9 +12,9 @@ import {
   isWildcard,
   MetricsRegistry,
   settingsWith,
-  timingsFor,
   useNativeCrc32,
 } from '@kvorum/common';
+import { timingsFor } from '@kvorum/common/internal';
 import { claimDirectory } from './adapters/storage/data-directory.ts';
 import { watchDirectory } from './adapters/storage/directory-watch.ts';
 import { checkDataFormat, raiseDataFormat } from './adapters/storage/format-file.ts';

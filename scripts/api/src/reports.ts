@@ -6,6 +6,9 @@ import path from 'node:path';
 import { CompilerState, Extractor, ExtractorConfig, ExtractorLogLevel } from '@microsoft/api-extractor';
 import type { EntryPoint } from './workspace.ts';
 
+/** Their reports would repeat the one of `@kvorum/client`. api/exports.txt still lists their names. */
+const NOT_REPORTED = ['kvorum', 'kvorum/testing', '@kvorum/client/cli'];
+
 export interface ReportOptions {
   readonly directory: string;
   readonly scratch: string;
@@ -19,7 +22,7 @@ export function checkReports(entryPoints: readonly EntryPoint[], options: Report
   let compilerState: CompilerState | undefined;
   if (options.update) mkdirSync(options.directory, { recursive: true });
   for (const { specifier, packageDirectory, declarations } of entryPoints) {
-    if (declarations === undefined) continue;
+    if (declarations === undefined || NOT_REPORTED.includes(specifier)) continue;
     const reportFileName = `${specifier.replace('@', '').replaceAll('/', specifier.startsWith('@') ? '-' : '.')}.api.md`;
     const config = ExtractorConfig.prepare({
       configObjectFullPath: undefined,

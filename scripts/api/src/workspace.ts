@@ -8,7 +8,7 @@ export interface EntryPoint {
   /** As it is imported, such as `@kvorum/client/core`. */
   readonly specifier: string;
   readonly packageDirectory: string;
-  /** Path of its .d.ts file; undefined for an untyped file such as package.json. */
+  /** Path of its .d.ts file; undefined if its contents are not checked: package.json, or an `/internal` entry point. */
   readonly declarations: string | undefined;
 }
 
@@ -37,7 +37,7 @@ export function readWorkspace(root: string): Workspace {
     const manifest = JSON.parse(readFileSync(file, 'utf8')) as Manifest;
     if (manifest.private === true) continue;
     for (const [subpath, target] of Object.entries(manifest.exports ?? {})) {
-      const types = typesOf(target);
+      const types = subpath.endsWith('/internal') ? undefined : typesOf(target);
       const declarations = types && path.join(packageDirectory, types);
       entryPoints.push({ specifier: path.posix.join(manifest.name, subpath), packageDirectory, declarations });
     }

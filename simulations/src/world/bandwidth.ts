@@ -4,7 +4,7 @@
  *
  * State: the queue of each limited direction. Invariant: frames leave a queue in the order in which they entered it.
  */
-import { RECEIPT_INTERVAL_MS } from '@kvorum/common';
+import { RECEIPT_INTERVAL_MS } from '@kvorum/common/internal';
 import type { Schedule } from './schedule.ts';
 
 const SLICE_US = RECEIPT_INTERVAL_MS * 1000;

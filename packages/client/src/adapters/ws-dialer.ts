@@ -19,18 +19,16 @@ import type {
 } from '@kvorum/common';
 import {
   CLIENT_PATH,
-  CLIENT_RECORD_POLL_MS,
   clientProtocols,
   formatAddress,
   FRAME_BYTES_MAX,
   frameShortMessage,
   HostResolver,
   identityHeaders,
-  PartialRecords,
-  readAsClient,
   readIdentityHeaders,
   SHORT_MESSAGE_BYTES_MAX,
 } from '@kvorum/common';
+import { CLIENT_RECORD_POLL_MS, PartialRecords, readAsClient } from '@kvorum/common/internal';
 import type { ClientOptions, RawData } from 'ws';
 import { WebSocket } from 'ws';
 import { defaultClientTimings } from '../core/timings.ts';

@@ -2,8 +2,9 @@
  * Backups: all groups one after the other, each as it was at one revision. A key is saved with its remaining TTL. Leased keys are left out.
  * The tokens are read last, so that a revocation during the backup counts.
  */
-import type { GroupId, TokenSet, Version } from '@kvorum/common';
+import type { GroupId, Version } from '@kvorum/common';
 import { KvorumError } from '@kvorum/common';
+import type { TokenSet } from '@kvorum/common/internal';
 import type { ClientCore } from '../core/index.ts';
 import type { TokenReport } from './access/access.ts';
 import type { BackupEntry, Block } from './backup-file.ts';

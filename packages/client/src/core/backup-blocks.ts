@@ -7,18 +7,10 @@
  *
  * Format 3 adds an end block with the tokens and revocations, marked in the same way. A backup cannot lose them and still look complete.
  */
-import type { GroupId, PageEntry, Reader, TokenSet, Version } from '@kvorum/common';
-import {
-  crc32,
-  DecodeError,
-  FRAME_BYTES_MAX,
-  KvorumError,
-  PAGE_KEYS_MAX,
-  readKind,
-  readTokenSet,
-  Writer,
-  writeTokenSet,
-} from '@kvorum/common';
+import type { GroupId, PageEntry, Reader, Version } from '@kvorum/common';
+import { crc32, DecodeError, FRAME_BYTES_MAX, KvorumError, PAGE_KEYS_MAX, readKind, Writer } from '@kvorum/common';
+import type { TokenSet } from '@kvorum/common/internal';
+import { readTokenSet, writeTokenSet } from '@kvorum/common/internal';
 
 export type Block =
   | { readonly type: 'begin'; readonly clusterId: string; readonly madeMs: number }

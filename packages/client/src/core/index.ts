@@ -1,12 +1,11 @@
 export { type BackupEntry, encodeBlock as encodeBackupBlock } from './backup-blocks.ts';
-export * from './client-core.ts';
+export { ClientCore } from './client-core.ts';
 export type { KeptLease } from './leases/kept-lease.ts';
 export { LeaseEngine } from './leases/lease-engine.ts';
-export type { ListedLocks } from './leases/lock-listing.ts';
 export type { ClaimSpec, HeldClaim, Holder } from './leases/lock-protocol.ts';
-export { Pacer } from './leases/pacer.ts';
 export type { Callback, Stop } from './leases/steps.ts';
-export * from './levels.ts';
+export type { Fallback, Freshness, ReadLevel, Seen } from './levels.ts';
+export { fallbacks, levelNames, parseLevel } from './levels.ts';
 export type { Answer, OnPushed, ReplyStream } from './node-link.ts';
 export type { Call, Done, KeyOperation, Operation, OperationResult } from './task.ts';
 export type { ClientPorts, ConnectionEvent } from './routes.ts';

@@ -29,12 +29,12 @@ import {
   dialectOf,
   encodeRequests,
   formatAddress,
-  hasInitialTtl,
   nodeName,
   NumberMap,
   REQUESTS_PER_FRAME_MAX,
   SmoothedTime,
 } from '@kvorum/common';
+import { hasInitialTtl } from '@kvorum/common/internal';
 
 /** How a request ended. `sent` is false when it certainly never left; `successor` leads its group now, where that is known. */
 export type Answer =

@@ -1,13 +1,14 @@
 /** Listing and breaking locks: through the public interface, and against nodes on a manual clock for faults and rights. */
 import { once } from 'node:events';
 import { hostname } from 'node:os';
-import type { Layout, ListedLock } from '@kvorum/common';
+import type { Layout } from '@kvorum/common';
 import { dialectOf, formatLeaseId, homeOfLease, keysWith, NO_KEY } from '@kvorum/common';
+import type { ListedLock } from '@kvorum/common/internal';
 import { describe, expect, it } from 'vitest';
 import { create, manage, token, withTls } from '../../../server/test/core/access/secured-cluster.ts';
 import { MemoryCluster } from '../../../server/test/core/changes/memory-cluster.ts';
 import { b, layoutOf } from '../../../server/test/core/values.ts';
-import type { ListedLocks } from '../../src/core/index.ts';
+import type { ListedLocks } from '../../src/core/internal.ts';
 import { claimCommand } from '../../src/core/leases/lock-protocol.ts';
 import { outcomeOf, refusal, sharedCluster } from '../shared-cluster.ts';
 import { EngineClient, TIMEOUT_MS } from './engine-client.ts';

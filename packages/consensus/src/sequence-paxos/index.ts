@@ -1,4 +1,14 @@
-export * from './ballot.ts';
+export type { Ballot } from './ballot.ts';
+export {
+  BALLOT_NUMBER_MAX,
+  compareBallots,
+  isPlausible,
+  maxBallot,
+  readBallot,
+  sameBallot,
+  writeBallot,
+  ZERO_BALLOT,
+} from './ballot.ts';
 export { sequencePaxosCodec } from './codec.ts';
 export type { Message } from './messages.ts';
 export type { SequencePaxosOptions } from './sequence-paxos.ts';

@@ -7,7 +7,8 @@
 import { isUtf8 } from 'node:buffer';
 import type { HeldLock, Lock, LockHolder, LockHolderInfo } from '@kvorum/client';
 import { handOverLease, KvorumError } from '@kvorum/client';
-import { decodeUtf8, LOCK_LABEL_BYTES_MAX, LOCK_PERMITS_MAX } from '@kvorum/common';
+import { decodeUtf8, LOCK_PERMITS_MAX } from '@kvorum/common';
+import { LOCK_LABEL_BYTES_MAX } from '@kvorum/common/internal';
 import { badRequest, HttpError } from '../errors.ts';
 import * as parameter from '../parameters.ts';
 import { json } from '../reply.ts';

@@ -3,7 +3,7 @@
  * is unknown until the values are read, so the budget is checked when the read is served, not when it arrives.
  */
 import type { Answer, ReadReply, ReplyBody } from '@kvorum/common';
-import { listedLockBytes } from '@kvorum/common';
+import { listedLockBytes } from '@kvorum/common/internal';
 import { refusal } from './replies.ts';
 
 export interface ReadBudget {

@@ -1,4 +1,5 @@
-import { defaultTimings, timingsFor } from '@kvorum/common';
+import { defaultTimings } from '@kvorum/common';
+import { timingsFor } from '@kvorum/common/internal';
 import { countingRandom, ListLogger, ManualClock } from '@kvorum/testing';
 import { expect, it } from 'vitest';
 import { Heartbeats } from '../../src/core/membership/heartbeats.ts';

@@ -1,7 +1,8 @@
 /**
  * The public types of token management.
  */
-import type { Role, SkippedToken, TokenInfo } from '@kvorum/common';
+import type { Role, TokenInfo } from '@kvorum/common';
+import type { SkippedToken } from '@kvorum/common/internal';
 import type { ClusterOptions } from '../cluster/cluster.ts';
 
 /** The argument of `tokens.create`. */

@@ -3,8 +3,10 @@
  *
  * Invariant: tokens are left out only for a reason that the report names. Any other failure fails the backup or the restore.
  */
-import type { AccessRequest, Address, ReplyBody, SecurityStatus, TokenSet } from '@kvorum/common';
-import { formatAddress, KvorumError, revocationsOf } from '@kvorum/common';
+import type { AccessRequest, Address, ReplyBody, SecurityStatus } from '@kvorum/common';
+import { formatAddress, KvorumError } from '@kvorum/common';
+import type { TokenSet } from '@kvorum/common/internal';
+import { revocationsOf } from '@kvorum/common/internal';
 import type { ClusterContext } from '../cluster/survey.ts';
 import { ask } from '../cluster/survey.ts';
 import { parseNodeStatus } from '../node-status.ts';

@@ -1,7 +1,7 @@
 /** Implements `client.locks`. Stateless. */
-import type { ListedHolder, ListedLock } from '@kvorum/common';
 import { formatLeaseId, KvorumError, PAGE_KEYS_MAX } from '@kvorum/common';
-import type { ListedLocks } from '../../core/index.ts';
+import type { ListedHolder, ListedLock } from '@kvorum/common/internal';
+import type { ListedLocks } from '../../core/internal.ts';
 import { keyBytes, scanRange } from '../arguments.ts';
 import type { Bytes } from '../key-value.ts';
 import { checkInteger } from '../leases/lease-arguments.ts';

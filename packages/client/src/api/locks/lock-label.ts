@@ -1,6 +1,7 @@
 /** The label that names a claim's process in listings. */
 import { hostname } from 'node:os';
-import { KvorumError, lockLabelProblem } from '@kvorum/common';
+import { KvorumError } from '@kvorum/common';
+import { lockLabelProblem } from '@kvorum/common/internal';
 import { describe } from '../arguments.ts';
 
 /** Leaves space for the pid, at three bytes per character. */

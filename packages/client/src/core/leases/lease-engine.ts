@@ -5,17 +5,9 @@
  * State: the running procedures, and whether the engine is closed. Invariants: each method calls `done` once, possibly before it
  * returns; a grant or claim that fails is withdrawn; after `close` no procedure starts. A timeout may be `Infinity`.
  */
-import type {
-  GroupId,
-  Idempotency,
-  KeyRange,
-  LeaseId,
-  LeaseStatus,
-  ListedLock,
-  LockStateAnswer,
-  Random,
-} from '@kvorum/common';
+import type { GroupId, Idempotency, KeyRange, LeaseId, LeaseStatus, LockStateAnswer, Random } from '@kvorum/common';
 import { drawLeaseId, homeOfLease, KvorumError, NO_KEY } from '@kvorum/common';
+import type { ListedLock } from '@kvorum/common/internal';
 import type { ClientPorts } from '../routes.ts';
 import { ClaimWaits } from './claim-waits.ts';
 import { Draft } from './draft.ts';

@@ -3,8 +3,9 @@
  *
  * Invariant: a break names the lease of one claim, never the lock, so no retry of it can end a later claim.
  */
-import type { KeyRange, LeaseId, ListedLock } from '@kvorum/common';
+import type { KeyRange, LeaseId } from '@kvorum/common';
 import { bytesToMapKey, groupOfKey, KvorumError } from '@kvorum/common';
+import type { ListedLock } from '@kvorum/common/internal';
 import { dataGroupsOf, revokeLease } from './lease-protocol.ts';
 import type { Requests } from './requests.ts';
 import type { Steps } from './steps.ts';

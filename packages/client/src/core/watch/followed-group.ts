@@ -5,7 +5,7 @@
  * it, or has been tried in vain for `watchSearchMs`.
  */
 import type { FloorReason, GroupId, NodeId, Version, WatchProgress } from '@kvorum/common';
-import { isCaughtUp } from '@kvorum/common';
+import { isCaughtUp } from '@kvorum/common/internal';
 import type { WatchHost } from './watch-host.ts';
 import type { Service } from './watch-traffic.ts';
 

@@ -7,7 +7,7 @@
 import { existsSync, statSync } from 'node:fs';
 import path from 'node:path';
 import type { Clock, Logger, Metrics } from '@kvorum/common';
-import type { DiskSpace } from '../../core/index.ts';
+import type { DiskSpace } from '../../core/internal.ts';
 import { describeBytes } from '../../core/storage/describe-bytes.ts';
 import { Ballast, START_BYTES } from './ballast.ts';
 import { DiskRoom } from './disk-room.ts';

@@ -5,16 +5,14 @@
 import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
 import type { Clock, Connection, Counter, Credential, Metrics, Settings, Timings } from '@kvorum/common';
+import { clientProtocols, FrameMeter, shortcutWholeMessages } from '@kvorum/common';
 import {
   atReceiptRate,
   CLIENT_RECORD_POLL_MS,
-  clientProtocols,
   DELAY_NOTICE,
-  FrameMeter,
   PartialRecords,
   sendReceipt,
-  shortcutWholeMessages,
-} from '@kvorum/common';
+} from '@kvorum/common/internal';
 import type { RawData, WebSocket } from 'ws';
 import type { ClientLink } from '../../core/index.ts';
 import type { FrameSource } from './frame-scheduler.ts';

@@ -3,14 +3,8 @@
  */
 import { TLSSocket } from 'node:tls';
 import type { Dialer } from '@kvorum/common';
-import {
-  CLIENT_PATH,
-  CLIENT_RECORD_POLL_MS,
-  clientProtocols,
-  formatAddress,
-  PartialRecords,
-  readAsClient,
-} from '@kvorum/common';
+import { CLIENT_PATH, clientProtocols, formatAddress } from '@kvorum/common';
+import { CLIENT_RECORD_POLL_MS, PartialRecords, readAsClient } from '@kvorum/common/internal';
 import { WebSocket } from 'ws';
 import { systemClock } from '../process/system-clock.ts';
 import type { NodeTls } from '../tls/node-tls.ts';

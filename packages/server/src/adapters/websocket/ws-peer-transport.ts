@@ -23,16 +23,8 @@ import type {
   Settings,
   Timings,
 } from '@kvorum/common';
-import {
-  atReceiptRate,
-  formatAddress,
-  FRAME_BYTES_MAX,
-  nodeName,
-  PartialRecords,
-  RECEIPT_INTERVAL_MS,
-  sendReceipt,
-  shortcutWholeMessages,
-} from '@kvorum/common';
+import { formatAddress, FRAME_BYTES_MAX, nodeName, shortcutWholeMessages } from '@kvorum/common';
+import { atReceiptRate, PartialRecords, RECEIPT_INTERVAL_MS, sendReceipt } from '@kvorum/common/internal';
 import { WebSocket } from 'ws';
 import { systemClock } from '../process/system-clock.ts';
 import type { NodeTls } from '../tls/node-tls.ts';

@@ -4,7 +4,7 @@
  * Invariants: every decision is local, so it needs no quorum; no refusal quotes a token, a hash or a key.
  */
 import type { Clock, Credential, RequestBody } from '@kvorum/common';
-import { fingerprintOf } from '@kvorum/common';
+import { fingerprintOf } from '@kvorum/common/internal';
 import type { SecurityOptions } from '../node-options.ts';
 import type { Refused } from '../replies.ts';
 import { refusal } from '../replies.ts';

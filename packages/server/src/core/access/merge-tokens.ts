@@ -8,16 +8,9 @@
  *
  * Invariant: merging the same backup again returns the same table.
  */
-import type { HashedToken, SkippedToken, TokenMerge, TokenSet } from '@kvorum/common';
-import {
-  equalBytes,
-  fingerprintOf,
-  revocationsOf,
-  REVOKED_TOKENS_MAX,
-  SEEDED_TOKENS_MAX,
-  TOKEN_TABLE_BYTES_MAX,
-  TOKENS_MAX,
-} from '@kvorum/common';
+import { equalBytes, TOKEN_TABLE_BYTES_MAX, TOKENS_MAX } from '@kvorum/common';
+import type { HashedToken, SkippedToken, TokenMerge, TokenSet } from '@kvorum/common/internal';
+import { fingerprintOf, revocationsOf, REVOKED_TOKENS_MAX, SEEDED_TOKENS_MAX } from '@kvorum/common/internal';
 import type { Refused } from '../replies.ts';
 import { refusal } from '../replies.ts';
 import type { TokenTable } from './token-table.ts';

@@ -5,7 +5,8 @@
  * undone; a restart never makes the copy look younger than it is; a table counts only in the cluster that it came from.
  */
 import type { Clock, Timings } from '@kvorum/common';
-import { clusterVersionOf, fingerprintOf } from '@kvorum/common';
+import { clusterVersionOf } from '@kvorum/common';
+import { fingerprintOf } from '@kvorum/common/internal';
 import { isReplacement } from '../membership/formation.ts';
 import type { LocalNode } from '../membership/local-node.ts';
 import type { NodePorts } from '../node-options.ts';

@@ -4,8 +4,9 @@
  * Invariants: only the replies to `fetch` and `backup` hold hashes; the sender is authorized again against the table that its request reads or edits,
  * so a revoked admin cannot use a lagging node to make itself a new token.
  */
-import type { AccessRequest, Clock, Credential, NodeId, ReplyBody, Settings, TokenMerge } from '@kvorum/common';
+import type { AccessRequest, Clock, Credential, NodeId, ReplyBody, Settings } from '@kvorum/common';
 import { clusterVersionOf, isTokenHash, nodeName, tokenProblem } from '@kvorum/common';
+import type { TokenMerge } from '@kvorum/common/internal';
 import type { HostedGroups } from '../hosted-groups.ts';
 import type { LocalNode } from '../membership/local-node.ts';
 import type { Refused } from '../replies.ts';

@@ -4,20 +4,16 @@
  * Invariants: the table holds hashes, never tokens; names and hashes are unique; its encoding fits `TOKEN_TABLE_BYTES_MAX`. Edits are
  * idempotent: one that has nothing to do returns the same object. The caller numbers the versions.
  */
-import type { HashedToken, Reader, TokenSet } from '@kvorum/common';
+import type { Reader } from '@kvorum/common';
+import { decodeAll, DecodeError, OtherFormat, TOKEN_TABLE_BYTES_MAX, TOKENS_MAX, Writer } from '@kvorum/common';
+import type { HashedToken, TokenSet } from '@kvorum/common/internal';
 import {
-  decodeAll,
-  DecodeError,
   fingerprintOf,
-  OtherFormat,
   readTokenSet,
   REVOKED_TOKENS_MAX,
   SEEDED_TOKENS_MAX,
-  TOKEN_TABLE_BYTES_MAX,
-  TOKENS_MAX,
-  Writer,
   writeTokenSet,
-} from '@kvorum/common';
+} from '@kvorum/common/internal';
 import type { Refused } from '../replies.ts';
 import { refusal } from '../replies.ts';
 

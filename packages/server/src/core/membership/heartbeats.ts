@@ -3,7 +3,8 @@
  * the round's answers to every group.
  */
 import type { Clock, GroupId, Logger, NodeId, Random, Timings } from '@kvorum/common';
-import { nodeName, roundTripMsMax } from '@kvorum/common';
+import { nodeName } from '@kvorum/common';
+import { roundTripMsMax } from '@kvorum/common/internal';
 import { FailureDetector } from '@kvorum/consensus';
 import { mark } from '../marks.ts';
 import type { PeerMessage } from '../peer-protocol.ts';

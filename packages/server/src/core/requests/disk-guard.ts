@@ -14,7 +14,8 @@
  * State: the peers' last reports, and the bytes of the growing writes that were admitted and that have completed.
  */
 import type { ExecuteRequest, GroupId, GroupReply, GroupRequest, Layout, NodeId } from '@kvorum/common';
-import { clusterVersionOf, DISK_REFUSAL, METADATA_GROUP, nodeName } from '@kvorum/common';
+import { clusterVersionOf, METADATA_GROUP, nodeName } from '@kvorum/common';
+import { DISK_REFUSAL } from '@kvorum/common/internal';
 import type { PeerMessageOf } from '../peer-protocol.ts';
 import { refusal } from '../replies.ts';
 import type { Flusher } from '../replication/flusher.ts';

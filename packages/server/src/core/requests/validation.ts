@@ -24,7 +24,6 @@ import {
   CommandCursor,
   GetCursor,
   groupOfKey,
-  hasInitialTtl,
   METADATA_GROUP,
   METADATA_PROTOCOL,
   operationProblem,
@@ -34,6 +33,7 @@ import {
   tagProblem,
   unwrapped,
 } from '@kvorum/common';
+import { hasInitialTtl } from '@kvorum/common/internal';
 import { refusal, wrongGroup } from '../replies.ts';
 import { featureOf, gate, gateInitialTtl, gateLockLabel, gateRestoreMarker } from '../versions/feature-gate.ts';
 import { leaseHomeProblem } from './lease-homes.ts';

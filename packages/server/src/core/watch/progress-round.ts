@@ -5,7 +5,7 @@
  * State: the watches that the round has not reached, and the groups whose freshness it has proven to each connection.
  */
 import type { GroupId } from '@kvorum/common';
-import { isCaughtUp } from '@kvorum/common';
+import { isCaughtUp } from '@kvorum/common/internal';
 import type { Turn } from './subscription.ts';
 import type { Watch, WatchLink } from './watch.ts';
 import { PART_COST } from './work.ts';

@@ -5,7 +5,7 @@
  * feed, or its owner knows that it is due.
  */
 import type { Arena, GroupId, Version, WatchEnd, WatchProgress, WatchTarget } from '@kvorum/common';
-import { isCaughtUp } from '@kvorum/common';
+import { isCaughtUp } from '@kvorum/common/internal';
 import type { Instant } from '../instant.ts';
 import type { Confirmations } from './confirmations.ts';
 import type { Batch, Feed, FeedReader } from './feed.ts';

@@ -1,6 +1,8 @@
 /** Restoring tokens: the rules of merge-tokens.ts, and the requests on clusters in memory. */
-import type { RequestBody, TokenSet } from '@kvorum/common';
-import { dialectOf, fingerprintOf, revocationsOf, REVOKED_TOKENS_MAX, TOKENS_MAX } from '@kvorum/common';
+import type { RequestBody } from '@kvorum/common';
+import { dialectOf, TOKENS_MAX } from '@kvorum/common';
+import type { TokenSet } from '@kvorum/common/internal';
+import { fingerprintOf, revocationsOf, REVOKED_TOKENS_MAX } from '@kvorum/common/internal';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { mergeTokens } from '../../../src/core/access/merge-tokens.ts';

@@ -4,12 +4,12 @@ import {
   bytesToMapKey,
   LEASE_PARTS_MAX,
   LEASE_TTL_MS_MAX,
-  LOCK_LABEL_BYTES_MAX,
   LOCK_PERMITS_MAX,
   LOCK_VALUE_BYTES_MAX,
   mapKeyToBytes,
   PARTITIONS_MAX,
 } from '@kvorum/common';
+import { LOCK_LABEL_BYTES_MAX } from '@kvorum/common/internal';
 import type { RecordKind } from '../side-records.ts';
 import { sideKinds } from '../side-records.ts';
 

@@ -1,16 +1,8 @@
 /** The command and the queries on locks, which locks.ts and lock-list.ts in @kvorum/common describe. Stateless. */
-import type {
-  CommandResult,
-  ListedHolder,
-  ListedLock,
-  LockCommand,
-  LockListAnswer,
-  LockListQuery,
-  LockStateAnswer,
-  LockStateQuery,
-  Version,
-} from '@kvorum/common';
-import { bytesToMapKey, copyBytes, listedLockBytes, mapKeyToBytes, PAGE_BYTES_MAX } from '@kvorum/common';
+import type { CommandResult, LockCommand, LockStateAnswer, LockStateQuery, Version } from '@kvorum/common';
+import { bytesToMapKey, copyBytes, mapKeyToBytes, PAGE_BYTES_MAX } from '@kvorum/common';
+import type { ListedHolder, ListedLock, LockListAnswer, LockListQuery } from '@kvorum/common/internal';
+import { listedLockBytes } from '@kvorum/common/internal';
 import type { ApplyContext, LogTime } from '../state-machine.ts';
 import { failed } from '../state-machine.ts';
 import { granted } from './lease-commands.ts';

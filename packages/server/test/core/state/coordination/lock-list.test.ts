@@ -1,5 +1,6 @@
-import type { Command, LockListAnswer } from '@kvorum/common';
+import type { Command } from '@kvorum/common';
 import { decodeAll, encodeCommands, NO_KEY, Writer } from '@kvorum/common';
+import type { LockListAnswer } from '@kvorum/common/internal';
 import { expect, it } from 'vitest';
 import type { Lease } from '../../../../src/core/state/leases/lease-record.ts';
 import { leaseRecords } from '../../../../src/core/state/leases/lease-record.ts';

@@ -1,0 +1,25 @@
+/** For Kvorum's own packages. These names may change in any release. */
+export type { TokenMerge, TokenMergeReply, TokenSetReply } from './access/access-protocol.ts';
+export type { HashedToken, TokenSet } from './access/token-set.ts';
+export {
+  fingerprintOf,
+  readTokenSet,
+  revocationsOf,
+  REVOKED_TOKENS_MAX,
+  SEEDED_TOKENS_MAX,
+  writeTokenSet,
+} from './access/token-set.ts';
+export type { SkippedToken } from './access/tokens.ts';
+export { DISK_REFUSAL } from './errors.ts';
+export type { ListedHolder, ListedLock, LockListAnswer, LockListQuery } from './key-value/lock-list.ts';
+export { listedLockBytes } from './key-value/lock-list.ts';
+export { lockLabelProblem } from './key-value/locks.ts';
+export { hasInitialTtl } from './key-value/operations.ts';
+export type { RemovedNode } from './layout/layout.ts';
+export { LOCK_LABEL_BYTES_MAX } from './limits.ts';
+export type { CountingStream } from './partial-records.ts';
+export { CLIENT_RECORD_POLL_MS, PartialRecords } from './partial-records.ts';
+export type { ReceiptSocket } from './receipts.ts';
+export { atReceiptRate, DELAY_NOTICE, readAsClient, RECEIPT_INTERVAL_MS, sendReceipt } from './receipts.ts';
+export { roundTripMsMax, timingsFor } from './timings.ts';
+export { isCaughtUp } from './watch/watch-protocol.ts';
