@@ -34,7 +34,7 @@ function timingsFor(hopMs: number): Partial<Timings> {
 /** `self` is its place in the layout, `hopMs` what a message takes. Returns how clients in this process reach it, and no other one. */
 export function startMember(
   node: MaelstromNode,
-  links: Links,
+  transport: PeerTransport,
   layout: Layout,
   self: NodeLayout,
   hopMs: number,
@@ -54,7 +54,7 @@ export function startMember(
       random,
       digest: murmurDigest,
       logger: loggerOf(node),
-      transport: transportOf(node, links),
+      transport,
       dialer,
       ...storages,
     },
@@ -68,7 +68,6 @@ export function startMember(
       onRejected: (reason) => node.log(reason),
     },
   );
-  node.log(`nodes are counted here: n1 to n${node.nodeIds.length} are ${node.nodeIds.join(', ')}`);
   member.start();
   return dialer;
 }
@@ -97,7 +96,8 @@ function dialerOf(own: Address, clock: Clock, member: () => Node): Dialer {
   };
 }
 
-function transportOf(node: MaelstromNode, links: Links): PeerTransport {
+/** Drops the frames of peers that start before this node's member does; the protocol resends them. */
+export function transportOf(node: MaelstromNode, links: Links): PeerTransport {
   let handlers: PeerHandlers | undefined;
   node.handlePeers('frame', (body, src) => {
     handlers?.onFrame(node.nodeIds.indexOf(src) + 1, Buffer.from(textOf(body, 'frame'), 'base64'));
@@ -114,7 +114,9 @@ function transportOf(node: MaelstromNode, links: Links): PeerTransport {
   };
 }
 
+/** Kvorum numbers its nodes from n1 and Maelstrom from n0, so the lines use Maelstrom's names. */
 function loggerOf(node: MaelstromNode): Logger {
-  const log = (message: string): void => node.log(message);
+  const log = (message: string): void =>
+    node.log(message.replace(/\bn(\d+)\b/g, (name, id: string) => node.nodeIds[Number(id) - 1] ?? name));
   return { debug: () => undefined, info: log, warn: log, error: log };
 }

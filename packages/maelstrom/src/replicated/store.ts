@@ -17,7 +17,7 @@ import { Links } from '../node/links.ts';
 import type { MaelstromNode } from '../node/maelstrom-node.ts';
 import { RpcError } from '../node/rpc-error.ts';
 import { layoutOf } from './layout.ts';
-import { startMember } from './member.ts';
+import { startMember, transportOf } from './member.ts';
 
 const REPLICATION_MAX = 5;
 /** The harness waits for a second, or for the time of ten messages if that is longer; what one takes is not known exactly. */
@@ -46,8 +46,9 @@ export class Store {
     this.#links = new Links(node);
     this.#hop = new HopTime(node, this.#links);
     const self = this.#layout.nodes[node.nodeIds.indexOf(node.id)] as NodeLayout;
+    const transport = transportOf(node, this.#links);
     this.#hop.whenKnown(() => {
-      const dialer = startMember(node, this.#links, this.#layout, self, this.#hop.ms);
+      const dialer = startMember(node, transport, this.#layout, self, this.#hop.ms);
       const { clock, random } = node;
       this.#client = new ClientCore({ clock, random, dialer, timings: clientTimings }, [self.address]);
     });
@@ -59,7 +60,7 @@ export class Store {
     if (problem !== undefined) throw new RpcError('malformed-request', problem.message);
     const { clock } = this.#node;
     const endMs = clock.monotonicMs() + Math.max(ANSWER_MS_MAX, ANSWER_HOPS_MAX * this.#hop.ms);
-    const client = await this.#findWay(operation.key);
+    const client = await this.#findWay(operation.key, endMs);
     return new Promise((resolve, reject) => {
       client.submit(operation, endMs - clock.monotonicMs(), (outcome) => {
         if (!(outcome instanceof KvorumError)) resolve(outcome);
@@ -69,14 +70,18 @@ export class Store {
     });
   }
 
-  async #findWay(key: Uint8Array): Promise<ClientCore> {
+  /** Waits until this node reaches a majority of the key's group. The wait is measured on the clock, because timers fire late under load. */
+  async #findWay(key: Uint8Array, endMs: number): Promise<ClientCore> {
+    const { clock } = this.#node;
+    const startMs = clock.monotonicMs();
     const { members } = this.#layout.groups[groupOfKey(this.#layout, key)] as GroupLayout;
     const names = members.map((member) => this.#node.nodeIds[member - 1] as string);
-    const waitsMsMax = (): number => (this.#client === undefined ? FIRST_WAY_MS_MAX : WAY_MS_MAX);
-    for (let waitedMs = 0; waitedMs <= waitsMsMax(); waitedMs += WAY_CHECK_MS) {
+    while (clock.monotonicMs() < endMs) {
       const inReach = names.filter((name) => this.#links.reaches(name)).length;
       if (this.#client !== undefined && inReach > names.length / 2) return this.#client;
-      await new Promise<void>((resolve) => void this.#node.clock.setTimer(WAY_CHECK_MS, resolve));
+      const leftMs = startMs + (this.#client === undefined ? FIRST_WAY_MS_MAX : WAY_MS_MAX) - clock.monotonicMs();
+      if (leftMs <= 0) break;
+      await new Promise<void>((resolve) => void clock.setTimer(Math.min(WAY_CHECK_MS, leftMs), resolve));
     }
     throw new RpcError('temporarily-unavailable', 'this node reaches no majority');
   }
