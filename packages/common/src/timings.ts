@@ -1,81 +1,81 @@
 /**
- * Every time of a node, in one object that the composition root hands down. What is counted in heartbeat rounds needs no
- * timer of its own: it is looked at when a round ends.
+ * The timings of a node, which the composition root passes down. A timing that counts heartbeat rounds needs no timer, because it is
+ * checked when a round ends. The comments become docs/reference/timings.md.
  */
 export const defaultTimings = {
-  /** How often a node asks every other one whether it is there; less often where answers take longer. */
+  /** The interval between heartbeats (`--heartbeat-round`). It grows where replies take longer. */
   heartbeatRoundMs: 100,
-  /** A peer that has not answered for so long is suspected; a leader that is suspected is replaced. */
+  /** A peer that is silent for this long is suspected, and a suspected leader is replaced (`--election-timeout`). */
   electionTimeoutMs: 100,
-  /** Added to the length of a round when a peer was suspected too early, and taken off again after calm rounds. */
+  /** A false suspicion lengthens the heartbeat round by this much. */
   suspicionStepMs: 20,
   /** A round may grow to this multiple of `heartbeatRoundMs`, or to `electionTimeoutMs`. Nodes with a longer round trip do not serve. */
   suspicionFactorMax: 10,
+  /** After this many rounds without a false suspicion, the round shrinks by one step. */
   calmRounds: 100,
-  /** A link to a peer over which nothing comes for so long is given up and made again; heartbeats are far denser. */
+  /** A peer connection that carries no byte for this many rounds is reopened. */
   peerSilenceRoundsMax: 30,
-  /** A link that broke is made again after so long: soon, then after longer and longer pauses. */
+  /** The first pause before a broken peer connection is reopened. */
   redialMsMin: 50,
+  /** The longest such pause. */
   redialMsMax: 1000,
   /** For each stage of a peer's handshake, which takes up to two round trips. Counted from when the host name is resolved. */
   handshakeTimeoutMs: 2000,
-  /** A node that does not answer for so long loses its place to another process that has its data directory, or a copy of it. */
+  /** A node that does not answer for this long is superseded by another process with its data directory, or a copy of it. */
   claimAnswerMsMax: 2000,
-  /** For so long a node at a new address keeps asking at its former one while that refuses connections. */
+  /** A node at a new address keeps probing its former address for this long while that refuses connections. */
   claimRefusedMsMax: 2000,
-  /** A commit that takes longer makes a node unfit to lead. */
+  /** A node whose disk write takes more rounds than this does not lead. */
   stalledCommitRoundsMax: 10,
-  /** A group is given to the node that should lead it at most once in this time. */
+  /** The shortest interval between two transfers of a group to its preferred leader. */
   leaderTransferPauseMs: 10_000,
-  /** And not before that node has answered for so long: a process that has just started is slow, and may end again. */
+  /** A node must answer for this long before it gets leadership back, because a new process is slow and may exit again. */
   leaderWarmUpMs: 2000,
-  /** A node that has not answered for so long can be replaced by another one. */
+  /** A node that has not answered for this long can be replaced. */
   lostAfterMs: 5000,
   /** The replicas of a node that has not answered for so long are rebuilt on other nodes (`--dead-after`). 0 turns that off. */
   deadAfterMs: 5 * 60 * 1000,
   /** For so long after a node reported a full disk, self-healing copies nothing to it. */
   fullDiskPauseMs: 5 * 60 * 1000,
-  /** How long a member tries to have a change of the cluster decided. */
+  /** The timeout for deciding a change of the cluster. */
   changeAnswerMsMax: 5000,
-  /** How often a member asks one of the nodes that it has no link to for its layout. */
+  /** The interval at which a member asks a node that it has no link to for its layout. */
   layoutProbeMs: 1000,
-  /** After so many rounds without any answer a node asks what it is to its cluster. */
+  /** After this many rounds without any reply, a node asks the cluster whether it is still a member. */
   aloneRoundsMax: 20,
-  /** A member that stands for election has so many rounds to lead: the first of them may end a moment after it set out. */
+  /** The rounds that a candidate has to win its election. The first may end just after the election began. */
   roundsToLead: 2,
-  /** Rounds without an answer to entries that were sent, after which something is taken for lost. */
+  /** After this many rounds without an acknowledgement, a leader treats the entries that it sent as lost. */
   stalledAcceptRoundsMax: 3,
-  /** Rounds without a majority after which a leader of Raft leads no more (Ongaro, 2014, section 6.2: CheckQuorum). */
+  /** A Raft leader steps down after this many rounds without a quorum (CheckQuorum: Ongaro, 2014, section 6.2). */
   quorumLostRoundsMax: 2,
-  /** Rounds without fast rounds of Fast Paxos after one that a member was too slow for: each would be waited for in vain. */
+  /** Fast Paxos uses classic rounds for this many heartbeat rounds after a member was too slow for a fast one. */
   fastRoundPauseRounds: 10,
-  /** How long a request that was passed on may be without an answer: as long as a client waits before it asks elsewhere. */
+  /** The timeout of a forwarded request. It equals the time after which a client tries another node. */
   forwardRoundsMax: 10,
-  /** How long a read waits at a member that has not applied what it must see. */
+  /** How long a local read waits for its member to apply the revision that it needs. */
   localReadRoundsMax: 2,
-  /** For how many rounds at least a repeated forward is recognised. */
+  /** A duplicate of a forwarded request is recognised for at least this many rounds. */
   forwardMemoryRounds: 100,
-  /** Rounds after which a part of a snapshot is asked for again, and after which the transfer is given up. */
+  /** A part of a snapshot is requested again after this many rounds. */
   snapshotRepeatRounds: 5,
+  /** A snapshot transfer without progress is abandoned after this many rounds. */
   snapshotIdleRoundsMax: 50,
-  /** For so long a client may not read an export. */
+  /** An export that its client does not read ends after this many rounds. */
   exportIdleRoundsMax: 600,
   /** How long a watch waits for a member to confirm and reach its starting revision, before it must try another member. */
   watchStartMsMax: 1000,
-  /**
-   * A group to which nothing was applied for so long is written to the state storage. An election takes less: all groups that lost their leader
-   * would be written at the moment when their new one needs the disk.
-   */
+  /** An idle group flushes after this time. It exceeds an election, so that leaderless groups do not flush when their new leader needs the disk. */
   flushIntervalMs: 500,
   /** A group that is never idle, because leases are renewed for instance, flushes after this time, so that its deletes free disk space. */
   flushAgeMsMax: 10_000,
-  /** A session that was not used for this long, in log time without outages, is gone. */
+  /** An unused session expires after this much lease time. */
   sessionIdleMs: 10 * 60 * 1000,
   /** How often a node with certificates refreshes its token table and checks its open connections against it. */
   tokenRefreshMs: 500,
   /** A node that could not refresh its token table for so long allows tokens only to monitor. */
   tokenStalenessMs: 10 * 60 * 1000,
-  /** For so long a connection may take to say what it wants. */
+  /** The timeout for the TLS handshake and the head of a connection's first request. */
   headersTimeoutMs: 5000,
   /** Time to send `transferBytesMin` of a body to the HTTP API, or to read 256 KiB of a reply. An upload may stall for `headersTimeoutMs`. */
   httpTransferMsMax: 30_000,
@@ -95,30 +95,33 @@ export const defaultTimings = {
   congestedStallMsMax: 1000,
   /** After this time, one turn of the event loop leaves further client frames, or further groups, to the next turn. */
   turnSliceMs: 10,
-  /** Of a client whose machine is gone the kernel asks after so long. */
+  /** The idle time before TCP keep-alive probes a client's connection. */
   keepAliveMs: 30_000,
-  /** A client that does not answer a close is cut off. */
+  /** A client that does not answer a close frame within this time is disconnected. */
   closeTimeoutMs: 1000,
-  /** How soon a node that wants to join asks again: after trouble, while the cluster is being formed, and as a spare. */
+  /** The pause between join requests after a failure. */
   checkInRetryMs: 200,
+  /** The pause between join requests while the cluster bootstraps. */
   formingCheckInMs: 50,
+  /** The pause between the join requests of a spare. */
   spareCheckInMs: 2000,
   /** For each stage of a request to another server: the handshakes, and the reply. */
   checkInAnswerMsMax: 2000,
-  /** A write for which the disk had no room is tried again. */
+  /** The pause before a write that found the disk full is retried. */
   fullDiskRetryMs: 500,
-  /** What was written last to the log may be lost unnoticed for so long, if the disk damages it. */
+  /** The end of the WAL is recorded after this time. Until then, corruption of the last write looks like a torn write. */
   logNoteMs: 1000,
-  /** Longer than any turn takes, and less than the patience of those who kill what stands still: `/livez` fails. */
+  /** `/livez` fails after a turn of this length. It exceeds any normal turn, and is below the usual timeout of a supervisor. */
   turnMsMax: 5000,
-  /** How long a shutdown waits for others to lead and for applied data to reach the disk; the log has it anyway. */
+  /** How long a shutdown waits for leadership transfers and the final flush. The WAL holds the data in any case. */
   shutdownMsMax: 2000,
-  /** How long the last lines of the server's log may take to be written. */
+  /** How long a shutdown waits for the last log lines to be written. */
   lastLinesMs: 1000,
-  /** Events about the same subject share a line of the server's log for so long. */
+  /** Repeated events about one subject share a log line for this long. */
   logThrottleMs: 10_000,
-  /** How often the process looks whether it stood still, and how much room its disk has. */
+  /** The interval at which the server checks whether its process was paused. */
   loopWatchMs: 250,
+  /** The interval at which the server measures its disk space for the metrics. */
   diskWatchMs: 10_000,
   /** How often the server checks that its data directory is still there. */
   directoryWatchMs: 500,

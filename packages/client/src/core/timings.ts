@@ -1,29 +1,34 @@
 /**
- * Every time of the client, and what bounds the work that it makes for servers, in one object that whoever creates it hands down.
+ * The timings of a client, and the bounds on the work that it gives to servers. The comments become docs/reference/timings.md.
  */
 export const defaultClientTimings = {
-  /** An attempt without an answer is made elsewhere after that, or after twice as long as answers usually take. */
+  /** An unanswered attempt is repeated at another node after this time, or after twice the usual latency. */
   attemptTimeoutMs: 1000,
-  /** What a client has under way at a time in all groups together, each having the same part of it. */
+  /** The commands that a client has in flight. Each group has an equal share. */
   windowBytes: 6 * 1024 * 1024,
-  /** Once some operation or other has waited for that all this time, no more than so many wait: others are refused as busy. */
+  /** Once calls have waited for that window for this long without a break, `backlogMax` applies. */
   backlogMsMax: 500,
+  /** The calls that may then wait. Further ones fail with `busy`. */
   backlogMax: 16_384,
-  /** Commands linger when so many callers write again in the turn of their answers, of so many in all: fewer do not keep servers busy. */
+  /** Commands are delayed for batching only if this many callers write again in the turn of their replies. */
   lingerCommandsMin: 4,
+  /** Fewer concurrent callers than this do not keep a server busy, so their commands are delayed only under congestion. */
   lingerCallersMin: 48,
-  /** No longer than that, and not once they weigh so much that a frame and a commit cost little beside them; more for each block, which is work for a group. */
+  /** The longest batching delay, before the addition for each batch. */
   lingerMsMax: 5,
+  /** The delay ends at this size, beside which a frame and an fsync cost little. */
   lingerBytesMax: 64 * 1024,
+  /** Added to the delay for each batch in flight, since each is work for a group. */
   lingerMsPerBlock: 0.4,
+  /** Added to that size for each waiting batch. */
   lingerBytesPerBlock: 1024,
-  /** Fewer callers linger only while a server is congested. It then takes tens of milliseconds, so a shorter delay would gather little. */
+  /** The batching delay of few callers while a server is congested. Replies then take tens of milliseconds, so less would gather little. */
   congestedLingerMsMax: 50,
-  /** Commands whose deadlines are no further apart can be one block. */
+  /** Commands whose deadlines differ by at most this can share a batch. */
   sharedDeadlineMsMax: 20,
-  /** A leader that is silent for less has no successor yet: about an election timeout. */
+  /** A leader that is silent for less than this has no successor yet. It is about one election timeout. */
   overdueMsMin: 100,
-  /** A node may have moved while nothing was asked of it: a client at work asks for the layout this often. */
+  /** A busy client fetches the layout at this interval, because a node that it does not use may have moved. */
   layoutAgeMsMax: 5000,
   /** An idle client asks a connected node for the layout this often, so that it outlives the nodes that it knows. */
   layoutPollMs: 2000,
@@ -31,8 +36,9 @@ export const defaultClientTimings = {
   frozenAfterMs: 20_000,
   /** A session that was unused for this long is replaced before the next write. Servers keep one for twice as long. */
   sessionIdleMsMax: 5 * 60_000,
-  /** The pause before another attempt grows from the first to the second. */
+  /** The first pause between the attempts of a request. */
   backoffMsMin: 10,
+  /** The longest such pause. */
   backoffMsMax: 60,
   /** Requests leave a node whose connection has not opened by then, or after twice as long as connecting took before. */
   connectTimeoutMs: 1000,
@@ -42,37 +48,41 @@ export const defaultClientTimings = {
   dialMsMax: 30_000,
   /** If a node's own address has not answered by then, the client also asks one of its servers to relay the connection. */
   relayAfterMs: 250,
-  /** If only another cluster has answered for so long, it has replaced the client's own. */
+  /** If only another cluster has answered for this long, the client concludes that it has replaced its own. */
   foreignAfterMs: 2000,
-  /** A group has a new leader by then. */
+  /** The time within which a group is expected to have a new leader. */
   leaderlessMsMax: 500,
-  /** So long after a failure a node that is out of reach is tried again. One that closed a standing connection is there: at once. */
+  /** An unreachable node is dialled again after this time. A node that closed an open connection is dialled at once. */
   probeAfterMs: 500,
   /** A node that cannot check the token, because its token table is stale, is avoided for so long. */
   avoidMs: 500,
-  /** Another member may answer reads faster than the one that does: so often that is looked at. */
+  /** The interval at which the client chooses the fastest member for local reads. */
   readerMsMax: 1000,
-  /** What a node took to answer counts for so long: whoever was slow may be fast by then. */
+  /** A node's measured latency expires after this time, because a slow node may have recovered. */
   latencyAgeMsMax: 10_000,
-  /** What a node that was never asked may take. */
+  /** The assumed latency of a node that was never asked. */
   unknownLatencyMs: 250,
-  /** How often deadlines are checked, and reads that take longer than usual, once a call is old enough for a limit. */
+  /** The interval at which deadlines and slow reads are checked, once a call is old enough for either. */
   sweepMs: 25,
-  /** Hints to a new leader that are followed, and lost sessions that are replaced, without a pause. */
+  /** The leader hints that are followed, and the lost sessions that are replaced, without a pause. */
   attemptsAtOnceMax: 2,
-  /** Second reads of another member: so many at once, and so many for each first one. */
+  /** The largest burst of hedged reads. */
   secondReadsMax: 20,
+  /** The hedged reads that each ordinary read earns. */
   secondReadsPerRead: 0.05,
-  /** A server may take so long to answer the handshake of a websocket, and a close. */
+  /** The timeout of a WebSocket handshake. */
   handshakeTimeoutMs: 5000,
+  /** The timeout for a server to answer a close frame. */
   closeTimeoutMs: 500,
   /** How long `close` waits for started calls: longer than an election, and well within the grace period of a process manager. */
   closeGraceMs: 3000,
-  /** What a server sends of a backup before it waits for more to be read. */
+  /** The bytes of a backup that a server sends before it waits for the client to read them. */
   backupCreditBytes: 1024 * 1024,
-  /** A group that breaks off is begun again so often, after pauses that grow: as long as an election takes, and a restart. */
+  /** The attempts to export one group. With their pauses they outlast an election or a restart. */
   backupAttemptsMax: 10,
+  /** The first pause between those attempts. */
   backupPauseMsMin: 50,
+  /** The longest such pause. */
   backupPauseMsMax: 2000,
   /** A watch leaves a member that has neither advanced it nor proven its freshness for this long. */
   watchMoveMs: 1500,
@@ -88,8 +98,9 @@ export const defaultClientTimings = {
   watchCreditBytes: 512 * 1024,
   /** A watch stops granting credit while its buffered events take this much memory. */
   watchBufferBytes: 4 * 1024 * 1024,
-  /** The concurrent page reads of a watch that loads its state, and how long each may make no progress. */
+  /** The concurrent page reads of a watch that loads its state. */
   watchReadsMax: 12,
+  /** How long each of those reads may make no progress. */
   watchReadTimeoutMs: 5000,
 };
 

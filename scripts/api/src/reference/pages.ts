@@ -1,9 +1,10 @@
 /**
- * Generates the reference pages for flags, limits, errors and metrics from the built product.
+ * Generates the reference pages for flags, limits, timings, errors and metrics from the built product.
  */
 import { existsSync, readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import path from 'node:path';
+import { defaultClientTimings } from '@kvorum/client/core';
 import * as common from '@kvorum/common';
 import { run } from '../program.ts';
 import { docComments } from './doc-comments.ts';
@@ -68,7 +69,7 @@ const COORDINATION_LIMITS: readonly ConstantName[] = [
 
 /** The pages whose files differ from what the code says. */
 export function staleReferencePages(root: string): Page[] {
-  const pages = { flags, limits, errors, metrics };
+  const pages = { flags, limits, timings, errors, metrics };
   return Object.entries(pages)
     .map(([name, page]) => ({ file: `docs/reference/${name}.md`, text: `${[NOTICE, ...page(root)].join('\n\n')}\n` }))
     .filter(
@@ -132,6 +133,28 @@ function limits(root: string): string[] {
     '## Transactions, TTLs, leases and locks',
     'These are fixed, because the replicas of a partition must agree on them.',
     constants(COORDINATION_LIMITS),
+  ];
+}
+
+function timings(root: string): string[] {
+  const rows = (file: string, values: Readonly<Record<string, number>>): string => {
+    const describe = docComments(path.join(root, file));
+    const row = ([name, value]: [string, number]): string[] => [
+      `\`${name}\``,
+      formatLimit(name, value),
+      describe(name),
+    ];
+    return table(['Name', 'Default', 'Meaning'], Object.entries(values).map(row));
+  };
+  return [
+    '# Timings',
+    'A name with `Ms` counts milliseconds, and a name with `Rounds` counts heartbeat rounds.',
+    '## Server',
+    'Most of these have no flag. Timeouts that wait for another node grow with [the heartbeat round and the election timeout]' +
+      '(../operations/tuning.md#heartbeats-and-elections).',
+    rows('packages/common/src/timings.ts', common.defaultTimings),
+    '## Client',
+    rows('packages/client/src/core/timings.ts', defaultClientTimings),
   ];
 }
 
