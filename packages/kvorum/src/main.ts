@@ -71,7 +71,7 @@ Commands:
   kvorum cluster    shows, grows, shrinks and recovers a cluster, and finalizes an upgrade
   kvorum security   creates and rotates certificates, and enforces security on a running cluster
   kvorum token      creates, lists and revokes access tokens
-  kvorum migrate    turns the data directories of release ffc11a1 into a backup
+  kvorum migrate    turns the data directories of release 0.0 into a backup
   kvorum lab        compares replication protocols, or runs a node of a cluster file with added latency
   kvorum levels     simulates the clients and servers in a file, and checks the consistency level of reads
   kvorum simulate   runs seeded fault scenarios on a simulated cluster and checks every history

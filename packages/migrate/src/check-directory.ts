@@ -50,7 +50,7 @@ function describeUnknown(directory: string): string {
     .map((name) => path.join(directory, name))
     .filter(hasLmdbFile);
   if (nested.length > 0) return `is not a data directory; name the data directories in it: ${nested.join(', ')}`;
-  return 'is not a data directory of release ffc11a1: it has no log/data.mdb; name the --data-dir of each old node';
+  return 'is not a data directory of release 0.0: it has no log/data.mdb; name the --data-dir of each old node';
 }
 
 function describeFormat(format: number): string {

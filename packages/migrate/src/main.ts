@@ -9,7 +9,7 @@ import { migrate } from './migrate.ts';
 
 const help = `Usage: kvorum migrate DIR... --out FILE
 
-Reads the LMDB data directories of a stopped cluster of release ffc11a1 and writes a backup for "kvorum client restore".
+Reads the LMDB data directories of a stopped cluster of release 0.0 and writes a backup for "kvorum client restore".
 The backup contains every acknowledged write. A majority of each group suffices. The directories are never changed.
 Directories of later releases need no migration.
 

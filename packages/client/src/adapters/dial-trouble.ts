@@ -94,7 +94,7 @@ function explainProxy(status: number, body: string): DialTrouble {
 function explainOtherVersion(said: string): DialTrouble {
   const spoken = /\bspeaks client protocol (\d{1,9}(?: to \d{1,9})?)\b/.exec(said)?.[1];
   if (/\bspeaks kvorum\.client\.1\b/.test(said)) {
-    const reason = 'the server runs release ffc11a1; move its data into a new cluster with "kvorum migrate"';
+    const reason = 'the server runs release 0.0; move its data into a new cluster with "kvorum migrate"';
     return { reason, refused: true, otherVersion: true };
   }
   const reason =

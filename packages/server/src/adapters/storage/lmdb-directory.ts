@@ -13,7 +13,7 @@ export function holdsLmdbFiles(directory: string): boolean {
 
 export function migrationAdvice(directory: string): string {
   const advice =
-    `the data directory ${directory} holds LMDB data of release ffc11a1, which must be migrated; nothing was changed. ` +
+    `the data directory ${directory} holds LMDB data of release 0.0, which must be migrated; nothing was changed. ` +
     `Stop every node and run: kvorum migrate ${shellQuote(directory)} OTHER_NODE_DIRS... --out kvorum.backup ` +
     '(then start a new cluster on empty directories and run: kvorum client restore kvorum.backup)';
   if (!existsSync(path.join(directory, 'records'))) return advice;
