@@ -1,18 +1,16 @@
 /** `/ui/api/cluster` on real servers. */
-import { formatAddress } from '@kvorum/common';
 import { expect, test } from 'vitest';
 import { testBench } from '../../../server/test/process/support/bench.ts';
 import { Cluster } from '../../../server/test/process/support/cluster.ts';
-import { until } from '../../../server/test/process/support/deadline.ts';
-import { bearer, SecuredCluster } from '../../../server/test/process/support/secured-cluster.ts';
+import { until, WAIT_MS_MAX } from '../../../server/test/process/support/deadline.ts';
+import { bearer } from '../../../server/test/process/support/security-directory.ts';
 import type { ServerProcess } from '../../../server/test/process/support/server-process.ts';
 import type { ClusterView } from '../../src/index.ts';
 
 const PATH = '/ui/api/cluster';
-const WAIT_MS = 30_000;
 
 function viewWhere(server: ServerProcess, sentence: RegExp): Promise<ClusterView> {
-  return until(`a view that says ${sentence}`, WAIT_MS, async () => {
+  return until(`a view that says ${sentence}`, WAIT_MS_MAX, async () => {
     const view = (await (await server.http(PATH)).json()) as ClusterView;
     return sentence.test(view.health.sentence) && view;
   });
@@ -23,13 +21,13 @@ test('the view follows a cluster from bootstrap to the loss of its quorum', asyn
   const cluster = await Cluster.plan(bench, 3);
   const first = cluster.start(0);
   await viewWhere(first, /forming, with 1 of 3 nodes/);
-  const redirected = await fetch(`http://${formatAddress(cluster.address(0))}/`, { headers: { accept: 'text/html' } });
+  const redirected = await fetch(`http://${cluster.node(0).endpoint}/`, { headers: { accept: 'text/html' } });
   expect(new URL(redirected.url).pathname).toBe('/ui/');
   expect(await redirected.text()).toContain('<title>');
 
   const [second, third] = [cluster.start(1), cluster.start(2)];
   await cluster.healthy();
-  const spare = bench.start('-p', '0', '--data-dir', bench.directory('spare'), '-s', formatAddress(cluster.address(0)));
+  const spare = bench.start('-p', '0', '--data-dir', bench.directory('spare'), '-s', cluster.node(0).endpoint);
   expect((await viewWhere(spare, /^All 3 nodes are up/)).seenFrom).toMatchObject({ id: 0, state: 'spare' });
   const { nodes, seenFrom } = await viewWhere(first, /^All 3 nodes are up/);
   expect(seenFrom).toMatchObject({ id: 1, state: 'member' });
@@ -51,17 +49,16 @@ test('the view follows a cluster from bootstrap to the loss of its quorum', asyn
 });
 
 test('a secured node without a quorum serves the page to anyone, and the view to a monitor', async () => {
-  const cluster = new SecuredCluster(testBench());
-  await cluster.form(3, 'secured');
-  const [port = 0, ...others] = cluster.ports;
-  const monitor = bearer(await cluster.createToken('viewer', 'monitor'));
+  const cluster = await Cluster.form(testBench(), 3, { partitions: 3, mode: 'secured' });
+  const { port } = cluster.address(0);
+  const monitor = bearer(await cluster.node(0).createToken('viewer', 'monitor'));
   const says = (text: string) =>
-    until(`a view that says "${text}"`, WAIT_MS, async () =>
-      (await cluster.https(port, PATH, monitor)).body.includes(text),
+    until(`a view that says "${text}"`, WAIT_MS_MAX, async () =>
+      (await cluster.security.https(port, PATH, monitor)).body.includes(text),
     );
   await says('All 3 nodes are up');
-  for (const other of others) await cluster.server(other).end('SIGKILL');
+  for (const place of [1, 2]) await cluster.node(place).kill();
   await says('The cluster has no quorum');
-  expect((await cluster.https(port, PATH)).status).toBe(401);
-  expect((await cluster.https(port, '/ui/')).status).toBe(200);
+  expect((await cluster.security.https(port, PATH)).status).toBe(401);
+  expect((await cluster.security.https(port, '/ui/')).status).toBe(200);
 });

@@ -11,10 +11,10 @@ const KEYS = 3000;
 
 it('has all that was acknowledged before, and each group as it was at one moment', async () => {
   const bench = testBench();
-  const from = await Cluster.form(bench, 3, [], ['--partitions', '4']);
-  const to = await Cluster.form(bench, 1, [], ['--partitions', '3']);
+  const from = await Cluster.form(bench, 3, { partitions: 4 });
+  const to = await Cluster.form(bench, 1, { partitions: 3 });
   const run = async (cluster: Cluster, ...words: string[]): Promise<string> => {
-    const args = [kvorum, 'client', '-s', `127.0.0.1:${cluster.address(0).port}`, ...words];
+    const args = [kvorum, 'client', '-s', cluster.node(0).endpoint, ...words];
     return (await promisify(execFile)(process.execPath, args)).stdout;
   };
   const client = from.client();

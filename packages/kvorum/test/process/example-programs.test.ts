@@ -6,7 +6,7 @@ import { connect } from '@kvorum/client';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { sharedBench } from '../../../server/test/process/support/bench.ts';
 import { Cluster } from '../../../server/test/process/support/cluster.ts';
-import { until } from '../../../server/test/process/support/deadline.ts';
+import { until, WAIT_MS_MAX } from '../../../server/test/process/support/deadline.ts';
 import { isPosix } from '../../../server/test/process/support/platform.ts';
 
 const bench = sharedBench();
@@ -26,7 +26,7 @@ function start(example: string, ...args: string[]) {
   return {
     child,
     output: () => output,
-    prints: (pattern: RegExp) => until(`${pattern} from ${example}`, 30_000, () => pattern.test(output)),
+    prints: (pattern: RegExp) => until(`${pattern} from ${example}`, WAIT_MS_MAX, () => pattern.test(output)),
     interrupt: async () => {
       child.kill('SIGINT');
       expect(await closed).toEqual([0, null]);

@@ -60,7 +60,7 @@ beforeAll(async () => {
 }, 60_000);
 afterAll(() => bench.close());
 
-const address = (place: number) => `127.0.0.1:${cluster.address(place).port}`;
+const address = (place: number) => cluster.node(place).endpoint;
 const withoutVersions = (text: string) => text.replaceAll(/version \d+/g, 'version N');
 const asOutput = (lines: readonly string[]) => lines.map((line) => `${line}\n`).join('');
 

@@ -22,7 +22,7 @@ function run(program: string, args: readonly string[], input: string | Buffer = 
 }
 
 function client(cluster: Cluster, place: number, words: readonly string[], input?: string | Buffer): Promise<Buffer> {
-  const args = [kvorum, 'client', '-s', `127.0.0.1:${cluster.address(place).port}`, '--timeout', '30000', ...words];
+  const args = [kvorum, 'client', '-s', cluster.node(place).endpoint, '--timeout', '30000', ...words];
   return run(process.execPath, args, input);
 }
 
@@ -46,7 +46,7 @@ async function startEtcd(bench: Bench): Promise<string> {
 
 it.runIf(hasEtcd || process.env['CI'] !== undefined)('data from etcd arrives byte for byte', async () => {
   const bench = testBench();
-  const [address, cluster] = await Promise.all([startEtcd(bench), Cluster.form(bench, 1, [], ['--partitions', '2'])]);
+  const [address, cluster] = await Promise.all([startEtcd(bench), Cluster.form(bench, 1, { partitions: 2 })]);
   const etcdctl = (args: string[], input?: string) => run('etcdctl', ['--endpoints', address, ...args], input);
   const everyByte = Buffer.from(Array.from({ length: 256 }, (_, byte) => byte));
   const pairs = [
@@ -70,7 +70,7 @@ it.runIf(hasEtcd || process.env['CI'] !== undefined)('data from etcd arrives byt
 
 it('an import outlasts the loss of a leader, and counts each key once', async () => {
   const keys = 40_000;
-  const cluster = await Cluster.form(testBench(), 3, [], ['--partitions', '6']);
+  const cluster = await Cluster.form(testBench(), 3, { partitions: 6 });
   const lines = Array.from({ length: keys }, (_, n) => `{"key":"k${String(n).padStart(5, '0')}","value":"${n}"}\n`);
   const reader = cluster.client();
   const importing = client(cluster, 0, ['import', '-'], lines.join(''));

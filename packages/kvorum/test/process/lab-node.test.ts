@@ -4,7 +4,7 @@ import { connect, createServer } from 'node:net';
 import { expect, it } from 'vitest';
 import type { Bench } from '../../../server/test/process/support/bench.ts';
 import { freePort, testBench } from '../../../server/test/process/support/bench.ts';
-import { until } from '../../../server/test/process/support/deadline.ts';
+import { until, WAIT_MS_MAX } from '../../../server/test/process/support/deadline.ts';
 import type { ServerProcess } from '../../../server/test/process/support/server-process.ts';
 import { TestClient } from '../../../server/test/process/support/test-client.ts';
 import { readClusterFile } from '../../src/cluster-file.ts';
@@ -31,7 +31,7 @@ function startNode(
 }
 
 async function allHealthy(servers: readonly ServerProcess[]): Promise<void> {
-  await until('a healthy cluster', 15_000, async () => {
+  await until('a healthy cluster', WAIT_MS_MAX, async () => {
     const healthy = await Promise.all(servers.map((server) => server.healthy()));
     return healthy.every(Boolean);
   });

@@ -62,7 +62,7 @@ const holders = async () => (await client.mutex(lock).state()).holders.length;
 
 beforeAll(async () => {
   const cluster = await Cluster.form(bench, 1);
-  const servers = `127.0.0.1:${cluster.address(0).port}`;
+  const servers = cluster.node(0).endpoint;
   client = await connect({ servers });
   bench.atEnd(() => client.close());
   kvorum = `"$NODE" "$PROGRAM" client -s ${servers}`;

@@ -3,16 +3,14 @@ import type { ChildProcess } from 'node:child_process';
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
 import { connect } from '@kvorum/client';
-import { formatAddress } from '@kvorum/common';
 import { expect, it, onTestFinished } from 'vitest';
 import { testBench } from '../../../server/test/process/support/bench.ts';
 import { Cluster } from '../../../server/test/process/support/cluster.ts';
-import { until, within } from '../../../server/test/process/support/deadline.ts';
+import { until, WAIT_MS_MAX, within } from '../../../server/test/process/support/deadline.ts';
 import { isPosix } from '../../../server/test/process/support/platform.ts';
 
 const SERVERS = 3;
 const CONTENDERS = 5;
-const WAIT_MS_MAX = 30_000;
 
 function startContender(servers: string): ChildProcess {
   const contender = fork(new URL('support/contender.js', import.meta.url), [servers], { execArgv: [] });
@@ -32,7 +30,7 @@ function order<Report>(contender: ChildProcess, word: 'pause' | 'stop'): Promise
 
 it.runIf(isPosix)('counts exactly while holders are paused past their lease and servers are killed', async () => {
   const cluster = await Cluster.form(testBench(), SERVERS);
-  const servers = cluster.addresses.map(formatAddress).join();
+  const servers = cluster.endpoints.join();
   await using client = await connect({ servers, timeoutMs: WAIT_MS_MAX });
   const count = async (): Promise<number> => Number((await client.get('{counter}/value'))?.text ?? 0);
   const progress = async (): Promise<void> => {

@@ -3,10 +3,9 @@ import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
 import { testBench } from '../../../server/test/process/support/bench.ts';
-import { until } from '../../../server/test/process/support/deadline.ts';
+import { until, WAIT_MS_MAX } from '../../../server/test/process/support/deadline.ts';
 
 const PACKAGE = fileURLToPath(new URL('../..', import.meta.url));
-const WAIT_MS_MAX = 20_000;
 
 test('a server whose program files are gone still serves its first API and dashboard requests', async () => {
   const bench = testBench();
@@ -18,8 +17,8 @@ test('a server whose program files are gone still serves its first API and dashb
   await until('a healthy server', WAIT_MS_MAX, () => server.healthy());
   rmSync(installed, { recursive: true });
 
-  expect((await server.http('/v1/kv/key', 'PUT', WAIT_MS_MAX)).ok).toBe(true);
+  expect((await server.http('/v1/kv/key', 'PUT')).ok).toBe(true);
   for (const route of ['/v1/kv/key', '/v1/openapi.json', '/ui/', '/ui/api/cluster', '/metrics'])
-    expect((await server.http(route, 'GET', WAIT_MS_MAX)).status, route).toBe(200);
+    expect((await server.http(route, 'GET')).status, route).toBe(200);
   expect(await server.end('SIGTERM')).toEqual({ code: 0, signal: null });
 });

@@ -5,7 +5,6 @@ import { buffer } from 'node:stream/consumers';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { connect } from '@kvorum/client';
-import { formatAddress } from '@kvorum/common';
 import { expect, it } from 'vitest';
 import { testBench } from '../../../server/test/process/support/bench.ts';
 import { Cluster } from '../../../server/test/process/support/cluster.ts';
@@ -14,7 +13,7 @@ const kvorum = fileURLToPath(new URL('../../bin/kvorum.js', import.meta.url));
 const KEYS = 5000;
 
 function run(cluster: Cluster, words: readonly string[], input?: Uint8Array): Promise<Buffer> {
-  const args = [kvorum, 'client', '-s', formatAddress(cluster.address(0)), '--timeout', `${2 ** 32}`, ...words];
+  const args = [kvorum, 'client', '-s', cluster.node(0).endpoint, '--timeout', `${2 ** 32}`, ...words];
   const running = promisify(execFile)(process.execPath, args, { encoding: 'buffer' });
   running.child.stdin?.end(input);
   return running.then(({ stdout }) => stdout);
@@ -22,10 +21,10 @@ function run(cluster: Cluster, words: readonly string[], input?: Uint8Array): Pr
 
 it('shows in status, is invisible to scans, and completes without undoing later writes', async () => {
   const bench = testBench();
-  const from = await Cluster.form(bench, 1, [], ['--partitions', '2']);
-  const to = await Cluster.form(bench, 3, [], ['--partitions', '3']);
-  await using source = await connect({ servers: from.addresses.map(formatAddress), timeoutMs: 30_000 });
-  await using target = await connect({ servers: to.addresses.map(formatAddress), timeoutMs: 30_000 });
+  const from = await Cluster.form(bench, 1, { partitions: 2 });
+  const to = await Cluster.form(bench, 3, { partitions: 3 });
+  await using source = await connect({ servers: from.endpoints, timeoutMs: 30_000 });
+  await using target = await connect({ servers: to.endpoints, timeoutMs: 30_000 });
   await Promise.all(Array.from({ length: KEYS }, (_, n) => source.put(`key-${n}`, 'saved')));
   const backup = await run(from, ['backup', '-']);
 
@@ -40,7 +39,7 @@ it('shows in status, is invisible to scans, and completes without undoing later 
   await target.put(changed.key, 'new');
   await target.delete(deleted.key);
   await target.put('created', 'new');
-  await Promise.all(to.servers.map((server) => server.end('SIGKILL')));
+  await to.endAll('SIGKILL');
   to.startAll();
   await to.healthy();
 

@@ -4,27 +4,27 @@ import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect, it } from 'vitest';
 import { testBench } from '../../../server/test/process/support/bench.ts';
-import { removeLast, StateRecord } from '../../../server/test/process/support/damage.ts';
 import { Cluster } from '../../../server/test/process/support/cluster.ts';
-import { directoryOf, SMALL } from '../../../server/test/process/support/stopped-cluster.ts';
+import { removeLast, StateRecord } from '../../../server/test/process/support/damage.ts';
+import { SMALL } from '../../../server/test/process/support/stopped-cluster.ts';
 
 const KEYS = 20;
 const kvorum = fileURLToPath(new URL('../../bin/kvorum.js', import.meta.url));
 
 it('names the key that one member lacks', async () => {
-  const cluster = await Cluster.form(testBench(), 3, [], SMALL);
+  const cluster = await Cluster.form(testBench(), 3, SMALL);
   const client = cluster.client();
   await Promise.all(Array.from({ length: KEYS }, (_, n) => client.put(`key-${n}`, `${n}`)));
   const verify = async (): Promise<{ status: unknown; out: string }> => {
-    const args = [kvorum, 'client', '-s', `127.0.0.1:${cluster.address(0).port}`, 'verify'];
+    const args = [kvorum, 'client', '-s', cluster.node(0).endpoint, 'verify'];
     return new Promise((resolve) =>
       execFile(process.execPath, args, (error, out) => resolve({ status: error?.code ?? 0, out })),
     );
   };
   expect(await verify()).toEqual({ status: 0, out: `OK ${KEYS} keys are the same on all members\n` });
-  await Promise.all([0, 1, 2].map((place) => cluster.server(place).end('SIGTERM')));
-  await removeLast(path.join(directoryOf(cluster), 'state'), StateRecord.value);
-  for (const place of [0, 1, 2]) cluster.start(place);
+  await cluster.endAll('SIGTERM');
+  await removeLast(path.join(cluster.node(0).directory, 'state'), StateRecord.value);
+  cluster.startAll();
   await cluster.healthy();
   const { status, out } = await verify();
   expect(status).toBe(3);

@@ -11,6 +11,8 @@ import { runWorkload } from '../../src/workbench/run.ts';
 import type { Workload } from '../../src/workbench/workload.ts';
 import { workloads } from '../../src/workbench/workloads/index.ts';
 import { usual } from '../workbench/simulate.ts';
+import { WAIT_MS_MAX } from '../../../server/test/process/support/deadline.ts';
+import { preload } from '../../../server/test/process/support/planted.ts';
 
 /** The nodes are started by their shebang line, and some are shell scripts. */
 const it = onEveryPlatform.skipIf(process.platform === 'win32');
@@ -28,8 +30,12 @@ interface Ended {
 /** From another directory, as the harness starts nodes. */
 function run(file: string, args: readonly string[], input = ''): Promise<Ended> {
   return new Promise((resolve) => {
-    const child = execFile(path.resolve(bin, file), args, { cwd: folder }, (error, output, errors) =>
-      resolve({ status: typeof error?.code === 'number' ? error.code : error === null ? 0 : -1, output, errors }),
+    const child = execFile(
+      path.resolve(bin, file),
+      args,
+      { cwd: folder, timeout: WAIT_MS_MAX },
+      (error, output, errors) =>
+        resolve({ status: typeof error?.code === 'number' ? error.code : error === null ? 0 : -1, output, errors }),
     );
     child.stdin?.end(input);
   });
@@ -209,10 +215,13 @@ it('a signal ends the workbench and its nodes', async () => {
 });
 
 it('the workbench ends when it has told the result', async () => {
-  const sinceMs = performance.now();
-  const ended = await test('-w', 'echo', '--node-count', '1', '--bin', 'nothing');
+  // Long timers last an hour here, so one that is left pending keeps the process alive.
+  const slowTimers = preload(`
+    const { setTimeout } = globalThis;
+    globalThis.setTimeout = (callback, ms, ...rest) => setTimeout(callback, ms >= 5000 ? 3_600_000 : ms, ...rest);`);
+  const args = ['test', '-w', 'echo', '--node-count', '1', '--bin', 'nothing'];
+  const ended = await run(process.execPath, [...slowTimers, path.join(bin, 'kvorum-maelstrom.js'), ...args]);
   expect(ended).toMatchObject({ status: 255, output: '' });
-  expect(performance.now() - sinceMs).toBeLessThan(8000);
 });
 
 it('wrong flags are told, with a status of their own', async () => {

@@ -7,11 +7,11 @@ import { createServer } from 'node:net';
 import type { AddressInfo } from 'node:net';
 import path from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { formatAddress } from '@kvorum/common';
 import { packageVersion } from '../../src/flags.ts';
 import { freePort, testBench } from './support/bench.ts';
 import { Cluster, expectServing } from './support/cluster.ts';
-import { until } from './support/deadline.ts';
+import { until, WAIT_MS_MAX } from './support/deadline.ts';
+import { mockServerDns } from './support/host-names.ts';
 
 describe('refuses with status 1 and a sentence', () => {
   it('a flag that is wrong: flags.test.ts has them all', async () => {
@@ -45,7 +45,15 @@ describe('refuses with status 1 and a sentence', () => {
 
   it('a host name that does not exist, without a stack trace', async () => {
     const bench = testBench();
-    const server = bench.start('-p', '0', '--host', 'no-such-host.invalid', '--data-dir', bench.directory('data'));
+    const server = bench.startWith(
+      { nodeOptions: mockServerDns() },
+      '-p',
+      '0',
+      '--host',
+      'no-such-host.invalid',
+      '--data-dir',
+      bench.directory('data'),
+    );
     expect(await server.exit()).toEqual({ code: 1, signal: null });
     expect(server.output).toMatch(/no-such-host\.invalid.*--host/);
     expect(server.output).not.toMatch(/\n\s+at /);
@@ -102,7 +110,7 @@ describe('listening beyond loopback', () => {
 
 it('an even replication degree is warned of and works', async () => {
   const bench = testBench();
-  const cluster = await Cluster.form(bench, 2, ['--replication', '2', '--partitions', '2']);
+  const cluster = await Cluster.form(bench, 2, { partitions: 2, flags: ['--replication', '2'] });
   expect(cluster.server(0).output).toContain(
     'warning: --replication 2 survives no more failures than 1 would, and needs one more node for each write',
   );
@@ -118,9 +126,9 @@ it('a cluster of one serves alone', async () => {
 
 it('a bootstrap node that is not there is tried until it is, and the log says so', async () => {
   const bench = testBench();
-  const cluster = await Cluster.plan(bench, 2, ['--partitions', '2']);
+  const cluster = await Cluster.plan(bench, 2, { partitions: 2 });
   const joiner = cluster.start(1);
-  const where = formatAddress(cluster.address(0));
+  const where = cluster.node(0).endpoint;
   const { level } = await joiner.logged(/cannot join through/);
   expect(level).toBe('warn');
   expect(joiner.output).toContain(`cannot join through ${where}: connection refused, nothing listens there; retrying`);
@@ -149,7 +157,7 @@ it('two nodes that name each other with -s say that neither forms the cluster', 
   const second = bench.start('-p', `${b}`, '-s', `127.0.0.1:${a}`, '--data-dir', bench.directory('b'));
   await Promise.all([first.address(), second.address()]);
   // Not that the other is not there yet: that it waits as well.
-  const line = await until('warning', 4000, () =>
+  const line = await until('warning', WAIT_MS_MAX, () =>
     [...first.lines, ...second.lines].find(
       ({ level, message }) => level !== 'info' && !message.includes('nothing listens there'),
     ),

@@ -8,8 +8,8 @@ import type { GroupRequest } from '@kvorum/common';
 import { encodeRequests, encodeUtf8, FRAME_BYTES_MAX, groupOfKey, REQUESTS_PER_FRAME_MAX } from '@kvorum/common';
 import { sharedBench } from './support/bench.ts';
 import { Cluster, expectServing } from './support/cluster.ts';
-import { until } from './support/deadline.ts';
-import { leaderOf, openSession, putTo } from './support/group-requests.ts';
+import { until, WAIT_MS_MAX } from './support/deadline.ts';
+import { openSession, putTo } from './support/group-requests.ts';
 import { canMeasureRss } from './support/print.ts';
 import { openTcp, RawClient } from './support/raw.ts';
 import type { TestClient } from './support/test-client.ts';
@@ -25,7 +25,7 @@ beforeAll(async () => {
   cluster = await Cluster.form(bench, 3);
   normal = cluster.client();
   await normal.layout();
-}, 30_000);
+}, WAIT_MS_MAX);
 
 afterEach(async () => {
   await expectServing(cluster, normal);
@@ -125,7 +125,7 @@ describe('frames that do not decode', () => {
   it('an id that does not grow: a repetition, which is not executed', async () => {
     const key = 'repeated';
     const group = groupOfKey(await normal.layout(), encodeUtf8(key));
-    const client = await RawClient.open(bench, cluster.address(await leaderOf(cluster, group)));
+    const client = await RawClient.open(bench, (await cluster.leaderOf(group)).address);
     const session = await openSession(client, group);
     const request: GroupRequest = { ...putTo(group, key, 'again'), session } as GroupRequest;
     client.send(encodeRequests([{ id: 1, body: { type: 'group', forward: false, request } }]));
@@ -144,8 +144,8 @@ describe('frames that do not decode', () => {
   it('nothing of a connection is heeded after a bad frame', async () => {
     const key = 'after a bad frame';
     const group = groupOfKey(await normal.layout(), encodeUtf8(key));
-    const leader = await leaderOf(cluster, group);
-    const client = await RawClient.open(bench, cluster.address(leader));
+    const leader = await cluster.leaderOf(group);
+    const client = await RawClient.open(bench, leader.address);
     const session = await openSession(client, group);
     client.send(Uint8Array.of(1, 9));
     const request: GroupRequest = { ...putTo(group, key, 'heeded'), session } as GroupRequest;
@@ -161,7 +161,7 @@ describe('frames that do not decode', () => {
     let answer = '';
     socket.on('data', (chunk: Buffer) => (answer += chunk.toString()));
     socket.write(randomBytes(10_000));
-    await until('close', 5000, () => socket.destroyed || socket.readableEnded);
+    await until('close', WAIT_MS_MAX, () => socket.destroyed || socket.readableEnded);
     expect(answer).toMatch(/^HTTP\/1\.1 400 /);
   });
 });

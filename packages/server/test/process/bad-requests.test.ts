@@ -6,7 +6,8 @@ import type { Command, GroupRequest, Problem } from '@kvorum/common';
 import { defaultLimits, encodeCommands } from '@kvorum/common';
 import { sharedBench } from './support/bench.ts';
 import { Cluster, expectServing } from './support/cluster.ts';
-import { keyOfGroupOne, leaderOf, openSession, read } from './support/group-requests.ts';
+import { WAIT_MS_MAX } from './support/deadline.ts';
+import { keyOfGroupOne, openSession, read } from './support/group-requests.ts';
 import { canMeasureRss } from './support/print.ts';
 import { RawClient } from './support/raw.ts';
 import type { TestClient } from './support/test-client.ts';
@@ -21,7 +22,7 @@ beforeAll(async () => {
   cluster = await Cluster.form(bench, 3);
   normal = cluster.client();
   await normal.layout();
-}, 30_000);
+}, WAIT_MS_MAX);
 
 afterEach(async () => {
   await expectServing(cluster, normal);
@@ -119,7 +120,7 @@ describe('requests that are refused', () => {
   });
 
   it('a session whose sequence runs far beyond its floor', async () => {
-    const client = await RawClient.open(bench, cluster.address(await leaderOf(cluster, 1)));
+    const client = await RawClient.open(bench, (await cluster.leaderOf(1)).address);
     const session = await openSession(client, 1);
     const command = { type: 'put', key: keyOfGroupOne(), value } as const;
     const commands = [{ sequence: defaultLimits.sessionWindowMax + 1, command }];

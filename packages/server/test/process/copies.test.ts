@@ -3,11 +3,10 @@
  */
 import { cpSync, rmSync } from 'node:fs';
 import path from 'node:path';
-import { formatAddress } from '@kvorum/common';
 import { expect, it } from 'vitest';
 import { freePort, testBench } from './support/bench.ts';
 import { Cluster, expectServing } from './support/cluster.ts';
-import { until } from './support/deadline.ts';
+import { until, WAIT_MS_MAX } from './support/deadline.ts';
 import type { ServerProcess } from './support/server-process.ts';
 import { TestClient } from './support/test-client.ts';
 
@@ -15,13 +14,13 @@ import { TestClient } from './support/test-client.ts';
 function pauseAndCopy(cluster: Cluster, place: number): string {
   const copy = cluster.bench.directory(`copy-${place}`);
   cluster.server(place).signal('SIGSTOP');
-  cpSync(cluster.bench.directory(`node-${cluster.address(place).port}`), copy, { recursive: true });
+  cpSync(cluster.node(place).directory, copy, { recursive: true });
   rmSync(path.join(copy, 'LOCK'));
   return copy;
 }
 
 async function expectDuplicate(server: ServerProcess, evidence: RegExp): Promise<void> {
-  expect(await server.exit(30_000)).toMatchObject({ code: 1 });
+  expect(await server.exit()).toMatchObject({ code: 1 });
   expect(server.output).toMatch(/another process is node n\d of this cluster/);
   expect(server.output).toMatch(evidence);
 }
@@ -45,7 +44,7 @@ it('refuses a copy that advertises the address of its original', async () => {
   const copy = pauseAndCopy(cluster, 2);
   cluster.server(2).signal('SIGCONT');
   await cluster.healthy();
-  const server = cluster.bench.start('-p', '0', '--data-dir', copy, '--advertise', formatAddress(cluster.address(2)));
+  const server = cluster.bench.start('-p', '0', '--data-dir', copy, '--advertise', cluster.node(2).endpoint);
   await expectDuplicate(server, /n\d reports that n\d at \S+ still answers/);
   await expectUndisturbed(cluster);
 });
@@ -54,13 +53,13 @@ it('fences the earlier process after a move, even while its successor is down', 
   const cluster = await Cluster.form(testBench(), 3);
   const moved = cluster.bench.start('-p', '0', '--data-dir', pauseAndCopy(cluster, 2));
   const hasEpoch = async (epoch: number): Promise<boolean> => (await cluster.server(0).status()).epoch === epoch;
-  await until('the move', 30_000, async () => (await hasEpoch(2)) && (await moved.healthy()));
+  await until('the move', WAIT_MS_MAX, async () => (await hasEpoch(2)) && (await moved.healthy()));
   await moved.end('SIGKILL');
   cluster.server(2).signal('SIGCONT');
   await expectDuplicate(cluster.server(2), /it was superseded by n\d/);
   // An operator may still move it back.
   cluster.start(2);
-  await until('the move back', 30_000, () => hasEpoch(3));
+  await until('the move back', WAIT_MS_MAX, () => hasEpoch(3));
   await expectServing(cluster, cluster.client());
 });
 
@@ -83,9 +82,9 @@ it('does not count a copy made before bootstrap as a node', async () => {
   await cluster.server(0).logged(/2 of 3/);
   const copy = pauseAndCopy(cluster, 1);
   cluster.server(1).signal('SIGCONT');
-  const server = cluster.bench.start('-p', '0', '--data-dir', copy, '-s', formatAddress(cluster.address(0)));
+  const server = cluster.bench.start('-p', '0', '--data-dir', copy, '-s', cluster.node(0).endpoint);
   const outputs = (): string => server.output + cluster.server(1).output;
-  await until('a refusal', 10_000, () => outputs().includes('has the same data directory, or a copy of it'));
+  await until('a refusal', WAIT_MS_MAX, () => outputs().includes('has the same data directory, or a copy of it'));
   expect(cluster.server(0).output).not.toContain('3 of 3');
   await server.end('SIGKILL');
   cluster.start(2);

@@ -4,29 +4,25 @@
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { beforeAll, describe, expect, it } from 'vitest';
-import { formatAddress } from '@kvorum/common';
 import { freePort, sharedBench, testBench } from './support/bench.ts';
 import { Cluster, expectServing } from './support/cluster.ts';
-import { until } from './support/deadline.ts';
+import { until, WAIT_MS_MAX } from './support/deadline.ts';
 import { isLinux } from './support/platform.ts';
 import type { ServerProcess } from './support/server-process.ts';
-import { copyOf, directoryOf, SMALL, stoppedCluster, valueOf } from './support/stopped-cluster.ts';
-
-/** Of a start that takes a quarter of a second on an idle machine, and some seconds beside all other tests; what it must not do is to go on for ever. */
-const REFUSED_MS_MAX = 10_000;
+import { SMALL, stoppedCluster, valueOf } from './support/stopped-cluster.ts';
 
 let template: Cluster;
 const templateBench = sharedBench();
 
 beforeAll(async () => {
   template = await stoppedCluster(templateBench, 'SIGKILL');
-}, 30_000);
+}, WAIT_MS_MAX);
 
 describe('the lock', () => {
   it('keeps a second process out and names the first', async () => {
     const bench = testBench();
     const cluster = await Cluster.form(bench, 1, SMALL);
-    const directory = directoryOf(cluster);
+    const { directory } = cluster.node(0);
     const second = bench.start('-p', '0', '--data-dir', directory, '--cluster-size', '1');
     expect(await second.exit()).toEqual({ code: 1, signal: null });
     expect(second.output).toContain(
@@ -65,8 +61,8 @@ describe('the lock', () => {
   ])('%s is taken over', async ([, content], { skip }) => {
     skip(!isLinux && content?.includes('startedAt') === true, 'only /proc tells when a process started');
     const bench = testBench();
-    const cluster = copyOf(template, bench);
-    const lock = path.join(directoryOf(cluster), 'LOCK');
+    const cluster = template.copyTo(bench);
+    const lock = path.join(cluster.node(0).directory, 'LOCK');
     expect(existsSync(lock)).toBe(true);
     if (content !== undefined) writeFileSync(lock, content);
     cluster.start(0);
@@ -82,7 +78,7 @@ async function firstEnds(
 ): Promise<{ server: ServerProcess; code: number | null }[]> {
   const ended: { server: ServerProcess; code: number | null }[] = [];
   await new Promise<void>((resolve, reject) => {
-    const timer = setTimeout(() => reject(new Error(`${ended.length} of ${count} have ended`)), 10_000);
+    const timer = setTimeout(() => reject(new Error(`${ended.length} of ${count} have ended`)), WAIT_MS_MAX);
     for (const server of servers) {
       void server.exited.then(({ code }) => {
         ended.push({ server, code });
@@ -103,7 +99,7 @@ describe('of another cluster', () => {
     const [ownStatus] = await own.statuses();
     const [otherStatus] = await other.statuses();
     await own.server(0).end('SIGTERM');
-    const lost = bench.start(...(own.commands[0] ?? []), '-s', formatAddress(other.address(0)));
+    const lost = own.start(0, { flags: ['-s', other.node(0).endpoint] });
     const { code } = await lost.exit();
     expect(code).toBe(1);
     expect(lost.output).toContain(`this is cluster ${otherStatus?.clusterId}`);
@@ -121,9 +117,9 @@ describe('of another cluster', () => {
     forming.start(0);
     await forming.server(0).logged(/1 of 3/);
     await forming.server(0).end('SIGTERM');
-    const again = bench.start(...(forming.commands[0] ?? []), '-s', formatAddress(other.address(0)));
+    const again = forming.start(0, { flags: ['-s', other.node(0).endpoint] });
     await again.address();
-    const line = await until('word on it', 4000, () => again.lines.find(({ level }) => level !== 'info'));
+    const line = await until('word on it', WAIT_MS_MAX, () => again.lines.find(({ level }) => level !== 'info'));
     expect(line.message).toMatch(/-s|belongs to cluster|--data-dir/);
   });
 });
@@ -139,9 +135,9 @@ describe('that cannot be one', () => {
       '/dev/kvorum',
       '/dev/null',
       '/dev/null/below',
-    ])('%s: refused at once, with a sentence', async (directory) => {
+    ])('%s: refused with a sentence', async (directory) => {
     const server = testBench().start('-p', '0', '--data-dir', directory);
-    const { code } = await server.exit(REFUSED_MS_MAX);
+    const { code } = await server.exit();
     expect(code).toBe(1);
     expect(server.output).toMatch(
       new RegExp(`^the data directory ${directory} cannot be used: .+; choose another --data-dir$`),

@@ -1,8 +1,8 @@
 /** A follower that the majority has outgrown catches up by itself once the data fits its volume again. */
 import { expect, it } from 'vitest';
-import { until } from './support/deadline.ts';
+import { until, WAIT_MS_MAX } from './support/deadline.ts';
 import { fill } from './support/disks.ts';
-import { onVolumes, usedShare, WAIT_MS } from './support/volumes.ts';
+import { onVolumes, usedShare } from './support/volumes.ts';
 
 const VALUE = 'v'.repeat(50_000);
 const KEYS = 600;
@@ -16,7 +16,7 @@ it.for([
   const [, , small = ''] = disks;
   for (let from = 0; from < KEYS; from += 10)
     await Promise.all(Array.from({ length: 10 }, (_, place) => client.put(keyOf(from + place), VALUE)));
-  await cluster.server(2).logged(/the replicas of this node need about/, WAIT_MS);
+  await cluster.server(2).logged(/the replicas of this node need about/);
   if (restarts) {
     fill(small);
     await cluster.server(2).end('SIGKILL');
@@ -24,8 +24,8 @@ it.for([
   }
 
   for (const fifth of [0, 1, 2, 3]) await client.deletePrefix(`k/${fifth}/`);
-  await cluster.server(2).logged(/recovery complete/, WAIT_MS);
-  await until('free space', WAIT_MS, () => usedShare(small) < 0.8);
+  await cluster.server(2).logged(/recovery complete/);
+  await until('free space', WAIT_MS_MAX, () => usedShare(small) < 0.8);
 
   // The rebuilt node survives a restart, and is needed for the majority.
   await cluster.server(2).end('SIGKILL');

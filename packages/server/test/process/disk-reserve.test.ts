@@ -1,9 +1,9 @@
 /** Volumes that fill up: growing writes are refused, everything else works, and deletes give the space back. */
 import type { Client } from '@kvorum/client';
 import { expect, it } from 'vitest';
-import { until } from './support/deadline.ts';
+import { until, WAIT_MS_MAX } from './support/deadline.ts';
 import { fill } from './support/disks.ts';
-import { onVolumes, usedShare, WAIT_MS } from './support/volumes.ts';
+import { onVolumes, usedShare } from './support/volumes.ts';
 
 const VALUE = 'v'.repeat(50_000);
 const REFUSAL = {
@@ -30,7 +30,7 @@ async function deleteTwoFifths(client: Client): Promise<void> {
 }
 
 function writesResume(client: Client): Promise<unknown> {
-  return until('writes to resume', WAIT_MS, () => client.put('resumed', VALUE).catch(() => false));
+  return until('writes to resume', WAIT_MS_MAX, () => client.put('resumed', VALUE).catch(() => false));
 }
 
 async function backupBytes(client: Client): Promise<number> {
@@ -63,7 +63,7 @@ it('a full node serves all but growing writes, restarts, and resumes after delet
   expect([put.status, deleted.status]).toEqual(['rejected', 'fulfilled']);
   await client.atomic().delete('{t}/a').commit();
   await client.touch('expiring', 100);
-  await until('the key to expire', WAIT_MS, async () => (await client.get('expiring')) === undefined);
+  await until('the key to expire', WAIT_MS_MAX, async () => (await client.get('expiring')) === undefined);
   await client.leases.renew(lease.id);
   await lease.revoke();
   await lock.release();
@@ -78,9 +78,9 @@ it('a full node serves all but growing writes, restarts, and resumes after delet
   expect(await backupBytes(client)).toBeGreaterThan(0.7 * 32 * 2 ** 20);
 
   await deleteTwoFifths(client);
-  await cluster.server(0).logged(/reclaimed \S+ MiB/, WAIT_MS);
+  await cluster.server(0).logged(/reclaimed \S+ MiB/);
   await writesResume(client);
-  await until('free space', WAIT_MS, () => usedShare(disk) < 0.72);
+  await until('free space', WAIT_MS_MAX, () => usedShare(disk) < 0.72);
   expect((await client.get(keyOf(3)))?.text).toBe(VALUE);
 });
 
@@ -90,7 +90,7 @@ it('three volumes that fill together recover together', async ({ skip }) => {
   await deleteTwoFifths(client);
   await writesResume(client);
   await cluster.caughtUp();
-  await until('free space', WAIT_MS, () => disks.every((disk) => usedShare(disk) < 0.72));
+  await until('free space', WAIT_MS_MAX, () => disks.every((disk) => usedShare(disk) < 0.72));
 });
 
 it('one full node stops nothing, and two stop growing writes although the third has space', async ({ skip }) => {
@@ -115,7 +115,7 @@ it('deletes of small values leave the compaction its space, although their tombs
   await expect(writeAll()).rejects.toMatchObject({ code: 'too-large' });
   await deleteTwoFifths(client);
   await writesResume(client);
-  await until('free space', WAIT_MS, () => disks.every((disk) => usedShare(disk) < 0.8));
+  await until('free space', WAIT_MS_MAX, () => disks.every((disk) => usedShare(disk) < 0.8));
   expect(await cluster.server(0).status()).toMatchObject({ diskFull: false });
 });
 
@@ -135,7 +135,7 @@ it('a mass expiry leaves the compaction its space, although renewals keep adding
       expect(error).toMatchObject({ code: 'too-large' });
       isFull = true;
     });
-  await until('free space after the expiry', 2 * WAIT_MS, async () => {
+  await until('free space after the expiry', 2 * WAIT_MS_MAX, async () => {
     for (let renewals = 0; renewals < 10; renewals += 1) await client.leases.renew(lease.id);
     return disks.every((disk) => usedShare(disk) < 0.5);
   });

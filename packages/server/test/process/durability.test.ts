@@ -5,38 +5,36 @@ import { expect, it } from 'vitest';
 import type { KvorumError } from '@kvorum/common';
 import { testBench } from './support/bench.ts';
 import { Cluster } from './support/cluster.ts';
-import { until } from './support/deadline.ts';
-import { missing, SteadyLoad } from './support/load.ts';
+import { pause, until, WAIT_MS_MAX } from './support/deadline.ts';
+import { Load } from './support/load.ts';
 import { print } from './support/print.ts';
 import type { TestClient } from './support/test-client.ts';
 
-const OUTSTANDING = 50;
-const PHASE_WRITES = 40;
-const OPERATION_MS_MAX = 20_000;
+const WORKERS = 48;
+const PHASE_OPERATIONS = 20;
+const THINK_MS = 5;
 
 it('SIGKILL of all three under load: every acknowledged write is there after the restart', async () => {
   const bench = testBench();
   const cluster = await Cluster.form(bench, 3);
-  const load = await SteadyLoad.start(cluster.client(), OUTSTANDING, 'durable');
-  await load.progress(PHASE_WRITES);
+  const load = await Load.onEveryGroup(bench, cluster.client(), WORKERS, 'durable');
+  await load.progressOfEach(PHASE_OPERATIONS);
   for (let time = 0; time < 2; time += 1) {
-    await Promise.all(cluster.servers.map((server) => server.end('SIGKILL')));
+    await cluster.endAll('SIGKILL');
     cluster.startAll();
     // The same clients go on: what was under way is tried again.
-    await load.progress(PHASE_WRITES);
+    await load.progressOfEach(PHASE_OPERATIONS);
   }
   await load.stop();
   await cluster.healthy();
   await cluster.caughtUp();
-  expect(await missing(cluster.client(), load.acked)).toEqual([]);
-  expect(load.failed).toEqual([]);
+  await load.check(cluster.client());
 
   // From the disk alone, once more.
-  await Promise.all(cluster.servers.map((server) => server.end('SIGKILL')));
+  await cluster.endAll('SIGKILL');
   cluster.startAll();
   await cluster.healthy();
-  expect(await missing(cluster.client(), load.acked)).toEqual([]);
-  print(`${load.acked.size} acknowledged writes, all there after three kills of the whole cluster`);
+  await load.check(cluster.client());
 });
 
 interface Tally {
@@ -48,12 +46,13 @@ interface Tally {
 async function increment(client: TestClient, key: string, tally: Tally, stopped: () => boolean): Promise<void> {
   while (!stopped()) {
     try {
-      const found = await client.get(key, OPERATION_MS_MAX);
+      const found = await client.get(key);
       const next = `${Number(found?.value ?? 0) + 1}`;
-      if (await client.cas(key, found?.version ?? 0, next, OPERATION_MS_MAX)) tally.acked += 1;
+      if (await client.cas(key, found?.version ?? 0, next)) tally.acked += 1;
     } catch (error) {
       if ((error as KvorumError).outcome === 'unknown') tally.unknown += 1;
     }
+    await pause(THINK_MS);
   }
 }
 
@@ -71,7 +70,7 @@ it('counters keep count through a kill of each server and of all', async () => {
   });
   const moreIncrements = async (): Promise<void> => {
     const target = sum() + 100;
-    await until('100 more increments', 15_000, () => sum() >= target);
+    await until('100 more increments', WAIT_MS_MAX, () => sum() >= target);
   };
 
   await moreIncrements();
@@ -81,7 +80,7 @@ it('counters keep count through a kill of each server and of all', async () => {
     cluster.start(place);
     await cluster.healthy();
   }
-  await Promise.all(cluster.servers.map((server) => server.end('SIGKILL')));
+  await cluster.endAll('SIGKILL');
   cluster.startAll();
   await moreIncrements();
   stopping = true;

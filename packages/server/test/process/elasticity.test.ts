@@ -5,85 +5,87 @@ import { readdirSync, readFileSync, rmSync, statfsSync, writeFileSync } from 'no
 import path from 'node:path';
 import { expect, it } from 'vitest';
 import { testBench } from './support/bench.ts';
-import { CheckedLoad, SNAPSHOT_BULK_MIB, writeBulk } from './support/checked-load.ts';
-import { until } from './support/deadline.ts';
+import { SNAPSHOT_BULK_MIB, writeBulk } from './support/bulk.ts';
+import type { ClusterNode } from './support/cluster-node.ts';
+import { Cluster } from './support/cluster.ts';
+import { until, WAIT_MS_MAX } from './support/deadline.ts';
 import { smallDisk } from './support/disks.ts';
-import type { Server } from './support/elastic-cluster.ts';
-import { ElasticCluster, WAIT_MS_MAX } from './support/elastic-cluster.ts';
 import { growAndShrink } from './support/grow-and-shrink.ts';
+import { Load, loadClient } from './support/load.ts';
 import { Release } from './support/release.ts';
 
+const THREE_PARTITIONS = { partitions: 3 };
 const MIB = 2 ** 20;
 const SECRET = 'a value that only members may keep';
 
 it('goes from 1 to 3 to 6 to 3 nodes under load, with kills during moves, and keeps no founder', async () => {
-  const cluster = new ElasticCluster(testBench());
-  const founder = await cluster.foundAlone();
+  const cluster = await Cluster.form(testBench(), 1, THREE_PARTITIONS);
+  const founder = cluster.node(0);
   const spares = await Promise.all([cluster.spare(founder), cluster.spare(founder)]);
-  await spares[0].process.logged(new RegExp(`kvorum cluster add ${spares[0].address} -s ${founder.address}`));
-  await growAndShrink(cluster, founder, spares, [await cluster.connect(founder), await cluster.connect(founder)]);
+  await spares[0].server.logged(new RegExp(`kvorum cluster add ${spares[0].endpoint} -s ${founder.endpoint}`));
+  await growAndShrink(cluster, founder, spares, [await founder.connect(), await founder.connect()]);
 }, 300_000);
 
 it('survives the loss of two of three nodes with a spare, and gives a removed node no vote', async () => {
-  const cluster = new ElasticCluster(testBench(), '--dead-after', '2s');
-  const [first, second, third] = await cluster.foundThree();
+  const cluster = await Cluster.form(testBench(), 3, { ...THREE_PARTITIONS, flags: ['--dead-after', '2s'] });
+  const [first, second, third] = [cluster.node(0), cluster.node(1), cluster.node(2)];
   const spare = await cluster.spare(first);
-  const client = await cluster.connect(first);
+  const client = await first.connect();
   const expectBulk = await writeBulk(client, 1);
-  const load = new CheckedLoad(cluster.bench, [client]);
-  await load.progress();
+  const load = Load.withCounters(cluster.bench, [client]);
+  await load.progressOfEach();
 
   await first.kill();
   const healed = await third.settledOn([second, third, spare]);
   expect(healed.groups.map(({ members }) => members.length)).toEqual(healed.groups.map(() => 3));
   await second.kill();
-  await load.progress();
-  await load.check(client);
+  await load.progressOfEach();
+  await load.check(loadClient(client));
 
   // The removed node and the one member left would be two of three, if the removed node voted.
   await third.kill();
-  first.restart();
-  await first.process.address();
+  first.start();
+  await first.server.address();
   await expect(client.put('without', 'a quorum', { timeoutMs: 1000 })).rejects.toThrow();
 
-  third.restart();
+  third.start();
   // The first node is a spare now, and replaces the second one under a new id.
   expect((await third.settledOn([first, third, spare])).nodes.map(({ id }) => id)).not.toContain(1);
   await expectBulk(client);
 });
 
 it('erases the values from the files of a drained node, and shows it as removed', async () => {
-  const cluster = new ElasticCluster(testBench());
-  const founder = await cluster.foundAlone();
+  const cluster = await Cluster.form(testBench(), 1, THREE_PARTITIONS);
+  const founder = cluster.node(0);
   const spare = await cluster.spare(founder);
-  const client = await cluster.connect(founder);
+  const client = await founder.connect();
   await client.put('key', SECRET);
-  await founder.change('add', spare.address);
+  await founder.change('add', spare.endpoint);
   await founder.change('drain', 'n1');
-  await founder.process.logged(/the replicas of this node are erased/);
+  await founder.server.logged(/the replicas of this node are erased/);
   expect(filesWith(founder.directory, SECRET)).toEqual([]);
   expect(filesWith(spare.directory, SECRET)).not.toEqual([]);
-  expect(await (await fetch(`http://${founder.address}/readyz`)).text()).toMatch(/has been removed/);
+  expect(await (await fetch(`http://${founder.endpoint}/readyz`)).text()).toMatch(/has been removed/);
   await until('the removed node in the status', WAIT_MS_MAX, async () =>
-    new RegExp(`${founder.address} .* removed`).test((await spare.admin('status')).output),
+    new RegExp(`${founder.endpoint} .* removed`).test((await spare.kvorum('cluster', 'status')).output),
   );
   await founder.kill();
-  founder.restart();
-  await founder.process.address();
-  await spare.change('add', founder.address);
+  founder.start();
+  await founder.server.address();
+  await spare.change('add', founder.endpoint);
   expect(await client.get('key')).toMatchObject({ text: SECRET });
 });
 
 it('recovers from a lost majority, and gives the lost nodes no vote when they return together', async () => {
-  const cluster = new ElasticCluster(testBench());
-  const [first, second, survivor] = await cluster.foundThree();
-  const client = await cluster.connect(survivor);
+  const cluster = await Cluster.form(testBench(), 3, THREE_PARTITIONS);
+  const [first, second, survivor] = [cluster.node(0), cluster.node(1), cluster.node(2)];
+  const client = await survivor.connect();
   const expectBulk = await writeBulk(client, 1);
   const before = await client.put('key', SECRET);
   // This waits until every replica has applied the writes.
   expect(await client.verify()).toMatchObject({ differing: 0 });
   const { clusterId } = await survivor.layout();
-  const recover = () => survivor.admin('recover', '--confirm', clusterId);
+  const recover = () => survivor.kvorum('cluster', 'recover', '--confirm', clusterId);
 
   await first.kill();
   const refused = await recover();
@@ -92,59 +94,60 @@ it('recovers from a lost majority, and gives the lost nodes no vote when they re
 
   await second.kill();
   await until('two suspected nodes', WAIT_MS_MAX, async () => {
-    return (await survivor.process.status()).nodes?.filter(({ suspected }) => suspected).length === 2;
+    return (await survivor.server.status()).nodes?.filter(({ suspected }) => suspected).length === 2;
   });
-  const unconfirmed = await survivor.admin('recover', '--yes');
+  const unconfirmed = await survivor.kvorum('cluster', 'recover', '--yes');
   expect(unconfirmed.output).toMatch(/MAY BE LOST[^]*not confirmed/);
   expect(unconfirmed.status).toBe(1);
   expect((await survivor.layout()).nodes).toHaveLength(3);
   const recovered = await recover();
   expect(recovered.status, recovered.output).toBe(0);
   await survivor.settledOn([survivor]);
-  const reader = await cluster.connect(survivor);
+  const reader = await survivor.connect();
   await expectBulk(reader);
   // No version that the lost nodes may have issued is issued again.
   expect((await reader.put('key', 'after')).version).toBeGreaterThan(before.version + 2 ** 30);
 
-  for (const lost of [first, second]) lost.restart();
+  for (const lost of [first, second]) lost.start();
   for (const lost of [first, second]) {
     await lost.settledOn([survivor]);
     await expectNoVote(lost);
-    await lost.process.logged(/the replicas of this node are erased/);
+    await lost.server.logged(/the replicas of this node are erased/);
     expect(new Set(filesWith(lost.directory, SECRET).map((file) => file.split(path.sep)[0]))).toEqual(
       new Set(['removed-1']),
     );
     const inspected = await Release.current.kvorum('server', 'inspect', path.join(lost.directory, 'removed-1'));
     expect(inspected.status, inspected.output).toBe(0);
   }
-  expect(await (await cluster.connect(first)).get('key')).toMatchObject({ text: 'after' });
+  expect(await (await first.connect()).get('key')).toMatchObject({ text: 'after' });
 });
 
 it('rolls an add back when the disk of the target fills up, and repeats it once there is space', async ({ skip }) => {
-  const cluster = new ElasticCluster(testBench());
-  const disk = smallDisk(cluster.bench, 'small-disk', 96);
+  const bench = testBench();
+  const disk = smallDisk(bench, 'small-disk', 96);
   if (disk === undefined) return skip('only root may mount a small disk');
-  const founders = await cluster.foundThree();
-  const [contact] = founders;
-  const spare = await cluster.spare(contact, '--data-dir', path.join(disk, 'data'));
-  const client = await cluster.connect(contact);
+  const cluster = await Cluster.form(bench, 3, THREE_PARTITIONS);
+  const founders = [...cluster.nodes];
+  const contact = cluster.node(0);
+  const spare = await cluster.spare(contact, { flags: ['--data-dir', path.join(disk, 'data')] });
+  const client = await contact.connect();
   const expectBulk = await writeBulk(client, SNAPSHOT_BULK_MIB);
-  const load = new CheckedLoad(cluster.bench, [client]);
+  const load = Load.withCounters(cluster.bench, [client]);
   const filler = path.join(disk, 'filler');
   const { bavail, bsize } = statfsSync(disk);
   writeFileSync(filler, Buffer.alloc(bavail * bsize - MIB));
 
-  const failed = await contact.admin('add', spare.address, '--yes');
+  const failed = await contact.kvorum('cluster', 'add', spare.endpoint, '--yes');
   expect(failed.output).toMatch(/disk/);
   expect(failed.status).toBe(3);
   expect((await contact.settledOn(founders)).failure).toMatch(/disk/);
-  await load.progress();
+  await load.progressOfEach();
 
   rmSync(filler);
-  await spare.process.logged(/enough disk space in .* again/);
-  await contact.change('add', spare.address);
+  await spare.server.logged(/enough disk space in .* again/);
+  await contact.change('add', spare.endpoint);
   await contact.settledOn([...founders, spare]);
-  await load.check(client);
+  await load.check(loadClient(client));
   await expectBulk(client);
   expect(await client.verify()).toMatchObject({ differing: 0 });
 });
@@ -161,7 +164,7 @@ function filesWith(directory: string, text: string): string[] {
   });
 }
 
-async function expectNoVote(server: Server): Promise<void> {
-  const { groups } = await server.process.status();
+async function expectNoVote({ server }: ClusterNode): Promise<void> {
+  const { groups } = await server.status();
   expect(groups.filter(({ voting, leading }) => voting !== false || leading)).toEqual([]);
 }

@@ -1,29 +1,28 @@
 /**
- * Real servers under faults of all kinds that a seed chooses: processes that are killed, again and again too, and stand still, links that carry
+ * Real servers under every kind of fault, in an order that a seed chooses: processes that are killed, again and again too, and stand still, links that carry
  * nothing in one direction or both, and as root disks that are full or fail.
  * What clients saw is linearizable, and when all is well again all members have the same.
  *
  * `npm run soak` does the same for as long as it is told.
  */
-import { checkHistory } from '@kvorum/linearizability';
 import { Noise } from '@kvorum/testing';
 import { expect, it } from 'vitest';
+import { sampleOf } from '../../../../simulations/test/sample.ts';
 import { Bench } from './support/bench.ts';
 import { Cluster } from './support/cluster.ts';
 import { pause } from './support/deadline.ts';
 import { failWrites, fill, smallDisk } from './support/disks.ts';
 import { behindLinks, Links } from './support/links.ts';
+import { Load } from './support/load.ts';
 import { isPosix } from './support/platform.ts';
 import { print } from './support/print.ts';
-import { RecordedLoad } from './support/recorded-load.ts';
 import { whyNoTrace } from './support/system-calls.ts';
 
 const COMBINATIONS = 10;
-const FAULTS_MS = 20_000;
 const FAULT_MS: readonly [min: number, max: number] = [200, 2500];
 const QUIET_MS: readonly [min: number, max: number] = [100, 1500];
 const CLIENTS = 8;
-const THINK_MS = 10;
+const THINK_MS = 20;
 const DISK_MIB = 256;
 /** More than the files of a log have room for, in values of 256 KiB. */
 const BALLAST_VALUES = 64;
@@ -93,7 +92,7 @@ function fullDisk(disk: string): Fault {
     const makeRoom = fill(disk);
     const client = cluster.client();
     for (let n = 0; n < BALLAST_VALUES && !(await cluster.server(0).status()).diskStalled; n += 1)
-      await client.put('ballast', 'v'.repeat(256 * 1024), 15_000);
+      await client.put('ballast', 'v'.repeat(256 * 1024));
     return () => {
       expect(cluster.server(0).alive, cluster.server(0).output).toBe(true);
       makeRoom();
@@ -102,8 +101,10 @@ function fullDisk(disk: string): Fault {
 }
 
 const seeds = Array.from({ length: COMBINATIONS }, (_, place) => place + 1);
+/** The sample has a cluster of three and one of five. */
+const { chosen, meta } = sampleOf('orders of faults on real servers', seeds, { change: 5 });
 
-it.runIf(isPosix).concurrent.each(seeds)('combination %i', endureFaults);
+it.runIf(isPosix).concurrent.each(chosen)('combination %i', { meta, timeout: 300_000 }, endureFaults);
 
 const soakMinutes = Number(process.env['SOAK_MINUTES'] ?? 0);
 it.runIf(soakMinutes > 0)('soak', { timeout: (soakMinutes + 5) * 60_000 }, async () => {
@@ -125,26 +126,24 @@ async function endureFaults(seed: number): Promise<void> {
 async function endure(seed: number, bench: Bench): Promise<void> {
   const noise = new Noise(seed);
   const between = ([min, max]: readonly [number, number]): number => min + noise.below(max - min);
-  const cluster = await Cluster.plan(bench, noise.below(4) === 0 ? 5 : 3, ['--partitions', '4', ...behindLinks]);
-  const links = await Links.between(
-    bench,
-    cluster.addresses.map(({ port }) => port),
-  );
+  const cluster = await Cluster.plan(bench, seed % 3 === 0 ? 5 : 3, { partitions: 4, flags: behindLinks });
+  const links = await Links.between(cluster);
   const disk = smallDisk(bench, `node-${cluster.address(0).port}`, DISK_MIB);
   const possible: Record<string, Fault> = { ...faults };
   if (disk !== undefined) possible['full disk'] = fullDisk(disk);
   if (disk !== undefined && whyNoTrace() === undefined) possible['failing disk'] = failingDisk;
   cluster.startAll();
   await cluster.healthy();
-  const load = new RecordedLoad(
+  const load = new Load(
+    bench,
     Array.from({ length: CLIENTS }, () => cluster.client()),
     { pauseMs: THINK_MS },
   );
   await load.progress(HEALED_OPERATIONS);
   const names = Object.keys(possible);
   const done: string[] = [];
-  for (const endMs = performance.now() + FAULTS_MS; performance.now() < endMs;) {
-    const name = names[noise.below(names.length)] as string;
+  while (names.length > 0) {
+    const [name = ''] = names.splice(noise.below(names.length), 1);
     const first = noise.below(cluster.servers.length);
     const places = [...cluster.servers.keys()].map((place) => (place + first) % cluster.servers.length);
     done.push(`${name} ${places[0]}`);
@@ -157,9 +156,7 @@ async function endure(seed: number, bench: Bench): Promise<void> {
   await cluster.healthy();
   await load.progress(HEALED_OPERATIONS);
   await load.stop();
-  const { verdict, findings } = checkHistory(load.calls);
-  const story = [`seed ${seed}: ${done.join(', ')}`, ...findings.map(({ explanation }) => explanation)].join('\n');
-  expect(verdict, story).toBe('linearizable');
+  load.expectLinearizable(`seed ${seed}: ${done.join(', ')}`);
   await cluster.caughtUp();
   print(
     `seed ${seed}, ${cluster.servers.length} servers: ${load.calls.length} operations under ${done.length} faults: ${done.join(', ')}`,

@@ -7,7 +7,7 @@ import { beforeAll, describe, expect, it } from 'vitest';
 import { formatAddress } from '@kvorum/common';
 import { freePort, sharedBench, testBench } from './support/bench.ts';
 import { Cluster, expectServing } from './support/cluster.ts';
-import { until } from './support/deadline.ts';
+import { until, WAIT_MS_MAX } from './support/deadline.ts';
 import { TestClient } from './support/test-client.ts';
 
 describe('a cluster of three', () => {
@@ -70,7 +70,7 @@ describe('a cluster of three', () => {
   });
 
   it('has no place for a fourth, which says so, sends clients on and is told again who asks', async () => {
-    const server = bench.start('-p', '0', '-s', formatAddress(cluster.address(1)), '--data-dir', bench.directory('4'));
+    const server = bench.start('-p', '0', '-s', cluster.node(1).endpoint, '--data-dir', bench.directory('4'));
     const { level } = await server.logged(/cluster \w+ is complete with its 3 nodes; this node waits as a spare/);
     expect(level).toBe('warn');
     expect((await server.status()).state).toBe('spare');
@@ -84,7 +84,7 @@ describe('a cluster of three', () => {
   it('ends on SIGTERM with status 0, gives its directory free, and finds its data again', async () => {
     const client = cluster.client();
     for (let n = 0; n < 100; n += 1) await client.put(`kept-${n}`, `${n}`);
-    const locks = cluster.addresses.map(({ port }) => path.join(bench.directory(`node-${port}`), 'LOCK'));
+    const locks = cluster.nodes.map(({ directory }) => path.join(directory, 'LOCK'));
     expect(locks.map((lock) => existsSync(lock))).toEqual([true, true, true]);
     const former = await cluster.statuses();
     const exits = await Promise.all(cluster.servers.map((server) => server.end('SIGTERM')));
@@ -101,12 +101,10 @@ describe('a cluster of three', () => {
 
   it('finds a node again that comes back on another port', async () => {
     const [before] = await cluster.statuses();
-    const lost = cluster.server(2);
-    await lost.end('SIGKILL');
+    await cluster.node(2).kill();
     const port = await freePort();
-    const args = lost.args.map((arg, place) => (lost.args[place - 1] === '-p' ? `${port}` : arg));
-    cluster.servers[2] = bench.start(...args);
-    await until('higher epoch everywhere', 10_000, async () =>
+    cluster.start(2, { flags: ['-p', `${port}`] });
+    await until('higher epoch everywhere', WAIT_MS_MAX, async () =>
       (await cluster.statuses()).every((status) => status.epoch > (before?.epoch ?? Infinity)),
     );
     await cluster.healthy();
@@ -119,17 +117,18 @@ describe('a cluster of three', () => {
 
 it('a bootstrap node that comes back on another port, with its plain command, finds the others', async () => {
   const bench = testBench();
-  const cluster = await Cluster.form(bench, 3, ['--partitions', '3']);
+  const cluster = await Cluster.form(bench, 3, { partitions: 3 });
   await cluster.server(0).end('SIGKILL');
-  const command = cluster.commands[0] ?? [];
-  cluster.servers[0] = bench.start('-p', `${await freePort()}`, ...command.slice(2));
-  await until('epoch 2 everywhere', 10_000, async () => (await cluster.statuses()).every(({ epoch }) => epoch === 2));
+  cluster.start(0, { flags: ['-p', `${await freePort()}`] });
+  await until('epoch 2 everywhere', WAIT_MS_MAX, async () =>
+    (await cluster.statuses()).every(({ epoch }) => epoch === 2),
+  );
   await expectServing(cluster, new TestClient(bench, [await cluster.server(0).address()]));
 });
 
 it('forms whatever the order of the starts, and though one dies in between', async () => {
   const bench = testBench();
-  const cluster = await Cluster.plan(bench, 3, ['--partitions', '3']);
+  const cluster = await Cluster.plan(bench, 3, { partitions: 3 });
   cluster.start(2);
   cluster.start(1);
   await cluster.server(2).logged(/cannot join through .* nothing listens there; retrying/);
@@ -137,7 +136,7 @@ it('forms whatever the order of the starts, and though one dies in between', asy
   await cluster.server(0).logged(/3 of 3/);
   await cluster.healthy();
 
-  const other = await Cluster.plan(bench, 3, ['--partitions', '3']);
+  const other = await Cluster.plan(bench, 3, { partitions: 3 });
   other.start(0);
   other.start(1);
   await other.server(0).logged(/2 of 3/);
@@ -149,19 +148,17 @@ it('forms whatever the order of the starts, and though one dies in between', asy
 
 it('a cluster that comes back whole on other ports finds itself by -s', async () => {
   const bench = testBench();
-  const cluster = await Cluster.form(bench, 3, ['--partitions', '3']);
+  const cluster = await Cluster.form(bench, 3, { partitions: 3 });
   await cluster.client().put('kept', 'yes');
-  await Promise.all(cluster.servers.map((server) => server.end('SIGKILL')));
+  await cluster.endAll('SIGKILL');
   const first = await freePort();
-  for (const [place, command] of cluster.commands.entries()) {
-    const port = place === 0 ? first : await freePort();
-    const join = place === 0 ? [] : ['-s', `127.0.0.1:${first}`];
-    cluster.servers[place] = bench.start('-p', `${port}`, '--data-dir', command[3] ?? '', ...join);
-  }
+  cluster.start(0, { flags: ['-p', `${first}`] });
+  for (const place of [1, 2])
+    cluster.start(place, { flags: ['-p', `${await freePort()}`, '-s', `127.0.0.1:${first}`] });
   await cluster.healthy();
   const addresses = await Promise.all(cluster.servers.map((server) => server.address()));
   const expected = addresses.map(formatAddress).sort();
-  await until('new addresses everywhere', 10_000, async () =>
+  await until('new addresses everywhere', WAIT_MS_MAX, async () =>
     (await cluster.statuses()).every(({ nodes }) => {
       const known = nodes?.map((node) => node.address).sort() ?? [];
       return known.join() === expected.join();
@@ -174,11 +171,11 @@ it('a cluster that comes back whole on other ports finds itself by -s', async ()
 
 it('a cluster of one that comes back on another port is found there', async () => {
   const bench = testBench();
-  const cluster = await Cluster.form(bench, 1, ['--partitions', '3']);
+  const cluster = await Cluster.form(bench, 1, { partitions: 3 });
   await cluster.client().put('kept', 'yes');
   await cluster.server(0).end('SIGTERM');
-  cluster.servers[0] = bench.start('-p', `${await freePort()}`, ...(cluster.commands[0] ?? []).slice(2));
+  cluster.start(0, { flags: ['-p', `${await freePort()}`] });
   await cluster.healthy();
   const client = new TestClient(bench, [await cluster.server(0).address()]);
-  expect((await client.get('kept', 5000))?.value).toBe('yes');
+  expect((await client.get('kept'))?.value).toBe('yes');
 });

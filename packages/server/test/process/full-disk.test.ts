@@ -7,11 +7,11 @@ import path from 'node:path';
 import { expect, it } from 'vitest';
 import { testBench } from './support/bench.ts';
 import { Cluster } from './support/cluster.ts';
-import { until } from './support/deadline.ts';
+import { until, WAIT_MS_MAX } from './support/deadline.ts';
 import { smallDisk } from './support/disks.ts';
-import { missing } from './support/load.ts';
 import { isPosix } from './support/platform.ts';
 import { print } from './support/print.ts';
+import { missing } from './support/test-client.ts';
 
 /** The largest that a file of the server may become. */
 const FILE_KIB_MAX = 8 * 1024;
@@ -21,9 +21,8 @@ it.runIf(isPosix)(
   'stops with status 1 and a reason, and has every acknowledged write after a restart with room',
   async () => {
     const bench = testBench();
-    const cluster = await Cluster.plan(bench, 1, ['--partitions', '2']);
-    const server = bench.startLimited(FILE_KIB_MAX, ...(cluster.commands[0] ?? []));
-    cluster.servers[0] = server;
+    const cluster = await Cluster.plan(bench, 1, { partitions: 2 });
+    const server = cluster.start(0, { fileKibMax: FILE_KIB_MAX });
     await cluster.healthy();
     const client = cluster.client();
     const acked = new Map<string, string>();
@@ -49,11 +48,10 @@ it.runIf(isPosix)(
 
 it.runIf(isPosix)('of one of three: the others go on, and it catches up when there is room again', async () => {
   const bench = testBench();
-  const cluster = await Cluster.plan(bench, 3, ['--partitions', '2']);
+  const cluster = await Cluster.plan(bench, 3, { partitions: 2 });
   cluster.start(0);
   cluster.start(1);
-  const full = bench.startLimited(FILE_KIB_MAX, ...(cluster.commands[2] ?? []));
-  cluster.servers[2] = full;
+  const full = cluster.start(2, { fileKibMax: FILE_KIB_MAX });
   await cluster.healthy();
   const client = cluster.client();
   const acked = new Map<string, string>();
@@ -76,11 +74,10 @@ it('that is full for a while: the server stays, others lead, and it writes again
   const bench = testBench();
   const disk = smallDisk(bench, 'small-disk', 64);
   if (disk === undefined) return skip('only root may mount a small disk');
-  const cluster = await Cluster.plan(bench, 3, ['--partitions', '2']);
+  const cluster = await Cluster.plan(bench, 3, { partitions: 2 });
   cluster.start(0);
   cluster.start(1);
-  const full = bench.start(...(cluster.commands[2] ?? []), '--data-dir', path.join(disk, 'data'));
-  cluster.servers[2] = full;
+  const full = cluster.start(2, { flags: ['--data-dir', path.join(disk, 'data')] });
   await cluster.healthy();
 
   const filler = path.join(disk, 'filler');
@@ -88,13 +85,13 @@ it('that is full for a while: the server stays, others lead, and it writes again
   writeFileSync(filler, Buffer.alloc(bavail * bsize - 1024 * 1024));
   const client = cluster.client();
   const acked = new Map<string, string>();
-  await until('a full disk', 20_000, async () => {
+  await until('a full disk', WAIT_MS_MAX, async () => {
     const key = `full-${acked.size}`;
     await client.put(key, VALUE);
     acked.set(key, VALUE);
     return full.lines.some(({ message }) => message.includes('no disk space left'));
   });
-  await until('others to lead', 10_000, async () => {
+  await until('others to lead', WAIT_MS_MAX, async () => {
     const { groups, diskStalled } = await full.status();
     return diskStalled === true && groups.every(({ leading }) => leading !== true);
   });
@@ -106,7 +103,7 @@ it('that is full for a while: the server stays, others lead, and it writes again
   await full.logged(/disk space is available in .* again/);
   await cluster.healthy();
   await cluster.caughtUp();
-  await until('word that it writes', 5000, async () => !(await full.status()).diskStalled);
+  await until('word that it writes', WAIT_MS_MAX, async () => !(await full.status()).diskStalled);
   expect(full.alive).toBe(true);
   expect(await missing(cluster.client(), acked)).toEqual([]);
 });

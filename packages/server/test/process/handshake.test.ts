@@ -3,10 +3,11 @@
  */
 import { randomBytes } from 'node:crypto';
 import { afterEach, beforeAll, describe, expect, it } from 'vitest';
-import { CLIENT_PROTOCOL_VERSION as client, formatAddress } from '@kvorum/common';
+import { CLIENT_PROTOCOL_VERSION as client } from '@kvorum/common';
 import { PEER_PROTOCOL_VERSION as peer } from '../../src/adapters/websocket/peer-handshake.ts';
 import { sharedBench } from './support/bench.ts';
 import { Cluster, expectServing } from './support/cluster.ts';
+import { WAIT_MS_MAX } from './support/deadline.ts';
 import { isPosix } from './support/platform.ts';
 import { peerHandshake, RawClient, refusedUpgrade } from './support/raw.ts';
 import type { TestClient } from './support/test-client.ts';
@@ -20,7 +21,7 @@ beforeAll(async () => {
   cluster = await Cluster.form(bench, 3);
   normal = cluster.client();
   clusterId = (await cluster.server(0).status()).clusterId;
-}, 30_000);
+}, WAIT_MS_MAX);
 
 afterEach(() => expectServing(cluster, normal));
 
@@ -95,7 +96,7 @@ describe('of peers', () => {
     // To a node of a higher id: of two connections the one that the lower id dialled stays, so the impostor's is taken.
     const victim = cluster.server(1);
     const { badFrames } = await victim.status();
-    const address = formatAddress(cluster.address(0));
+    const address = cluster.node(0).endpoint;
     // The real one stands still, or it could be back and take its place again before a frame was read.
     cluster.server(0).signal('SIGSTOP');
     try {

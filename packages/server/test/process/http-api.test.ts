@@ -6,28 +6,29 @@ import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import type { Client, TokenRequest } from '@kvorum/client';
 import { beforeAll, expect, it } from 'vitest';
-import { freePort, sharedBench } from './support/bench.ts';
-import { until } from './support/deadline.ts';
-import { WAIT_MS_MAX } from './support/elastic-cluster.ts';
-import type { Caller } from './support/secured-cluster.ts';
-import { bearer, HOST, SecuredCluster } from './support/secured-cluster.ts';
+import { sharedBench } from './support/bench.ts';
+import { Cluster } from './support/cluster.ts';
+import { until, WAIT_MS_MAX } from './support/deadline.ts';
+import { HOST } from './support/platform.ts';
+import { outputOf } from './support/release.ts';
+import type { Caller } from './support/security-directory.ts';
+import { bearer } from './support/security-directory.ts';
 
 const KEYS = Array.from({ length: 8 }, (_, place) => `app/${place}`);
-const cluster = new SecuredCluster(sharedBench());
+const bench = sharedBench();
 const tokens: string[] = [];
+let cluster: Cluster;
 let admin: Client;
 let port: number;
 
 beforeAll(async () => {
-  await cluster.security('init', '--hosts', HOST);
-  while (cluster.ports.length < 2) cluster.ports.push(await freePort());
-  [port = 0] = cluster.ports;
-  for (const each of cluster.ports) {
-    const flags = each === port ? [] : ['--no-http-api'];
-    cluster.start(each, 'transitional', '--cluster-size', '2', '--replication', '1', ...flags);
-  }
+  cluster = await Cluster.plan(bench, 2, { partitions: 3, mode: 'transitional', flags: ['--replication', '1'] });
+  await cluster.security.init();
+  ({ port } = cluster.address(0));
+  cluster.start(0);
+  cluster.start(1, { flags: ['--no-http-api'] });
   await cluster.healthy();
-  admin = await cluster.connect(cluster.adminToken);
+  admin = await cluster.connectWith(cluster.security.adminToken);
   const written = await Promise.all(KEYS.map((key) => admin.put(key, 'first')));
   expect(new Set(written.map(({ served }) => served.node)).size).toBe(2);
 }, 2 * WAIT_MS_MAX);
@@ -41,7 +42,7 @@ async function create(request: TokenRequest): Promise<Caller> {
 /** The distinct statuses of one request per key. */
 async function statuses(method: string, caller: Caller, query = ''): Promise<number[]> {
   const answers = await Promise.all(
-    KEYS.map((key) => cluster.https(port, `/v1/kv/${key}${query}`, { ...caller, method })),
+    KEYS.map((key) => cluster.security.https(port, `/v1/kv/${key}${query}`, { ...caller, method })),
   );
   return [...new Set(answers.map(({ status }) => status))];
 }
@@ -67,7 +68,10 @@ it.each([
 });
 
 it('applies the Host and Origin rules', async () => {
-  const foreign = await cluster.https(port, '/v1/add/n', { method: 'POST', headers: { origin: 'https://a.example' } });
+  const foreign = await cluster.security.https(port, '/v1/add/n', {
+    method: 'POST',
+    headers: { origin: 'https://a.example' },
+  });
   expect([foreign.status, JSON.parse(foreign.body)]).toMatchObject([
     403,
     { code: 'forbidden', outcome: 'not-applied' },
@@ -78,7 +82,7 @@ it('applies the Host and Origin rules', async () => {
 
 it('serves nothing with --no-http-api', async () => {
   for (const path of ['/v1/kv/curl', '/ui/']) {
-    const { status, body } = await cluster.https(cluster.ports[1] ?? 0, path);
+    const { status, body } = await cluster.security.https(cluster.address(1).port, path);
     expect([status, body]).toEqual([404, expect.stringContaining('--no-http-api')]);
   }
 });
@@ -91,7 +95,7 @@ it("runs each request with its caller's rights, on every node", async () => {
     await until(
       'the new tokens',
       WAIT_MS_MAX,
-      async () => (await cluster.https(each, '/status', stranger)).status === 200,
+      async () => (await cluster.security.https(each, '/status', stranger)).status === 200,
     );
   const rights = async (caller: Caller) => [
     await statuses('GET', caller),
@@ -101,18 +105,18 @@ it("runs each request with its caller's rights, on every node", async () => {
   expect(await rights(reader)).toEqual([[200], [200], [403]]);
   expect(await rights(app)).toEqual([[200], [200], [200]]);
   expect(await rights(stranger)).toEqual([[403], [403], [403]]);
-  expect(await rights(cluster.nodeCertificate)).toEqual([[200], [200], [200]]);
+  expect(await rights(cluster.security.nodeCertificate)).toEqual([[200], [200], [200]]);
   expect(await rights(bearer('unknown'))).toEqual([[401], [401], [401]]);
-  expect(await cluster.https(port, '/v1/kv?prefix=app/', app)).toMatchObject({ status: 200 });
-  expect(await cluster.https(port, '/v1/kv', app)).toMatchObject({ status: 403 });
+  expect(await cluster.security.https(port, '/v1/kv?prefix=app/', app)).toMatchObject({ status: 200 });
+  expect(await cluster.security.https(port, '/v1/kv', app)).toMatchObject({ status: 403 });
 });
 
 it('refuses anonymous callers and plaintext once security is enforced', async () => {
-  await cluster.admin('security', 'enforce');
+  await outputOf(cluster.node(0).kvorum('security', 'enforce'));
   expect(await statuses('GET', {})).toEqual([401]);
   expect(await curl('/v1/kv/curl')).toContain('requires TLS');
-  expect(await statuses('GET', bearer(cluster.adminToken))).toEqual([200]);
-  expect(await cluster.https(port, '/v1/openapi.json')).toMatchObject({ status: 200 });
+  expect(await statuses('GET', bearer(cluster.security.adminToken))).toEqual([200]);
+  expect(await cluster.security.https(port, '/v1/openapi.json')).toMatchObject({ status: 200 });
 });
 
 it('refuses a token once it is revoked', async () => {
@@ -123,9 +127,9 @@ it('refuses a token once it is revoked', async () => {
 });
 
 it('counts requests, logs no token, and shuts down cleanly', async () => {
-  const { body } = await cluster.https(port, '/metrics', bearer(cluster.adminToken));
+  const { body } = await cluster.security.https(port, '/metrics', bearer(cluster.security.adminToken));
   expect(body).toMatch(/kvorum_http_requests_total\{route="putKey",status="403"\} 16\n/);
-  const server = cluster.server(port);
+  const server = cluster.server(0);
   expect(await server.end('SIGTERM')).toMatchObject({ code: 0 });
   for (const token of tokens) expect(server.raw.join()).not.toContain(token);
   expect(server.raw.join()).not.toContain('http.failed');

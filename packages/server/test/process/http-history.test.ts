@@ -2,20 +2,17 @@
  * HTTP clients of real servers that are killed in turn. The history of their reads and writes is linearizable, and an `add` that is
  * retried at another node with its Idempotency-Key counts once.
  */
-import { checkHistory } from '@kvorum/linearizability';
-import { afterAll, expect, it } from 'vitest';
-import { Bench } from './support/bench.ts';
+import { expect, it } from 'vitest';
+import { sharedBench } from './support/bench.ts';
 import { Cluster } from './support/cluster.ts';
-import { until } from './support/deadline.ts';
-import type { LoadClient } from './support/recorded-load.ts';
-import { RecordedLoad } from './support/recorded-load.ts';
+import { until, WAIT_MS_MAX } from './support/deadline.ts';
+import type { LoadClient } from './support/load.ts';
+import { Load } from './support/load.ts';
 
 const PLACES = [0, 1, 2];
-const WAIT_MS_MAX = 30_000;
 const OPERATIONS_PER_PHASE = 60;
 
-const bench = new Bench();
-afterAll(() => bench.close());
+const bench = sharedBench();
 
 /** Sends each request to the next node, dead or alive. Rejects unless the status is 2xx or 404. */
 function roundRobin(cluster: Cluster, first: number) {
@@ -49,8 +46,7 @@ function retried(send: ReturnType<typeof roundRobin>, key: string, method: strin
 it('is linearizable under kills, and counts a retried add once', async () => {
   const cluster = await Cluster.form(bench, PLACES.length);
   const clients = [...PLACES, ...PLACES].map((place) => loadClientOf(roundRobin(cluster, place)));
-  const load = new RecordedLoad(clients, { pauseMs: 5 });
-  bench.atEnd(() => load.stop());
+  const load = new Load(bench, clients);
 
   const send = roundRobin(cluster, 0);
   const add = async (n: number) =>
@@ -64,9 +60,9 @@ it('is linearizable under kills, and counts a retried add once', async () => {
 
   try {
     for (const place of PLACES) {
-      await load.progress(OPERATIONS_PER_PHASE, WAIT_MS_MAX);
+      await load.progress(OPERATIONS_PER_PHASE);
       await cluster.server(place).end('SIGKILL');
-      await load.progress(OPERATIONS_PER_PHASE, WAIT_MS_MAX);
+      await load.progress(OPERATIONS_PER_PHASE);
       cluster.start(place);
       await cluster.healthy();
     }
@@ -75,7 +71,7 @@ it('is linearizable under kills, and counts a retried add once', async () => {
     await Promise.all([load.stop(), counting]);
   }
 
-  expect(checkHistory(load.calls).verdict).toBe('linearizable');
+  load.expectLinearizable();
   expect(sums).toEqual(sums.map((_, index) => `${Math.floor(index / 2) + 1}`));
   // Every node has restarted since the first add.
   expect(await add(1)).toBe('1');

@@ -9,18 +9,19 @@ import type { Inspection } from '../../src/adapters/storage/inspection.ts';
 import { sharedBench, testBench } from './support/bench.ts';
 import { Cluster } from './support/cluster.ts';
 import { flipBitAt, flipByte, StateRecord } from './support/damage.ts';
-import { SERVER } from './support/server-process.ts';
-import { copyOf, directoryOf, SMALL, stoppedCluster, VALUES, valueOf } from './support/stopped-cluster.ts';
+import { WAIT_MS_MAX } from './support/deadline.ts';
+import { Release } from './support/release.ts';
+import { SMALL, stoppedCluster, valueOf, VALUES } from './support/stopped-cluster.ts';
 
 let template: Cluster;
 const templateBench = sharedBench();
 
 beforeAll(async () => {
   template = await stoppedCluster(templateBench, 'SIGTERM');
-}, 30_000);
+}, WAIT_MS_MAX);
 
 function inspect(...args: readonly string[]): { status: number | null; stdout: string; stderr: string } {
-  return spawnSync(process.execPath, [SERVER, 'inspect', ...args], { encoding: 'utf8' });
+  return spawnSync(process.execPath, [...Release.current.server, 'inspect', ...args], { encoding: 'utf8' });
 }
 
 function keysIn({ groups }: Inspection): number {
@@ -34,7 +35,7 @@ function contentsOf(directory: string): Map<string, string> {
 }
 
 it('shows the node, its groups and what they have, and leaves every file as it is', () => {
-  const directory = directoryOf(copyOf(template, testBench()));
+  const { directory } = template.copyTo(testBench()).node(0);
   const before = contentsOf(directory);
   const { status, stdout } = inspect(directory, '--json');
   expect(status).toBe(0);
@@ -55,7 +56,7 @@ it('names the largest routing tags, whose keys stay together', async () => {
   for (let n = 0; n < 5; n += 1) await client.put(`{large}/${n}`, 'v'.repeat(100));
   await client.put('{small}', 'v');
   await cluster.server(0).end('SIGTERM');
-  const [, ...rows] = (/LARGEST TAGS[^]*?\n\n/.exec(inspect(directoryOf(cluster)).stdout)?.[0] ?? '')
+  const [, ...rows] = (/LARGEST TAGS[^]*?\n\n/.exec(inspect(cluster.node(0).directory).stdout)?.[0] ?? '')
     .trim()
     .split('\n');
   expect(rows.map((row) => row.split(/ +/).slice(0, 3))).toEqual([
@@ -72,7 +73,7 @@ it('works beside a server that writes', async () => {
     for (let n = 0; !isDone; n += 1) await client.put(`busy-${n % 100}`, 'v'.repeat(100_000));
   })();
   for (let round = 0; round < 3; round += 1) {
-    const { status, stdout, stderr } = inspect(directoryOf(cluster), '--json');
+    const { status, stdout, stderr } = inspect(cluster.node(0).directory, '--json');
     expect([status, stderr]).toEqual([0, '']);
     expect(JSON.parse(stdout)).toMatchObject({ usedBy: cluster.server(0).pid, damage: [] });
   }
@@ -82,7 +83,7 @@ it('works beside a server that writes', async () => {
 });
 
 it('names what is damaged, and still shows the rest', async () => {
-  const directory = directoryOf(copyOf(template, testBench()));
+  const { directory } = template.copyTo(testBench()).node(0);
   await flipByte(path.join(directory, 'state'), StateRecord.value);
   flipBitAt(path.join(directory, 'log/segment-000000000001'), valueOf(3));
   const { status, stdout } = inspect(directory, '--json');

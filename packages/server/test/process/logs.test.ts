@@ -1,10 +1,10 @@
 /** What a real server writes: for programs unless it is asked otherwise, and nothing over and over again. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { fileURLToPath } from 'node:url';
 import { expect, it, onTestFinished } from 'vitest';
 import { testBench } from './support/bench.ts';
 import { Cluster } from './support/cluster.ts';
+import { UNBUNDLED } from './support/server-process.ts';
 
 it.each([
   ['auto', /^\{"level":"info","message":"listens on /],
@@ -19,7 +19,7 @@ it.each([
 
 it('a node that comes and goes has one line of its peer for all its connections', async () => {
   const bench = testBench();
-  const cluster = await Cluster.form(bench, 2, ['--replication', '1', '--partitions', '1']);
+  const cluster = await Cluster.form(bench, 2, { partitions: 1, flags: ['--replication', '1'] });
   const first = cluster.server(0);
   for (let time = 0; time < 3; time += 1) {
     await cluster.server(1).end('SIGKILL');
@@ -35,8 +35,7 @@ it('a node that comes and goes has one line of its peer for all its connections'
 });
 
 it('a server whose log nobody reads any more ends when it is asked to', async () => {
-  const program = fileURLToPath(new URL('../../bin/server.js', import.meta.url));
-  const args = [program, '-p', '0', '--cluster-size', '1', '--data-dir', testBench().directory('data')];
+  const args = [...UNBUNDLED, '-p', '0', '--cluster-size', '1', '--data-dir', testBench().directory('data')];
   const server = spawn(process.execPath, args, { stdio: ['ignore', 'ignore', 'pipe'] });
   onTestFinished(() => void server.kill('SIGKILL'));
   await new Promise<void>((resolve) => {

@@ -3,22 +3,14 @@
  * while. Those that say nothing: silent-connections.test.ts.
  */
 import { afterEach, beforeAll, expect, it } from 'vitest';
-import {
-  CLIENT_PATH,
-  CLIENT_SUBPROTOCOL,
-  encodeRequests,
-  defaultLimits,
-  formatAddress,
-  REQUESTS_PER_FRAME_MAX,
-} from '@kvorum/common';
+import { CLIENT_PATH, CLIENT_SUBPROTOCOL, encodeRequests, defaultLimits, REQUESTS_PER_FRAME_MAX } from '@kvorum/common';
 import { WebSocket } from 'ws';
 import { sharedBench, testBench } from './support/bench.ts';
 import { Cluster, expectServing } from './support/cluster.ts';
-import { until } from './support/deadline.ts';
-import { SteadyLoad } from './support/load.ts';
+import { until, WAIT_MS_MAX } from './support/deadline.ts';
+import { Load } from './support/load.ts';
 import { print, printRss } from './support/print.ts';
 import { openAll, RawClient } from './support/raw.ts';
-import type { Status } from './support/server-process.ts';
 import type { TestClient } from './support/test-client.ts';
 import { keyInGroup } from './support/test-client.ts';
 
@@ -30,7 +22,7 @@ beforeAll(async () => {
   cluster = await Cluster.form(bench, 3);
   normal = cluster.client();
   await normal.layout();
-}, 30_000);
+}, WAIT_MS_MAX);
 
 afterEach(() => expectServing(cluster, normal));
 
@@ -39,7 +31,7 @@ it('clients above the limit are refused with 503 and the limit; the others are s
   const sockets: WebSocket[] = [];
   own.atEnd(() => sockets.forEach((socket) => socket.terminate()));
   const reasons: string[] = [];
-  const url = `ws://${formatAddress(cluster.address(0))}${CLIENT_PATH}`;
+  const url = `ws://${cluster.node(0).endpoint}${CLIENT_PATH}`;
   const open = (): Promise<void> => {
     const socket = new WebSocket(url, CLIENT_SUBPROTOCOL, { perMessageDeflate: false });
     sockets.push(socket);
@@ -74,7 +66,7 @@ it('a server whose table is full of silent clients admits its peers and new clie
   const own = testBench();
   const sockets: WebSocket[] = [];
   own.atEnd(() => sockets.forEach((socket) => socket.terminate()));
-  const url = `ws://${formatAddress(cluster.address(0))}${CLIENT_PATH}`;
+  const url = `ws://${cluster.node(0).endpoint}${CLIENT_PATH}`;
   await openAll(defaultLimits.clientConnectionsMax, 200, () => {
     const socket = new WebSocket(url, CLIENT_SUBPROTOCOL, { perMessageDeflate: false });
     sockets.push(socket);
@@ -89,21 +81,15 @@ it('a server whose table is full of silent clients admits its peers and new clie
 
 it('a client that floods a server with questions about its status does not stop the cluster', async () => {
   const own = testBench();
-  const load = await SteadyLoad.start(normal, 24, 'flooded');
-  await load.progress(20);
-  const before = load.takeGap();
+  const load = await Load.onEveryGroup(own, normal, 24, 'flooded');
+  await load.progressOfEach();
   const flooder = await RawClient.open(own, cluster.address(0));
-  let answered = 0;
-  flooder.socket.removeAllListeners('message').on('message', () => (answered += 1));
+  flooder.socket.removeAllListeners('message');
   for (let n = 0; n < 10; n += 1) flooder.send(statusRequests(1 + n * REQUESTS_PER_FRAME_MAX));
-  await load.progress(50);
-  const flooded = load.takeGap();
+  await load.progressOfEach(50);
   flooder.socket.terminate();
-  await load.stop();
-  print(`40,960 status requests in ten frames: ${flooded.text}; before ${before.text}; ${answered} frames of replies`);
-  printRss(cluster.server(0), 'with them');
-  expect(load.failed).toEqual([]);
-  expect(flooded.ms).toBeLessThanOrEqual(1000);
+  await load.check(normal);
+  printRss(cluster.server(0), 'after 40,960 status requests in ten frames');
 });
 
 /** A full frame of them: some 12 KB that ask for as many megabytes. */
@@ -117,9 +103,8 @@ it('a client that opens sessions without end does not lock the others out', asyn
   const group = 1;
   const key = keyInGroup(await normal.layout(), group, 'besieged');
   await normal.put(key, 'before');
-  const leads = (status: Status): boolean => status.groups.some((entry) => entry.group === group && entry.leading);
-  const leader = (await cluster.statuses()).findIndex(leads);
-  const opener = await RawClient.open(own, cluster.address(leader));
+  const leader = await cluster.leaderOf(group);
+  const opener = await RawClient.open(own, leader.address);
   const body = { type: 'group', forward: true, request: { type: 'open-session', group } } as const;
   const opened = 3 * REQUESTS_PER_FRAME_MAX;
   expect(opened).toBeGreaterThan(defaultLimits.sessionsPerGroupMax);
@@ -129,8 +114,8 @@ it('a client that opens sessions without end does not lock the others out', asyn
     // In use meanwhile: not the least recently used, or else opened again.
     await normal.put(key, `${first}`);
   }
-  await until('all sessions', 10_000, () => opener.replies.length === opened);
-  const { groups } = await cluster.server(leader).status();
+  await until('all sessions', WAIT_MS_MAX, () => opener.replies.length === opened);
+  const { groups } = await leader.server.status();
   expect(groups.find((entry) => entry.group === group)?.sessions).toBeLessThanOrEqual(
     defaultLimits.sessionsPerGroupMax,
   );

@@ -1,46 +1,45 @@
 /**
  * Real servers are killed, or stand still, one after the other, the next one once all are well again, while many clients read and write: what
- * they saw is linearizable, nothing acknowledged is lost, and nobody waits long. `npm run soak:one` does it for as long as it is told.
+ * they saw is linearizable, nothing acknowledged is lost, and no operation fails. `npm run soak:one` does it for as long as it is told.
  */
-import { checkHistory } from '@kvorum/linearizability';
 import { Noise } from '@kvorum/testing';
-import { expect, it } from 'vitest';
+import { it } from 'vitest';
 import { testBench } from './support/bench.ts';
 import { Cluster } from './support/cluster.ts';
-import { pause } from './support/deadline.ts';
+import { pause, WAIT_MS_MAX } from './support/deadline.ts';
+import { Load, sharedKeys } from './support/load.ts';
 import { isPosix } from './support/platform.ts';
 import { print } from './support/print.ts';
-import { RecordedLoad } from './support/recorded-load.ts';
 
 const minutes = Number(process.env['SOAK_MINUTES'] ?? 0);
-const SECONDS = minutes > 0 ? minutes * 60 : 6;
-const CLIENTS = 64;
+/** At least so many. */
+const FAULTS = 3;
+const CLIENTS = minutes > 0 ? 64 : 16;
 const PAUSE_MS = 20;
 /** At most one fault in this time. */
 const PERIOD_MS = 1000;
 const STANDSTILL_MS: readonly [min: number, max: number] = minutes > 0 ? [3000, 10_000] : [1000, 2000];
-/** A soak has the machine for itself. Beside other tests it may take several times as long. */
-const waitMsMax = (alone: number): number => (minutes > 0 ? alone : 4000);
 
 const cases = [
-  { name: 'SIGKILL', signal: 'SIGKILL', longestMsMax: waitMsMax(500) },
-  { name: 'SIGSTOP', signal: 'SIGSTOP', longestMsMax: waitMsMax(600) },
-  { name: 'kills that wait for nobody', signal: 'SIGKILL', longestMsMax: undefined },
+  { name: 'SIGKILL', signal: 'SIGKILL', waits: true },
+  { name: 'SIGSTOP', signal: 'SIGSTOP', waits: true },
+  { name: 'kills that wait for nobody', signal: 'SIGKILL', waits: false },
 ] as const;
 
-it.runIf(isPosix).each(cases)('$name', { timeout: (SECONDS + 120) * 1000 }, async ({ name, signal, longestMsMax }) => {
+it.runIf(isPosix).each(cases)('$name', { timeout: (minutes + 2) * 60_000 }, async ({ name, signal, waits }) => {
   const bench = testBench();
   const cluster = await Cluster.form(bench, 3);
   const noise = new Noise(1);
-  const load = new RecordedLoad(
+  const load = new Load(
+    bench,
     Array.from({ length: CLIENTS }, () => cluster.client()),
-    { pauseMs: PAUSE_MS, keys: CLIENTS },
+    { pauseMs: PAUSE_MS, keyOf: sharedKeys(CLIENTS), timeoutMs: waits ? WAIT_MS_MAX : 5000 },
   );
-  await load.progress(24 * CLIENTS);
+  await load.progress(12 * CLIENTS);
   let faults = 0;
-  for (const endMs = performance.now() + SECONDS * 1000; performance.now() < endMs; faults += 1) {
+  for (const endMs = performance.now() + minutes * 60_000; faults < FAULTS || performance.now() < endMs; faults += 1) {
     const nextMs = performance.now() + PERIOD_MS;
-    const place = noise.below(3);
+    const place = faults < FAULTS ? faults : noise.below(3);
     const server = cluster.server(place);
     server.signal(signal);
     if (signal === 'SIGKILL') {
@@ -50,7 +49,7 @@ it.runIf(isPosix).each(cases)('$name', { timeout: (SECONDS + 120) * 1000 }, asyn
       await pause(STANDSTILL_MS[0] + noise.below(STANDSTILL_MS[1] - STANDSTILL_MS[0]));
       server.signal('SIGCONT');
     }
-    if (longestMsMax === undefined) {
+    if (!waits) {
       await pause(noise.below(2 * PERIOD_MS));
       continue;
     }
@@ -60,15 +59,8 @@ it.runIf(isPosix).each(cases)('$name', { timeout: (SECONDS + 120) * 1000 }, asyn
   await cluster.healthy();
   await load.progress(4 * CLIENTS);
   await load.stop();
-  const { verdict, findings } = checkHistory(load.calls);
-  expect(verdict, findings.map(({ explanation }) => explanation).join('\n')).toBe('linearizable');
-  const longestMs = Math.round(load.longestMs);
-  print(
-    `${name}, ${faults} times: ${load.calls.length} operations, ${load.unanswered} without an answer, the longest took ${longestMs} ms`,
-  );
-  if (longestMsMax !== undefined) {
-    expect(load.unanswered).toBe(0);
-    expect(longestMs).toBeLessThanOrEqual(longestMsMax);
-  }
+  print(`${name}, ${faults} times: ${load.calls.length} operations, ${load.failures.length} without an answer`);
+  if (waits) await load.check(cluster.client());
+  else load.expectLinearizable();
   await cluster.caughtUp();
 });

@@ -4,18 +4,18 @@
 import { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { connect } from '@kvorum/client';
-import { CLIENT_PATH, CLIENT_SUBPROTOCOL, formatAddress, identityHeaders } from '@kvorum/common';
+import { CLIENT_PATH, CLIENT_SUBPROTOCOL, identityHeaders } from '@kvorum/common';
 import { expect, it } from 'vitest';
 import { WebSocket } from 'ws';
 import { testBench } from './support/bench.ts';
 import { Cluster } from './support/cluster.ts';
-import { until } from './support/deadline.ts';
-import { mockClientDns, NamedCluster } from './support/named-cluster.ts';
+import { until, WAIT_MS_MAX } from './support/deadline.ts';
+import { mockClientDns, underHostNames } from './support/host-names.ts';
 
 it('runs every call through one port of five nodes, also after a node has died', async () => {
-  const cluster = await NamedCluster.launch(testBench(), 5);
+  const cluster = await Cluster.form(testBench(), 5, underHostNames());
   mockClientDns((resolve) => setImmediate(resolve, false));
-  await using client = await connect({ servers: formatAddress(cluster.address(1)), timeoutMs: 30_000 });
+  await using client = await connect({ servers: cluster.node(1).endpoint, timeoutMs: 30_000 });
   const keys = Array.from({ length: 100 }, (_, index) => `key-${index}`);
   await Promise.all(keys.map((key) => client.put(key, key)));
   expect(await client.get('key-7', { level: 'session' })).toMatchObject({ text: 'key-7' });
@@ -32,9 +32,9 @@ it('runs every call through one port of five nodes, also after a node has died',
 it('does not follow an advertised address into another cluster', async () => {
   const bench = testBench();
   const near = await Cluster.form(bench, 1);
-  const far = await Cluster.form(bench, 1, ['--advertise', formatAddress(near.address(0))]);
-  await using nearClient = await connect({ servers: formatAddress(near.address(0)) });
-  await using farClient = await connect({ servers: formatAddress(far.address(0)) });
+  const far = await Cluster.form(bench, 1, { flags: ['--advertise', near.node(0).endpoint] });
+  await using nearClient = await connect({ servers: near.node(0).endpoint });
+  await using farClient = await connect({ servers: far.node(0).endpoint });
   await nearClient.put('owner', 'near');
   expect(await farClient.get('owner')).toBeUndefined();
   await farClient.put('owner', 'far');
@@ -50,7 +50,7 @@ it('relays only to members of its own cluster, and says when one is down', async
   const { clusterId } = await cluster.server(0).status();
   const statusOf = (target: { clusterId: string; node: number }): Promise<number | undefined> =>
     new Promise((resolve) => {
-      const url = `ws://${formatAddress(cluster.address(0))}${CLIENT_PATH}`;
+      const url = `ws://${cluster.node(0).endpoint}${CLIENT_PATH}`;
       const socket = new WebSocket(url, CLIENT_SUBPROTOCOL, { headers: identityHeaders(target) });
       socket.on('upgrade', ({ statusCode }) => resolve(statusCode)).on('open', () => socket.close());
       socket.on('unexpected-response', (_, response) => resolve(response.resume().statusCode));
@@ -58,7 +58,7 @@ it('relays only to members of its own cluster, and says when one is down', async
   expect(await statusOf({ clusterId, node: 2 })).toBe(101);
   await until(
     'the end of the relayed connection',
-    10_000,
+    WAIT_MS_MAX,
     async () => (await cluster.server(1).status()).clients === 0,
   );
   expect(await statusOf({ clusterId, node: 9 })).toBe(502);

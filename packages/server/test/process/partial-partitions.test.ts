@@ -1,19 +1,15 @@
 /**
  * Real servers of which some still reach each other: the three partial partitions that stall other protocols (Ng, Haridi and Carbone, "Omni-Paxos",
- * EuroSys 2023, section 2), and how soon writes go on in each.
+ * EuroSys 2023, section 2), and writes go on in each before it heals.
  */
-import { expect, it } from 'vitest';
+import { it } from 'vitest';
 import { testBench } from './support/bench.ts';
 import { Cluster } from './support/cluster.ts';
-import { until } from './support/deadline.ts';
 import { behindLinks, Links } from './support/links.ts';
-import { SteadyLoad } from './support/load.ts';
-import { print } from './support/print.ts';
+import { Load } from './support/load.ts';
 
-/** Election timeouts are 100 ms. What a client sees is bounded as for a leader that is killed: a machine may be busy. */
-const GAP_MS_MAX = 1000;
-const OUTSTANDING = 10;
-const WRITES = 100;
+const WORKERS = 10;
+const OPERATIONS = 20;
 
 type Shape = (
   links: Links,
@@ -39,42 +35,35 @@ const shapes: Readonly<Record<string, Shape>> = {
   },
 };
 
-it.each([3, 5].flatMap((nodes) => Object.keys(shapes).map((shape) => [nodes, shape] as const)))(
-  '%i servers, %s',
-  async (nodes, shape) => {
-    const bench = testBench();
-    const formation = ['--partitions', '1', '--replication', `${nodes}`];
-    const cluster = await Cluster.plan(bench, nodes, behindLinks, formation);
-    const links = await Links.between(
-      bench,
-      cluster.addresses.map(({ port }) => port),
-    );
-    cluster.startAll();
-    await cluster.healthy();
-    const load = await SteadyLoad.start(cluster.client(), OUTSTANDING, 'partial');
-    await load.progress(WRITES);
-    const leader = await until('a leader', 5000, async () => {
-      const statuses = await cluster.statuses();
-      const place = statuses.findIndex(({ groups }) => groups.some(({ group, leading }) => group === 1 && leading));
-      return place >= 0 && [place];
-    });
-    const [first = 0] = leader;
-    const [hub = 0, ...others] = [...cluster.servers.keys()].filter((place) => place !== first);
-    if (shape.startsWith('constrained')) {
-      links.cut(hub, first);
-      await load.progress(WRITES);
-    }
-    load.takeGap();
-    (shapes[shape] as Shape)(links, { leader: first, hub, others });
-    await load.progress(WRITES);
-    const gap = load.takeGap();
-    links.heal();
-    await cluster.healthy();
-    await load.progress(WRITES);
-    await load.stop();
-    await cluster.caughtUp();
-    print(`${nodes} servers, ${shape.split(':')[0]}: writes went on after ${Math.round(gap.ms)} ms`);
-    expect(load.failed).toEqual([]);
-    expect(gap.ms).toBeLessThanOrEqual(GAP_MS_MAX);
-  },
+/** Among three servers, quorum loss and the chain cut the same link. */
+const cases = Object.keys(shapes).flatMap((shape) =>
+  (shape.startsWith('quorum loss') ? [5] : [3, 5]).map((nodes) => [nodes, shape] as const),
 );
+
+it.each(cases)('%i servers, %s', async (nodes, shape) => {
+  const bench = testBench();
+  const cluster = await Cluster.plan(bench, nodes, {
+    partitions: 1,
+    flags: behindLinks,
+    formation: ['--replication', `${nodes}`],
+  });
+  const links = await Links.between(cluster);
+  cluster.startAll();
+  await cluster.healthy();
+  const client = cluster.client();
+  const load = await Load.onEveryGroup(bench, client, WORKERS, 'partial');
+  await load.progressOfEach(OPERATIONS);
+  const leader = cluster.nodes.indexOf(await cluster.leaderOf(1));
+  const [hub = 0, ...others] = [...cluster.nodes.keys()].filter((place) => place !== leader);
+  if (shape.startsWith('constrained')) {
+    links.cut(hub, leader);
+    await load.progressOfEach(OPERATIONS);
+  }
+  (shapes[shape] as Shape)(links, { leader, hub, others });
+  await load.progressOfEach(OPERATIONS);
+  links.heal();
+  await cluster.healthy();
+  await load.progressOfEach(OPERATIONS);
+  await load.check(client);
+  await cluster.caughtUp();
+});

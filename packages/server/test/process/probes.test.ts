@@ -4,11 +4,10 @@ import { parseMetrics } from '../adapters/prometheus-text.ts';
 import { TestAuthority } from '../support/certificates.ts';
 import { sharedBench, testBench } from './support/bench.ts';
 import { Cluster } from './support/cluster.ts';
-import { until } from './support/deadline.ts';
+import { until, WAIT_MS_MAX } from './support/deadline.ts';
+import { preload } from './support/planted.ts';
 import { isPosix } from './support/platform.ts';
 import type { ServerProcess } from './support/server-process.ts';
-
-const LEADERLESS_MS_MAX = 10_000;
 
 async function probe(server: ServerProcess, path: string): Promise<{ status: number; body: unknown }> {
   const response = await server.http(path);
@@ -29,18 +28,18 @@ it('a node that waits for others is alive, and not ready', async () => {
 
 it('a lost majority makes the one that is left unhealthy, and neither dead nor unready', async () => {
   const bench = testBench();
-  const cluster = await Cluster.form(bench, 3, ['--partitions', '2']);
+  const cluster = await Cluster.form(bench, 3, { partitions: 2 });
   for (const server of cluster.servers) {
     for (const path of ['/livez', '/readyz', '/servingz', '/healthz'])
       expect((await probe(server, path)).status).toBe(200);
   }
   const last = cluster.server(2);
   for (const place of [0, 1]) await cluster.server(place).end('SIGKILL');
-  await until('loss of every leader', LEADERLESS_MS_MAX, async () => !(await last.healthy()));
+  await until('loss of every leader', WAIT_MS_MAX, async () => !(await last.healthy()));
   expect(await probe(last, '/healthz')).toMatchObject({
     body: { healthy: false, reason: expect.stringMatching(/^no leader in group/) as string },
   });
-  await until('loss of the quorum', LEADERLESS_MS_MAX, async () => (await probe(last, '/servingz')).status === 503);
+  await until('loss of the quorum', WAIT_MS_MAX, async () => (await probe(last, '/servingz')).status === 503);
   // Once a dial has failed, the reason names its cause too.
   expect((await probe(last, '/servingz')).body).toEqual({
     serving: false,
@@ -74,13 +73,13 @@ it.runIf(isPosix)('an expired certificate fails /healthz and /servingz, and neit
   const { directory } = await (await TestAuthority.create(bench.directory('.'))).host();
   const ageOnSignal = `process.on('SIGUSR2', () => { const { now } = Date; Date.now = () => now() + 1e12; })`;
   const server = bench.startWith(
-    { nodeOptions: ['--import', `data:text/javascript,${encodeURIComponent(ageOnSignal)}`] },
+    { nodeOptions: preload(ageOnSignal) },
     ...['-p', '0', '--data-dir', bench.directory('node'), '--cluster-size', '1', '--partitions', '1'],
     ...['--security-dir', directory, '--security-transition'],
   );
-  await until('a healthy node', 20_000, () => server.healthy());
+  await until('a healthy node', WAIT_MS_MAX, () => server.healthy());
   server.signal('SIGUSR2');
-  await until('expiry', 20_000, async () => !(await server.healthy()));
+  await until('expiry', WAIT_MS_MAX, async () => !(await server.healthy()));
   for (const path of ['/healthz', '/servingz'])
     expect(await probe(server, path)).toMatchObject({
       body: { reason: expect.stringMatching(/expired at/) as string },
@@ -92,7 +91,7 @@ describe('/metrics of a server', () => {
   const bench = sharedBench();
 
   it('has what the process, its links and its disk did', async () => {
-    const cluster = await Cluster.form(bench, 2, ['--replication', '2', '--partitions', '1']);
+    const cluster = await Cluster.form(bench, 2, { partitions: 1, flags: ['--replication', '2'] });
     const client = cluster.client();
     await client.put('key', 'value');
     const server = cluster.server(0);

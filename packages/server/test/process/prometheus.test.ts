@@ -5,11 +5,13 @@
 import { writeFileSync } from 'node:fs';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { sharedBench } from './support/bench.ts';
-import { WAIT_MS_MAX } from './support/elastic-cluster.ts';
+import { Cluster } from './support/cluster.ts';
+import { WAIT_MS_MAX } from './support/deadline.ts';
+import { Load, loadClient } from './support/load.ts';
 import { alerts, dashboard, monitoringFile, panelQueries, sampleConfig } from './support/monitoring-files.ts';
+import { HOST } from './support/platform.ts';
 import { hasPrometheus, Prometheus, promtool } from './support/prometheus.ts';
-import { loadClient, RecordedLoad } from './support/recorded-load.ts';
-import { bearer, HOST, SecuredCluster } from './support/secured-cluster.ts';
+import { bearer } from './support/security-directory.ts';
 
 const OPEN = 'kvorum-open';
 const SECURED = 'kvorum-secured';
@@ -40,12 +42,10 @@ describe.runIf(isEnabled)('promtool', () => {
 // The tests run in order: each leaves the secured cluster as the next needs it.
 describe.runIf(isEnabled)('Prometheus', () => {
   const bench = sharedBench();
-  const cluster = new SecuredCluster(bench);
+  let cluster: Cluster;
   let prometheus: Prometheus;
   let token: string;
-  let load: RecordedLoad;
-
-  const port = (index: number): number => cluster.ports[index] ?? 0;
+  let load: Load;
 
   /** The sample, with only its targets and intervals changed. It lies beside the CA and the token that it names. */
   function writeConfig(targets: Readonly<Record<string, readonly string[]>>): string {
@@ -57,8 +57,8 @@ describe.runIf(isEnabled)('Prometheus', () => {
         static_configs: [{ targets: targets[job.job_name] }],
       })),
     };
-    writeFileSync(cluster.file('prometheus.yml'), JSON.stringify(config));
-    return cluster.file('prometheus.yml');
+    writeFileSync(cluster.security.file('prometheus.yml'), JSON.stringify(config));
+    return cluster.security.file('prometheus.yml');
   }
 
   /** The queries that return no number. A quantile of no observations is NaN. */
@@ -76,16 +76,17 @@ describe.runIf(isEnabled)('Prometheus', () => {
 
   beforeAll(async () => {
     const open = bench.start('-p', '0', '--cluster-size', '1', '--data-dir', bench.directory('open'));
-    await cluster.form(3, 'secured');
-    const config = writeConfig({ [OPEN]: [`${HOST}:${(await open.address()).port}`], [SECURED]: cluster.addresses });
+    cluster = await Cluster.form(bench, 3, { partitions: 3, mode: 'secured' });
+    const config = writeConfig({ [OPEN]: [`${HOST}:${(await open.address()).port}`], [SECURED]: cluster.endpoints });
     [token, prometheus] = await Promise.all([
-      cluster.createToken('prometheus', 'monitor'),
+      cluster.node(0).createToken('prometheus', 'monitor'),
       Prometheus.start(bench, config),
     ]);
-    load = new RecordedLoad([loadClient(await cluster.connect(cluster.adminToken))], { pauseMs: 20 });
-    bench.atEnd(() => load.stop());
+    load = new Load(bench, [loadClient(await cluster.connectWith(cluster.security.adminToken))], { pauseMs: 20 });
     // The counter of denials appears with the first one.
-    expect(await cluster.https(port(0), '/metrics', bearer('wrong'))).toMatchObject({ status: 401 });
+    expect(await cluster.security.https(cluster.address(0).port, '/metrics', bearer('wrong'))).toMatchObject({
+      status: 401,
+    });
   }, 3 * WAIT_MS_MAX);
 
   it('scrapes an open and a secured cluster with the sample configuration', async () => {
@@ -93,13 +94,13 @@ describe.runIf(isEnabled)('Prometheus', () => {
   });
 
   it('gets metrics that promtool accepts', async () => {
-    const { status, body } = await cluster.https(port(0), '/metrics', bearer(token));
+    const { status, body } = await cluster.security.https(cluster.address(0).port, '/metrics', bearer(token));
     expect(status).toBe(200);
     expectPromtool(['check', 'metrics'], body);
   });
 
   it('alerts on a killed node', async () => {
-    await cluster.server(port(2)).end('SIGKILL');
+    await cluster.server(2).end('SIGKILL');
     await expect
       .poll(() => activeAlerts(SECURED), POLL)
       .toEqual(
@@ -130,12 +131,12 @@ describe.runIf(isEnabled)('Prometheus', () => {
       const [, selector = '', label = ''] = /^label_values\((.+), (\w+)\)$/.exec(expand(query)) ?? [];
       values[name] = await prometheus.get(`label/${label}/values`, { 'match[]': selector });
     }
-    expect(values).toEqual({ job: [OPEN, SECURED], instance: cluster.addresses.sort() });
+    expect(values).toEqual({ job: [OPEN, SECURED], instance: cluster.endpoints.sort() });
   });
 
   it('alerts on a lost quorum, and only for the cluster that lost it', async () => {
     await load.stop();
-    await cluster.server(port(1)).end('SIGKILL');
+    await cluster.server(1).end('SIGKILL');
     await expect.poll(() => activeAlerts(SECURED), POLL).toContain('KvorumGroupWithoutLeader');
     // Other alerts depend on the machine, such as those on its disk.
     await expect

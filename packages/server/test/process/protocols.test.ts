@@ -3,7 +3,6 @@
  * what clients saw is what the protocol promises.
  */
 import type { Call } from '@kvorum/linearizability';
-import { checkHistory } from '@kvorum/linearizability';
 import { expect, it } from 'vitest';
 import type { Final } from '../../../../simulations/src/checkers/index.ts';
 import { convergenceComplaints, sequentialComplaints } from '../../../../simulations/src/checkers/index.ts';
@@ -11,16 +10,13 @@ import type { ReplicationProtocol } from '../../src/core/index.ts';
 import { protocols } from '../../src/core/index.ts';
 import { testBench } from './support/bench.ts';
 import { Cluster } from './support/cluster.ts';
-import { until } from './support/deadline.ts';
+import { until, WAIT_MS_MAX } from './support/deadline.ts';
+import { Load } from './support/load.ts';
 import { isPosix } from './support/platform.ts';
-import { RecordedLoad } from './support/recorded-load.ts';
 import { onlyTo, TestClient } from './support/test-client.ts';
 
 const CLIENTS = 8;
 const PHASE_OPERATIONS = 60;
-const CONVERGENCE_MS_MAX = 10_000;
-/** What members answer from memory would fill the history with hundreds of thousands of calls. */
-const PAUSE_MS = 5;
 
 const isLinearizable = ({ traits }: ReplicationProtocol): boolean => traits.levels.includes('linearizable');
 const [linearizable, weaker] = [true, false].map((is) =>
@@ -28,7 +24,7 @@ const [linearizable, weaker] = [true, false].map((is) =>
 ) as [string[], string[]];
 
 async function formed(protocol: string, partitions: number): Promise<Cluster> {
-  const cluster = await Cluster.form(testBench(), 3, ['--partitions', `${partitions}`], ['--protocol', protocol]);
+  const cluster = await Cluster.form(testBench(), 3, { partitions, formation: ['--protocol', protocol] });
   const [status] = await cluster.statuses();
   const ofKeys = Array.from({ length: partitions }, () => protocol);
   expect(status?.groups.map((group) => group.protocol)).toEqual(['sequence-paxos', ...ofKeys]);
@@ -36,7 +32,7 @@ async function formed(protocol: string, partitions: number): Promise<Cluster> {
 }
 
 /** Kills and stops servers under the load, which it ends. */
-async function suffer(cluster: Cluster, load: RecordedLoad, protocol: string): Promise<readonly Call[]> {
+async function suffer(cluster: Cluster, load: Load, protocol: string): Promise<readonly Call[]> {
   await load.progress(PHASE_OPERATIONS);
   // Writes take all members: what is asked meanwhile waits for the one that is away.
   const withoutOne = protocol.startsWith('broadcast') ? 0 : PHASE_OPERATIONS;
@@ -52,18 +48,21 @@ async function suffer(cluster: Cluster, load: RecordedLoad, protocol: string): P
   cluster.server(1).signal('SIGCONT');
   await load.progress(PHASE_OPERATIONS);
 
-  await Promise.all(cluster.servers.map((server) => server.end('SIGKILL')));
+  await cluster.endAll('SIGKILL');
   cluster.startAll();
   await load.progress(PHASE_OPERATIONS);
   await load.stop();
   return load.calls;
 }
 
-it.runIf(isPosix).each(linearizable)('%s is linearizable', { timeout: 60_000 }, async (protocol) => {
+it.runIf(isPosix).each(linearizable)('%s is linearizable', async (protocol) => {
   const cluster = await formed(protocol, 2);
-  const load = new RecordedLoad(Array.from({ length: CLIENTS }, () => cluster.client()));
-  const { verdict, findings } = checkHistory(await suffer(cluster, load, protocol));
-  expect(verdict, findings.map(({ explanation }) => explanation).join('\n')).toBe('linearizable');
+  const load = new Load(
+    cluster.bench,
+    Array.from({ length: CLIENTS }, () => cluster.client()),
+  );
+  await suffer(cluster, load, protocol);
+  load.expectLinearizable();
 });
 
 /** What each member has of the keys that were asked for. */
@@ -80,31 +79,27 @@ async function finals(members: readonly TestClient[], calls: readonly Call[]): P
   );
 }
 
-it.runIf(isPosix).each(weaker)(
-  '%s converges, and is sequential where it says so',
-  { timeout: 60_000 },
-  async (protocol) => {
-    // Groups that are sequential need not be so together.
-    const cluster = await formed(protocol, 1);
-    // Only the first server has the flag.
-    for (const server of cluster.servers) await server.logged(new RegExp(`^protocol ${protocol} is not linearizable`));
-    const only = (place: number): TestClient => {
-      const address = cluster.addresses[place % cluster.addresses.length] as (typeof cluster.addresses)[number];
-      return new TestClient(cluster.bench, [address], onlyTo(address));
-    };
-    const load = new RecordedLoad(
-      Array.from({ length: CLIENTS }, (_, place) => only(place)),
-      { pauseMs: PAUSE_MS },
-    );
-    const calls = await suffer(cluster, load, protocol);
-    const members = cluster.addresses.map((_, place) => only(place));
-    await until('members that have the same', CONVERGENCE_MS_MAX, async () => {
-      const complaints = convergenceComplaints(calls, await finals(members, calls));
-      if (complaints.length > 0) throw new Error(complaints.join('\n'));
-      return true;
-    });
-    const isSequential = protocols.get(protocol)?.traits.levels.includes('sequential') === true;
-    // A client of this load has one member.
-    if (isSequential) expect(sequentialComplaints(calls, ({ client }) => `${client}`)).toEqual([]);
-  },
-);
+it.runIf(isPosix).each(weaker)('%s converges, and is sequential where it says so', async (protocol) => {
+  // Groups that are sequential need not be so together.
+  const cluster = await formed(protocol, 1);
+  // Only the first server has the flag.
+  for (const server of cluster.servers) await server.logged(new RegExp(`^protocol ${protocol} is not linearizable`));
+  const only = (place: number): TestClient => {
+    const address = cluster.address(place % cluster.nodes.length);
+    return new TestClient(cluster.bench, [address], onlyTo(address));
+  };
+  const load = new Load(
+    cluster.bench,
+    Array.from({ length: CLIENTS }, (_, place) => only(place)),
+  );
+  const calls = await suffer(cluster, load, protocol);
+  const members = cluster.addresses.map((_, place) => only(place));
+  await until('members that have the same', WAIT_MS_MAX, async () => {
+    const complaints = convergenceComplaints(calls, await finals(members, calls));
+    if (complaints.length > 0) throw new Error(complaints.join('\n'));
+    return true;
+  });
+  const isSequential = protocols.get(protocol)?.traits.levels.includes('sequential') === true;
+  // A client of this load has one member.
+  if (isSequential) expect(sequentialComplaints(calls, ({ client }) => `${client}`)).toEqual([]);
+});

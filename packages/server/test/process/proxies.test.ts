@@ -15,14 +15,16 @@ import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { EventReader } from '../../../http/test/support/event-reader.ts';
 import { freePort, sharedBench, testBench } from './support/bench.ts';
 import { Cluster } from './support/cluster.ts';
-import { WAIT_MS_MAX } from './support/elastic-cluster.ts';
+import { pause, WAIT_MS_MAX } from './support/deadline.ts';
+import { HOST } from './support/platform.ts';
 import type { Proxy } from './support/proxies.ts';
 import { hasProxies, openConfig, PROXIES, securedConfig, startProxy } from './support/proxies.ts';
 import { RawClient } from './support/raw.ts';
 import { Release } from './support/release.ts';
-import { bearer, HOST, SecuredCluster } from './support/secured-cluster.ts';
+import { bearer } from './support/security-directory.ts';
 
 const POLL = { timeout: WAIT_MS_MAX, interval: 20 };
+const THINK_MS = 5;
 const isEnabled = Boolean(process.env['CI']) || hasProxies();
 
 interface Sent {
@@ -51,10 +53,8 @@ describe.runIf(isEnabled)('an open cluster', () => {
 
   beforeAll(async () => {
     const flags = ['--allowed-host', 'db.example', '--shutdown-delay', '3s', '--http-keep-alive', '11m'];
-    cluster = await Cluster.plan(bench, 3, flags, ['--partitions', '2']);
-    cluster.startAll();
-    await cluster.healthy(WAIT_MS_MAX);
-    ports = cluster.addresses.map(({ port }) => port);
+    cluster = await Cluster.form(bench, 3, { flags, partitions: 2 });
+    ({ ports } = cluster);
     for (const proxy of PROXIES) proxies[proxy] = await startProxy(bench, proxy, openConfig(proxy), ports);
   }, 2 * WAIT_MS_MAX);
 
@@ -158,6 +158,7 @@ describe.runIf(isEnabled)('an open cluster', () => {
       let reader = first;
       let streams = 1;
       for (let count = 0; isRestarting; count += 1) {
+        await pause(THINK_MS);
         const answer = await send(proxies[proxy], `PUT /v1/kv/rolling-${proxy}?timeout=30s`, { body: `${count}` });
         expect(answer.status, `${proxy}: ${answer.body}`).toBe(200);
         // As an EventSource does.
@@ -177,38 +178,34 @@ describe.runIf(isEnabled)('an open cluster', () => {
       expect(streams).toBeGreaterThan(1);
     });
     const restart = async (): Promise<void> => {
-      for (const place of ports.keys()) {
-        cluster.server(place).signal('SIGTERM');
-        await cluster.server(place).exit(WAIT_MS_MAX);
-        cluster.start(place);
-        await cluster.healthy(WAIT_MS_MAX);
-      }
+      for (const place of ports.keys()) await cluster.restart(place);
     };
     await Promise.all([...clients, restart().finally(() => (isRestarting = false))]);
   });
 });
 
 describe.runIf(isEnabled)('a secured cluster', () => {
-  const cluster = new SecuredCluster(sharedBench());
+  const bench = sharedBench();
+  let cluster: Cluster;
 
   beforeAll(async () => {
-    await cluster.security('init', '--hosts', HOST, '--alt-names', 'db.example');
-    cluster.ports.push(await freePort());
-    for (const port of cluster.ports) cluster.start(port, 'secured', '--cluster-size', '1');
+    cluster = await Cluster.plan(bench, 1, { partitions: 3, mode: 'secured' });
+    await cluster.security.init('--alt-names', 'db.example');
+    cluster.startAll();
     await cluster.healthy();
   }, 2 * WAIT_MS_MAX);
 
   it.each(PROXIES)('serves the holders of tokens behind %s', async (proxy) => {
     const files = {
-      ca: cluster.file('ca.crt'),
-      cert: cluster.file(HOST, 'node.crt'),
-      key: cluster.file(HOST, 'node.key'),
+      ca: cluster.security.file('ca.crt'),
+      cert: cluster.security.file(HOST, 'node.crt'),
+      key: cluster.security.file(HOST, 'node.key'),
     };
     const { port } = await startProxy(cluster.bench, proxy, securedConfig(proxy, files), cluster.ports);
-    const { adminToken: token } = cluster;
+    const { adminToken: token } = cluster.security;
     await using client = await connect({ servers: [`${HOST}:${port}`], tls: { caFile: files.ca }, token });
     await client.put('k', proxy);
-    expect(await cluster.https(port, '/v1/kv/k', bearer(token))).toMatchObject({ status: 200, body: proxy });
-    expect(await cluster.https(port, '/v1/kv/k')).toMatchObject({ status: 401 });
+    expect(await cluster.security.https(port, '/v1/kv/k', bearer(token))).toMatchObject({ status: 200, body: proxy });
+    expect(await cluster.security.https(port, '/v1/kv/k')).toMatchObject({ status: 401 });
   });
 });

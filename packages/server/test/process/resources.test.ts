@@ -16,8 +16,7 @@ describe.skipIf(process.platform === 'win32')('a server', () => {
     const cluster = await Cluster.plan(testBench(), 2);
     const { bench } = cluster;
     const wrapper = ['bash', '-c', `ulimit -n ${DESCRIPTORS}; exec "$@"`, 'bash'];
-    const server = bench.startWith({ wrapper }, ...(cluster.commands[0] ?? []));
-    cluster.servers[0] = server;
+    const server = cluster.start(0, { wrapper });
     cluster.start(1);
     await cluster.healthy();
     expect(server.output).toContain(`the limit of ${DESCRIPTORS} open files leaves room for 72 client connections`);

@@ -8,12 +8,13 @@ import { createAuthority, issueCertificate } from '@kvorum/security';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { PEER_PATH, PEER_SUBPROTOCOL } from '../../src/adapters/websocket/peer-handshake.ts';
 import { sharedBench } from './support/bench.ts';
-import { until } from './support/deadline.ts';
-import { WAIT_MS_MAX } from './support/elastic-cluster.ts';
-import { isPosix } from './support/platform.ts';
+import { Cluster } from './support/cluster.ts';
+import { until, WAIT_MS_MAX } from './support/deadline.ts';
+import { HOST, isPosix } from './support/platform.ts';
 import { peerHandshake, refusedUpgrade } from './support/raw.ts';
-import type { Caller } from './support/secured-cluster.ts';
-import { bearer, HOST, SecuredCluster } from './support/secured-cluster.ts';
+import { outputOf } from './support/release.ts';
+import type { Caller } from './support/security-directory.ts';
+import { bearer } from './support/security-directory.ts';
 
 const ROLES = ['admin', 'writer', 'reader', 'monitor'] as const;
 const PROBES = ['/livez', '/readyz', '/servingz', '/healthz'];
@@ -35,23 +36,24 @@ const EXPECTED = {
   'a foreign certificate': [401, 401, 401, 403],
 } as const;
 
-const cluster = new SecuredCluster(sharedBench());
+const bench = sharedBench();
 const tokens = new Map<string, string>();
 let callers: Record<keyof typeof EXPECTED, Caller>;
+let cluster: Cluster;
 let admin: Client;
 let port: number;
 
 beforeAll(async () => {
-  await cluster.form(3, 'secured');
-  [port = 0] = cluster.ports;
-  admin = await cluster.connect(cluster.adminToken);
+  cluster = await Cluster.form(bench, 3, { partitions: 3, mode: 'secured' });
+  ({ port } = cluster.address(0));
+  admin = await cluster.connectWith(cluster.security.adminToken);
   const expiresAtMs = Date.now() + 5000;
   tokens.set('expired', (await admin.tokens.create({ name: 'expired', role: 'admin', expiresAtMs })).token);
   tokens.set('revoked', (await admin.tokens.create({ name: 'revoked', role: 'admin' })).token);
   await admin.tokens.revoke('revoked');
   for (const role of ROLES) tokens.set(role, (await admin.tokens.create({ name: `${role}-1`, role })).token);
   const token = (name: string): Caller => bearer(tokens.get(name) ?? '');
-  const authority = { cert: cluster.read('ca.crt'), key: cluster.read('ca.key') };
+  const authority = { cert: cluster.security.read('ca.crt'), key: cluster.security.read('ca.key') };
   const past = { notBefore: new Date(Date.now() - 2 * DAY_MS), notAfter: new Date(Date.now() - DAY_MS) };
   callers = {
     admin: token('admin'),
@@ -62,7 +64,7 @@ beforeAll(async () => {
     'an unknown token': bearer(`kvorum_${'A'.repeat(43)}`),
     'an expired token': token('expired'),
     'a revoked token': token('revoked'),
-    'a node certificate': cluster.nodeCertificate,
+    'a node certificate': cluster.security.nodeCertificate,
     "another host's certificate": await issueCertificate(authority, { names: ['other.example'] }),
     'an expired certificate': await issueCertificate(authority, { names: [HOST], ...past }),
     'a foreign certificate': await issueCertificate(await createAuthority(), { names: [HOST] }),
@@ -78,11 +80,11 @@ function upgrade(path: string, protocol: string, caller: Caller, headers: Record
     'sec-websocket-key': Buffer.alloc(16).toString('base64'),
     'sec-websocket-protocol': protocol,
   };
-  return cluster.https(port, path, { ...caller, headers: { ...handshake, ...headers, ...caller.headers } });
+  return cluster.security.https(port, path, { ...caller, headers: { ...handshake, ...headers, ...caller.headers } });
 }
 
 it('has no route that the table lacks', async () => {
-  const { status, body } = await cluster.https(port, '/other', callers.admin);
+  const { status, body } = await cluster.security.https(port, '/other', callers.admin);
   expect(status).toBe(404);
   // The tests of the HTTP API cover who may use these.
   const api = ['/ui/', '/v1/openapi.json'];
@@ -94,11 +96,12 @@ it.each(Object.keys(EXPECTED) as (keyof typeof EXPECTED)[])(
   async (name) => {
     const caller = callers[name];
     const [page, client, relayed, peer] = EXPECTED[name];
-    const { clusterId, node, address } = await cluster.status(cluster.ports[1] ?? 0);
-    for (const probe of PROBES) expect(await cluster.https(port, probe, caller), probe).toMatchObject({ status: 200 });
+    const { clusterId, node, address } = await cluster.server(1).status();
+    for (const probe of PROBES)
+      expect(await cluster.security.https(port, probe, caller), probe).toMatchObject({ status: 200 });
     const answers = [
-      await cluster.https(port, '/status', caller),
-      await cluster.https(port, '/metrics', caller),
+      await cluster.security.https(port, '/status', caller),
+      await cluster.security.https(port, '/metrics', caller),
       await upgrade(CLIENT_PATH, CLIENT_SUBPROTOCOL, caller),
       await upgrade(CLIENT_PATH, CLIENT_SUBPROTOCOL, caller, identityHeaders({ clusterId, node })),
       await upgrade(PEER_PATH, PEER_SUBPROTOCOL, caller, peerHandshake(clusterId, node, address).headers),
@@ -114,7 +117,9 @@ it.each(Object.keys(EXPECTED) as (keyof typeof EXPECTED)[])(
 
 it('takes no token from the URL', async () => {
   for (const parameter of ['token', 'access_token']) {
-    expect(await cluster.https(port, `/status?${parameter}=${cluster.adminToken}`)).toMatchObject({ status: 401 });
+    expect(await cluster.security.https(port, `/status?${parameter}=${cluster.security.adminToken}`)).toMatchObject({
+      status: 401,
+    });
   }
 });
 
@@ -123,7 +128,7 @@ it('refuses plaintext on every route, and names the cause', async () => {
     const response = await fetch(`http://${HOST}:${port}${route}`, { headers: { ...callers.admin.headers } });
     expect([response.status, await response.text()], route).toEqual([403, expect.stringContaining('requires TLS')]);
   }
-  const { clusterId, node, address } = await cluster.status(cluster.ports[1] ?? 0);
+  const { clusterId, node, address } = await cluster.server(1).status();
   for (const handshake of [{}, peerHandshake(clusterId, node, address)]) {
     const { status, body } = await refusedUpgrade({ host: HOST, port }, handshake);
     expect([status, body]).toEqual([403, expect.stringContaining('requires TLS')]);
@@ -133,14 +138,14 @@ it('refuses plaintext on every route, and names the cause', async () => {
 it('ends the access of an open connection when its token is revoked', async () => {
   const { token } = await admin.tokens.create({ name: 'leaked', role: 'writer' });
   tokens.set('leaked', token);
-  const client = await cluster.connect(token);
+  const client = await cluster.connectWith(token);
   await client.put('key', 'before');
   const connections = async () => {
-    const statuses = await Promise.all(cluster.ports.map((each) => cluster.status(each)));
+    const statuses = await cluster.statuses();
     return statuses.reduce((sum, { clients }) => sum + clients, 0);
   };
   const before = await connections();
-  await cluster.admin('token', 'revoke', 'leaked');
+  await outputOf(cluster.node(0).kvorum('token', 'revoke', 'leaked'));
   await until('close of an idle connection', WAIT_MS_MAX, async () => (await connections()) < before);
   await expect(client.put('key', 'after')).rejects.toMatchObject({ code: 'unauthenticated' });
   await expect(client.get('key')).rejects.toMatchObject({ code: 'unauthenticated' });
@@ -159,7 +164,7 @@ describe.runIf(isPosix)('standard tools', () => {
   it('curl reads the metrics with the CA and a token', async () => {
     const curl = (...args: string[]) =>
       run('curl', ['-sS', '--fail', '--noproxy', '*', ...args, `https://${HOST}:${port}/metrics`]);
-    const trust = ['--cacert', cluster.file('ca.crt')];
+    const trust = ['--cacert', cluster.security.file('ca.crt')];
     const { status, output } = await curl(...trust, '-H', `Authorization: Bearer ${tokens.get('monitor')}`);
     expect([status, output]).toEqual([0, expect.stringContaining('kvorum_tls_certificate_expiry_time_seconds')]);
     // The exit statuses for an HTTP error, and for a certificate that does not verify.
@@ -168,8 +173,13 @@ describe.runIf(isPosix)('standard tools', () => {
   });
 
   it.each(['-tls1_2', '-tls1_3'])('openssl s_client %s verifies the server and presents a certificate', async (tls) => {
-    const server = ['-connect', `${HOST}:${port}`, '-CAfile', cluster.file('ca.crt'), '-verify_ip', HOST];
-    const identity = ['-cert', cluster.file(HOST, 'node.crt'), '-key', cluster.file(HOST, 'node.key')];
+    const server = ['-connect', `${HOST}:${port}`, '-CAfile', cluster.security.file('ca.crt'), '-verify_ip', HOST];
+    const identity = [
+      '-cert',
+      cluster.security.file(HOST, 'node.crt'),
+      '-key',
+      cluster.security.file(HOST, 'node.key'),
+    ];
     const strict = ['-verify_return_error', '-x509_strict', '-ign_eof'];
     const request = `GET /status HTTP/1.1\r\nHost: ${HOST}\r\nConnection: close\r\n\r\n`;
     const { output } = await run('openssl', ['s_client', tls, ...server, ...identity, ...strict], request);
@@ -179,7 +189,7 @@ describe.runIf(isPosix)('standard tools', () => {
 });
 
 it('has logged no token', () => {
-  const log = cluster.ports.flatMap((each) => cluster.server(each).raw).join('\n');
+  const log = cluster.servers.flatMap(({ raw }) => raw).join('\n');
   expect(log).toContain('leaked');
-  for (const token of [cluster.adminToken, ...tokens.values()]) expect(log).not.toContain(token);
+  for (const token of [cluster.security.adminToken, ...tokens.values()]) expect(log).not.toContain(token);
 });

@@ -6,44 +6,40 @@ import { buffer } from 'node:stream/consumers';
 import { expect, it, vi } from 'vitest';
 import type { Contents } from '../../../migrate/test/fixture.ts';
 import { hex, unpack } from '../../../migrate/test/fixture.ts';
-import { freePort, testBench } from './support/bench.ts';
-import { until } from './support/deadline.ts';
-import { WAIT_MS_MAX } from './support/elastic-cluster.ts';
-import { HOST, SecuredCluster } from './support/secured-cluster.ts';
+import { testBench } from './support/bench.ts';
+import { Cluster } from './support/cluster.ts';
+import { until, WAIT_MS_MAX } from './support/deadline.ts';
+import { HOST } from './support/platform.ts';
 
 /** The initial admin token of the fixture. */
 const TOKEN = `kvorum_${'fixture'.padEnd(43, '0')}`;
 
 it('keeps the tokens, the enforcement, the sessions and the keys', async () => {
   const bench = testBench();
-  const cluster = new SecuredCluster(bench);
+  const cluster = await Cluster.plan(bench, 3, { mode: 'secured' });
   mkdirSync(bench.directory('fixture'));
   const expected = unpack('format-5-secured', bench.directory('fixture'));
-  for (const name of ['n1', 'n2', 'n3']) {
-    const port = await freePort();
-    cluster.ports.push(port);
-    renameSync(bench.directory(`fixture/${name}`), bench.directory(`node-${port}`));
-  }
-  const [first = 0, second = 0, third = 0] = cluster.ports;
-  expect(await cluster.start(first, 'open').exit(WAIT_MS_MAX)).toMatchObject({ code: 1 });
-  expect(cluster.server(first).output).toContain('--security-dir');
+  for (const [place, { directory }] of cluster.nodes.entries())
+    renameSync(bench.directory(`fixture/n${place + 1}`), directory);
+  expect(await cluster.start(0, { mode: 'open' }).exit()).toMatchObject({ code: 1 });
+  expect(cluster.server(0).output).toContain('--security-dir');
 
-  await cluster.security('init', '--hosts', HOST);
+  await cluster.security.init();
   // Only the stored table can admit the token.
-  rmSync(cluster.file(HOST, 'admin.token.sha256'));
-  writeFileSync(cluster.file('admin.token'), TOKEN);
+  rmSync(cluster.security.file(HOST, 'admin.token.sha256'));
+  writeFileSync(cluster.security.file('admin.token'), TOKEN);
   // Every node has a new address. A quorum records its own first.
-  for (const port of [first, second]) cluster.start(port, 'secured');
-  await until('quorum', WAIT_MS_MAX, async () => (await cluster.https(first, '/healthz')).status === 200);
-  cluster.start(third, 'secured');
+  for (const place of [0, 1]) cluster.start(place);
+  await until('quorum', WAIT_MS_MAX, () => cluster.server(0).healthy());
+  cluster.start(2);
   await cluster.healthy();
-  const client = await cluster.connect(TOKEN);
+  const client = await cluster.connectWith(TOKEN);
   const tokens = (await client.tokens.list()).map((token) => ({ ...token, prefixes: token.prefixes.map(hex) }));
   expect(tokens).toEqual(JSON.parse(readFileSync(bench.directory('fixture/tokens.json'), 'utf8')));
   const found: Contents = {};
   for await (const { key, version, value } of client.scan()) found[hex(key)] = { version, value: hex(value) };
   expect(found).toEqual(expected);
-  expect((await cluster.status(first)).groups.map(({ sessions }) => sessions)).toEqual([0, 1, 1, 1]);
+  expect((await cluster.server(0).status()).groups.map(({ sessions }) => sessions)).toEqual([0, 1, 1, 1]);
 
   // The cluster is not finalized, so the previous release must be able to read its backups.
   const onTokens = vi.fn();

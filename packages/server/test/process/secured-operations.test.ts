@@ -1,62 +1,69 @@
 /**
  * The procedures of docs/operations/security.md on real servers, under load and with no failed operation.
  */
+import { X509Certificate } from 'node:crypto';
 import { expect, it } from 'vitest';
-import { freePort, testBench } from './support/bench.ts';
-import { CheckedLoad } from './support/checked-load.ts';
-import { until } from './support/deadline.ts';
-import { WAIT_MS_MAX } from './support/elastic-cluster.ts';
+import { testBench } from './support/bench.ts';
+import { Cluster } from './support/cluster.ts';
+import { until, WAIT_MS_MAX } from './support/deadline.ts';
+import { Load, loadClient } from './support/load.ts';
+import { HOST } from './support/platform.ts';
 import { secureLiveCluster } from './support/secure-live-cluster.ts';
-import { HOST, SecuredCluster } from './support/secured-cluster.ts';
 
 const TEST_MS_MAX = 5 * WAIT_MS_MAX;
 
+/** Sends SIGHUP to every server, and waits until each has reloaded and presents the certificate that is on disk. */
+async function reload({ nodes, security }: Cluster): Promise<void> {
+  const { fingerprint256 } = new X509Certificate(security.read(HOST, 'node.crt'));
+  for (const { server, address } of nodes) {
+    const reloads = (): number => server.lines.filter(({ message }) => /^reloaded/.test(message)).length;
+    const before = reloads();
+    server.signal('SIGHUP');
+    await until(`reload on port ${address.port}`, WAIT_MS_MAX, () => reloads() > before);
+    expect(await security.https(address.port, '/livez')).toMatchObject({ fingerprint: fingerprint256 });
+  }
+}
+
 it('grows a secured cluster, and rotates its certificates and its CA', { timeout: TEST_MS_MAX }, async () => {
-  const cluster = new SecuredCluster(testBench());
-  await cluster.form(3, 'secured');
-  const token = await cluster.createToken('app', 'writer');
-  const load = new CheckedLoad(cluster.bench, [await cluster.connect(token), await cluster.connect(token)]);
-  await load.progress();
+  const cluster = await Cluster.form(testBench(), 3, { partitions: 3, mode: 'secured' });
+  const token = await cluster.node(0).createToken('app', 'writer');
+  const load = Load.withCounters(cluster.bench, [await cluster.connectWith(token), await cluster.connectWith(token)]);
+  await load.progressOfEach();
 
-  const spare = await freePort();
-  cluster.start(spare, 'secured');
-  await until('spare', WAIT_MS_MAX, async () => (await cluster.status(spare)).state === 'spare');
-  await cluster.admin('cluster', 'add', `${HOST}:${spare}`, '--yes');
-  cluster.ports.push(spare);
+  const spare = await cluster.spare(cluster.node(0));
+  await cluster.node(0).change('add', spare.endpoint);
   await cluster.healthy();
-  expect((await cluster.status(spare)).groups).not.toEqual([]);
-  await load.progress();
+  expect((await spare.server.status()).groups).not.toEqual([]);
+  await load.progressOfEach();
 
-  const retired = cluster.nodeCertificate;
+  const retired = cluster.security.nodeCertificate;
   for (const [command = '', ...flags] of [['renew'], ['rotate-ca'], ['renew'], ['rotate-ca', '--finish']]) {
-    await cluster.security(command, ...flags);
-    await cluster.reload();
-    await load.progress();
+    await cluster.security.run(command, ...flags);
+    await reload(cluster);
+    await load.progressOfEach();
   }
   for (const port of cluster.ports)
-    expect(await cluster.https(port, '/status', retired)).toMatchObject({ status: 401 });
+    expect(await cluster.security.https(port, '/status', retired)).toMatchObject({ status: 401 });
   // A reload keeps the open connections, so only a restart shows that peers and clients can make new ones.
-  await cluster.restart(spare, 'secured');
-  await load.progress();
-  await load.check(await cluster.connect(token));
+  await cluster.restart(3);
+  await load.progressOfEach();
+  await load.check(loadClient(await cluster.connectWith(token)));
 });
 
 it('secures a live cluster, whose nodes then refuse to start open', { timeout: TEST_MS_MAX }, async () => {
-  const cluster = new SecuredCluster(testBench());
-  await cluster.form(3, 'open');
-  const token = await secureLiveCluster(cluster, await cluster.connectPlain());
-  await expect(cluster.connectPlain()).rejects.toThrow('TLS');
+  const cluster = await Cluster.form(testBench(), 3, { partitions: 3 });
+  const token = await secureLiveCluster(cluster, await cluster.connect({ timeoutMs: WAIT_MS_MAX / 2 }));
+  await expect(cluster.connect({ timeoutMs: WAIT_MS_MAX / 2 })).rejects.toThrow('TLS');
 
-  const [, port = 0] = cluster.ports;
-  await cluster.server(port).end('SIGKILL');
-  const open = cluster.start(port, 'open');
-  expect(await open.exit(WAIT_MS_MAX)).toMatchObject({ code: 1 });
+  await cluster.node(1).kill();
+  const open = cluster.start(1);
+  expect(await open.exit()).toMatchObject({ code: 1 });
   expect(open.output).toContain('--security-dir');
   expect(open.output).not.toContain('listens on');
 
   // The transition flag cannot reopen the node either.
-  cluster.start(port, 'transitional');
+  cluster.start(1, { mode: 'transitional' });
   await cluster.healthy();
-  expect((await fetch(`http://${HOST}:${port}/status`)).status).toBe(403);
-  expect(await (await cluster.connect(token)).count()).toBeGreaterThan(0);
+  expect((await fetch(`http://${cluster.node(1).endpoint}/status`)).status).toBe(403);
+  expect(await (await cluster.connectWith(token)).count()).toBeGreaterThan(0);
 });

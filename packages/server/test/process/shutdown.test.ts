@@ -5,18 +5,16 @@ import path from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { testBench } from './support/bench.ts';
 import { Cluster } from './support/cluster.ts';
-import { until } from './support/deadline.ts';
+import { until, WAIT_MS_MAX } from './support/deadline.ts';
+import { preload } from './support/planted.ts';
 import { isPosix } from './support/platform.ts';
-import { directoryOf, SMALL } from './support/stopped-cluster.ts';
+import { SMALL } from './support/stopped-cluster.ts';
 
-const WAIT_MS_MAX = 20_000;
 const AS_PROCESS_1 = ['unshare', '--pid', '--fork', '--mount-proc', '--kill-child'];
 const mayUnshare = spawnSync('unshare', [...AS_PROCESS_1.slice(1), 'true']).status === 0;
 
-const preload = (source: string): string[] => ['--import', `data:text/javascript,${encodeURIComponent(source)}`];
-
 it.runIf(isPosix)('--shutdown-delay serves while the probes fail, until the signal is repeated', async () => {
-  const cluster = await Cluster.form(testBench(), 1, [...SMALL, '--shutdown-delay', '1h']);
+  const cluster = await Cluster.form(testBench(), 1, { ...SMALL, flags: ['--shutdown-delay', '1h'] });
   const server = cluster.server(0);
   expect((await server.http('/servingz')).status).toBe(200);
   server.signal('SIGTERM');
@@ -24,7 +22,7 @@ it.runIf(isPosix)('--shutdown-delay serves while the probes fail, until the sign
   const statuses = ['/livez', '/readyz', '/servingz', '/healthz'].map(async (at) => (await server.http(at)).status);
   expect(await Promise.all(statuses)).toEqual([200, 503, 503, 503]);
   expect(await server.status()).toMatchObject({ stopping: true });
-  const put = await server.http('/v1/kv/key', 'PUT', WAIT_MS_MAX);
+  const put = await server.http('/v1/kv/key', 'PUT');
   expect([put.ok, put.headers.get('connection')]).toEqual([true, 'close']);
   await until('the end of the delay', WAIT_MS_MAX, () => {
     if (server.lines.some(({ message }) => message === 'SIGTERM: shuts down')) return true;
@@ -46,7 +44,7 @@ describe.runIf(isPosix)('a SIGTERM during startup ends the server', () => {
   async function exitOf(wrapper: readonly string[], nodeOptions: readonly string[]) {
     const bench = testBench();
     const flags = ['-p', '0', '--data-dir', bench.directory('node'), '--cluster-size', '1'];
-    return bench.startWith({ wrapper, nodeOptions }, ...flags).exit(WAIT_MS_MAX);
+    return bench.startWith({ wrapper, nodeOptions }, ...flags).exit();
   }
 
   it('while it opens its data', async () => {
@@ -60,7 +58,7 @@ describe.runIf(isPosix)('a SIGTERM during startup ends the server', () => {
 
 it.runIf(isPosix)('a server stops when its log is removed', async () => {
   const cluster = await Cluster.form(testBench(), 1, SMALL);
-  rmSync(path.join(directoryOf(cluster), 'log'), { recursive: true, maxRetries: 5 });
+  rmSync(path.join(cluster.node(0).directory, 'log'), { recursive: true, maxRetries: 5 });
   expect(await cluster.server(0).exit()).toEqual({ code: 1, signal: null });
   expect(cluster.server(0).output).toMatch(/the data directory is gone: .*log was (removed|emptied)/);
 });

@@ -5,18 +5,18 @@ import { afterEach, beforeAll, expect, it } from 'vitest';
 import { defaultTimings } from '@kvorum/common';
 import { sharedBench, testBench } from './support/bench.ts';
 import { Cluster, expectServing } from './support/cluster.ts';
-import { until } from './support/deadline.ts';
+import { until, WAIT_MS_MAX } from './support/deadline.ts';
 import { isLinux } from './support/platform.ts';
 import { print, printRss } from './support/print.ts';
-import { openAll, openTcp, RawClient } from './support/raw.ts';
 import type { Closed } from './support/raw.ts';
+import { openAll, openTcp, RawClient } from './support/raw.ts';
 import type { TestClient } from './support/test-client.ts';
 
 const TCP_CONNECTIONS = 10_000;
 /** Files that this process, and a server, need besides. */
 const FILES_SPARE = 1000;
-/** Headers have 5 s, and that is looked at each second. */
-const TCP_SILENCE_MS_MAX = 10_000;
+/** Headers have 5 s, and that is looked at each second. The rest is for a busy machine. */
+const TCP_SILENCE_MS_MAX = 4 * defaultTimings.headersTimeoutMs;
 const SILENT_CLIENTS = 300;
 
 const bench = sharedBench();
@@ -27,7 +27,7 @@ beforeAll(async () => {
   cluster = await Cluster.form(bench, 3);
   normal = cluster.client();
   await normal.layout();
-}, 30_000);
+}, WAIT_MS_MAX);
 
 afterEach(() => expectServing(cluster, normal));
 
@@ -71,12 +71,13 @@ async function silentWebsockets(): Promise<void> {
   // A ping is no request.
   for (const client of clients.slice(0, 10)) client.socket.ping();
   expect((await cluster.server(0).status()).clients).toBeGreaterThanOrEqual(SILENT_CLIENTS);
-  const closes = await Promise.all(clients.map((client) => client.closing(defaultTimings.firstFrameTimeoutMs + 3000)));
+  const closes = await Promise.all(clients.map((client) => client.closing()));
   const tookMs = performance.now() - openedMs;
   expect(tookMs).toBeGreaterThanOrEqual(defaultTimings.firstFrameTimeoutMs - 100);
   const expected: Closed = { code: 1008, reason: 'no request was received within 10 s' };
   expect(closes).toEqual(clients.map(() => expected));
+  expect(tookMs).toBeLessThan(3 * defaultTimings.firstFrameTimeoutMs);
   print(`${SILENT_CLIENTS} silent websocket clients were closed after ${Math.round(tookMs)} ms`);
   expect((await busy.request({ type: 'layout' })).type).toBe('layout');
-  await until('few clients', 3000, async () => (await cluster.server(0).status()).clients < SILENT_CLIENTS);
+  await until('few clients', WAIT_MS_MAX, async () => (await cluster.server(0).status()).clients < SILENT_CLIENTS);
 }

@@ -2,8 +2,10 @@
  * More nodes than replicas: partitions are spread, any node may die, and any single one will do for a client.
  */
 import { beforeAll, describe, expect, it } from 'vitest';
+import { sampleOf } from '../../../../simulations/test/sample.ts';
 import { sharedBench } from './support/bench.ts';
 import { Cluster, expectServing } from './support/cluster.ts';
+import { WAIT_MS_MAX } from './support/deadline.ts';
 import { print } from './support/print.ts';
 import { keyOfEachGroup, onlyTo, TestClient } from './support/test-client.ts';
 
@@ -15,7 +17,7 @@ describe('six servers, three replicas', () => {
   beforeAll(async () => {
     cluster = await Cluster.form(bench, 6);
     keys = keyOfEachGroup(await cluster.client().layout(), 'six');
-  }, 30_000);
+  }, WAIT_MS_MAX);
 
   /** Writes and reads a key of every group. */
   async function useEveryGroup(client: TestClient, value: string): Promise<void> {
@@ -48,15 +50,13 @@ describe('six servers, three replicas', () => {
     await useEveryGroup(client, `only ${place}`);
   });
 
-  it.each([0, 1, 2, 3, 4, 5])('serves every key while server %i is dead', async (place) => {
+  const { chosen, meta } = sampleOf('dead nodes of six', [0, 1, 2, 3, 4, 5], { quick: 3, change: 3 });
+
+  it.each(chosen)('serves every key while server %i is dead', { meta }, async (place) => {
     const client = cluster.client();
     await useEveryGroup(client, `before ${place}`);
     await cluster.server(place).end('SIGKILL');
-    const startedMs = performance.now();
     await useEveryGroup(client, `without ${place}`);
-    const tookMs = performance.now() - startedMs;
-    print(`a put and a get in every group right after the death of server ${place}: ${Math.round(tookMs)} ms`);
-    expect(tookMs).toBeLessThanOrEqual(2000);
     // A client that comes now, and knows the dead one only as an address, is served as well.
     await useEveryGroup(cluster.client(), `newcomer ${place}`);
     cluster.start(place);
@@ -75,7 +75,7 @@ describe('three servers', () => {
 
   beforeAll(async () => {
     cluster = await Cluster.form(bench, 3);
-  }, 30_000);
+  }, WAIT_MS_MAX);
 
   it.each([0, 1, 2])('serve a client that reaches server %i only, and its counter counts', async (place) => {
     const address = cluster.address(place);

@@ -13,15 +13,14 @@ import { decodePeerFrame } from '../../src/core/index.ts';
 import type { Bench } from './support/bench.ts';
 import { testBench } from './support/bench.ts';
 import { Cluster } from './support/cluster.ts';
-import { leaderOf } from './support/group-requests.ts';
-import { print } from './support/print.ts';
-import { framesIn, framesOf } from './support/websocket-frames.ts';
 import type { PlantedBug } from './support/planted.ts';
 import { earlyCommits, unawaitedSync, withoutDsync } from './support/planted.ts';
-import type { ServerProcess } from './support/server-process.ts';
+import { asPlatform } from './support/platform.ts';
+import { print } from './support/print.ts';
 import type { SystemCall } from './support/system-calls.ts';
-import { readTrace, whyNoTrace } from './support/system-calls.ts';
+import { readTrace, straceCommand, whyNoTrace } from './support/system-calls.ts';
 import { keyInGroup } from './support/test-client.ts';
+import { framesIn, framesOf } from './support/websocket-frames.ts';
 
 const LOG = /\/log\/segment-\d+$/;
 const PUTS = 4;
@@ -63,17 +62,21 @@ const isReply = (call: SystemCall, request: SystemCall): boolean => call.target 
 /** A server that is new makes its first segment, in a thousand writes that need no trace. */
 async function restartTraced(
   cluster: Cluster,
-  place: number,
-  file: string,
-  bug?: PlantedBug,
+  places: readonly number[],
+  bug: PlantedBug = {},
   platform?: NodeJS.Platform,
-): Promise<ServerProcess> {
-  await cluster.server(place).end('SIGTERM');
-  const server = cluster.bench.startTraced(file, { bug, platform }, ...(cluster.commands[place] ?? []));
-  cluster.servers[place] = server;
+): Promise<void> {
+  const nodeOptions = [...(bug.nodeOptions ?? []), ...(platform ? asPlatform(platform) : [])];
+  const restart = async (place: number): Promise<void> => {
+    await cluster.server(place).end('SIGTERM');
+    cluster.start(place, { ...bug, nodeOptions, wrapper: straceCommand(traceFile(cluster, place)) });
+  };
+  await Promise.all(places.map(restart));
   await cluster.healthy();
-  return server;
 }
+
+/** It is whole when its server has ended. */
+const traceFile = (cluster: Cluster, place: number): string => cluster.bench.directory(`trace-${place}`);
 
 /** A client can have a reply before the call that sent it has returned, and is in the trace: a server that answers again is past it. */
 const pastReplies = (cluster: Cluster): Promise<void> => cluster.healthy();
@@ -84,27 +87,25 @@ async function faultsOfPuts(
   bug?: PlantedBug,
   platform?: NodeJS.Platform,
 ): Promise<(string | undefined)[]> {
-  const cluster = await Cluster.form(bench, 1, ['--partitions', '1']);
-  const file = bench.directory('trace');
-  const server = await restartTraced(cluster, 0, file, bug, platform);
+  const cluster = await Cluster.form(bench, 1, { partitions: 1 });
+  await restartTraced(cluster, [0], bug, platform);
   const client = cluster.client();
   const values = Array.from({ length: PUTS }, (_, number) => `the value of put ${number}`);
   for (const value of values) await client.put('key', value);
   await pastReplies(cluster);
-  await server.end('SIGKILL');
-  const calls = readTrace(file);
+  await cluster.node(0).kill();
+  const calls = readTrace(traceFile(cluster, 0));
   return values.map((value) => fault(calls, value, isReply));
 }
 
 /** Puts to a cluster of three, of which a follower is under trace. Returns what is wrong with its answers to the leader. */
 async function faultsOfAccepts(bench: Bench, bug?: PlantedBug): Promise<(string | undefined)[]> {
-  const cluster = await Cluster.form(bench, 3, ['--partitions', '3']);
-  const file = bench.directory('trace');
-  const traced = await restartTraced(cluster, 2, file, bug);
+  const cluster = await Cluster.form(bench, 3, { partitions: 3 });
+  await restartTraced(cluster, [2], bug);
   const client = cluster.client();
   const layout = await client.layout();
-  const leaders = await Promise.all([1, 2, 3].map((group) => leaderOf(cluster, group)));
-  const group = 1 + leaders.findIndex((place) => place !== 2);
+  const leaders = await Promise.all([1, 2, 3].map((group) => cluster.leaderOf(group)));
+  const group = 1 + leaders.findIndex((leader) => leader !== cluster.node(2));
   const key = keyInGroup(layout, group, 'key');
   const values = Array.from({ length: PUTS }, (_, number) => `the value of put ${number}`);
   for (const value of values) {
@@ -112,8 +113,8 @@ async function faultsOfAccepts(bench: Bench, bug?: PlantedBug): Promise<(string 
     // The leader does not need this one's answer.
     await cluster.caughtUp();
   }
-  await traced.end('SIGKILL');
-  const calls = readTrace(file);
+  await cluster.node(2).kill();
+  const calls = readTrace(traceFile(cluster, 2));
   return values.map((value) => fault(calls, value, accepts(group)));
 }
 
@@ -151,9 +152,9 @@ const bugs = [
 
 /** Puts to a cluster of three under trace, so many at a time. Returns what is wrong with any of it, once each. */
 async function faultsUnderLoad(bench: Bench, outstanding: number, bug?: PlantedBug): Promise<string[]> {
-  const cluster = await Cluster.form(bench, 3, ['--partitions', '3']);
-  const files = cluster.commands.map((_, place) => bench.directory(`trace-${place}`));
-  for (const [place, file] of files.entries()) await restartTraced(cluster, place, file, bug);
+  const cluster = await Cluster.form(bench, 3, { partitions: 3 });
+  const places = [...cluster.nodes.keys()];
+  await restartTraced(cluster, places, bug);
   const client = cluster.client();
   const values = Array.from({ length: Math.max(PUTS, 5 * outstanding) }, (_, number) => `(value ${number})`);
   const waiting = values.entries();
@@ -163,7 +164,7 @@ async function faultsUnderLoad(bench: Bench, outstanding: number, bug?: PlantedB
   await Promise.all(Array.from({ length: outstanding }, work));
   await pastReplies(cluster);
   for (const server of cluster.servers) await server.end('SIGKILL');
-  const traces = files.map(readTrace);
+  const traces = places.map((place) => readTrace(traceFile(cluster, place)));
   const commits = traces.map((calls) => logWrites(calls));
   print(
     `${values.length} puts, ${outstanding} at a time, in ${commits.map(({ length }) => length).join(', ')} commits`,

@@ -6,8 +6,8 @@ import { expect, it } from 'vitest';
 import { testBench } from './support/bench.ts';
 import { Cluster } from './support/cluster.ts';
 import { smallDisk } from './support/disks.ts';
-import { SERVER } from './support/server-process.ts';
-import { directoryOf, SMALL, stoppedCluster, valueOf } from './support/stopped-cluster.ts';
+import { Release } from './support/release.ts';
+import { SMALL, stoppedCluster, valueOf } from './support/stopped-cluster.ts';
 
 const PARTS = ['records', 'log', 'state'];
 /** A user that every system has. */
@@ -16,7 +16,7 @@ const NOBODY = 65534;
 it('a member whose volume is not mounted is refused, writes nothing there, and starts once it is', async () => {
   const cluster = await stoppedCluster(testBench(), 'SIGTERM');
   const unmounted = cluster.bench.directory('unmounted');
-  for (const part of PARTS.map((name) => path.join(directoryOf(cluster), name))) {
+  for (const part of PARTS.map((name) => path.join(cluster.node(0).directory, name))) {
     renameSync(part, unmounted);
     mkdirSync(part);
     const server = cluster.start(0);
@@ -36,7 +36,7 @@ it.for(['links', 'mount points'])(
   async (kind, { skip }) => {
     const bench = testBench();
     const cluster = await Cluster.plan(bench, 3, SMALL);
-    const directory = directoryOf(cluster);
+    const { directory } = cluster.node(0);
     mkdirSync(directory);
     const volumes = PARTS.map((part) => {
       if (kind === 'mount points')
@@ -55,7 +55,9 @@ it.for(['links', 'mount points'])(
     const segment = 'segment-000000000001';
     writeFileSync(path.join(log, segment), 'garbage');
     if (process.getuid?.() === 0) chownSync(directory, NOBODY, NOBODY);
-    const { stdout, stderr } = spawnSync(process.execPath, [SERVER, 'repair', directory], { encoding: 'utf8' });
+    const { stdout, stderr } = spawnSync(process.execPath, [...Release.current.server, 'repair', directory], {
+      encoding: 'utf8',
+    });
     const aside = ['log', 'state'].map((part) => path.join(directory, part, 'damaged-1'));
     expect(stdout, stderr).toContain(`are in ${aside.join(' and ')} now`);
     expect(readdirSync(directory).sort()).toEqual(['FORMAT', 'log', 'records', 'state']);
@@ -67,7 +69,7 @@ it.for(['links', 'mount points'])(
     expect(statSync(path.join(log, segment)).uid).toBe(statSync(directory).uid);
     expect(statSync(path.join(log, 'lost+found')).uid).toBe(process.getuid?.() ?? 0);
 
-    await cluster.start(0).logged(/voting resumed in all groups/, 30_000);
+    await cluster.start(0).logged(/voting resumed in all groups/);
     await cluster.server(1).end('SIGKILL');
     expect((await cluster.client().get('key'))?.value).toBe('value');
   },

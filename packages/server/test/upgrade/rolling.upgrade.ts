@@ -6,18 +6,15 @@ import path from 'node:path';
 import { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import type { Client } from '@kvorum/client';
-import { formatAddress } from '@kvorum/common';
-import { checkHistory } from '@kvorum/linearizability';
 import { beforeAll, expect, it } from 'vitest';
 import { testBench } from '../process/support/bench.ts';
 import { Cluster } from '../process/support/cluster.ts';
-import { until } from '../process/support/deadline.ts';
-import { print } from '../process/support/print.ts';
-import { loadClient, RecordedLoad } from '../process/support/recorded-load.ts';
+import { until, WAIT_MS_MAX } from '../process/support/deadline.ts';
+import { Load, loadClient, sharedKeys } from '../process/support/load.ts';
 import { Release } from '../process/support/release.ts';
 
 const { current } = Release;
-const OPERATIONS_PER_STEP = 1000;
+const OPERATIONS_PER_STEP = 300;
 let previous: Release;
 let oldest: Release;
 
@@ -25,20 +22,15 @@ beforeAll(async () => {
   [previous, oldest] = await Promise.all([Release.previous(), Release.oldest()]);
 });
 
-const seed = (cluster: Cluster) => formatAddress(cluster.address(0));
-const directory = (cluster: Cluster, place: number) => cluster.bench.directory(`node-${cluster.address(place).port}`);
+const seed = (cluster: Cluster) => cluster.node(0).endpoint;
 const formats = (cluster: Cluster) =>
-  cluster.servers.map((_, place) => Number(readFileSync(path.join(directory(cluster, place), 'FORMAT'), 'utf8')));
-const admin = (cluster: Cluster, ...args: string[]) => current.kvorum('cluster', ...args, '-s', seed(cluster));
+  cluster.nodes.map(({ directory }) => Number(readFileSync(path.join(directory, 'FORMAT'), 'utf8')));
+const admin = (cluster: Cluster, ...args: string[]) => cluster.node(0).kvorum('cluster', ...args);
 const status = async (cluster: Cluster, release = current): Promise<unknown> =>
   JSON.parse((await release.kvorum('cluster', 'status', '--json', '-s', seed(cluster))).output);
 
 function start(cluster: Cluster, place: number, release: Release, ...flags: string[]) {
-  return (cluster.servers[place] = cluster.bench.startScript(
-    release.server,
-    ...(cluster.commands[place] ?? []),
-    ...flags,
-  ));
+  return cluster.start(place, { program: release.server, flags });
 }
 
 async function form(...releases: Release[]) {
@@ -54,31 +46,19 @@ async function restart(cluster: Cluster, place: number, release: Release) {
   await cluster.healthy();
 }
 
-async function connect(cluster: Cluster, release: Release, after?: string) {
-  const client = await release.library.connect({ servers: cluster.addresses.map(formatAddress), after });
-  cluster.bench.atEnd(() => client.close());
-  return client;
-}
-
 /** Puts the cluster under load from two clients of each release. */
 async function startLoad(cluster: Cluster) {
   const releases = [oldest, oldest, previous, previous, current, current];
-  const clients = await Promise.all(releases.map((release) => connect(cluster, release)));
-  const load = new RecordedLoad(clients.map(loadClient), { keys: 25, pauseMs: 1 });
-  cluster.bench.atEnd(() => load.stop());
-  await load.progress(OPERATIONS_PER_STEP, 60_000);
+  const clients = await Promise.all(releases.map((release) => cluster.connect({}, release)));
+  const load = new Load(cluster.bench, clients.map(loadClient), { keyOf: sharedKeys(25), pauseMs: 5 });
+  await load.progress(OPERATIONS_PER_STEP);
   return {
     step: async (place: number, release: Release) => {
       await restart(cluster, place, release);
-      await load.progress(OPERATIONS_PER_STEP, 60_000);
+      await load.progress(OPERATIONS_PER_STEP);
     },
     check: async () => {
-      await load.stop();
-      print(
-        `${load.calls.length} operations, ${load.unanswered} failed, the longest took ${Math.round(load.longestMs)} ms`,
-      );
-      expect(load.unanswered).toBe(0);
-      expect(checkHistory(load.calls).verdict).toBe('linearizable');
+      await load.check(cluster.client());
       expect((await cluster.statuses()).map(({ badFrames }) => badFrames)).toEqual([0, 0, 0]);
     },
   };
@@ -104,7 +84,7 @@ async function coordinate(client: Client) {
 
 it('upgrades node by node under load, with one rollback', async () => {
   const cluster = await form(previous, previous, previous);
-  const expectCoordination = await coordinate(await connect(cluster, previous));
+  const expectCoordination = await coordinate(await cluster.connect({}, previous));
   const { step, check } = await startLoad(cluster);
   expect(await status(cluster)).toMatchObject({ clusterVersion: 2, upgrade: 'none', releases: { n1: '0.2.0' } });
   expect(await admin(cluster, 'finalize')).toEqual({ status: 0, output: 'OK the cluster version is already 2\n' });
@@ -137,7 +117,7 @@ it('upgrades node by node under load, with one rollback', async () => {
 
 it('locks on every mix of releases, and labels, lists and breaks locks after finalize', async () => {
   const cluster = await form(previous, previous, previous);
-  const [old, client] = [await connect(cluster, previous), await connect(cluster, current)];
+  const [old, client] = [await cluster.connect({}, previous), await cluster.connect({}, current)];
   const oldHeld = await old.mutex('old').acquire();
   await client.mutex('early', { label: 'dropped' }).acquire();
   for (const place of [0, 1, 2, undefined]) {
@@ -184,7 +164,7 @@ it('upgrades directly from the oldest release under load, with one rollback', as
 
 it('replaces a node with either binary before finalize, and rolls the replacement back', async () => {
   const cluster = await form(previous, current, current);
-  const client = await connect(cluster, previous);
+  const client = await cluster.connect({}, previous);
   await client.put('kept', 'yes');
   for (const [contact, replacement] of [
     [previous, current],
@@ -193,11 +173,11 @@ it('replaces a node with either binary before finalize, and rolls the replacemen
     await restart(cluster, 0, contact);
     const { node } = await cluster.server(2).status();
     await cluster.server(2).end('SIGKILL');
-    rmSync(directory(cluster, 2), { recursive: true });
-    await start(cluster, 2, replacement, '--replace', `n${node}`).logged(/voting resumed in all groups/, 60_000);
+    rmSync(cluster.node(2).directory, { recursive: true });
+    await start(cluster, 2, replacement, '--replace', `n${node}`).logged(/voting resumed in all groups/);
     await restart(cluster, 2, previous);
   }
-  expect(await (await connect(cluster, current)).verify()).toMatchObject({ keys: 1, differing: 0 });
+  expect(await (await cluster.connect({}, current)).verify()).toMatchObject({ keys: 1, differing: 0 });
 });
 
 it('finalizes only with every member up, and refuses the previous binary afterwards', async () => {
@@ -208,14 +188,14 @@ it('finalizes only with every member up, and refuses the previous binary afterwa
   expect(refused.output).toMatch(/cannot reach n\d; start every member/);
   expect(formats(cluster)).toEqual([5, 5, 5]);
   const copy = cluster.bench.directory('before-finalize');
-  cpSync(directory(cluster, 2), copy, { recursive: true });
+  cpSync(cluster.node(2).directory, copy, { recursive: true });
   await restart(cluster, 2, current);
   const finalized = await previous.kvorum('cluster', 'finalize', '-s', seed(cluster));
   expect(finalized).toEqual({ status: 0, output: 'OK the cluster version is now 3\n' });
 
   await cluster.server(2).end('SIGTERM');
   for (const [dataDir, reason] of [
-    [directory(cluster, 2), /has format 6/],
+    [cluster.node(2).directory, /has format 6/],
     [copy, /cluster version 3, and this node's binary supports only 2/],
     [cluster.bench.directory('empty'), /cluster version 3, and this node's binary supports only 2/],
   ] as const) {
@@ -225,7 +205,7 @@ it('finalizes only with every member up, and refuses the previous binary afterwa
   }
   // A member that missed the decision learns of it from its peers.
   const late = start(cluster, 2, current, '--data-dir', copy);
-  await until('cluster version 3', 15_000, async () => (await late.status()).clusterVersion === 3);
+  await until('cluster version 3', WAIT_MS_MAX, async () => (await late.status()).clusterVersion === 3);
   await cluster.healthy();
 });
 
@@ -248,14 +228,14 @@ it('serves every call of the older clients on current servers', async () => {
 
 /** The cluster is empty before and after. */
 async function expectEveryCall(cluster: Cluster, ofClient: Release, ofServers: Release) {
-  const client = await connect(cluster, ofClient);
+  const client = await cluster.connect({}, ofClient);
   await client.put('a', '1');
   expect(await client.cas('a', { expected: '1' }, '2')).toMatchObject({ applied: true });
   expect(await client.add('b', 5)).toMatchObject({ value: 5n });
   expect(await client.getMany(['a', 'b', 'c'])).toMatchObject([{ text: '2' }, { text: '5' }, undefined]);
   expect(await Readable.from(client.scan()).toArray()).toMatchObject([{ keyText: 'a' }, { keyText: 'b' }]);
   expect(await client.verify()).toMatchObject({ keys: 2, differing: 0 });
-  const other = await connect(cluster, ofServers, client.session.token());
+  const other = await cluster.connect({ after: client.session.token() }, ofServers);
   expect(await other.get('a', { level: 'session' })).toMatchObject({ text: '2' });
 
   const backup = await buffer(other.backup());

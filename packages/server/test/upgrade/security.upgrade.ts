@@ -3,16 +3,16 @@
  */
 import { expect, it } from 'vitest';
 import { testBench } from '../process/support/bench.ts';
+import { Cluster } from '../process/support/cluster.ts';
+import { WAIT_MS_MAX } from '../process/support/deadline.ts';
 import { Release } from '../process/support/release.ts';
 import { secureLiveCluster } from '../process/support/secure-live-cluster.ts';
-import { SecuredCluster } from '../process/support/secured-cluster.ts';
 
 it('serves the client throughout the transition, and tells it the cause after enforcement', async () => {
   const oldest = await Release.oldest();
-  const cluster = new SecuredCluster(testBench());
-  await cluster.form(1, 'open');
-  await secureLiveCluster(cluster, await cluster.connectPlain(oldest));
+  const cluster = await Cluster.form(testBench(), 1, { partitions: 3 });
+  await secureLiveCluster(cluster, await cluster.connect({ timeoutMs: WAIT_MS_MAX / 2 }, oldest));
   // That release retries until its deadline.
-  const refused = oldest.library.connect({ servers: cluster.addresses, timeoutMs: 3000 });
+  const refused = oldest.library.connect({ servers: cluster.endpoints, timeoutMs: 3000 });
   await expect(refused).rejects.toThrow('requires TLS');
 });

@@ -6,13 +6,14 @@ import type { Server } from 'node:net';
 import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { afterAll, onTestFinished } from 'vitest';
-import type { PlantedBug } from './planted.ts';
-import { planted } from './planted.ts';
+import { afterAll, onTestFailed, onTestFinished } from 'vitest';
+import { WAIT_MS_MAX } from './deadline.ts';
+import { HOST } from './platform.ts';
 import type { Launch } from './server-process.ts';
 import { ServerProcess } from './server-process.ts';
-import { straceCommand } from './system-calls.ts';
-import { asPlatform } from './platform.ts';
+
+const LOGS_SHOWN = 8;
+const LOG_LINES_SHOWN = 20;
 
 const running = new Set<ServerProcess>();
 // Should the test process itself be ended in the middle.
@@ -32,39 +33,26 @@ export class Bench {
   }
 
   start(...args: readonly string[]): ServerProcess {
-    return this.#register(new ServerProcess(args, this.directory('.')));
+    return this.startWith({}, ...args);
   }
 
   startWith(launch: Launch, ...args: readonly string[]): ServerProcess {
-    return this.#register(new ServerProcess(args, this.directory('.'), launch));
-  }
-
-  /** Starts the server of another checkout. */
-  startScript(script: string, ...args: readonly string[]): ServerProcess {
-    return this.#register(new ServerProcess(args, this.directory('.'), { script }));
-  }
-
-  /** Its files cannot grow beyond that. */
-  startLimited(fileKibMax: number, ...args: readonly string[]): ServerProcess {
-    return this.#register(new ServerProcess(args, this.directory('.'), { fileKibMax }));
-  }
-
-  /** Its system calls are written to the file, which is whole when the server has ended; with this bug in it and as on this platform, if any. */
-  startTraced(
-    file: string,
-    { bug, platform }: { bug: PlantedBug | undefined; platform: NodeJS.Platform | undefined },
-    ...args: readonly string[]
-  ): ServerProcess {
-    const nodeOptions = [...(bug ? planted(bug) : []), ...(platform ? asPlatform(platform) : [])];
-    const launch = { wrapper: straceCommand(file), nodeOptions };
-    return this.#register(new ServerProcess(args, this.directory('.'), launch));
-  }
-
-  #register(server: ServerProcess): ServerProcess {
+    const server = new ServerProcess(args, this.directory('.'), launch);
     this.#servers.push(server);
     running.add(server);
     void server.exited.then(() => running.delete(server));
     return server;
+  }
+
+  /** Starts the program of another installation. */
+  startScript(script: string, ...args: readonly string[]): ServerProcess {
+    return this.startWith({ program: [script] }, ...args);
+  }
+
+  /** The last lines of the servers that were started last. */
+  get logs(): string {
+    const tail = ({ pid, raw }: ServerProcess) => `\nprocess ${pid}:\n${raw.slice(-LOG_LINES_SHOWN).join('\n')}\n`;
+    return this.#servers.slice(-LOGS_SHOWN).map(tail).join('');
   }
 
   /** Called at the end, last first. */
@@ -84,13 +72,14 @@ export class Bench {
 export function testBench(): Bench {
   const bench = new Bench();
   onTestFinished(() => bench.close());
+  onTestFailed(() => void process.stdout.write(bench.logs));
   return bench;
 }
 
 /** For all tests of a file or a describe block. */
 export function sharedBench(): Bench {
   const bench = new Bench();
-  afterAll(() => bench.close());
+  afterAll(() => bench.close(), WAIT_MS_MAX);
   return bench;
 }
 
@@ -139,6 +128,6 @@ function listen(port: number): Promise<Server | undefined> {
   return new Promise((resolve) => {
     const server = createServer();
     server.once('error', () => resolve(undefined));
-    server.listen(port, '127.0.0.1', () => resolve(server));
+    server.listen(port, HOST, () => resolve(server));
   });
 }

@@ -2,6 +2,8 @@
  * Waiting for conditions of other processes: always for something, and never beyond a deadline.
  */
 const POLL_MS = 20;
+/** Ends a wait that would never end. It is no speed goal: the machine may be busy. */
+export const WAIT_MS_MAX = 60_000;
 
 export function pause(ms: number): Promise<void> {
   return new Promise((resolve) => setTimeout(resolve, ms));

@@ -3,8 +3,6 @@
  */
 import type { Command, GroupRequest } from '@kvorum/common';
 import { encodeCommands, encodeUtf8, groupOfKey, Writer } from '@kvorum/common';
-import type { Cluster } from './cluster.ts';
-import { until } from './deadline.ts';
 import type { RawClient } from './raw.ts';
 
 export function putTo(group: number, key: string, value: string): GroupRequest {
@@ -33,15 +31,6 @@ export function keyOfGroupOne(): Uint8Array {
     const key = new Writer().text(`one-${n}`).finish();
     if (groupOfKey(layout, key) === 1) return key;
   }
-}
-
-/** The place of the server that leads the group. */
-export async function leaderOf(cluster: Cluster, group: number): Promise<number> {
-  return until(`leader of group ${group}`, 5000, async () => {
-    const statuses = await cluster.statuses();
-    const place = statuses.findIndex((status) => status.groups.some((entry) => entry.group === group && entry.leading));
-    return place < 0 ? undefined : { place };
-  }).then(({ place }) => place);
 }
 
 export async function openSession(client: RawClient, group: number): Promise<number> {

@@ -4,11 +4,11 @@
  */
 import type { Socket } from 'node:net';
 import { connect, createServer } from 'node:net';
-import type { Bench } from './bench.ts';
+import type { Cluster } from './cluster.ts';
+import { HOST } from './platform.ts';
 
 /** Where the others find the servers; the servers themselves listen at 127.0.0.1, at the same ports. */
 const PROXY_HOST = '127.0.1.1';
-const SERVER_HOST = '127.0.0.1';
 /** For the command line of each server. */
 export const behindLinks = ['--advertise', PROXY_HOST];
 
@@ -28,7 +28,7 @@ export class Links {
     this.#ports = ports;
   }
 
-  static async between(bench: Bench, ports: readonly number[]): Promise<Links> {
+  static async between({ bench, ports }: Cluster): Promise<Links> {
     const links = new Links(ports);
     for (const [place, port] of ports.entries()) {
       const sockets = new Set<Socket>();
@@ -74,7 +74,7 @@ export class Links {
       socket.off('data', read).pause();
       const port = /^x-kvorum-address: .*:(\d+)\r$/im.exec(head.toString('latin1'))?.[1];
       const from = this.#ports.indexOf(Number(port));
-      const server = connect(this.#ports[to] as number, SERVER_HOST);
+      const server = connect(this.#ports[to] as number, HOST);
       this.#carry(socket, server, `${from}-${to}`, head);
       this.#carry(server, socket, `${to}-${from}`);
     };

@@ -1,115 +1,194 @@
 /**
- * A steady load of puts on every group, and what came of it.
+ * Clients that read and write until they are stopped, and the history of all they did.
+ *
+ * A worker has one operation in flight. It either alternates puts and gets, which the history records, or increments a counter that no
+ * other worker touches, so that a lost or repeated write shows in the sums.
  */
-import type { KvorumError, Layout } from '@kvorum/common';
-import { encodeUtf8, groupOfKey } from '@kvorum/common';
-import { pause, until } from './deadline.ts';
-import { keyInGroup, type TestClient } from './test-client.ts';
+import type { Client } from '@kvorum/client';
+import type { Call } from '@kvorum/linearizability';
+import { checkHistory } from '@kvorum/linearizability';
+import { expect } from 'vitest';
+import type { Bench } from './bench.ts';
+import { pause, until, WAIT_MS_MAX } from './deadline.ts';
+import type { TestClient } from './test-client.ts';
+import { keyInGroup } from './test-client.ts';
 
-const OPERATION_MS_MAX = 20_000;
-/** Between an answer and the next put of a worker: the load is steady, and leaves the processors some air. */
-const THINK_MS = 5;
+/** Enough to reach every partition. */
+const COUNTERS = 16;
+const COUNTER_PAUSE_MS = 40;
+const READS_IN_FLIGHT = 200;
 
-export interface Gap {
-  readonly ms: number;
-  readonly group: number;
-  /** Between any two acknowledged writes. */
-  readonly anyMs: number;
-  /** For people. */
-  readonly text: string;
+export type LoadClient = Pick<TestClient, 'get' | 'put'>;
+
+/** Adapts a client of the library, which keeps its own timeout. */
+export function loadClient(client: Client): LoadClient {
+  return {
+    put: async (key, value) => (await client.put(key, value)).version,
+    get: async (key) => {
+      const found = await client.get(key);
+      return found && { value: found.text, version: found.version };
+    },
+  };
 }
 
-const noGap: Gap = { ms: 0, group: 0, anyMs: 0, text: '' };
+/** The key of a worker's nth operation. */
+type KeyOf = (worker: number, n: number) => string;
 
-export class SteadyLoad {
-  readonly #client: TestClient;
-  readonly #prefix: string;
-  readonly #layout: Layout;
+/** Every worker goes round the same keys. */
+export const sharedKeys =
+  (count: number): KeyOf =>
+  (worker, n) =>
+    `key-${(worker + n) % count}`;
+
+interface LoadOptions {
+  readonly keyOf?: KeyOf;
+  /** Between two operations of a worker. */
+  readonly pauseMs?: number;
+  readonly timeoutMs?: number;
+}
+
+export class Load {
+  readonly calls: Call[] = [];
+  /** Why operations got no answer. */
+  readonly failures: string[] = [];
+  /** The results of the increments, by key. */
+  readonly #sums = new Map<string, number[]>();
   readonly #workers: Promise<void>[] = [];
+  /** The number of answers, by worker. */
+  readonly #answers: number[] = [];
+  readonly #timeoutMs: number;
   #stopping = false;
-  /** Acknowledged writes: every key is written once. */
-  readonly acked = new Map<string, string>();
-  readonly failed: KvorumError[] = [];
-  readonly #ackedIn = new Map<number, number>();
-  /** Of the last acknowledgement, by group. */
-  readonly #lastAckMs = new Map<number, number>();
-  #anyLastAckMs = 0;
-  #worst = noGap;
+  /** Counts events in the order in which this process saw them, which is all that real time means here. */
+  #order = 0;
+  #lastClient = 0;
 
-  private constructor(client: TestClient, layout: Layout, prefix: string) {
-    this.#client = client;
-    this.#layout = layout;
-    this.#prefix = prefix;
+  /** Starts one worker for each client. */
+  constructor(bench: Bench, clients: readonly LoadClient[], options: LoadOptions = {}) {
+    const { keyOf = sharedKeys(5), pauseMs = 10, timeoutMs = 5000 } = options;
+    this.#timeoutMs = timeoutMs;
+    for (const [worker, client] of clients.entries()) {
+      const caller = this.#caller(client);
+      this.#start(pauseMs, (n) =>
+        n % 2 === 0 ? caller.put(keyOf(worker, n), `${worker}-${n}`) : caller.get(keyOf(worker, n)),
+      );
+    }
+    bench.atEnd(() => this.stop());
   }
 
-  /** Worker w writes to partition w modulo their number, so that no group is without load when another one stands still. */
-  static async start(client: TestClient, outstanding: number, prefix: string): Promise<SteadyLoad> {
-    const load = new SteadyLoad(client, await client.layout(), prefix);
-    for (let worker = 0; worker < outstanding; worker += 1) load.#workers.push(load.#work(worker));
+  /** Each worker stays in one partition and writes every key once, so no lost write is hidden by a later one. */
+  static async onEveryGroup(bench: Bench, client: TestClient, workers: number, prefix: string): Promise<Load> {
+    const layout = await client.layout();
+    const keyOf: KeyOf = (worker, n) =>
+      keyInGroup(layout, 1 + (worker % (layout.groups.length - 1)), `${prefix}/${worker}/${Math.floor(n / 2)}`);
+    return new Load(bench, new Array<LoadClient>(workers).fill(client), { keyOf, pauseMs: 20, timeoutMs: WAIT_MS_MAX });
+  }
+
+  /** Each client gets two workers on shared keys, and counters in every partition. */
+  static withCounters(bench: Bench, clients: readonly Client[]): Load {
+    const load = new Load(bench, [...clients, ...clients].map(loadClient), { keyOf: sharedKeys(COUNTERS) });
+    for (const [place, client] of clients.entries()) {
+      for (let counter = 0; counter < COUNTERS; counter += 1) load.#count(client, `counter-${place}-${counter}`);
+    }
     return load;
   }
 
-  /** The longest time between two acknowledged writes of one group, since this was last called. */
-  takeGap(): Gap {
-    const gap = this.#worst;
-    const text = `${Math.round(gap.ms)} ms in group ${gap.group} (between any two writes ${Math.round(gap.anyMs)} ms)`;
-    this.#worst = noGap;
-    return { ...gap, text };
+  /** Waits for so many more answers in all. */
+  async progress(answers: number): Promise<void> {
+    const total = (): number => this.#answers.reduce((sum, count) => sum + count, 0);
+    const target = total() + answers;
+    await until(`${answers} more answers`, WAIT_MS_MAX, () => total() >= target);
   }
 
-  /** Waits until every group has acknowledged so many more writes. */
-  async progress(writes: number, timeoutMs = 15_000): Promise<void> {
-    const groups = this.#layout.groups.slice(1).map(({ id }) => id);
-    const targets = groups.map((id) => [id, (this.#ackedIn.get(id) ?? 0) + writes] as const);
-    await until(`${writes} more writes in every group`, timeoutMs, () =>
-      targets.every(([id, target]) => (this.#ackedIn.get(id) ?? 0) >= target),
+  /** Waits for so many more answers to each worker. Three include a put that began after this call. */
+  async progressOfEach(answers = 3): Promise<void> {
+    const targets = this.#answers.map((count) => count + answers);
+    await until(`${answers} more answers to each worker`, WAIT_MS_MAX, () =>
+      targets.every((target, worker) => (this.#answers[worker] ?? 0) >= target),
     );
   }
 
-  /** Lets what is under way end. */
+  /** Lets the operations in flight end. */
   async stop(): Promise<void> {
     this.#stopping = true;
     await Promise.all(this.#workers);
   }
 
-  async #work(worker: number): Promise<void> {
-    const group = 1 + (worker % (this.#layout.groups.length - 1));
-    for (let n = 0; !this.#stopping; n += 1) {
-      const key = keyInGroup(this.#layout, group, `${this.#prefix}/${worker}/${n}`);
-      try {
-        await this.#client.put(key, key, OPERATION_MS_MAX);
-        this.#acknowledged(key);
-      } catch (error) {
-        this.failed.push(error as KvorumError);
+  /** Stops the load and reads every key back. No operation may have failed, and no write may be lost or repeated. */
+  async check(reader: LoadClient): Promise<void> {
+    await this.stop();
+    expect(this.failures).toEqual([]);
+    const keys = new Set(this.calls.map(({ key }) => key)).values();
+    const readBack = async (): Promise<void> => {
+      const caller = this.#caller(reader);
+      for (const key of keys) await caller.get(key);
+    };
+    await Promise.all(Array.from({ length: READS_IN_FLIGHT }, readBack));
+    this.expectLinearizable();
+    for (const [key, sums] of this.#sums) {
+      expect(sums, key).toEqual(sums.map((_, index) => index + 1));
+      expect((await reader.get(key))?.value, key).toBe(`${sums.length}`);
+    }
+  }
+
+  /** The load must be stopped. `story` heads the message of a failure. */
+  expectLinearizable(story = ''): void {
+    const { verdict, findings } = checkHistory(this.calls);
+    expect(verdict, [story, ...findings.map(({ explanation }) => explanation)].join('\n')).toBe('linearizable');
+  }
+
+  #start(pauseMs: number, operation: (n: number) => Promise<unknown>): void {
+    const worker = this.#answers.push(0) - 1;
+    const work = async (): Promise<void> => {
+      for (let n = 0, answers = 0; !this.#stopping; n += 1) {
+        try {
+          await operation(n);
+          this.#answers[worker] = ++answers;
+        } catch (error) {
+          this.failures.push(String(error));
+        }
+        await pause(pauseMs);
       }
-      await pause(THINK_MS);
-    }
+    };
+    this.#workers.push(work());
   }
 
-  #acknowledged(key: string): void {
-    const now = performance.now();
-    const group = groupOfKey(this.#layout, encodeUtf8(key));
-    const gap = now - (this.#lastAckMs.get(group) ?? now);
-    if (gap > this.#worst.ms) this.#worst = { ...this.#worst, ms: gap, group };
-    const any = this.#anyLastAckMs === 0 ? 0 : now - this.#anyLastAckMs;
-    if (any > this.#worst.anyMs) this.#worst = { ...this.#worst, anyMs: any };
-    this.#lastAckMs.set(group, now);
-    this.#anyLastAckMs = now;
-    this.#ackedIn.set(group, (this.#ackedIn.get(group) ?? 0) + 1);
-    this.acked.set(key, key);
+  #count(client: Client, key: string): void {
+    const sums: number[] = [];
+    this.#sums.set(key, sums);
+    this.#start(COUNTER_PAUSE_MS, async () => sums.push(Number((await client.add(key, 1)).value)));
   }
-}
 
-/** Reads every key back, some at a time; returns those that do not have their value. */
-export async function missing(client: TestClient, written: ReadonlyMap<string, string>): Promise<string[]> {
-  const lost: string[] = [];
-  const entries = written.entries();
-  const read = async (): Promise<void> => {
-    for (const [key, value] of entries) {
-      const found = await client.get(key);
-      if (found?.value !== value) lost.push(key);
-    }
-  };
-  await Promise.all(Array.from({ length: 200 }, read));
-  return lost;
+  /** One sequential client of the history. A get without an answer is not recorded. */
+  #caller(client: LoadClient) {
+    let id = ++this.#lastClient;
+    const invoke = (key: string) => {
+      const invokedAt = ++this.#order;
+      return (returnedAt = ++this.#order) => ({
+        client: id,
+        key,
+        invokedAt,
+        returnedAt,
+        order: [invokedAt, this.#order] as const,
+      });
+    };
+    return {
+      get: async (key: string): Promise<void> => {
+        const end = invoke(key);
+        const found = await client.get(key, this.#timeoutMs);
+        this.calls.push({ ...end(), kind: 'get', result: { value: found?.value, version: found?.version } });
+      },
+      put: async (key: string, value: string): Promise<void> => {
+        const end = invoke(key);
+        try {
+          const version = await client.put(key, value, this.#timeoutMs);
+          this.calls.push({ ...end(), kind: 'put', value, result: { version } });
+        } catch (error) {
+          this.calls.push({ ...end(Infinity), kind: 'put', value, result: 'unknown' });
+          // The put stays in flight, so a new client takes over.
+          id = ++this.#lastClient;
+          throw error;
+        }
+      },
+    };
+  }
 }

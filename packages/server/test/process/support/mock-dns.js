@@ -1,6 +1,7 @@
 /**
  * Preloaded into a server: resolves names that end in `.test` to the loopback address without asking a DNS server. Like libuv, it runs two
  * lookups at a time. The query of the import URL has `delayMs`, and `dead`, a directory: a name that has a file there never resolves.
+ * A name that ends in `.invalid` does not exist.
  */
 import dns from 'node:dns';
 import { existsSync } from 'node:fs';
@@ -12,6 +13,14 @@ const queue = [];
 let freeSlots = 2;
 
 dns.lookup = (host, ...rest) => {
+  if (host.endsWith('.invalid')) {
+    const error = Object.assign(new Error(`getaddrinfo ENOTFOUND ${host}`), {
+      code: 'ENOTFOUND',
+      syscall: 'getaddrinfo',
+      hostname: host,
+    });
+    return process.nextTick(rest.at(-1), error);
+  }
   if (!host.endsWith('.test')) return systemLookup(host, ...rest);
   queue.push({ host, rest });
   runQueued();

@@ -3,8 +3,11 @@
  * Node.js, so it does not depend on source text or private names.
  */
 
-/** The source text of the module. */
-export type PlantedBug = string;
+import type { Launch } from './server-process.ts';
+import { UNBUNDLED } from './server-process.ts';
+
+/** How a server with the defect is started. */
+export type PlantedBug = Pick<Launch, 'nodeOptions' | 'program'>;
 
 const compiled = (module: string): string => JSON.stringify(new URL(`../../../../${module}`, import.meta.url).href);
 
@@ -12,15 +15,18 @@ const compiled = (module: string): string => JSON.stringify(new URL(`../../../..
 const DELAY_MS = 50;
 
 /** Opens files without O_DSYNC. */
-export const withoutDsync: PlantedBug = `
+export const withoutDsync: PlantedBug = {
+  nodeOptions: preload(`
   import fs from 'node:fs';
   import { syncBuiltinESMExports } from 'node:module';
   const { open } = fs.promises;
   fs.promises.open = (file, flags, mode) => open(file, typeof flags === 'number' ? flags & ~fs.constants.O_DSYNC : flags, mode);
-  syncBuiltinESMExports();`;
+  syncBuiltinESMExports();`),
+};
 
 /** Returns from `datasync` before the sync has run. */
-export const unawaitedSync: PlantedBug = `
+export const unawaitedSync: PlantedBug = {
+  nodeOptions: preload(`
   import { open } from 'node:fs/promises';
   const handle = await open(process.execPath);
   const prototype = Object.getPrototypeOf(handle);
@@ -28,11 +34,12 @@ export const unawaitedSync: PlantedBug = `
   const { datasync } = prototype;
   prototype.datasync = async function () {
     setTimeout(() => datasync.call(this).catch(() => undefined), ${DELAY_MS});
-  };`;
+  };`),
+};
 
 /** Reports one in `period` commits of the log storage as done before writing it. */
 export function earlyCommits(period: number): PlantedBug {
-  return `
+  const source = `
     import { LogStorage } from ${compiled('server/dist/adapters/storage/log-storage.js')};
     const { commit } = LogStorage.prototype;
     let commits = 0;
@@ -41,11 +48,8 @@ export function earlyCommits(period: number): PlantedBug {
       setTimeout(() => commit.call(this, writes, isEarly ? () => undefined : done), ${DELAY_MS});
       if (isEarly) setImmediate(done);
     };`;
-}
-
-/** The Node.js options that load the defect. */
-export function planted(bug: PlantedBug): readonly string[] {
-  return ['--import', asModule(bug)];
+  // The bundle has its own copy of the class.
+  return { nodeOptions: preload(source), program: UNBUNDLED };
 }
 
 /** What Node.js is started with, so that it is killed before so many changes to files and their names are made. Zeros are no change. */
@@ -62,9 +66,10 @@ export function killedAtChange(change: number): readonly string[] {
       };
     }
     syncBuiltinESMExports();`;
-  return ['--import', asModule(source)];
+  return preload(source);
 }
 
-function asModule(source: string): string {
-  return `data:text/javascript,${encodeURIComponent(source)}`;
+/** The Node.js options that run this module first. */
+export function preload(source: string): readonly string[] {
+  return ['--import', `data:text/javascript,${encodeURIComponent(source)}`];
 }

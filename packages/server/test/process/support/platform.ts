@@ -1,5 +1,8 @@
 /** The platform that the tests run on, and stand-ins for the others. */
 
+/** Where test servers listen. */
+export const HOST = '127.0.0.1';
+
 /** Has /proc and /sys. */
 export const isLinux = process.platform === 'linux';
 

@@ -4,9 +4,7 @@
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import type { Bench } from './bench.ts';
-import { until } from './deadline.ts';
-
-const WAIT_MS_MAX = 60_000;
+import { until, WAIT_MS_MAX } from './deadline.ts';
 
 export type Labels = Readonly<Record<string, string>>;
 

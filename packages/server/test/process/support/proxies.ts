@@ -8,14 +8,13 @@ import path from 'node:path';
 import type { Address } from '@kvorum/common';
 import type { Bench } from './bench.ts';
 import { freePort } from './bench.ts';
-import { until } from './deadline.ts';
-import { WAIT_MS_MAX } from './elastic-cluster.ts';
+import { until, WAIT_MS_MAX } from './deadline.ts';
+import { HOST } from './platform.ts';
 import { openTcp } from './raw.ts';
 
 export const PROXIES = ['nginx', 'haproxy'] as const;
 export type Proxy = (typeof PROXIES)[number];
 
-const HOST = '127.0.0.1';
 const PAGE = readFileSync(new URL('../../../../../docs/operations/proxies.md', import.meta.url), 'utf8');
 /** Debian installs both in /usr/sbin. */
 const env = { ...process.env, PATH: `${process.env['PATH']}${path.delimiter}/usr/sbin` };

@@ -8,9 +8,7 @@ import { CLIENT_PATH, CLIENT_SUBPROTOCOL, decodeReplies, encodeRequests, formatA
 import { WebSocket } from 'ws';
 import { PEER_PATH, PEER_SUBPROTOCOL } from '../../../src/adapters/websocket/peer-handshake.ts';
 import type { Bench } from './bench.ts';
-import { until, within } from './deadline.ts';
-
-const ANSWER_MS_MAX = 5000;
+import { until, WAIT_MS_MAX, within } from './deadline.ts';
 
 export interface Closed {
   readonly code: number;
@@ -50,7 +48,7 @@ export class RawClient {
     const client = new RawClient(socket);
     await within(
       'open websocket',
-      ANSWER_MS_MAX,
+      WAIT_MS_MAX,
       new Promise((resolve, reject) => {
         socket.once('open', resolve);
         socket.once('error', reject);
@@ -68,12 +66,12 @@ export class RawClient {
     this.#lastId += 1;
     const id = this.#lastId;
     this.send(encodeRequests([{ id, body }]));
-    const reply = await until('reply', ANSWER_MS_MAX, () => this.replies.find((entry) => entry.id === id));
+    const reply = await until('reply', WAIT_MS_MAX, () => this.replies.find((entry) => entry.id === id));
     return reply.body;
   }
 
-  closing(timeoutMs = ANSWER_MS_MAX): Promise<Closed> {
-    return within('close of the connection by the server', timeoutMs, this.closed);
+  closing(): Promise<Closed> {
+    return within('close of the connection by the server', WAIT_MS_MAX, this.closed);
   }
 }
 
@@ -106,7 +104,7 @@ export function refusedUpgrade(address: Address, handshake: Handshake): Promise<
       });
     });
   });
-  return within('refusal of the upgrade', ANSWER_MS_MAX, refused);
+  return within('refusal of the upgrade', WAIT_MS_MAX, refused);
 }
 
 /** The handshake of a node that calls itself this. */

@@ -8,9 +8,22 @@ import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import type * as library from '@kvorum/client';
+import { expect } from 'vitest';
 
 const run = promisify(execFile);
 const ROOT = fileURLToPath(new URL('../../../../../', import.meta.url));
+
+export interface Ended {
+  readonly status: unknown;
+  readonly output: string;
+}
+
+/** Fails unless the command succeeds. */
+export async function outputOf(command: Promise<Ended>): Promise<string> {
+  const { status, output } = await command;
+  expect(status, output).toBe(0);
+  return output;
+}
 
 export class Release {
   static readonly current = new Release(ROOT);
@@ -52,8 +65,13 @@ export class Release {
     return new Release(root);
   }
 
-  get server(): string {
-    return path.join(this.#root, 'packages/server/bin/server.js');
+  get #program(): string {
+    return path.join(this.#root, 'packages/kvorum/bin/kvorum.js');
+  }
+
+  /** The arguments of Node.js that run a server. The bundle starts with a fraction of the CPU time that the modules need. */
+  get server(): readonly string[] {
+    return [this.#program, 'server'];
   }
 
   /** Node.js loads it, so that its imports resolve inside its own checkout. */
@@ -62,10 +80,9 @@ export class Release {
   }
 
   /** Runs the program `kvorum` to its end, with empty input. */
-  kvorum(...args: string[]): Promise<{ status: unknown; output: string }> {
-    const program = path.join(this.#root, 'packages/kvorum/bin/kvorum.js');
+  kvorum(...args: string[]): Promise<Ended> {
     return new Promise((resolve) => {
-      execFile(process.execPath, [program, ...args], { timeout: 60_000 }, (error, stdout, stderr) =>
+      execFile(process.execPath, [this.#program, ...args], { timeout: 60_000 }, (error, stdout, stderr) =>
         resolve({ status: error === null ? 0 : error.code, output: stdout + stderr }),
       ).stdin?.end();
     });

@@ -8,11 +8,13 @@ import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import type { Address } from '@kvorum/common';
 import { formatAddress, parseAddress } from '@kvorum/common';
-import { until, within } from './deadline.ts';
+import { until, WAIT_MS_MAX, within } from './deadline.ts';
+import { Release } from './release.ts';
+import type { Caller, SecurityDirectory } from './security-directory.ts';
+import { bearer } from './security-directory.ts';
 
-export const SERVER = fileURLToPath(new URL('../../../bin/server.js', import.meta.url));
-const START_MS_MAX = 10_000;
-const EXIT_MS_MAX = 10_000;
+/** The program of `@kvorum/server`, which loads the compiled modules one by one. */
+export const UNBUNDLED = [fileURLToPath(new URL('../../../bin/server.js', import.meta.url))];
 
 /** How a server is started other than plainly. */
 export interface Launch {
@@ -21,8 +23,10 @@ export interface Launch {
   /** What starts the program in its place, with the program as its last arguments. */
   readonly wrapper?: readonly string[];
   readonly nodeOptions?: readonly string[];
-  /** The server of another checkout. */
-  readonly script?: string;
+  /** The script and its first arguments. Default: `kvorum server` of this checkout. */
+  readonly program?: readonly string[];
+  /** With it, `status` and `healthy` use TLS and the admin token. */
+  readonly security?: SecurityDirectory;
 }
 
 export interface LogLine {
@@ -68,7 +72,7 @@ export interface Status {
 }
 
 export class ServerProcess {
-  readonly args: readonly string[];
+  readonly security: SecurityDirectory | undefined;
   readonly lines: LogLine[] = [];
   /** The same, as they were written. */
   readonly raw: string[] = [];
@@ -79,13 +83,13 @@ export class ServerProcess {
   constructor(
     args: readonly string[],
     cwd: string,
-    { fileKibMax, wrapper = [], nodeOptions = [], script = SERVER }: Launch = {},
+    { fileKibMax, wrapper = [], nodeOptions = [], program = Release.current.server, security }: Launch = {},
   ) {
-    this.args = args;
-    const command = [...wrapper, process.execPath, ...nodeOptions, script, ...args];
+    this.security = security;
+    const command = [...wrapper, process.execPath, ...nodeOptions, ...program, ...args];
     const limited = ['bash', '-c', `ulimit -f ${fileKibMax}; exec "$@"`, 'bash', ...command];
-    const [program = '', ...rest] = fileKibMax === undefined ? command : limited;
-    this.#child = spawn(program, rest, { cwd, stdio: ['ignore', 'pipe', 'pipe'] });
+    const [file = '', ...rest] = fileKibMax === undefined ? command : limited;
+    this.#child = spawn(file, rest, { cwd, stdio: ['ignore', 'pipe', 'pipe'] });
     for (const stream of [this.#child.stdout, this.#child.stderr]) {
       if (stream !== null) {
         createInterface(stream).on('line', (line) => {
@@ -116,8 +120,8 @@ export class ServerProcess {
     return this.lines.map((line) => line.message).join('\n');
   }
 
-  logged(pattern: RegExp, timeoutMs = START_MS_MAX): Promise<LogLine> {
-    return until(`log line ${pattern} of process ${this.pid}`, timeoutMs, () => {
+  logged(pattern: RegExp): Promise<LogLine> {
+    return until(`log line ${pattern} of process ${this.pid}`, WAIT_MS_MAX, () => {
       const line = this.lines.find(({ message }) => pattern.test(message));
       if (line === undefined && !this.alive) throw new Error(`it has ended:\n${this.output}`);
       return line;
@@ -142,21 +146,29 @@ export class ServerProcess {
     return this.exit();
   }
 
-  exit(timeoutMs = EXIT_MS_MAX): Promise<Exit> {
-    return within(`end of process ${this.pid}`, timeoutMs, this.exited);
+  exit(): Promise<Exit> {
+    return within(`end of process ${this.pid}`, WAIT_MS_MAX, this.exited);
   }
 
-  async http(path: string, method = 'GET', timeoutMs = 2000): Promise<Response> {
+  async http(path: string, method = 'GET'): Promise<Response> {
     const url = `http://${formatAddress(await this.address())}${path}`;
-    return fetch(url, { method, signal: AbortSignal.timeout(timeoutMs) });
+    return fetch(url, { method, signal: AbortSignal.timeout(WAIT_MS_MAX) });
   }
 
   async status(): Promise<Status> {
-    return (await (await this.http('/status')).json()) as Status;
+    const { status, body } = await this.#get('/status', this.security && bearer(this.security.adminToken));
+    if (status !== 200) throw new Error(`/status answered ${status}: ${body}`);
+    return JSON.parse(body) as Status;
   }
 
   async healthy(): Promise<boolean> {
-    return (await this.http('/healthz')).status === 200;
+    return (await this.#get('/healthz')).status === 200;
+  }
+
+  async #get(path: string, caller?: Caller): Promise<{ status: number; body: string }> {
+    if (this.security !== undefined) return this.security.https((await this.address()).port, path, caller);
+    const response = await this.http(path);
+    return { status: response.status, body: await response.text() };
   }
 
   /** Resident memory now. */

@@ -1,11 +1,10 @@
 /**
  * A cluster of one that has values in each of its groups and has ended: made once, copied for each test that does something to it.
  */
-import { cpSync } from 'node:fs';
 import type { Bench } from './bench.ts';
 import { Cluster } from './cluster.ts';
 
-export const SMALL = ['--partitions', '2'];
+export const SMALL = { partitions: 2 };
 export const VALUES = 20;
 /** Of `key-${n}`. */
 export const valueOf = (n: number): string => `value-${n}`.repeat(100);
@@ -16,14 +15,4 @@ export async function stoppedCluster(bench: Bench, signal: 'SIGTERM' | 'SIGKILL'
   for (let n = 0; n < VALUES; n += 1) await client.put(`key-${n}`, valueOf(n));
   await cluster.server(0).end(signal);
   return cluster;
-}
-
-export function copyOf(stopped: Cluster, bench: Bench): Cluster {
-  const copy = new Cluster(bench, [stopped.address(0).port], SMALL);
-  cpSync(directoryOf(stopped), directoryOf(copy), { recursive: true });
-  return copy;
-}
-
-export function directoryOf(cluster: Cluster): string {
-  return cluster.bench.directory(`node-${cluster.address(0).port}`);
 }

@@ -10,12 +10,14 @@ const SYNCS = ['fsync', 'fdatasync'];
 
 /** Long enough for whoever does not wait for a sync, or for a write that syncs, to be ahead of it. */
 const SYNC_DELAY_US = 20_000;
+/** More than any commit or frame of these tests. strace cuts off the rest, which is program text. */
+const CALL_BYTES_MAX = 256 * 1024;
 
 /** With times, paths with the descriptors, all strings in hexadecimal and as a whole; the server stays the child of who started it. */
 export function straceCommand(file: string): readonly string[] {
   const traced = ['openat', ...READS, ...WRITES, ...SYNCS].join(',');
   const slowed = `inject=${[...SYNCS, 'pwrite64'].join(',')}:delay_enter=${SYNC_DELAY_US}`;
-  const strings = ['-ttt', '-T', '-yy', '-xx', '-s', '1000000'];
+  const strings = ['-ttt', '-T', '-yy', '-xx', '-s', `${CALL_BYTES_MAX}`];
   return ['strace', '--seccomp-bpf', '-D', '-f', '-qq', ...strings, '-e', `trace=${traced}`, '-e', slowed, '-o', file];
 }
 
@@ -67,6 +69,8 @@ export function readTrace(file: string): SystemCall[] {
     }
     const kind = READS.includes(name) ? 'read' : WRITES.includes(name) ? 'write' : 'sync';
     if (kind === 'sync' && !SYNCS.includes(name)) continue;
+    // Reads of files are most of a trace, because the program is among them.
+    if (kind === 'read' && plain(path).startsWith('/')) continue;
     const asked = Buffer.concat([...text.matchAll(/"((?:\\x[0-9a-f]{2})*)"/g)].map(([, hex = '']) => bytesOf(hex)));
     calls.push({
       kind,

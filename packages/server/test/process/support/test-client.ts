@@ -9,8 +9,9 @@ import { systemClock } from '../../../src/adapters/process/system-clock.ts';
 import { systemRandom } from '../../../src/adapters/process/system-random.ts';
 import { wsDialer } from '../../../src/adapters/websocket/ws-dialer.ts';
 import type { Bench } from './bench.ts';
+import { WAIT_MS_MAX } from './deadline.ts';
 
-const TIMEOUT_MS = 10_000;
+const TIMEOUT_MS = WAIT_MS_MAX / 2;
 
 export interface Found {
   readonly version: number;
@@ -93,4 +94,11 @@ export function keyInGroup(layout: Layout, group: number, prefix: string): strin
     const key = `${prefix}-${n}`;
     if (groupOfKey(layout, encodeUtf8(key)) === group) return key;
   }
+}
+
+/** Reads every key back; returns those that do not have their value. */
+export async function missing(client: TestClient, written: ReadonlyMap<string, string>): Promise<string[]> {
+  const lost: string[] = [];
+  for (const [key, value] of written) if ((await client.get(key))?.value !== value) lost.push(key);
+  return lost;
 }

@@ -4,8 +4,8 @@
  */
 import type { Socket } from 'node:net';
 import { connect, createServer } from 'node:net';
+import { HOST } from './platform.ts';
 
-const HOST = '127.0.0.1';
 const PACKET_BYTES = 1400;
 
 export interface LinkQuality {
