@@ -28,8 +28,8 @@ import { WriteAheadLog } from '../packages/server/dist/adapters/storage/write-ah
 import { Gateway } from '../packages/server/dist/core/requests/gateway.js';
 import { RequestMetrics } from '../packages/server/dist/core/requests/request-metrics.js';
 import { Router } from '../packages/server/dist/core/requests/router.js';
+import { CoordinationMachine } from '../packages/server/dist/core/state/coordination-machine.js';
 import { GroupState } from '../packages/server/dist/core/state/group-state.js';
-import { KeyValueMachine } from '../packages/server/dist/core/state/key-value/key-value-machine.js';
 import { RecordCache } from '../packages/server/dist/core/state/key-value/record-cache.js';
 import { World } from '../simulations/dist/world/world.js';
 
@@ -227,8 +227,9 @@ function consensus() {
 function applied(then) {
   const storage = new MemoryStateStorage();
   storage.commits.immediate = true;
-  const machine = new KeyValueMachine(GROUP, storage, new RecordCache(2 ** 24));
-  const state = new GroupState(GROUP, storage, machine, { settings: defaultSettings, metrics: new MetricsRegistry() });
+  const metrics = new MetricsRegistry();
+  const machine = new CoordinationMachine(GROUP, storage, { cache: new RecordCache(2 ** 24), metrics });
+  const state = new GroupState(GROUP, storage, machine, { settings: defaultSettings, metrics });
   const elapsed = { elapsedMs: 0, outageMs: 0 };
   state.apply(0, encodeBatch({ ...elapsed, commands: [{ type: 'open-session' }] }));
   const payloads = Array.from({ length: 2 * ROUNDS }, (_, round) => {

@@ -18,11 +18,12 @@ import type {
   ReplicaInput,
   ReplicaSeat,
   ReplicationProtocol,
+  StateMachineFactory,
   Traits,
 } from '../../src/core/index.ts';
 import type { ReplicaHost } from '../../src/core/replication/group-replica.ts';
 import { GroupReplica } from '../../src/core/replication/group-replica.ts';
-import { KeyValueMachine } from '../../src/core/state/key-value/key-value-machine.ts';
+import { CoordinationMachine } from '../../src/core/state/coordination-machine.ts';
 import { RecordCache } from '../../src/core/state/key-value/record-cache.ts';
 
 export const b = encodeUtf8;
@@ -135,6 +136,10 @@ export class ScriptedProtocol implements ReplicationProtocol {
   }
 }
 
+/** The machine that servers run, with a small cache. */
+export const createMachine: StateMachineFactory = (group, storage, changes) =>
+  new CoordinationMachine(group, storage, { cache: new RecordCache(4096), metrics: new MetricsRegistry(), changes });
+
 /** What a replica of node 1 starts from when nothing is on disk. */
 export const seatOf = (group: GroupId, part: Partial<ReplicaSeat> = {}): ReplicaSeat => ({
   group,
@@ -146,7 +151,7 @@ export const seatOf = (group: GroupId, part: Partial<ReplicaSeat> = {}): Replica
   metrics: new MetricsRegistry(),
   logStorage: new MemoryLogStorage(),
   stateStorage: new MemoryStateStorage(),
-  createMachine: (id, storage) => new KeyValueMachine(id, storage, new RecordCache(4096)),
+  createMachine,
   clock: { monotonicMs: () => 0 },
   awaited: () => undefined,
   ...part,

@@ -12,9 +12,7 @@ import type {
 import { CorruptRecord, checkBatch, encodeBatch, storedApplied, UnknownFormat } from '../../../src/core/index.ts';
 import type { AppliedReply } from '../../../src/core/state/group-state.ts';
 import { GroupState, installedRecord, isInstalledRecord } from '../../../src/core/state/group-state.ts';
-import { KeyValueMachine } from '../../../src/core/state/key-value/key-value-machine.ts';
-import { RecordCache } from '../../../src/core/state/key-value/record-cache.ts';
-import { b, put, remove, text } from '../values.ts';
+import { b, createMachine, put, remove, text } from '../values.ts';
 
 const GROUP = 4;
 
@@ -33,7 +31,7 @@ class Rig {
   }
 
   protected createMachine(storage: AppliedStateStorage): StateMachine {
-    return new KeyValueMachine(GROUP, storage, new RecordCache(4096));
+    return createMachine(GROUP, storage);
   }
 
   #open(): GroupState {
@@ -452,13 +450,13 @@ class RefusingRig extends Rig {
   readonly refused = new Set<string>();
 
   protected override createMachine(storage: AppliedStateStorage): StateMachine {
-    const machine = new KeyValueMachine(GROUP, storage, new RecordCache(4096));
+    const machine = createMachine(GROUP, storage);
     return {
-      apply: (command, version) =>
+      apply: (command, version, context) =>
         this.refused.has(text(command.decode().key))
           ? { type: 'not-executed', code: 'unavailable', message: 'the transaction is under way' }
-          : machine.apply(command, version),
-      query: (query) => machine.query(query),
+          : machine.apply(command, version, context),
+      query: (query, now) => machine.query(query, now),
       startFlush: () => machine.startFlush(),
       entryOf: (record) => machine.entryOf(record),
       restore: () => machine.restore(),

@@ -14,9 +14,7 @@ import type { LoggedCommand } from '../../../../src/core/index.ts';
 import { decodeBatch, encodeBatch } from '../../../../src/core/index.ts';
 import type { AppliedReply } from '../../../../src/core/state/group-state.ts';
 import { GroupState } from '../../../../src/core/state/group-state.ts';
-import { KeyValueMachine } from '../../../../src/core/state/key-value/key-value-machine.ts';
-import { RecordCache } from '../../../../src/core/state/key-value/record-cache.ts';
-import { add, b, cas, casVersion, put, remove, text } from '../../values.ts';
+import { add, b, cas, casVersion, createMachine, put, remove, text } from '../../values.ts';
 
 /** The machine in the state of a group, which knows sessions and versions. */
 class Machine {
@@ -28,7 +26,7 @@ class Machine {
   }
 
   #open(): GroupState {
-    return new GroupState(1, this.storage, new KeyValueMachine(1, this.storage, new RecordCache(4096)), {
+    return new GroupState(1, this.storage, createMachine(1, this.storage), {
       settings: defaultSettings,
       metrics: new MetricsRegistry(),
     });
