@@ -8,15 +8,13 @@ import { expect, it } from 'vitest';
 import { encodeBlock } from '../../client/src/api/backup-file.ts';
 import type { Execute } from '../../client/src/api/restore-markers.ts';
 import { restoreInto, verifyBackup } from '../../client/src/api/restore.ts';
-import { RecordCache } from '../../server/src/core/state/key-value/record-cache.ts';
-import {
-  DELETED_BYTES_MAX,
-  RestorableMachine,
-  restoreMarkerOf,
-} from '../../server/src/core/state/key-value/restorable-machine.ts';
+import { EntryContext } from '../../server/src/core/state/entry-context.ts';
+import { DELETED_BYTES_MAX, restoreMarkerOf } from '../../server/src/core/state/key-value/restore-table.ts';
+import type { StateMachine } from '../../server/src/core/state/state-machine.ts';
 import { MACHINE_RECORD } from '../../server/src/core/state/state-machine.ts';
 import { spansOf } from '../../server/src/core/storage/record-span.ts';
-import { b, layoutOf, put, remove, text } from '../../server/test/core/values.ts';
+import { putWith, ttl } from '../../server/test/core/state/coordination/rig.ts';
+import { b, createMachine, layoutOf, put, remove, text } from '../../server/test/core/values.ts';
 
 const layout = layoutOf(3);
 const GROUPS = [1, 2, 3];
@@ -54,8 +52,8 @@ class Groups {
   hasMarkers = true;
   fences = 0;
   readonly #storage = new MemoryStateStorage();
-  readonly #machines = new Map<GroupId, RestorableMachine>();
-  #revision = 0;
+  readonly #machines = new Map<GroupId, StateMachine>();
+  readonly #context = new EntryContext();
 
   constructor() {
     this.#storage.commits.immediate = true;
@@ -67,18 +65,22 @@ class Groups {
     for (const group of GROUPS) {
       const records = this.#machines.get(group)?.startFlush().records ?? [];
       this.#storage.commit([{ group, records }], () => undefined);
-      this.#machines.set(group, new RestorableMachine(group, this.#storage, new RecordCache(4096)));
+      this.#machines.set(group, createMachine(group, this.#storage));
     }
   }
 
   apply(command: Command, group = groupOfKey(layout, command.key)): CommandResult {
     const cursor = new CommandCursor(encodeCommands([{ sequence: 0, command }]));
     cursor.next();
-    return (this.#machines.get(group) as RestorableMachine).apply(cursor, (this.#revision += 1));
+    const context = this.#context;
+    context.begin(context.revision, context.logMs, 0);
+    return this.#machines.get(group)?.apply(cursor, context.nextRevision(), context) as CommandResult;
   }
 
-  expire(key: Uint8Array): void {
-    this.#machines.get(groupOfKey(layout, key))?.remove(key, true);
+  expire(key: string): void {
+    this.apply(putWith(key, ttl(100)));
+    this.#context.logMs += 100;
+    this.#machines.get(groupOfKey(layout, b(key)))?.expire?.(this.#context);
   }
 
   get contents(): Map<string, string> {
@@ -142,14 +144,14 @@ it('reads the stored record of format 1', () => {
     value: Buffer.from('b273238001070801640163050c04010764656c65746564', 'hex'),
   };
   storage.commit([{ group: 1, records: spansOf([record]) }], () => undefined);
-  const machine = new RestorableMachine(1, storage, new RecordCache(4096));
+  const machine = createMachine(1, storage);
   const marker = { digest: 'd', clusterId: 'c', madeMs: 5, keys: 12, restored: 4, resumable: true };
   expect(restoreMarkerOf(machine)).toEqual(marker);
   const results = ['deleted', 'missing'].map((key) => {
     const command = { type: 'cas-version', key: b(key), expectedVersion: 7, next: b('v') } as const;
     const cursor = new CommandCursor(encodeCommands([{ sequence: 0, command }]));
     cursor.next();
-    return machine.apply(cursor, 8).type;
+    return machine.apply(cursor, 8, new EntryContext()).type;
   });
   expect(results).toEqual(['mismatch', 'written']);
 });
@@ -235,8 +237,8 @@ it('cannot be resumed after more deletes than a group remembers', async () => {
 
 it('can be resumed however many keys expire, and remembers the first of them', async () => {
   const groups = await interrupted();
-  groups.expire(b('key-0'));
-  for (let n = 0; n <= DELETED_BYTES_MAX / 1000; n += 1) groups.expire(b(`{tag}${n}`.padEnd(1000)));
+  groups.expire('key-0');
+  for (let n = 0; n <= DELETED_BYTES_MAX / 1000; n += 1) groups.expire(`{tag}${n}`.padEnd(1000));
   await groups.restore();
   expect([...groups.contents.keys()].sort()).toEqual(KEYS.slice(1).sort());
 });

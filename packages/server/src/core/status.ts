@@ -7,7 +7,7 @@ import type { Ballot } from '@kvorum/consensus';
 import type { LocalNode } from './membership/local-node.ts';
 import type { NodeOptions } from './node-options.ts';
 import type { Gateway } from './requests/gateway.ts';
-import { restoreMarkerOf } from './state/key-value/restorable-machine.ts';
+import { restoreMarkerOf } from './state/key-value/restore-table.ts';
 import type { DiskSpace } from './storage/storage-ports.ts';
 import { NEWEST_VERSION } from './versions/cluster-version.ts';
 

@@ -32,9 +32,7 @@ import type { CommitCount } from '../../src/core/membership/peer-commits.ts';
 import { PeerCommits } from '../../src/core/membership/peer-commits.ts';
 import { NodeLoop } from '../../src/core/node-loop.ts';
 import { NodeMeasures } from '../../src/core/node-measures.ts';
-import { KeyValueMachine } from '../../src/core/state/key-value/key-value-machine.ts';
-import { RecordCache } from '../../src/core/state/key-value/record-cache.ts';
-import { b, keyIn, layoutOf, put, ScriptedProtocol } from './values.ts';
+import { b, createMachine, keyIn, layoutOf, put, ScriptedProtocol } from './values.ts';
 
 const withGroups = (layout: Layout, groups: readonly GroupLayout[], epoch = layout.epoch + 1): Layout => ({
   ...layout,
@@ -83,7 +81,7 @@ class Rig {
       layout,
       settings: defaultSettings,
       protocols: table,
-      createMachine: (group, storage) => new KeyValueMachine(group, storage, new RecordCache(4096)),
+      createMachine,
       measures,
       onLayout: (newer, done) => this.layouts.push({ layout: newer, done }),
       peerCommits: this.peerCommits,

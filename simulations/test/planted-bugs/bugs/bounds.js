@@ -432,10 +432,9 @@ export const boundBugs = [
     scenario: 'restart-of-all',
     edits: [
       {
-        at: 'encodeSession',
-        find: 'return writer.finish();',
-        replace:
-          'const record = writer.finish();\nreturn record.length > 16 ? record.subarray(0, record.length - 1) : record;',
+        at: 'sessionRecords',
+        find: 'writer.uint(session.owner);',
+        replace: 'writer.uint(session.owner);\nif (writer.length > 21) writer.truncate(writer.length - 1);',
       },
     ],
   },

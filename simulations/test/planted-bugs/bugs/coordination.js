@@ -29,7 +29,7 @@ export const coordinationBugs = [
     name: 'old-timer-expires-key',
     wrong: 'A timer is not validated when it is due, so it removes a key that has been overwritten since.',
     bound: 'watch of',
-    edits: [{ at: 'Expirer.#expireKeys', find: 'found?.deadlineMs !== timer.atMs', replace: 'found === undefined' }],
+    edits: [{ at: 'Keyspace.#onTimer', find: 'found?.deadlineMs === timer.atMs', replace: 'found !== undefined' }],
   },
   {
     ...common,
@@ -74,7 +74,7 @@ export const coordinationBugs = [
     bound: 'not serializable',
     edits: [
       {
-        at: 'Transaction.#passes',
+        at: 'passesCheck',
         find: '(found?.version ?? 0) === check.version',
         replace: '(found?.version ?? 0) >= check.version',
       },

@@ -124,8 +124,8 @@ export const levelBugs = [
     edits: [
       {
         at: 'GroupState.reload',
-        find: 'this.#applied = storedApplied(this.group, this.#storage);',
-        replace: 'this.#applied = { ...storedApplied(this.group, this.#storage), revision: this.#applied.revision };',
+        find: 'this.#load();',
+        replace: 'const { revision } = this.applied; this.#load(); this.#position.set({ ...this.applied, revision });',
       },
     ],
   },
@@ -252,7 +252,7 @@ export const levelBugs = [
     scenario: 'pages-3',
     edits: [
       {
-        at: 'KeyValueMachine.#inOrder',
+        at: 'KeyTable.#inOrder',
         find: 'this.#flushing?.inOrder(start, end, reverse) ?? []',
         replace: '[]',
       },
@@ -266,7 +266,7 @@ export const levelBugs = [
     scenario: 'pages-3',
     edits: [
       {
-        at: 'KeyValueMachine.#inOrder',
+        at: 'KeyTable.#inOrder',
         find: 'merged(changes, ',
         replace: 'merged([...changes].filter(([, found]) => found !== undefined), ',
       },

@@ -67,13 +67,7 @@ export const sessionBugs = [
     area: 'session',
     wrong: 'Sessions are not written with the state they belong to, and are gone after a restart.',
     scenario: 'restart-of-all',
-    edits: [
-      {
-        at: 'GroupState.startFlush',
-        find: 'value: encodeApplied(applied) }, ...sessions]',
-        replace: 'value: encodeApplied(applied) }]',
-      },
-    ],
+    edits: [{ at: 'Sessions.startFlush', find: 'flushOf(records)', replace: 'flushOf([])' }],
   },
   {
     name: 'sessions-looked-for-in-a-part',
@@ -83,10 +77,10 @@ export const sessionBugs = [
     scenario: 'restart-of-all',
     edits: [
       {
-        at: 'GroupState.#loadSessions',
-        find: 'sessionKeys',
+        at: 'storedRecords',
+        find: "keyOf(kind, '')",
         // Where the first one stands.
-        replace: 'keysWith(Uint8Array.of(SESSION, 0x3f))',
+        replace: "keyOf(kind, kind.prefix[0] === 0x73 ? String.fromCharCode(0x3f) : '')",
       },
     ],
   },
@@ -96,7 +90,7 @@ export const sessionBugs = [
     area: 'session',
     wrong: 'When a fetched state has taken its place, the sessions of the old one are kept.',
     scenario: 'chaos-3',
-    edits: [{ at: 'GroupState.reload', find: 'this.#sessions = this.#loadSessions();', replace: '' }],
+    edits: [{ at: 'GroupState.#load', find: 'this.#sessions = new', replace: 'this.#sessions ??= new' }],
   },
   {
     name: 'log-time-starts-again',
@@ -106,7 +100,7 @@ export const sessionBugs = [
     scenario: 'restart-of-all',
     edits: [
       {
-        at: 'decodeApplied',
+        at: 'positionRecord',
         find: 'logMs: reader.uint(), leaseMs: reader.uint(),',
         replace: 'logMs: reader.uint(), leaseMs: 0 * reader.uint(),',
       },
@@ -126,7 +120,7 @@ export const sessionBugs = [
       },
       {
         at: 'GroupState.#timeAfter',
-        find: 'leaseMs: this.#applied.leaseMs + elapsedMs - outageMs',
+        find: 'leaseMs: this.applied.leaseMs + elapsedMs - outageMs',
         replace: 'leaseMs: this.nowMs',
       },
     ],

@@ -174,8 +174,8 @@ export const storageBugs = [
     edits: [
       {
         at: 'GroupState.startFlush',
-        find: 'this.#durableIndex = Math.max(this.#durableIndex, applied.index);',
-        replace: 'this.#durableIndex = this.#applied.index;',
+        find: 'Math.max(this.#durableIndex, index)',
+        replace: 'this.applied.index',
       },
     ],
   },
@@ -215,7 +215,7 @@ export const storageBugs = [
     area: 'storage',
     wrong: 'A record stays in the cache when a flush writes another one.',
     scenario: 'many-readers',
-    edits: [{ at: 'KeyValueMachine.startFlush', find: 'owner !== undefined', replace: 'false' }],
+    edits: [{ at: 'KeyTable.startFlush', find: 'owner !== undefined', replace: 'false' }],
   },
   {
     name: 'flush-hides-its-values',
@@ -225,7 +225,7 @@ export const storageBugs = [
     scenario: 'steady-load',
     edits: [
       {
-        at: 'KeyValueMachine.#changeOf',
+        at: 'KeyTable.#changeOf',
         find: ' ?? this.#flushing?.get(key)',
         replace: '',
       },
@@ -239,7 +239,7 @@ export const storageBugs = [
     scenario: 'steady-load',
     edits: [
       {
-        at: 'KeyValueMachine.#changeOf',
+        at: 'KeyTable.#changeOf',
         find: 'return this.#overlay.get(key) ?? this.#flushing?.get(key);',
         replace: 'const change = this.#overlay.get(key) ?? this.#flushing?.get(key); return change?.found && change;',
       },
@@ -253,9 +253,9 @@ export const storageBugs = [
     scenario: 'steady-load',
     edits: [
       {
-        at: 'KeyValueMachine.apply',
-        find: 'return applyEncodedCommand(',
-        replace: 'version = (this.get(command.decode().key)?.version ?? 0) + 1; return applyEncodedCommand(',
+        at: 'CoordinationMachine.apply',
+        find: "if (cursor.type === 'put')",
+        replace: "version = (this.#tables.keys.get(cursor.decode().key)?.version ?? 0) + 1; if (cursor.type === 'put')",
       },
     ],
   },
@@ -361,8 +361,8 @@ export const storageBugs = [
     edits: [
       {
         at: 'GroupState.hasUnflushed',
-        find: 'return !this.#beingReplaced && this.#applied.index > this.#durableIndex;',
-        replace: 'return this.#applied.index > this.#durableIndex;',
+        find: 'return !this.#beingReplaced && this.applied.index > this.#durableIndex;',
+        replace: 'return this.applied.index > this.#durableIndex;',
       },
     ],
   },

@@ -177,7 +177,7 @@ export class RegisterReplica<T extends RegisterTypes> implements Replica {
         const reached = input.answers.size + 1;
         this.#hasQuorum = reached >= this.#needed;
         this.#giveUpWaiting();
-        this.#sessions.expire(nowMs);
+        this.#sessions.expire({ leaseMs: nowMs });
         this.#inputs.push({ type: 'heartbeat-round', reached });
         return;
       }

@@ -30,7 +30,7 @@ import type { ReadBudget } from '../read-budget.ts';
 import type { StateMachineFactory } from '../state/state-machine.ts';
 import type { Flush } from '../storage/record-span.ts';
 import type { AppliedStateStorage, LogWrite, ReplicatedLogStorage, StateRecord } from '../storage/storage-ports.ts';
-import type { ChangeSink } from '../watch/change-sink.ts';
+import type { ChangeSink } from '../state/change-sink.ts';
 
 /**
  * What a read promises about how fresh it is. `bounded`: it sees what was acknowledged so long before; `sequential`: all operations

@@ -11,10 +11,8 @@ import { copyBytes, METADATA_GROUP } from '@kvorum/common';
 import { mark } from '../marks.ts';
 import type { PeerMessageOf, SnapshotProgress } from '../peer-protocol.ts';
 import { SNAPSHOT_WINDOW } from '../peer-protocol.ts';
-import { isTimerRecord } from '../state/expiry/timer-records.ts';
-import { isResultRecord } from '../state/idempotency/result-records.ts';
 import { installedRecord } from '../state/group-state.ts';
-import { MACHINE_RECORD } from '../state/state-machine.ts';
+import { isReadOnDemand } from '../state/side-records.ts';
 import type { AppliedStateStorage, StateInstall, StateRecord } from '../storage/storage-ports.ts';
 import { areStorable } from './peer-input.ts';
 import type { SenderHost } from './snapshot-sender.ts';
@@ -215,11 +213,7 @@ export class SnapshotReceiver {
     this.#receivedBytes.add(bytes);
     fetch.receivedBytes += bytes;
     for (const record of records)
-      if (
-        (record.key[0] !== MACHINE_RECORD && !isTimerRecord(record) && !isResultRecord(record)) ||
-        fetch.group === METADATA_GROUP
-      )
-        fetch.loaded.push(record);
+      if (!isReadOnDemand(record) || fetch.group === METADATA_GROUP) fetch.loaded.push(record);
     const refillMs = (1000 * bytes) / this.#settings.limits.snapshotBytesPerSecond;
     const goOn = (): void => {
       if (this.#fetches.get(fetch.group) !== fetch) return;

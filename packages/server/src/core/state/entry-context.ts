@@ -11,6 +11,7 @@ export class EntryContext implements ApplyContext {
   principal = 0;
   workBytes = 0;
   tombstoneBytesLeft = Infinity;
+  expiredKeys = 0;
   #revision: Version = 0;
 
   get revision(): Version {
@@ -22,6 +23,7 @@ export class EntryContext implements ApplyContext {
     this.logMs = logMs;
     this.leaseMs = leaseMs;
     this.workBytes = 0;
+    this.expiredKeys = 0;
     this.tombstoneBytesLeft = tombstoneBytesMax;
   }
 

@@ -1,24 +1,25 @@
 /**
- * The applied state of one group: how far it has come, its sessions, and the machine with the meaning of its commands; in the
- * state storage, seen through what was applied since the last flush.
+ * The applied state of one group, as a list of tables: how far it has come, its sessions, and the machine with the meaning of its
+ * commands; in the state storage, seen through what was applied since the last flush.
  *
  * Invariants: reads see every applied command; a flush writes a prefix of the applied entries, with their number, in one
  * transaction; log time never goes back.
  */
 import type { Answer, CommandOutcome, GroupId, GroupReply, Metrics, Query, Settings, Version } from '@kvorum/common';
-import { CommandCursor, keysWith, OtherFormat, Writer } from '@kvorum/common';
-import { seal, readSealed, checkSeal } from '../storage/sealed-record.ts';
+import { CommandCursor, OtherFormat } from '@kvorum/common';
+import { checkSeal } from '../storage/sealed-record.ts';
 import type { Flush } from '../storage/record-span.ts';
-import { inOneOrder, spansOf } from '../storage/record-span.ts';
 import type { AppliedStateStorage, StateRecord } from '../storage/storage-ports.ts';
 import { UnknownFormat } from '../storage/storage-ports.ts';
-import type { ChangeSink } from '../watch/change-sink.ts';
-import { unwatched } from '../watch/change-sink.ts';
 import type { Batch, LoggedCommand } from './batch.ts';
 import { decodeBatch } from './batch.ts';
+import type { ChangeSink } from './change-sink.ts';
+import { unwatched } from './change-sink.ts';
 import { EntryContext } from './entry-context.ts';
 import { notAdmitted, Sessions } from './sessions.ts';
-import type { LogTime, StateMachine } from './state-machine.ts';
+import type { GroupStorage, RecordKind } from './side-records.ts';
+import { encodeRecord, flushAll, SingleRecord, storedRecord } from './side-records.ts';
+import type { LogTime, StateMachine, Table } from './state-machine.ts';
 import { MACHINE_RECORD } from './state-machine.ts';
 
 /** How far a state has come. */
@@ -42,21 +43,28 @@ export type AppliedReply =
   | { readonly type: 'revision' }
   | Omit<Extract<GroupReply, { type: 'results' }>, 'served'>;
 
-/** First byte of a record's key; the machine's records have another one. */
-const META = 0x6d;
-const SESSION = 0x73;
-const INSTALLED = 0x69;
-const metaKey = Uint8Array.of(META);
-const installedKey = Uint8Array.of(INSTALLED);
-const sessionKeys = keysWith(Uint8Array.of(SESSION));
-
-const META_FORMAT = 1;
-const INSTALLED_FORMAT = 1;
-const SESSION_FORMAT = 1;
 /** Log positions up to here are read: far more than any log ever has. */
 const POSITION_MAX = 2 ** 48;
-/** Of the storage, how much is looked at in one go. */
-const SCAN_BYTES = 1 << 20;
+
+const positionRecord: RecordKind<Applied> = {
+  prefix: [0x6d],
+  what: (group) => `the applied index of group ${group}`,
+  write: (writer, { index, revision, logMs, leaseMs }) =>
+    void writer.uint(index, POSITION_MAX).uint(revision).uint(logMs).uint(leaseMs),
+  read: (reader) => ({
+    index: reader.uint(POSITION_MAX),
+    revision: reader.uint(),
+    logMs: reader.uint(),
+    leaseMs: reader.uint(),
+  }),
+};
+
+const proofRecord: RecordKind<Uint8Array> = {
+  prefix: [0x69],
+  what: (group) => `the snapshot installation record of group ${group}`,
+  write: (writer, proof) => void writer.raw(proof),
+  read: (reader) => reader.raw(reader.remaining),
+};
 
 const nothingApplied: Applied = { index: 0, revision: 0, logMs: 0, leaseMs: 0 };
 
@@ -65,18 +73,17 @@ const nothingApplied: Applied = { index: 0, revision: 0, logMs: 0, leaseMs: 0 };
  * the sender's log said of it.
  */
 export function installedRecord(proof: Uint8Array): StateRecord {
-  return { key: installedKey, value: seal(INSTALLED_FORMAT, (writer) => writer.raw(proof)) };
+  return encodeRecord(proofRecord, '', proof);
 }
 
 /** The installed record is the receiver's own business. */
 export function isInstalledRecord(record: StateRecord): boolean {
-  return record.key[0] === INSTALLED;
+  return record.key[0] === proofRecord.prefix[0];
 }
 
 /** How far the stored state of a group has come. */
 export function storedApplied(group: GroupId, storage: Pick<AppliedStateStorage, 'get'>): Applied {
-  const record = storage.get(group, metaKey);
-  return record === undefined ? nothingApplied : decodeApplied(record, group);
+  return storedRecord({ group, storage }, positionRecord, '') ?? nothingApplied;
 }
 
 interface StateOptions {
@@ -89,52 +96,49 @@ interface StateOptions {
 export class GroupState {
   readonly group: GroupId;
   readonly machine: StateMachine;
-  readonly #storage: AppliedStateStorage;
-  readonly #settings: Settings;
-  readonly #metrics: Metrics;
+  readonly #place: GroupStorage;
+  readonly #options: StateOptions;
   readonly #changes: ChangeSink;
   readonly #context = new EntryContext();
-  #applied: Applied;
-  #sessions: Sessions;
+  #proof!: SingleRecord<Uint8Array | undefined>;
+  #position!: SingleRecord<Applied>;
+  #sessions!: Sessions;
+  /** In the order of their storage keys. */
+  #tables: readonly Table[] = [];
   /** Entries whose effects are on disk. */
-  #durableIndex: number;
+  #durableIndex = 0;
   /** A fetched state is about to take the place of this one: nothing more is written. */
   #beingReplaced = false;
-  /** What the installed record says, while that stands. */
-  #installedProof: Uint8Array | undefined;
-  #removeInstalledRecord = false;
 
-  constructor(
-    group: GroupId,
-    storage: AppliedStateStorage,
-    machine: StateMachine,
-    { settings, metrics, changes = unwatched }: StateOptions,
-  ) {
+  constructor(group: GroupId, storage: AppliedStateStorage, machine: StateMachine, options: StateOptions) {
     this.group = group;
     this.machine = machine;
-    this.#storage = storage;
-    this.#settings = settings;
-    this.#metrics = metrics;
-    this.#changes = changes;
-    this.#applied = storedApplied(group, storage);
-    this.#sessions = this.#loadSessions();
-    this.#durableIndex = this.#applied.index;
-    this.#installedProof = this.#loadInstalledProof();
+    this.#place = { group, storage };
+    this.#options = options;
+    this.#changes = options.changes ?? unwatched;
+    this.#load();
+  }
+
+  #load(): void {
+    this.#position = new SingleRecord(this.#place, positionRecord, nothingApplied);
+    this.#sessions = new Sessions(this.#options.settings, this.#options.metrics, this.#place);
+    this.#proof = new SingleRecord<Uint8Array | undefined>(this.#place, proofRecord, undefined);
+    this.#tables = [this.#proof, this.machine, this.#position, this.#sessions];
+    this.#durableIndex = this.applied.index;
   }
 
   get applied(): Applied {
-    return this.#applied;
+    return this.#position.value;
   }
 
   /** What the sender said of this state, if it came from another replica and the log has not noted it. */
   get installedProof(): Uint8Array | undefined {
-    return this.#installedProof;
+    return this.#proof.value;
   }
 
   /** The log on disk agrees with this state. */
   noteInstalled(): void {
-    this.#installedProof = undefined;
-    this.#removeInstalledRecord = true;
+    this.#proof.set(undefined);
   }
 
   get durableIndex(): number {
@@ -147,7 +151,7 @@ export class GroupState {
 
   /** Whether something was applied that the last flush did not write, even if it changed no key. */
   get hasUnflushed(): boolean {
-    return !this.#beingReplaced && this.#applied.index > this.#durableIndex;
+    return !this.#beingReplaced && this.applied.index > this.#durableIndex;
   }
 
   /** The work that the last entry caused beyond its size. */
@@ -159,17 +163,16 @@ export class GroupState {
   apply(index: number, payload: Uint8Array): AppliedReply[] {
     const batch = this.#decode(payload);
     const { logMs, leaseMs } = this.#timeAfter(batch);
-    this.#context.begin(this.#applied.revision, logMs, leaseMs, batch.tombstoneBytesMax);
-    this.#sessions.expire(leaseMs);
-    this.machine.expire?.(this.#context);
+    this.#context.begin(this.applied.revision, logMs, leaseMs, batch.tombstoneBytesMax);
+    for (const table of this.#tables) table.expire?.(this.#context);
     const replies = batch.commands.map((command) => this.#applyLogged(command, leaseMs));
-    this.#applied = { index: index + 1, revision: this.#context.revision, logMs, leaseMs };
+    this.#position.set({ index: index + 1, revision: this.#context.revision, logMs, leaseMs });
     return replies;
   }
 
   /** Counts the entry at `index`, which has no commands, as applied. */
   skip(index: number): void {
-    this.#applied = { ...this.#applied, index: index + 1 };
+    this.#position.set({ ...this.applied, index: index + 1 });
   }
 
   /** What an entry holds, which a newer version may have written. */
@@ -183,7 +186,7 @@ export class GroupState {
   }
 
   #timeAfter({ elapsedMs, outageMs }: Batch): LogTime {
-    return { logMs: this.#applied.logMs + elapsedMs, leaseMs: this.#applied.leaseMs + elapsedMs - outageMs };
+    return { logMs: this.applied.logMs + elapsedMs, leaseMs: this.applied.leaseMs + elapsedMs - outageMs };
   }
 
   #applyLogged(logged: LoggedCommand, leaseMs: number): AppliedReply {
@@ -235,40 +238,22 @@ export class GroupState {
     }
   }
 
-  query(query: Query, now: LogTime = this.#applied): Answer {
+  query(query: Query, now: LogTime = this.applied): Answer {
     return this.machine.query(query, now);
   }
 
   /** Takes what is to be written, or undefined when nothing was applied. Call `flushed` when it is on disk. */
   startFlush(): Flush | undefined {
-    const applied = this.#applied;
     if (!this.hasUnflushed) return undefined;
-    const machine = this.machine.startFlush();
-    const installed = this.#removeInstalledRecord ? [{ key: installedKey, value: undefined }] : [];
-    this.#removeInstalledRecord = false;
-    const sessions = this.#sessions
-      .takeChanges()
-      .sort((a, b) => a.id - b.id)
-      .map(({ id, record }) => ({
-        key: sessionKey(id),
-        value: record && seal(SESSION_FORMAT, (writer) => writer.raw(record)),
-      }));
-    const others = [{ key: metaKey, value: encodeApplied(applied) }, ...sessions];
-    const flushed = (): void => {
-      machine.flushed();
-      this.#durableIndex = Math.max(this.#durableIndex, applied.index);
-    };
-    return {
-      records: { [Symbol.iterator]: () => inOneOrder(spansOf(installed), machine.records, spansOf(others)) },
-      flushed,
-    };
+    const { index } = this.applied;
+    return flushAll(this.#tables, () => (this.#durableIndex = Math.max(this.#durableIndex, index)));
   }
 
   /** A record that is to be handed to another replica: throws CorruptRecord when it is damaged. */
   checkSnapshotRecord(record: StateRecord): void {
     if (record.key[0] === MACHINE_RECORD) this.machine.entryOf(record);
     else if (record.value !== undefined) checkSeal(record.value, `a record of the state of group ${this.group}`);
-    this.machine.checkRecord?.(record);
+    for (const table of this.#tables) table.checkRecord?.(record);
   }
 
   /** What the storage holds may be another state than this one. */
@@ -284,56 +269,13 @@ export class GroupState {
   /** Takes over a state that was installed into the storage. */
   reload(): void {
     this.#beingReplaced = false;
-    this.#removeInstalledRecord = false;
     this.machine.restore();
-    this.#applied = storedApplied(this.group, this.#storage);
-    this.#sessions = this.#loadSessions();
-    this.#durableIndex = this.#applied.index;
-    this.#installedProof = this.#loadInstalledProof();
-    this.#changes.reset(this.#applied.revision, 'snapshot');
-  }
-
-  #loadInstalledProof(): Uint8Array | undefined {
-    const record = this.#storage.get(this.group, installedKey);
-    const what = `the snapshot installation record of group ${this.group}`;
-    return record && readSealed(record, what, INSTALLED_FORMAT, (reader) => reader.raw(reader.remaining));
-  }
-
-  #loadSessions(): Sessions {
-    const what = `a session of group ${this.group}`;
-    const records: Uint8Array[] = [];
-    const snapshot = this.#storage.snapshot(this.group, sessionKeys);
-    for (let part = snapshot.next(SCAN_BYTES); part.length > 0; part = snapshot.next(SCAN_BYTES)) {
-      for (const { value } of part) {
-        if (value === undefined) continue;
-        records.push(readSealed(value, what, SESSION_FORMAT, (reader) => reader.raw(reader.remaining)));
-      }
-    }
-    snapshot.close();
-    return Sessions.load(records, this.#settings, this.#metrics);
+    this.#load();
+    this.#changes.reset(this.applied.revision, 'snapshot');
   }
 }
 
 function outcomeOf(execution: ReturnType<StateMachine['apply']>): CommandOutcome {
   if (execution.type !== 'not-executed') return execution;
   return { type: 'refused', code: execution.code, message: execution.message };
-}
-
-function sessionKey(id: number): Uint8Array {
-  return new Writer().u8(SESSION).f64(id).finish();
-}
-
-function encodeApplied({ index, revision, logMs, leaseMs }: Applied): Uint8Array {
-  return seal(META_FORMAT, (writer) => {
-    writer.uint(index, POSITION_MAX).uint(revision).uint(logMs).uint(leaseMs);
-  });
-}
-
-function decodeApplied(record: Uint8Array, group: GroupId): Applied {
-  return readSealed(record, `the applied index of group ${group}`, META_FORMAT, (reader) => ({
-    index: reader.uint(POSITION_MAX),
-    revision: reader.uint(),
-    logMs: reader.uint(),
-    leaseMs: reader.uint(),
-  }));
 }

@@ -7,10 +7,13 @@
  * the revision that opened it; to any principal but its owner, a session does not exist.
  */
 import type { CommandResult, Counter, Limits, Metrics, Problem, Settings, Timings } from '@kvorum/common';
-import { decodeAll, readCommandResult, writeCommandResult, Writer } from '@kvorum/common';
+import { bytesToMapKey, readCommandResult, writeCommandResult, Writer } from '@kvorum/common';
 import { mark } from '../marks.ts';
+import type { Flush } from '../storage/record-span.ts';
 import { KeptReplies } from './kept-replies.ts';
-import type { ApplyContext } from './state-machine.ts';
+import type { GroupStorage, RecordKind } from './side-records.ts';
+import { encodeRecord, flushOf, storedRecords } from './side-records.ts';
+import type { ApplyContext, LogTime, Table } from './state-machine.ts';
 import { ENTRY_WORK_BYTES_MAX, tooMuchWork } from './state-machine.ts';
 
 interface Session {
@@ -60,7 +63,7 @@ export const notAdmitted: { readonly [T in Exclude<Admission['type'], 'execute' 
   'beyond-window': { code: 'busy', message: 'the session has too many commands in flight' },
 };
 
-export class Sessions {
+export class Sessions implements Table {
   readonly #byId = new Map<number, Session>();
   /**
    * The sessions as they were when this was sorted, the least recently used one last. Keeping them in order would cost every command, so
@@ -80,22 +83,18 @@ export class Sessions {
   /** The one that was used last, if it is there: the other commands of its block look nothing up. */
   #latest: Session | undefined;
 
-  constructor({ limits, timings }: Settings, metrics: Metrics) {
+  /** A protocol without a log stores no sessions, and has no `place`. */
+  constructor({ limits, timings }: Settings, metrics: Metrics, place?: GroupStorage) {
     this.#limits = limits;
     this.#timings = timings;
     this.#evicted = metrics.counter('sessions_evicted_total');
     this.#expired = metrics.counter('sessions_expired_total');
-  }
-
-  static load(records: readonly Uint8Array[], settings: Settings, metrics: Metrics): Sessions {
-    const sessions = new Sessions(settings, metrics);
-    const loaded = records.map(decodeSession).sort((a, b) => a.usedRevision - b.usedRevision);
-    for (const session of loaded) {
-      session.use = sessions.#lastUse += 1;
-      sessions.#byId.set(session.id, session);
-      sessions.#replyBytes += session.replies.bytes;
+    const stored = Array.from(place ? storedRecords(place, sessionRecords) : [], ([, session]) => session);
+    for (const session of stored.sort((a, b) => a.usedRevision - b.usedRevision)) {
+      session.use = this.#lastUse += 1;
+      this.#byId.set(session.id, session);
+      this.#replyBytes += session.replies.bytes;
     }
-    return sessions;
   }
 
   get size(): number {
@@ -177,7 +176,7 @@ export class Sessions {
   }
 
   /** Drops the sessions that were not used for too long. */
-  expire(leaseMs: number): void {
+  expire({ leaseMs }: Pick<LogTime, 'leaseMs'>): void {
     const idleSinceMs = leaseMs - this.#timings.sessionIdleMs;
     while (this.#oldestUseMs < idleSinceMs) {
       const session = this.#leastRecentlyUsed();
@@ -192,15 +191,17 @@ export class Sessions {
     for (const session of this.#byId.values()) this.#drop(session);
   }
 
-  /** Sessions to write, and to remove where the record is undefined. */
-  takeChanges(): { readonly id: number; readonly record: Uint8Array | undefined }[] {
-    const changes = [...this.#changed].map((id) => {
-      const session = this.#byId.get(id);
-      if (session !== undefined) session.isChanged = false;
-      return { id, record: session === undefined ? undefined : encodeSession(session) };
-    });
+  /** Encodes the sessions at once, because they change in place. */
+  startFlush(): Flush {
+    const records = [...this.#changed]
+      .sort((a, b) => a - b)
+      .map((id) => {
+        const session = this.#byId.get(id);
+        if (session !== undefined) session.isChanged = false;
+        return encodeRecord(sessionRecords, bytesToMapKey(new Writer().f64(id).finish()), session);
+      });
     this.#changed = new Set();
-    return changes;
+    return flushOf(records);
   }
 
   #find(id: number): Session | undefined {
@@ -260,20 +261,20 @@ export class Sessions {
 /** Only bounds the count: a list cannot be longer than its record anyway. */
 const REPLIES_MAX = 2 ** 31;
 
-function encodeSession(session: Session): Uint8Array {
-  const writer = new Writer();
-  writer.uint(session.id).uint(session.usedRevision).uint(session.usedMs).uint(session.floor);
-  writer.list([...session.replies.entries()], (w, [sequence, result]) => {
-    w.uint(sequence);
-    writeCommandResult(w, result);
-  });
-  // Records of cluster version 1 end here.
-  if (session.owner !== 0) writer.uint(session.owner);
-  return writer.finish();
-}
-
-function decodeSession(record: Uint8Array): Session {
-  return decodeAll(record, (reader) => {
+/** Named by the id. */
+const sessionRecords: RecordKind<Session> = {
+  prefix: [0x73],
+  what: (group) => `a session of group ${group}`,
+  write: (writer, session) => {
+    writer.uint(session.id).uint(session.usedRevision).uint(session.usedMs).uint(session.floor);
+    writer.list([...session.replies.entries()], (w, [sequence, result]) => {
+      w.uint(sequence);
+      writeCommandResult(w, result);
+    });
+    // Records of cluster version 1 end here.
+    if (session.owner !== 0) writer.uint(session.owner);
+  },
+  read: (reader) => {
     const [id, usedRevision, usedMs, floor] = [reader.uint(), reader.uint(), reader.uint(), reader.uint()];
     const replies = new KeptReplies();
     for (const [sequence, result] of reader.list(REPLIES_MAX, (r) => [r.uint(), readCommandResult(r)] as const)) {
@@ -281,5 +282,5 @@ function decodeSession(record: Uint8Array): Session {
     }
     const owner = reader.remaining > 0 ? reader.uint() : 0;
     return { id, owner, use: 0, usedRevision, usedMs, floor, replies, isChanged: false };
-  });
-}
+  },
+};

@@ -1,19 +1,18 @@
 /**
- * One kind of record that the machine keeps beside the users' keys, such as timers or leases. Records are addressed by name: the rest
- * of the storage key, as a map key.
- *
- * State: the changes since the last flush, and those of the flush in flight. Invariant: together they override the storage.
+ * The records that a group keeps beside the users' keys, such as timers, leases and sessions. Records of a kind share a prefix, and are
+ * addressed by name: the rest of the storage key, as a map key.
  */
 import type { GroupId, Reader } from '@kvorum/common';
 import { bytesToMapKey, keysWith, mapKeyToBytes, Writer } from '@kvorum/common';
 import type { Flush } from '../storage/record-span.ts';
-import { inOneOrder, RecordSpan } from '../storage/record-span.ts';
-import { beginUnsealed, readSealed, sealAt } from '../storage/sealed-record.ts';
+import { inOneOrder, RecordSpan, spansOf } from '../storage/record-span.ts';
+import { beginUnsealed, readSealed, seal, sealAt } from '../storage/sealed-record.ts';
 import type { SkipBudget } from '../storage/skip-budget.ts';
 import type { AppliedStateStorage, StateRecord } from '../storage/storage-ports.ts';
+import type { Table } from './state-machine.ts';
 import { MACHINE_RECORD } from './state-machine.ts';
 
-/** The first byte of their keys. They sort behind the users' keys, so scans and exports never reach them. */
+/** The first byte of the machine's own records. They sort behind the users' keys, so scans and exports never reach them. */
 export const SIDE_RECORD = MACHINE_RECORD + 1;
 
 /** The second byte. A flush writes the kinds in this order. */
@@ -28,12 +27,27 @@ export const sideKinds = {
   resultDeadline: 8,
 } as const;
 
+const readOnDemand: readonly unknown[] = [
+  sideKinds.deadline,
+  sideKinds.timer,
+  sideKinds.result,
+  sideKinds.resultDeadline,
+];
+
+/** Whether a replica reads this record only when it needs it, and not when it opens. */
+export function isReadOnDemand({ key }: StateRecord): boolean {
+  return key[0] === MACHINE_RECORD || (key[0] === SIDE_RECORD && readOnDemand.includes(key[1]));
+}
+
 export interface RecordKind<T> {
-  readonly tag: number;
+  /** The first bytes of the storage keys. */
+  readonly prefix: readonly number[];
   /** Names the record in errors. */
-  readonly what: string;
+  what(group: GroupId): string;
   write(writer: Writer, value: T): void;
   read(reader: Reader): T;
+  /** Throws CorruptRecord for a record that can be read, but not used. */
+  check?(value: T, name: string): void;
 }
 
 export interface GroupStorage {
@@ -42,12 +56,43 @@ export interface GroupStorage {
 }
 
 const FORMAT = 1;
-const PREFIX_BYTES = 2;
 /** About the memory that a change takes besides its name. */
 const CHANGE_BYTES = 128;
 const LOAD_BYTES = 1 << 20;
 
-export class SideRecords<T> {
+/** The only record of its kind, held in memory. It is not stored while its value is `absent`. */
+export class SingleRecord<T> implements Table {
+  readonly #kind: RecordKind<NonNullable<T>>;
+  readonly #absent: T;
+  #value: T;
+  #hasChanged = false;
+
+  constructor(place: GroupStorage, kind: RecordKind<NonNullable<T>>, absent: T) {
+    this.#kind = kind;
+    this.#absent = absent;
+    this.#value = storedRecord(place, kind, '') ?? absent;
+  }
+
+  get value(): T {
+    return this.#value;
+  }
+
+  /** Must also be called after a value was changed in place. */
+  set(value: T): void {
+    this.#value = value;
+    this.#hasChanged = true;
+  }
+
+  startFlush(): Flush {
+    const value = this.#value === this.#absent ? undefined : (this.#value as NonNullable<T>);
+    const records = this.#hasChanged ? [encodeRecord(this.#kind, '', value)] : [];
+    this.#hasChanged = false;
+    return flushOf(records);
+  }
+}
+
+/** State: the changes since the last flush, and those of the flush in flight. Invariant: together they override the storage. */
+export class SideRecords<T> implements Table {
   readonly #place: GroupStorage;
   readonly #kind: RecordKind<T>;
   /** An undefined value is a removal. */
@@ -74,8 +119,7 @@ export class SideRecords<T> {
   get(name: string): T | undefined {
     if (this.#changes.has(name)) return this.#changes.get(name);
     if (this.#flushing?.has(name) === true) return this.#flushing.get(name);
-    const record = this.#place.storage.get(this.#place.group, this.#keyOf(name));
-    return record && decodeSideRecord(this.#kind, record);
+    return storedRecord(this.#place, this.#kind, name);
   }
 
   /** Like `set`, for a record that does not exist. */
@@ -96,27 +140,23 @@ export class SideRecords<T> {
     this.#unflushedBytes += CHANGE_BYTES + name.length;
   }
 
-  /** All stored records, in order. For loading, when nothing has changed yet. */
-  *stored(): Iterable<readonly [name: string, value: T]> {
-    const view = this.#place.storage.snapshot(this.#place.group, keysWith(this.#keyOf('')));
+  /** The names of the next stored records from this name on, tombstones included; empty at the end. */
+  storedPart(from: string, bytes: number, budget: SkipBudget): readonly { name: string; isRemoved: boolean }[] {
+    const kind = this.#kind;
+    const range = { start: keyOf(kind, from), end: keysWith(keyOf(kind, '')).end };
+    const view = this.#place.storage.snapshot(this.#place.group, range);
     try {
-      for (let part = view.next(LOAD_BYTES); part.length > 0; part = view.next(LOAD_BYTES)) {
-        for (const { key, value } of part) if (value) yield [nameOf(key), decodeSideRecord(this.#kind, value)];
-      }
+      return view.next(bytes, budget).map(({ key, value }) => ({ name: nameOf(kind, key), isRemoved: !value }));
     } finally {
       view.close();
     }
   }
 
-  /** The next stored records from this name on, tombstones included; empty at the end. */
-  storedPart(from: string, bytes: number, budget: SkipBudget): readonly StateRecord[] {
-    const range = { start: this.#keyOf(from), end: keysWith(this.#keyOf('')).end };
-    const view = this.#place.storage.snapshot(this.#place.group, range);
-    try {
-      return view.next(bytes, budget);
-    } finally {
-      view.close();
-    }
+  checkRecord({ key, value }: StateRecord): void {
+    const kind = this.#kind;
+    if (value === undefined || kind.prefix.some((byte, at) => key[at] !== byte)) return;
+    const decoded = decodeRecord(this.#place.group, kind, value);
+    kind.check?.(decoded, nameOf(kind, key));
   }
 
   startFlush(): Flush {
@@ -131,9 +171,9 @@ export class SideRecords<T> {
   *#encode(changes: ReadonlyMap<string, T | undefined>): Iterator<RecordSpan> {
     if (changes.size === 0) return;
     const span = new RecordSpan();
-    const record = new Writer().u8(SIDE_RECORD).u8(this.#kind.tag);
+    const record = new Writer().raw(keyOf(this.#kind, ''));
     for (const name of [...changes.keys()].sort()) {
-      record.truncate(PREFIX_BYTES);
+      record.truncate(this.#kind.prefix.length);
       for (let at = 0; at < name.length; at += 1) record.u8(name.charCodeAt(at));
       const valueStart = record.length;
       const value = changes.get(name);
@@ -145,19 +185,49 @@ export class SideRecords<T> {
     }
     record.release();
   }
-
-  #keyOf(name: string): Uint8Array {
-    return mapKeyToBytes(String.fromCharCode(SIDE_RECORD, this.#kind.tag) + name);
-  }
 }
 
 /** Throws CorruptRecord or UnknownFormat. */
-export function decodeSideRecord<T>(kind: RecordKind<T>, record: Uint8Array): T {
-  return readSealed(record, kind.what, FORMAT, (reader) => kind.read(reader));
+export function storedRecord<T>(
+  { group, storage }: { group: GroupId; storage: Pick<AppliedStateStorage, 'get'> },
+  kind: RecordKind<T>,
+  name: string,
+): T | undefined {
+  const record = storage.get(group, keyOf(kind, name));
+  return record && decodeRecord(group, kind, record);
 }
 
-export function nameOf(key: Uint8Array): string {
-  return bytesToMapKey(key.subarray(PREFIX_BYTES));
+/** All stored records of the kind, in order. Throws CorruptRecord or UnknownFormat. */
+export function* storedRecords<T>(
+  { group, storage }: GroupStorage,
+  kind: RecordKind<T>,
+): Iterable<readonly [name: string, value: T]> {
+  const view = storage.snapshot(group, keysWith(keyOf(kind, '')));
+  try {
+    for (let part = view.next(LOAD_BYTES); part.length > 0; part = view.next(LOAD_BYTES)) {
+      for (const { key, value } of part) if (value) yield [nameOf(kind, key), decodeRecord(group, kind, value)];
+    }
+  } finally {
+    view.close();
+  }
+}
+
+/** An undefined value gives a tombstone. */
+export function encodeRecord<T>(kind: RecordKind<T>, name: string, value: T | undefined): StateRecord {
+  const record = value === undefined ? undefined : seal(FORMAT, (writer) => kind.write(writer, value));
+  return { key: keyOf(kind, name), value: record };
+}
+
+function decodeRecord<T>(group: GroupId, kind: RecordKind<T>, record: Uint8Array): T {
+  return readSealed(record, kind.what(group), FORMAT, (reader) => kind.read(reader));
+}
+
+function keyOf({ prefix }: RecordKind<unknown>, name: string): Uint8Array {
+  return mapKeyToBytes(String.fromCharCode(...prefix) + name);
+}
+
+function nameOf({ prefix }: RecordKind<unknown>, key: Uint8Array): string {
+  return bytesToMapKey(key.subarray(prefix.length));
 }
 
 export const NUMBER_NAME_LENGTH = 7;
@@ -177,12 +247,19 @@ export function nameToNumber(name: string): number {
   return value;
 }
 
-/** One flush of several, whose keys must ascend from each to the next. */
-export function joinFlushes(...parts: readonly Flush[]): Flush {
+/** A flush of records that are encoded already. */
+export function flushOf(records: readonly StateRecord[]): Flush {
+  return { records: spansOf(records), flushed: () => undefined };
+}
+
+/** One flush of several tables, whose keys must ascend from each to the next. Calls `onFlushed` once it is on disk. */
+export function flushAll(tables: readonly Table[], onFlushed?: () => void): Flush {
+  const parts = tables.map((table) => table.startFlush());
   return {
     records: { [Symbol.iterator]: () => inOneOrder(...parts.map(({ records }) => records)) },
     flushed: () => {
       for (const { flushed } of parts) flushed();
+      onFlushed?.();
     },
   };
 }

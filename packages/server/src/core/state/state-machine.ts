@@ -20,7 +20,7 @@ import type {
 } from '@kvorum/common';
 import type { Flush } from '../storage/record-span.ts';
 import type { AppliedStateStorage, StateRecord } from '../storage/storage-ports.ts';
-import type { ChangeSink } from '../watch/change-sink.ts';
+import type { ChangeSink } from './change-sink.ts';
 
 export type Execution =
   /** Remembered by the session, so that a retry gets the same. */
@@ -51,10 +51,14 @@ export interface ApplyContext extends LogTime {
   workBytes: number;
   /** What is left of the entry's limit on tombstones; Infinity if it has none. The machine deducts from it. @internal */
   tombstoneBytesLeft: number;
+  /** The keys that this entry has expired so far. A lease without keys counts as one. The machine adds to it. @internal */
+  expiredKeys: number;
   /** Takes a further revision, above `after`. */
   nextRevision(after?: Version): Version;
 }
 
+/** An entry's expiry stops with the lease or key that reaches this. It is not a setting, because replicas must agree on it. */
+export const EXPIRED_KEYS_MAX = 1000;
 /** The work of removing one key that no command names. */
 export const KEY_WORK_BYTES = 1024;
 /** A short command can cause much work. Once an entry has caused this much, its further costly commands must be sent again. */
@@ -62,29 +66,38 @@ export const ENTRY_WORK_BYTES_MAX = 8 * 1024 * 1024;
 
 export const tooMuchWork: Problem = { code: 'busy', message: 'the group is busy with large commands; retry later' };
 
-export interface StateMachine {
-  /** Executes the command that the cursor is at, whose bytes never change; `version` is its place in the order of the group's commands. */
-  apply(command: CommandCursor, version: Version, context?: ApplyContext): Execution;
-  /** Reads what all commands so far led to. `now` is the replica's estimate of the present time. */
-  query(query: Query, now?: LogTime): Answer;
+/**
+ * A part of a group's state, with its own range of stored records. Its constructor loads it, and throws CorruptRecord or UnknownFormat.
+ * Invariant: what a table does depends on the log alone, never on what a replica has flushed, cached or compacted.
+ */
+export interface Table {
+  /** About how many bytes were changed since the last flush began. Absent if the table's size is bounded. */
+  readonly unflushedBytes?: number;
+  /** Takes what changed since the last flush, in the order of the keys. Call `flushed` when it is on disk; reads see it all the while. */
+  startFlush(): Flush;
+  /** Throws CorruptRecord for a record of this table that it could not use, and does not read when it loads. Ignores all others. */
+  checkRecord?(record: StateRecord): void;
   /** Called before the commands of every entry: removes what is due at the entry's time, or a bounded part of it. */
   expire?(context: ApplyContext): void;
   /** No deadline is sooner than this, counted from `now`. Infinity if there is none. */
   dueInMs?(now: LogTime): number;
+  /** Figures for the status of the replica. */
+  describe?(): LogFields;
+}
+
+/** The table that holds the users' data. */
+export interface StateMachine extends Table {
+  readonly unflushedBytes: number;
+  /** Executes the command that the cursor is at, whose bytes never change; `version` is its place in the order of the group's commands. */
+  apply(command: CommandCursor, version: Version, context?: ApplyContext): Execution;
+  /** Reads what all commands so far led to. `now` is the replica's estimate of the present time. */
+  query(query: Query, now?: LogTime): Answer;
   /** The group was recovered and may have lost commands: ends every lease, and reports no change. */
   endLeases?(): void;
   /** Whether a result is stored under this name of an idempotency key. @internal */
   hasResult?(name: string): boolean;
-  /** Figures for the status of the replica. */
-  describe?(): LogFields;
-  /** About how many bytes were changed since the last flush began. */
-  readonly unflushedBytes: number;
-  /** Takes what changed since the last flush, in the order of the keys. Call `flushed` when it is on disk; reads see it all the while. */
-  startFlush(): Flush;
   /** What a stored record of this machine says, as clients know it. Throws CorruptRecord when it cannot be read. */
   entryOf(record: StateRecord): PageEntry & { readonly deadlineMs?: number };
-  /** Throws CorruptRecord for a record outside the range of keys that this machine could not use, and does not read when it opens. */
-  checkRecord?(record: StateRecord): void;
   /** Forgets what is in memory: the storage holds another state now. */
   restore(): void;
 }

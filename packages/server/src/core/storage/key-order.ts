@@ -23,6 +23,13 @@ export function compareEnds(one: Uint8Array | undefined, other: Uint8Array | und
   return compareKey(one, other);
 }
 
+/** The lowest key that is greater than this one. @internal */
+export function keyAfter(key: Uint8Array): Uint8Array {
+  const next = new Uint8Array(key.length + 1);
+  next.set(key);
+  return next;
+}
+
 /** How many of so many things in order are before a place; `isBefore` says it of one. */
 export function countBefore(count: number, isBefore: (place: number) => boolean): number {
   let low = 0;

@@ -9,7 +9,7 @@ import type { FloorReason, Version, WatchTarget, Writer } from '@kvorum/common';
 import { Arena, changeKinds } from '@kvorum/common';
 import { BufferRuns } from '../storage/buffer-runs.ts';
 import { compareKey, countBefore } from '../storage/key-order.ts';
-import type { ChangeSink } from './change-sink.ts';
+import type { ChangeSink } from '../state/change-sink.ts';
 
 /** The numbers of a record. */
 const REVISION = 0;

@@ -7,7 +7,7 @@
  */
 import type { KeyRange, Version, WatchTarget } from '@kvorum/common';
 import { bytesToMapKey } from '@kvorum/common';
-import { keyAfter } from '../state/key-value/empty-ranges.ts';
+import { keyAfter } from '../storage/key-order.ts';
 import type { ChangeRing, KeyVisitor } from './change-ring.ts';
 import type { FeedReader, FeedSource } from './feed.ts';
 import { Feed } from './feed.ts';

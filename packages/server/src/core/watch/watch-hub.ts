@@ -29,7 +29,7 @@ import type { Refused } from '../replies.ts';
 import { refusal } from '../replies.ts';
 import type { Responder } from '../requests/responder.ts';
 import { ChangeRing } from './change-ring.ts';
-import type { ChangeSink } from './change-sink.ts';
+import type { ChangeSink } from '../state/change-sink.ts';
 import { checkWatch, isLeaseFeed } from './check-watch.ts';
 import { ProgressRound } from './progress-round.ts';
 import { RingBudget } from './ring-budget.ts';

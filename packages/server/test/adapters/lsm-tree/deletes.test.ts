@@ -1,11 +1,12 @@
-/** The key-value machine on a real tree: work is counted in records and bytes visited, wherever the tombstones are. */
+/** The key-value table on a real tree: work is counted in records and bytes visited, wherever the tombstones are. */
 import type { Page, ScanQuery } from '@kvorum/common';
-import { ANY_PAGE } from '@kvorum/common';
+import { answerQuery, ANY_PAGE } from '@kvorum/common';
 import fc from 'fast-check';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import type { LsmTree } from '../../../src/adapters/storage/lsm-tree/lsm-tree.ts';
-import { KeyValueMachine } from '../../../src/core/state/key-value/key-value-machine.ts';
+import { KeyTable } from '../../../src/core/state/key-value/key-table.ts';
 import { RecordCache } from '../../../src/core/state/key-value/record-cache.ts';
+import type { GroupStorage } from '../../../src/core/state/side-records.ts';
 import { SkipBudget } from '../../../src/core/storage/skip-budget.ts';
 import { text } from '../../core/values.ts';
 import { CountedFiles, keyOf, KIB, MIB, numbers, openTree } from './counted-tree.ts';
@@ -13,20 +14,17 @@ import { CountedFiles, keyOf, KIB, MIB, numbers, openTree } from './counted-tree
 class Store {
   readonly files: CountedFiles;
   readonly tree: LsmTree;
-  readonly machine: KeyValueMachine;
+  readonly table: KeyTable;
 
   private constructor(files: CountedFiles, tree: LsmTree) {
     this.files = files;
     this.tree = tree;
-    this.machine = new KeyValueMachine(
-      1,
-      {
-        get: (_, key) => tree.get(key),
-        snapshot: (_, range = { start: new Uint8Array(), end: undefined }, reverse = false) =>
-          tree.snapshot(range, reverse),
-      },
-      new RecordCache(4096),
-    );
+    const storage: GroupStorage['storage'] = {
+      get: (_, key) => tree.get(key),
+      snapshot: (_, range = { start: new Uint8Array(), end: undefined }, reverse = false) =>
+        tree.snapshot(range, reverse),
+    };
+    this.table = new KeyTable({ group: 1, storage }, new RecordCache(4096));
   }
 
   static async open(): Promise<Store> {
@@ -36,15 +34,15 @@ class Store {
 
   put(keys: readonly number[], valueBytes = 1): void {
     const value = new Uint8Array(valueBytes);
-    for (const key of keys) this.machine.set(keyOf(key), 1, value);
+    for (const key of keys.map(keyOf)) this.table.put(key, 0, key.length, 1, value, 0, valueBytes);
   }
 
   remove(keys: readonly number[]): void {
-    for (const key of keys) this.machine.remove(keyOf(key));
+    for (const key of keys) this.table.remove(keyOf(key));
   }
 
   async flush(): Promise<void> {
-    const { records, flushed } = this.machine.startFlush();
+    const { records, flushed } = this.table.startFlush();
     await this.tree.commitInOrder(records);
     flushed();
   }
@@ -52,7 +50,7 @@ class Store {
   /** Asks for pages as clients of every version do. */
   *pages(asked: Partial<ScanQuery>): Iterable<Page> {
     for (let query = { ...ANY_PAGE, keysMax: 1000, ...asked }; ;) {
-      const page = this.machine.query(query);
+      const page = answerQuery(this.table.forQueries, query);
       if (page.type !== 'page') throw new Error('no page');
       yield page;
       if (page.next === undefined) return;
@@ -91,7 +89,7 @@ describe.each([false, true])('a scan with reverse %s', (reverse) => {
   ])('over deleted $values values', ({ count, valueBytes }) => {
     it.each<[string, (store: Store) => unknown]>([
       ['the overlay', () => undefined],
-      ['a flush in flight', (store) => store.machine.startFlush()],
+      ['a flush in flight', (store) => store.table.startFlush()],
       ['the tree', (store) => store.flush()],
     ])('visits a bounded amount per page with tombstones in %s', async (_, settle) => {
       const store = await Store.open();

@@ -32,7 +32,7 @@ it.each([1, 2, 3])('timers fire in order, with few of them in memory (seed %i)',
   const tree = await openTree(new CountedFiles());
   const place = { group: 1, storage: storageOf(tree) };
   const model = new Map<string, number>();
-  let timers = new TimerIndex(place);
+  let timers = new TimerIndex(place, () => 0);
   let nowMs = 0;
   let sizeMax = 0;
 
@@ -54,7 +54,8 @@ it.each([1, 2, 3])('timers fire in order, with few of them in memory (seed %i)',
     const all = [...model]
       .map(([id, atMs]) => ({ id, atMs }))
       .sort((x, y) => x.atMs - y.atMs || (x.id < y.id ? -1 : 1));
-    if (noise.below(2) === 0) expect(timers.nextMs()).toBeLessThanOrEqual(all[0]?.atMs ?? Infinity);
+    if (noise.below(2) === 0)
+      expect(timers.dueInMs({ logMs: 0, leaseMs: 0 })).toBeLessThanOrEqual(all[0]?.atMs ?? Infinity);
     const due = all.filter(({ atMs }) => atMs <= nowMs).map(({ id }) => id);
     expect([...due, 'none'].map(() => timers.takeDue(nowMs)?.id)).toEqual([...due, undefined]);
     for (const id of due) model.delete(id);
@@ -72,7 +73,7 @@ it.each([1, 2, 3])('timers fire in order, with few of them in memory (seed %i)',
     fire();
     if (noise.below(3) > 0) continue;
     await write(tree, timers.startFlush());
-    timers = new TimerIndex(place);
+    timers = new TimerIndex(place, () => 0);
   }
   expect(sizeMax).toBeGreaterThan(4 * QUEUED_TIMERS_MAX);
 });

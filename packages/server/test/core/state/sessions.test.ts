@@ -1,5 +1,6 @@
 import type { CommandResult } from '@kvorum/common';
-import { defaultLimits, defaultSettings, defaultTimings, MetricsRegistry, settingsWith } from '@kvorum/common';
+import { defaultLimits, defaultSettings, defaultTimings, MetricsRegistry, Reader, settingsWith } from '@kvorum/common';
+import { MemoryStateStorage } from '@kvorum/testing';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { expectMark } from '../../../../common/test/expect-mark.ts';
@@ -7,13 +8,36 @@ import { Sessions } from '../../../src/core/state/sessions.ts';
 
 const written = (version: number): CommandResult => ({ type: 'written', version });
 
+/** The stored records of one group's sessions. */
+class Disk {
+  readonly #place = { group: 1, storage: new MemoryStateStorage() };
+
+  /** By the id of the session. */
+  get records(): Map<number, Uint8Array | undefined> {
+    return new Map(this.#place.storage.dump(1).map(({ key, value }) => [idOf(key), value]));
+  }
+
+  /** Returns what it wrote. */
+  flush(sessions: Sessions): { id: number; isRemoved: boolean }[] {
+    const { records } = sessions.startFlush();
+    this.#place.storage.write(1, records);
+    return Array.from(records, ({ key, isRemoved }) => ({ id: idOf(key), isRemoved }));
+  }
+
+  load(settings = defaultSettings, metrics = new MetricsRegistry()): Sessions {
+    return new Sessions(settings, metrics, this.#place);
+  }
+}
+
+const idOf = (key: Uint8Array): number => new Reader(key, 1).f64();
+
 /** A replica's sessions, with the revisions and records that surround them. */
 class Replica {
   readonly metrics = new MetricsRegistry();
   sessions = new Sessions(defaultSettings, this.metrics);
   revision = 0;
   timeMs = 1000;
-  readonly records = new Map<number, Uint8Array>();
+  readonly disk = new Disk();
 
   open(): number {
     this.revision += 1;
@@ -31,21 +55,14 @@ class Replica {
     return 'executed';
   }
 
-  flush(): void {
-    for (const { id, record } of this.sessions.takeChanges()) {
-      if (record === undefined) this.records.delete(id);
-      else this.records.set(id, record);
-    }
+  flush(): ReturnType<Disk['flush']> {
+    return this.disk.flush(this.sessions);
   }
 
   /** As after a restart: the sessions from their records, in the order of the storage. */
   reload(): void {
     this.flush();
-    this.sessions = Sessions.load(
-      [...this.records].sort(([a], [b]) => a - b).map(([, record]) => record),
-      defaultSettings,
-      this.metrics,
-    );
+    this.sessions = this.disk.load(defaultSettings, this.metrics);
   }
 }
 
@@ -85,9 +102,9 @@ describe('a session', () => {
     const busy = replica.open();
     replica.timeMs += defaultTimings.sessionIdleMs;
     replica.call(busy, 1);
-    replica.sessions.expire(replica.timeMs);
+    replica.sessions.expire({ leaseMs: replica.timeMs });
     expect(replica.sessions.size).toBe(2);
-    replica.sessions.expire(replica.timeMs + 1);
+    replica.sessions.expire({ leaseMs: replica.timeMs + 1 });
     expect(replica.metrics.value('sessions_expired_total')).toBe(1);
     expect(replica.call(idle, 1)).toBe('expired');
     expect(replica.call(busy, 1)).toEqual(written(4 - 1));
@@ -138,7 +155,7 @@ const large: CommandResult = { type: 'mismatch', version: 1, value: new Uint8Arr
 
 /** The sessions that are left, by asking for each. */
 function survivors(replica: Replica, ids: readonly number[]): number[] {
-  const copy = Sessions.load([...replica.records.values()], defaultSettings, new MetricsRegistry());
+  const copy = replica.disk.load();
   return ids.filter((id) => copy.admit(id, 1, 0, 1e9, replica.timeMs).type !== 'expired');
 }
 
@@ -172,7 +189,7 @@ describe('room', () => {
         if (step % reloadEvery === 0) replica.reload();
       }
       replica.flush();
-      const state = [...replica.records].sort(([a], [b]) => a - b);
+      const state = [...replica.disk.records].sort(([a], [b]) => a - b);
       return { state: state.map(([id, record]) => [id, Buffer.from(record).toString('base64').slice(0, 60)]), replies };
     };
     const straight = run(1000);
@@ -213,14 +230,14 @@ describe('changes', () => {
   it('are what was used, opened or dropped since the last time', () => {
     const replica = new Replica();
     const [first, second] = [replica.open(), replica.open()];
-    expect(replica.sessions.takeChanges().map(({ id }) => id)).toEqual([first, second]);
-    expect(replica.sessions.takeChanges()).toEqual([]);
+    expect(replica.flush().map(({ id }) => id)).toEqual([first, second]);
+    expect(replica.flush()).toEqual([]);
     replica.call(second, 1);
-    expect(replica.sessions.takeChanges().map(({ id }) => id)).toEqual([second]);
-    replica.sessions.expire(replica.timeMs + defaultTimings.sessionIdleMs + 1);
-    expect(replica.sessions.takeChanges()).toEqual([
-      { id: first, record: undefined },
-      { id: second, record: undefined },
+    expect(replica.flush().map(({ id }) => id)).toEqual([second]);
+    replica.sessions.expire({ leaseMs: replica.timeMs + defaultTimings.sessionIdleMs + 1 });
+    expect(replica.flush()).toEqual([
+      { id: first, isRemoved: true },
+      { id: second, isRemoved: true },
     ]);
   });
 });
@@ -256,13 +273,13 @@ it('evicts and expires exactly the sessions that a list in order of use would', 
   const step = fc.record({ kind: fc.constantFrom('open', 'use', 'use', 'reload'), pick: fc.nat(), fifths: fc.nat(3) });
   const property = fc.property(fc.array(step, { maxLength: 80, size: 'max' }), (steps) => {
     let sessions = new Sessions(settings, new MetricsRegistry());
-    const records = new Map<number, Uint8Array>();
+    const disk = new Disk();
     let model: { id: number; usedMs: number }[] = [];
     let nowMs = 0;
     for (const [place, { kind, pick, fifths }] of steps.entries()) {
       const revision = place + 1;
       nowMs += (fifths * idleMs) / 5;
-      sessions.expire(nowMs);
+      sessions.expire({ leaseMs: nowMs });
       model = model.filter(({ usedMs }) => usedMs + idleMs >= nowMs);
       const id = kind === 'open' ? revision : model[pick % model.length]?.id;
       if (kind !== 'reload' && id !== undefined) {
@@ -270,12 +287,9 @@ it('evicts and expires exactly the sessions that a list in order of use would', 
         else sessions.admit(id, revision, 0, revision, nowMs);
         model = [...model.filter((each) => each.id !== id), { id, usedMs: nowMs }].slice(-5);
       }
-      for (const change of sessions.takeChanges()) {
-        if (change.record === undefined) records.delete(change.id);
-        else records.set(change.id, change.record);
-      }
-      if (kind === 'reload') sessions = Sessions.load([...records.values()], settings, new MetricsRegistry());
-      expect(new Set(records.keys())).toEqual(new Set(model.map((each) => each.id)));
+      disk.flush(sessions);
+      if (kind === 'reload') sessions = disk.load(settings);
+      expect(new Set(disk.records.keys())).toEqual(new Set(model.map((each) => each.id)));
     }
   });
   fc.assert(property, { seed: 1, numRuns: 200 });

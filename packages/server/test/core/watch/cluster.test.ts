@@ -2,12 +2,10 @@
 import type { Command, Credential } from '@kvorum/common';
 import { NO_KEY, settingsWith } from '@kvorum/common';
 import { describe, expect, it } from 'vitest';
-import { KeyValueMachine } from '../../../src/core/state/key-value/key-value-machine.ts';
-import { RecordCache } from '../../../src/core/state/key-value/record-cache.ts';
 import { ANONYMOUS, Caller, create, execute, formSecured, manage, revoke, token } from '../access/secured-cluster.ts';
 import { at, MemoryCluster } from '../changes/memory-cluster.ts';
 import { atomic, step } from '../state/coordination/rig.ts';
-import { b, put } from '../values.ts';
+import { b, createMachine, put } from '../values.ts';
 import type { Stream } from './wire-client.ts';
 import { prefix, WireClient } from './wire-client.ts';
 
@@ -116,7 +114,7 @@ describe('a watch', () => {
   it('and a transaction are refused if the nodes run a state machine of their own', () => {
     const cluster = MemoryCluster.form(1, {
       partitions: 1,
-      createMachine: (group, storage) => new KeyValueMachine(group, storage, new RecordCache(4096)),
+      createMachine,
     });
     cluster.run(500);
     const caller = new Caller(cluster, 1, ANONYMOUS);

@@ -5,7 +5,7 @@ import { ManualClock } from '@kvorum/testing';
 import type { ClientLink } from '../../../src/core/requests/gateway.ts';
 import { Gateway } from '../../../src/core/requests/gateway.ts';
 import { RequestMetrics } from '../../../src/core/requests/request-metrics.ts';
-import type { ChangeSink } from '../../../src/core/watch/change-sink.ts';
+import type { ChangeSink } from '../../../src/core/state/change-sink.ts';
 import { WatchHub } from '../../../src/core/watch/watch-hub.ts';
 import { b, layoutOf, ScriptedProtocol } from '../values.ts';
 import { WireClient } from './wire-client.ts';

@@ -7,8 +7,12 @@
  */
 import type { Flush } from '../../storage/record-span.ts';
 import { SkipBudget } from '../../storage/skip-budget.ts';
+import type { StateRecord } from '../../storage/storage-ports.ts';
 import type { GroupStorage } from '../side-records.ts';
-import { joinFlushes, nameOf, SideRecords } from '../side-records.ts';
+import { flushAll, SideRecords, SingleRecord } from '../side-records.ts';
+import type { ApplyContext, LogTime, Table } from '../state-machine.ts';
+import { EXPIRED_KEYS_MAX, KEY_WORK_BYTES } from '../state-machine.ts';
+import { tombstoneBytes } from '../tombstone-limit.ts';
 import { DeadlineQueue, isBefore } from './deadline-queue.ts';
 import type { Timer, TimerSummary } from './timer-records.ts';
 import { deadlineRecords, summaryRecords, timerName, timerOf, timerRecords } from './timer-records.ts';
@@ -19,28 +23,35 @@ const READ_BYTES = 16 * 1024;
 export const QUEUED_TIMERS_MAX = 256;
 /** The floor follows log time even if every timer is cancelled before it fires. */
 const FLOOR_LAG_MS_MAX = 10_000;
+/** An entry's expiry stops with the key that reaches this. It is not a setting, because replicas must agree on it. */
+const EXPIRED_BYTES_MAX = 1024 * 1024;
+/** The key, its deadline and its timer. */
+const RECORDS_PER_KEY = 3;
+
+/** Removes the key of a due timer, unless the timer is stale. Returns the size of the value that it has read. */
+type Fire = (timer: Timer, context: ApplyContext) => number;
 
 const END: Timer = { id: '', atMs: Infinity };
 const noTimers: TimerSummary = { count: 0, floorMs: Infinity };
 
-export class TimerIndex {
-  readonly #summaries: SideRecords<TimerSummary>;
+export class TimerIndex implements Table {
+  readonly #summary: SingleRecord<TimerSummary>;
   readonly #deadlines: SideRecords<number>;
   readonly #timers: SideRecords<true>;
-  #summary: TimerSummary;
+  readonly #fire: Fire;
   #queue = new DeadlineQueue<string>();
   #horizon: Timer;
 
-  constructor(place: GroupStorage) {
-    this.#summaries = new SideRecords(place, summaryRecords);
+  constructor(place: GroupStorage, fire: Fire) {
+    this.#summary = new SingleRecord(place, summaryRecords, noTimers);
     this.#deadlines = new SideRecords(place, deadlineRecords);
     this.#timers = new SideRecords(place, timerRecords);
-    this.#summary = this.#summaries.get('') ?? noTimers;
-    this.#horizon = { id: '', atMs: this.#summary.floorMs };
+    this.#fire = fire;
+    this.#horizon = { id: '', atMs: this.#summary.value.floorMs };
   }
 
   get size(): number {
-    return this.#summary.count;
+    return this.#summary.value.count;
   }
 
   /** The number of timers in memory. */
@@ -56,16 +67,27 @@ export class TimerIndex {
   set(id: string, atMs: number): void {
     const beforeMs = this.#deadlineOf(id);
     if (beforeMs === atMs) return;
-    if (beforeMs !== undefined) this.#remove({ id, atMs: beforeMs }, this.#summary.floorMs);
+    if (beforeMs !== undefined) this.#remove({ id, atMs: beforeMs }, this.#summary.value.floorMs);
     this.#deadlines.create(id, atMs);
     this.#timers.create(timerName({ id, atMs }), true);
     this.#queue.set(id, atMs);
-    this.#summarize(this.size + 1, Math.min(this.#summary.floorMs, atMs));
+    this.#summarize(this.size + 1, Math.min(this.#summary.value.floorMs, atMs));
   }
 
   cancel(id: string): void {
     const atMs = this.#deadlineOf(id);
-    if (atMs !== undefined) this.#remove({ id, atMs }, this.#summary.floorMs);
+    if (atMs !== undefined) this.#remove({ id, atMs }, this.#summary.value.floorMs);
+  }
+
+  expire(context: ApplyContext): void {
+    for (let bytes = 0; context.expiredKeys < EXPIRED_KEYS_MAX && bytes < EXPIRED_BYTES_MAX; context.expiredKeys += 1) {
+      const timer = context.tombstoneBytesLeft > 0 ? this.takeDue(context.logMs) : undefined;
+      if (timer === undefined) return;
+      const readBytes = timer.id.length + this.#fire(timer, context);
+      bytes += readBytes;
+      context.tombstoneBytesLeft -= RECORDS_PER_KEY * tombstoneBytes(timer.id.length);
+      context.workBytes += KEY_WORK_BYTES + readBytes;
+    }
   }
 
   /** Removes and returns the first timer, if it is due. */
@@ -76,25 +98,25 @@ export class TimerIndex {
       this.#remove(first, first.atMs);
       return first;
     }
-    if (logMs - this.#summary.floorMs > FLOOR_LAG_MS_MAX) this.#summarize(this.size, logMs);
+    if (logMs - this.#summary.value.floorMs > FLOOR_LAG_MS_MAX) this.#summarize(this.size, logMs);
     return undefined;
   }
 
-  /** No timer fires earlier; Infinity if there is none. Reads one part at most, so many tombstones make it too early for a while. */
-  nextMs(): number {
+  /** Reads one part at most, so many tombstones make the answer too early for a while. */
+  dueInMs({ logMs }: LogTime): number {
     if (!this.#isFirstKnown) this.#readOn();
-    return Math.min(this.#queue.first?.atMs ?? Infinity, this.#horizon.atMs);
+    return Math.min(this.#queue.first?.atMs ?? Infinity, this.#horizon.atMs) - logMs;
+  }
+
+  checkRecord(record: StateRecord): void {
+    this.#deadlines.checkRecord(record);
+    this.#timers.checkRecord(record);
   }
 
   startFlush(): Flush {
-    const flush = joinFlushes(this.#summaries.startFlush(), this.#deadlines.startFlush(), this.#timers.startFlush());
-    return {
-      records: flush.records,
-      flushed: () => {
-        flush.flushed();
-        if (this.#queue.size > 2 * QUEUED_TIMERS_MAX) this.#trim();
-      },
-    };
+    return flushAll([this.#summary, this.#deadlines, this.#timers], () => {
+      if (this.#queue.size > 2 * QUEUED_TIMERS_MAX) this.#trim();
+    });
   }
 
   get #isFirstKnown(): boolean {
@@ -113,27 +135,20 @@ export class TimerIndex {
   }
 
   #summarize(count: number, floorMs: number): void {
-    if (count > 0) {
-      this.#summary = { count, floorMs };
-      this.#summaries.set('', this.#summary);
-    } else {
-      this.#summary = noTimers;
-      this.#summaries.remove('');
-      this.#horizon = END;
-    }
+    this.#summary.set(count > 0 ? { count, floorMs } : noTimers);
+    if (count <= 0) this.#horizon = END;
   }
 
   /** Moves the horizon over the next part of the stored timers. */
   #readOn(): void {
     const part = this.#timers.storedPart(timerName(this.#horizon), READ_BYTES, new SkipBudget());
-    for (const { key, value } of part) {
-      const name = nameOf(key);
-      if (value === undefined || this.#timers.isChanged(name)) continue;
+    for (const { name, isRemoved } of part) {
+      if (isRemoved || this.#timers.isChanged(name)) continue;
       const { id, atMs } = timerOf(name);
       this.#queue.set(id, atMs);
     }
     const last = part.at(-1);
-    this.#horizon = last === undefined ? END : timerOf(`${nameOf(last.key)}\0`);
+    this.#horizon = last === undefined ? END : timerOf(`${last.name}\0`);
   }
 
   /** Forgets the later timers that the storage has. */

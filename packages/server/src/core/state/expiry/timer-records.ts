@@ -1,16 +1,7 @@
 /** The stored records of the timer index. */
-import type { StateRecord } from '../../storage/storage-ports.ts';
 import { CorruptRecord } from '../../storage/storage-ports.ts';
 import type { RecordKind } from '../side-records.ts';
-import {
-  decodeSideRecord,
-  nameOf,
-  nameToNumber,
-  NUMBER_NAME_LENGTH,
-  numberToName,
-  SIDE_RECORD,
-  sideKinds,
-} from '../side-records.ts';
+import { nameToNumber, NUMBER_NAME_LENGTH, numberToName, SIDE_RECORD, sideKinds } from '../side-records.ts';
 import type { Deadline } from './deadline-queue.ts';
 
 /** The deadline of a key in log time. Its id is the key as a map key. */
@@ -24,26 +15,29 @@ export interface TimerSummary {
 
 /** One record with an empty name, while there are timers. */
 export const summaryRecords: RecordKind<TimerSummary> = {
-  tag: sideKinds.timerSummary,
-  what: 'the summary of the timers',
+  prefix: [SIDE_RECORD, sideKinds.timerSummary],
+  what: () => 'the summary of the timers',
   write: (writer, { count, floorMs }) => void writer.uint(count).uint(floorMs),
   read: (reader) => ({ count: reader.uint(), floorMs: reader.uint() }),
 };
 
 /** Named by the key: the deadline of its timer. */
 export const deadlineRecords: RecordKind<number> = {
-  tag: sideKinds.deadline,
-  what: 'the deadline of a key',
+  prefix: [SIDE_RECORD, sideKinds.deadline],
+  what: () => 'the deadline of a key',
   write: (writer, atMs) => void writer.uint(atMs),
   read: (reader) => reader.uint(),
 };
 
 /** Named by {@link timerName}, with no content. */
 export const timerRecords: RecordKind<true> = {
-  tag: sideKinds.timer,
-  what: 'a timer',
+  prefix: [SIDE_RECORD, sideKinds.timer],
+  what: () => 'a timer',
   write: () => undefined,
   read: () => true,
+  check: (_, name) => {
+    if (!Number.isSafeInteger(timerOf(name).atMs)) throw new CorruptRecord('a timer has no valid deadline');
+  },
 };
 
 /** Sorts by deadline, then by key. */
@@ -53,19 +47,4 @@ export function timerName({ id, atMs }: Timer): string {
 
 export function timerOf(name: string): Timer {
   return { id: name.slice(NUMBER_NAME_LENGTH), atMs: nameToNumber(name) };
-}
-
-/** Whether the record belongs to the part of the index that is read on demand, not when a replica opens. */
-export function isTimerRecord({ key }: StateRecord): boolean {
-  return key[0] === SIDE_RECORD && (key[1] === sideKinds.deadline || key[1] === sideKinds.timer);
-}
-
-/** Throws CorruptRecord or UnknownFormat for such a record that could not be used. Ignores all others. */
-export function checkTimerRecord(record: StateRecord): void {
-  const { key, value } = record;
-  if (!isTimerRecord(record) || value === undefined) return;
-  const isTimer = key[1] === sideKinds.timer;
-  decodeSideRecord<unknown>(isTimer ? timerRecords : deadlineRecords, value);
-  if (isTimer && !Number.isSafeInteger(timerOf(nameOf(key)).atMs))
-    throw new CorruptRecord('a timer has no valid deadline');
 }

@@ -5,11 +5,13 @@
  * State: the stored records, the bounds of the queue, and its first deadline once it has been read. Invariants: each result has one
  * deadline record; no result is removed before its deadline; an entry removes a bounded number, which depends on the log alone.
  */
+import type { LogFields } from '@kvorum/common';
 import { IDEMPOTENCY_RETENTION_MS } from '@kvorum/common';
 import type { Flush } from '../../storage/record-span.ts';
+import type { StateRecord } from '../../storage/storage-ports.ts';
 import type { GroupStorage } from '../side-records.ts';
-import { joinFlushes, numberToName, SideRecords } from '../side-records.ts';
-import type { ApplyContext, LogTime } from '../state-machine.ts';
+import { flushAll, numberToName, SideRecords, SingleRecord } from '../side-records.ts';
+import type { ApplyContext, LogTime, Table } from '../state-machine.ts';
 import { KEY_WORK_BYTES } from '../state-machine.ts';
 import { tombstoneBytes } from '../tombstone-limit.ts';
 import type { ResultDeadline, ResultQueue, StoredResult } from './result-records.ts';
@@ -22,23 +24,21 @@ const DEADLINE_STEP_MS = 1000;
 
 const emptyQueue: ResultQueue = { first: 0, end: 0 };
 
-export class ResultTable {
-  readonly #queues: SideRecords<ResultQueue>;
+export class ResultTable implements Table {
+  readonly #queue: SingleRecord<ResultQueue>;
   readonly #results: SideRecords<StoredResult>;
   readonly #deadlines: SideRecords<ResultDeadline>;
-  #queue: ResultQueue;
   #firstDeadline: ResultDeadline | undefined;
   #unflushedResultBytes = 0;
 
   constructor(place: GroupStorage) {
-    this.#queues = new SideRecords(place, queueRecords);
+    this.#queue = new SingleRecord(place, queueRecords, emptyQueue);
     this.#results = new SideRecords(place, resultRecords);
     this.#deadlines = new SideRecords(place, deadlineRecords);
-    this.#queue = this.#queues.get('') ?? emptyQueue;
   }
 
   get size(): number {
-    return this.#queue.end - this.#queue.first;
+    return this.#queue.value.end - this.#queue.value.first;
   }
 
   get unflushedBytes(): number {
@@ -52,15 +52,14 @@ export class ResultTable {
   /** The name must have no result. Also removes one overdue result, so that expiry keeps up with any rate of writes. */
   add(name: string, stored: StoredResult, { leaseMs }: LogTime): void {
     this.#removeDue(leaseMs);
-    const { first, end } = this.#queue;
+    const { first, end } = this.#queue.value;
     const atMs = Math.ceil((leaseMs + IDEMPOTENCY_RETENTION_MS) / DEADLINE_STEP_MS) * DEADLINE_STEP_MS;
     this.#results.create(name, stored);
     this.#deadlines.create(numberToName(end), { name, atMs });
     this.#unflushedResultBytes += stored.result.length;
-    this.#setQueue({ first, end: end + 1 });
+    this.#queue.set({ first, end: end + 1 });
   }
 
-  /** Infinity if there is no result. */
   dueInMs({ leaseMs }: LogTime): number {
     return (this.#first()?.atMs ?? Infinity) - leaseMs;
   }
@@ -74,14 +73,23 @@ export class ResultTable {
     }
   }
 
+  describe(): LogFields {
+    return this.size > 0 ? { idempotencyKeys: this.size } : {};
+  }
+
+  checkRecord(record: StateRecord): void {
+    this.#results.checkRecord(record);
+    this.#deadlines.checkRecord(record);
+  }
+
   startFlush(): Flush {
     this.#unflushedResultBytes = 0;
-    return joinFlushes(this.#queues.startFlush(), this.#results.startFlush(), this.#deadlines.startFlush());
+    return flushAll([this.#queue, this.#results, this.#deadlines]);
   }
 
   /** Undefined if the queue is empty. A faulty snapshot that lacks the record stops the expiry, but not the replica. */
   #first(): ResultDeadline | undefined {
-    if (this.size > 0) this.#firstDeadline ??= this.#deadlines.get(numberToName(this.#queue.first));
+    if (this.size > 0) this.#firstDeadline ??= this.#deadlines.get(numberToName(this.#queue.value.first));
     return this.#firstDeadline;
   }
 
@@ -89,17 +97,11 @@ export class ResultTable {
   #removeDue(leaseMs: number): boolean {
     const deadline = this.#first();
     if (deadline === undefined || deadline.atMs > leaseMs) return false;
-    const { first, end } = this.#queue;
+    const { first, end } = this.#queue.value;
     this.#results.remove(deadline.name);
     this.#deadlines.remove(numberToName(first));
     this.#firstDeadline = undefined;
-    this.#setQueue({ first: first + 1, end });
+    this.#queue.set(first + 1 < end ? { first: first + 1, end } : emptyQueue);
     return true;
-  }
-
-  #setQueue(queue: ResultQueue): void {
-    this.#queue = queue.first < queue.end ? queue : emptyQueue;
-    if (this.size > 0) this.#queues.set('', queue);
-    else this.#queues.remove('');
   }
 }

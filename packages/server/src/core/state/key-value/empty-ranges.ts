@@ -6,7 +6,7 @@
  */
 import type { KeyRange } from '@kvorum/common';
 import { copyBytes } from '@kvorum/common';
-import { compareEnds, compareKey, countBefore } from '../../storage/key-order.ts';
+import { compareEnds, compareKey, countBefore, keyAfter } from '../../storage/key-order.ts';
 
 /** Beyond this number all ranges are forgotten, and scans find those again that are still in use. */
 const RANGES_MAX = 256;
@@ -63,13 +63,6 @@ export class EmptyRanges {
   #countStartingBefore(end: Uint8Array | undefined): number {
     return countBefore(this.#ranges.length, (place) => compareEnds(this.#ranges[place]?.start, end) < 0);
   }
-}
-
-/** The lowest key that is greater than this one. */
-export function keyAfter(key: Uint8Array): Uint8Array {
-  const next = new Uint8Array(key.length + 1);
-  next.set(key);
-  return next;
 }
 
 function isEmpty({ start, end }: KeyRange): boolean {

@@ -1,32 +1,50 @@
-/** The commands on keys that are not transactions, and that {@link Keyspace} does not execute as plain writes. Stateless. */
-import type { CommandResult, DeleteRangeCommand, RangeDeleted, Version } from '@kvorum/common';
-import { DELETE_RANGE_BYTES_MAX, DELETE_RANGE_KEYS_MAX, encodeUtf8, parseCounter } from '@kvorum/common';
+/** The commands on keys that are neither transactions nor plain writes. Stateless. */
+import type { BasicCommand, CommandResult, DeleteRangeCommand, RangeDeleted, Version, Versioned } from '@kvorum/common';
+import { applyCommand, DELETE_RANGE_BYTES_MAX, DELETE_RANGE_KEYS_MAX } from '@kvorum/common';
 import type { ApplyContext } from '../state-machine.ts';
 import { KEY_WORK_BYTES } from '../state-machine.ts';
-import type { KeyRecord } from './key-record.ts';
 import type { Keyspace } from './keyspace.ts';
 
-export function deleteKey(keys: Keyspace, key: Uint8Array, version: Version): CommandResult {
-  if (keys.get(key) === undefined) return { type: 'deleted', existed: false, version: 0 };
-  keys.end(key, version, 'delete');
-  return { type: 'deleted', existed: true, version };
+type Update = Extract<BasicCommand, { type: 'add' | 'delete' }>;
+
+/** Runs `add` or `delete`, as @kvorum/common defines them, on the record `found`. `write` gets the new value; undefined for a delete. */
+export function applyUpdate(
+  found: Versioned | undefined,
+  command: Update,
+  version: Version,
+  write: (value?: Uint8Array) => void,
+): CommandResult {
+  return applyCommand(
+    { get: () => found, set: (_key, _version, value) => write(value), remove: () => write() },
+    command,
+    version,
+  );
 }
 
-/** The counter keeps its TTL or lease. */
-export function addToKey(keys: Keyspace, key: Uint8Array, delta: bigint, version: Version): CommandResult {
+/** A counter keeps its TTL or lease. */
+export function updateKey(keys: Keyspace, command: Update, version: Version): CommandResult {
+  const { key } = command;
   const found = keys.get(key);
-  const sum = sumOf(found, delta);
-  if (typeof sum === 'string') return { type: 'failed', code: sum };
-  keys.write(key, { ...found, version, value: encodeUtf8(sum.toString()) });
-  return { type: 'added', version, value: sum };
+  return applyUpdate(found, command, version, (value) =>
+    keys.write(key, value && { ...found, version, value }, version),
+  );
 }
 
-/** The counter after the addition, or the reason why there is none. */
-export function sumOf(found: KeyRecord | undefined, delta: bigint): bigint | 'not-a-number' | 'out-of-range' {
-  const before = found === undefined ? 0n : parseCounter(found.value);
-  if (before === undefined) return 'not-a-number';
-  const sum = before + delta;
-  return BigInt.asIntN(64, sum) === sum ? sum : 'out-of-range';
+export function compareVersion(
+  keys: Keyspace,
+  command: Extract<BasicCommand, { type: 'cas-version' }>,
+  version: Version,
+): CommandResult {
+  const { key, expectedVersion, next } = command;
+  const operation = keys.restore.operationOf(key, expectedVersion);
+  if (operation === 'compare') return applyCommand(keys, command, version);
+  if (operation === 'replace-marker') return keys.restore.replaceMarker(expectedVersion, next, version);
+  const found = keys.get(key);
+  // A rerun skips many keys, and has no use for their values.
+  if (!keys.restore.mayRestore(key, found)) return { type: 'mismatch', version: found?.version ?? 0, value: undefined };
+  keys.set(key, version, next);
+  keys.restore.countRestored(1);
+  return { type: 'written', version };
 }
 
 export function deleteRange(
@@ -38,7 +56,7 @@ export function deleteRange(
   const batch: Uint8Array[] = [];
   let bytes = 0;
   let next: Uint8Array | undefined;
-  for (const { key, value } of keys.inOrder({ start, end })) {
+  for (const { key, value } of keys.table.inOrder({ start, end })) {
     if (batch.length === DELETE_RANGE_KEYS_MAX || bytes >= DELETE_RANGE_BYTES_MAX) {
       next = key;
       break;
@@ -46,7 +64,7 @@ export function deleteRange(
     batch.push(key);
     bytes += key.length + value.length;
   }
-  for (const key of batch) keys.end(key, revision, 'delete');
+  for (const key of batch) keys.remove(key, 'delete', revision);
   context.workBytes += bytes + KEY_WORK_BYTES * (1 + batch.length);
   return { type: 'range-deleted', count: batch.length, next };
 }

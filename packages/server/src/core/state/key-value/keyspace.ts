@@ -1,33 +1,57 @@
 /**
- * The keys of a group with their lifetimes. Every change of a key passes through here, updates the indexes and is reported to watches.
+ * The keys of a group with the tables that follow them. Every change of a key passes through `#change`, which updates those tables and
+ * reports the change to watches.
  *
- * State: the keys, the timers of those with a TTL, and the index of those with a lease. Invariants: a key's own record says what ends
- * it; a key with a deadline has a timer for that deadline. A plain put reads nothing, so it may leave one stale timer, which is
- * discarded when it fires.
+ * Invariants: a key's own record says what ends it; a key with a deadline has a timer for that deadline. A plain put reads nothing, so
+ * it may leave one stale timer, which is discarded when it fires.
  */
-import type { GroupId, Version } from '@kvorum/common';
-import { bytesToMapKey } from '@kvorum/common';
-import type { AppliedStateStorage } from '../../storage/storage-ports.ts';
-import type { ChangeSink } from '../../watch/change-sink.ts';
+import type { Counter, Metrics, Records, Version } from '@kvorum/common';
+import { bytesToMapKey, mapKeyToBytes } from '@kvorum/common';
+import type { ChangeSink } from '../change-sink.ts';
 import { TimerIndex } from '../expiry/timer-index.ts';
+import type { Timer } from '../expiry/timer-records.ts';
 import { LeasedKeys } from '../leases/leased-keys.ts';
-import type { KeyRecord } from './key-record.ts';
+import type { GroupStorage } from '../side-records.ts';
+import type { ApplyContext } from '../state-machine.ts';
+import type { KeyRecord, Lifetime } from './key-record.ts';
+import { KeyTable } from './key-table.ts';
 import type { RecordCache } from './record-cache.ts';
-import { RestorableMachine } from './restorable-machine.ts';
+import { RestoreTable } from './restore-table.ts';
 
-export class Keyspace extends RestorableMachine {
-  readonly timers: TimerIndex;
+/** Why a key is removed. A fence or a recovery drops keys without an event. */
+type Removal = 'delete' | 'expired' | 'dropped';
+/** A touch changes only the lifetime, which is no event either. */
+type Cause = 'put' | 'touch' | Removal;
+
+const NO_LIFETIME: Lifetime = {};
+
+export class Keyspace implements Records {
+  readonly table: KeyTable;
+  readonly restore: RestoreTable;
   readonly leased: LeasedKeys;
-  readonly #changes: ChangeSink;
+  readonly timers: TimerIndex;
+  readonly changes: ChangeSink;
+  readonly #expirations: Counter;
 
-  constructor(group: GroupId, storage: AppliedStateStorage, cache: RecordCache, changes: ChangeSink) {
-    super(group, storage, cache);
-    this.timers = new TimerIndex({ group, storage });
-    this.leased = new LeasedKeys({ group, storage });
-    this.#changes = changes;
+  constructor(place: GroupStorage, cache: RecordCache, metrics: Metrics, changes: ChangeSink) {
+    this.table = new KeyTable(place, cache);
+    this.restore = new RestoreTable(place);
+    this.leased = new LeasedKeys(place);
+    this.timers = new TimerIndex(place, (timer, context) => this.#onTimer(timer, context));
+    this.changes = changes;
+    this.#expirations = metrics.counter('expirations_total', { kind: 'key' });
   }
 
-  override setSlice(
+  get(key: Uint8Array): KeyRecord | undefined {
+    return this.table.get(key);
+  }
+
+  set(key: Uint8Array, version: Version, value: Uint8Array): void {
+    this.setSlice(key, 0, key.length, version, value, 0, value.length);
+  }
+
+  /** The plain put. */
+  setSlice(
     key: Uint8Array,
     keyStart: number,
     keyEnd: number,
@@ -36,40 +60,56 @@ export class Keyspace extends RestorableMachine {
     valueStart: number,
     valueEnd: number,
   ): void {
-    super.setSlice(key, keyStart, keyEnd, version, value, valueStart, valueEnd);
-    this.leased.detach(key, keyStart, keyEnd);
-    this.#changes.put(key, keyStart, keyEnd, version, value, valueStart, valueEnd);
+    this.#change('put', version, key, keyStart, keyEnd, value, valueStart, valueEnd, undefined);
   }
 
-  /** Writes a new version. */
-  write(key: Uint8Array, record: KeyRecord): void {
-    this.rewrite(key, record);
-    this.#changes.put(key, 0, key.length, record.version, record.value, 0, record.value.length);
+  /** Gives the key this record, which is a touch if its version is older than `revision`. Undefined deletes a key that exists. */
+  write(key: Uint8Array, record: KeyRecord | undefined, revision: Version): void {
+    if (record === undefined) return this.remove(key, 'delete', revision);
+    const { version, value } = record;
+    this.#change(version === revision ? 'put' : 'touch', version, key, 0, key.length, value, 0, value.length, record);
   }
 
-  /** Writes the present version with another lifetime, which is no event. */
-  rewrite(key: Uint8Array, record: KeyRecord): void {
-    this.setRecord(key, record);
-    if (record.deadlineMs === undefined) this.#cancelTimer(key);
-    else this.timers.set(bytesToMapKey(key), record.deadlineMs);
-    if (record.lease === undefined) this.leased.detach(key);
-    else this.leased.attach(key, record.lease);
+  /** The key must exist. */
+  remove(key: Uint8Array, cause: Removal = 'dropped', revision: Version = 0): void {
+    this.#change(cause, revision, key, 0, key.length, undefined, 0, 0, NO_LIFETIME);
   }
 
-  /** Removes a key that exists, and reports this event. */
-  end(key: Uint8Array, revision: Version, event: 'delete' | 'expired'): void {
-    this.remove(key, event === 'expired');
-    this.#changes[event](key, revision);
+  /** A removal has no `value`. Only a plain put has no `lifetime`, and only its key may be a slice of a larger array. */
+  #change(
+    cause: Cause,
+    version: Version,
+    key: Uint8Array,
+    keyStart: number,
+    keyEnd: number,
+    value: Uint8Array | undefined,
+    valueStart: number,
+    valueEnd: number,
+    lifetime: Lifetime | undefined,
+  ): void {
+    if (value === undefined) {
+      this.table.remove(key);
+      this.restore.onRemoved(key, cause === 'expired');
+    } else this.table.put(key, keyStart, keyEnd, version, value, valueStart, valueEnd, lifetime);
+
+    if (lifetime?.deadlineMs !== undefined) this.timers.set(bytesToMapKey(key), lifetime.deadlineMs);
+    else if (lifetime !== undefined && this.timers.size > 0) this.timers.cancel(bytesToMapKey(key));
+
+    if (lifetime?.lease !== undefined) this.leased.attach(key, lifetime.lease);
+    else this.leased.detach(key, keyStart, keyEnd);
+
+    if (cause === 'put') this.changes.put(key, keyStart, keyEnd, version, value as Uint8Array, valueStart, valueEnd);
+    else if (cause === 'delete' || cause === 'expired') this.changes[cause](key, version);
   }
 
-  /** Removes a key without an event. */
-  override remove(key: Uint8Array, hasExpired = false): void {
-    super.remove(key, hasExpired);
-    this.#cancelTimer(key);
-    this.leased.detach(key);
-  }
-
-  #cancelTimer(key: Uint8Array): void {
-    if (this.timers.size > 0) this.timers.cancel(bytesToMapKey(key));
+  /** Each key that expires takes a revision of its own. */
+  #onTimer(timer: Timer, context: ApplyContext): number {
+    const key = mapKeyToBytes(timer.id);
+    const found = this.get(key);
+    if (found?.deadlineMs === timer.atMs) {
+      this.remove(key, 'expired', context.nextRevision());
+      this.#expirations.add(1);
+    }
+    return found?.value.length ?? 0;
   }
 }

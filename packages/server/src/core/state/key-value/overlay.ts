@@ -37,7 +37,7 @@ const REMOVED = -1;
 /** A key that is so far from its place is among others that were chosen to collide: by another function they do not. */
 const DISTANCE_MAX = 100;
 
-const removal: KeyRecord = { version: REMOVED, value: new Uint8Array() };
+const NO_VALUE = new Uint8Array();
 
 export class Overlay {
   readonly #keys = new Writer(new Uint8Array(KEY_BYTES_MIN));
@@ -64,15 +64,11 @@ export class Overlay {
     return taken === 0 ? undefined : { found: this.#found(taken - 1) };
   }
 
-  /** `found`: what the key has from now on, whose bytes never change; undefined: it is removed. */
-  set(key: Uint8Array, found: KeyRecord | undefined): void {
-    const { version, value, deadlineMs, lease } = found ?? removal;
-    if (deadlineMs !== undefined) this.#lifetimes.set(this.#count + this.#appended, { deadlineMs });
-    else if (lease !== undefined) this.#lifetimes.set(this.#count + this.#appended, { lease });
-    this.append(key, 0, key.length, version, value, 0, value.length);
+  remove(key: Uint8Array): void {
+    this.append(key, 0, key.length, REMOVED, NO_VALUE, 0, 0);
   }
 
-  /** The same for a key and a value that stand between these places, and have no lifetime. */
+  /** Gives the key between these offsets the value between those. The bytes of the value must never change. */
   append(
     key: Uint8Array,
     keyStart: number,
@@ -81,8 +77,11 @@ export class Overlay {
     piece: Uint8Array,
     start: number,
     end: number,
+    lifetime?: Lifetime,
   ): void {
     const change = this.#count + this.#appended;
+    if (lifetime?.deadlineMs !== undefined) this.#lifetimes.set(change, { deadlineMs: lifetime.deadlineMs });
+    else if (lifetime?.lease !== undefined) this.#lifetimes.set(change, { lease: lifetime.lease });
     if (change === this.#versions.length) this.#grow();
     if (this.#runs.moveTo(piece)) this.#pieces.push(this.#runs.bytes);
     const at = change * FIELDS;

@@ -1,101 +1,136 @@
 /**
- * One execution of an `atomic` command:
+ * The `atomic` command. `prepare` takes steps 1 to 3 and changes nothing; `commit` is step 4 and cannot fail.
  *
  * 1. A guard whose claim does not hold its lock fails the command.
  * 2. All other checks are evaluated. If any fails, the command is rejected.
- * 3. The operations run in order on a {@link Draft}. The first one that fails ends the command.
- * 4. The draft is committed, unless that would exceed a limit of leases.
- *
- * Invariant: only step 4 changes the state.
+ * 3. The operations run in order on a draft. The first one that fails ends the command, as does a draft that exceeds a limit of leases.
+ * 4. The draft is written to the keyspace, with at most one event per key.
  */
 import type {
   AtomicCommand,
-  CommandResult,
+  Committed,
   Expiry,
   FailedCheck,
   FailureCode,
+  Rejected,
   StepResult,
   TransactionCheck,
   TransactionOperation,
   Version,
 } from '@kvorum/common';
-import { encodeUtf8, equalBytes, KEEP_EXPIRY, TRANSACTION_BYTES_MAX, TRANSACTION_READ_BYTES_MAX } from '@kvorum/common';
-import type { Leases } from '../leases/leases.ts';
+import {
+  bytesToMapKey,
+  copyBytes,
+  equalBytes,
+  KEEP_EXPIRY,
+  TRANSACTION_BYTES_MAX,
+  TRANSACTION_READ_BYTES_MAX,
+} from '@kvorum/common';
+import type { LeaseTable } from '../leases/lease-table.ts';
 import type { ApplyContext } from '../state-machine.ts';
-import { Draft } from './draft.ts';
-import { sumOf } from './key-commands.ts';
+import { applyUpdate } from './key-commands.ts';
 import type { KeyRecord, Lifetime } from './key-record.ts';
 import type { Keyspace } from './keyspace.ts';
 
-type KeyCheck = Exclude<TransactionCheck, { type: 'lock' }>;
-type Outcome = Extract<CommandResult, { type: 'committed' | 'rejected' }> | FailureCode;
+interface Write {
+  readonly key: Uint8Array;
+  /** Undefined for a delete. */
+  readonly record: KeyRecord | undefined;
+}
 
-export class Transaction {
+/** What a transaction will do. It is plain data that refers to no table, so it can be stored and committed later. */
+export interface Draft {
+  readonly type: 'draft';
+  readonly version: Version;
+  /** The latest write of each key, in the order of the first. */
+  readonly writes: readonly Write[];
+  readonly restoredKeys: number;
+  readonly results: readonly StepResult[];
+}
+
+type Failed = { readonly type: 'failed'; readonly code: FailureCode };
+type KeyCheck = Exclude<TransactionCheck, { type: 'lock' }>;
+
+export function prepare(
+  keys: Keyspace,
+  leases: LeaseTable,
+  { checks, operations }: AtomicCommand,
+  version: Version,
+  context: ApplyContext,
+): Draft | Rejected | Failed {
+  const transaction = new Transaction(keys, leases, version, context);
+  const outcome = transaction.check(checks) ?? transaction.execute(operations);
+  context.workBytes += transaction.readBytes;
+  return typeof outcome === 'string' ? { type: 'failed', code: outcome } : outcome;
+}
+
+export function commit(keys: Keyspace, { version, writes, restoredKeys, results }: Draft): Committed {
+  for (const { key, record } of writes) {
+    // A key that the transaction has created and deleted again leaves no trace.
+    if (record !== undefined || keys.get(key) !== undefined) keys.write(key, record, version);
+  }
+  keys.restore.countRestored(restoredKeys);
+  return { type: 'committed', version, results };
+}
+
+/** A transaction while it is being prepared. */
+class Transaction {
+  /** The size of the values that it has read. */
+  readBytes = 0;
   readonly #keys: Keyspace;
-  readonly #leases: Leases;
+  readonly #leases: LeaseTable;
   readonly #version: Version;
   readonly #context: ApplyContext;
-  readonly #draft: Draft;
+  readonly #writes = new Map<string, Write>();
   #replyBytes = 0;
   #restoredKeys = 0;
   #namesLease = false;
 
-  constructor(keys: Keyspace, leases: Leases, version: Version, context: ApplyContext) {
+  constructor(keys: Keyspace, leases: LeaseTable, version: Version, context: ApplyContext) {
     this.#keys = keys;
     this.#leases = leases;
     this.#version = version;
     this.#context = context;
-    this.#draft = new Draft(keys);
-  }
-
-  run(command: AtomicCommand): CommandResult {
-    const outcome = this.#check(command.checks) ?? this.#execute(command.operations);
-    this.#context.workBytes += this.#draft.readBytes;
-    return typeof outcome === 'string' ? { type: 'failed', code: outcome } : outcome;
   }
 
   /** Returns undefined if all checks pass. */
-  #check(checks: readonly TransactionCheck[]): Outcome | undefined {
+  check(checks: readonly TransactionCheck[]): Rejected | FailureCode | undefined {
     if (checks.some((check) => check.type === 'lock' && !this.#leases.holds(check.key, check.token)))
       return 'lock-lost';
+    const { restore } = this.#keys;
     const failed: FailedCheck[] = [];
     for (const [index, check] of checks.entries()) {
       if (check.type === 'lock') continue;
-      const found = this.#draft.get(check.key);
-      if (this.#draft.readBytes > TRANSACTION_READ_BYTES_MAX) return 'too-large';
-      if (this.#passes(check, found)) continue;
+      const found = this.#read(check.key);
+      if (this.readBytes > TRANSACTION_READ_BYTES_MAX) return 'too-large';
+      const isRestore = check.type === 'version' && restore.operationOf(check.key, check.version) === 'restore-key';
+      if (isRestore) this.#restoredKeys += 1;
+      if (isRestore ? restore.mayRestore(check.key, found) : passesCheck(check, found)) continue;
       // A restore that is run again skips many keys, and has no use for their values.
-      const value = !this.#isRestore(check) && this.#takeReplyRoom(found) ? found?.value : undefined;
+      const value = !isRestore && this.#takeReplyRoom(found) ? found?.value : undefined;
       failed.push({ index, version: found?.version ?? 0, value });
     }
     return failed.length === 0 ? undefined : { type: 'rejected', failed };
   }
 
-  #passes(check: KeyCheck, found: KeyRecord | undefined): boolean {
-    if (this.#isRestore(check)) {
-      this.#restoredKeys += 1;
-      return found === undefined && this.#keys.mayRestore(check.key);
-    }
-    if (check.type === 'version') return (found?.version ?? 0) === check.version;
-    return found !== undefined && (check.type === 'exists' || equalBytes(found.value, check.value));
-  }
-
-  #isRestore(check: KeyCheck): boolean {
-    return check.type === 'version' && check.version === this.#keys.restoreToken;
-  }
-
-  #execute(operations: readonly TransactionOperation[]): Outcome {
+  execute(operations: readonly TransactionOperation[]): Draft | FailureCode {
     const results: StepResult[] = [];
     for (const operation of operations) {
       const result = this.#refusalOf(operation) ?? this.#step(operation);
       if (typeof result === 'string') return result;
-      if (this.#draft.readBytes > TRANSACTION_READ_BYTES_MAX) return 'too-large';
+      if (this.readBytes > TRANSACTION_READ_BYTES_MAX) return 'too-large';
       results.push(result);
     }
-    if (this.#namesLease && !this.#leases.haveRoomFor(this.#draft.leaseGrowth())) return 'limit-exceeded';
-    this.#draft.commit(this.#version);
-    if (this.#restoredKeys > 0) this.#keys.countRestored(this.#restoredKeys);
-    return { type: 'committed', version: this.#version, results };
+    if (this.#namesLease && !this.#leases.hasRoomForKeys(this.#writes)) return 'limit-exceeded';
+    const writes = [...this.#writes.values()];
+    return { type: 'draft', version: this.#version, writes, restoredKeys: this.#restoredKeys, results };
+  }
+
+  #read(key: Uint8Array): KeyRecord | undefined {
+    const write = this.#writes.size === 0 ? undefined : this.#writes.get(bytesToMapKey(key));
+    const found = write === undefined ? this.#keys.get(key) : write.record;
+    this.readBytes += found?.value.length ?? 0;
+    return found;
   }
 
   /** Why the sender cannot use the lease that the operation names. */
@@ -108,31 +143,30 @@ export class Transaction {
 
   #step(operation: TransactionOperation): StepResult | FailureCode {
     const { key } = operation;
-    const version = this.#version;
     const isBlind =
       operation.type === 'put' && operation.expiry.type !== 'keep' && operation.expiry.type !== 'initial-ttl';
-    const found = isBlind ? undefined : this.#draft.get(key);
+    const found = isBlind ? undefined : this.#read(key);
+    const lifetime = 'expiry' in operation ? this.#lifetime(operation.expiry, found) : undefined;
+    const write = (value?: Uint8Array, version = this.#version): void =>
+      void this.#writes.set(bytesToMapKey(key), { key, record: value && { version, value, ...lifetime } });
     switch (operation.type) {
       case 'put':
-        this.#draft.set(key, { version, value: operation.value, ...this.#lifetime(operation.expiry, found) });
-        return { type: 'written', version };
+        write(operation.value);
+        return { type: 'written', version: this.#version };
       case 'delete':
-        if (found === undefined) return { type: 'deleted', existed: false, version: 0 };
-        this.#draft.set(key, undefined);
-        return { type: 'deleted', existed: true, version };
+        return applyUpdate(found, operation, this.#version, write) as StepResult;
       case 'add': {
-        const sum = sumOf(found, operation.delta);
-        if (typeof sum === 'string') return sum;
-        if (sum < (operation.min ?? sum) || sum > (operation.max ?? sum)) return 'out-of-range';
-        const value = encodeUtf8(sum.toString());
-        this.#draft.set(key, { version, value, ...this.#lifetime(operation.expiry, found) });
-        return { type: 'added', version, value: sum };
+        const result = applyUpdate(found, operation, this.#version, write);
+        if (result.type !== 'added') return (result as Failed).code;
+        const { min = result.value, max = result.value } = operation;
+        return result.value < min || result.value > max ? 'out-of-range' : result;
       }
       case 'get':
         if (!this.#takeReplyRoom(found)) return 'too-large';
         return { type: 'value', found: found && { version: found.version, value: found.value } };
       case 'touch':
-        if (found !== undefined) this.#draft.retime(key, found, this.#lifetime(operation.expiry, found));
+        // The copy of the value pins no block of the storage.
+        if (found !== undefined) write(copyBytes(found.value), found.version);
         return { type: 'touched', existed: found !== undefined };
     }
   }
@@ -160,4 +194,9 @@ export class Transaction {
     this.#replyBytes = bytes;
     return true;
   }
+}
+
+function passesCheck(check: KeyCheck, found: KeyRecord | undefined): boolean {
+  if (check.type === 'version') return (found?.version ?? 0) === check.version;
+  return found !== undefined && (check.type === 'exists' || equalBytes(found.value, check.value));
 }

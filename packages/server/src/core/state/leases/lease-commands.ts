@@ -5,8 +5,8 @@ import type { ApplyContext, Execution } from '../state-machine.ts';
 import { failed, KEY_WORK_BYTES } from '../state-machine.ts';
 import { chargeLease } from '../tombstone-limit.ts';
 import type { Lease } from './lease-record.ts';
-import type { Leases } from './leases.ts';
-import { LINK_BYTES } from './leases.ts';
+import type { LeaseTable } from './lease-table.ts';
+import { LINK_BYTES } from './lease-table.ts';
 
 type Of<Type extends LeaseCommand['type']> = Extract<LeaseCommand, { type: Type }>;
 
@@ -14,20 +14,20 @@ type Of<Type extends LeaseCommand['type']> = Extract<LeaseCommand, { type: Type 
 const LEASE_WORK_BYTES = 128;
 
 export function grant(
-  leases: Leases,
+  leases: LeaseTable,
   command: Of<'lease-grant'>,
   revision: Version,
   context: ApplyContext,
 ): CommandResult {
   const lease = granted(leases, command, command.remainingMs, revision, context);
   if (typeof lease === 'string') return failed(lease);
-  leases.table.set(lease);
+  leases.set(lease);
   return { type: 'lease', ...statusOf(leases, lease, context) };
 }
 
 /** The part as a grant would leave it, with at least `remainingMs` to live; or the reason for a refusal. Changes nothing. */
 export function granted(
-  leases: Leases,
+  leases: LeaseTable,
   { lease: id, ttlMs }: { readonly lease: number; readonly ttlMs: number },
   remainingMs: number,
   revision: Version,
@@ -36,12 +36,12 @@ export function granted(
   const lease = leases.ownedBy(principal, id);
   if (lease === 'forbidden') return lease;
   if (lease !== 'lease-expired') return extended(lease, leaseMs + Math.min(remainingMs, lease.ttlMs));
-  if (leases.table.size >= LEASES_PER_GROUP_MAX) return 'limit-exceeded';
+  if (leases.size >= LEASES_PER_GROUP_MAX) return 'limit-exceeded';
   return { id, principal, ttlMs, grantedAt: revision, deadlineMs: leaseMs + remainingMs, links: [], claim: undefined };
 }
 
 export function link(
-  leases: Leases,
+  leases: LeaseTable,
   { lease: id, part }: Of<'lease-link'>,
   revision: Version,
   context: ApplyContext,
@@ -55,35 +55,34 @@ export function link(
     return failed('lease-expired');
   }
   if (part !== undefined && listed === undefined) {
-    if (lease.links.length >= LEASE_PARTS_MAX || !leases.haveRoomFor({ bytes: LINK_BYTES }))
-      return failed('limit-exceeded');
+    if (lease.links.length >= LEASE_PARTS_MAX || !leases.hasRoomFor(LINK_BYTES)) return failed('limit-exceeded');
     lease = { ...lease, links: [...lease.links, part] };
-    leases.table.set(lease);
+    leases.set(lease);
   }
   return { type: 'lease', ...statusOf(leases, lease, context) };
 }
 
-export function renew(leases: Leases, command: Of<'lease-renew'>, context: ApplyContext): CommandResult {
+export function renew(leases: LeaseTable, command: Of<'lease-renew'>, context: ApplyContext): CommandResult {
   context.workBytes += LEASE_WORK_BYTES * command.leases.length;
   const renewed = command.leases.map((id) => {
     const lease = leases.ownedBy(context.principal, id);
     if (typeof lease === 'string') return undefined;
     context.workBytes += LINK_BYTES * lease.links.length;
-    leases.table.set(extended(lease, context.leaseMs + lease.ttlMs));
+    leases.set(extended(lease, context.leaseMs + lease.ttlMs));
     return { grantedAt: lease.grantedAt, parts: lease.links };
   });
   return { type: 'renewed', leases: renewed };
 }
 
 export function revoke(
-  leases: Leases,
+  leases: LeaseTable,
   command: Of<'lease-revoke' | 'lease-break'>,
   revision: Version,
   context: ApplyContext,
 ): Execution {
   const lease =
     command.type === 'lease-break'
-      ? (leases.table.get(command.lease) ?? 'lease-expired')
+      ? (leases.get(command.lease) ?? 'lease-expired')
       : leases.ownedBy(context.principal, command.lease);
   if (lease === 'forbidden') return failed(lease);
   if (lease === 'lease-expired') return { type: 'revoked', existed: false, parts: [] };
@@ -98,13 +97,13 @@ export function revoke(
 }
 
 export function list(
-  leases: Leases,
+  leases: LeaseTable,
   { after }: Of<'lease-list'>,
   group: GroupId,
   context: ApplyContext,
 ): CommandResult {
-  context.workBytes += LEASE_WORK_BYTES * leases.table.size;
-  const own = leases.table.inOrder(
+  context.workBytes += LEASE_WORK_BYTES * leases.size;
+  const own = leases.inOrder(
     ({ id, principal }) => id > after && principal === context.principal && homeOfLease(id) === group,
   );
   const page = own.slice(0, LEASES_PER_COMMAND_MAX);
@@ -117,7 +116,7 @@ function extended(lease: Lease, deadlineMs: number): Lease {
   return deadlineMs > lease.deadlineMs ? { ...lease, deadlineMs } : lease;
 }
 
-function statusOf(leases: Leases, lease: Lease, { leaseMs }: ApplyContext): LeaseStatus {
+function statusOf(leases: LeaseTable, lease: Lease, { leaseMs }: ApplyContext): LeaseStatus {
   const { id, ttlMs, grantedAt, links, deadlineMs } = lease;
   const remainingMs = Math.max(0, deadlineMs - leaseMs);
   return { lease: id, ttlMs, remainingMs, grantedAt, parts: links, keyCount: leases.keyCountOf(lease) };

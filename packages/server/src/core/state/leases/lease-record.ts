@@ -11,7 +11,7 @@ import {
 } from '@kvorum/common';
 import { LOCK_LABEL_BYTES_MAX } from '@kvorum/common/internal';
 import type { RecordKind } from '../side-records.ts';
-import { sideKinds } from '../side-records.ts';
+import { SIDE_RECORD, sideKinds } from '../side-records.ts';
 
 /** A place in the queue of a lock. */
 export interface Claim {
@@ -50,8 +50,8 @@ const LABELLED_CLAIM = 2;
 
 /** Named by the id. */
 export const leaseRecords: RecordKind<Lease> = {
-  tag: sideKinds.lease,
-  what: 'a lease',
+  prefix: [SIDE_RECORD, sideKinds.lease],
+  what: () => 'a lease',
   write: (writer, { id, principal, ttlMs, grantedAt, deadlineMs, links, claim, heldSinceMs }) => {
     writer.uint(id).uint(principal).uint(ttlMs).uint(grantedAt).uint(deadlineMs);
     writer.list(links, (w, link) => w.uint(link.group).uint(link.grantedAt));
@@ -87,8 +87,8 @@ export const leaseRecords: RecordKind<Lease> = {
 
 /** Named by the key: the id of its lease. */
 export const leasedKeyRecords: RecordKind<number> = {
-  tag: sideKinds.leasedKey,
-  what: 'the lease of a key',
+  prefix: [SIDE_RECORD, sideKinds.leasedKey],
+  what: () => 'the lease of a key',
   write: (writer, id) => void writer.uint(id),
   read: (reader) => reader.uint(),
 };

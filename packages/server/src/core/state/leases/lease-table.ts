@@ -1,37 +1,53 @@
 /**
- * The lease parts of a group, all in memory and each stored as one record.
+ * The lease parts of a group, all in memory and each stored as one record, and the rules that tie them to their principals, keys and
+ * locks. The commands are in lease-commands.ts and lock-commands.ts.
  *
- * State: the parts by id, their deadlines, and the lock queues of their claims. Invariant: each part has one deadline in the queue,
- * and each claim is in the queue of its lock.
+ * State: the parts by id, their deadlines, and the lock queues of their claims. Invariants: each part has one deadline in the queue, and
+ * each claim is in the queue of its lock; every leased key has its part here; a part, its keys and its claim end at one revision, and the
+ * next claim gets the lock at that revision.
  */
+import type { Counter, LogFields, Metrics, Version } from '@kvorum/common';
+import { bytesToMapKey, LEASE_KEYS_MAX, LEASED_BYTES_PER_GROUP_MAX, mapKeyToBytes, NO_KEY } from '@kvorum/common';
 import type { Flush } from '../../storage/record-span.ts';
+import { CorruptRecord } from '../../storage/storage-ports.ts';
 import { DeadlineQueue } from '../expiry/deadline-queue.ts';
+import type { Lifetime } from '../key-value/key-record.ts';
+import type { Keyspace } from '../key-value/keyspace.ts';
 import type { GroupStorage } from '../side-records.ts';
-import { numberToName, SideRecords } from '../side-records.ts';
+import { numberToName, SideRecords, storedRecords } from '../side-records.ts';
+import type { ApplyContext, LogTime, Table } from '../state-machine.ts';
+import { EXPIRED_KEYS_MAX, KEY_WORK_BYTES } from '../state-machine.ts';
+import { chargeLease, tombstoneBytes } from '../tombstone-limit.ts';
 import type { Claim, Lease } from './lease-record.ts';
 import { leaseRecords } from './lease-record.ts';
+import { leasedKeyBytes } from './leased-keys.ts';
 import { LockTable } from './lock-table.ts';
 
-export class LeaseTable {
+/** About the memory that a link takes. */
+export const LINK_BYTES = 64;
+
+export class LeaseTable implements Table {
   readonly #records: SideRecords<Lease>;
+  readonly #keys: Keyspace;
+  readonly #expirations: Counter;
   readonly #byId = new Map<number, Lease>();
   readonly #deadlines = new DeadlineQueue<number>();
   readonly #locks = new LockTable();
+  /** The number of links of all parts. */
   #links = 0;
 
-  constructor(place: GroupStorage) {
+  constructor(place: GroupStorage, keys: Keyspace, metrics: Metrics) {
     this.#records = new SideRecords(place, leaseRecords);
-    const stored = Array.from(this.#records.stored(), ([, lease]) => lease);
+    this.#keys = keys;
+    this.#expirations = metrics.counter('expirations_total', { kind: 'lease' });
+    const stored = Array.from(storedRecords(place, leaseRecords), ([, lease]) => lease);
     for (const lease of stored.sort((a, b) => (a.claim?.token ?? 0) - (b.claim?.token ?? 0))) this.#index(lease);
+    if ([...keys.leased.leases].some((id) => !this.#byId.has(id)))
+      throw new CorruptRecord(`a key of group ${place.group} belongs to a lease that has no record`);
   }
 
   get size(): number {
     return this.#byId.size;
-  }
-
-  /** The number of links of all parts. */
-  get links(): number {
-    return this.#links;
   }
 
   get locks(): Omit<LockTable, 'append' | 'remove'> {
@@ -40,12 +56,6 @@ export class LeaseTable {
 
   get unflushedBytes(): number {
     return this.#records.unflushedBytes;
-  }
-
-  /** The part with the earliest deadline. */
-  get first(): Lease | undefined {
-    const { first } = this.#deadlines;
-    return first && this.#byId.get(first.id);
   }
 
   /** The parts that pass the filter, by id. */
@@ -57,6 +67,51 @@ export class LeaseTable {
     return this.#byId.get(id);
   }
 
+  /** The part, or the reason why the principal cannot use it. */
+  ownedBy(principal: number, id: number): Lease | 'lease-expired' | 'forbidden' {
+    const lease = this.get(id);
+    if (lease === undefined) return 'lease-expired';
+    return lease.principal === principal ? lease : 'forbidden';
+  }
+
+  keyCountOf({ id }: Lease): number {
+    return this.#keys.leased.countOf(id);
+  }
+
+  /** Each key leaves two: its own, and that of its index record. */
+  tombstoneBytesOf(id: number): number {
+    let bytes = 0;
+    for (const { length } of this.#keys.leased.namesOf(id)) bytes += 2 * tombstoneBytes(length);
+    return bytes;
+  }
+
+  /** Whether the claim with this token holds the lock. */
+  holds(name: Uint8Array, token: Version): boolean {
+    return this.#locks.stateOf(bytesToMapKey(name), token) === 'held';
+  }
+
+  /** Whether the links and the leased keys may take this much more memory. */
+  hasRoomFor(bytes: number): boolean {
+    return this.#keys.leased.bytes + LINK_BYTES * this.#links + bytes <= LEASED_BYTES_PER_GROUP_MAX;
+  }
+
+  /** Whether these writes, by the names of their keys, keep each lease and the group within their limits. */
+  hasRoomForKeys(writes: ReadonlyMap<string, { readonly record: Lifetime | undefined }>): boolean {
+    const { leased } = this.#keys;
+    const counts = new Map<number, number>();
+    let bytes = 0;
+    const count = (lease: number | undefined, name: string, sign: number): void => {
+      if (lease === undefined) return;
+      counts.set(lease, (counts.get(lease) ?? leased.countOf(lease)) + sign);
+      bytes += sign * leasedKeyBytes(name.length);
+    };
+    for (const [name, { record }] of writes) {
+      count(leased.leaseOf(name), name, -1);
+      count(record?.lease, name, 1);
+    }
+    return [...counts.values()].every((keys) => keys <= LEASE_KEYS_MAX) && this.hasRoomFor(bytes);
+  }
+
   /** Adds or replaces a part. A part may gain a claim, which then never changes. */
   set(lease: Lease): void {
     const before = this.#byId.get(lease.id);
@@ -66,13 +121,58 @@ export class LeaseTable {
     this.#index(lease);
   }
 
-  /** Returns the claim that holds a lock in place of this part's claim, if any. */
-  remove({ id, links, claim }: Lease): Claim | undefined {
-    this.#records.remove(numberToName(id));
-    this.#byId.delete(id);
-    this.#deadlines.delete(id);
-    this.#links -= links.length;
-    return claim && this.#locks.remove(claim);
+  /** Records and reports that the claim holds its lock from now on. */
+  grantLock({ name, lease, token, value }: Claim, revision: Version, { logMs }: LogTime): void {
+    this.set({ ...(this.get(lease) as Lease), heldSinceMs: logMs });
+    this.#keys.changes.granted(mapKeyToBytes(name), revision, token, value);
+  }
+
+  /** Ends the part, and reports `event` for each of its keys. Returns their number. */
+  end(lease: Lease, revision: Version, event: 'delete' | 'expired', now: LogTime): number {
+    const { leased, changes } = this.#keys;
+    const keys = leased.keysOf(lease.id);
+    for (const key of keys) this.#keys.remove(key, event, revision);
+    const successor = this.#remove(lease);
+    if (lease.claim !== undefined) changes.released(mapKeyToBytes(lease.claim.name), revision, lease.claim.token);
+    // The empty name is the lease feed: see `WatchTarget`.
+    changes.released(NO_KEY, revision, lease.grantedAt);
+    if (successor !== undefined) {
+      this.grantLock(successor, revision, now);
+      changes.granted(NO_KEY, revision, successor.token, NO_KEY);
+    }
+    return keys.length;
+  }
+
+  /** Reports nothing: no waiter may be told that it holds a lock while the queue is being emptied. */
+  endAll(): void {
+    // In the order of the ids, because an unfinished restore records deletes in the order in which they happen.
+    for (const lease of this.inOrder()) {
+      for (const key of this.#keys.leased.keysOf(lease.id)) this.#keys.remove(key, 'dropped');
+      this.#remove(lease);
+    }
+  }
+
+  /** Each lease that expires takes a revision of its own. */
+  expire(context: ApplyContext): void {
+    while (context.expiredKeys < EXPIRED_KEYS_MAX) {
+      const { first } = this.#deadlines;
+      if (first === undefined || first.atMs > context.leaseMs) return;
+      if (!chargeLease(context, this.tombstoneBytesOf(first.id), 'expiry')) return;
+      const keys = Math.max(1, this.end(this.get(first.id) as Lease, context.nextRevision(), 'expired', context));
+      context.expiredKeys += keys;
+      context.workBytes += KEY_WORK_BYTES * keys;
+      this.#expirations.add(1);
+    }
+  }
+
+  dueInMs({ leaseMs }: LogTime): number {
+    return (this.#deadlines.first?.atMs ?? Infinity) - leaseMs;
+  }
+
+  /** The status has these three figures together, or none of them. */
+  describe(): LogFields {
+    const timers = this.#keys.timers.size;
+    return timers + this.size > 0 ? { timers, leases: this.size, lockClaims: this.#locks.claims } : {};
   }
 
   startFlush(): Flush {
@@ -85,5 +185,14 @@ export class LeaseTable {
     this.#deadlines.set(lease.id, lease.deadlineMs);
     this.#links += lease.links.length - (before?.links.length ?? 0);
     if (lease.claim !== undefined && before?.claim === undefined) this.#locks.append(lease.claim);
+  }
+
+  /** Returns the claim that holds a lock in place of this part's claim, if any. */
+  #remove({ id, links, claim }: Lease): Claim | undefined {
+    this.#records.remove(numberToName(id));
+    this.#byId.delete(id);
+    this.#deadlines.delete(id);
+    this.#links -= links.length;
+    return claim && this.#locks.remove(claim);
   }
 }

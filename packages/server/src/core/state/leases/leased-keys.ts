@@ -7,7 +7,8 @@
 import { bytesToMapKey, fnv1a, mapKeyToBytes } from '@kvorum/common';
 import type { Flush } from '../../storage/record-span.ts';
 import type { GroupStorage } from '../side-records.ts';
-import { SideRecords } from '../side-records.ts';
+import { SideRecords, storedRecords } from '../side-records.ts';
+import type { Table } from '../state-machine.ts';
 import { leasedKeyRecords } from './lease-record.ts';
 
 /** About the memory that a key takes here besides its name. */
@@ -18,7 +19,7 @@ export function leasedKeyBytes(keyBytes: number): number {
   return KEY_OVERHEAD_BYTES + keyBytes;
 }
 
-export class LeasedKeys {
+export class LeasedKeys implements Table {
   readonly #records: SideRecords<number>;
   readonly #leaseByKey = new Map<string, number>();
   readonly #keysByLease = new Map<number, Set<string>>();
@@ -27,7 +28,7 @@ export class LeasedKeys {
 
   constructor(place: GroupStorage) {
     this.#records = new SideRecords(place, leasedKeyRecords);
-    for (const [name, lease] of this.#records.stored()) this.#index(name, lease);
+    for (const [name, lease] of storedRecords(place, leasedKeyRecords)) this.#index(name, lease);
   }
 
   /** The sum of {@link leasedKeyBytes}. */

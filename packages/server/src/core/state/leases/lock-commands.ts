@@ -7,18 +7,18 @@ import type { ApplyContext, LogTime } from '../state-machine.ts';
 import { failed } from '../state-machine.ts';
 import { granted } from './lease-commands.ts';
 import type { Claim } from './lease-record.ts';
-import type { Leases } from './leases.ts';
+import type { LeaseTable } from './lease-table.ts';
 
 /** A command that is repeated with the same lease, for instance in a new session, finds its claim and keeps its place. */
 export function claimLock(
-  leases: Leases,
+  leases: LeaseTable,
   command: LockCommand,
   revision: Version,
   context: ApplyContext,
 ): CommandResult {
   const { key, ttlMs, permits, waits, label } = command;
   const name = bytesToMapKey(key);
-  const queue = leases.table.locks.queueOf(name);
+  const queue = leases.locks.queueOf(name);
   if ((queue[0]?.permits ?? permits) !== permits) return failed('permits-mismatch');
   const lease = granted(leases, command, ttlMs, revision, context);
   if (typeof lease === 'string') return failed(lease);
@@ -34,13 +34,13 @@ export function claimLock(
     value: copyBytes(command.value),
     label,
   };
-  leases.table.set({ ...lease, claim });
+  leases.set({ ...lease, claim });
   const isHeld = leases.holds(key, claim.token);
   if (isHeld && lease.claim === undefined) leases.grantLock(claim, revision, context);
   return { type: 'claim', token: claim.token, isHeld };
 }
 
-export function lockState({ table: { locks } }: Leases, query: LockStateQuery): LockStateAnswer {
+export function lockState({ locks }: LeaseTable, query: LockStateQuery): LockStateAnswer {
   const name = bytesToMapKey(query.key);
   const queue = locks.queueOf(name);
   const permits = queue[0]?.permits ?? 0;
@@ -56,7 +56,7 @@ export function lockState({ table: { locks } }: Leases, query: LockStateQuery): 
 
 /** A page ends with the lock that takes it to `PAGE_BYTES_MAX`. */
 export function listLocks(
-  { table }: Leases,
+  table: LeaseTable,
   { key, end, locksMax }: LockListQuery,
   { logMs }: LogTime,
 ): LockListAnswer {

@@ -16,7 +16,7 @@ import { CoordinationMachine } from '../../../../src/core/state/coordination-mac
 import type { AppliedReply } from '../../../../src/core/state/group-state.ts';
 import { GroupState } from '../../../../src/core/state/group-state.ts';
 import { RecordCache } from '../../../../src/core/state/key-value/record-cache.ts';
-import type { ChangeSink } from '../../../../src/core/watch/change-sink.ts';
+import type { ChangeSink } from '../../../../src/core/state/change-sink.ts';
 import { b, text } from '../../values.ts';
 
 export const GROUP = 1;

@@ -2,7 +2,7 @@ import type { Command, CommandOutcome, TransactionCheck } from '@kvorum/common';
 import { encodeRestoreMarker, KEEP_EXPIRY, NO_EXPIRY, NO_KEY } from '@kvorum/common';
 import { describe, expect, it } from 'vitest';
 import { KeptReplies } from '../../../../src/core/state/kept-replies.ts';
-import { restoreMarkerOf } from '../../../../src/core/state/key-value/restorable-machine.ts';
+import { restoreMarkerOf } from '../../../../src/core/state/key-value/restore-table.ts';
 import { add, b, cas, put, remove } from '../../values.ts';
 import { atomic, deleteRange, execute, names, putAll, Rig, step, ttl } from './rig.ts';
 

@@ -1,7 +1,7 @@
 import { KEEP_EXPIRY, NO_EXPIRY } from '@kvorum/common';
 import { describe, expect, it } from 'vitest';
 import { CorruptRecord, seal } from '../../../../src/core/index.ts';
-import { isTimerRecord } from '../../../../src/core/state/expiry/timer-records.ts';
+import { isReadOnDemand, SIDE_RECORD } from '../../../../src/core/state/side-records.ts';
 import { add, cas, put, remove } from '../../values.ts';
 import { atomic, GROUP, names, putAll, putWith, Rig, step, ttl } from './rig.ts';
 
@@ -89,7 +89,7 @@ describe('many keys that are due', () => {
 
 it('a snapshot with an unusable timer is refused', () => {
   const rig = withTtl().flush();
-  const records = rig.storage.dump(GROUP).filter(isTimerRecord);
+  const records = rig.storage.dump(GROUP).filter((record) => record.key[0] === SIDE_RECORD && isReadOnDemand(record));
   expect(records).toHaveLength(2);
   for (const record of records) {
     rig.state.checkSnapshotRecord(record);

@@ -15,7 +15,9 @@ describe('an overlay', () => {
     const name = (): string => String.fromCharCode(...Array.from({ length: noise.below(4) }, () => noise.below(256)));
     for (let version = 1; version < 3000; version += 1) {
       const [changed, isRemoved] = [name(), noise.below(4) === 0];
-      overlay.set(named(changed), isRemoved ? undefined : { version, value: b('v') });
+      const bytes = named(changed);
+      if (isRemoved) overlay.remove(bytes);
+      else overlay.append(bytes, 0, bytes.length, version, b('v'), 0, 1);
       model.set(changed, isRemoved ? undefined : version);
       const asked = noise.below(2) === 0 ? changed : name();
       expect(overlay.get(named(asked))).toEqual(
@@ -45,7 +47,7 @@ describe('an overlay', () => {
       const key = b(`${number}`);
       if ((fnv1a(key) & 0x3fff) === 7) keys.push(key);
     }
-    for (const [version, key] of keys.entries()) overlay.set(key, { version, value: key });
+    for (const [version, key] of keys.entries()) overlay.append(key, 0, key.length, version, key, 0, key.length);
     for (const [version, key] of keys.entries()) expect(overlay.get(key)?.found?.version).toBe(version);
   });
 });

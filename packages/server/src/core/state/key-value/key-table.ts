@@ -1,32 +1,20 @@
 /**
- * The key-value state machine of a group: what each key has, in the storage and in what was applied since the last flush.
- * What the commands do is said by the table of commands in @kvorum/common.
+ * The table of the users' keys: what each key has, in the storage and in what was applied since the last flush. Only the keyspace
+ * writes to it.
  *
  * State: an overlay of changes in memory, and the one that is being flushed. Invariants: reads see every applied command; what the cache has of a key
  * that is in neither is what the storage has.
  */
-import type {
-  Answer,
-  CommandCursor,
-  CommandResult,
-  GroupId,
-  KeyRange,
-  OrderedRecords,
-  PageEntry,
-  Query,
-  Records,
-  Version,
-  Versioned,
-} from '@kvorum/common';
-import { answerQuery, applyEncodedCommand, bytesToMapKey, mapKeyToBytes } from '@kvorum/common';
+import type { GroupId, KeyRange, OrderedRecords, Version, Versioned } from '@kvorum/common';
+import { bytesToMapKey, mapKeyToBytes } from '@kvorum/common';
+import { keyAfter } from '../../storage/key-order.ts';
 import type { Flush } from '../../storage/record-span.ts';
 import { SkipBudget } from '../../storage/skip-budget.ts';
-import type { AppliedStateStorage, StateRecord } from '../../storage/storage-ports.ts';
-import { CorruptRecord } from '../../storage/storage-ports.ts';
-import type { StateMachine } from '../state-machine.ts';
+import type { GroupStorage } from '../side-records.ts';
+import type { Table } from '../state-machine.ts';
 import { MACHINE_RECORD } from '../state-machine.ts';
-import { EmptyRanges, keyAfter } from './empty-ranges.ts';
-import type { KeyRecord } from './key-record.ts';
+import { EmptyRanges } from './empty-ranges.ts';
+import type { KeyRecord, Lifetime } from './key-record.ts';
 import { decodeKeyRecord } from './key-record.ts';
 import type { Change } from './overlay.ts';
 import { Overlay } from './overlay.ts';
@@ -39,19 +27,19 @@ const CHANGE_BYTES = 32;
 /** A scan that begins with so many tombstones remembers their range as empty. */
 const EMPTY_RANGE_TOMBSTONES_MIN = 16;
 
-export class KeyValueMachine implements StateMachine, Records {
+export class KeyTable implements Table {
   readonly #group: GroupId;
-  readonly #storage: Pick<AppliedStateStorage, 'get' | 'snapshot'>;
+  readonly #storage: GroupStorage['storage'];
   #overlay = new Overlay();
   /** What the flush under way writes; reads still need it. */
   #flushing: Overlay | undefined;
   #overlayBytes = 0;
-  #emptyRanges = new EmptyRanges();
+  readonly #emptyRanges = new EmptyRanges();
   readonly #cache: RecordCache;
-  /** Its name there; undefined until a query reads the storage. */
+  /** The id of this table's entries in the cache; undefined until a query reads the storage. */
   #owner: number | undefined;
-  /** Commands do without the cache: they change what they read, and their replies are kept. */
-  readonly #ofQueries: OrderedRecords = {
+  /** The view for queries. Commands do without the cache: they change what they read, and their replies are kept. */
+  readonly forQueries: OrderedRecords = {
     get: (key) => {
       const change = this.#changeOf(key);
       return change === undefined ? this.#cached(key) : change.found;
@@ -59,18 +47,10 @@ export class KeyValueMachine implements StateMachine, Records {
     inOrder: (range, reverse, onPause) => this.#scan(range, reverse, onPause),
   };
 
-  constructor(group: GroupId, storage: Pick<AppliedStateStorage, 'get' | 'snapshot'>, cache: RecordCache) {
+  constructor({ group, storage }: GroupStorage, cache: RecordCache) {
     this.#cache = cache;
     this.#group = group;
     this.#storage = storage;
-  }
-
-  apply(command: CommandCursor, version: Version): CommandResult {
-    return applyEncodedCommand(this, command, version);
-  }
-
-  query(query: Query): Answer {
-    return answerQuery(this.#ofQueries, query);
   }
 
   get unflushedBytes(): number {
@@ -163,12 +143,8 @@ export class KeyValueMachine implements StateMachine, Records {
     }
   }
 
-  set(key: Uint8Array, version: Version, value: Uint8Array): void {
-    this.setSlice(key, 0, key.length, version, value, 0, value.length);
-  }
-
-  /** Writes a key without a lifetime. The overlay refers to the value instead of copying it. */
-  setSlice(
+  /** The key and the value stand between these offsets. The overlay refers to the value instead of copying it. */
+  put(
     key: Uint8Array,
     keyStart: number,
     keyEnd: number,
@@ -176,20 +152,15 @@ export class KeyValueMachine implements StateMachine, Records {
     value: Uint8Array,
     valueStart: number,
     valueEnd: number,
+    lifetime?: Lifetime,
   ): void {
-    this.#overlay.append(key, keyStart, keyEnd, version, value, valueStart, valueEnd);
+    this.#overlay.append(key, keyStart, keyEnd, version, value, valueStart, valueEnd, lifetime);
     this.#emptyRanges.onWrite(key, keyStart, keyEnd);
     this.#overlayBytes += keyEnd - keyStart + valueEnd - valueStart + CHANGE_BYTES;
   }
 
-  protected setRecord(key: Uint8Array, record: KeyRecord): void {
-    this.#overlay.set(key, record);
-    this.#emptyRanges.onWrite(key, 0, key.length);
-    this.#overlayBytes += key.length + record.value.length + CHANGE_BYTES;
-  }
-
   remove(key: Uint8Array): void {
-    this.#overlay.set(key, undefined);
+    this.#overlay.remove(key);
     this.#overlayBytes += key.length + CHANGE_BYTES;
   }
 
@@ -204,19 +175,6 @@ export class KeyValueMachine implements StateMachine, Records {
       records: { [Symbol.iterator]: () => flushing.records()[Symbol.iterator]() },
       flushed: () => (this.#flushing = undefined),
     };
-  }
-
-  entryOf({ key, value }: StateRecord): PageEntry & { readonly deadlineMs?: number } {
-    if (value === undefined) throw new CorruptRecord(`a key of group ${this.#group} has no record`);
-    return { key: key.subarray(1), ...decodeKeyRecord(value) };
-  }
-
-  restore(): void {
-    this.#owner = undefined;
-    this.#emptyRanges = new EmptyRanges();
-    this.#overlay = new Overlay();
-    this.#flushing = undefined;
-    this.#overlayBytes = 0;
   }
 }
 

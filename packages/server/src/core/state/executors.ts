@@ -1,0 +1,103 @@
+/** What each command and query does with the tables of a group. The compiler demands an entry for every type. Stateless. */
+import type {
+  Answer,
+  Command,
+  CommandResult,
+  FenceCommand,
+  GroupId,
+  KeyLifetime,
+  Query,
+  Version,
+} from '@kvorum/common';
+import { answerQuery, applyCommand, FENCE_REVISION_JUMP, NO_KEY } from '@kvorum/common';
+import { executeOnce } from './idempotency/execute-once.ts';
+import type { ResultTable } from './idempotency/result-table.ts';
+import { compareVersion, deleteRange, updateKey } from './key-value/key-commands.ts';
+import type { Keyspace } from './key-value/keyspace.ts';
+import { commit, prepare } from './key-value/transaction.ts';
+import { grant, link, list, renew, revoke } from './leases/lease-commands.ts';
+import type { LeaseTable } from './leases/lease-table.ts';
+import { claimLock, listLocks, lockState } from './leases/lock-commands.ts';
+import type { ApplyContext, Execution, LogTime } from './state-machine.ts';
+import { failed } from './state-machine.ts';
+
+export interface Tables {
+  readonly group: GroupId;
+  readonly keys: Keyspace;
+  readonly leases: LeaseTable;
+  readonly results: ResultTable;
+}
+
+type Executor<C> = (tables: Tables, command: C, revision: Version, context: ApplyContext) => Execution;
+
+const executors: { readonly [T in Command['type']]: Executor<Extract<Command, { type: T }>> } = {
+  put: ({ keys }, command, revision) => applyCommand(keys, command, revision),
+  cas: ({ keys }, command, revision) => applyCommand(keys, command, revision),
+  'cas-version': ({ keys }, command, revision) => compareVersion(keys, command, revision),
+  delete: ({ keys }, command, revision) => updateKey(keys, command, revision),
+  add: ({ keys }, command, revision) => updateKey(keys, command, revision),
+  atomic: ({ keys, leases }, command, revision, context) => {
+    const prepared = prepare(keys, leases, command, revision, context);
+    return prepared.type === 'draft' ? commit(keys, prepared) : prepared;
+  },
+  'delete-range': ({ keys }, command, revision, context) => deleteRange(keys, command, revision, context),
+  'lease-grant': ({ leases }, command, revision, context) => grant(leases, command, revision, context),
+  'lease-link': ({ leases }, command, revision, context) => link(leases, command, revision, context),
+  'lease-renew': ({ leases }, command, _, context) => renew(leases, command, context),
+  'lease-revoke': ({ leases }, command, revision, context) => revoke(leases, command, revision, context),
+  'lease-break': ({ leases }, command, revision, context) => revoke(leases, command, revision, context),
+  'lease-list': ({ leases, group }, command, _, context) => list(leases, command, group, context),
+  lock: ({ leases }, command, revision, context) => claimLock(leases, command, revision, context),
+  fence: (tables, command, _, context) => fence(tables, command, context),
+  idempotent: (tables, command, revision, context) =>
+    executeOnce(tables.results, command, context, (wrapped) => execute(tables, wrapped, revision, context)),
+};
+
+export function execute(tables: Tables, command: Command, revision: Version, context: ApplyContext): Execution {
+  // The compiler cannot follow that a command and the entry under its type belong together.
+  return (executors[command.type] as Executor<Command>)(tables, command, revision, context);
+}
+
+export function answer(tables: Tables, query: Query, now: LogTime): Answer {
+  const { keys, leases } = tables;
+  switch (query.type) {
+    case 'get':
+      if (query.key.length === 0) return { type: 'value', found: keys.restore.marker };
+      return answerQuery(keys.table.forQueries, query);
+    case 'scan':
+      return answerQuery(keys.table.forQueries, query);
+    case 'ttl':
+      return { type: 'ttl', found: lifetimeOf(tables, query.key, now) };
+    case 'lock-state':
+      return lockState(leases, query);
+    case 'lock-list':
+      return listLocks(leases, query, now);
+  }
+}
+
+/** A fence looks at every lease. */
+const FENCE_WORK_BYTES = 1024 * 1024;
+
+function fence(tables: Tables, { after, force }: FenceCommand, context: ApplyContext): CommandResult {
+  context.workBytes += FENCE_WORK_BYTES;
+  if (!force && isInUse(tables, context.principal)) return failed('forbidden');
+  const version = context.nextRevision(after + FENCE_REVISION_JUMP);
+  tables.leases.endAll();
+  tables.keys.changes.reset(version, 'fenced');
+  return { type: 'fenced', version };
+}
+
+/** Whether the group has keys, or leases of other principals. */
+function isInUse({ keys, leases }: Tables, sender: number): boolean {
+  const [key] = keys.table.inOrder({ start: NO_KEY, end: undefined });
+  return key !== undefined || leases.inOrder(({ principal }) => principal !== sender).length > 0;
+}
+
+function lifetimeOf({ keys, leases }: Tables, key: Uint8Array, { logMs, leaseMs }: LogTime): KeyLifetime | undefined {
+  const found = keys.get(key);
+  if (found === undefined) return undefined;
+  const { version, deadlineMs, lease } = found;
+  const part = lease === undefined ? undefined : leases.get(lease);
+  const leftMs = deadlineMs === undefined ? part && part.deadlineMs - leaseMs : deadlineMs - logMs;
+  return { version, expiresInMs: leftMs && Math.max(0, leftMs), lease };
+}
