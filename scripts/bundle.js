@@ -9,6 +9,7 @@ import { writeLicenses } from './bundle/licenses.js';
 import { bundlePage, PAGES } from './bundle/page.js';
 import { bundleProgram } from './bundle/program.js';
 import { bundleSimulations } from './bundle/simulations.js';
+import { unlessUpToDate } from './bundle/stamp.js';
 import { fromRoot } from './bundle/write-bundle.js';
 
 const common = fromRoot('packages/common/dist/bundle');
@@ -17,17 +18,19 @@ const kvorum = fromRoot('packages/kvorum/bundle');
 const CLIENT_EXPORTS = ['index', 'internal', 'core/index', 'core/internal'];
 const KVORUM_EXPORTS = ['index', 'cluster-file', 'file-source', 'testing'];
 
-for (const directory of [common, client, kvorum]) rmSync(directory, { recursive: true, force: true });
+await unlessUpToDate(async () => {
+  for (const directory of [common, client, kvorum]) rmSync(directory, { recursive: true, force: true });
 
-const pages = await Promise.all(Object.values(PAGES).map(bundlePage));
-writeLicenses(common, await bundleLibrary('common', ['index', 'internal'], common));
-// @kvorum/common stays a dependency, so that an application that imports both has one KvorumError class.
-writeLicenses(client, await bundleLibrary('client', CLIENT_EXPORTS, client, [/^@kvorum\/common(?:\/|$)/]));
-writeLicenses(kvorum, [
-  // The library comes first: the simulations import it.
-  ...(await bundleLibrary('kvorum', KVORUM_EXPORTS, `${kvorum}/library`)),
-  ...(await bundleSimulations(`${kvorum}/simulations`)),
-  ...(await bundleProgram(kvorum)),
-  ...pages.flat(),
-]);
-writeDeclarations(KVORUM_EXPORTS, `${kvorum}/library`);
+  const pages = await Promise.all(Object.values(PAGES).map(bundlePage));
+  writeLicenses(common, await bundleLibrary('common', ['index', 'internal'], common));
+  // @kvorum/common stays a dependency, so that an application that imports both has one KvorumError class.
+  writeLicenses(client, await bundleLibrary('client', CLIENT_EXPORTS, client, [/^@kvorum\/common(?:\/|$)/]));
+  writeLicenses(kvorum, [
+    // The library comes first: the simulations import it.
+    ...(await bundleLibrary('kvorum', KVORUM_EXPORTS, `${kvorum}/library`)),
+    ...(await bundleSimulations(`${kvorum}/simulations`)),
+    ...(await bundleProgram(kvorum)),
+    ...pages.flat(),
+  ]);
+  writeDeclarations(KVORUM_EXPORTS, `${kvorum}/library`);
+});
