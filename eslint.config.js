@@ -41,13 +41,7 @@ export default tseslint.config(
   { ignores: ['**/dist/**', 'packages/kvorum/bundle/**', 'node_modules/**', '.kvorum/**'] },
   tseslint.configs.recommendedTypeChecked,
   {
-    languageOptions: {
-      parserOptions: {
-        projectService: {
-          allowDefaultProject: ['vitest.config.ts', 'vitest.upgrade.config.ts'],
-        },
-      },
-    },
+    languageOptions: { parserOptions: { projectService: true } },
     rules: {
       eqeqeq: 'error',
       'no-console': 'error',
@@ -57,7 +51,11 @@ export default tseslint.config(
       '@typescript-eslint/no-unused-vars': ['error', { argsIgnorePattern: '^_' }],
     },
   },
-  { files: ['**/*.js'], extends: [tseslint.configs.disableTypeChecked] },
+  // Only source is type-checked.
+  {
+    files: ['**/*.js', 'packages/*/test/**', 'simulations/test/**', 'vitest*.config.ts'],
+    extends: [tseslint.configs.disableTypeChecked],
+  },
   { files: ['examples/**'], rules: { 'no-console': 'off' } },
   {
     // Node.js from version 12 on must be able to read these, to be told that it is too old.

@@ -1,15 +1,13 @@
 import { spawnSync } from 'node:child_process';
 import { copyFileSync } from 'node:fs';
 import path from 'node:path';
-import { expect, expectTypeOf, test } from 'vitest';
+import { expect, test } from 'vitest';
 import * as deprecated from '@kvorum/client/cli';
-import type * as current from '../src/index.ts';
 import { FakeClient } from './fake-client.ts';
 import { temporaryDirectory } from './temporary-directory.ts';
 import { Streams } from './terminal.ts';
 
 test('@kvorum/client/cli runs scripts and commands', async () => {
-  expectTypeOf<typeof current>().toExtend<typeof deprecated>();
   const streams = new Streams();
   const { input, output, error } = streams;
   const options = { client: new FakeClient(), input, output, error, interactive: false, timeoutMs: 1000, env: {} };

@@ -1,8 +1,8 @@
-/** Typed buckets against a real cluster. The type checker of the tests verifies the `expectTypeOf` and `@ts-expect-error` lines. */
-import { expect, expectTypeOf, it, vi } from 'vitest';
+/** Typed buckets against a real cluster. The assertions on their types are in kvorum/test/install/public-types.ts. */
+import { expect, it, vi } from 'vitest';
 import { z } from 'zod';
-import type { Bucket, BucketChange } from '../../src/index.ts';
-import { bytes, InvalidValueError, json, text } from '../../src/index.ts';
+import type { BucketChange } from '../../src/index.ts';
+import { InvalidValueError, json, text } from '../../src/index.ts';
 import { collect, outcomeOf, refusal, sharedCluster } from '../shared-cluster.ts';
 
 const { client } = await sharedCluster();
@@ -11,21 +11,10 @@ const User = z.object({ name: z.string(), born: z.string().transform((day) => ne
 const ada = { name: 'Ada', born: '1815-12-10' };
 const Positive = z.number().refine((value) => Promise.resolve(value > 0), 'not positive');
 
-it('infers its types from the codec or the schema', async () => {
-  expectTypeOf(client.bucket('b')).toEqualTypeOf<Bucket<unknown>>();
-  expectTypeOf(client.bucket<number[]>('b')).toEqualTypeOf<Bucket<number[]>>();
-  expectTypeOf(client.bucket('b', { codec: json<boolean>() })).toEqualTypeOf<Bucket<boolean>>();
-  expectTypeOf(client.bucket('b', { codec: bytes() })).toEqualTypeOf<Bucket<Uint8Array>>();
-  expectTypeOf(client.bucket('b', { codec: text(), schema: z.enum(['on', 'off']) })).toEqualTypeOf<
-    Bucket<'on' | 'off'>
-  >();
+it("writes the schema's input, and refuses its output", async () => {
   const users = client.bucket('typed', { schema: User });
-  expectTypeOf(users).toEqualTypeOf<Bucket<{ name: string; born: Date }, { name: string; born: string }>>();
-  expectTypeOf(await users.update('a', () => ada)).toEqualTypeOf<z.output<typeof User>>();
-  expectTypeOf(await users.update('a', (user) => user && ada)).toEqualTypeOf<z.output<typeof User> | undefined>();
-  // @ts-expect-error A write takes the schema's input, not its output.
+  expect(await users.update('a', () => ada)).toEqual({ name: 'Ada', born: new Date(ada.born) });
   await expect(users.put('a', { name: 'Ada', born: new Date() })).rejects.toThrow(InvalidValueError);
-  // @ts-expect-error The name is missing.
   expect(() => client.atomic().in(users).put('a', { born: '' })).toThrow(InvalidValueError);
 });
 

@@ -2,53 +2,36 @@
  * Installs Kvorum outside the checkout in each documented way and uses it there. The git install takes the last commit; the
  * tarballs take the working tree.
  */
-import { execFile, spawn } from 'node:child_process';
+import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { cpSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { cpSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { fileURLToPath, pathToFileURL } from 'node:url';
-import { promisify } from 'node:util';
+import { pathToFileURL } from 'node:url';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { formatAddress } from '@kvorum/common';
 import { unpack } from '../../../migrate/test/fixture.ts';
 import { sharedBench } from '../../../server/test/process/support/bench.ts';
+import { expectDashboard, testAllTogether, testTarballs } from './every-package.ts';
+import { compile, install, root, run, tarball, version } from './project.ts';
 
-const root = path.resolve(fileURLToPath(import.meta.url), '../../../../..');
-const { version } = JSON.parse(readFileSync(path.join(root, 'lerna.json'), 'utf8')) as { version: string };
-const tarball = (name: string) => path.join(root, 'release', `${name}-${version}.tgz`);
 const bench = sharedBench();
 let address: string;
 
-async function run(cwd: string, program: string, args: readonly string[], input?: string): Promise<string> {
-  // Vitest's NODE_PATH would let an installed package find its missing dependencies in the checkout.
-  const running = promisify(execFile)(program, args, { cwd, env: { ...process.env, NODE_PATH: '' } });
-  running.child.stdin?.end(input);
-  return (await running).stdout;
-}
-
-async function install(project: string, ...args: string[]): Promise<void> {
-  mkdirSync(project);
-  writeFileSync(path.join(project, 'package.json'), '{ "private": true }');
-  await run(project, 'npm', ['install', '--no-audit', '--no-fund', '--prefer-offline', ...args]);
-}
-
 beforeAll(async () => {
-  await run(root, 'npm', [
-    'run',
-    'pack:all',
-    '--',
-    '--scope=kvorum',
-    '--scope=@kvorum/client',
-    '--scope=@kvorum/common',
-  ]);
+  await run(root, 'npm', ['run', 'pack:all']);
   await install(bench.directory('tools'), '--ignore-scripts', 'jest@30.5.2', 'esbuild@0.28.2');
   address = formatAddress(await bench.start('-p', '0', '--cluster-size', '1').address());
 });
+
+describe('the tarball of', testTarballs);
+
+describe('all packages together', () => testAllTogether(bench));
 
 describe('from git', () => {
   const project = bench.directory('from git');
   beforeAll(() => install(project, `git+${pathToFileURL(root).href}`));
   testProgram(project, 'node_modules/.bin/kvorum');
+  testBundledFiles(project);
   testClient(project, 'kvorum');
 });
 
@@ -56,6 +39,7 @@ describe('from the tarball, without optional dependencies', () => {
   const project = bench.directory('from tarball');
   beforeAll(() => install(project, '--omit=optional', tarball('kvorum')));
   testProgram(project, 'node_modules/.bin/kvorum', 'needs the optional package lmdb');
+  testBundledFiles(project);
   testClient(project, 'kvorum');
 });
 
@@ -67,23 +51,41 @@ describe('globally, as in the Dockerfile', () => {
 
 describe('the client package', () => {
   const project = bench.directory('client');
-  beforeAll(() => install(project, tarball('kvorum-client'), tarball('kvorum-common')));
+  beforeAll(() => install(project, tarball('@kvorum/client'), tarball('@kvorum/common')));
   testClient(project, '@kvorum/client');
+
+  test('installs only what a program needs that reads and writes keys', async () => {
+    const tree = await run(project, 'npm', ['ls', '--all', '--parseable', '--omit=peer']);
+    const names = new Set(tree.match(/(?<=node_modules\/)(?!.*node_modules\/).+/g));
+    expect([...names].sort()).toEqual(['@kvorum/client', '@kvorum/common', 'consistent-hash', 'ws']);
+  });
 });
 
+/** What depends on the way of installing: the link to the program, and its optional dependency. */
 function testProgram(project: string, bin: string, migrateSays = 'keys to old.backup'): void {
   const program = path.join(project, bin);
   const kvorum = (line: string, input?: string) => run(project, program, line.split(' '), input);
+
+  test('local serves put, cas and get', async () => {
+    expect(await kvorum('local -p 0', 'put a 1\ncas a 1 2\nget a\n')).toMatch(/^(OK version \d+\n){2}2\n$/);
+  });
+
+  test(`migrate says "${migrateSays}"`, async () => {
+    unpack('lmdb', project);
+    expect(await kvorum('migrate n1 n2 --out old.backup').catch(String)).toContain(migrateSays);
+  });
+}
+
+/** Every command finds its files. The root manifest and that of the package each have their own list of them. */
+function testBundledFiles(project: string): void {
+  const program = path.join(project, 'node_modules/.bin/kvorum');
+  const kvorum = (line: string) => run(project, program, line.split(' '));
 
   test('every command in the help has a help of its own', async () => {
     expect(await kvorum('--version')).toBe(`${version}\n`);
     const commands = new Set((await kvorum('help')).match(/(?<=^ {2}kvorum )(?!help)\w+/gm));
     expect(commands).toContain('simulate');
     for (const command of commands) expect(await kvorum(`help ${command}`)).toContain(`Usage: kvorum ${command}`);
-  });
-
-  test('local serves put, cas and get', async () => {
-    expect(await kvorum('local -p 0', 'put a 1\ncas a 1 2\nget a\n')).toMatch(/^(OK version \d+\n){2}2\n$/);
   });
 
   test('local serves the dashboard with its control panel', async () => {
@@ -112,19 +114,12 @@ function testProgram(project: string, bin: string, migrateSays = 'keys to old.ba
   test('the server serves the dashboard', async () => {
     const data = path.join(project, 'data');
     const server = bench.startScript(program, 'server', '-p', '0', '--cluster-size', '1', '--data-dir', data);
-    const script = /src="([^"]+)"/.exec(await (await server.http('/ui/')).text())?.[1];
-    expect(await (await server.http(`/ui/${script}`)).text()).toContain('api/cluster');
-    expect(await (await server.http('/ui/licenses.txt')).text()).toContain('preact');
-    await server.end('SIGTERM');
+    await expectDashboard(server);
+    expect(await server.end('SIGTERM')).toMatchObject({ code: 0 });
   });
 
   test('cluster finalizes', async () => {
     expect(await kvorum(`cluster finalize -s ${address}`)).toContain('already');
-  });
-
-  test(`migrate says "${migrateSays}"`, async () => {
-    unpack('lmdb', project);
-    expect(await kvorum('migrate n1 n2 --out old.backup').catch(String)).toContain(migrateSays);
   });
 
   test('simulate runs seeds in worker processes and writes a report', async () => {
@@ -169,8 +164,7 @@ function testClient(project: string, name: string): void {
 
   test('import and require give the same typed client', async () => {
     for (const file of ['typed.mts', 'typed.cts']) write(file, `${imported} ${use()} use().then(console.log);`);
-    const tsc = path.join(root, 'node_modules/typescript/bin/tsc');
-    await node(tsc, '--strict', '--target', 'es2022', '--module', 'node16', 'typed.mts', 'typed.cts');
+    await compile(project, '--strict', '--target', 'es2022', '--module', 'node16', 'typed.mts', 'typed.cts');
     for (const file of ['typed.mjs', 'typed.cjs']) expect(await node(file)).toBe('Bergen true\n');
     const compare = `${required} import('${name}').then((other) => console.log(String(other.KvorumError === KvorumError)))`;
     expect(await node('-e', compare)).toBe('true\n');

@@ -1,0 +1,36 @@
+/** Assertions on public types. The install check compiles this file against the installed packages, and never runs it. */
+import type * as cli from '@kvorum/cli';
+import type { Bucket, Client } from '@kvorum/client';
+import { bytes, json, text } from '@kvorum/client';
+import type * as deprecatedCli from '@kvorum/client/cli';
+import { z } from 'zod';
+
+type Same<A, B> = (<T>() => T extends A ? 1 : 2) extends <T>() => T extends B ? 1 : 2 ? true : false;
+
+/** `typeOf(value).is<T>(true)` compiles only if the value has exactly the type T. */
+declare function typeOf<Actual>(value: Actual): { is<Expected>(same: Same<Actual, Expected>): void };
+
+export async function bucketsInferTheirTypes(client: Client): Promise<void> {
+  typeOf(client.bucket('b')).is<Bucket<unknown>>(true);
+  typeOf(client.bucket<number[]>('b')).is<Bucket<number[]>>(true);
+  typeOf(client.bucket('b', { codec: json<boolean>() })).is<Bucket<boolean>>(true);
+  typeOf(client.bucket('b', { codec: bytes() })).is<Bucket<Uint8Array>>(true);
+  typeOf(client.bucket('b', { codec: text(), schema: z.enum(['on', 'off']) })).is<Bucket<'on' | 'off'>>(true);
+  // @ts-expect-error The assertion itself can fail.
+  typeOf(client.bucket('b')).is<Bucket<string>>(true);
+
+  const User = z.object({ name: z.string(), born: z.string().transform((day) => new Date(day)) });
+  const ada = { name: 'Ada', born: '1815-12-10' };
+  const users = client.bucket('users', { schema: User });
+  typeOf(users).is<Bucket<{ name: string; born: Date }, { name: string; born: string }>>(true);
+  typeOf(await users.update('a', () => ada)).is<z.output<typeof User>>(true);
+  typeOf(await users.update('a', (user) => user && ada)).is<z.output<typeof User> | undefined>(true);
+  // @ts-expect-error A write takes the schema's input, not its output.
+  await users.put('a', { name: 'Ada', born: new Date() });
+  // @ts-expect-error The name is missing.
+  client.atomic().in(users).put('a', { born: '' });
+}
+
+export function cliFitsTheDeprecatedEntryPoint(current: typeof cli): typeof deprecatedCli {
+  return current;
+}
