@@ -241,6 +241,9 @@ describe('what does not work', () => {
   });
 
   describe('servers of another protocol version', () => {
+    // Longer than a test may take, so a client that waits for its deadline fails the test.
+    const timeoutMs = 3_600_000;
+
     async function newer(): Promise<FakeServer> {
       const refusal = 'this server speaks client protocol 9, you offered 1';
       const server = await FakeServer.start({ httpStatus: '426 Upgrade Required', refusal });
@@ -250,9 +253,7 @@ describe('what does not work', () => {
 
     test('connecting says so at once, and names both versions', async () => {
       const [one, two] = [await newer(), await newer()];
-      const startedMs = performance.now();
-      const error = await failure(connect({ servers: `${one.name},${two.name}`, timeoutMs: 20_000 }));
-      expect(performance.now() - startedMs).toBeLessThan(5000);
+      const error = await failure(connect({ servers: `${one.name},${two.name}`, timeoutMs }));
       expect(error).toMatchObject({ code: 'unsupported-version', retryable: false, outcome: 'not-applied' });
       const each = `the server speaks client protocol 9, this client speaks 10 to ${CLIENT_PROTOCOL_VERSION}`;
       expect(error.message).toBe(
@@ -269,9 +270,8 @@ describe('what does not work', () => {
 
     test('an operation and a question say so as well', async () => {
       const server = await newer();
-      const client = createClient({ servers: server.name, timeoutMs: 20_000 });
+      const client = createClient({ servers: server.name, timeoutMs });
       cleanups.push(() => client.close());
-      const startedMs = performance.now();
       expect(await failure(client.put('a', '1'))).toMatchObject({
         code: 'unsupported-version',
         outcome: 'not-applied',
@@ -281,7 +281,6 @@ describe('what does not work', () => {
       expect(asked.message).toBe(
         `${server.name}: the server speaks client protocol 9, this client speaks 10 to ${CLIENT_PROTOCOL_VERSION}`,
       );
-      expect(performance.now() - startedMs).toBeLessThan(5000);
     });
 
     test('one server of its own version is enough', async () => {

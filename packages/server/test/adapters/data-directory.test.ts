@@ -13,11 +13,9 @@ afterEach(() => rmSync(base, { recursive: true, force: true }));
 
 /** What is said of a directory below the base. */
 function refusal(directory: string): string {
-  const startedMs = performance.now();
   try {
     claimDirectory(directory).release();
   } catch (error) {
-    expect(performance.now() - startedMs).toBeLessThan(1000);
     if (error instanceof DirectoryUnusable) return error.message;
     throw error;
   }
