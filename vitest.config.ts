@@ -1,4 +1,5 @@
 import { defineConfig } from 'vitest/config';
+import DurationReporter from './simulations/test/duration-reporter.ts';
 import SampleReporter from './simulations/test/sample-reporter.ts';
 import { sampleSize } from './simulations/test/sample.ts';
 
@@ -21,7 +22,6 @@ const TIMED_TESTS = [
     'six-nodes',
     'slow-consumer',
   ]),
-  ...ofSimulations(['report/page-speed']),
   'packages/dashboard/test/process/browser.test.ts',
 ];
 /** These mock a module, so they cannot share a process with other files. */
@@ -59,11 +59,28 @@ const SLOW_TESTS = [
     'seeds',
     'sync',
   ]),
-  ...ofSimulations(['behaviours', 'report/comparison', 'report/page']),
+  ...ofSimulations(['behaviours', 'report/comparison', 'report/page', 'report/page-speed']),
+  'packages/kvorum/test/released-data.test.ts',
   'packages/consensus/test/registers/all-orders.test.ts',
   'packages/maelstrom/test/workbench/availability.test.ts',
 ];
 const leftOut = sampleSize() === 'quick' ? SLOW_TESTS : [];
+
+/** Seconds that one file may take on 2 idle cores. */
+function fileBudget(project: string): number {
+  const factor = { quick: 1, change: 3, all: Infinity }[sampleSize()];
+  return factor * (project === 'processes' ? 30 : 15);
+}
+
+/**
+ * Leaves the product's source to Node.js. Vitest's own loader turns every use of an import into a call of a getter, which slows
+ * simulations down. They also make much short-lived garbage, hence the larger young generation.
+ */
+const STRIP_TYPES = new URL('scripts/register-strip-types.js', import.meta.url).href;
+const nativeSource = {
+  server: { deps: { external: [/\/(?:packages\/[^/]+|simulations)\/src\/.*\.ts$/] } },
+  execArgv: ['--import', STRIP_TYPES, '--enable-source-maps', '--max-semi-space-size=64'],
+};
 
 export default defineConfig({
   ssr: { resolve: { conditions } },
@@ -75,12 +92,13 @@ export default defineConfig({
     testTimeout: 120_000,
     // Each of those has servers of its own.
     maxConcurrency: 2,
-    reporters: ['default', new SampleReporter(leftOut.length)],
+    reporters: ['default', new SampleReporter(leftOut.length), new DurationReporter(fileBudget)],
     projects: [
       {
         extends: true,
         test: {
           name: 'core',
+          ...nativeSource,
           include: ['packages/*/test/**/*.test.ts', 'simulations/test/**/*.test.ts'],
           exclude: [PROCESS_TESTS, ...REPLACES_MODULES, ...SAMPLED_TESTS, ...TIMED_TESTS, ...leftOut],
           maxWorkers: 2,
@@ -89,7 +107,7 @@ export default defineConfig({
       },
       {
         extends: true,
-        test: { name: 'sampled', include: SAMPLED_TESTS, maxWorkers: 2, sequence: { groupOrder: 0 } },
+        test: { name: 'sampled', ...nativeSource, include: SAMPLED_TESTS, maxWorkers: 2, sequence: { groupOrder: 0 } },
       },
       {
         extends: true,

@@ -5,8 +5,10 @@
 import type { ReplicationProtocol } from '@kvorum/server/core';
 import { protocols } from '@kvorum/server/core';
 import { expect, it } from 'vitest';
+import type { Scenario } from '../src/run/run.ts';
 import { runScenario } from '../src/run/run.ts';
 import { scenarios } from '../src/scenarios/index.ts';
+import { sampleOf } from './sample.ts';
 
 const behaviours = [
   { scenario: 'formation', behaviour: 'nodes find together, and somebody serves' },
@@ -21,13 +23,40 @@ const behaviours = [
   { scenario: 'steady-load', behaviour: 'nodes hear of each other in time' },
 ];
 
-const runs = behaviours.flatMap((behaviour) => [...protocols.keys()].map((protocol) => ({ ...behaviour, protocol })));
+const runs = [...protocols.keys()].flatMap((protocol) => behaviours.map((behaviour) => ({ ...behaviour, protocol })));
+type Run = (typeof runs)[number];
 
-it.each(runs)('$protocol: $behaviour', ({ scenario: name, protocol }) => {
+function scenarioOf({ scenario: name }: Run): Scenario {
   const scenario = scenarios.find((one) => one.name === name);
   if (scenario === undefined) throw new Error(`no scenario ${name}`);
-  const { complaints } = runScenario(scenario, { seed: 1, seconds: Math.min(scenario.seconds, 10), protocol });
-  const whyNot = scenario.unsuited?.(protocols.get(protocol) as ReplicationProtocol);
-  if (whyNot === undefined) expect(complaints).toEqual([]);
-  else expect(complaints).not.toEqual([]);
+  return scenario;
+}
+
+function isSuited(run: Run): boolean {
+  return scenarioOf(run).unsuited?.(protocols.get(run.protocol) as ReplicationProtocol) === undefined;
+}
+
+function complaintsOf(run: Run): readonly string[] {
+  const scenario = scenarioOf(run);
+  return runScenario(scenario, { seed: 1, seconds: Math.min(scenario.seconds, 10), protocol: run.protocol }).complaints;
+}
+
+// The stride does not divide the number of behaviours, so the sample has every protocol and every behaviour.
+const { chosen, meta } = sampleOf('behaviours of protocols', runs.filter(isSuited), { change: 3 });
+
+it.each(chosen)('$protocol: $behaviour', { meta }, (run) => {
+  expect(complaintsOf(run)).toEqual([]);
+});
+
+/** By scenario: the only complaints that a protocol may cause which is unsuited to it. */
+const SHORTCOMINGS: Record<string, RegExp> = {
+  'leader-crash': /^no progress after the leader crashed/,
+  'follower-crash': /^only \d+ operations (got a definite result|were answered under faults)/,
+  'followers-die': /^a (read without a majority ended with ok|write was acknowledged without a majority)/,
+};
+
+it.each(runs.filter((run) => !isSuited(run)))('$protocol fails $scenario, and only in the expected way', (run) => {
+  const complaints = complaintsOf(run);
+  expect(complaints).not.toEqual([]);
+  expect(complaints.filter((complaint) => !SHORTCOMINGS[run.scenario]?.test(complaint))).toEqual([]);
 });

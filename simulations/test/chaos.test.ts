@@ -3,10 +3,9 @@ import { describe, expect, it } from 'vitest';
 import type { Scenario } from '../src/run/run.ts';
 import { runScenario } from '../src/run/run.ts';
 import { scenarios } from '../src/scenarios/index.ts';
-import { sampleOf } from './sample.ts';
+import { seedsUpTo } from './sample.ts';
 
-const SEEDS = Array.from({ length: 12 }, (_, i) => i + 1);
-const { chosen, meta } = sampleOf('seeds of chaos', SEEDS, { quick: 12, change: 6 });
+const SEEDS = seedsUpTo(12);
 
 function scenario(name: string): Scenario {
   const found = scenarios.find((candidate) => candidate.name === name);
@@ -21,71 +20,7 @@ function seedsThatComplain(complaintsOf: (seed: number) => readonly string[], pa
   return count;
 }
 
-describe.each(['chaos-3', 'chaos-5', 'chaos-5-wide', 'chaos-limits', 'chaos-elastic', 'chaos-coordination'])(
-  '%s',
-  { meta },
-  (name) => {
-    it.each(chosen)('seed %i', (seed) => {
-      const result = runScenario(scenario(name), { seed, seconds: 20 });
-      expect(result.complaints).toEqual([]);
-    });
-  },
-);
-
-/**
- * Each found a bug, told in CHANGELOG.md, and is run as it was found. A change of the simulator moves what a seed does, so what
- * keeps a bug away is a test of its own: of the router, the heartbeats, the snapshots, the group state, the client, or in clients.test.ts.
- */
-const finds = sampleOf<readonly [scenario: string, seed: number, lesson: string, protocol?: string]>(
-  'seeds that found something',
-  [
-    ['chaos-5', 109, 'a command that changed no key, applied while a flush was under way, is flushed too'],
-    ['chaos-5', 399, 'a request that was refused for good and repeated later is not executed'],
-    ['chaos-3', 33, 'a client with short deadlines leaves a silent connection'],
-    ['chaos-3', 36, 'a client learns where nodes have moved that it asks nothing'],
-    ['restart-storm', 10, 'a request that was forwarded to a node which was restarted is given up at once'],
-    ['aimed-3', 113, 'a late copy of news does not undo a newer answer'],
-    ['constrained-election-5', 7, 'a hint to the new leader is followed at once also after a pause'],
-    [
-      'chaos-5',
-      1904,
-      'a request that was passed on and lost does not hold a place of its connection for longer than the client waits',
-    ],
-    ['chaos-5', 70_000_577, 'a node that closed a connection is dialled again at once'],
-    ['chaos-5-wide', 130_060_012, 'a group that has much to write to its state storage does so at once'],
-    ['chaos-5-wide', 93_136_010, 'an election has four rounds, which are long where links have just been slow'],
-    ['chained-5', 4, 'of two that stand at the same time and cannot see each other, one yields'],
-    ['chaos-3', 882, 'a burst waits for its client to be back'],
-    [
-      'chaos-5',
-      704_804_051,
-      'something is asked while a partial partition stays, however long the pauses of the load are',
-    ],
-    ['chaos-5', 5340, 'who does not know a snapshot transfer says so'],
-    ['chaos-limits', 2014, 'replies to sessions that are gone take no room from the others', 'paxos-register'],
-  ],
-  { quick: 12, change: 4 },
-);
-
-describe('seeds that found something', { meta: finds.meta }, () => {
-  const runs = finds.chosen.map(([name, seed, lesson, protocol]) => ({ name, seed, lesson, protocol }));
-  it.each(runs)('$name, seed $seed: $lesson', ({ name, seed, protocol }) => {
-    const found = scenario(name);
-    expect(runScenario(found, { seed, seconds: found.seconds, protocol }).complaints).toEqual([]);
-  });
-});
-
 describe('a run', () => {
-  it('with membership changes brings replicas to later configurations by entries and by snapshots', () => {
-    const missing = new Set(['entered-by-catch-up', 'entered-by-snapshot']);
-    for (const seed of SEEDS) {
-      if (missing.size === 0) break;
-      const { marks } = runScenario(scenario('chaos-elastic'), { seed, seconds: 10 });
-      for (const mark of missing) if ((marks[mark] ?? 0) > 0) missing.delete(mark);
-    }
-    expect([...missing]).toEqual([]);
-  });
-
   it('is repeated exactly by its seed', () => {
     for (const name of ['chaos-3', 'chaos-coordination', 'aimed-3', 'formation', 'exactly-once-counter']) {
       const [first, second] = [1, 2].map(() => runScenario(scenario(name), { seed: 11, seconds: 5 }));

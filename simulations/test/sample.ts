@@ -4,7 +4,7 @@
  */
 
 const SIZES = ['quick', 'change', 'all'] as const;
-type SampleSize = (typeof SIZES)[number];
+export type SampleSize = (typeof SIZES)[number];
 
 export interface SampleNote {
   /** Such as `crash points`. */
@@ -31,6 +31,11 @@ type Strides = Partial<Record<SampleSize, number>>;
 export function sampleOf<T>(what: string, all: readonly T[], strides: Strides, size = sampleSize()): Sample<T> {
   const chosen = all.filter((_, index) => index % (strides[size] ?? 1) === 0);
   return { chosen, meta: { sample: { what, chosen: chosen.length, of: all.length } } };
+}
+
+/** The seeds from 1 to `last`. */
+export function seedsUpTo(last: number): number[] {
+  return Array.from({ length: last }, (_, place) => place + 1);
 }
 
 export function sampleSize(wanted = process.env['SAMPLE']): SampleSize {

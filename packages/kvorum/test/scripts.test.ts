@@ -7,7 +7,7 @@ import { expect, it } from 'vitest';
 const root = new URL('../../../', import.meta.url);
 
 /** For maintainers, who need a POSIX shell: see docs/reference/platforms.md. */
-const POSIX_ONLY = ['. check:static', 'packages/kvorum version'];
+const POSIX_ONLY = ['packages/kvorum version'];
 const PROGRAMS = ['node', 'npm', 'tsc', 'vitest', 'eslint', 'prettier', 'lerna', 'mkdir'];
 
 function isPortable(script: string): boolean {

@@ -1,5 +1,6 @@
 /** Two clients at two of three members, and every order in which messages can arrive on links that keep theirs. */
 import { expect, it } from 'vitest';
+import { sampleOf } from '../../../../simulations/test/sample.ts';
 import type {
   AbdTypes,
   BroadcastTypes,
@@ -84,7 +85,9 @@ const searches: readonly Search[] = [
   },
 ];
 
-it.each(searches)('$name', { timeout: 60_000 }, ({ create, questions, bounds }) => {
+const some = sampleOf('searches of registers', searches, { change: 2 });
+
+it.each(some.chosen)('$name', { meta: some.meta }, ({ create, questions, bounds }) => {
   expect(goThroughAllOrders(() => create(questions), bounds)).toBeGreaterThan(300);
 });
 
@@ -94,9 +97,11 @@ const colliding = [
   ['fast-paxos-uncoordinated', paxos('anyone', 'uncoordinated')],
 ] as const;
 
-it.each(colliding)(
+const collisions = sampleOf('collisions of registers', colliding, { change: 2 });
+
+it.each(collisions.chosen)(
   '%s answers two clients that make one key at once, whatever the order',
-  { timeout: 60_000 },
+  { meta: collisions.meta },
   (_, create) => {
     let world = create([a, b]);
     let both = 0;

@@ -1,5 +1,6 @@
 /** Kvorum as a Maelstrom node serves wherever one node reaches a majority both ways, two seconds after the cut at the latest. */
 import { expect, it } from 'vitest';
+import { sampleOf } from '../../../../simulations/test/sample.ts';
 import { loadProgram } from '../../src/programs/index.ts';
 import type { Operation } from '../../src/workbench/history.ts';
 import type { Cut, NetworkWatcher, Passage } from '../../src/workbench/network.ts';
@@ -99,12 +100,19 @@ it('who has no way to a majority refuses in time', async () => {
   expect(Math.max(...tookMs)).toBeLessThan(500);
 });
 
-it.each([
-  [0, 'constant', 1],
-  [100, 'exponential', 0.95],
-  [250, 'exponential', 0.95],
-] as const)(
+const latencies = sampleOf(
+  'latencies of lin-kv',
+  [
+    [0, 'constant', 1],
+    [100, 'exponential', 0.95],
+    [250, 'exponential', 0.95],
+  ] as const,
+  { change: 2 },
+);
+
+it.each(latencies.chosen)(
   'messages of %i ms, %s, and cuts: most are answered, and of those with a majority a share of %f served',
+  { meta: latencies.meta },
   async (ms, dist, least) => {
     const { cuts, watcher } = watchCuts();
     const { operations, verdict } = await simulate(
@@ -131,14 +139,21 @@ it.each([
   },
 );
 
-it.each([
-  [3, 5, 20, 1],
-  [5, 5, 20, 1],
-  [5, 40, 20, 1],
-  // A read that has just missed the last round of its leader takes nine messages, and is late.
-  [3, 250, 150, 0.95],
-])(
+const rings = sampleOf(
+  'rings of lin-kv',
+  [
+    [3, 5, 20, 1],
+    [5, 5, 20, 1],
+    [5, 40, 20, 1],
+    // A read that has just missed the last round of its leader takes nine messages, and is late.
+    [3, 250, 150, 0.95],
+  ],
+  { change: 2 },
+);
+
+it.each(rings.chosen)(
   '%i nodes in a ring, %i ms from each to the next, serve all in %i s, or a share of %f',
+  { meta: rings.meta },
   async (size, ms, seconds, least) => {
     const nodes = Array.from({ length: size }, (_, node) => `n${node}`);
     const { cuts, watcher } = watchCuts();
@@ -162,28 +177,38 @@ it.each([
   },
 );
 
-it.each([
-  [3, 'one'],
-  [3, 'majority'],
-  [5, 'one'],
-  [5, 'minority-third'],
-] as const)('of %i nodes in a partition of the kind "%s" those with a majority serve all', async (size, shape) => {
-  const nodes = five.slice(0, size);
-  const { cuts, watcher } = watchCuts();
-  const { operations, verdict } = await simulate(
-    linKv,
-    await loadProgram('lin-kv', []),
-    { nodes, workers: 2 * size, timeLimitMs: 20_000, partitions: [shape], nemesisIntervalMs: 4000 },
-    watcher,
-  );
-  expect(verdict.problems).toEqual([]);
-  const withMajority = underway(operations, cuts).filter(({ node, invokedMs }) => {
-    const { links } = cutAt(cuts, invokedMs);
-    const lost = nodes.filter((other) =>
-      links.some((link) => link.includes(node) && link.includes(other) && other !== node),
+const partitions = sampleOf(
+  'partitions of lin-kv',
+  [
+    [3, 'one'],
+    [3, 'majority'],
+    [5, 'minority-third'],
+    [5, 'one'],
+  ] as const,
+  { change: 2 },
+);
+
+it.each(partitions.chosen)(
+  'of %i nodes in a partition of the kind "%s" those with a majority serve all',
+  { meta: partitions.meta },
+  async (size, shape) => {
+    const nodes = five.slice(0, size);
+    const { cuts, watcher } = watchCuts();
+    const { operations, verdict } = await simulate(
+      linKv,
+      await loadProgram('lin-kv', []),
+      { nodes, workers: 2 * size, timeLimitMs: 20_000, partitions: [shape], nemesisIntervalMs: 4000 },
+      watcher,
     );
-    return size - lost.length > size / 2;
-  });
-  expect(withMajority.length).toBeGreaterThan(50);
-  expect(shareOf(withMajority, isServed)).toBe(1);
-});
+    expect(verdict.problems).toEqual([]);
+    const withMajority = underway(operations, cuts).filter(({ node, invokedMs }) => {
+      const { links } = cutAt(cuts, invokedMs);
+      const lost = nodes.filter((other) =>
+        links.some((link) => link.includes(node) && link.includes(other) && other !== node),
+      );
+      return size - lost.length > size / 2;
+    });
+    expect(withMajority.length).toBeGreaterThan(50);
+    expect(shareOf(withMajority, isServed)).toBe(1);
+  },
+);

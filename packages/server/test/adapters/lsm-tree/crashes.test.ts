@@ -4,13 +4,14 @@
  */
 import { Noise } from '@kvorum/testing';
 import { expect, it } from 'vitest';
+import { sampleOf, seedsUpTo } from '../../../../../simulations/test/sample.ts';
 import { blockOf } from '../../../src/adapters/storage/lsm-tree/block.ts';
 import { LsmTree } from '../../../src/adapters/storage/lsm-tree/lsm-tree.ts';
 import type { Lie, Trouble } from '../simulated-files.ts';
 import { SimulatedDirectory, SimulatedFiles } from '../simulated-files.ts';
 import { allKeys, contentOf, name, someRecords, withRecords } from './tree-model.ts';
 
-const SEEDS = 2200;
+const { chosen: seeds, meta } = sampleOf('seeds of LSM tree crashes', seedsUpTo(2200), { quick: 16 });
 const LIVES = 6;
 const COMMITS = 60;
 
@@ -80,8 +81,8 @@ function troubleOf(noise: Noise, losesPower: boolean): Trouble {
   };
 }
 
-it(`a tree has what it acknowledged, with each of ${SEEDS} seeds`, async () => {
-  for (let seed = 1; seed <= SEEDS; seed += 1) await live(seed);
+it(`a tree has what it acknowledged, with each of ${seeds.length} seeds`, { meta }, async () => {
+  for (const seed of seeds) await live(seed);
   expect.assertions(0);
 });
 

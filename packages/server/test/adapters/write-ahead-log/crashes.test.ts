@@ -7,6 +7,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { Noise } from '@kvorum/testing';
 import { expect, it, onTestFinished } from 'vitest';
+import { sampleOf, seedsUpTo } from '../../../../../simulations/test/sample.ts';
 import type { KnownLog } from '../../../src/adapters/storage/write-ahead-log/recovery.ts';
 import { WriteAheadLog } from '../../../src/adapters/storage/write-ahead-log/write-ahead-log.ts';
 import { GROUPS, LogModel, showStored, someWrites } from './log-model.ts';
@@ -69,8 +70,10 @@ function troubleOf(noise: Noise): Trouble {
   return { ...(noise.below(4) === 0 ? { failsAt: at } : { killedAt: at }), shortWrites: noise.below(3) === 0 };
 }
 
-it(`a log has what it acknowledged, with each of ${SEEDS} seeds`, async () => {
-  for (let seed = 1; seed <= SEEDS; seed += 1) await live(seed);
+const { chosen, meta } = sampleOf('seeds of WAL crashes', seedsUpTo(SEEDS), { quick: 8 });
+
+it(`a log has what it acknowledged, with each of ${chosen.length} seeds`, { meta }, async () => {
+  for (const seed of chosen) await live(seed);
   expect.assertions(0);
 });
 

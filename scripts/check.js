@@ -1,0 +1,62 @@
+/**
+ * `npm run check`: the one list of what CI checks. CI passes `--after-tests`, because it runs the README's test command itself.
+ *
+ * The tests run alone. The other steps run in two lanes, one for each core. A step's output is printed in one piece when it ends,
+ * and a failed step does not stop the others.
+ */
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { constants, setPriority } from 'node:os';
+import { parseArgs } from 'node:util';
+
+/** Budgets are for 2 idle cores. A step over its budget gets a notice and does not fail. */
+const BUILD = { script: 'build', budgetSeconds: 90 };
+const TESTS = { script: 'test', budgetSeconds: 720 };
+/** These start real servers, which have timeouts. */
+const WITH_SERVERS = [
+  { script: 'test:upgrade', budgetSeconds: 180 },
+  { script: 'check:install', budgetSeconds: 240 },
+];
+/** These only compute, so they run at low priority and cannot starve the servers. */
+const COMPUTING = [
+  { script: 'check:static', budgetSeconds: 180 },
+  { script: 'check:api', budgetSeconds: 60 },
+  { script: 'simulate:change', budgetSeconds: 180 },
+];
+
+const { values: flags } = parseArgs({ options: { 'after-tests': { type: 'boolean' } } });
+process.env.SAMPLE ||= 'change';
+const results = [];
+
+// Every step builds first. After this build theirs change nothing, so they can overlap.
+await run(BUILD);
+if (results[0].passed) {
+  if (!flags['after-tests']) await run(TESTS);
+  await Promise.all([runLane(WITH_SERVERS), runLane(COMPUTING, constants.priority.PRIORITY_LOW)]);
+}
+process.stdout.write(`\n${results.map(summaryLine).join('\n')}\n`);
+process.exitCode = results.every(({ passed }) => passed) ? 0 : 1;
+
+async function runLane(steps, priority) {
+  for (const step of steps) await run(step, { buffered: true, priority });
+}
+
+async function run(step, { buffered = false, priority } = {}) {
+  const startedMs = performance.now();
+  process.stdout.write(`Started: npm run ${step.script}\n`);
+  const stdio = buffered ? ['ignore', 'pipe', 'pipe'] : 'inherit';
+  const child = spawn('npm', ['run', '--silent', step.script], { stdio });
+  if (priority !== undefined) setPriority(child.pid, priority);
+  const output = [];
+  for (const stream of [child.stdout, child.stderr]) stream?.on('data', (chunk) => output.push(chunk));
+  const [status] = await once(child, 'close');
+  const result = { ...step, passed: status === 0, seconds: Math.round((performance.now() - startedMs) / 1000) };
+  results.push(result);
+  if (buffered) process.stdout.write(`\nOutput of npm run ${step.script}:\n${Buffer.concat(output)}`);
+  process.stdout.write(`${summaryLine(result)}\n`);
+}
+
+function summaryLine({ script, passed, seconds, budgetSeconds }) {
+  const notice = seconds > budgetSeconds ? `, over its budget of ${budgetSeconds} s` : '';
+  return `${passed ? 'Passed' : 'FAILED'}: npm run ${script}, ${seconds} s${notice}`;
+}

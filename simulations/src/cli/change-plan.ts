@@ -1,0 +1,122 @@
+/**
+ * The simulations that CI runs. The seeds are the same at every commit; `npm run simulate:long` explores new ones.
+ */
+import { strikes } from '../scenarios/chaos.ts';
+import type { Batch } from './plan.ts';
+import type { Tally } from './tally.ts';
+import { marksNeverHit } from './tally.ts';
+
+/** Scenarios that run with the same seeds, and what their runs must reach together. */
+export interface Stage {
+  readonly scenarios: readonly string[];
+  /** The default is 1. */
+  readonly firstSeed?: number;
+  /** These always run. Further seeds follow while something is `missing`. */
+  readonly seeds: number;
+  /** Instead of what the scenarios say. */
+  readonly overrides?: Partial<Batch['options']>;
+  /** Checked operations, at least. Further seeds do not count towards them. */
+  readonly operationsMin?: number;
+  /** Names what must happen in some run and has not happened yet. */
+  readonly missing?: (tally: Tally) => readonly string[];
+}
+
+/**
+ * Coverage marks that simulations reach too seldom to require. A scripted test reaches each of them instead, and asserts the mark
+ * by its name.
+ */
+const SCRIPTED_MARKS = [
+  'installed-record-at-start',
+  'left-behind-member',
+  'persist-of-earlier-round',
+  'promised-by-snapshot',
+  'read-fell-back',
+  'replicate-below-log',
+  'session-stale',
+  'snapshot-cancelled',
+  'snapshot-given-up',
+  'snapshot-needed-by-leader',
+  'yielded-to-unseen-leader',
+];
+
+/** Only membership changes reach these. */
+const MOVE_MARKS = ['entered-by-catch-up', 'entered-by-snapshot'];
+
+/** The coordination checkers prove little unless these happen. */
+const COORDINATION_EVENTS = [
+  'groups moved',
+  'keys expired',
+  'leases expired',
+  'stale writes refused',
+  'transactions rejected',
+  'watch events: reset',
+  'watch events: stale',
+  'watches reopened from a cursor',
+  'watches resumed at another member',
+];
+
+/** The marks that no run has hit, except those that a scripted test or another stage requires. */
+function missingMarks(tally: Tally, requiredElsewhere: readonly string[]): string[] {
+  const exempt = [...SCRIPTED_MARKS, ...MOVE_MARKS, ...requiredElsewhere];
+  return marksNeverHit(tally).filter((name) => !exempt.includes(name));
+}
+
+function uncounted(counts: Readonly<Record<string, number>>, names: readonly string[]): string[] {
+  return names.filter((name) => (counts[name] ?? 0) === 0);
+}
+
+export const CHANGE_PLAN: readonly Stage[] = [
+  {
+    scenarios: ['chaos-limits'],
+    firstSeed: 121,
+    seeds: 20,
+    missing: (tally) => missingMarks(tally, ['learner-done', 'local-read-behind', 'log-cut', 'read-hedged']),
+  },
+  {
+    scenarios: ['chaos-3', 'chaos-5', 'chaos-5-wide', 'chaos-limits'],
+    seeds: 15,
+    operationsMin: 22_000,
+    missing: ({ faults }) => uncounted(faults, strikes),
+  },
+  {
+    scenarios: [
+      'aimed-3',
+      'aimed-5',
+      'power-3',
+      'power-5',
+      'forwarding-5',
+      'read-levels-3',
+      'read-levels-5',
+      'slow-news',
+      'chaos-learners',
+      'replaced-node',
+    ],
+    seeds: 10,
+    operationsMin: 160_000,
+    missing: (tally) =>
+      missingMarks(tally, [
+        'applied-in-parts',
+        'session-lost-with-unknown-outcome',
+        'slow-reader-closed',
+        'stood-still',
+      ]),
+  },
+  { scenarios: ['chaos-levels'], seeds: 6 },
+  {
+    scenarios: ['chaos-elastic'],
+    seeds: 16,
+    operationsMin: 4000,
+    missing: ({ marks, counts }) => [
+      ...uncounted(marks, MOVE_MARKS),
+      ...uncounted(counts, ['returns after a removal']),
+    ],
+  },
+  { scenarios: ['chaos-coordination'], seeds: 12, missing: ({ counts }) => uncounted(counts, COORDINATION_EVENTS) },
+  { scenarios: ['chaos-coordination'], seeds: 2, overrides: { protocol: 'raft' } },
+  { scenarios: ['chaos-coordination'], seeds: 2, overrides: { protocol: 'multi-paxos' } },
+  { scenarios: ['chaos-limits'], seeds: 2, overrides: { protocol: 'paxos-register' } },
+  { scenarios: ['grow-and-shrink', 'two-deaths', 'removed-leader', 'recover-data', 'recover-metadata'], seeds: 3 },
+  // With its 100 nodes, one run takes a minute.
+  { scenarios: ['zone-loss'], seeds: 1, overrides: { nodes: 12 } },
+  { scenarios: ['leader-crash'], seeds: 40, overrides: { seconds: 1 } },
+];
