@@ -2,9 +2,9 @@
  * The ports and options of `HostedGroups`, shared with its parts.
  */
 import type { Address, Clock, GroupId, Layout, Logger, NodeId, PeerTransport, Random, Settings } from '@kvorum/common';
-import type { PeerCommits } from './membership/peer-commits.ts';
 import type { NodeMeasures } from './node-measures.ts';
 import type { ControlMessage } from './peer-protocol.ts';
+import type { PeerCommits } from './peers/peer-commits.ts';
 import type { ProtocolTable } from './replication/replication-protocol.ts';
 import type { StateMachineFactory } from './state/state-machine.ts';
 import type { Disposal } from './storage/disposal.ts';

@@ -4,21 +4,21 @@
  */
 import type { Address, CheckInState, GroupId, GroupLayout, Layout, NodeId, NodeLayout } from '@kvorum/common';
 import { METADATA_GROUP, nodeName } from '@kvorum/common';
-import { removalOf } from './changes/roster.ts';
 import { GroupNews } from './group-news.ts';
 import type { HostOptions, HostPorts } from './host-options.ts';
+import { reconcile } from './layout/reconcile.ts';
+import { isLayoutChange } from './layout/replicated-layout.ts';
+import { removalOf } from './layout/roster.ts';
 import { establish } from './membership/established.ts';
-import { answersByGroup, Heartbeats } from './membership/heartbeats.ts';
 import { LayoutManager } from './membership/layout-manager.ts';
 import { LeaderBalancer } from './membership/leader-balancer.ts';
 import { LearnerGroups } from './membership/learner-groups.ts';
 import { RebuildGuard } from './membership/rebuild-guard.ts';
-import { reconcile } from './membership/reconcile.ts';
-import { isLayoutChange } from './membership/replicated-layout.ts';
 import { NodeFitness } from './node-fitness.ts';
 import type { NodeLoop } from './node-loop.ts';
+import { PeerDispatcher } from './peer-dispatch.ts';
 import type { PeerMessage } from './peer-protocol.ts';
-import { PeerDispatcher } from './peers/dispatch.ts';
+import { answersByGroup, Heartbeats } from './peers/heartbeats.ts';
 import type { HeartbeatReplies } from './peers/liveness.ts';
 import { PeerLiveness } from './peers/liveness.ts';
 import { Flusher } from './replication/flusher.ts';

@@ -4,7 +4,7 @@ export { HostedGroups } from './hosted-groups.ts';
 export { protocols } from './lab/protocols.ts';
 export { readIdentity, readStoredLayout, recordsOfMember } from './membership/identity.ts';
 export { Irreparable, recordsToRepair } from './membership/lost-data.ts';
-export { reconcile } from './membership/reconcile.ts';
+export { reconcile } from './layout/reconcile.ts';
 export { Node } from './default-node.ts';
 export type { NodeObserver, NodeOptions, NodePorts, SecurityOptions } from './node-options.ts';
 export type { GroupView } from './node.ts';

@@ -8,9 +8,9 @@
  */
 import type { Clock, Counter, GroupId, Histogram, NodeId, PeerTransport } from '@kvorum/common';
 import { Arena, FRAME_BYTES_MAX, Writer } from '@kvorum/common';
-import type { PeerCommits } from './membership/peer-commits.ts';
 import type { PeerMessage } from './peer-protocol.ts';
 import { beginReplicaMessage, writePeerMessage } from './peer-protocol.ts';
+import type { PeerCommits } from './peers/peer-commits.ts';
 import type { GroupReplica } from './replication/group-replica.ts';
 import type { Outgoing, ReplicaEffects } from './replication/replication-protocol.ts';
 import type { LogWrite, ReplicatedLogStorage } from './storage/storage-ports.ts';

@@ -23,7 +23,7 @@ import {
   writeLayout,
 } from '@kvorum/common';
 import { extended } from './extended.ts';
-import type { CommitCount } from './membership/peer-commits.ts';
+import type { CommitCount } from './peers/peer-commits.ts';
 import type { StateRecord } from './storage/storage-ports.ts';
 
 /** What a member says of itself about one group, in the encoding of the group's protocol. */

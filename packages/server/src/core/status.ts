@@ -4,7 +4,7 @@
 import type { PeerTransport, SecurityStatus } from '@kvorum/common';
 import { clusterVersionOf, formatAddress } from '@kvorum/common';
 import type { Ballot } from '@kvorum/consensus';
-import type { LocalNode } from './membership/local-node.ts';
+import type { LocalNode } from './lifecycle/local-node.ts';
 import type { NodeOptions } from './node-options.ts';
 import type { Gateway } from './requests/gateway.ts';
 import { restoreMarkerOf } from './state/key-value/restore-table.ts';

@@ -28,8 +28,8 @@ import {
   UnknownProtocol,
   writePeerMessage,
 } from '../../src/core/index.ts';
-import type { CommitCount } from '../../src/core/membership/peer-commits.ts';
-import { PeerCommits } from '../../src/core/membership/peer-commits.ts';
+import type { CommitCount } from '../../src/core/peers/peer-commits.ts';
+import { PeerCommits } from '../../src/core/peers/peer-commits.ts';
 import { NodeLoop } from '../../src/core/node-loop.ts';
 import { NodeMeasures } from '../../src/core/node-measures.ts';
 import { b, createMachine, keyIn, layoutOf, put, ScriptedProtocol } from './values.ts';

@@ -11,7 +11,7 @@ import {
 import { describe, expect, it, vi } from 'vitest';
 import type { LogWrite, Outgoing, ReplicaEffects } from '../../src/core/index.ts';
 import { decodePeerFrame } from '../../src/core/index.ts';
-import { PeerCommits } from '../../src/core/membership/peer-commits.ts';
+import { PeerCommits } from '../../src/core/peers/peer-commits.ts';
 import { NodeLoop } from '../../src/core/node-loop.ts';
 import { NodeMeasures } from '../../src/core/node-measures.ts';
 import type { GroupReplica } from '../../src/core/replication/group-replica.ts';

@@ -35,7 +35,7 @@ import { tableChange } from '../../src/core/access/replicated-table.ts';
 import { initialAdmin, NO_TABLE } from '../../src/core/access/token-table.ts';
 import type { Node, PeerMessage } from '../../src/core/index.ts';
 import { encodeBatch } from '../../src/core/index.ts';
-import { layoutChange } from '../../src/core/membership/replicated-layout.ts';
+import { layoutChange } from '../../src/core/layout/replicated-layout.ts';
 import { at } from '../core/changes/memory-cluster.ts';
 import type { Mutator } from './mutator.ts';
 import { codecOf } from './mutator.ts';

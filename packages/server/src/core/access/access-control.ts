@@ -18,10 +18,10 @@ import type {
   Version,
 } from '@kvorum/common';
 import { clusterVersionOf, InvalidSettings, METADATA_GROUP } from '@kvorum/common';
-import { NodeCaller } from '../changes/node-caller.ts';
+import type { LocalNode } from '../lifecycle/local-node.ts';
 import { readIdentity } from '../membership/identity.ts';
-import type { LocalNode } from '../membership/local-node.ts';
 import type { NodePorts, SecurityOptions } from '../node-options.ts';
+import { NodeCaller } from '../peers/node-caller.ts';
 import type { Refused } from '../replies.ts';
 import type { ClientLink } from '../requests/gateway.ts';
 import type { NodeRecords } from '../storage/storage-ports.ts';

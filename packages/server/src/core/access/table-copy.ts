@@ -7,8 +7,8 @@
 import type { Clock, Timings } from '@kvorum/common';
 import { clusterVersionOf } from '@kvorum/common';
 import { fingerprintOf } from '@kvorum/common/internal';
+import type { LocalNode } from '../lifecycle/local-node.ts';
 import { isReplacement } from '../membership/formation.ts';
-import type { LocalNode } from '../membership/local-node.ts';
 import type { NodePorts } from '../node-options.ts';
 import { readSealed, seal } from '../storage/sealed-record.ts';
 import type { NodeRecord, NodeRecords } from '../storage/storage-ports.ts';

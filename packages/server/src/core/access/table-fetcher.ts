@@ -4,7 +4,7 @@
  * State: whose turn it is. Invariants: a table comes only over TLS; the copy never goes back to an older version.
  */
 import type { Clock, Layout, Timings } from '@kvorum/common';
-import type { CallResult, NodeCaller } from '../changes/node-caller.ts';
+import type { CallResult, NodeCaller } from '../peers/node-caller.ts';
 import type { StoreHost } from './table-store.ts';
 import { decodeTable } from './token-table.ts';
 

@@ -8,7 +8,7 @@ import type { AccessRequest, Clock, Credential, NodeId, ReplyBody, Settings } fr
 import { clusterVersionOf, isTokenHash, nodeName, tokenProblem } from '@kvorum/common';
 import type { TokenMerge } from '@kvorum/common/internal';
 import type { HostedGroups } from '../hosted-groups.ts';
-import type { LocalNode } from '../membership/local-node.ts';
+import type { LocalNode } from '../lifecycle/local-node.ts';
 import type { Refused } from '../replies.ts';
 import { refusal } from '../replies.ts';
 import { gateTokenBackup, gateTokens } from '../versions/feature-gate.ts';

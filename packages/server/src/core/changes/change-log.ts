@@ -6,7 +6,7 @@
  */
 import type { Counter, Gauge, GroupLayout, Layout, Logger, Metrics, Move, NodeId, NodeLayout } from '@kvorum/common';
 import { formatAddress, hostsOf, nodeName } from '@kvorum/common';
-import { removalOf } from './roster.ts';
+import { removalOf } from '../layout/roster.ts';
 
 const whyLeaving: Readonly<Record<NonNullable<NodeLayout['leaving']>, string>> = {
   drained: 'is being drained; its replicas move to other nodes',

@@ -7,16 +7,16 @@
  */
 import type { Address, CancelTimer, Clock, ClusterChange, Layout, NodeId, ReplyBody, Timings } from '@kvorum/common';
 import { clusterVersionOf, METADATA_GROUP } from '@kvorum/common';
+import type { ResolvedChange } from '../layout/apply-change.ts';
+import { applyChange } from '../layout/apply-change.ts';
+import type { Spare } from '../layout/roster.ts';
+import type { LocalNode } from '../lifecycle/local-node.ts';
 import { layoutRecord } from '../membership/identity.ts';
-import type { LocalNode } from '../membership/local-node.ts';
+import type { NodeCaller } from '../peers/node-caller.ts';
 import { refusal } from '../replies.ts';
-import type { ResolvedChange } from './apply-change.ts';
-import { applyChange } from './apply-change.ts';
 import type { Arrivals } from './arrivals.ts';
 import { examineSpare } from './examine-spare.ts';
-import type { NodeCaller } from './node-caller.ts';
 import { proposeLayout } from './propose-layout.ts';
-import type { Spare } from './roster.ts';
 
 type Reply = (body: ReplyBody) => void;
 

@@ -6,19 +6,19 @@
  */
 import type { Address, ClusterChange, Layout, Metrics, NodeId, ReplyBody, Settings } from '@kvorum/common';
 import { clusterVersionOf, EPOCH_MAX, formatAddress, METADATA_GROUP } from '@kvorum/common';
-import type { ControlMessage } from '../peer-protocol.ts';
 import type { HostedGroups } from '../hosted-groups.ts';
-import type { LocalNode } from '../membership/local-node.ts';
+import type { Spare } from '../layout/roster.ts';
+import type { LocalNode } from '../lifecycle/local-node.ts';
 import type { NodeOptions, NodePorts } from '../node-options.ts';
+import type { ControlMessage } from '../peer-protocol.ts';
+import { NodeCaller } from '../peers/node-caller.ts';
 import { Arrivals } from './arrivals.ts';
 import { ChangeLog } from './change-log.ts';
 import { ChangeRequests } from './change-requests.ts';
 import { Coordinator } from './coordinator.ts';
 import { IdleChange } from './idle-change.ts';
 import { LayoutProbe } from './layout-probe.ts';
-import { NodeCaller } from './node-caller.ts';
 import { proposeLayout } from './propose-layout.ts';
-import type { Spare } from './roster.ts';
 import { Spares } from './spares.ts';
 import { Witnesses } from './witnesses.ts';
 

@@ -8,12 +8,12 @@
 import type { Layout, NodeId, Settings } from '@kvorum/common';
 import { METADATA_GROUP, nodeName } from '@kvorum/common';
 import type { HostedGroups } from '../hosted-groups.ts';
+import { coordinate } from '../layout/coordinate.ts';
+import { newcomersOf } from '../layout/moves.ts';
+import { rollBack } from '../layout/roll-back.ts';
 import type { NodePorts } from '../node-options.ts';
 import type { Arrivals } from './arrivals.ts';
-import { coordinate } from './coordinate.ts';
-import { newcomersOf } from './moves.ts';
 import { proposeLayout } from './propose-layout.ts';
-import { rollBack } from './roll-back.ts';
 import type { Spares } from './spares.ts';
 import type { Witnesses } from './witnesses.ts';
 

@@ -3,9 +3,9 @@
  */
 import type { Address, ErrorCode, Layout, ReplyBody } from '@kvorum/common';
 import { clusterVersionOf, formatAddress, isSameAddress, isZone, parseAddress } from '@kvorum/common';
+import type { Spare } from '../layout/roster.ts';
+import type { CallResult } from '../peers/node-caller.ts';
 import { refusal } from '../replies.ts';
-import type { Spare } from './roster.ts';
-import type { CallResult } from './node-caller.ts';
 
 /** Keeps a refusal within its size on the wire. */
 const QUOTE_LENGTH_MAX = 100;

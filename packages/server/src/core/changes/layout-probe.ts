@@ -7,7 +7,7 @@
 import type { Address, Clock, Layout, Timings } from '@kvorum/common';
 import { isSameAddress, NODES_MAX } from '@kvorum/common';
 import type { HostedGroups } from '../hosted-groups.ts';
-import type { NodeCaller } from './node-caller.ts';
+import type { NodeCaller } from '../peers/node-caller.ts';
 
 export class LayoutProbe {
   readonly #clock: Pick<Clock, 'monotonicMs'>;

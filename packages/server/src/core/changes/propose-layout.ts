@@ -5,7 +5,7 @@
  */
 import type { GroupReply, Layout } from '@kvorum/common';
 import type { HostedGroups } from '../hosted-groups.ts';
-import { layoutChange, tryDecodeLayout } from '../membership/replicated-layout.ts';
+import { layoutChange, tryDecodeLayout } from '../layout/replicated-layout.ts';
 
 /** `conflict`: another layout was stored first. `unknown`: the group did not answer, and may still store the proposal. */
 export type ProposalOutcome = 'stored' | 'conflict' | 'unknown';

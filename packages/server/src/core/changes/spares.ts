@@ -6,8 +6,8 @@
  */
 import type { Clock, Layout, Timings } from '@kvorum/common';
 import { formatAddress, NODES_MAX } from '@kvorum/common';
-import type { Spare } from './roster.ts';
-import { isMember, isRetired } from './roster.ts';
+import type { Spare } from '../layout/roster.ts';
+import { isMember, isRetired } from '../layout/roster.ts';
 
 /** A spare that asks one unresponsive member after another may stay silent for this many times as long as usual. */
 const MEMORY_FACTOR = 20;

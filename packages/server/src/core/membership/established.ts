@@ -4,8 +4,8 @@
  */
 import type { GroupId, GroupLayout, GroupRequest, Layout } from '@kvorum/common';
 import { METADATA_GROUP } from '@kvorum/common';
+import { layoutChange, storedLayout } from '../layout/replicated-layout.ts';
 import type { GroupReplica } from '../replication/group-replica.ts';
-import { layoutChange, storedLayout } from './replicated-layout.ts';
 
 type Replicas = ReadonlyMap<GroupId, Pick<GroupReplica, 'serves' | 'log' | 'applied'>>;
 

@@ -8,16 +8,16 @@
 import type { Address, CheckInState, GroupId, GroupRequest, Layout, NodeId, NodeLayout } from '@kvorum/common';
 import { clusterVersionOf, formatAddress, isSameAddress, METADATA_GROUP, nodeName } from '@kvorum/common';
 import { majorityOf } from '@kvorum/consensus';
-import { applyChange } from '../changes/apply-change.ts';
 import type { HostOptions, HostPorts } from '../host-options.ts';
+import { applyChange } from '../layout/apply-change.ts';
+import { layoutChange, storedLayout } from '../layout/replicated-layout.ts';
 import { mark } from '../marks.ts';
+import type { Heartbeats } from '../peers/heartbeats.ts';
 import type { GroupReplica } from '../replication/group-replica.ts';
 import { unknownProtocol } from '../replication/replication-protocol.ts';
 import { whyTooOld } from '../versions/cluster-version.ts';
 import { groupsOf, moveNode, replaceNode } from './formation.ts';
-import type { Heartbeats } from './heartbeats.ts';
 import { whyNoLearner } from './lost-data.ts';
-import { layoutChange, storedLayout } from './replicated-layout.ts';
 
 type LayoutPorts = Pick<HostPorts, 'logger' | 'transport'>;
 type LayoutOptions = Pick<HostOptions, 'self' | 'instance' | 'address' | 'layout' | 'protocols' | 'settings'>;

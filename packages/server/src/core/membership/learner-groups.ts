@@ -6,8 +6,8 @@
  */
 import type { GroupId, GroupReply, GroupRequest, Layout, NodeId } from '@kvorum/common';
 import { hostsOf } from '@kvorum/common';
+import { layoutIn, layoutRead } from '../layout/replicated-layout.ts';
 import { learningUnder } from './lost-data.ts';
-import { layoutIn, layoutRead } from './replicated-layout.ts';
 
 export interface LearnerHost {
   readonly self: NodeId;

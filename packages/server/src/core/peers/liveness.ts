@@ -8,10 +8,10 @@
  */
 import type { GroupId, NodeId } from '@kvorum/common';
 import type { HostOptions } from '../host-options.ts';
-import type { Heartbeats } from '../membership/heartbeats.ts';
-import type { Reconciliation } from '../membership/reconcile.ts';
+import type { Reconciliation } from '../layout/reconcile.ts';
 import type { PeerMessage } from '../peer-protocol.ts';
 import type { GroupReplica } from '../replication/group-replica.ts';
+import type { Heartbeats } from './heartbeats.ts';
 
 type HeartbeatReply = Extract<PeerMessage, { type: 'heartbeat-reply' }>;
 export type HeartbeatReplies = ReadonlyMap<NodeId, HeartbeatReply>;

@@ -15,7 +15,7 @@ import {
   METADATA_GROUP,
   operationProblem,
 } from '@kvorum/common';
-import { keepsLayoutReadable, storedLayout } from '../membership/replicated-layout.ts';
+import { keepsLayoutReadable, storedLayout } from '../layout/replicated-layout.ts';
 import { decodeBatch } from '../state/batch.ts';
 import { GroupState } from '../state/group-state.ts';
 import type { AppliedStateStorage, StateRecord } from '../storage/storage-ports.ts';

@@ -8,10 +8,10 @@
  */
 import type { CancelTimer, GroupId, GroupLayout, Layout, NodeId } from '@kvorum/common';
 import { clusterVersionOf, hostsOf } from '@kvorum/common';
-import { isRecoveredSince } from '../changes/recover.ts';
-import { removalOf } from '../changes/roster.ts';
 import type { HostPorts } from '../host-options.ts';
-import { reconcile } from '../membership/reconcile.ts';
+import { reconcile } from '../layout/reconcile.ts';
+import { isRecoveredSince } from '../layout/recover.ts';
+import { removalOf } from '../layout/roster.ts';
 import { storedApplied } from '../state/group-state.ts';
 import { isTombstone, tombstoneWrite } from '../storage/tombstone.ts';
 import type { GroupReplica } from './group-replica.ts';

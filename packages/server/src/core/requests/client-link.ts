@@ -5,8 +5,8 @@
  */
 import type { Arena, Connection, Counter, Credential, Dialect, Reply } from '@kvorum/common';
 import { CREDIT_BYTES_MAX, dialectOf, FRAME_BYTES_MAX, Writer, writeReply } from '@kvorum/common';
-import { principalOf } from '../access/principal.ts';
 import { mark } from '../marks.ts';
+import { principalOf } from './principal.ts';
 import type { ReadPacer } from './read-pacer.ts';
 import { ReadAccount } from './read-pacer.ts';
 

@@ -7,10 +7,10 @@
 import type { GroupRequest, NodeId } from '@kvorum/common';
 import { clusterVersionOf } from '@kvorum/common';
 import { isTableRequest } from '../access/replicated-table.ts';
-import { isLayoutRead } from '../membership/replicated-layout.ts';
+import { isLayoutRead } from '../layout/replicated-layout.ts';
 import type { PeerMessage } from '../peer-protocol.ts';
-import { notLeader } from '../replies.ts';
 import type { Waiter } from '../replication/group-replica.ts';
+import { notLeader } from '../replies.ts';
 import { FollowerReads } from './follower-reads.ts';
 import { Forwarder } from './forwarder.ts';
 import type { RouterHost } from './router-host.ts';

@@ -2,7 +2,7 @@
 import type { RequestBody } from '@kvorum/common';
 import { InvalidSettings } from '@kvorum/common';
 import { describe, expect, it, vi } from 'vitest';
-import { without } from '../../../src/core/changes/moves.ts';
+import { without } from '../../../src/core/layout/moves.ts';
 import { recordsOfMember } from '../../../src/core/index.ts';
 import { at, MemoryCluster, NODE_CERTIFICATE } from '../changes/memory-cluster.ts';
 import { add, b, put } from '../values.ts';

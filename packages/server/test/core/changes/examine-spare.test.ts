@@ -1,7 +1,7 @@
 /** Which servers `cluster add` takes, judged by their status. */
 import { describe, expect, it } from 'vitest';
 import { examineSpare } from '../../../src/core/changes/examine-spare.ts';
-import type { CallResult } from '../../../src/core/changes/node-caller.ts';
+import type { CallResult } from '../../../src/core/peers/node-caller.ts';
 import { layoutOf } from '../values.ts';
 
 const layout = { ...layoutOf(1), clusterVersion: 2 };

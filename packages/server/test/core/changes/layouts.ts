@@ -1,12 +1,12 @@
 /** Layouts for the tests of changes, and the step that a group's leader takes when a move ends. */
 import type { GroupLayout, Layout, NodeId } from '@kvorum/common';
 import { computeLayout } from '@kvorum/common';
-import type { ResolvedChange } from '../../../src/core/changes/apply-change.ts';
-import { applyChange } from '../../../src/core/changes/apply-change.ts';
-import type { CoordinatorView } from '../../../src/core/changes/coordinate.ts';
-import { coordinate } from '../../../src/core/changes/coordinate.ts';
-import { hasStarted, without } from '../../../src/core/changes/moves.ts';
-import type { Spare } from '../../../src/core/changes/roster.ts';
+import type { ResolvedChange } from '../../../src/core/layout/apply-change.ts';
+import { applyChange } from '../../../src/core/layout/apply-change.ts';
+import type { CoordinatorView } from '../../../src/core/layout/coordinate.ts';
+import { coordinate } from '../../../src/core/layout/coordinate.ts';
+import { hasStarted, without } from '../../../src/core/layout/moves.ts';
+import type { Spare } from '../../../src/core/layout/roster.ts';
 
 export interface Health {
   readonly down?: readonly NodeId[];

@@ -3,12 +3,12 @@ import type { Layout, NodeId } from '@kvorum/common';
 import { decodeAll, hostsOf, readLayout } from '@kvorum/common';
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import type { ResolvedChange } from '../../../src/core/changes/apply-change.ts';
-import { applyChange } from '../../../src/core/changes/apply-change.ts';
-import { coordinate } from '../../../src/core/changes/coordinate.ts';
-import { hasQuorum, hasStarted, newcomersOf } from '../../../src/core/changes/moves.ts';
-import { rollBack } from '../../../src/core/changes/roll-back.ts';
-import type { Spare } from '../../../src/core/changes/roster.ts';
+import type { ResolvedChange } from '../../../src/core/layout/apply-change.ts';
+import { applyChange } from '../../../src/core/layout/apply-change.ts';
+import { coordinate } from '../../../src/core/layout/coordinate.ts';
+import { hasQuorum, hasStarted, newcomersOf } from '../../../src/core/layout/moves.ts';
+import { rollBack } from '../../../src/core/layout/roll-back.ts';
+import type { Spare } from '../../../src/core/layout/roster.ts';
 import { encodeLayout } from '../../../src/core/membership/identity.ts';
 import { cluster, establish, idsOf, loadsOf, MOVES_PER_NODE_MAX, settle, spare, viewOf } from './layouts.ts';
 

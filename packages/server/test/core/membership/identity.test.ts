@@ -9,7 +9,7 @@ import {
   readRoster,
   readStoredLayout,
 } from '../../../src/core/membership/identity.ts';
-import { randomId } from '../../../src/core/membership/random-id.ts';
+import { randomId } from '../../../src/core/random-id.ts';
 import { INCARNATION_MAX } from '../../../src/core/peer-protocol.ts';
 import { layoutOf } from '../values.ts';
 

@@ -6,19 +6,19 @@
  */
 import type { GroupId, NodeId } from '@kvorum/common';
 import { DecodeError, nodeName } from '@kvorum/common';
-import type { HostOptions, HostPorts } from '../host-options.ts';
-import type { Heartbeats } from '../membership/heartbeats.ts';
-import type { LayoutManager } from '../membership/layout-manager.ts';
-import type { RebuildGuard } from '../membership/rebuild-guard.ts';
-import type { CommitCount } from '../membership/peer-commits.ts';
-import type { PeerMessage } from '../peer-protocol.ts';
-import { decodePeerFrame, SNAPSHOT_WINDOW } from '../peer-protocol.ts';
-import type { GroupReplica } from '../replication/group-replica.ts';
-import type { SnapshotReceiver } from '../replication/snapshot-receiver.ts';
-import type { SnapshotSender } from '../replication/snapshot-sender.ts';
-import type { DiskGuard } from '../requests/disk-guard.ts';
-import type { Router } from '../requests/router.ts';
-import type { PeerLiveness } from './liveness.ts';
+import type { HostOptions, HostPorts } from './host-options.ts';
+import type { LayoutManager } from './membership/layout-manager.ts';
+import type { RebuildGuard } from './membership/rebuild-guard.ts';
+import type { PeerMessage } from './peer-protocol.ts';
+import { decodePeerFrame, SNAPSHOT_WINDOW } from './peer-protocol.ts';
+import type { Heartbeats } from './peers/heartbeats.ts';
+import type { PeerLiveness } from './peers/liveness.ts';
+import type { CommitCount } from './peers/peer-commits.ts';
+import type { GroupReplica } from './replication/group-replica.ts';
+import type { SnapshotReceiver } from './replication/snapshot-receiver.ts';
+import type { SnapshotSender } from './replication/snapshot-sender.ts';
+import type { DiskGuard } from './requests/disk-guard.ts';
+import type { Router } from './requests/router.ts';
 
 type DispatchPorts = Pick<HostPorts, 'logger' | 'logStorage'>;
 type DispatchOptions = Pick<HostOptions, 'measures' | 'peerCommits' | 'onForgotten' | 'control'>;

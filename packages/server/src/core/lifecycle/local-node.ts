@@ -7,13 +7,13 @@
  */
 import type { Address, Layout, Logger, NodeId } from '@kvorum/common';
 import { formatAddress } from '@kvorum/common';
-import { removalOf } from '../changes/roster.ts';
 import type { HostedGroups } from '../hosted-groups.ts';
+import { removalOf } from '../layout/roster.ts';
+import { Formation } from '../membership/formation.ts';
+import type { Identity } from '../membership/identity.ts';
 import type { NodeOptions, NodePorts } from '../node-options.ts';
 import type { NodeRecord, NodeRecords } from '../storage/storage-ports.ts';
 import { Contacts } from './contacts.ts';
-import { Formation } from './formation.ts';
-import type { Identity } from './identity.ts';
 import {
   checkIsSameNode,
   identityRecord,
@@ -21,9 +21,9 @@ import {
   readRoster,
   readSpareLayout,
   readStoredLayout,
-} from './identity.ts';
+} from '../membership/identity.ts';
+import { randomId } from '../random-id.ts';
 import type { NodeState } from './node-state.ts';
-import { randomId } from './random-id.ts';
 
 type LocalPorts = Pick<NodePorts, 'nodeRecords' | 'random' | 'logger'>;
 

@@ -3,8 +3,8 @@ import { describe, expect, it } from 'vitest';
 import type { HostedGroups } from '../../../src/core/index.ts';
 import type { CheckIn } from '../../../src/core/membership/formation.ts';
 import { Formation } from '../../../src/core/membership/formation.ts';
-import type { NodeState } from '../../../src/core/membership/node-state.ts';
-import { answerCheckIn } from '../../../src/core/membership/node-state.ts';
+import type { NodeState } from '../../../src/core/lifecycle/node-state.ts';
+import { answerCheckIn } from '../../../src/core/lifecycle/node-state.ts';
 import { layoutOf } from '../values.ts';
 
 const at = (port: number): Address => ({ host: 'h', port });

@@ -1,7 +1,7 @@
 import type { GroupLayout, Layout } from '@kvorum/common';
 import { describe, expect, it } from 'vitest';
-import type { HostedGroup } from '../../../src/core/membership/reconcile.ts';
-import { reconcile } from '../../../src/core/membership/reconcile.ts';
+import type { HostedGroup } from '../../../src/core/layout/reconcile.ts';
+import { reconcile } from '../../../src/core/layout/reconcile.ts';
 import { layoutOf } from '../values.ts';
 
 const group = (id: number, members: readonly number[]): GroupLayout => ({ id, members, protocol: 'p' });

@@ -8,15 +8,15 @@
  */
 import type { Address, Layout, NodeId, ReplyBody, Timings } from '@kvorum/common';
 import { formatAddress, isSameAddress, nodeName } from '@kvorum/common';
+import type { CheckIn } from '../membership/formation.ts';
+import { moveNode } from '../membership/formation.ts';
+import { spareLayoutRecord } from '../membership/identity.ts';
+import { whyNoLearner } from '../membership/lost-data.ts';
 import type { NodeCoreOptions, NodePorts } from '../node-options.ts';
 import type { OtherProtocol, UnknownProtocol } from '../replication/replication-protocol.ts';
 import { otherProtocol, protocolOf, unknownProtocol } from '../replication/replication-protocol.ts';
 import { CheckInLoop } from './check-in.ts';
-import type { CheckIn } from './formation.ts';
-import { moveNode } from './formation.ts';
-import { spareLayoutRecord } from './identity.ts';
 import type { LocalNode } from './local-node.ts';
-import { whyNoLearner } from './lost-data.ts';
 
 type JoinPorts = Pick<NodePorts, 'clock' | 'dialer' | 'logger' | 'logStorage'>;
 type JoinReply = Extract<ReplyBody, { type: 'checked-in' }>;

@@ -7,9 +7,9 @@
  */
 import type { Layout, PeerHandlers, PeerTransport } from '@kvorum/common';
 import type { HostedGroups } from '../hosted-groups.ts';
-import { layoutRecord } from './identity.ts';
+import { layoutRecord } from '../membership/identity.ts';
+import type { PeerCommits } from '../peers/peer-commits.ts';
 import type { LocalNode } from './local-node.ts';
-import type { PeerCommits } from './peer-commits.ts';
 import type { Recovery } from './recovery.ts';
 
 export interface RejoinHost {

@@ -7,10 +7,10 @@
 import type { CheckInState, ReplyBody } from '@kvorum/common';
 import { clusterVersionOf } from '@kvorum/common';
 import type { ControlPlane } from '../changes/control-plane.ts';
-import { isRetired } from '../changes/roster.ts';
+import { isRetired } from '../layout/roster.ts';
+import type { CheckIn } from '../membership/formation.ts';
 import type { NodeOptions } from '../node-options.ts';
 import type { Bootstrap } from './bootstrap.ts';
-import type { CheckIn } from './formation.ts';
 import type { Joiner } from './join.ts';
 import type { LocalNode } from './local-node.ts';
 import { answerCheckIn, rejectOutdated } from './node-state.ts';

@@ -6,14 +6,14 @@
  */
 import type { GroupRequest, Layout, PeerTransport, RequestBody } from '@kvorum/common';
 import { clusterVersionOf } from '@kvorum/common';
-import type { AccessControl } from '../access/access-control.ts';
-import type { ControlPlane } from '../changes/control-plane.ts';
-import { extended } from '../extended.ts';
-import type { Admission } from '../membership/admission.ts';
-import type { LocalNode } from '../membership/local-node.ts';
-import { refusal, wrongGroup } from '../replies.ts';
-import { finalize } from '../versions/finalize.ts';
-import type { ClientLink, Responder } from './gateway.ts';
+import type { AccessControl } from './access/access-control.ts';
+import type { ControlPlane } from './changes/control-plane.ts';
+import { extended } from './extended.ts';
+import type { Admission } from './lifecycle/admission.ts';
+import type { LocalNode } from './lifecycle/local-node.ts';
+import { refusal, wrongGroup } from './replies.ts';
+import type { ClientLink, Responder } from './requests/gateway.ts';
+import { finalize } from './versions/finalize.ts';
 
 export interface RequestHandlers {
   readonly local: LocalNode;

@@ -11,9 +11,9 @@
  */
 import type { Digest, NodeId, Random } from '@kvorum/common';
 import { NODES_MAX } from '@kvorum/common';
+import { randomId } from '../random-id.ts';
 import { readSealed, seal } from '../storage/sealed-record.ts';
 import type { NodeRecord, NodeRecords } from '../storage/storage-ports.ts';
-import { randomId } from './random-id.ts';
 
 const COUNTS_RECORD = 'peer-commits';
 const COUNTS_FORMAT = 2;

@@ -13,9 +13,9 @@ import {
   METADATA_GROUP,
   readLayout,
 } from '@kvorum/common';
+import { encodeLayout } from '../membership/identity.ts';
 import type { AppliedState } from '../replication/replication-protocol.ts';
 import { CorruptRecord } from '../storage/storage-ports.ts';
-import { encodeLayout } from './identity.ts';
 
 const LAYOUT_KEY = encodeUtf8('layout');
 

@@ -5,8 +5,8 @@
 import type { Address, CheckInState, Layout, NodeId, ReplyBody } from '@kvorum/common';
 import { clusterVersionOf } from '@kvorum/common';
 import type { HostedGroups } from '../hosted-groups.ts';
+import type { CheckIn, Formation } from '../membership/formation.ts';
 import { NEWEST_VERSION, whyTooOld } from '../versions/cluster-version.ts';
-import type { CheckIn, Formation } from './formation.ts';
 
 export type NodeState =
   /** It gathers the nodes of a cluster that is yet to be. */

@@ -8,7 +8,7 @@ import { roundTripMsMax } from '@kvorum/common/internal';
 import { FailureDetector } from '@kvorum/consensus';
 import { mark } from '../marks.ts';
 import type { PeerMessage } from '../peer-protocol.ts';
-import { SlowLinks } from '../peers/slow-links.ts';
+import { SlowLinks } from './slow-links.ts';
 
 type HeartbeatReply = Extract<PeerMessage, { type: 'heartbeat-reply' }>;
 

@@ -1,7 +1,7 @@
 import { defaultTimings, encodeReplies } from '@kvorum/common';
 import { FakeDialer, ListLogger, ManualClock } from '@kvorum/testing';
 import { expect, it } from 'vitest';
-import { AddressClaim } from '../../../src/core/membership/address-claim.ts';
+import { AddressClaim } from '../../../src/core/lifecycle/address-claim.ts';
 import { moveNode } from '../../../src/core/membership/formation.ts';
 import { layoutOf } from '../values.ts';
 

@@ -8,12 +8,12 @@
 import type { GroupId, Layout, NodeId } from '@kvorum/common';
 import { nodeName } from '@kvorum/common';
 import type { HostedGroups } from '../hosted-groups.ts';
+import type { LostData } from '../membership/lost-data.ts';
 import type { NodeLoop } from '../node-loop.ts';
 import type { NodePorts } from '../node-options.ts';
 import type { ProtocolTable } from '../replication/replication-protocol.ts';
 import type { NodeRecord } from '../storage/storage-ports.ts';
 import type { LocalNode } from './local-node.ts';
-import type { LostData } from './lost-data.ts';
 import {
   afterErasure,
   afterLoss,
@@ -23,8 +23,8 @@ import {
   readLostData,
   recordsAfterLoss,
   whyNoLearner,
-} from './lost-data.ts';
-import type { PeerCommits } from './peer-commits.ts';
+} from '../membership/lost-data.ts';
+import type { PeerCommits } from '../peers/peer-commits.ts';
 
 type RecoveryPorts = Pick<
   NodePorts,

@@ -2,8 +2,8 @@ import type { NodeId, Timings } from '@kvorum/common';
 import { settingsWith } from '@kvorum/common';
 import { countingRandom, ListLogger, ManualClock } from '@kvorum/testing';
 import { describe, expect, it } from 'vitest';
-import type { HeartbeatHost } from '../../../src/core/membership/heartbeats.ts';
-import { answersByGroup, Heartbeats } from '../../../src/core/membership/heartbeats.ts';
+import type { HeartbeatHost } from '../../../src/core/peers/heartbeats.ts';
+import { answersByGroup, Heartbeats } from '../../../src/core/peers/heartbeats.ts';
 import type { PeerMessage } from '../../../src/core/index.ts';
 import { b } from '../values.ts';
 

@@ -1,9 +1,9 @@
 import type { GroupLayout, Layout } from '@kvorum/common';
 import { encodeUtf8 } from '@kvorum/common';
 import { describe, expect, it } from 'vitest';
-import { coordinate } from '../../../src/core/changes/coordinate.ts';
-import { hasStarted, newcomersOf, without } from '../../../src/core/changes/moves.ts';
-import { rollBack } from '../../../src/core/changes/roll-back.ts';
+import { coordinate } from '../../../src/core/layout/coordinate.ts';
+import { hasStarted, newcomersOf, without } from '../../../src/core/layout/moves.ts';
+import { rollBack } from '../../../src/core/layout/roll-back.ts';
 import {
   changed,
   cluster,
@@ -16,7 +16,7 @@ import {
   step,
   viewOf,
   withMembers,
-} from './layouts.ts';
+} from '../changes/layouts.ts';
 
 const startedOf = ({ groups }: Layout): number[] => groups.filter(hasStarted).map(({ id }) => id);
 const growing = changed(cluster(3), { type: 'add', spares: [spare(4)] });

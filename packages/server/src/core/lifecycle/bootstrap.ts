@@ -7,9 +7,9 @@
  */
 import type { Address, Layout, NodeId, NodeLayout, ReplyBody, Timings } from '@kvorum/common';
 import { formatAddress, nodeName } from '@kvorum/common';
+import type { CheckIn, Formation } from '../membership/formation.ts';
+import { rosterRecord } from '../membership/identity.ts';
 import type { NodeOptions, NodePorts } from '../node-options.ts';
-import type { CheckIn, Formation } from './formation.ts';
-import { rosterRecord } from './identity.ts';
 import type { Joiner } from './join.ts';
 import type { LocalNode } from './local-node.ts';
 import type { NodeState } from './node-state.ts';
