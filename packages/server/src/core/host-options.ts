@@ -1,7 +1,18 @@
 /**
  * The ports and options of `HostedGroups`, shared with its parts.
  */
-import type { Address, Clock, GroupId, Layout, Logger, NodeId, PeerTransport, Random, Settings } from '@kvorum/common';
+import type {
+  Address,
+  Clock,
+  GroupId,
+  GroupRequest,
+  Layout,
+  Logger,
+  NodeId,
+  PeerTransport,
+  Random,
+  Settings,
+} from '@kvorum/common';
 import type { NodeMeasures } from './node-measures.ts';
 import type { ControlMessage } from './peer-protocol.ts';
 import type { PeerCommits } from './peers/peer-commits.ts';
@@ -48,8 +59,8 @@ export interface HostOptions {
   };
   readonly access?: {
     onHeartbeatRound(): void;
-    /** Whether the peer may forward reads and changes of the token table. */
-    isTrusted(peer: NodeId): boolean;
+    /** Whether the request reads or changes the token table, and the peer may forward it. */
+    mayUseTable(peer: NodeId, request: GroupRequest): boolean;
   };
   /** The groups in which this node lost durable state and is a learner. */
   readonly learning: readonly GroupId[];

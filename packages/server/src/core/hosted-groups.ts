@@ -13,6 +13,7 @@ import { establish } from './membership/established.ts';
 import { LayoutManager } from './membership/layout-manager.ts';
 import { LeaderBalancer } from './membership/leader-balancer.ts';
 import { LearnerGroups } from './membership/learner-groups.ts';
+import type { Member } from './membership/member.ts';
 import { RebuildGuard } from './membership/rebuild-guard.ts';
 import { NodeFitness } from './node-fitness.ts';
 import type { NodeLoop } from './node-loop.ts';
@@ -39,7 +40,7 @@ import { WatchHub } from './watch/watch-hub.ts';
 /** Each incarnation numbers its snapshot transfers and its disk shortages within its own range of this size. */
 const TRANSFERS_PER_INCARNATION = 2 ** 20;
 
-export class HostedGroups {
+export class HostedGroups implements Member {
   readonly self: NodeId;
   readonly router: Router;
   readonly exports: Exports;
@@ -149,7 +150,7 @@ export class HostedGroups {
       layout,
       replica: (group) => replicas.get(group),
       isLayoutChange: (request) => isLayoutChange(request, layout().clusterId),
-      isTrusted: (peer) => options.access?.isTrusted(peer) === true,
+      mayUseTokenTable: (peer, request) => options.access?.mayUseTable(peer, request) === true,
       admit: (replica, request, waiter) => this.#diskGuard.submit(replica, request, waiter),
       readBudgetOf: (peer) => this.#readBudgets.of(peer),
       onForward: (reason, to) => {

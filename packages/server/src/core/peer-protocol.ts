@@ -23,13 +23,18 @@ import {
   writeLayout,
 } from '@kvorum/common';
 import { extended } from './extended.ts';
-import type { CommitCount } from './peers/peer-commits.ts';
 import type { StateRecord } from './storage/storage-ports.ts';
 
 /** What a member says of itself about one group, in the encoding of the group's protocol. */
 export interface GroupHeartbeat {
   readonly group: GroupId;
   readonly body: Uint8Array;
+}
+
+/** A number of WAL writes of one node, and the proof that this node reported it. See peer-commits.ts. */
+export interface CommitCount {
+  readonly count: number;
+  readonly proof: number;
 }
 
 /** The time since a node last answered the sender's heartbeats. */

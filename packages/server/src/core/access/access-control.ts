@@ -9,6 +9,7 @@ import type {
   AccessRequest,
   CancelTimer,
   Credential,
+  GroupRequest,
   Metrics,
   NodeId,
   ReplyBody,
@@ -18,8 +19,8 @@ import type {
   Version,
 } from '@kvorum/common';
 import { clusterVersionOf, InvalidSettings, METADATA_GROUP } from '@kvorum/common';
-import type { LocalNode } from '../lifecycle/local-node.ts';
 import { readIdentity } from '../membership/identity.ts';
+import type { ThisNode } from '../membership/member.ts';
 import type { NodePorts, SecurityOptions } from '../node-options.ts';
 import { NodeCaller } from '../peers/node-caller.ts';
 import type { Refused } from '../replies.ts';
@@ -27,7 +28,7 @@ import type { ClientLink } from '../requests/gateway.ts';
 import type { NodeRecords } from '../storage/storage-ports.ts';
 import { adminAction, AuditLog } from './audit-log.ts';
 import { Authorizer, UNVERIFIABLE } from './authorizer.ts';
-import { appliedTable } from './replicated-table.ts';
+import { appliedTable, isTableRequest } from './replicated-table.ts';
 import { isEnforcedIn, TableCopy } from './table-copy.ts';
 import { TableFetcher } from './table-fetcher.ts';
 import { TableStore } from './table-store.ts';
@@ -36,7 +37,7 @@ import type { TokenTable } from './token-table.ts';
 import { initialAdmin, withEnforcement, withSeed } from './token-table.ts';
 
 export interface AccessHost {
-  readonly local: LocalNode;
+  readonly local: ThisNode;
   readonly settings: Settings;
   readonly metrics: Metrics;
   closeWhere(reasonFor: (link: ClientLink) => string | undefined): void;
@@ -185,9 +186,9 @@ export class AccessControl {
     );
   }
 
-  /** Whether the peer may forward reads and changes of the token table. An open node cannot tell its peers apart. */
-  isTrusted(peer: NodeId): boolean {
-    return this.#security === undefined || this.#isSecure(peer);
+  /** Whether the request reads or changes the token table, and the peer may forward it. An open node cannot tell its peers apart. */
+  mayUseTable(peer: NodeId, request: GroupRequest): boolean {
+    return isTableRequest(request) && (this.#security === undefined || this.#isSecure(peer));
   }
 
   /** A member that has no table yet asks in every round. An open member watches its replica of the metadata group. */

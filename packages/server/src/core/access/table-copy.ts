@@ -7,8 +7,8 @@
 import type { Clock, Timings } from '@kvorum/common';
 import { clusterVersionOf } from '@kvorum/common';
 import { fingerprintOf } from '@kvorum/common/internal';
-import type { LocalNode } from '../lifecycle/local-node.ts';
 import { isReplacement } from '../membership/formation.ts';
+import type { ThisNode } from '../membership/member.ts';
 import type { NodePorts } from '../node-options.ts';
 import { readSealed, seal } from '../storage/sealed-record.ts';
 import type { NodeRecord, NodeRecords } from '../storage/storage-ports.ts';
@@ -23,7 +23,7 @@ const SAVES_PER_STALENESS = 10;
 export class TableCopy {
   readonly #clock: Clock;
   readonly #timings: Timings;
-  readonly #local: LocalNode;
+  readonly #local: ThisNode;
   #clusterId = '';
   #table = NO_TABLE;
   #byHash = new Map<string, Token>();
@@ -38,7 +38,7 @@ export class TableCopy {
   #isEnforcedOnDisk = false;
 
   /** Throws CorruptRecord or UnknownFormat if the record is unusable. */
-  constructor({ clock, nodeRecords }: Pick<NodePorts, 'clock' | 'nodeRecords'>, timings: Timings, local: LocalNode) {
+  constructor({ clock, nodeRecords }: Pick<NodePorts, 'clock' | 'nodeRecords'>, timings: Timings, local: ThisNode) {
     this.#clock = clock;
     this.#timings = timings;
     this.#local = local;

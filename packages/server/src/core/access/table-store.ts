@@ -7,14 +7,13 @@
  */
 import type { Clock, GroupReply, Version } from '@kvorum/common';
 import { METADATA_GROUP } from '@kvorum/common';
-import type { HostedGroups } from '../hosted-groups.ts';
+import type { Member } from '../membership/member.ts';
 import type { Refused } from '../replies.ts';
 import { refusal } from '../replies.ts';
 import { revisionRead, tableChange, tableRead } from './replicated-table.ts';
 import type { TokenTable } from './token-table.ts';
 import { decodeTable, NO_TABLE, VERSION_MAX } from './token-table.ts';
 
-type Member = Pick<HostedGroups, 'router' | 'layout'>;
 type Edit = (table: TokenTable) => TokenTable | Refused;
 
 export interface StoreHost {

@@ -7,8 +7,7 @@
 import type { AccessRequest, Clock, Credential, NodeId, ReplyBody, Settings } from '@kvorum/common';
 import { clusterVersionOf, isTokenHash, nodeName, tokenProblem } from '@kvorum/common';
 import type { TokenMerge } from '@kvorum/common/internal';
-import type { HostedGroups } from '../hosted-groups.ts';
-import type { LocalNode } from '../lifecycle/local-node.ts';
+import type { Member, ThisNode } from '../membership/member.ts';
 import type { Refused } from '../replies.ts';
 import { refusal } from '../replies.ts';
 import { gateTokenBackup, gateTokens } from '../versions/feature-gate.ts';
@@ -19,7 +18,7 @@ import type { TokenTable } from './token-table.ts';
 import { encodeTable, VERSION_MAX, withEnforcement, withoutToken, withToken } from './token-table.ts';
 
 export interface TokenRequestHost {
-  readonly local: LocalNode;
+  readonly local: ThisNode;
   readonly copy: TableCopy;
   readonly store: TableStore;
   isSecure(peer: NodeId): boolean;
@@ -72,7 +71,7 @@ export class TokenRequests {
   #edit(
     table: TokenTable,
     request: Exclude<AccessRequest, { type: 'fetch' | 'restore' }>,
-    member: HostedGroups,
+    member: Member,
   ): TokenTable | Refused {
     switch (request.type) {
       case 'create':
@@ -97,7 +96,7 @@ export class TokenRequests {
   }
 
   #restore(
-    member: HostedGroups,
+    member: Member,
     { set, dryRun }: RequestOf<'restore'>,
     sender: Credential,
     authorize: () => Refused | undefined,
@@ -122,7 +121,7 @@ export class TokenRequests {
   }
 
   /** Enforcement would cut off a member that has no certificates. */
-  #refuseEnforcement(member: HostedGroups): Refused | undefined {
+  #refuseEnforcement(member: Member): Refused | undefined {
     const unready = member.layout.nodes
       .filter(({ id }) => id !== member.self && !(member.answers(id) && this.#host.isSecure(id)))
       .map(({ id }) => nodeName(id));

@@ -10,8 +10,8 @@ import { clusterVersionOf, METADATA_GROUP } from '@kvorum/common';
 import type { ResolvedChange } from '../layout/apply-change.ts';
 import { applyChange } from '../layout/apply-change.ts';
 import type { Spare } from '../layout/roster.ts';
-import type { LocalNode } from '../lifecycle/local-node.ts';
 import { layoutRecord } from '../membership/identity.ts';
+import type { ThisNode } from '../membership/member.ts';
 import type { NodeCaller } from '../peers/node-caller.ts';
 import { refusal } from '../replies.ts';
 import type { Arrivals } from './arrivals.ts';
@@ -21,7 +21,7 @@ import { proposeLayout } from './propose-layout.ts';
 type Reply = (body: ReplyBody) => void;
 
 export interface ChangeHost {
-  readonly local: LocalNode;
+  readonly local: ThisNode;
   readonly caller: NodeCaller;
   readonly arrivals: Arrivals;
   /** The advertised address of this node. */

@@ -6,9 +6,8 @@
  */
 import type { Address, ClusterChange, Layout, Metrics, NodeId, ReplyBody, Settings } from '@kvorum/common';
 import { clusterVersionOf, EPOCH_MAX, formatAddress, METADATA_GROUP } from '@kvorum/common';
-import type { HostedGroups } from '../hosted-groups.ts';
 import type { Spare } from '../layout/roster.ts';
-import type { LocalNode } from '../lifecycle/local-node.ts';
+import type { Member, ThisNode } from '../membership/member.ts';
 import type { NodeOptions, NodePorts } from '../node-options.ts';
 import type { ControlMessage } from '../peer-protocol.ts';
 import { NodeCaller } from '../peers/node-caller.ts';
@@ -26,7 +25,7 @@ type ControlPorts = Pick<NodePorts, 'clock' | 'dialer' | 'logger' | 'logStorage'
 type ControlOptions = Pick<NodeOptions, 'address' | 'zone'>;
 
 export interface ControlHost {
-  readonly local: LocalNode;
+  readonly local: ThisNode;
   readonly settings: Settings;
   readonly metrics: Metrics;
   send(to: NodeId, message: ControlMessage): void;
@@ -81,7 +80,7 @@ export class ControlPlane {
   }
 
   /** The node has opened its replicas, for the first time or again. */
-  start(groups: HostedGroups): void {
+  start(groups: Member): void {
     const { settings } = this.#host;
     const send: ControlHost['send'] = (to, message) => this.#host.send(to, message);
     const witnesses = new Witnesses(this.#ports.clock, settings.timings, groups, send);
@@ -149,12 +148,12 @@ export class ControlPlane {
   }
 
   /** Undefined unless this node is in a layout that can change. */
-  get #member(): HostedGroups | undefined {
+  get #member(): Member | undefined {
     const { groups } = this.#host.local;
     return groups?.isNamed === true && clusterVersionOf(groups.layout) >= 2 ? groups : undefined;
   }
 
-  #tell({ self }: HostedGroups, nodes: readonly NodeId[], message: ControlMessage): void {
+  #tell({ self }: Member, nodes: readonly NodeId[], message: ControlMessage): void {
     for (const node of nodes) {
       if (node === self) this.onMessage(self, message);
       else this.#host.send(node, message);
@@ -162,7 +161,7 @@ export class ControlPlane {
   }
 
   /** Proposes this node's `--zone` until the layout has it. A node without the flag keeps its label. */
-  #recordZone(member: HostedGroups): void {
+  #recordZone(member: Member): void {
     const { layout, self } = member;
     const { zone } = this.#options;
     const current = this.#current;

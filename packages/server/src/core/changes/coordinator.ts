@@ -7,10 +7,10 @@
  */
 import type { Layout, NodeId, Settings } from '@kvorum/common';
 import { METADATA_GROUP, nodeName } from '@kvorum/common';
-import type { HostedGroups } from '../hosted-groups.ts';
 import { coordinate } from '../layout/coordinate.ts';
 import { newcomersOf } from '../layout/moves.ts';
 import { rollBack } from '../layout/roll-back.ts';
+import type { Member } from '../membership/member.ts';
 import type { NodePorts } from '../node-options.ts';
 import type { Arrivals } from './arrivals.ts';
 import { proposeLayout } from './propose-layout.ts';
@@ -31,7 +31,7 @@ const FULL_DISK_ROUNDS = 10;
 export class Coordinator {
   readonly #ports: CoordinatorPorts;
   readonly #settings: Settings;
-  readonly #groups: HostedGroups;
+  readonly #groups: Member;
   readonly #spares: Spares;
   readonly #arrivals: Arrivals;
   readonly #witnesses: Witnesses;
@@ -45,7 +45,7 @@ export class Coordinator {
   constructor(
     ports: CoordinatorPorts,
     settings: Settings,
-    groups: HostedGroups,
+    groups: Member,
     { spares, arrivals, witnesses }: Observations,
   ) {
     this.#ports = ports;

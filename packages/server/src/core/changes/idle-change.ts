@@ -3,7 +3,7 @@
  * one. Progress is a new layout, or a part of a snapshot that this node receives.
  */
 import type { Clock } from '@kvorum/common';
-import type { HostedGroups } from '../hosted-groups.ts';
+import type { Member } from '../membership/member.ts';
 
 export class IdleChange {
   readonly #clock: Pick<Clock, 'monotonicMs'>;
@@ -20,7 +20,7 @@ export class IdleChange {
     return latest && (latest.epoch === epoch ? Math.round(this.#clock.monotonicMs() - latest.atMs) : 0);
   }
 
-  onHeartbeatRound(member: Pick<HostedGroups, 'layout' | 'copiedBytesOf'>): void {
+  onHeartbeatRound(member: Pick<Member, 'layout' | 'copiedBytesOf'>): void {
     const { epoch, goal, groups } = member.layout;
     if (goal === undefined && groups.every(({ move }) => move === undefined)) {
       this.#latest = undefined;

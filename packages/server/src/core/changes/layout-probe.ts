@@ -6,7 +6,7 @@
  */
 import type { Address, Clock, Layout, Timings } from '@kvorum/common';
 import { isSameAddress, NODES_MAX } from '@kvorum/common';
-import type { HostedGroups } from '../hosted-groups.ts';
+import type { Member } from '../membership/member.ts';
 import type { NodeCaller } from '../peers/node-caller.ts';
 
 export class LayoutProbe {
@@ -39,7 +39,7 @@ export class LayoutProbe {
     if (isNew && this.#unknown.length < NODES_MAX) this.#unknown.push(address);
   }
 
-  onHeartbeatRound(member: Pick<HostedGroups, 'layout' | 'suspects'>): void {
+  onHeartbeatRound(member: Pick<Member, 'layout' | 'suspects'>): void {
     const nowMs = this.#clock.monotonicMs();
     if (nowMs < this.#dueMs) return;
     if (this.#pass.length === 0) {

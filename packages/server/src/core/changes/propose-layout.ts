@@ -4,14 +4,14 @@
  * Invariant: when the callback runs, the member has adopted the layout that the compare-and-swap stored or found.
  */
 import type { GroupReply, Layout } from '@kvorum/common';
-import type { HostedGroups } from '../hosted-groups.ts';
 import { layoutChange, tryDecodeLayout } from '../layout/replicated-layout.ts';
+import type { Member } from '../membership/member.ts';
 
 /** `conflict`: another layout was stored first. `unknown`: the group did not answer, and may still store the proposal. */
 export type ProposalOutcome = 'stored' | 'conflict' | 'unknown';
 
 /** Replaces the member's current layout with `next`. Proposing the current layout confirms that it is the latest. */
-export function proposeLayout(groups: HostedGroups, next: Layout, done: (outcome: ProposalOutcome) => void): void {
+export function proposeLayout(groups: Member, next: Layout, done: (outcome: ProposalOutcome) => void): void {
   const reply = (answer: GroupReply): void => {
     const result = answer.type === 'results' ? answer.results[0] : undefined;
     if (result?.type === 'written') {

@@ -7,7 +7,7 @@
  */
 import type { Clock, NodeId, Timings } from '@kvorum/common';
 import { clusterVersionOf } from '@kvorum/common';
-import type { HostedGroups } from '../hosted-groups.ts';
+import type { Member } from '../membership/member.ts';
 import type { ControlMessage, Silence } from '../peer-protocol.ts';
 
 /** Stands for a node that has never answered. */
@@ -16,7 +16,7 @@ const REQUESTS_PER_VERDICT_MIN = 4;
 
 export class Witnesses {
   readonly #clock: Pick<Clock, 'monotonicMs'>;
-  readonly #groups: HostedGroups;
+  readonly #groups: Member;
   readonly #send: (to: NodeId, message: ControlMessage) => void;
   readonly #intervalMs: number;
   readonly #reachedMs = new Map<NodeId, number>();
@@ -28,7 +28,7 @@ export class Witnesses {
   constructor(
     clock: Pick<Clock, 'monotonicMs'>,
     { deadAfterMs, lostAfterMs }: Timings,
-    groups: HostedGroups,
+    groups: Member,
     send: (to: NodeId, message: ControlMessage) => void,
   ) {
     this.#clock = clock;

@@ -12,15 +12,16 @@ import {
   equalBytes,
   METADATA_GROUP,
   readLayout,
+  writeLayout,
+  Writer,
 } from '@kvorum/common';
-import { encodeLayout } from '../membership/identity.ts';
-import type { AppliedState } from '../replication/replication-protocol.ts';
+import type { StateMachine } from '../state/state-machine.ts';
 import { CorruptRecord } from '../storage/storage-ports.ts';
 
 const LAYOUT_KEY = encodeUtf8('layout');
 
 /** As it was applied here so far; undefined where nobody has put it there yet. Throws CorruptRecord. */
-export function storedLayout(state: Pick<AppliedState, 'query'> | undefined): Layout | undefined {
+export function storedLayout(state: Pick<StateMachine, 'query'> | undefined): Layout | undefined {
   const answer = state?.query({ type: 'get', key: LAYOUT_KEY });
   if (answer?.type !== 'value' || answer.found === undefined) return undefined;
   try {
@@ -73,6 +74,12 @@ export function keepsLayoutReadable(command: Command): boolean {
   return (
     !equalBytes(command.key, LAYOUT_KEY) || (command.type === 'cas' && tryDecodeLayout(command.next) !== undefined)
   );
+}
+
+export function encodeLayout(layout: Layout): Uint8Array {
+  const writer = new Writer();
+  writeLayout(writer, layout);
+  return writer.finish();
 }
 
 /** For bytes from a peer; undefined if they are no layout. */

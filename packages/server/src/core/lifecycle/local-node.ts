@@ -11,6 +11,7 @@ import type { HostedGroups } from '../hosted-groups.ts';
 import { removalOf } from '../layout/roster.ts';
 import { Formation } from '../membership/formation.ts';
 import type { Identity } from '../membership/identity.ts';
+import type { ThisNode } from '../membership/member.ts';
 import type { NodeOptions, NodePorts } from '../node-options.ts';
 import type { NodeRecord, NodeRecords } from '../storage/storage-ports.ts';
 import { Contacts } from './contacts.ts';
@@ -27,7 +28,7 @@ import type { NodeState } from './node-state.ts';
 
 type LocalPorts = Pick<NodePorts, 'nodeRecords' | 'random' | 'logger'>;
 
-export class LocalNode {
+export class LocalNode implements ThisNode {
   readonly contacts: Contacts;
   /** The layout that was on disk at startup. A node that has one restarts as a member. */
   readonly storedLayout: Layout | undefined;

@@ -2,7 +2,7 @@
  * What a node remembers about itself and its cluster, in its node records.
  */
 import type { Address, Layout, NodeId, NodeLayout } from '@kvorum/common';
-import { NODES_MAX, readAddress, readLayout, writeAddress, writeLayout, Writer } from '@kvorum/common';
+import { NODES_MAX, readAddress, readLayout, writeAddress, writeLayout } from '@kvorum/common';
 import { INCARNATION_MAX } from '../peer-protocol.ts';
 import { readSealed, seal } from '../storage/sealed-record.ts';
 import type { NodeRecord, NodeRecords } from '../storage/storage-ports.ts';
@@ -76,13 +76,6 @@ export function checkIsSameNode({ clusterId, node, instance }: Identity, layout:
   );
 }
 
-export function encodeLayout(layout: Layout): Uint8Array {
-  const writer = new Writer();
-  writeLayout(writer, layout);
-  return writer.finish();
-}
-
-/** As a record of its own. */
 export function encodeLayoutRecord(layout: Layout): Uint8Array {
   return seal(LAYOUT_RECORD_FORMAT, (writer) => writeLayout(writer, layout));
 }

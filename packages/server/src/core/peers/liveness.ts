@@ -6,8 +6,7 @@
  * Invariants: heartbeat numbers only grow; a node that cannot lead reports no reachable peers, so that no peer transfers leadership to it
  * or relies on it for a replacement.
  */
-import type { GroupId, NodeId } from '@kvorum/common';
-import type { HostOptions } from '../host-options.ts';
+import type { GroupId, Layout, NodeId, Settings } from '@kvorum/common';
 import type { Reconciliation } from '../layout/reconcile.ts';
 import type { PeerMessage } from '../peer-protocol.ts';
 import type { GroupReplica } from '../replication/group-replica.ts';
@@ -16,12 +15,17 @@ import type { Heartbeats } from './heartbeats.ts';
 type HeartbeatReply = Extract<PeerMessage, { type: 'heartbeat-reply' }>;
 export type HeartbeatReplies = ReadonlyMap<NodeId, HeartbeatReply>;
 
-type LivenessOptions = Pick<HostOptions, 'self' | 'incarnation' | 'settings' | 'onAlone'>;
+interface LivenessOptions {
+  readonly self: NodeId;
+  readonly incarnation: number;
+  readonly settings: Settings;
+  onAlone(): void;
+}
 
 export interface LivenessHost {
   readonly heartbeats: Heartbeats;
   readonly replicas: ReadonlyMap<GroupId, GroupReplica>;
-  layout(): HostOptions['layout'];
+  layout(): Layout;
   send(to: NodeId, message: PeerMessage): void;
 }
 

@@ -11,6 +11,7 @@
  */
 import type { Digest, NodeId, Random } from '@kvorum/common';
 import { NODES_MAX } from '@kvorum/common';
+import type { CommitCount } from '../peer-protocol.ts';
 import { randomId } from '../random-id.ts';
 import { readSealed, seal } from '../storage/sealed-record.ts';
 import type { NodeRecord, NodeRecords } from '../storage/storage-ports.ts';
@@ -21,11 +22,6 @@ const SECRET_RECORD = 'commits-secret';
 const SECRET_FORMAT = 1;
 /** Of one frame to the next no node writes so much: that is damage, or comes from a program that is none of ours. */
 const LEAP_MAX = 2 ** 32;
-
-export interface CommitCount {
-  readonly count: number;
-  readonly proof: number;
-}
 
 const none: CommitCount = { count: 0, proof: 0 };
 

@@ -6,18 +6,25 @@
  * a configuration without this node is established, and never if the replica has got beyond that configuration. A removed node
  * deletes all its data, but only after it has set aside what may hold writes that a recovery lost.
  */
-import type { CancelTimer, GroupId, GroupLayout, Layout, NodeId } from '@kvorum/common';
+import type { CancelTimer, Clock, GroupId, GroupLayout, Layout, Logger, NodeId } from '@kvorum/common';
 import { clusterVersionOf, hostsOf } from '@kvorum/common';
-import type { HostPorts } from '../host-options.ts';
 import { reconcile } from '../layout/reconcile.ts';
 import { isRecoveredSince } from '../layout/recover.ts';
 import { removalOf } from '../layout/roster.ts';
 import { storedApplied } from '../state/group-state.ts';
+import type { Disposal } from '../storage/disposal.ts';
+import type { AppliedStateStorage, ReplicatedLogStorage } from '../storage/storage-ports.ts';
 import { isTombstone, tombstoneWrite } from '../storage/tombstone.ts';
 import type { GroupReplica } from './group-replica.ts';
 import { storedConfiguration } from './protocols.ts';
 
-type SetPorts = Pick<HostPorts, 'logStorage' | 'stateStorage' | 'logger' | 'disposal' | 'clock'>;
+interface SetPorts {
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly logStorage: ReplicatedLogStorage;
+  readonly stateStorage: AppliedStateStorage;
+  readonly disposal?: Disposal;
+}
 
 /** The pause after a failure to set data aside. Each attempt copies the WAL. */
 const SET_ASIDE_RETRY_MS = 10_000;

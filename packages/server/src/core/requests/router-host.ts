@@ -27,8 +27,8 @@ export interface RouterHost {
   send(to: NodeId, message: PeerMessage): void;
   /** Whether the request proposes a new layout. */
   isLayoutChange(request: GroupRequest): boolean;
-  /** Whether the peer may forward reads and changes of the token table. Default: no peer may. */
-  isTrusted?(peer: NodeId): boolean;
+  /** Whether the request reads or changes the token table, and the peer may forward it. Default: no peer may. */
+  mayUseTokenTable?(peer: NodeId, request: GroupRequest): boolean;
   /** Bounds the replies to the reads that a peer forwards. */
   readBudgetOf?(peer: NodeId): ReadBudget;
   /** Hands a request to this node's replica, or refuses it for lack of disk space. Default: none is refused. */

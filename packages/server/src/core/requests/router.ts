@@ -6,7 +6,6 @@
  */
 import type { GroupRequest, NodeId } from '@kvorum/common';
 import { clusterVersionOf } from '@kvorum/common';
-import { isTableRequest } from '../access/replicated-table.ts';
 import { isLayoutRead } from '../layout/replicated-layout.ts';
 import type { PeerMessage } from '../peer-protocol.ts';
 import type { Waiter } from '../replication/group-replica.ts';
@@ -72,7 +71,7 @@ export class Router {
   }
 
   #mayUseTokenTable(peer: NodeId, request: GroupRequest): boolean {
-    if (!isTableRequest(request) || this.#host.isTrusted?.(peer) !== true) return false;
+    if (this.#host.mayUseTokenTable?.(peer, request) !== true) return false;
     const layout = this.#host.layout();
     return layout !== undefined && clusterVersionOf(layout) >= 2;
   }

@@ -9,7 +9,7 @@ import { coordinate } from '../../../src/core/layout/coordinate.ts';
 import { hasQuorum, hasStarted, newcomersOf } from '../../../src/core/layout/moves.ts';
 import { rollBack } from '../../../src/core/layout/roll-back.ts';
 import type { Spare } from '../../../src/core/layout/roster.ts';
-import { encodeLayout } from '../../../src/core/membership/identity.ts';
+import { encodeLayout } from '../../../src/core/layout/replicated-layout.ts';
 import { cluster, establish, idsOf, loadsOf, MOVES_PER_NODE_MAX, settle, spare, viewOf } from './layouts.ts';
 
 class Model {

@@ -80,7 +80,7 @@ class Rig {
     replica: (group) => this.replicas.get(group)?.replica,
     isLayoutChange: (request) =>
       request.group === METADATA_GROUP && request.type === 'execute' && !isTableRequest(request),
-    isTrusted: (node) => node === 2,
+    mayUseTokenTable: (node, request) => node === 2 && isTableRequest(request),
     isAlive: (node) => !this.dead.has(node),
     send: (to, message) => this.sent.push({ to, message }),
   });
