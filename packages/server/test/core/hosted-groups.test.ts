@@ -28,7 +28,7 @@ import {
   UnknownProtocol,
   writePeerMessage,
 } from '../../src/core/index.ts';
-import type { CommitCount } from '../../src/core/peers/peer-commits.ts';
+import type { CommitCount } from '../../src/core/peer-protocol.ts';
 import { PeerCommits } from '../../src/core/peers/peer-commits.ts';
 import { NodeLoop } from '../../src/core/node-loop.ts';
 import { NodeMeasures } from '../../src/core/node-measures.ts';

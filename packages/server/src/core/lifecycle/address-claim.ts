@@ -4,12 +4,12 @@
  *
  * A copy of a node that cannot be reached looks like a move. The peers then fence the earlier process if it returns.
  */
-import type { Address, CancelTimer, Clock, Dialer, ErrorCode, Layout, Logger, NodeId, Timings } from '@kvorum/common';
+import type { Address, ErrorCode, Layout, Logger, NodeId, Timings } from '@kvorum/common';
 import { decodeIdentityReply, encodeIdentityRequest, formatAddress, isSameAddress, nodeName } from '@kvorum/common';
+import type { CallerPorts } from '../peers/node-caller.ts';
+import { callNode } from '../peers/node-caller.ts';
 
-interface ClaimPorts {
-  readonly clock: Clock;
-  readonly dialer: Dialer;
+interface ClaimPorts extends CallerPorts {
   readonly logger: Logger;
 }
 
@@ -64,40 +64,21 @@ export class AddressClaim {
   /** The original may be starting too, or be at its connection limit. */
   #askUntil(deadlineMs: number, address: Address, done: (found: Answer) => void): void {
     const { clock, logger } = this.#ports;
-    this.#ask(address, (found, code) => {
+    const settle = (found: Answer, code?: ErrorCode): void => {
       if (code === 'busy') {
         const message = `the server at ${formatAddress(address)}, this node's former address, is at its connection limit; retrying the identity check`;
         logger.warn(message, { event: 'claim.waiting' });
       } else if (found !== undefined || clock.monotonicMs() >= deadlineMs) return done(found);
       this.#cancel = clock.setTimer(this.#timings.checkInRetryMs, () => this.#askUntil(deadlineMs, address, done));
-    });
-  }
-
-  #ask(address: Address, done: (found: Answer, code?: ErrorCode) => void): void {
-    let isOver = false;
-    const cancel = (): void => {
-      isOver = true;
-      cancelTimer();
-      connection.close('the identity check is finished');
     };
-    const settle = (found: Answer, code?: ErrorCode): void => {
-      if (isOver) return;
-      cancel();
-      done(found, code);
-    };
-    const connection = this.#ports.dialer.dial(address, {
-      onProgress: () => {
-        cancelTimer();
-        if (!isOver) cancelTimer = startTimer();
-      },
-      onOpen: (): void => connection.send(encodeIdentityRequest()),
-      onFrame: (frame) => settle(decodeIdentityReply(frame)),
-      onClose: (_, code) => settle(undefined, code),
+    this.#cancel = callNode(this.#ports, address, {
+      name: 'identity check',
+      timeoutMs: this.#timings.claimAnswerMsMax,
+      request: encodeIdentityRequest,
+      onReply: (frame) => settle(decodeIdentityReply(frame)),
+      onFailure: (_, code) => settle(undefined, code),
+      onTimeout: () => settle(undefined),
     });
-    const startTimer = (): CancelTimer =>
-      this.#ports.clock.setTimer(this.#timings.claimAnswerMsMax, () => settle(undefined));
-    let cancelTimer = startTimer();
-    this.#cancel = cancel;
   }
 }
 

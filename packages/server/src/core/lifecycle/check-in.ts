@@ -3,20 +3,12 @@
  *
  * One question is under way at a time, and an answer that comes after the next one was asked is not heard.
  */
-import type {
-  Address,
-  CancelTimer,
-  Clock,
-  Connection,
-  Dialer,
-  ErrorCode,
-  Logger,
-  ReplyBody,
-  RequestBody,
-  Timings,
-} from '@kvorum/common';
-import { DecodeError, decodeReplies, dialectOf, encodeRequests, formatAddress } from '@kvorum/common';
+import type { Address, CancelTimer, ErrorCode, Logger, ReplyBody, RequestBody, Timings } from '@kvorum/common';
+import { dialectOf, encodeRequests, formatAddress } from '@kvorum/common';
+import type { CallerPorts, CancelCall } from '../peers/node-caller.ts';
+import { callNode, decodeResult } from '../peers/node-caller.ts';
 
+type CheckInPorts = CallerPorts & { readonly logger: Logger };
 type CheckedIn = Extract<ReplyBody, { type: 'checked-in' }>;
 
 /** Attempts between two log lines about the same trouble. */
@@ -30,9 +22,7 @@ export interface CheckInHost {
 }
 
 export class CheckInLoop {
-  readonly #clock: Clock;
-  readonly #dialer: Dialer;
-  readonly #logger: Logger;
+  readonly #ports: CheckInPorts;
   readonly #host: CheckInHost;
   readonly #timings: Timings;
   readonly #targets: () => readonly Address[];
@@ -47,18 +37,12 @@ export class CheckInLoop {
   #attempts = 0;
   #startedMs = 0;
   #stopped = false;
-  #connection: Connection | undefined;
+  /** Set while a request is in flight. */
+  #cancelCall: CancelCall | undefined;
   #cancelTimer: CancelTimer | undefined;
 
-  constructor(
-    ports: { clock: Clock; dialer: Dialer; logger: Logger },
-    targets: () => readonly Address[],
-    host: CheckInHost,
-    timings: Timings,
-  ) {
-    this.#clock = ports.clock;
-    this.#dialer = ports.dialer;
-    this.#logger = ports.logger;
+  constructor(ports: CheckInPorts, targets: () => readonly Address[], host: CheckInHost, timings: Timings) {
+    this.#ports = ports;
     this.#targets = targets;
     this.#host = host;
     this.#timings = timings;
@@ -88,8 +72,8 @@ export class CheckInLoop {
 
   /** Cuts the pause before the next request short, down to the pause after a failure. */
   hurry(): void {
-    const isPausing = this.#target !== undefined && this.#connection === undefined && !this.#stopped;
-    if (!isPausing || this.#clock.monotonicMs() - this.#startedMs < this.#timings.checkInRetryMs) return;
+    const isPausing = this.#target !== undefined && this.#cancelCall === undefined && !this.#stopped;
+    if (!isPausing || this.#ports.clock.monotonicMs() - this.#startedMs < this.#timings.checkInRetryMs) return;
     this.#cancelTimer?.();
     this.start();
   }
@@ -100,56 +84,45 @@ export class CheckInLoop {
     this.#target = target;
     if (target === undefined) return;
     this.#attempts += 1;
-    this.#startedMs = this.#clock.monotonicMs();
+    this.#startedMs = this.#ports.clock.monotonicMs();
     const { checkInRetryMs, checkInAnswerMsMax } = this.#timings;
     let opened = false;
-    let settled = false;
     const settle = (trouble: string | undefined, againMs: number | undefined, code?: ErrorCode): void => {
-      if (settled) return;
-      settled = true;
-      this.#cancelTimer?.();
-      this.#connection?.close('the join request is finished');
-      this.#connection = undefined;
+      this.#cancelCall = undefined;
       if (trouble === undefined) this.#failures.clear();
       else this.#onFailure(target, trouble, code);
       if (againMs !== undefined) {
-        this.#cancelTimer = this.#clock.setTimer(againMs, () => this.start());
+        this.#cancelTimer = this.#ports.clock.setTimer(againMs, () => this.start());
         return;
       }
       this.#target = undefined;
       if (this.#next !== undefined) this.start();
     };
-    const restartTimer = (): void => {
-      if (settled || this.#stopped) return;
-      this.#cancelTimer?.();
-      this.#cancelTimer = this.#clock.setTimer(checkInAnswerMsMax, () =>
-        settle('the join request timed out', checkInRetryMs),
-      );
-    };
-    this.#connection = this.#dialer.dial(target, {
-      onProgress: restartTimer,
-      onOpen: () => {
+    this.#cancelCall = callNode(this.#ports, target, {
+      name: 'join request',
+      timeoutMs: checkInAnswerMsMax,
+      request: ({ protocolVersion }) => {
         opened = true;
         const request = this.#host.request();
-        const isSupported = dialectOf(this.#connection?.protocolVersion).supports(request);
+        const isSupported = dialectOf(protocolVersion).supports(request);
         const body = isSupported ? request : { ...request, zone: undefined, volunteers: false };
-        this.#connection?.send(encodeRequests([{ id: 1, body }]));
+        return encodeRequests([{ id: 1, body }]);
       },
-      onFrame: (frame) => {
-        if (settled) return;
-        const answer = decodeAnswer(frame);
-        if (answer === undefined) settle('unexpected reply to the join request', checkInRetryMs);
-        else settle(undefined, this.#host.onAnswer(answer, target));
+      onReply: (frame) => {
+        const answer = decodeResult(frame);
+        if (answer.type === 'checked-in') settle(undefined, this.#host.onAnswer(answer, target));
+        else settle('unexpected reply to the join request', checkInRetryMs);
       },
-      onClose: (reason, code) => settle(opened ? `it closed the connection: ${reason}` : reason, checkInRetryMs, code),
+      onFailure: (reason, code) =>
+        settle(opened ? `it closed the connection: ${reason}` : reason, checkInRetryMs, code),
+      onTimeout: () => settle('the join request timed out', checkInRetryMs),
     });
-    restartTimer();
   }
 
   stop(): void {
     this.#cancelTimer?.();
     this.#stopped = true;
-    this.#connection?.close('the node is stopping');
+    this.#cancelCall?.('the node is stopping');
   }
 
   #takeTurn(): Address | undefined {
@@ -165,22 +138,12 @@ export class CheckInLoop {
     if (this.#failures.size < FAILURES_KEPT_MAX || this.#failures.has(where)) this.#failures.set(where, trouble);
     if (code === 'unsupported-version') {
       // It may be about to be upgraded, and be the only one that this node knows.
-      this.#logger.error(
+      this.#ports.logger.error(
         `cannot join through ${where}: ${trouble}; start the version of Kvorum that the cluster runs; retrying`,
         { event: 'check-in.refused', peer: where, code },
       );
     } else if (this.#attempts % ATTEMPTS_PER_WARNING === 1) {
-      this.#logger.warn(`cannot join through ${where}: ${trouble}; retrying`);
+      this.#ports.logger.warn(`cannot join through ${where}: ${trouble}; retrying`);
     }
-  }
-}
-
-function decodeAnswer(frame: Uint8Array): CheckedIn | undefined {
-  try {
-    const [reply] = decodeReplies(frame);
-    return reply?.body.type === 'checked-in' ? reply.body : undefined;
-  } catch (error) {
-    if (error instanceof DecodeError) return undefined;
-    throw error;
   }
 }

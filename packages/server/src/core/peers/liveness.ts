@@ -1,6 +1,6 @@
 /**
  * The content of heartbeats: what this node reports to its peers, and which peers were available in the last round.
- * membership/heartbeats.ts times the rounds and runs the failure detector.
+ * heartbeats.ts times the rounds and runs the failure detector.
  *
  * State: the replies of the last round, the peers that this node reports as reachable, and the number of its last heartbeat.
  * Invariants: heartbeat numbers only grow; a node that cannot lead reports no reachable peers, so that no peer transfers leadership to it

@@ -1,74 +1,116 @@
 /**
  * Sends single requests to other servers over the client protocol, which works without a peer link.
  *
- * State: the calls in flight. Invariant: each call is answered once, at the latest one timeout after its last progress, unless the caller has stopped.
+ * Invariant: each call is answered once, at the latest one timeout after its last progress, unless it is cancelled. Its connection is
+ * closed by then.
  */
-import type { Address, CancelTimer, ErrorCode, ReplyBody, RequestBody } from '@kvorum/common';
+import type {
+  Address,
+  CancelTimer,
+  Clock,
+  Connection,
+  Dialer,
+  ErrorCode,
+  ReplyBody,
+  RequestBody,
+} from '@kvorum/common';
 import { DecodeError, decodeReplies, encodeRequests } from '@kvorum/common';
-import type { NodePorts } from '../node-options.ts';
 
-type CallerPorts = Pick<NodePorts, 'clock' | 'dialer'>;
+export interface CallerPorts {
+  readonly clock: Clock;
+  readonly dialer: Dialer;
+}
+
+interface Call {
+  /** What the call is for, such as "join request". The server gets it in the reason for closing. */
+  readonly name: string;
+  readonly timeoutMs: number;
+  /** Fails the call if the dialer has fallen back to plaintext. */
+  readonly needsTls?: boolean;
+  /** Encodes the request, once the connection is open. */
+  request(connection: Connection): Uint8Array;
+  onReply(frame: Uint8Array): void;
+  onFailure(reason: string, code?: ErrorCode): void;
+  onTimeout(): void;
+}
+
+export type CancelCall = (reason?: string) => void;
+
+export function callNode({ clock, dialer }: CallerPorts, address: Address, call: Call): CancelCall {
+  let isOver = false;
+  /** Returns false if the call had ended already. */
+  const end = (reason = `the ${call.name} is finished`): boolean => {
+    if (isOver) return false;
+    isOver = true;
+    cancelTimer();
+    connection.close(reason);
+    return true;
+  };
+  const startTimer = (): CancelTimer =>
+    clock.setTimer(call.timeoutMs, () => {
+      if (end()) call.onTimeout();
+    });
+  const connection: Connection = dialer.dial(address, {
+    onProgress: () => {
+      cancelTimer();
+      if (!isOver) cancelTimer = startTimer();
+    },
+    onOpen: () => {
+      if (call.needsTls !== true || connection.isEncrypted === true) connection.send(call.request(connection));
+      else if (end()) call.onFailure('it does not use TLS');
+    },
+    onFrame: (frame) => {
+      if (end()) call.onReply(frame);
+    },
+    onClose: (reason, code) => {
+      if (end()) call.onFailure(reason, code);
+    },
+  });
+  let cancelTimer = startTimer();
+  return end;
+}
 
 export type CallResult =
   ReplyBody | { readonly type: 'failed'; readonly reason: string; readonly code?: ErrorCode | undefined };
 
-export class NodeCaller {
-  readonly #ports: CallerPorts;
-  readonly #timeoutMs: number;
-  readonly #needsTls: boolean;
-  /** Each function ends one call. */
-  readonly #calls = new Set<() => void>();
-
-  /** With `needsTls`, a call fails if the dialer has fallen back to plaintext. */
-  constructor(ports: CallerPorts, timeoutMs: number, { needsTls = false } = {}) {
-    this.#ports = ports;
-    this.#timeoutMs = timeoutMs;
-    this.#needsTls = needsTls;
-  }
-
-  call(address: Address, body: RequestBody, done: (result: CallResult) => void): void {
-    const end = (): void => {
-      cancelTimer();
-      connection.close('the request is finished');
-    };
-    const settle = (result: CallResult): void => {
-      if (!this.#calls.delete(end)) return;
-      end();
-      done(result);
-    };
-    const connection = this.#ports.dialer.dial(address, {
-      onProgress: () => {
-        cancelTimer();
-        if (this.#calls.has(end)) cancelTimer = startTimer();
-      },
-      onOpen: (): void => {
-        if (this.#needsTls && connection.isEncrypted !== true)
-          settle({ type: 'failed', reason: 'it does not use TLS' });
-        else connection.send(encodeRequests([{ id: 1, body }]));
-      },
-      onFrame: (frame) => settle(decodeResult(frame)),
-      onClose: (reason, code) => settle({ type: 'failed', reason, code }),
-    });
-    const startTimer = (): CancelTimer =>
-      this.#ports.clock.setTimer(this.#timeoutMs, () =>
-        settle({ type: 'failed', reason: `no answer within ${this.#timeoutMs} ms` }),
-      );
-    let cancelTimer = startTimer();
-    this.#calls.add(end);
-  }
-
-  stop(): void {
-    const calls = [...this.#calls];
-    this.#calls.clear();
-    for (const end of calls) end();
-  }
-}
-
-function decodeResult(frame: Uint8Array): CallResult {
+export function decodeResult(frame: Uint8Array): CallResult {
   try {
     return decodeReplies(frame)[0]?.body ?? { type: 'failed', reason: 'the reply is empty' };
   } catch (error) {
     if (error instanceof DecodeError) return { type: 'failed', reason: 'the reply is malformed' };
     throw error;
+  }
+}
+
+/** Makes concurrent calls that end together at `stop`. */
+export class NodeCaller {
+  readonly #ports: CallerPorts;
+  readonly #options: Pick<Call, 'timeoutMs' | 'needsTls'>;
+  readonly #calls = new Set<CancelCall>();
+
+  constructor(ports: CallerPorts, timeoutMs: number, { needsTls = false } = {}) {
+    this.#ports = ports;
+    this.#options = { timeoutMs, needsTls };
+  }
+
+  call(address: Address, body: RequestBody, done: (result: CallResult) => void): void {
+    const settle = (result: CallResult): void => {
+      this.#calls.delete(cancel);
+      done(result);
+    };
+    const cancel = callNode(this.#ports, address, {
+      ...this.#options,
+      name: 'request',
+      request: () => encodeRequests([{ id: 1, body }]),
+      onReply: (frame) => settle(decodeResult(frame)),
+      onFailure: (reason, code) => settle({ type: 'failed', reason, code }),
+      onTimeout: () => settle({ type: 'failed', reason: `no answer within ${this.#options.timeoutMs} ms` }),
+    });
+    this.#calls.add(cancel);
+  }
+
+  stop(): void {
+    for (const cancel of this.#calls) cancel();
+    this.#calls.clear();
   }
 }
