@@ -1,6 +1,5 @@
 /** The engine of the client against nodes that do not answer, or know less than they will in a moment. */
 import type {
-  Clock,
   CommandOutcome,
   ConnectionHandlers,
   Dialer,
@@ -19,48 +18,11 @@ import {
   KvorumError,
   operationsIn,
 } from '@kvorum/common';
+import { ManualClock } from '@kvorum/testing';
 import { describe, expect, it, vi } from 'vitest';
 import { expectMark } from '../../../common/test/expect-mark.ts';
 import type { Freshness, Seen } from '../../src/core/index.ts';
 import { ClientCore, defaultClientTimings } from '../../src/core/index.ts';
-
-/** Time that passes when it is told to. */
-class ManualClock implements Clock {
-  #now = 0;
-  readonly #timers = new Map<number, { readonly at: number; readonly callback: () => void }>();
-  #last = 0;
-
-  monotonicMs(): number {
-    return this.#now;
-  }
-
-  wallMs(): number {
-    return this.#now;
-  }
-
-  setTimer(delayMs: number, callback: () => void): () => void {
-    this.#last += 1;
-    const id = this.#last;
-    this.#timers.set(id, { at: this.#now + delayMs, callback });
-    return () => this.#timers.delete(id);
-  }
-
-  defer(callback: () => void): void {
-    this.setTimer(0, callback);
-  }
-
-  advance(ms: number): void {
-    const end = this.#now + ms;
-    for (;;) {
-      const next = [...this.#timers].sort(([, a], [, b]) => a.at - b.at)[0];
-      if (next === undefined || next[1].at > end) break;
-      this.#timers.delete(next[0]);
-      this.#now = Math.max(this.#now, next[1].at);
-      next[1].callback();
-    }
-    this.#now = end;
-  }
-}
 
 it('does not go on asking once every operation has ended', () => {
   const clock = new ManualClock();

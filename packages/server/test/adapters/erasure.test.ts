@@ -3,6 +3,7 @@ import { mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { defaultSettings, MetricsRegistry } from '@kvorum/common';
+import { ManualClock } from '@kvorum/testing';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { ballastPath, START_BYTES } from '../../src/adapters/storage/ballast.ts';
 import { asNoRoom } from '../../src/adapters/storage/disk-room.ts';
@@ -14,7 +15,6 @@ import type { Storages } from '../../src/adapters/storage/storages.ts';
 import { logRecord, openStorages } from '../../src/adapters/storage/storages.ts';
 import { spansOf } from '../../src/core/index.ts';
 import { b, entries } from '../core/values.ts';
-import { ManualClock } from './manual-clock.ts';
 
 const MARK = { name: 'mark', value: b('erased') };
 

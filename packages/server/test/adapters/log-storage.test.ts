@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { defaultSettings, MetricsRegistry } from '@kvorum/common';
-import { Noise } from '@kvorum/testing';
+import { ManualClock, Noise } from '@kvorum/testing';
 import { expect, it, onTestFinished } from 'vitest';
 import { systemClock } from '../../src/adapters/process/system-clock.ts';
 import { DiskRoom } from '../../src/adapters/storage/disk-room.ts';
@@ -12,7 +12,6 @@ import { LogStorage } from '../../src/adapters/storage/log-storage.ts';
 import { WriteAheadLog } from '../../src/adapters/storage/write-ahead-log/write-ahead-log.ts';
 import type { LogWrite } from '../../src/core/index.ts';
 import { entries } from '../core/values.ts';
-import { ManualClock } from './manual-clock.ts';
 import { SimulatedDirectory, SimulatedFiles } from './simulated-files.ts';
 
 const write = (from: number): LogWrite => ({

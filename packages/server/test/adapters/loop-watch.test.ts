@@ -1,7 +1,7 @@
 /** Whether the loop turns, and for how long it did not. */
+import { ManualClock } from '@kvorum/testing';
 import { expect, it } from 'vitest';
 import { LoopWatch } from '../../src/adapters/process/loop-watch.ts';
-import { ManualClock } from './manual-clock.ts';
 
 function start(): { watch: LoopWatch; clock: ManualClock; periods: [number, number][] } {
   const periods: [number, number][] = [];

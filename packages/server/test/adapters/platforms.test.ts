@@ -6,6 +6,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { defaultSettings, MetricsRegistry } from '@kvorum/common';
+import { ManualClock } from '@kvorum/testing';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { claimDirectory } from '../../src/adapters/storage/data-directory.ts';
 import { openFiles } from '../../src/adapters/storage/storage-files.ts';
@@ -13,7 +14,6 @@ import type { Storages } from '../../src/adapters/storage/storages.ts';
 import { openStorages } from '../../src/adapters/storage/storages.ts';
 import { spansOf } from '../../src/core/index.ts';
 import { b, entries } from '../core/values.ts';
-import { ManualClock } from './manual-clock.ts';
 
 const TEXT = 'must-be-durable';
 const realPlatform = process.platform;

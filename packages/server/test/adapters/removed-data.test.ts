@@ -3,14 +3,13 @@ import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, wr
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { defaultSettings, MetricsRegistry } from '@kvorum/common';
-import { ListLogger } from '@kvorum/testing';
+import { ListLogger, ManualClock } from '@kvorum/testing';
 import { expect, it, onTestFinished } from 'vitest';
 import { fileDisposal } from '../../src/adapters/storage/removed-data.ts';
 import { openStorages } from '../../src/adapters/storage/storages.ts';
 import { spansOf } from '../../src/core/index.ts';
 import { tombstoneWrite } from '../../src/core/storage/tombstone.ts';
 import { b, entries } from '../core/values.ts';
-import { ManualClock } from './manual-clock.ts';
 
 const VALUE = 'a-value-of-a-user';
 

@@ -1,8 +1,8 @@
 /** Repetitions are counted instead of written; time is the clock's. */
 import type { LogFields, Logger } from '@kvorum/common';
+import { ManualClock } from '@kvorum/testing';
 import { expect, it } from 'vitest';
 import { throttledLogger } from '../../src/adapters/logs/throttled-logger.ts';
-import { ManualClock } from './manual-clock.ts';
 
 interface Line {
   readonly level: string;
