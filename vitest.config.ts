@@ -11,19 +11,6 @@ const onServers = (names: readonly string[]): string[] =>
 const ofSimulations = (names: readonly string[]): string[] => names.map((name) => `simulations/test/${name}.test.ts`);
 
 const PROCESS_TESTS = 'packages/*/test/process/**/*.test.ts';
-/** These assert bounds on wall time, so they run alone. */
-const TIMED_TESTS = [
-  ...onServers([
-    'failover',
-    'formation-time',
-    'many-connections',
-    'much-load',
-    'partial-partitions',
-    'six-nodes',
-    'slow-consumer',
-  ]),
-  'packages/dashboard/test/process/browser.test.ts',
-];
 /** These mock a module, so they cannot share a process with other files. */
 const REPLACES_MODULES = [
   'packages/server/test/acceptance/peer-transport.test.ts',
@@ -39,17 +26,21 @@ const SAMPLED_TESTS = ofSimulations([
   'scenarios',
 ]);
 
-/** `npm test` leaves these to CI: they are slow, or need a browser, strace, Prometheus, proxies or an idle machine. */
+/** `npm test` leaves these to CI: they are slow, or need a browser, strace, Prometheus or proxies. */
 const SLOW_TESTS = [
-  ...TIMED_TESTS,
   ...onServers([
     'copies',
     'damaged-data',
     'data-directory',
+    'disk-rebuild',
+    'disk-reserve',
     'elasticity',
     'faults',
     'full-disk',
+    'many-connections',
+    'much-load',
     'one-after-the-other',
+    'partial-partitions',
     'prometheus',
     'protocols',
     'proxies',
@@ -57,8 +48,16 @@ const SLOW_TESTS = [
     'secured-data',
     'secured-operations',
     'seeds',
+    'silent-connections',
+    'six-nodes',
+    'slow-consumer',
+    'slow-links',
     'sync',
+    'volumes',
   ]),
+  'packages/dashboard/test/process/browser.test.ts',
+  'packages/local/test/process/control.test.ts',
+  ...['deploy', 'import', 'lock-signals', 'mutex'].map((name) => `packages/kvorum/test/process/${name}.test.ts`),
   ...ofSimulations(['behaviours', 'report/comparison', 'report/page', 'report/page-speed']),
   'packages/kvorum/test/released-data.test.ts',
   'packages/consensus/test/registers/all-orders.test.ts',
@@ -100,7 +99,7 @@ export default defineConfig({
           name: 'core',
           ...nativeSource,
           include: ['packages/*/test/**/*.test.ts', 'simulations/test/**/*.test.ts'],
-          exclude: [PROCESS_TESTS, ...REPLACES_MODULES, ...SAMPLED_TESTS, ...TIMED_TESTS, ...leftOut],
+          exclude: [PROCESS_TESTS, ...REPLACES_MODULES, ...SAMPLED_TESTS, ...leftOut],
           maxWorkers: 2,
           sequence: { groupOrder: 0 },
         },
@@ -124,20 +123,10 @@ export default defineConfig({
         test: {
           name: 'processes',
           include: [PROCESS_TESTS],
-          exclude: [...TIMED_TESTS, ...leftOut],
+          exclude: leftOut,
           // They wait more than they compute.
           maxWorkers: 3,
           sequence: { groupOrder: 1 },
-        },
-      },
-      {
-        extends: true,
-        test: {
-          name: 'timed',
-          include: TIMED_TESTS,
-          exclude: leftOut,
-          maxWorkers: 1,
-          sequence: { groupOrder: 2 },
         },
       },
     ],
