@@ -37,19 +37,19 @@ export interface MachineOptions {
   readonly changes?: ChangeSink | undefined;
 }
 
-/**
- * `all` is in the order of the tables' storage keys. They also expire in this order: leases come before timers, so that a lock never
- * waits behind a backlog of keys.
- */
-export function loadTables(
-  place: GroupStorage,
-  { cache, metrics, changes = unwatched }: MachineOptions,
-): Tables & { readonly all: readonly Table[] } {
+export interface LoadedTables extends Tables {
+  /** In the order of their storage keys. They also expire in it: leases before timers, so that no lock waits behind a backlog of keys. */
+  readonly all: readonly Table[];
+  /** Those that can have deadlines, which every entry visits. */
+  readonly timed: readonly Table[];
+}
+
+export function loadTables(place: GroupStorage, { cache, metrics, changes = unwatched }: MachineOptions): LoadedTables {
   const keys = new Keyspace(place, cache, metrics, changes);
   const leases = new LeaseTable(place, keys, metrics);
   const results = new ResultTable(place);
-  const all = [keys.table, keys.restore, keys.leased, leases, keys.timers, results];
-  return { group: place.group, keys, leases, results, all };
+  const all: Table[] = [keys.table, keys.restore, keys.leased, leases, keys.timers, results];
+  return { group: place.group, keys, leases, results, all, timed: all.filter((table) => 'expire' in table) };
 }
 
 /** The work of an entry beyond which a command of this type is not executed. No other command can crowd out renewals. */
@@ -59,8 +59,8 @@ function workBytesMax(type: Command['type']): number {
 }
 
 export class CoordinationMachine implements StateMachine {
-  readonly #load: () => ReturnType<typeof loadTables>;
-  #tables: ReturnType<typeof loadTables>;
+  readonly #load: () => LoadedTables;
+  #tables: LoadedTables;
 
   /** Throws CorruptRecord or UnknownFormat. */
   constructor(group: GroupId, storage: GroupStorage['storage'], options: MachineOptions) {
@@ -94,12 +94,12 @@ export class CoordinationMachine implements StateMachine {
   }
 
   expire(context: ApplyContext): void {
-    for (const table of this.#tables.all) table.expire?.(context);
+    for (const table of this.#tables.timed) table.expire?.(context);
   }
 
   dueInMs(now: LogTime): number {
     let dueInMs = Infinity;
-    for (const table of this.#tables.all) dueInMs = Math.min(dueInMs, table.dueInMs?.(now) ?? Infinity);
+    for (const table of this.#tables.timed) dueInMs = Math.min(dueInMs, table.dueInMs?.(now) ?? Infinity);
     return dueInMs;
   }
 
