@@ -1,158 +1,64 @@
 /**
- * What the return of a server that missed much costs the others: `npm run bench -- catch-up`. Three servers on this machine are written to
- * at a steady rate; one is killed, misses `--missed-mib` of values, and is started again.
- *
- * Prints the latencies of puts before the kill, while the server is away, and while it catches up; how long that took, how many
- * states it fetched, how often leaders changed, and the most memory that one of the others had.
+ * What the return of a server that missed many writes costs the others. Three servers take puts at a fixed rate; one is killed, misses
+ * `--missed-mib` of values, and is restarted. Prints the latencies in each phase, and the duration and cost of the catch-up.
  */
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import path from 'node:path';
-import { setTimeout as delay } from 'node:timers/promises';
-import { parseArgs } from 'node:util';
-import { connect } from '@kvorum/client';
-import { freePorts } from './free-ports.js';
+import { Cluster } from './lib/cluster.js';
+import { benchmark, positiveInteger } from './lib/flags.js';
+import { during, fill, inParallel, keyOf, millisecondsOf, openLoop, randomKey, summarize, until } from './lib/load.js';
+import { MIB, watchMemory } from './lib/processes.js';
+import { showFailures, table } from './lib/table.js';
 
-const { values: flags } = parseArgs({
-  options: {
-    'missed-mib': { type: 'string', default: '150' },
-    'value-bytes': { type: 'string', default: '1024' },
-    keys: { type: 'string', default: '100000' },
-    /** Puts a second, while latencies are measured. */
-    rate: { type: 'string', default: '1000' },
-    seconds: { type: 'string', default: '10' },
-  },
-});
-
-const HOST = '127.0.0.1';
 const OUTSTANDING = 200;
-const CAUGHT_UP_MS_MAX = 300_000;
-const LOOK_MS = 200;
-const keys = Number(flags.keys);
-const value = new Uint8Array(Number(flags['value-bytes'])).fill(65);
-const directory = await mkdtemp(path.join(tmpdir(), 'kvorum-catch-up-'));
-const ports = await freePorts(3);
-const servers = [];
+const POLL_MS = 200;
+/** A replica that has applied all but this many entries has caught up. */
+const LAG_MAX = 1000;
+const [STAYING, RETURNING] = [[0, 1], 2];
 
-try {
-  await Promise.all([0, 1, 2].map(start));
-  const client = await connect({ servers: ports.map((port) => `${HOST}:${port}`), timeoutMs: 30_000 });
-  await writeAll(client, keys);
-  print(['puts', 'a second', 'median, ms', 'p99, ms', 'longest, ms']);
-  print(['---', '--:', '--:', '--:', '--:']);
-  const seconds = Number(flags.seconds);
-  report('all three there', await steadyLoad(client, () => seconds * 1000));
-  servers[2].kill('SIGKILL');
-  await once(servers[2], 'exit');
-  await writeAll(client, Math.ceil((Number(flags['missed-mib']) * 2 ** 20) / value.length));
-  report('one away', await steadyLoad(client, () => seconds * 1000));
-  const before = await Promise.all([0, 1].map((place) => metricsOf(place)));
-  const startMs = performance.now();
-  await start(2);
-  let endMs;
-  let mebibytes = 0;
-  const watch = (async () => {
-    while (!(await isCaughtUp()) && performance.now() < startMs + CAUGHT_UP_MS_MAX) {
-      for (const place of [0, 1]) {
-        mebibytes = Math.max(mebibytes, (await metricsOf(place))('resident_memory_bytes') / 2 ** 20);
-      }
-      await delay(LOOK_MS);
-    }
-    endMs = performance.now();
-  })();
-  report('it catches up', await steadyLoad(client, () => (endMs === undefined ? Infinity : 0)));
-  await watch;
-  const returned = await metricsOf(2);
-  const after = await Promise.all([0, 1].map((place) => metricsOf(place)));
-  const changes = after.reduce(
-    (sum, of, place) => sum + of('leader_changes_total') - before[place]('leader_changes_total'),
-    0,
-  );
-  const fetched = returned('snapshot_transfers_total{result="installed"}');
-  const givenUp = returned('snapshot_transfers_total{result="given-up"}');
-  process.stdout.write(
-    `\ncaught up after ${((endMs - startMs) / 1000).toFixed(1)} s; ${fetched} states fetched, ${givenUp} given up, ` +
-      `${(returned('snapshot_bytes_total{direction="received"}') / 2 ** 20).toFixed(0)} MiB; ${changes} changes of leaders seen by the others; ` +
-      `${mebibytes.toFixed(0)} MiB of memory at most\n`,
-  );
-  await client.close();
-} finally {
-  for (const server of servers) server.kill('SIGKILL');
-  await rm(directory, { recursive: true, force: true });
-}
+const { missedMib, valueBytes, keys, rate, seconds } = benchmark('catch-up', 'Measures the return of a server.')
+  .option('--missed-mib <n>', 'written while the server is down', positiveInteger, 150)
+  .option('--value-bytes <n>', 'of each value', positiveInteger, 1024)
+  .option('--keys <n>', 'different keys', positiveInteger, 100_000)
+  .option('--rate <n>', 'puts/s while latencies are measured', positiveInteger, 1000)
+  .option('--seconds <n>', 'of each phase before the return', positiveInteger, 10)
+  .parse()
+  .opts();
 
-async function start(place) {
-  const args = ['-p', `${ports[place]}`, '--data-dir', path.join(directory, `${place}`), '--log-level', 'error'];
-  if (place > 0) args.push('-s', `${HOST}:${ports[0]}`);
-  // The channel ends it with this process.
-  servers[place] = spawn(process.execPath, ['packages/kvorum/bin/kvorum.js', 'server', ...args], {
-    stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
-  });
-  for (;;) {
-    const response = await fetch(`http://${HOST}:${ports[place]}/readyz`).catch(() => undefined);
-    await response?.text();
-    if (response?.ok) return;
-    await delay(20);
-  }
-}
+const value = new Uint8Array(valueBytes).fill(65);
+const cluster = await Cluster.start();
+const client = await cluster.connect({ timeoutMs: 30_000 });
+await fill(client, { keys, value, outstanding: OUTSTANDING });
+const printPhase = table(['Phase', 'Puts/s', 'p50 ms', 'p99 ms', 'Longest ms', 'Failed']);
+await measure('All three servers run', during(seconds * 1000));
+await cluster.kill(RETURNING);
+const overwrite = (number) => client.put(keyOf(number % keys), value);
+await inParallel(OUTSTANDING, (next) => next * valueBytes < missedMib * MIB, overwrite);
+await measure('One is down', during(seconds * 1000));
 
-/** Writes so many values, as fast as it goes. */
-async function writeAll(client, count) {
-  let next = 0;
-  const loop = async () => {
-    for (; next < count;) {
-      next += 1;
-      await client.put(`key-${next % keys}`, value);
-    }
-  };
-  await Promise.all(Array.from({ length: OUTSTANDING }, loop));
-}
+const before = await cluster.metrics(STAYING);
+const peakBytes = watchMemory(STAYING.map((index) => cluster.pids[index]));
+let tookMs;
+const catchUp = () => cluster.launch(RETURNING, '/readyz').then(() => until('the catch-up', isCaughtUp, POLL_MS));
+await Promise.all([millisecondsOf(catchUp).then((ms) => (tookMs = ms)), measure('It catches up', () => !tookMs)]);
+const [after, returned] = await Promise.all([cluster.metrics(STAYING), cluster.metrics([RETURNING])]);
+const transfers = (result) => returned(`snapshot_transfers_total{result="${result}"}`);
+const row = table(['Catch-up', 'Result']);
+row('Duration (s)', tookMs / 1000);
+row('Snapshots installed, aborted', [transfers('installed'), transfers('given-up')]);
+row('Snapshots received (MiB)', returned('snapshot_bytes_total{direction="received"}') / MIB);
+row('Leader changes that the others saw', after('leader_changes_total') - before('leader_changes_total'));
+row('Peak RSS of the others (MiB)', peakBytes() / MIB);
+await cluster.stop();
 
-/** Puts at a fixed rate, until `forMs()` have passed; returns how long each took from when it was due, milliseconds. */
-async function steadyLoad(client, forMs) {
-  const latencies = [];
-  const puts = [];
-  const startMs = performance.now();
-  for (let count = 0; performance.now() - startMs < forMs();) {
-    const due = ((performance.now() - startMs) / 1000) * Number(flags.rate);
-    for (; count < due; count += 1) {
-      const dueMs = startMs + (count / Number(flags.rate)) * 1000;
-      puts.push(
-        client.put(`key-${(count * 7919) % keys}`, value).then(() => latencies.push(performance.now() - dueMs)),
-      );
-    }
-    await delay(1);
-  }
-  await Promise.all(puts);
-  return latencies.sort((a, b) => a - b);
+async function measure(phase, hasMore) {
+  const result = await openLoop(rate, hasMore, () => client.put(randomKey(keys), value));
+  const { perSecond, medianMs, p99Ms, longestMs } = summarize(result);
+  printPhase(phase, perSecond, medianMs, p99Ms, longestMs, showFailures(result.failures));
 }
 
 async function isCaughtUp() {
-  const [leaders, returned] = await Promise.all([Promise.all([0, 1].map(statusOf)), statusOf(2)]);
+  const [returned, ...others] = await Promise.all([RETURNING, ...STAYING].map((index) => cluster.status(index)));
+  const replicas = others.flatMap(({ groups }) => groups);
   return returned.groups.every(({ group, appliedIndex }) =>
-    leaders.every(
-      ({ groups }) => (groups.find((each) => each.group === group)?.appliedIndex ?? 0) - appliedIndex < 1000,
-    ),
+    replicas.every((other) => other.group !== group || other.appliedIndex - appliedIndex < LAG_MAX),
   );
-}
-
-async function statusOf(place) {
-  return (await fetch(`http://${HOST}:${ports[place]}/status`)).json();
-}
-
-async function metricsOf(place) {
-  const text = await (await fetch(`http://${HOST}:${ports[place]}/metrics`)).text();
-  const values = new Map(text.split('\n').map((line) => line.split(' ')));
-  return (name) => Number(values.get(`kvorum_${name}`) ?? 0);
-}
-
-function report(what, latencies) {
-  const at = (share) => latencies[Math.floor((latencies.length - 1) * share)].toFixed(1);
-  print([what, flags.rate, at(0.5), at(0.99), at(1)]);
-}
-
-function print(cells) {
-  process.stdout.write(`| ${cells.join(' | ')} |\n`);
 }

@@ -1,91 +1,114 @@
 /**
- * Watches, locks, transactions, TTLs and leases: `npm run bench -- coordination [PART...] [FLAGS]`. Three servers of each store run
- * on this machine with their defaults, so both acknowledge a write once a quorum has synced it.
+ * Watches, locks, transactions, TTLs and leases. Three servers of each store run with their defaults, so both acknowledge a write once a
+ * quorum has synced it. The stores take alternating turns; a figure is the median of the turns, and a ratio is taken within each turn.
  */
-import { rmSync } from 'node:fs';
-import { mkdtemp } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import path from 'node:path';
-import { parseArgs } from 'node:util';
-import { latency, lock, transaction, watch } from './coordination/comparisons.js';
+import { Argument } from 'commander';
 import { expiry } from './coordination/expiry.js';
 import { leases } from './coordination/leases.js';
-import { startEtcd, startKvorum } from './coordination/sides.js';
+import { Driver } from './lib/driver.js';
+import { benchmark, positiveInteger } from './lib/flags.js';
+import { withoutFailures } from './lib/load.js';
+import { alternate, medians, ratios } from './lib/statistics.js';
+import { show, showSpread, table } from './lib/table.js';
+import * as etcd from './stores/etcd.js';
+import * as kvorum from './stores/kvorum.js';
 
-/** In the order in which they run: `leases` kills a server. */
-const parts = {
-  watch: { run: watch, compares: true, summary: 'events/s to many watchers of one prefix' },
-  latency: { run: latency, compares: true, summary: 'time from a put to its event, with one watcher and with many' },
-  lock: { run: lock, compares: true, summary: 'handovers/s of one mutex' },
-  transaction: { run: transaction, compares: true, summary: 'two-key transactions against puts' },
-  expiry: { run: expiry, compares: false, summary: 'elections, lateness and put latency while keys expire together' },
-  leases: { run: leases, compares: false, summary: 'leases that are lost when a leader is killed' },
-};
+const comparisons = { watch, latency, lock, transaction };
+/** These run on Kvorum alone, and in this order, because `leases` kills a server. */
+const others = { expiry, leases };
+const PARTS = `
+Parts:
+  watch        events/s to many watchers of one prefix
+  latency      time from a put to its event, with one watcher and with many
+  lock         handovers/s of one mutex
+  transaction  two-key transactions against puts
+  expiry       elections, lateness and put latency while keys expire together
+  leases       leases that are lost when a leader is killed`;
 
-const numbers = {
-  turns: [5, 'measurements of each store, which alternate, after one to warm up'],
-  'turn-ms': [2000, 'length of a turn, except in watch'],
-  partitions: [12, "partitions of Kvorum's cluster"],
-  watchers: [1000, 'watchers of the prefix'],
-  clients: [10, 'clients over which the watchers are spread'],
-  puts: [500, 'puts of a turn in watch'],
-  rate: [50, 'puts/s in latency with many watchers; one watcher gets ten times as many'],
-  outstanding: [100, 'writes in flight in watch and transaction'],
-  contenders: [5, 'contenders for the mutex, each with a client of its own'],
-  keys: [100_000, 'keys that expire together'],
-  leases: [10_000, 'leases, each with one key'],
-  'lease-ttl-ms': [10_000, 'TTL of these leases'],
-};
+const command = benchmark('coordination', 'Measures watches, locks, transactions, TTLs and leases, beside etcd.')
+  .addArgument(new Argument('[parts...]', 'default: all').choices(Object.keys({ ...comparisons, ...others })))
+  .option('--without-etcd', 'measure only Kvorum; etcd needs its server, Go and its Go sources')
+  .option('--turns <n>', 'of each store, after one to warm up', positiveInteger, 5)
+  .option('--turn-ms <ms>', 'length of a turn, except in watch', positiveInteger, 2000)
+  .option('--partitions <n>', "of Kvorum's cluster", positiveInteger, 12)
+  .option('--watchers <n>', 'watchers of the prefix', positiveInteger, 1000)
+  .option('--clients <n>', 'clients over which the watchers are spread', positiveInteger, 10)
+  .option('--puts <n>', 'puts of a turn in watch', positiveInteger, 500)
+  .option('--rate <n>', 'puts/s in latency with many watchers; one gets ten times as many', positiveInteger, 50)
+  .option('--outstanding <n>', 'writes in flight in watch and transaction', positiveInteger, 100)
+  .option('--contenders <n>', 'contenders for the mutex, each with a client of its own', positiveInteger, 5)
+  .option('--keys <n>', 'keys that expire together', positiveInteger, 100_000)
+  .option('--leases <n>', 'leases, each with one key', positiveInteger, 10_000)
+  .option('--lease-ttl-ms <ms>', 'TTL of these leases', positiveInteger, 10_000)
+  .addHelpText('after', PARTS)
+  .parse();
+const flags = command.opts();
+const chosen = (parts) =>
+  Object.values(parts).filter(({ name }) => !command.args.length || command.args.includes(name));
 
-const usage = `Usage: npm run bench -- coordination [PART...] [FLAGS]
+const store = await kvorum.start({ partitions: flags.partitions });
+const drivers = [new Driver(store)];
+let printRow;
+if (chosen(comparisons).length > 0) {
+  if (!flags.withoutEtcd) drivers.push(...(await startEtcd()));
+  const names = drivers.map(({ name }) => name.replace(', client in Go', ''));
+  printRow = table(['Measure', ...names, ...names.slice(1).map((name) => `Kvorum ÷ ${name}`)]);
+  for (const part of chosen(comparisons)) await part(flags);
+  await Driver.stop(drivers.splice(1));
+}
+for (const part of chosen(others)) await part(store.cluster, flags);
+await Driver.stop(drivers);
 
-Parts (default: all):
-${Object.entries(parts)
-  .map(([name, { summary }]) => `  ${name.padEnd(18)}${summary}`)
-  .join('\n')}
-
-Flags:
-  ${'--without-etcd'.padEnd(18)}measure only Kvorum; etcd needs its server, Go and its Go sources
-${Object.entries(numbers)
-  .map(([name, [value, help]]) => `  ${`--${name} N`.padEnd(18)}${help} (${value})`)
-  .join('\n')}
-`;
-
-function fail(message) {
-  process.stderr.write(`error: ${message}\n\n${usage}`);
-  process.exit(1);
+/** etcd is loaded in two ways, because either can be faster: through all members, and through its leader alone. */
+async function startEtcd() {
+  const store = await etcd.start();
+  const inGo = store.clients.filter(({ isGo }) => isGo);
+  if (inGo.length === 0) command.error("error: install Go and etcd's Go sources, or use --without-etcd");
+  return inGo.map((client) => new Driver(store, { client }));
 }
 
-function readArguments() {
-  const options = { help: { type: 'boolean', short: 'h' }, 'without-etcd': { type: 'boolean' } };
-  for (const [name, [value]] of Object.entries(numbers)) options[name] = { type: 'string', default: `${value}` };
-  try {
-    return parseArgs({ options, allowPositionals: true });
-  } catch (error) {
-    return fail(error.message);
-  }
+async function watch({ watchers, clients, puts, outstanding }) {
+  const [results] = await measure({ operation: 'watch', watchers, connected: 1 + clients, puts, outstanding });
+  report(`Events/s: ${show(puts)} puts to ${show(watchers)} watchers on ${clients} clients`, results);
 }
 
-const { values: flags, positionals } = readArguments();
-if (flags.help) {
-  process.stdout.write(usage);
-  process.exit(0);
+async function latency({ watchers, rate }) {
+  await latencyOf(1, 10 * rate);
+  await latencyOf(watchers, rate);
 }
-for (const name of positionals) if (!Object.hasOwn(parts, name)) fail(`there is no part "${name}"`);
-for (const name of Object.keys(numbers)) {
-  if (!/^[1-9]\d*$/.test(flags[name])) fail(`--${name} must be a whole number above 0`);
-  flags[name] = Number(flags[name]);
+
+async function latencyOf(watchers, rate) {
+  const [connected, puts] = [1 + Math.min(flags.clients, watchers), Math.ceil((rate * flags.turnMs) / 1000)];
+  const [results] = await measure({ operation: 'watch', watchers, connected, puts, rate });
+  report(`Put to event, p50 ms: ${show(watchers)} watching, ${rate} puts/s`, results, 'medianMs');
+  report(`Put to event, p99 ms: ${show(watchers)} watching, ${rate} puts/s`, results, 'p99Ms');
 }
-const chosen = Object.entries(parts).filter(([name]) => positionals.length === 0 || positionals.includes(name));
 
-const directory = await mkdtemp(path.join(tmpdir(), 'kvorum-coordination-'));
-process.on('exit', () => rmSync(directory, { recursive: true, force: true }));
-for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => process.exit(1));
+async function lock({ contenders }) {
+  const [results] = await measure({ operation: 'lock', connected: contenders });
+  report(`Lock handovers/s: ${contenders} contenders`, results);
+}
 
-const kvorum = await startKvorum(directory, flags.partitions);
-const comparing = chosen.filter(([, { compares }]) => compares);
-const stores = comparing.length === 0 || flags['without-etcd'] ? [kvorum] : [kvorum, await startEtcd(directory)];
-for (const [, { run }] of comparing) await run(stores, flags);
-for (const store of stores.slice(1)) await store.stop();
-for (const [, { run, compares }] of chosen) if (!compares) await run(kvorum, flags);
-await kvorum.stop();
+async function transaction({ outstanding }) {
+  const loads = ['put', 'transaction'].map((operation) => ({ operation, outstanding }));
+  const [puts, transactions] = await measure(...loads);
+  report(`Transactions/s: two puts each, ${outstanding} in flight`, transactions);
+  const shares = transactions.map((turns, side) => ratios(turns, puts[side]).map((share) => ({ share })));
+  report('The same, as a share of the rate of single puts', shares, 'share');
+}
+
+/** Every load of every driver runs in each turn. Returns, for each load, the turns of each driver. */
+async function measure(...loads) {
+  for (const { store } of drivers) await store.tidy?.();
+  const common = { keys: 100_000, valueBytes: 100, ms: flags.turnMs };
+  const sides = drivers.flatMap((driver) => loads.map((load) => ({ driver, load })));
+  const run = ({ driver, load }) => driver.measure({ ...common, ...load }).then(withoutFailures);
+  await alternate(sides, 1, run);
+  const results = await alternate(sides, flags.turns, run);
+  return loads.map((load) => results.filter((_, index) => sides[index].load === load));
+}
+
+function report(name, results, figure = 'perSecond') {
+  const spreads = results.slice(1).map((turns) => showSpread(ratios(results[0], turns, figure)));
+  printRow(name, ...results.map((turns) => medians(turns)[figure]), ...spreads);
+}

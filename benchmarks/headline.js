@@ -1,30 +1,24 @@
 /**
- * The headline table: `npm run bench`. Independent clients load Kvorum, etcd and a bare WebSocket echo in alternating turns, so that a
- * machine whose speed drifts is as fast for one as for the others. Every figure is the median of the turns.
+ * The headline table: `npm run bench`. Independent clients load Kvorum, etcd and a bare WebSocket echo in alternating turns. Every figure
+ * is the median of the turns, and a ratio is taken within each turn.
  */
 import { spawnSync } from 'node:child_process';
-import { mkdirSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import path from 'node:path';
-import { Command } from 'commander';
 import { PARTITIONS_MAX } from '@kvorum/common';
-import { outputFile, positiveInteger } from '../simulations/dist/cli/flag-values.js';
-import { numbers } from '../simulations/dist/lab/flags.js';
-import { builtCheckout, storeModuleOf } from './checkouts.js';
-import { Driver, failuresOf, quantile } from './driver.js';
-import { temporaryDirectory } from './processes.js';
+import { compare, Driver } from './lib/driver.js';
+import { benchmark, builtCheckouts, numbers, outputFile, positiveInteger } from './lib/flags.js';
+import { median } from './lib/statistics.js';
+import { showFailures, showSpread, table } from './lib/table.js';
 import * as echo from './stores/echo.js';
 import * as etcd from './stores/etcd.js';
 import * as kvorum from './stores/kvorum.js';
 
-const NODES = 3;
-const WARM_UP_MS = 3000;
-/** The JIT compiler is busy for most of the first ten seconds of load. */
-const FIRST_WARM_UP_MS = 12_000;
-const METHOD = `Each store warms up for ${FIRST_WARM_UP_MS / 1000} s before the first row, and for ${WARM_UP_MS / 1000} s before the others.
-Ratios are taken within each turn. CPU time is per operation, for all three servers together.`;
+const VALUE_BYTES = 100;
+/** The JIT compiler is busy for most of the first ten seconds of load, so the first row warms up this many times as long. */
+const FIRST_WARM_UP_FACTOR = 4;
 
-/** `outstanding` counts the calls in flight of all clients. Large values come last, because they stay in the store. */
+/** `outstanding` counts the calls in flight of all clients. */
 const loads = [
   { name: 'put, 16 clients, 1 in flight each', operation: 'put', connected: 16, outstanding: 16 },
   { name: 'put, 200 clients, 1 each', operation: 'put', connected: 200, outstanding: 200 },
@@ -34,125 +28,71 @@ const loads = [
   { name: 'put, 1 client, 1 in flight', operation: 'put', connected: 1, outstanding: 1 },
   { name: 'linearizable get, 1 client, 1 in flight', operation: 'get', connected: 1, outstanding: 1 },
   { name: 'put of 4 KiB, 8 clients, 100 in all', operation: 'put', connected: 8, outstanding: 100, valueBytes: 4096 },
+  { name: 'linearizable get, 1 client, 1,000 in flight', operation: 'get', connected: 1, outstanding: 1000 },
 ];
 
-const flags = new Command('npm run bench -- headline')
-  .description('Measures Kvorum beside etcd, if that is installed, and beside a bare WebSocket echo.')
+const flags = benchmark('headline', 'Measures Kvorum beside etcd, if that is installed, and a bare WebSocket echo.')
   .option('--rows <list>', `the rows to measure, of 1 to ${loads.length}`, numbers(1, loads.length))
-  .option(
-    '--baseline <checkout...>',
-    'measure beside these built checkouts, instead of etcd and the echo',
-    (text, others = []) => [...others, builtCheckout(text)],
-  )
-  .option(
-    '--partitions <list>',
-    'numbers of partitions; the first is compared with any others',
-    numbers(1, PARTITIONS_MAX),
-    [12],
-  )
+  .option('--baseline <checkout...>', 'measure beside these built checkouts instead', builtCheckouts)
+  .option('--partitions <list>', 'the first number is compared with any others', numbers(1, PARTITIONS_MAX), [12])
   .option('--keys <n>', 'different keys', positiveInteger, 100_000)
   .option('--turns <n>', 'of each row', positiveInteger, 5)
   .option('--turn-ms <ms>', 'the length of a turn', positiveInteger, 2000)
+  .option('--warm-up <seconds>', 'before each row; longer before the first', positiveInteger, 3)
   .option('--json <file>', 'write all figures', outputFile)
-  .addHelpText('after', `\nRows:\n${loads.map(({ name }, place) => `  ${place + 1}  ${name}\n`).join('')}\n${METHOD}`)
-  .allowExcessArguments(false)
+  .addHelpText('after', `\nRows:\n${loads.map(({ name }, index) => `  ${index + 1}  ${name}`).join('\n')}`)
   .parse()
   .opts();
 
-const directory = temporaryDirectory();
-
-const chosen = (flags.rows?.map((row) => loads[row - 1]) ?? loads).map((load) => ({
-  valueBytes: 100,
-  keys: flags.keys,
-  ms: flags.turnMs,
-  ...load,
-}));
+// Large values come last, because they stay in the store.
+const chosen = (flags.rows?.map((row) => loads[row - 1]) ?? loads)
+  .map((load) => ({ valueBytes: VALUE_BYTES, keys: flags.keys, ms: flags.turnMs, ...load }))
+  .sort((a, b) => a.valueBytes - b.valueBytes);
 process.stderr.write('starting and filling the stores\n');
-const sides = [];
-for (const contender of await contenders()) sides.push(await startSide(contender));
-
-print([
-  'Load',
-  'Store',
-  'ops/s',
-  'Kvorum ÷ this (range)',
-  'p50 ms',
-  'p99 ms',
-  'Client CPU µs',
-  'Server CPU µs',
-  'Failed',
-]);
-print(['---', '---', ...Array(7).fill('--:')]);
-const rows = [];
-for (const load of chosen) rows.push(...(await measure(load)));
-if (flags.json !== undefined) await writeFile(flags.json, `${JSON.stringify(rows, null, 1)}\n`);
-for (const { driver, store } of sides) await driver.stop().then(store.stop);
-
-/** The first is this checkout. */
-async function contenders() {
-  const [partitions, ...otherPartitions] = flags.partitions;
-  const others = otherPartitions.map((count) => ({ name: `${count} partitions`, ...kvorum, partitions: count }));
-  for (const checkout of flags.baseline ?? []) {
-    const module = storeModuleOf(checkout);
-    others.push({ name: path.basename(path.resolve(checkout)), ...(await import(module)), partitions, module });
-  }
-  if (others.length === 0) {
-    if (spawnSync('etcd', ['--version']).error === undefined) others.push(etcd);
-    else process.stderr.write('etcd is not on the PATH, so the table has no rows for it\n');
-    others.push(echo);
-  }
-  return [{ ...kvorum, partitions }, ...others];
+const drivers = [];
+for (const { name, start = kvorum.start, ...options } of contenders()) {
+  const store = await start({ partitions: flags.partitions[0], ...options });
+  // etcd is fastest when its Go client talks to the leader alone.
+  drivers.push(new Driver(store, { name, client: store.clients.find(({ isAtLeader }) => isAtLeader) }));
+  await drivers.at(-1).fill({ keys: flags.keys, valueBytes: VALUE_BYTES });
 }
 
-async function startSide({ start, name, module, partitions }) {
-  const own = path.join(directory, `${sides.length}`);
-  mkdirSync(own);
-  const store = await start(own, { nodes: NODES, partitions });
-  // etcd is fastest when its Go client talks to the leader alone.
-  const client = store.clients.find(({ isAtLeader }) => isAtLeader) ?? store.clients[0];
-  const driver = await Driver.start(store, { ...client, module: module ?? client.module }, 1);
-  await driver.fill({ keys: flags.keys, valueBytes: 100 });
-  return { name: name ?? client.name, store, driver };
+const names = drivers.map(({ name }) => name);
+const printRates = table([
+  'Load',
+  ...names.map((name) => `${name} ops/s`),
+  ...names.slice(1).map((name) => `Kvorum ÷ ${name} (quartiles)`),
+  ...names.map((name) => `${name} p99 ms`),
+]);
+const rows = [];
+for (const load of chosen) rows.push(...(await measure(load)));
+const printCosts = table(['Load', 'Store', 'p50 ms', 'Client CPU µs/op', 'CPU µs/op of all servers', 'Failed'], 2);
+for (const row of rows)
+  printCosts(row.load, row.store, row.medianMs, row.clientUs, row.serversUs, showFailures(row.failures));
+if (flags.json !== undefined) await writeFile(flags.json, `${JSON.stringify(rows, null, 1)}\n`);
+await Driver.stop(drivers);
+
+/** The first is this checkout. */
+function contenders() {
+  const others = [
+    ...flags.partitions.slice(1).map((partitions) => ({ name: `${partitions} partitions`, partitions })),
+    ...(flags.baseline ?? []).map((checkout) => ({ name: path.basename(checkout), checkout })),
+  ];
+  if (others.length === 0) {
+    if (spawnSync('etcd', ['--version']).error === undefined) others.push({ name: 'etcd', start: etcd.start });
+    else process.stderr.write('etcd is not on the PATH, so the table has no columns for it\n');
+    others.push({ name: 'echo', start: echo.start });
+  }
+  return [{ name: 'Kvorum' }, ...others];
 }
 
 async function measure(load) {
-  for (const { store, driver } of sides) {
-    await store.tidy?.();
-    await driver.measure({ ...load, ms: load === chosen[0] ? FIRST_WARM_UP_MS : WARM_UP_MS }, true);
+  for (const driver of drivers) {
+    await driver.store.tidy?.();
+    await driver.measure({ ...load, ms: flags.warmUp * 1000 * (load === chosen[0] ? FIRST_WARM_UP_FACTOR : 1) });
   }
-  const turns = new Map(sides.map((side) => [side, []]));
-  for (let turn = 0; turn < flags.turns; turn += 1)
-    for (const side of turn % 2 === 0 ? sides : sides.toReversed())
-      turns.get(side).push(await side.driver.measure(load, true));
-  return sides.map((side) => report(load, side.name, turns.get(side), turns.get(sides[0])));
-}
-
-function report(load, store, turns, ownTurns) {
-  const median = (values) => quantile(values, 0.5);
-  const names = ['perSecond', 'medianMs', 'p99Ms', 'clientUs', 'serversUs', 'syncsPerSecond', 'diskBytes'];
-  const row = Object.fromEntries(names.map((name) => [name, median(turns.map((turn) => turn[name]))]));
-  const ratios = turns.map(({ perSecond }, turn) => ownTurns[turn].perSecond / perSecond);
-  const failures = failuresOf(turns);
-  const range = `${show(Math.min(...ratios), 2)} to ${show(Math.max(...ratios), 2)}`;
-  const failed = Object.entries(failures).map(([code, count]) => `${show(count)} ${code}`);
-  print([
-    turns === ownTurns ? load.name : '',
-    store,
-    show(row.perSecond),
-    turns === ownTurns ? '' : `${show(median(ratios), 2)} (${range})`,
-    show(row.medianMs, 2),
-    show(row.p99Ms, 1),
-    show(row.clientUs, 1),
-    show(row.serversUs, 1),
-    failed.join(', ') || '0',
-  ]);
-  return { load: load.name, store, ...row, ratio: median(ratios), failures };
-}
-
-function show(value, digits = 0) {
-  return value.toLocaleString('en', { minimumFractionDigits: digits, maximumFractionDigits: digits });
-}
-
-function print(cells) {
-  process.stdout.write(`| ${cells.join(' | ')} |\n`);
+  const results = await compare(drivers, flags.turns, load);
+  const spreads = results.slice(1).map(({ rateRatios }) => showSpread(rateRatios));
+  printRates(load.name, ...results.map(({ perSecond }) => perSecond), ...spreads, ...results.map(({ p99Ms }) => p99Ms));
+  return results.map((result) => ({ load: load.name, ...result, ratio: median(result.rateRatios) }));
 }

@@ -3,18 +3,14 @@
  * three new servers on this machine. The time of an import includes starting the program and checking the file.
  */
 import { execFile } from 'node:child_process';
-import { mkdtemp, open, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { open } from 'node:fs/promises';
 import path from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import { Command } from 'commander';
-import { connect } from '@kvorum/client';
-import { positiveInteger } from '../simulations/dist/cli/flag-values.js';
-import { names } from '../simulations/dist/lab/flags.js';
-import { start } from './stores/kvorum.js';
+import { Cluster, programOf } from './lib/cluster.js';
+import { benchmark, names, positiveInteger } from './lib/flags.js';
+import { inParallel, millisecondsOf } from './lib/load.js';
+import { table } from './lib/table.js';
 
-const PROGRAM = fileURLToPath(new URL('../packages/kvorum/bin/kvorum.js', import.meta.url));
 const REPORT_MEMORY = 'data:text/javascript,process.on("exit",()=>console.error(process.resourceUsage().maxRSS))';
 const IN_FLIGHT = 1000;
 const VALUE = 'v'.repeat(100);
@@ -32,65 +28,37 @@ const formats = {
   },
 };
 
-const flags = new Command('bench:import')
-  .description('Measures an import against pipelined puts.')
+const flags = benchmark('import', 'Measures an import against pipelined puts.')
   .option('--keys <n>', 'each with a value of 100 bytes', positiveInteger, 1_000_000)
   .option('--formats <names>', 'with commas between them', names(Object.keys(formats)), Object.keys(formats))
-  .allowExcessArguments(false)
   .parse()
   .opts();
 
 /** Distinct, and not in order. */
 const keyOf = (index) => `key-${(Math.imul(index, 0x9e3779b1) >>> 0).toString(16).padStart(8, '0')}`;
 
-process.stdout.write('| what | seconds | keys/s | of puts | peak memory, MiB |\n| --- | --: | --: | --: | --: |\n');
-const puts = await onNewCluster(timePuts);
-print(`puts, ${IN_FLIGHT} in flight`, puts);
-for (const name of flags.formats)
-  print(`import of ${name}`, await onNewCluster((servers, directory) => timeImport(servers, directory, name)));
-
-function print(what, { tookMs, memoryKiB }) {
-  const rate = Math.round((1000 * flags.keys) / tookMs);
-  const cells = [
-    what,
-    (tookMs / 1000).toFixed(1),
-    rate,
-    (puts.tookMs / tookMs).toFixed(2),
-    memoryKiB ? Math.round(memoryKiB / 1024) : '',
-  ];
-  process.stdout.write(`| ${cells.join(' | ')} |\n`);
+const row = table(['Load', 'Seconds', 'Keys/s', 'Of puts', 'Peak memory, MiB']);
+const results = [];
+for (const name of ['puts', ...flags.formats]) {
+  const cluster = await Cluster.start();
+  const { tookMs, memoryKiB } = await (name === 'puts' ? timePuts(cluster) : timeImport(cluster, name));
+  await cluster.stop();
+  results.push(tookMs);
+  row(name, tookMs / 1000, (flags.keys / tookMs) * 1000, results[0] / tookMs, memoryKiB / 1024);
 }
 
-async function onNewCluster(measure) {
-  const directory = await mkdtemp(path.join(tmpdir(), 'kvorum-import-'));
-  const store = await start(directory, { nodes: 3, partitions: 12 });
-  try {
-    return await measure(store.clients[0].servers, directory);
-  } finally {
-    await store.stop();
-    await rm(directory, { recursive: true, force: true });
-  }
+async function timePuts(cluster) {
+  const client = await cluster.connect();
+  const put = (index) => client.put(keyOf(index), VALUE);
+  return { tookMs: await millisecondsOf(() => inParallel(IN_FLIGHT, (next) => next < flags.keys, put)) };
 }
 
-async function timePuts(servers) {
-  const client = await connect({ servers });
-  const startMs = performance.now();
-  let next = 0;
-  const work = async () => {
-    while (next < flags.keys) await client.put(keyOf(next++), VALUE);
-  };
-  await Promise.all(Array.from({ length: IN_FLIGHT }, work));
-  const tookMs = performance.now() - startMs;
-  await client.close();
-  return { tookMs };
-}
-
-async function timeImport(servers, directory, name) {
+async function timeImport({ addresses, directory }, name) {
   const file = path.join(directory, name);
   const handle = await open(file, 'w');
   await handle.writeFile(textOf(formats[name]));
   await handle.sync().finally(() => handle.close());
-  const args = ['--import', REPORT_MEMORY, PROGRAM, 'client', '-s', servers.join(), '--json', 'import', file];
+  const args = ['--import', REPORT_MEMORY, programOf(), 'client', '-s', addresses.join(), '--json', 'import', file];
   const startMs = performance.now();
   const { stdout, stderr } = await promisify(execFile)(process.execPath, args);
   const tookMs = performance.now() - startMs;

@@ -1,139 +1,105 @@
 /**
- * What one misbehaving client costs another: `npm run bench -- overload`. It starts three servers on loopback and runs each load in a
- * process of its own, while a bystander reads, writes and opens new connections. Linux only.
- *
- * The exit status is 1 if an operation failed, a node started an election, or a server used more memory than the goal.
+ * What one misbehaving client costs another. Each load runs against three servers, while a bystander reads, writes and opens new
+ * connections. The exit status is 1 if an operation failed, a node started an election, or a server's memory exceeded its bound.
  */
-import { fork } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { Command } from 'commander';
 import { connect } from '@kvorum/client';
-import { positiveInteger } from '../simulations/dist/cli/flag-values.js';
-import { names } from '../simulations/dist/lab/flags.js';
-import { quantile } from './driver.js';
-import { startCluster } from './overload/cluster.js';
+import { Cluster, ELECTIONS } from './lib/cluster.js';
+import { benchmark, names, positiveInteger } from './lib/flags.js';
+import { millisecondsOf } from './lib/load.js';
+import { meter, MIB, startProcess, untilQuiet, usageOf } from './lib/processes.js';
+import { quantile, sum } from './lib/statistics.js';
+import { show, table } from './lib/table.js';
 import { LARGE_KEYS, LARGE_VALUE_BYTES, loads } from './overload/loads.js';
-import { stopServers, untilQuiet, usageOf } from './processes.js';
 
-const MIB = 1024 * 1024;
-const RSS_GOAL_MIB = 512;
+const RSS_MIB_BOUND = 512;
+const CALL_MS_BOUND = 1000;
+/** The peers of a server suspect it if one turn of its event loop takes much longer. */
+const TURN_MS_BOUND = 300;
 /** A load that has not ended by then has failed. */
 const LOAD_MS_MAX = 90_000;
+const MEMORY_CHECK_MS = 100;
 
-const flags = new Command('npm run bench -- overload')
-  .description('Measures what a misbehaving client costs another one, on three servers of this machine.')
-  .option('--loads <names>', 'with commas between them', names(Object.keys(loads)), ['gets', 'unread', 'idle'])
+const flags = benchmark('overload', 'Measures what a misbehaving client costs another one.')
+  .option('--loads <names>', Object.keys(loads).join(', '), names(Object.keys(loads)), ['gets', 'unread', 'idle'])
   .option('--secured', 'with TLS and tokens')
-  .option('--seconds <n>', 'how long the loads other than "gets" last', positiveInteger, 7)
-  .option('--memory-cap <MiB>', 'kill a server that uses more', positiveInteger, 1024)
-  .allowExcessArguments(false)
+  .option('--seconds <n>', 'how long the loads other than "gets" and "burst" last', positiveInteger, 7)
+  .option('--memory-cap <MiB>', 'end the benchmark if a server uses more', positiveInteger, 1024)
   .parse()
   .opts();
 
-const directory = await mkdtemp(path.join(tmpdir(), 'kvorum-overload-'));
-try {
-  const cluster = await startCluster(directory, { secured: flags.secured, memoryCapBytes: flags.memoryCap * MIB });
-  try {
-    await run(cluster);
-  } finally {
-    await stopServers(cluster.processes);
-  }
-} finally {
-  await rm(directory, { recursive: true, force: true });
-}
+const cluster = await Cluster.start({ secured: flags.secured });
+const peakMib = () => Math.max(...cluster.pids.map((pid) => usageOf(pid).peakBytes)) / MIB;
+// Unlike a cgroup, this cap needs no privileges.
+const cap = setInterval(() => {
+  if (peakMib() > flags.memoryCap) throw new Error('a server exceeded --memory-cap');
+}, MEMORY_CHECK_MS);
+const client = await cluster.connect();
+for (const key of LARGE_KEYS) await client.put(key, new Uint8Array(LARGE_VALUE_BYTES).fill(65));
+// Until the values are flushed and leadership is balanced.
+await untilQuiet(cluster.pids, 2500);
+const bystanderHead = ["Bystander's calls", 'Errors', 'p99 ms', `Longest ms (bound ${show(CALL_MS_BOUND)})`];
+const serverHead = [`Longest turn ms (bound ${TURN_MS_BOUND})`, 'CPU s', `Peak RSS MiB (bound ${RSS_MIB_BOUND})`];
+const row = table(['Load', 'Outcome', ...bystanderHead, 'Elections', ...serverHead], 2);
+for (const name of flags.loads) await measure(name);
+clearInterval(cap);
+await cluster.stop();
 
-async function run(cluster) {
-  const client = await connect(cluster.access);
-  try {
-    for (const key of LARGE_KEYS) await client.put(key, new Uint8Array(LARGE_VALUE_BYTES).fill(65));
-    // Until the values are flushed and leadership is balanced.
-    await untilQuiet(cluster.pids, 2500);
-    const bystander = ['bystander operations', 'errors', 'p99, longest ms'];
-    print(['load', 'outcome', ...bystander, 'elections', 'longest turn ms', 'CPU s', 'peak RSS MiB']);
-    print(['---', '---', '--:', '--:', '--:', '--:', '--:', '--:', '--:']);
-    for (const name of flags.loads) await measure(name, cluster, client);
-  } finally {
-    await client.close();
-  }
-}
-
-async function measure(name, cluster, client) {
-  const cpuSeconds = () => cluster.pids.map(usageOf).reduce((sum, use) => sum + use.mainUs + use.othersUs, 0) / 1e6;
-  const before = { cpu: cpuSeconds(), ...(await cluster.counts()) };
-  cluster.resetPeakMemory();
-  const bystander = startBystander(cluster, client);
-  const outcome = await runLoad(name, cluster);
-  const { latencies, errors } = await bystander.stop();
-  const after = await cluster.counts();
-  const elections = after.elections - before.elections;
-  const peakMib = Math.round(cluster.peakMemoryBytes() / MIB);
-  const longestTurnMs = after.turns.find(
-    ({ count }, at) => count - before.turns[at].count === turnsBetween(before, after),
-  );
-  print([
-    name,
-    outcome.text,
-    latencies.length,
-    errors.length,
-    [quantile(latencies, 0.99), Math.max(...latencies)].map(Math.round).join(', '),
-    elections,
-    `≤ ${longestTurnMs.boundMs}`,
-    (cpuSeconds() - before.cpu).toFixed(1),
-    peakMib,
+async function measure(name) {
+  const [before, used] = [await cluster.metrics(), meter(cluster.pids)];
+  // Resets the peak RSS.
+  for (const pid of cluster.pids) writeFileSync(`/proc/${pid}/clear_refs`, '5');
+  let isRunning = true;
+  const [outcome, { latencies, errors }] = await Promise.all([
+    runLoad(name).finally(() => (isRunning = false)),
+    runBystander(() => isRunning),
   ]);
+  const after = await cluster.metrics();
+  const growthOf = (series) => after(series) - before(series);
+  const elections = growthOf(ELECTIONS);
+  const calls = [latencies.length, errors.length, quantile(latencies, 0.99), Math.max(...latencies)];
+  row(name, outcome.text, ...calls, elections, await longestTurn(growthOf), sum(used('cpuUs')) / 1e6, peakMib());
   for (const error of new Set(errors)) process.stderr.write(`bystander: ${error}\n`);
-  if (outcome.failed || errors.length > 0 || elections > 0 || peakMib >= RSS_GOAL_MIB) process.exitCode = 1;
+  if (outcome.failed || errors.length > 0 || elections > 0 || peakMib() >= RSS_MIB_BOUND) process.exitCode = 1;
   await untilQuiet(cluster.pids);
 }
 
-function turnsBetween(before, after) {
-  return after.turns.at(-1).count - before.turns.at(-1).count;
+/** The smallest bucket of the histogram that holds all new turns. */
+async function longestTurn(growthOf) {
+  const buckets = (await cluster.get(0, '/metrics')).matchAll(/turn_duration_seconds_bucket\{le="([\d.]+)"\}/g);
+  const [, seconds] =
+    [...buckets].find(([series]) => growthOf(series) === growthOf('turn_duration_seconds_count')) ?? [];
+  return seconds === undefined ? 'above every bucket' : `≤ ${Math.ceil(seconds * 1000)}`;
 }
 
-async function runLoad(name, { access }) {
-  const child = fork(new URL('overload/load-process.js', import.meta.url), { timeout: LOAD_MS_MAX });
+async function runLoad(name) {
+  const options = { stdio: ['ignore', 'ignore', 'inherit', 'ipc'], timeout: LOAD_MS_MAX };
+  const child = startProcess(process.execPath, [path.join(import.meta.dirname, 'overload/loads.js')], options);
   let outcome = { text: 'the load did not finish', failed: true };
   child.on('message', (message) => (outcome = message));
-  child.send({ name, access, seconds: flags.seconds });
+  child.send({ name, access: cluster.access, seconds: flags.seconds });
   await once(child, 'close');
   return outcome;
 }
 
-/** Small puts and gets, a large get now and then, and new connections; all with the default timeout. */
-function startBystander({ access }, client) {
-  const latencies = [];
-  const errors = [];
-  let isStopped = false;
+/** Small puts and gets, an occasional large get, and new connections; all with the default timeout. */
+async function runBystander(isRunning) {
+  const [latencies, errors] = [[], []];
   const repeat = async (pauseMs, operation) => {
-    for (let n = 0; !isStopped; n += 1) {
-      const startMs = performance.now();
-      await operation(n).catch((error) => errors.push(error.message));
-      latencies.push(performance.now() - startMs);
-      await delay(pauseMs);
-    }
+    for (let n = 0; isRunning(); n += 1, await delay(pauseMs))
+      latencies.push(await millisecondsOf(() => operation(n).catch((error) => errors.push(error.message))));
   };
-  const loops = [
+  await Promise.all([
     repeat(10, (n) => client.put(`small-${n % 100}`, 'value')),
     repeat(10, (n) => client.get(`small-${n % 100}`)),
     repeat(250, (n) => client.get(LARGE_KEYS[n % LARGE_KEYS.length])),
     repeat(500, async (n) => {
-      const fresh = await connect(access);
+      const fresh = await connect(cluster.access);
       await fresh.get(`small-${n % 100}`).finally(() => fresh.close());
     }),
-  ];
-  return {
-    async stop() {
-      isStopped = true;
-      await Promise.all(loops);
-      return { latencies, errors };
-    },
-  };
-}
-
-function print(cells) {
-  process.stdout.write(`| ${cells.join(' | ')} |\n`);
+  ]);
+  return { latencies, errors };
 }

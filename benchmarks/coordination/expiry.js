@@ -3,11 +3,10 @@
  * counts from the earliest moment at which a key may expire, so it includes the latency of the key's put and of its event.
  */
 import { setTimeout as delay } from 'node:timers/promises';
-import { connect } from '@kvorum/client';
-import { quantile } from '../driver.js';
-import { inParallel } from './in-parallel.js';
-import { electionsOf } from './metrics.js';
-import { printTable, show } from './report.js';
+import { ELECTIONS } from '../lib/cluster.js';
+import { closedLoop, inParallel, summarize } from '../lib/load.js';
+import { median } from '../lib/statistics.js';
+import { show, showFailures, table } from '../lib/table.js';
 
 const PREFIX = 'expiring/';
 const OUTSTANDING = 200;
@@ -16,24 +15,20 @@ const KEYS_PER_MS = 8;
 const MARGIN_MS = 2000;
 const EXPIRY_MS_MAX = 60_000;
 
-export async function expiry({ servers }, { keys }) {
-  const [client, prober] = await Promise.all([connect({ servers }), connect({ servers })]);
+export async function expiry(cluster, { keys }) {
+  const [client, prober] = await Promise.all([cluster.connect(), cluster.connect()]);
   const value = new Uint8Array(100);
   const deadlineMs = performance.now() + keys / KEYS_PER_MS + MARGIN_MS;
   const leftMs = () => Math.ceil(deadlineMs - performance.now());
-  await inParallel(
-    OUTSTANDING,
-    (next) => next < keys,
-    (number) => {
-      if (leftMs() < MARGIN_MS / 4) throw new Error('the keys could not be written before their deadline');
-      return client.put(`${PREFIX}${number}`, value, { ttlMs: leftMs() });
-    },
-  );
+  const write = (number) => {
+    if (leftMs() < MARGIN_MS / 4) throw new Error('the keys could not be written before their deadline');
+    return client.put(`${PREFIX}${number}`, value, { ttlMs: leftMs() });
+  };
+  await inParallel(OUTSTANDING, (next) => next < keys, write);
   const watch = client.watch({ prefix: PREFIX, signal: AbortSignal.timeout(leftMs() + EXPIRY_MS_MAX) });
   await watch.ready;
-  const electionsBefore = await electionsOf(servers);
+  const before = await cluster.metrics();
   const lateness = [];
-  const latencies = [];
   const observe = async () => {
     for await (const { type } of watch) {
       if (type === 'reset') throw new Error('the watcher fell too far behind; use fewer --keys');
@@ -42,31 +37,17 @@ export async function expiry({ servers }, { keys }) {
     throw new Error(`only ${lateness.length} keys have expired`);
   };
   const probe = async () => {
-    await inParallel(
-      1,
-      (next) => next < 100 && leftMs() > 0,
-      (number) => prober.put(`probe/${number}`, value),
-    );
+    let puts = 0;
+    const put = () => prober.put(`probe/${puts++}`, value);
+    await closedLoop(1, () => puts < 100 && leftMs() > 0, put);
     await delay(Math.max(0, leftMs()));
-    do {
-      const startMs = performance.now();
-      await prober.put(`probe/${latencies.length}`, value);
-      latencies.push(performance.now() - startMs);
-    } while (lateness.length < keys);
+    return closedLoop(1, () => lateness.length < keys, put);
   };
-  await Promise.all([observe(), probe()]);
-  const elections = (await electionsOf(servers)) - electionsBefore;
-  await Promise.all([client.close(), prober.close()]);
-  printTable(
-    `${show(keys)} keys expire together`,
-    ['store', 'elections', 'first late by ms', 'median', 'last', 'puts meanwhile', 'put p99 ms', 'slowest put'],
-    [
-      [
-        'Kvorum',
-        elections,
-        ...[lateness[0], quantile(lateness, 0.5), lateness.at(-1)],
-        ...[latencies.length, quantile(latencies, 0.99), Math.max(...latencies)],
-      ],
-    ],
-  );
+  const [, puts] = await Promise.all([observe(), probe()]);
+  const { p99Ms, longestMs } = summarize(puts);
+  const row = table(['Expiry', 'Result']);
+  row(`Lateness of ${show(keys)} keys: first, median, last (ms)`, [lateness[0], median(lateness), lateness.at(-1)]);
+  row('Puts meanwhile: succeeded, failed', [puts.count, showFailures(puts.failures)]);
+  row('Their latency: p99, longest (ms)', [p99Ms, longestMs]);
+  row('Elections', (await cluster.metrics())(ELECTIONS) - before(ELECTIONS));
 }

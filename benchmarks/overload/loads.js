@@ -1,4 +1,7 @@
-/** The loads of the overload benchmark. Each takes the options of `connect` and a duration, and returns its outcome. */
+/**
+ * The loads of the overload benchmark. Each takes the options of `connect` and a duration, and returns its outcome. A load runs in a process
+ * of its own, so that its CPU time and its sockets are not the bystander's.
+ */
 import { once } from 'node:events';
 import { connect as connectTcp } from 'node:net';
 import { setTimeout as delay } from 'node:timers/promises';
@@ -14,6 +17,7 @@ import {
   encodeUtf8,
   FRAME_BYTES_MAX,
   groupOfKey,
+  REQUESTS_PER_FRAME_MAX,
 } from '@kvorum/common';
 
 export const LARGE_VALUE_BYTES = 1024 * 1024;
@@ -22,19 +26,49 @@ const GETS = 2000;
 /** 2 GiB may take longer than the default timeout. */
 const GETS_TIMEOUT_MS = 60_000;
 const CLIENTS = 100;
+const BURST_PUTS = 10_000;
+const STATUS_FRAMES = 10;
 /** So few that a busy machine finishes their handshakes before the deadline. */
 const OPENED_AT_ONCE = 20;
 
-export const loads = { gets, unread, idle, unfinished };
+export const loads = { gets, burst, unread, idle, unfinished, status };
+
+if (process.argv[1] === import.meta.filename) {
+  process.once('disconnect', () => process.exit());
+  process.once('message', async ({ name, access, seconds }) => {
+    process.send(await loads[name](access, seconds), () => process.exit());
+  });
+}
 
 /** One client starts 2,000 gets of 1 MiB at once. */
 async function gets(access) {
   const client = await connect({ ...access, timeoutMs: GETS_TIMEOUT_MS });
+  return atOnce(GETS, 'gets', (n) => client.get(LARGE_KEYS[n % LARGE_KEYS.length]));
+}
+
+/** One client starts 10,000 small puts at once, with the default timeout. */
+async function burst(access) {
+  const client = await connect(access);
+  return atOnce(BURST_PUTS, 'puts', (n) => client.put(`burst-${n}`, 'value'));
+}
+
+async function atOnce(count, what, call) {
   const startMs = performance.now();
-  const get = (n) => client.get(LARGE_KEYS[n % LARGE_KEYS.length]).then(Boolean, () => false);
-  const done = (await Promise.all(Array.from({ length: GETS }, (_, n) => get(n)))).filter(Boolean).length;
+  const attempt = (_, n) => call(n).then(Boolean, () => false);
+  const done = (await Promise.all(Array.from({ length: count }, attempt))).filter(Boolean).length;
   const seconds = (performance.now() - startMs) / 1000;
-  return { text: `${done} of ${GETS} gets in ${seconds.toFixed(1)} s`, failed: done < GETS };
+  return { text: `${done} of ${count} ${what} in ${seconds.toFixed(1)} s`, failed: done < count };
+}
+
+/** One client sends ten full frames of status requests, whose replies are a thousand times as large. */
+async function status(access, seconds) {
+  const socket = await openWebSocket(access.servers[0], access);
+  let id = 0;
+  const request = () => ({ id: (id += 1), body: { type: 'status' } });
+  for (let frame = 0; frame < STATUS_FRAMES; frame += 1)
+    socket.send(encodeRequests(Array.from({ length: REQUESTS_PER_FRAME_MAX }, request)));
+  await delay(seconds * 1000);
+  return { text: `${id} status requests` };
 }
 
 /** 100 clients of one server ask for 2,000 values of 1 MiB each, two thirds of them forwarded, and never read. */

@@ -3,40 +3,26 @@
  * each server, and sends every operation as a message of its own to a random one.
  */
 import { once } from 'node:events';
-import { fileURLToPath } from 'node:url';
 import { WebSocket, WebSocketServer } from 'ws';
-import { startServer, stopServers } from '../processes.js';
-
-const HOST = '127.0.0.1';
+import { nodeLoad } from '../lib/driver.js';
+import { HOST, startServers } from '../lib/processes.js';
 
 if (process.argv[2] === '--serve') {
   const server = new WebSocketServer({ host: HOST, port: 0 }, () => process.send(server.address().port));
   server.on('connection', (socket) => socket.on('message', (message) => socket.send(message)));
 }
 
-export async function start(_directory, { nodes }) {
-  const processes = Array.from({ length: nodes }, () =>
-    startServer(process.execPath, [fileURLToPath(import.meta.url), '--serve'], {
-      stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
-    }),
-  );
-  const servers = await Promise.all(processes.map(async (child) => `${HOST}:${await portOf(child)}`));
-  return {
-    pids: processes.map(({ pid }) => pid),
-    clients: [{ name: 'ws echo', module: 'echo', servers, operations: ['put', 'get'] }],
-    stop: () => stopServers(processes),
-  };
+export async function start({ nodes = 3 } = {}) {
+  const stdio = ['ignore', 'ignore', 'inherit', 'ipc'];
+  const servers = startServers(nodes, process.execPath, () => [import.meta.filename, '--serve'], { stdio });
+  const ports = await Promise.all(servers.processes.map(async (child) => (await once(child, 'message'))[0]));
+  return { ...servers, clients: [{ name: 'ws echo', command: nodeLoad('echo', ports) }] };
 }
 
-async function portOf(child) {
-  const [port] = await once(child, 'message');
-  return port;
-}
-
-export async function connect(servers) {
+export async function connect(ports) {
   const links = await Promise.all(
-    servers.map(async (server) => {
-      const socket = new WebSocket(`ws://${server}`);
+    ports.map(async (port) => {
+      const socket = new WebSocket(`ws://${HOST}:${port}`);
       const waiting = [];
       socket.on('message', () => waiting.shift()());
       await once(socket, 'open');

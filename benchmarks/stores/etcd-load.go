@@ -1,11 +1,11 @@
-// Load for etcd by its own client. Reads what to do from standard input, a line of JSON each, such as
-// {"operation":"put","connected":1,"outstanding":100,"ms":500,"keys":1000,"valueBytes":100,"zipf":false}, and answers each with a line of JSON: how long each
-// operation took, milliseconds, and the processor time of this process, microseconds. Its load is that of load.js.
+// The load process for etcd's own client: `etcd-load URL,URL`. It offers the loads of lib/load-process.js and stores/kvorum.js, and
+// speaks the protocol of lib/driver.js. Clients are kept between loads; watches and the sessions of mutexes are opened before the clock starts.
 package main
 
 import (
 	"bufio"
 	"context"
+	"encoding/binary"
 	"encoding/json"
 	"fmt"
 	"math"
@@ -13,118 +13,177 @@ import (
 	"os"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
 	"go.etcd.io/etcd/clientv3"
+	"go.etcd.io/etcd/clientv3/concurrency"
 )
 
 // Of the operations of a mixed load.
 const readShare = 0.9
 
-const fillers = 1000
+const fillOutstanding = 1000
 
 type load struct {
-	Operation   string
-	Connected   int
-	Outstanding int
-	Ms          int
-	Keys        int
-	ValueBytes  int
-	Zipf        bool
+	Operation                                                          string
+	Connected, Outstanding, Rate, Ms, Keys, ValueBytes, Watchers, Puts int
+	Zipf                                                               bool
 }
 
 type result struct {
+	Count     int       `json:"count"`
 	TookMs    float64   `json:"tookMs"`
 	CPUUs     float64   `json:"cpuUs"`
 	Latencies []float64 `json:"latencies"`
 }
 
+var (
+	background = context.Background()
+	clients    []*clientv3.Client
+)
+
 func main() {
-	var clients []*clientv3.Client
-	lines := bufio.NewScanner(os.Stdin)
-	for lines.Scan() {
-		var asked load
+	loads := map[string]func(load) result{"fill": fill, "watch": watch, "lock": lock}
+	for lines := bufio.NewScanner(os.Stdin); lines.Scan(); {
+		asked := load{Connected: 1}
 		check(json.Unmarshal(lines.Bytes(), &asked))
-		clients = resize(clients, int(math.Max(1, float64(asked.Connected))))
-		if asked.Operation == "fill" {
-			fill(clients[0], asked)
-			fmt.Println("{}")
-			continue
+		resizeClients(asked.Connected)
+		run, isKnown := loads[asked.Operation]
+		if !isKnown {
+			run = closedLoop
 		}
-		text, err := json.Marshal(run(clients, asked))
-		check(err)
-		fmt.Println(string(text))
+		before := cpuUs()
+		measured := run(asked)
+		measured.CPUUs = cpuUs() - before
+		check(json.NewEncoder(os.Stdout).Encode(measured))
 	}
 }
 
-// Opens or closes clients until there are so many. Each has connections of its own, which it has used.
-func resize(clients []*clientv3.Client, count int) []*clientv3.Client {
+// Each client has connections of its own, and has used them.
+func resizeClients(count int) {
 	for len(clients) < count {
-		client, err := clientv3.New(clientv3.Config{Endpoints: strings.Split(os.Args[1], ","), DialTimeout: 10 * time.Second})
-		check(err)
-		_, err = client.Get(context.Background(), "first")
-		check(err)
+		client := must(clientv3.New(clientv3.Config{Endpoints: strings.Split(os.Args[1], ","), DialTimeout: 10 * time.Second}))
+		must(client.Get(background, "first"))
 		clients = append(clients, client)
 	}
 	for _, client := range clients[count:] {
 		client.Close()
 	}
-	return clients[:count]
+	clients = clients[:count]
 }
 
 // Puts each key once.
-func fill(client *clientv3.Client, asked load) {
+func fill(asked load) result {
 	value := asked.value()
-	var done sync.WaitGroup
-	for first := 0; first < fillers; first++ {
-		done.Add(1)
-		go func(first int) {
-			defer done.Done()
-			for key := first; key < asked.Keys; key += fillers {
-				_, err := client.Put(context.Background(), fmt.Sprintf("key-%d", key), value)
-				check(err)
-			}
-		}(first)
-	}
-	done.Wait()
+	inParallel(fillOutstanding, asked.Keys, func(key int) { must(clients[0].Put(background, fmt.Sprint("key-", key), value)) })
+	return result{Count: asked.Keys}
 }
 
-func run(clients []*clientv3.Client, asked load) result {
+func closedLoop(asked load) result {
 	value := asked.value()
 	randoms := make([]*rand.Rand, asked.Outstanding)
 	for i := range randoms {
 		randoms[i] = rand.New(rand.NewSource(time.Now().UnixNano() + int64(i)))
 	}
-	start, cpu := time.Now(), cpuUs()
-	end := start.Add(time.Duration(asked.Ms) * time.Millisecond)
 	latencies := make([][]float64, asked.Outstanding)
-	var done sync.WaitGroup
-	for i := range latencies {
-		done.Add(1)
-		go func(i int) {
-			defer done.Done()
-			client, random := clients[i%len(clients)], randoms[i]
-			for now := time.Now(); now.Before(end); {
-				var err error
-				if asked.Operation == "put" || (asked.Operation == "mixed" && random.Float64() >= readShare) {
-					_, err = client.Put(context.Background(), asked.key(random), value)
-				} else {
-					_, err = client.Get(context.Background(), asked.key(random))
-				}
-				check(err)
-				after := time.Now()
-				latencies[i] = append(latencies[i], float64(after.Sub(now).Microseconds())/1000)
-				now = after
+	start := time.Now()
+	together(asked.Outstanding, func(i int) {
+		client, random := clients[i%len(clients)], randoms[i]
+		for asked.hasTime(start) {
+			called, key := time.Now(), asked.key(random)
+			switch {
+			case asked.Operation == "transaction":
+				must(client.Txn(background).Then(clientv3.OpPut("{"+key+"}/a", value), clientv3.OpPut("{"+key+"}/b", value)).Commit())
+			case asked.Operation == "put", asked.Operation == "mixed" && random.Float64() >= readShare:
+				must(client.Put(background, key, value))
+			default:
+				must(client.Get(background, key))
 			}
-		}(i)
+			latencies[i] = append(latencies[i], msSince(called))
+		}
+	}).Wait()
+	tookMs, all := msSince(start), flatten(latencies)
+	return result{Count: len(all), TookMs: tookMs, Latencies: all}
+}
+
+// The first client writes, and every watcher must get every put. With a rate, puts start on schedule and each event is timed; otherwise
+// they run in a closed loop.
+func watch(asked load) result {
+	const prefix = "watched/"
+	watching, cancel := context.WithCancel(background)
+	defer cancel()
+	watches := make([]clientv3.WatchChan, asked.Watchers)
+	for i := range watches {
+		watches[i] = clients[1+i%(len(clients)-1)].Watch(watching, prefix, clientv3.WithPrefix(), clientv3.WithCreatedNotify())
+		created := <-watches[i]
+		check(created.Err())
 	}
-	done.Wait()
-	all := []float64{}
-	for _, each := range latencies {
-		all = append(all, each...)
+	start := time.Now()
+	called := make([]atomic.Int64, asked.Puts)
+	put := func(number int) {
+		value := make([]byte, asked.ValueBytes)
+		binary.BigEndian.PutUint32(value, uint32(number))
+		called[number].Store(int64(time.Since(start)))
+		must(clients[0].Put(background, fmt.Sprint(prefix, number), string(value)))
 	}
-	return result{TookMs: float64(time.Since(start).Microseconds()) / 1000, CPUUs: cpuUs() - cpu, Latencies: all}
+	writing := together(1, func(int) {
+		if asked.Rate == 0 {
+			inParallel(asked.Outstanding, asked.Puts, put)
+			return
+		}
+		together(asked.Puts, func(number int) {
+			time.Sleep(time.Until(start.Add(time.Duration(number) * time.Second / time.Duration(asked.Rate))))
+			put(number)
+		}).Wait()
+	})
+	latencies := make([][]float64, asked.Watchers)
+	together(asked.Watchers, func(i int) {
+		for left := asked.Puts; left > 0; {
+			response, isOpen := <-watches[i]
+			check(response.Err())
+			if !isOpen {
+				check(fmt.Errorf("a watch has ended"))
+			}
+			left -= len(response.Events)
+			if asked.Rate == 0 {
+				continue
+			}
+			for _, event := range response.Events {
+				calledAfter := time.Duration(called[binary.BigEndian.Uint32(event.Kv.Value)].Load())
+				latencies[i] = append(latencies[i], msSince(start.Add(calledAfter)))
+			}
+		}
+	}).Wait()
+	writing.Wait()
+	return result{Count: asked.Watchers * asked.Puts, TookMs: msSince(start), Latencies: flatten(latencies)}
+}
+
+// Counts handovers: acquisitions by another contender than the last holder.
+func lock(asked load) result {
+	mutexes := make([]*concurrency.Mutex, len(clients))
+	for i := range mutexes {
+		session := must(concurrency.NewSession(clients[i], concurrency.WithTTL(10)))
+		defer session.Close()
+		mutexes[i] = concurrency.NewMutex(session, "contended")
+	}
+	var holder, handovers atomic.Int64
+	start := time.Now()
+	together(len(mutexes), func(i int) {
+		for asked.hasTime(start) {
+			check(mutexes[i].Lock(background))
+			if own := int64(i + 1); holder.Swap(own) != own {
+				handovers.Add(1)
+			}
+			check(mutexes[i].Unlock(background))
+		}
+	}).Wait()
+	return result{Count: int(handovers.Load()), TookMs: msSince(start)}
+}
+
+func (asked load) hasTime(start time.Time) bool {
+	return time.Since(start) < time.Duration(asked.Ms)*time.Millisecond
 }
 
 func (asked load) value() string {
@@ -135,15 +194,53 @@ func (asked load) value() string {
 
 func (asked load) key(random *rand.Rand) string {
 	if asked.Zipf {
-		return fmt.Sprintf("key-%d", int(math.Pow(float64(asked.Keys), random.Float64()))-1)
+		return fmt.Sprint("key-", int(math.Pow(float64(asked.Keys), random.Float64()))-1)
 	}
-	return fmt.Sprintf("key-%d", random.Intn(asked.Keys))
+	return fmt.Sprint("key-", random.Intn(asked.Keys))
+}
+
+// Calls `each` with every number below `count`, with `outstanding` calls in flight.
+func inParallel(outstanding int, count int, each func(int)) {
+	var taken atomic.Int64
+	together(outstanding, func(int) {
+		for next := int(taken.Add(1) - 1); next < count; next = int(taken.Add(1) - 1) {
+			each(next)
+		}
+	}).Wait()
+}
+
+func together(count int, each func(int)) *sync.WaitGroup {
+	var done sync.WaitGroup
+	done.Add(count)
+	for i := 0; i < count; i++ {
+		go func(i int) {
+			defer done.Done()
+			each(i)
+		}(i)
+	}
+	return &done
+}
+
+func flatten(lists [][]float64) (all []float64) {
+	for _, each := range lists {
+		all = append(all, each...)
+	}
+	return all
+}
+
+func msSince(start time.Time) float64 {
+	return time.Since(start).Seconds() * 1000
 }
 
 func cpuUs() float64 {
 	var usage syscall.Rusage
 	check(syscall.Getrusage(syscall.RUSAGE_SELF, &usage))
 	return float64(usage.Utime.Nano()+usage.Stime.Nano()) / 1e3
+}
+
+func must[T any](value T, err error) T {
+	check(err)
+	return value
 }
 
 func check(err error) {

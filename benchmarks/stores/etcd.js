@@ -1,64 +1,58 @@
 /**
- * Servers of etcd (Debian's package etcd-server, or any that is on the path), with a larger quota and otherwise their defaults: a write is answered once a majority has synced it.
- * There are two clients: one in Go, with etcd's own library, where Go and Debian's golang-etcd-server-dev are there, at all members or at the leader;
- * and one in this language, which says what etcd's protocol needs and nothing else.
+ * etcd as a store for a driver: the program on the PATH, with a larger quota and otherwise its defaults, so a write is acknowledged once a
+ * quorum has synced it. With Go and etcd's Go sources, etcd's own client loads all members or only the leader. A minimal gRPC client in
+ * Node.js is always available.
  */
 import { execFile } from 'node:child_process';
 import { once } from 'node:events';
 import { connect as connectHttp2 } from 'node:http2';
 import path from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import { freePorts } from '../free-ports.js';
-import { startServer, stopServers } from '../processes.js';
-import { untilHealthy } from './until-healthy.js';
+import { Writer } from '@kvorum/common';
+import { nodeLoad } from '../lib/driver.js';
+import { until } from '../lib/load.js';
+import { freePorts, HOST, startServers, temporaryDirectory } from '../lib/processes.js';
+import { sum } from '../lib/statistics.js';
 
-/** Where Debian puts the sources of Go packages. */
+/** Where Debian's golang-etcd-server-dev puts the sources. */
 const GO_SOURCES = '/usr/share/gocode';
 /** The most that etcd recommends; its default is a quarter. */
 const QUOTA_BYTES = 8 * 2 ** 30;
-/** What both clients can do. */
-const operations = ['put', 'get', 'mixed'];
+const GRPC_HEADERS = { ':method': 'POST', 'content-type': 'application/grpc', te: 'trailers' };
+const GRPC_HEAD_BYTES = 5;
 
-export async function start(directory, { nodes }) {
-  const ports = await freePorts(2 * nodes);
-  const url = (port) => `http://127.0.0.1:${port}`;
-  const members = ports.slice(0, nodes).map((port, place) => `n${place}=${url(port)}`);
-  const servers = members.map((_, place) => {
-    const [peer, client] = [url(ports[place]), url(ports[nodes + place])];
-    const own = ['--name', `n${place}`, '--data-dir', path.join(directory, `etcd-${place}`)];
-    own.push('--quota-backend-bytes', `${QUOTA_BYTES}`);
-    const peers = ['--listen-peer-urls', peer, '--initial-advertise-peer-urls', peer];
-    const clients = ['--listen-client-urls', client, '--advertise-client-urls', client];
-    const log = ['--logger', 'zap', '--log-level', 'error'];
-    return startServer('etcd', [...own, ...peers, ...clients, '--initial-cluster', members.join(','), ...log], {
-      stdio: 'inherit',
-    });
-  });
-  const urls = ports.slice(nodes).map(url);
-  for (const each of urls) await untilHealthy(`${each}/health`);
-  const program = await buildGoProgram(new URL('etcd-load.go', import.meta.url), directory, 'etcd-load');
-  const go = { name: 'etcd, client in Go', program, servers: urls, operations };
+export async function start({ nodes = 3 } = {}) {
+  const program = await buildGoLoad();
+  const peerUrls = (await freePorts(2 * nodes)).map((port) => `http://${HOST}:${port}`);
+  const urls = peerUrls.splice(nodes);
+  const members = peerUrls.map((url, index) => `n${index}=${url}`).join();
+  const servers = startServers(nodes, 'etcd', (index, directory) => [
+    ...['--name', `n${index}`, '--data-dir', directory, '--initial-cluster', members],
+    ...['--listen-peer-urls', peerUrls[index], '--initial-advertise-peer-urls', peerUrls[index]],
+    ...['--listen-client-urls', urls[index], '--advertise-client-urls', urls[index]],
+    ...['--quota-backend-bytes', QUOTA_BYTES, '--logger', 'zap', '--log-level', 'error'],
+  ]);
+  for (const url of urls) await until(`etcd at ${url}`, async () => (await fetch(`${url}/health`)).ok);
   const leader = await leaderOf(urls);
-  // Spares the others passing requests on; the client does not do that by itself.
-  const atLeader = { ...go, name: 'etcd, client in Go, leader only', servers: [leader], isAtLeader: true };
+  const inGo = [
+    { name: 'etcd, client in Go', command: [program, urls.join()], isGo: true },
+    // The client does not prefer the leader by itself, so the other members forward its requests.
+    { name: 'etcd, client in Go, leader only', command: [program, leader], isGo: true, isAtLeader: true },
+  ];
   return {
-    pids: servers.map(({ pid }) => pid),
-    clients: [
-      ...(program === undefined ? [] : [go, atLeader]),
-      { name: 'etcd, client in Node.js', module: 'etcd', servers: urls, operations },
-    ],
+    ...servers,
+    leader,
+    clients: [...(program ? inGo : []), { name: 'etcd, client in Node.js', command: nodeLoad('etcd', urls) }],
     async counts() {
       if ((await leaderOf(urls)) !== leader)
         process.stderr.write('etcd has another leader now, so that "leader only" is not its best: measure again\n');
-      return { syncs: (await metric(urls, 'disk_wal_fsync_duration_seconds_count')).reduce((a, b) => a + b) };
+      return { syncs: sum(await metric(urls, 'disk_wal_fsync_duration_seconds_count')) };
     },
     tidy: () => compact(urls[0]),
-    stop: () => stopServers(servers),
   };
 }
 
-export async function leaderOf(urls) {
+async function leaderOf(urls) {
   return urls[(await metric(urls, 'server_is_leader')).indexOf(1)];
 }
 
@@ -79,10 +73,11 @@ async function compact(url) {
 }
 
 /** Returns the path of the program, or undefined if Go or etcd's sources are missing. */
-export async function buildGoProgram(sourceUrl, directory, name) {
-  const program = path.join(directory, name);
-  const source = fileURLToPath(sourceUrl);
-  const env = { ...process.env, GO111MODULE: 'off', GOPATH: GO_SOURCES, GOFLAGS: '' };
+async function buildGoLoad() {
+  const program = path.join(temporaryDirectory(), 'etcd-load');
+  const source = path.join(import.meta.dirname, 'etcd-load.go');
+  const GOPATH = [process.env.GOPATH ?? [], GO_SOURCES].flat().join(path.delimiter);
+  const env = { ...process.env, GO111MODULE: 'off', GOPATH, GOFLAGS: '' };
   try {
     await promisify(execFile)('go', ['build', '-o', program, source], { env });
     return program;
@@ -93,56 +88,31 @@ export async function buildGoProgram(sourceUrl, directory, name) {
 }
 
 /** A connection to each server, taken in turns, as etcd's own client does. */
-export async function connect(servers) {
-  const sessions = await Promise.all(
-    servers.map(async (url) => {
-      const session = connectHttp2(url);
-      await once(session, 'connect');
-      return session;
-    }),
-  );
+export async function connect(urls) {
+  const sessions = urls.map((url) => connectHttp2(url));
+  await Promise.all(sessions.map((session) => once(session, 'connect')));
   let turn = 0;
-  const call = (method, fields) => {
-    turn += 1;
-    return unary(sessions[turn % sessions.length], `/etcdserverpb.KV/${method}`, message(fields));
-  };
+  const call = (method, fields) => unary(sessions[turn++ % urls.length], `/etcdserverpb.KV/${method}`, message(fields));
   return {
     put: (key, value) => call('Put', [Buffer.from(key), value]),
     get: (key) => call('Range', [Buffer.from(key)]),
-    async close() {
-      await Promise.all(sessions.map((session) => new Promise((resolve) => session.close(resolve))));
-    },
+    close: () => sessions.forEach((session) => session.close()),
   };
 }
 
-/** A message of protocol buffers whose fields 1, 2, ... are bytes, as gRPC frames it. */
+/** A message of protocol buffers whose fields 1, 2, ... are bytes, as gRPC frames it. Kvorum's codec has the same varints. */
 function message(fields) {
-  const parts = fields.flatMap((bytes, place) => [varint(((place + 1) << 3) | 2), varint(bytes.length), bytes]);
-  const head = Buffer.alloc(5);
-  head.writeUInt32BE(
-    parts.reduce((sum, part) => sum + part.length, 0),
-    1,
-  );
-  return Buffer.concat([head, ...parts]);
-}
-
-function varint(value) {
-  const bytes = [];
-  for (let rest = value; ; rest >>>= 7) {
-    if (rest < 128) return Buffer.from([...bytes, rest]);
-    bytes.push((rest & 127) | 128);
-  }
+  const writer = new Writer().raw(new Uint8Array(GRPC_HEAD_BYTES));
+  fields.forEach((bytes, index) => writer.uint(((index + 1) << 3) | 2).bytes(bytes));
+  const frame = Buffer.from(writer.finish());
+  frame.writeUInt32BE(frame.length - GRPC_HEAD_BYTES, 1);
+  return frame;
 }
 
 /** A call with one answer, of which nothing is read but whether it went well. */
 function unary(session, path, body) {
   return new Promise((resolve, reject) => {
-    const stream = session.request({
-      ':method': 'POST',
-      ':path': path,
-      'content-type': 'application/grpc',
-      te: 'trailers',
-    });
+    const stream = session.request({ ...GRPC_HEADERS, ':path': path });
     stream.on('trailers', ({ 'grpc-status': status, 'grpc-message': text }) => {
       if (status === '0') resolve();
       else reject(new Error(`etcd: ${text}`));

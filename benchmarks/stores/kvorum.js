@@ -1,64 +1,94 @@
-/** Servers of this checkout. */
-import { readFileSync } from 'node:fs';
+/** Kvorum as a store for a driver: the servers and the client library of one checkout, and the loads of watches and locks. */
 import path from 'node:path';
-import { fileURLToPath } from 'node:url';
-import { connect as connectClient } from '@kvorum/client';
+import { pathToFileURL } from 'node:url';
 import { defaultLimits, defaultTimings } from '@kvorum/common';
-import { freePorts } from '../free-ports.js';
-import { startServer, stopServers } from '../processes.js';
-import { untilHealthy } from './until-healthy.js';
+import { Cluster, THIS_CHECKOUT } from '../lib/cluster.js';
+import { nodeLoad } from '../lib/driver.js';
+import { during, inParallel, millisecondsOf, openLoop } from '../lib/load.js';
 
-const PROGRAM = fileURLToPath(new URL('../../packages/kvorum/bin/kvorum.js', import.meta.url));
-const HOST = '127.0.0.1';
-const operations = ['put', 'get', 'mixed', 'cas', 'scan'];
+const WATCHED = 'watched/';
 
-/** `securityDir`: a host folder that secures the servers. `environmentOf`: variables that a server gets besides those of this process, by its place. */
-export async function start(directory, { nodes, partitions, connected = 1, securityDir }, environmentOf = () => ({})) {
-  const ports = await freePorts(nodes);
-  const shape = ['--cluster-size', `${nodes}`, '--partitions', `${partitions}`, '--log-level', 'error'];
-  if (connected > defaultLimits.clientConnectionsMax) shape.push('--connections-max', `${2 * connected}`);
-  if (securityDir !== undefined) shape.push('--security-dir', securityDir);
-  const processes = ports.map((port, place) => {
-    const args = ['server', '-p', `${port}`, '--data-dir', path.join(directory, `n${place + 1}`), ...shape];
-    if (place > 0) args.push('-s', `${HOST}:${ports[0]}`);
-    return startServer(process.execPath, [PROGRAM, ...args], {
-      stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
-      env: { ...process.env, ...environmentOf(place) },
-    });
-  });
-  const ca = securityDir && readFileSync(path.join(securityDir, 'ca.crt'));
-  for (const port of ports) await untilHealthy(`${ca ? 'https' : 'http'}://${HOST}:${port}/healthz`, ca);
+/** Takes the options of a cluster, and the number of clients that will be `connected`. */
+export async function start({ connected = 1, checkout, ...options } = {}) {
+  const flags = connected > defaultLimits.clientConnectionsMax ? ['--connections-max', 2 * connected] : [];
+  const cluster = await Cluster.start({ ...options, checkout, flags });
   return {
-    pids: processes.map(({ pid }) => pid),
-    clients: [{ name: 'Kvorum', module: 'kvorum', servers: ports.map((port) => `${HOST}:${port}`), operations }],
-    // A group writes its state once it has been quiet for a whole interval.
+    cluster,
+    pids: cluster.pids,
+    clients: [clientOf(cluster.access, checkout)],
+    // A group flushes its state once it has been quiet for a whole interval.
     postponesMs: 2 * defaultTimings.flushIntervalMs,
-    counts: () => countsOf(ports),
-    stop: () => stopServers(processes),
-  };
-}
-
-/** Of all servers, since they were started: commits that were synced, and time in which garbage was collected. */
-async function countsOf(ports) {
-  const counts = { syncs: 0, collectedMs: 0 };
-  for (const port of ports) {
-    const text = await (await fetch(`http://${HOST}:${port}/metrics`)).text();
-    const value = (name) => Number(new RegExp(`^kvorum_${name} (.*)$`, 'm').exec(text)?.[1]);
-    counts.syncs += value('log_sync_duration_seconds_count');
-    counts.collectedMs += value('gc_seconds_total') * 1000;
-  }
-  return counts;
-}
-
-export async function connect(servers) {
-  const client = await connectClient({ servers });
-  return {
-    put: (key, value) => client.put(key, value),
-    get: (key) => client.get(key),
-    cas: (key, value) => client.cas(key, { expected: value }, value),
-    async scan(from, limit) {
-      for await (const entry of client.scan({ from, limit })) void entry;
+    async counts() {
+      const metric = await cluster.metrics();
+      return { syncs: metric('log_sync_duration_seconds_count'), collectedMs: metric('gc_seconds_total') * 1000 };
     },
-    close: () => client.close(),
+    stop: (signal) => cluster.stop(signal),
   };
+}
+
+export function clientOf(access, checkout = THIS_CHECKOUT) {
+  return { name: 'Kvorum', command: nodeLoad('kvorum', { access, checkout }) };
+}
+
+export async function connect({ access, checkout }) {
+  const library = await import(pathToFileURL(path.join(checkout, 'packages/client/dist/index.js')).href);
+  return library.connect(access);
+}
+
+export const loads = { watch, lock };
+
+/**
+ * The first client writes, and every watcher must get every put. With a rate, puts start on schedule and each event is timed; otherwise
+ * they run in a closed loop. Watches are opened before the clock starts.
+ */
+async function watch([writer, ...clients], { watchers, puts, outstanding, rate, valueBytes }) {
+  const watches = Array.from({ length: watchers }, (_, n) => clients[n % clients.length].watch({ prefix: WATCHED }));
+  await Promise.all(watches.map(({ ready }) => ready));
+  const calledMs = new Float64Array(puts);
+  const latencies = [];
+  const put = (number) => {
+    const value = new Uint8Array(valueBytes);
+    new DataView(value.buffer).setUint32(0, number);
+    calledMs[number] = performance.now();
+    return writer.put(`${WATCHED}${number}`, value);
+  };
+  const consume = async (watch) => {
+    const batches = watch.batches();
+    for (let left = puts; left > 0;) {
+      for (const event of (await batches.next()).value) {
+        if (event.type === 'reset') throw new Error('a watcher fell too far behind; use fewer --puts');
+        if (event.type !== 'put') continue;
+        left -= 1;
+        if (rate === undefined) continue;
+        const number = new DataView(event.value.buffer, event.value.byteOffset).getUint32(0);
+        latencies.push(performance.now() - calledMs[number]);
+      }
+    }
+  };
+  const hasMore = (next) => next < puts;
+  const write = async () => {
+    if (rate === undefined) await inParallel(outstanding, hasMore, put);
+    else if ((await openLoop(rate, hasMore, put)).count < puts) throw new Error('a put failed; use a lower --rate');
+  };
+  const tookMs = await millisecondsOf(() => Promise.all([write(), ...watches.map(consume)]));
+  await Promise.all(watches.map((each) => each.close()));
+  return { count: watchers * puts, tookMs, latencies };
+}
+
+/** Counts handovers: acquisitions by another contender than the last holder. */
+async function lock(clients, { ms }) {
+  const hasTime = during(ms);
+  let holder;
+  let count = 0;
+  const contend = async (client) => {
+    const mutex = client.mutex('contended');
+    while (hasTime()) {
+      const held = await mutex.acquire();
+      if (holder !== client) count += 1;
+      holder = client;
+      await held.release();
+    }
+  };
+  const tookMs = await millisecondsOf(() => Promise.all(clients.map(contend)));
+  return { count, tookMs };
 }

@@ -3,134 +3,70 @@
  * replica has it in memory (`appendfsync always`, `WAIT 1`); when the server dies nobody takes over, and reads come from it alone.
  */
 import { once } from 'node:events';
-import { mkdirSync } from 'node:fs';
 import { connect as connectTcp } from 'node:net';
-import path from 'node:path';
-import { setTimeout as delay } from 'node:timers/promises';
-import { freePorts } from '../free-ports.js';
-import { startServer, stopServers } from '../processes.js';
+import { nodeLoad } from '../lib/driver.js';
+import { until } from '../lib/load.js';
+import { freePorts, HOST, startServers } from '../lib/processes.js';
 
-const HOST = '127.0.0.1';
-const START_MS_MAX = 30_000;
 const CONNECTIONS = 8;
 
-export async function start(directory) {
+export async function start() {
   const ports = await freePorts(2);
-  const servers = ports.map((port, place) => {
-    const own = path.join(directory, `redis-${place}`);
-    mkdirSync(own);
-    const args = ['--port', `${port}`, '--bind', HOST, '--dir', own, '--save', '', '--loglevel', 'warning'];
-    args.push('--appendonly', 'yes', '--appendfsync', 'always');
-    if (place > 0) args.push('--replicaof', HOST, `${ports[0]}`);
-    return startServer('redis-server', args, { stdio: ['ignore', 'ignore', 'inherit'] });
-  });
-  const probe = async () => {
-    const client = await connect([`${HOST}:${ports[0]}`]);
-    await client.put('probe', Buffer.from('1'));
-    await client.close();
-  };
-  for (const endMs = performance.now() + START_MS_MAX; ; await delay(100)) {
-    const error = await probe().catch((each) => each);
-    if (error === undefined) break;
-    if (performance.now() > endMs) throw error;
-  }
-  return {
-    pids: servers.map(({ pid }) => pid),
-    clients: [
-      { name: 'Redis', module: 'redis', servers: [`${HOST}:${ports[0]}`], operations: ['put', 'get', 'mixed'] },
-    ],
-    stop: () => stopServers(servers),
-  };
+  const servers = startServers(2, 'redis-server', (index, directory) => [
+    ...['--port', ports[index], '--bind', HOST, '--dir', directory, '--save', '', '--loglevel', 'warning'],
+    ...['--appendonly', 'yes', '--appendfsync', 'always', ...(index > 0 ? ['--replicaof', HOST, ports[0]] : [])],
+  ]);
+  const probe = await until('Redis', () => connect(ports[0]));
+  // The write waits for the replica.
+  await probe.put('probe', Uint8Array.of(1)).finally(probe.close);
+  return { ...servers, clients: [{ name: 'Redis', command: nodeLoad('redis', ports[0]) }] };
 }
 
-export async function connect([server]) {
-  const connections = await Promise.all(Array.from({ length: CONNECTIONS }, () => Pipeline.open(server)));
+export async function connect(port) {
+  const pipelines = await Promise.all(Array.from({ length: CONNECTIONS }, () => openPipeline(port)));
   let turn = 0;
-  const next = () => connections[(turn += 1) % connections.length];
+  const next = () => pipelines[turn++ % CONNECTIONS];
   return {
-    put: (key, value) => next().call(['SET', key, value], true),
-    get: (key) => next().call(['GET', key], false),
-    async close() {
-      for (const connection of connections) connection.close();
-    },
+    put: (key, value) => next().write('SET', key, Buffer.from(value).toString('latin1')),
+    get: (key) => next().call('GET', key),
+    close: () => pipelines.forEach(({ socket }) => socket.destroy()),
   };
 }
 
-/** What is asked in a turn leaves as one; one WAIT answers for all that it wrote. */
-class Pipeline {
-  #socket;
-  #waiting = [];
-  #batch = undefined;
-  #rest = Buffer.alloc(0);
-
-  static async open(server) {
-    const [host, port] = server.split(':');
-    const pipeline = new Pipeline();
-    pipeline.#socket = connectTcp({ host, port: Number(port), noDelay: true });
-    await once(pipeline.#socket, 'connect');
-    pipeline.#socket.on('data', (bytes) => pipeline.#onData(bytes));
-    return pipeline;
-  }
-
-  close() {
-    this.#socket.destroy();
-  }
-
-  call(words, isWrite) {
-    if (this.#batch === undefined) {
-      this.#batch = { parts: [], writes: [] };
-      setImmediate(() => this.#flush());
+/** The commands of one turn of the event loop leave together, and one WAIT confirms all their writes. Strings hold bytes, as Latin-1. */
+async function openPipeline(port) {
+  const socket = connectTcp({ host: HOST, port, noDelay: true }).setEncoding('latin1');
+  await once(socket, 'connect');
+  const waiting = [];
+  let [unsent, unread, replicated] = ['', '', undefined];
+  const flush = () => {
+    socket.write(unsent, 'latin1');
+    unsent = '';
+  };
+  const call = (...words) => {
+    if (unsent === '') setImmediate(flush);
+    unsent += `*${words.length}\r\n${words.map((word) => `$${word.length}\r\n${word}\r\n`).join('')}`;
+    return new Promise((resolve, reject) => waiting.push({ resolve, reject }));
+  };
+  // Without a timeout Redis answers only once the replica has the writes.
+  const wait = (resolve) => {
+    replicated = undefined;
+    resolve(call('WAIT', '1', '0'));
+  };
+  const write = (...words) => {
+    replicated ??= new Promise((resolve) => setImmediate(wait, resolve));
+    return Promise.all([call(...words), replicated]);
+  };
+  socket.on('data', (text) => {
+    unread += text;
+    for (let end = unread.indexOf('\r\n'); end >= 0; end = unread.indexOf('\r\n')) {
+      const line = unread.slice(0, end);
+      const next = end + 2 + (/^\$\d/.test(line) ? Number(line.slice(1)) + 2 : 0);
+      if (next > unread.length) return;
+      unread = unread.slice(next);
+      if (line.startsWith('-')) waiting.shift().reject(new Error(`Redis: ${line.slice(1)}`));
+      else waiting.shift().resolve();
     }
-    const { parts, writes } = this.#batch;
-    parts.push(...command(words));
-    return new Promise((resolve, reject) => {
-      if (isWrite) writes.push({ resolve, reject });
-      // A write is answered by WAIT.
-      this.#waiting.push(isWrite ? { resolve: () => undefined, reject } : { resolve, reject });
-    });
-  }
-
-  #flush() {
-    const { parts, writes } = this.#batch;
-    this.#batch = undefined;
-    if (writes.length > 0) {
-      parts.push(...command(['WAIT', '1', '0']));
-      const settle = (replicas) => {
-        for (const { resolve, reject } of writes)
-          if (replicas === ':1') resolve();
-          else reject(new Error('no replica has it'));
-      };
-      this.#waiting.push({ resolve: settle, reject: settle });
-    }
-    this.#socket.write(Buffer.concat(parts));
-  }
-
-  #onData(bytes) {
-    const data = this.#rest.length === 0 ? bytes : Buffer.concat([this.#rest, bytes]);
-    let from = 0;
-    for (;;) {
-      const end = data.indexOf('\r\n', from);
-      if (end < 0) break;
-      const line = data.toString('latin1', from, end);
-      const length = line.startsWith('$') ? Number(line.slice(1)) : -1;
-      const next = length < 0 ? end + 2 : end + 2 + length + 2;
-      if (next > data.length) break;
-      from = next;
-      const { resolve, reject } = this.#waiting.shift();
-      if (line.startsWith('-')) reject(new Error(`Redis: ${line.slice(1)}`));
-      else resolve(line);
-    }
-    this.#rest = data.subarray(from);
-  }
-}
-
-/** As an array of strings of known length. */
-function command(words) {
-  return [
-    Buffer.from(`*${words.length}\r\n`),
-    ...words.flatMap((word) => {
-      const bytes = Buffer.from(word);
-      return [Buffer.from(`$${bytes.length}\r\n`), bytes, Buffer.from('\r\n')];
-    }),
-  ];
+  });
+  return { socket, call, write };
 }

@@ -2,11 +2,13 @@
  * Where the time of a lone put goes: `npm run bench -- --trace-requests`. Three servers and a client note every frame and every write (trace-hops.js);
  * of each put the way that decided it is put together from that: to the leader, to the follower that answered first, and back.
  */
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
-import { Driver, quantile } from './driver.js';
-import { start } from './stores/kvorum.js';
+import { Driver } from '../lib/driver.js';
+import { temporaryDirectory } from '../lib/processes.js';
+import { median, quantile } from '../lib/statistics.js';
+import { show, table } from '../lib/table.js';
+import { start } from '../stores/kvorum.js';
 
 const HOPS = [
   ['the put is on its way to the leader', 'asked', 'taken'],
@@ -22,35 +24,29 @@ const HOPS = [
   ['meanwhile the leader has the entry on disk, after', 'taken', 'leaderWrote'],
 ];
 
-/** Returns a row for each hop: its name, how many microseconds it took in the median, and in the slowest tenth at least. */
+/** Prints the duration of each hop. */
 export async function traceRequests({ partitions, valueBytes, keys, warmUpMs, ms }) {
-  const directory = mkdtempSync(path.join(tmpdir(), 'kvorum-trace-'));
-  try {
-    const traces = path.join(directory, 'traces');
-    mkdirSync(traces);
-    const traced = (name) => ({
-      NODE_OPTIONS: `--import ${new URL('trace-hops.js', import.meta.url)}`,
-      KVORUM_TRACE: path.join(traces, name),
-    });
-    const store = await start(directory, { nodes: 3, partitions }, (place) => traced(`server-${place + 1}`));
-    const driver = await Driver.start(store, store.clients[0], 1, traced('client'));
-    const load = { operation: 'put', outstanding: 1, keys, valueBytes };
-    await driver.run({ ...load, ms: warmUpMs });
-    const startUs = Number(process.hrtime.bigint()) / 1000;
-    await driver.run({ ...load, ms });
-    await driver.stop();
-    await store.stop();
-    const notes = readdirSync(traces).flatMap((name) =>
-      JSON.parse(readFileSync(path.join(traces, name), 'utf8')).map((note) => ({ ...note, process: name })),
-    );
-    const puts = wholePuts(notes.filter(({ us }) => us >= startUs).sort((a, b) => a.us - b.us));
-    const rows = HOPS.map(([hop, from, to]) => {
-      const took = puts.map((put) => put[to] - put[from]);
-      return { hop, medianUs: quantile(took, 0.5), slowUs: quantile(took, 0.9) };
-    });
-    return { puts: puts.length, rows };
-  } finally {
-    rmSync(directory, { recursive: true, force: true });
+  const traces = temporaryDirectory();
+  const traced = (name) => ({
+    NODE_OPTIONS: `--import ${new URL('trace-hops.js', import.meta.url)}`,
+    KVORUM_TRACE: path.join(traces, name),
+  });
+  const store = await start({ partitions, environmentOf: (index) => traced(`server-${index + 1}`) });
+  const driver = new Driver(store, { environment: traced('client') });
+  const load = { operation: 'put', outstanding: 1, keys, valueBytes };
+  await driver.run({ ...load, ms: warmUpMs });
+  const startUs = Number(process.hrtime.bigint()) / 1000;
+  await driver.run({ ...load, ms });
+  // The processes write their notes when they exit.
+  await Driver.stop([driver], 'SIGTERM');
+  const notes = readdirSync(traces).flatMap((name) =>
+    JSON.parse(readFileSync(path.join(traces, name), 'utf8')).map((note) => ({ ...note, process: name })),
+  );
+  const puts = wholePuts(notes.filter(({ us }) => us >= startUs).sort((a, b) => a.us - b.us));
+  const row = table([`Of ${show(puts.length)} sequential puts`, 'p50 µs', 'p90 µs']);
+  for (const [hop, from, to] of HOPS) {
+    const tookUs = puts.map((put) => put[to] - put[from]);
+    row(hop, median(tookUs), quantile(tookUs, 0.9));
   }
 }
 

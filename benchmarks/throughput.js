@@ -1,0 +1,167 @@
+/**
+ * What a cluster on this machine can do, also beside other stores. Every flag that takes a list is a dimension, and each combination is a
+ * row. The stores take alternating turns, and a figure is the median of the turns.
+ */
+import { writeFile } from 'node:fs/promises';
+import { Option } from 'commander';
+import { NODES_MAX, PARTITIONS_MAX } from '@kvorum/common';
+import { writeChart } from './lib/chart.js';
+import { compare, Driver } from './lib/driver.js';
+import { benchmark, names, numbers, outputFile, positiveInteger } from './lib/flags.js';
+import { MIB } from './lib/processes.js';
+import { median, quartiles, ratios } from './lib/statistics.js';
+import { show, showFailures, showSpread, table } from './lib/table.js';
+import { traceRequests } from './throughput/trace-requests.js';
+
+const OPERATIONS = ['put', 'get', 'mixed', 'cas', 'scan'];
+const LOAD_FLAGS = ['operations', 'outstanding', 'rates', 'zipf', 'clients', 'connected', 'nodes', 'against'];
+
+const flags = benchmark('throughput', 'Measures throughput, latency and cost of a cluster on this machine.')
+  .option('--operations <names>', OPERATIONS.join(', '), names(OPERATIONS), ['put', 'get'])
+  .option('--outstanding <list>', 'operations in flight', numbers(1, 100_000), [1, 16, 100, 1000])
+  .addOption(
+    new Option('--rates <list>', 'instead: operations started per second, answered or not')
+      .argParser(numbers(1, 10_000_000))
+      .conflicts('outstanding'),
+  )
+  .option('--value-bytes <list>', 'of each value', numbers(0, 1024 * 1024), [100])
+  .option('--keys <list>', 'different keys', numbers(1, 100_000_000), [100_000])
+  .option('--zipf', 'the n-th key is asked for 1/n times as often as the first, instead of all alike')
+  .option('--clients <list>', 'processes that load the servers', numbers(1, 64), [1])
+  .option('--connected <list>', 'clients in each process, with connections of their own', numbers(1, 10_000), [1])
+  .option('--nodes <list>', 'servers', numbers(1, NODES_MAX), [3])
+  .option('--partitions <list>', 'groups that the keys are spread over', numbers(1, PARTITIONS_MAX), [12])
+  .option('--against <stores>', 'etcd, redis: they get the same put, get and mixed', names(['etcd', 'redis']), [])
+  .option('--turns <n>', 'of each row', positiveInteger, 5)
+  .option('--turn-ms <ms>', 'how long each is', positiveInteger, 2000)
+  .option('--warm-up <seconds>', 'of load that does not count', positiveInteger, 10)
+  .addOption(new Option('--trace-requests', 'instead: the hops of a put').conflicts([...LOAD_FLAGS, 'json', 'chart']))
+  .option('--json <file>', 'write all figures', outputFile)
+  .option('--chart <file>', 'write a picture of the operations a second over the longest list, as SVG', outputFile)
+  .addHelpText(
+    'after',
+    `
+Lists are written like 1,16,100. A mixed load has nine gets per put, and a scan reads 100 keys. --against needs the program etcd or
+redis-server. etcd syncs on a quorum, as Kvorum does; Redis has one replica and syncs on one disk (appendfsync always, WAIT 1).
+
+Columns, each the median of the turns:
+  ops/s               operations that succeeded; in brackets the quartiles of the turns
+  Ratios              Kvorum's figures divided by this store's, turn by turn; µs: those of the servers
+  p50, p99 ms         latency; with --rates from when the operation was due
+  Client, servers µs  CPU time per operation: of the load processes, and of all servers together
+  Main threads        the part of it that the servers' main threads took
+  Wire, disk bytes    per operation: over loopback, other programs included, and written to the disks of all servers
+  Syncs/s             WAL writes that all servers together synced
+  Ops per sync        with three replicas, a WAL write holds three times as many
+  MiB                 peak RSS of the largest server
+  GC %                share of the time for which garbage collection paused a server
+  Failed              operations of all turns together, by error code`,
+  )
+  .parse()
+  .opts();
+
+/** The values and the unit of each dimension besides the operation. The first three need new servers. */
+const dimensions = [
+  ['nodes', flags.nodes, 'nodes'],
+  ['partitions', flags.partitions, 'partitions'],
+  ['clients', flags.clients, 'clients'],
+  ['keys', flags.keys, 'keys'],
+  ['valueBytes', flags.valueBytes, 'bytes'],
+  ['connected', flags.connected, 'connected clients'],
+  flags.rates ? ['rate', flags.rates, 'started/s'] : ['outstanding', flags.outstanding, 'in flight'],
+].map(([name, values, unit]) => ({ name, values, unit }));
+const varied = dimensions.filter(({ values }) => values.length > 1);
+
+if (flags.traceRequests) {
+  const [partitions, valueBytes, keys] = [flags.partitions[0], flags.valueBytes[0], flags.keys[0]];
+  await traceRequests({ partitions, valueBytes, keys, warmUpMs: flags.warmUp * 1000, ms: flags.turns * flags.turnMs });
+  process.exit();
+}
+
+const printRow = table(
+  [
+    ...['Load', 'Store', 'ops/s (quartiles)', 'Ratios: rate, p50, p99, µs', 'p50, p99 ms', 'Client, servers µs'],
+    ...['Main threads', 'Wire, disk bytes', 'Syncs/s', 'Ops per sync', 'MiB', 'GC %', 'Failed'],
+  ],
+  2,
+);
+const rows = [];
+for (const shape of combinations(dimensions.slice(0, 3))) await measureShape(shape);
+if (flags.json !== undefined) await writeFile(flags.json, `${JSON.stringify(rows, null, 1)}\n`);
+if (flags.chart !== undefined) writeChart(flags.chart, chartOfRates());
+
+/** All loads on servers of this shape. */
+async function measureShape({ nodes, partitions, clients: count }) {
+  const drivers = [];
+  for (const name of ['kvorum', ...flags.against]) {
+    const { start } = await import(`./stores/${name}.js`);
+    const store = await start({ nodes, partitions, connected: count * Math.max(...flags.connected) });
+    drivers.push(...store.clients.map((client) => new Driver(store, { client, count })));
+  }
+  const onePerStore = drivers.filter(({ store, client }) => client === store.clients[0]);
+  // Only Kvorum has cas and scan, and the load process in Go has no open loop for these operations.
+  const driversOf = ({ operation, rate }) =>
+    ['cas', 'scan'].includes(operation) ? [drivers[0]] : drivers.filter(({ client }) => !(rate && client.isGo));
+  const common = { nodes, partitions, clients: count, zipf: flags.zipf === true, ms: flags.turnMs };
+  const loads = [...combinations([...dimensions.slice(3), { name: 'operation', values: flags.operations }], common)];
+  const warmUp = { rate: undefined, outstanding: 1000, ms: Math.ceil((flags.warmUp * 1000) / flags.operations.length) };
+  for (const operation of flags.operations)
+    for (const driver of driversOf({ operation })) await driver.run({ ...loads[0], ...warmUp, operation });
+  for (const [index, load] of loads.entries()) {
+    const { keys, valueBytes } = load;
+    const isFilled = keys === loads[index - 1]?.keys && valueBytes === loads[index - 1].valueBytes;
+    for (const driver of onePerStore) {
+      if (!isFilled) await driver.fill({ keys, valueBytes });
+      await driver.store.tidy?.();
+    }
+    await measureLoad(driversOf(load), load);
+  }
+  await Driver.stop(drivers);
+}
+
+async function measureLoad(drivers, load) {
+  // The first turn of a new load is slow, and does not count.
+  await compare(drivers, 1, load);
+  const results = await compare(drivers, flags.turns, load);
+  for (const [index, { turns, ...figures }] of results.entries()) {
+    const rates = turns.map(({ perSecond }) => perSecond);
+    const ratioOf = (figure) => [figure, median(ratios(results[0].turns, turns, figure))];
+    const ratiosByFigure = Object.fromEntries(['perSecond', 'medianMs', 'p99Ms', 'serversUs'].map(ratioOf));
+    const row = { ...load, ...figures, quartiles: quartiles(rates).toSpliced(1, 1), ratios: ratiosByFigure };
+    rows.push(row);
+    printRow(
+      describe(row, new Set([...varied, dimensions.at(-1)])),
+      row.store,
+      showSpread(rates),
+      index === 0 ? '' : Object.values(row.ratios),
+      [row.medianMs, row.p99Ms],
+      [row.clientUs, row.serversUs],
+      row.mainThreadsUs,
+      [row.wireBytes, row.diskBytes],
+      row.syncsPerSecond,
+      row.perSync,
+      row.memoryBytes / MIB,
+      100 * row.garbageShare,
+      showFailures(row.failures),
+    );
+  }
+}
+
+function* combinations([first, ...others], chosen = {}) {
+  if (first === undefined) yield chosen;
+  else for (const value of first.values) yield* combinations(others, { ...chosen, [first.name]: value });
+}
+
+function describe(row, named) {
+  return show([row.operation, ...[...named].map(({ name, unit }) => `${show(row[name])} ${unit}`)]);
+}
+
+/** The axis is the dimension with the most values. Each store and combination of the other dimensions has a line. */
+function chartOfRates() {
+  const [axis] = dimensions.toSorted((a, b) => b.values.length - a.values.length);
+  const others = varied.filter((dimension) => dimension !== axis);
+  const lines = {};
+  for (const row of rows)
+    (lines[`${row.store}, ${describe(row, others)}`] ??= []).push([row[axis.name], row.perSecond]);
+  return { panels: { 'ops/s': lines }, axis: axis.unit };
+}
