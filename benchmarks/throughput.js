@@ -9,7 +9,7 @@ import { writeChart } from './lib/chart.js';
 import { compare, Driver } from './lib/driver.js';
 import { benchmark, names, numbers, outputFile, positiveInteger } from './lib/flags.js';
 import { MIB } from './lib/processes.js';
-import { median, quartiles, ratios } from './lib/statistics.js';
+import { median, quantile, ratios } from './lib/statistics.js';
 import { show, showFailures, showSpread, table } from './lib/table.js';
 import { traceRequests } from './throughput/trace-requests.js';
 
@@ -127,7 +127,8 @@ async function measureLoad(drivers, load) {
     const rates = turns.map(({ perSecond }) => perSecond);
     const ratioOf = (figure) => [figure, median(ratios(results[0].turns, turns, figure))];
     const ratiosByFigure = Object.fromEntries(['perSecond', 'medianMs', 'p99Ms', 'serversUs'].map(ratioOf));
-    const row = { ...load, ...figures, quartiles: quartiles(rates).toSpliced(1, 1), ratios: ratiosByFigure };
+    const quartiles = [0.25, 0.75].map((share) => quantile(rates, share));
+    const row = { ...load, ...figures, quartiles, ratios: ratiosByFigure };
     rows.push(row);
     printRow(
       describe(row, new Set([...varied, dimensions.at(-1)])),

@@ -28,8 +28,6 @@ const operations = {
   },
 };
 
-// A trace is written on exit, which the default handling of the signal would skip.
-process.once('SIGTERM', () => process.exit());
 for await (const line of createInterface({ input: process.stdin })) {
   const load = JSON.parse(line);
   await resizeClients(load.connected ?? 1);

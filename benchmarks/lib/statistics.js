@@ -11,10 +11,6 @@ export function median(values) {
   return quantile(values, 0.5);
 }
 
-export function quartiles(values) {
-  return [0.25, 0.5, 0.75].map((share) => quantile(values, share));
-}
-
 export function sum(values) {
   return values.reduce((total, value) => total + value, 0);
 }

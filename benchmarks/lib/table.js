@@ -1,5 +1,5 @@
 /** Prints results as Markdown tables. */
-import { quartiles } from './statistics.js';
+import { quantile } from './statistics.js';
 
 /** Prints the head, and returns a function that prints a row. The first `labels` columns are aligned left. */
 export function table(head, labels = 1) {
@@ -26,7 +26,7 @@ export function show(cell) {
 
 /** The median, with the quartiles in brackets. */
 export function showSpread(values) {
-  const [low, middle, high] = quartiles(values).map(show);
+  const [low, middle, high] = [0.25, 0.5, 0.75].map((share) => show(quantile(values, share)));
   return `${middle} (${low} to ${high})`;
 }
 

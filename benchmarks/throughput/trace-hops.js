@@ -1,6 +1,6 @@
 /**
  * Loaded into a process before its program (`node --import`), this notes when bytes come from others, when they leave, and when a write to a file
- * begins and ends. At the end of the process the notes are in the file that KVORUM_TRACE names. The program does not know of it.
+ * begins and ends. At the end of the process the notes are in the file that BENCH_TRACE names. The program does not know of it.
  */
 import fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
@@ -25,11 +25,19 @@ for (const name of ['_write', '_writev']) {
   };
 }
 
-const { push } = Socket.prototype;
-Socket.prototype.push = function (chunk, encoding) {
-  if (chunk !== null) note('received', this);
-  return push.call(this, chunk, encoding);
-};
+const noting = (push) =>
+  function (chunk, encoding) {
+    if (chunk !== null) note('received', this);
+    return push.call(this, chunk, encoding);
+  };
+// Kvorum's shortcut for whole messages assigns its own `push` to a socket, and bypasses the inherited one.
+const inherited = noting(Socket.prototype.push);
+Object.defineProperty(Socket.prototype, 'push', {
+  get: () => inherited,
+  set(push) {
+    Object.defineProperty(this, 'push', { value: noting(push) });
+  },
+});
 
 const { write } = fs;
 fs.write = (...args) => {
@@ -42,4 +50,4 @@ fs.write = (...args) => {
 };
 syncBuiltinESMExports();
 
-process.on('exit', () => fs.writeFileSync(process.env.KVORUM_TRACE, JSON.stringify(notes)));
+process.on('exit', () => fs.writeFileSync(process.env.BENCH_TRACE, JSON.stringify(notes)));

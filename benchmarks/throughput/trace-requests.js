@@ -29,7 +29,7 @@ export async function traceRequests({ partitions, valueBytes, keys, warmUpMs, ms
   const traces = temporaryDirectory();
   const traced = (name) => ({
     NODE_OPTIONS: `--import ${new URL('trace-hops.js', import.meta.url)}`,
-    KVORUM_TRACE: path.join(traces, name),
+    BENCH_TRACE: path.join(traces, name),
   });
   const store = await start({ partitions, environmentOf: (index) => traced(`server-${index + 1}`) });
   const driver = new Driver(store, { environment: traced('client') });
@@ -37,7 +37,7 @@ export async function traceRequests({ partitions, valueBytes, keys, warmUpMs, ms
   await driver.run({ ...load, ms: warmUpMs });
   const startUs = Number(process.hrtime.bigint()) / 1000;
   await driver.run({ ...load, ms });
-  // The processes write their notes when they exit.
+  // The processes write their notes when they exit, which all do on SIGTERM.
   await Driver.stop([driver], 'SIGTERM');
   const notes = readdirSync(traces).flatMap((name) =>
     JSON.parse(readFileSync(path.join(traces, name), 'utf8')).map((note) => ({ ...note, process: name })),
