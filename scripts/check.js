@@ -28,12 +28,11 @@ const { values: flags } = parseArgs({ options: { 'after-tests': { type: 'boolean
 process.env.SAMPLE ||= 'change';
 const results = [];
 
-// Every step builds first. After this build theirs change nothing, so they can overlap.
 await run(BUILD);
-if (results[0].passed) {
-  if (!flags['after-tests']) await run(TESTS);
-  await Promise.all([runLane(WITH_SERVERS), runLane(COMPUTING, constants.priority.PRIORITY_LOW)]);
-}
+if (!flags['after-tests']) await run(TESTS);
+// Every step builds first. Only after a successful build do their builds change nothing, so that they can overlap.
+if (results[0].passed) await Promise.all([runLane(WITH_SERVERS), runLane(COMPUTING, constants.priority.PRIORITY_LOW)]);
+else await runLane([...WITH_SERVERS, ...COMPUTING]);
 process.stdout.write(`\n${results.map(summaryLine).join('\n')}\n`);
 process.exitCode = results.every(({ passed }) => passed) ? 0 : 1;
 
@@ -46,10 +45,13 @@ async function run(step, { buffered = false, priority } = {}) {
   process.stdout.write(`Started: npm run ${step.script}\n`);
   const stdio = buffered ? ['ignore', 'pipe', 'pipe'] : 'inherit';
   const child = spawn('npm', ['run', '--silent', step.script], { stdio });
-  if (priority !== undefined) setPriority(child.pid, priority);
+  if (priority !== undefined && child.pid !== undefined) setPriority(child.pid, priority);
   const output = [];
   for (const stream of [child.stdout, child.stderr]) stream?.on('data', (chunk) => output.push(chunk));
-  const [status] = await once(child, 'close');
+  const [status] = await once(child, 'close').catch((error) => {
+    process.stdout.write(`Could not start npm run ${step.script}: ${error.message}\n`);
+    return [];
+  });
   const result = { ...step, passed: status === 0, seconds: Math.round((performance.now() - startedMs) / 1000) };
   results.push(result);
   if (buffered) process.stdout.write(`\nOutput of npm run ${step.script}:\n${Buffer.concat(output)}`);
