@@ -1,6 +1,7 @@
 import type { Layout, ReplyBody } from '@kvorum/common';
 import { KvorumError } from '@kvorum/common';
 import { expect, it } from 'vitest';
+import type { ClusterContext } from '../src/api/cluster/survey.ts';
 import { finalizeUpgrade } from '../src/api/finalize.ts';
 
 const layout: Layout = {
@@ -18,8 +19,9 @@ function statusAt(clusterVersion: number, clusterVersionMax = 2, node = 1): Repl
 }
 
 function finalize(answer: (node: number, request: string) => ReplyBody | KvorumError) {
-  const settings = { timeoutMs: 1, signal: undefined };
-  return finalizeUpgrade({ layout, ask: ({ port }, { type }, _, done) => done(answer(port, type)) }, layout, settings);
+  const ask: ClusterContext['core']['ask'] = ({ port }, { type }, _, done) => done(answer(port, type));
+  const core = { layout, ask } as ClusterContext['core'];
+  return finalizeUpgrade({ core, seeds: [], layout, timeoutMs: 1, signal: undefined });
 }
 
 it('proposes nothing while a member is silent', async () => {

@@ -1,22 +1,24 @@
 /**
  * Binds the operator's calls to a client: backup, restore, verify, inspect, cluster changes and tokens.
  */
-import { setMaxListeners } from 'node:events';
 import type { Address } from '@kvorum/common';
 import { formatAddress, KvorumError, METADATA_GROUP } from '@kvorum/common';
 import { defaultClientTimings } from '../core/index.ts';
+import { asking } from '../core/procedures/requests.ts';
 import type { TokenReport } from './access/access.ts';
 import { prepareTokenRestore, saveTokens } from './access/token-backup.ts';
 import { enforceSecurity } from './access/token-management.ts';
 import { checkSignal, describe } from './arguments.ts';
 import type { BackupOptions, BackupTokenOptions } from './backup.ts';
 import { backupOf } from './backup.ts';
+import { retryAsync, toPromise } from './bridge.ts';
 import type { Client } from './client.ts';
 import { clusterChanges } from './cluster/cluster-changes.ts';
 import type { ClusterOptions } from './cluster/cluster.ts';
 import type { ClusterContext } from './cluster/survey.ts';
 import { withCommands } from './command-scope.ts';
 import type { ClientContext } from './context.ts';
+import { exportRetries } from './export-group.ts';
 import { finalizeUpgrade } from './finalize.ts';
 import type { CallOptions } from './key-value.ts';
 import type { NodeStatus } from './node-status.ts';
@@ -25,8 +27,6 @@ import { countKeys } from './range-reads.ts';
 import { fenceForRestore } from './restore-fence.ts';
 import type { RestoreTarget } from './restore.ts';
 import { restoreInto, verifyBackup } from './restore.ts';
-import { withRetries } from './retry.ts';
-import { settleOnce } from './settle-once.ts';
 import { warnOfUnknownOptions } from './unknown-options.ts';
 import type { Verification } from './verify.ts';
 import { verifyGroups } from './verify.ts';
@@ -42,8 +42,7 @@ export function clusterCalls(context: ClientContext): Client['cluster'] {
     },
     finalize: async (options = {}) => {
       warnOfUnknownOptions.finalize(options);
-      const settings = { timeoutMs: context.timeoutOf(options), signal: checkSignal(options) };
-      return finalizeUpgrade(context.core, await context.ready(options), settings);
+      return finalizeUpgrade(await clusterContext(context, options));
     },
   };
 }
@@ -51,8 +50,6 @@ export function clusterCalls(context: ClientContext): Client['cluster'] {
 export async function clusterContext(context: ClientContext, options: ClusterOptions): Promise<ClusterContext> {
   const timeoutMs = context.timeoutOf(options);
   const signal = checkSignal(options);
-  // A survey has a request in flight for each node.
-  if (signal !== undefined) setMaxListeners(0, signal);
   const { core, connections } = context;
   return { core, seeds: connections.seeds, layout: await context.ready(options), timeoutMs, signal };
 }
@@ -66,9 +63,8 @@ export async function* backUp(
   const { clusterId } = context.core.layout ?? (await context.ready(options));
   const settings = backupSettings(context, options);
   yield* backupOf(context.core, clusterId, await context.dataGroups(options), settings, async () => {
-    const { set, report } = await withRetries(settings, async () =>
-      saveTokens(await clusterContext(context, options), wantsTokens),
-    );
+    const save = async () => saveTokens(await clusterContext(context, options), wantsTokens);
+    const { set, report } = await retryAsync(exportRetries(settings), save, settings.signal);
     reportTokens(report, options);
     return set;
   });
@@ -86,9 +82,8 @@ export async function restore(
   const { timeoutMs, signal, onProgress } = settings;
   const backup = await verifyBackup(read, signal);
   const layout = core.layout ?? (await context.ready(options));
-  const tokens = await withRetries(settings, async () =>
-    prepareTokenRestore(await clusterContext(context, options), backup.tokens, wantsTokens),
-  );
+  const prepare = async () => prepareTokenRestore(await clusterContext(context, options), backup.tokens, wantsTokens);
+  const tokens = await retryAsync(exportRetries(settings), prepare, signal);
   core.goBeyond(backup.revision);
   await withCommands(core, { timeoutMs, signal }, (execute) => {
     const target: RestoreTarget = {
@@ -134,27 +129,19 @@ function backupSettings(context: ClientContext, options: BackupOptions) {
   };
 }
 
-export function inspect(context: ClientContext, address: Address, options: CallOptions): Promise<NodeStatus> {
+export async function inspect(context: ClientContext, address: Address, options: CallOptions): Promise<NodeStatus> {
   warnOfUnknownOptions.inspect(options);
   const { core, connections } = context;
-  const timeoutMs = context.timeoutOf(options);
+  const request = asking(core, address, { type: 'status' }, context.timeoutOf(options));
+  const { answer } = await toPromise(request, options.signal, 'the status request');
+  if (answer instanceof KvorumError) {
+    const trouble = connections.transport.trouble(address);
+    const message = trouble === undefined ? answer.message : connections.describeTrouble(address);
+    throw new KvorumError(trouble?.otherVersion ? 'unsupported-version' : answer.code, message);
+  }
   const name = formatAddress(address);
-  return settleOnce(options.signal, (settle) => {
-    core.ask(address, { type: 'status' }, timeoutMs, (reply) => {
-      if (reply instanceof KvorumError) {
-        const trouble = connections.transport.trouble(address);
-        const code = trouble?.otherVersion ? 'unsupported-version' : reply.code;
-        const message = trouble === undefined ? reply.message : connections.describeTrouble(address);
-        settle(reply.code === 'closed' ? reply : new KvorumError(code, message));
-        return;
-      }
-      if (reply.type === 'refused') return settle(new KvorumError(reply.code, `${name}: ${reply.message}`));
-      const status = reply.type === 'status' ? parseNodeStatus(reply.json) : undefined;
-      settle(status ?? new KvorumError('unavailable', `${name}: the server sent a malformed status`));
-    });
-    return {
-      cancel: () => new KvorumError('cancelled', 'the status request was cancelled'),
-      release: () => undefined,
-    };
-  });
+  if (answer.type === 'refused') throw new KvorumError(answer.code, `${name}: ${answer.message}`);
+  const status = answer.type === 'status' ? parseNodeStatus(answer.json) : undefined;
+  if (status === undefined) throw new KvorumError('unavailable', `${name}: the server sent a malformed status`);
+  return status;
 }

@@ -6,12 +6,13 @@ import type { GroupId, Version } from '@kvorum/common';
 import { KvorumError } from '@kvorum/common';
 import type { TokenSet } from '@kvorum/common/internal';
 import type { ClientCore } from '../core/index.ts';
+import { backOff } from '../core/procedures/retry.ts';
 import type { TokenReport } from './access/access.ts';
 import type { BackupEntry, Block } from './backup-file.ts';
 import { encodeBlock, readBlocks } from './backup-file.ts';
+import { runProcedure, systemHost } from './bridge.ts';
 import type { ExportSettings } from './export-group.ts';
-import { exportGroup } from './export-group.ts';
-import { pauseBeforeRetry } from './retry.ts';
+import { exportGroup, exportRetries } from './export-group.ts';
 
 /** Options of `backup`, `restore` and `verify`. */
 export interface BackupOptions {
@@ -34,12 +35,12 @@ export interface BackupTokenOptions extends BackupOptions {
   readonly onTokens?: ((report: TokenReport) => void) | undefined;
 }
 
-/** As the client fills them in. */
+/** The options, with their defaults filled in. */
 interface Settings extends ExportSettings {
   readonly onProgress: (keys: number) => void;
 }
 
-/** The blocks of the file, encoded. */
+/** Yields the encoded blocks of the file. */
 export async function* backupOf(
   core: ClientCore,
   clusterId: string,
@@ -50,6 +51,7 @@ export async function* backupOf(
   yield encodeBlock({ type: 'begin', clusterId, madeMs: Date.now() });
   let keys = 0;
   for (const group of groups) {
+    // `retry` cannot run an attempt that yields blocks, so this loop calls its `backOff`.
     for (let attempt = 1; ; attempt += 1) {
       let ofGroup = 0;
       try {
@@ -65,7 +67,7 @@ export async function* backupOf(
         keys += ofGroup;
         break;
       } catch (error) {
-        await pauseBeforeRetry(error, attempt, settings);
+        await runProcedure(backOff(systemHost, exportRetries(settings), attempt, error), settings.signal);
       }
     }
   }
@@ -78,20 +80,20 @@ function isWorthSaving({ lease, expiresInMs }: BackupEntry): boolean {
 }
 
 export interface BackupFacts {
-  /** Of the cluster that it is of. */
+  /** The cluster that was backed up. */
   readonly clusterId: string;
   readonly madeMs: number;
   readonly keys: number;
   /** Present if a key has a TTL. */
   readonly hasTtls?: true;
   readonly tokens?: TokenSet;
-  /** The highest of all groups: what is written later must be above it. */
+  /** The highest revision of all groups. Versions after a restore must be above it. */
   readonly revision: Version;
-  /** Which of the blocks `group` begin what counts, by their number. */
+  /** The numbers, from 1, of the `group` blocks whose section is complete. The others belong to failed attempts. */
   readonly sections: ReadonlySet<number>;
 }
 
-/** Reads a backup to its end. Throws a KvorumError unless it is whole. */
+/** Reads a backup to its end. Throws a KvorumError unless it is intact. */
 export async function checkBackup(chunks: AsyncIterable<Uint8Array>): Promise<BackupFacts> {
   const refuse = (why: string): never => {
     throw new KvorumError('bad-request', `invalid or corrupt backup: ${why}; use another backup`);

@@ -5,7 +5,7 @@
  * State: the calls in progress, the iterators that are being read, the drain, and the bodies of `run` that wait for it. Invariant: each `begin` is followed by one `end`.
  */
 import type { CancelTimer, Clock } from '@kvorum/common';
-import { KvorumError } from '@kvorum/common';
+import { clientClosed } from '../core/procedures/errors.ts';
 import { callError, rejectInCaller } from './call-error.ts';
 import type { RunningBody } from './locks/nested-runs.ts';
 import { enclosingBodies } from './locks/nested-runs.ts';
@@ -33,10 +33,6 @@ export const withinCall: Boundary = {
   run: (_operation, _key, start) => start(),
   iterate: (_operation, _key, items) => items,
 };
-
-export function clientClosed(): KvorumError {
-  return new KvorumError('closed', 'the client is closed');
-}
 
 export class Calls implements Boundary {
   readonly #clock: Clock;

@@ -18,14 +18,19 @@ import type {
   Seen,
 } from '../core/index.ts';
 import { ClientCore, defaultClientTimings } from '../core/index.ts';
+import { clientClosed } from '../core/procedures/errors.ts';
+import type { Submitted } from '../core/procedures/requests.ts';
+import { submitting } from '../core/procedures/requests.ts';
+import type { Action, Stop } from '../core/procedures/steps.ts';
+import { waiting } from '../core/procedures/steps.ts';
 import { checkLevel, checkSignal, checkTimeout } from './arguments.ts';
+import { toPromise } from './bridge.ts';
 import { callError, rejectInCaller } from './call-error.ts';
-import { Calls, clientClosed } from './calls.ts';
+import { Calls } from './calls.ts';
 import { Connections } from './connections.ts';
 import type { CallOptions, GetOptions, ServedBy } from './key-value.ts';
 import type { Convert } from './results.ts';
 import { servedBy } from './results.ts';
-import { settleOnce } from './settle-once.ts';
 import type { OpenTransport } from './transport.ts';
 
 export interface ContextOptions {
@@ -35,11 +40,6 @@ export interface ContextOptions {
   readonly giveUpRefusedMs: number;
   readonly after: Seen | undefined;
   readonly timings?: Partial<ClientTimings> | undefined;
-}
-
-export interface Submitted {
-  readonly reply: OperationResult;
-  readonly group: GroupId;
 }
 
 /** Resolves once keys of `group` can be attached to the lease. Rejects with `lease-expired` if the lease has ended. */
@@ -105,24 +105,24 @@ export class ClientContext {
   ready(options: CallOptions): Promise<Layout> {
     const timeoutMs = this.timeoutOf(options);
     const { core, connections } = this;
-    return settleOnce(options.signal, (settle) => {
-      const stop = core.whenReady(timeoutMs, (outcome) =>
-        settle(outcome instanceof KvorumError ? connections.explain(outcome) : outcome),
-      );
-      const cancelTimer = this.#clock.setTimer(Math.min(this.#giveUpRefusedMs, timeoutMs), () => {
+    const connect = waiting<Layout>((finish) => [
+      core.whenReady(timeoutMs, (outcome) =>
+        finish(outcome instanceof KvorumError ? connections.explain(outcome) : outcome),
+      ),
+      this.#clock.setTimer(Math.min(this.#giveUpRefusedMs, timeoutMs), () => {
         if (core.layout === undefined && connections.doAllSeedsRefuse)
-          settle(connections.explain(new KvorumError('unavailable', '')));
-      });
-      const unwatch = this.watchSeeds(settle);
-      const removeHook = this.onClose(() => settle(clientClosed()));
-      const release = (): void => {
-        removeHook();
-        stop();
-        cancelTimer();
-        unwatch();
-      };
-      return { cancel: () => new KvorumError('cancelled', 'connecting was cancelled'), release };
-    });
+          finish(connections.explain(new KvorumError('unavailable', '')));
+      }),
+      this.watchSeeds(finish),
+      this.onClose(() => finish(clientClosed())),
+    ]);
+    return toPromise(connect, options.signal, 'connecting');
+  }
+
+  /** Fails a `waiting` action when the client closes, or at once if it is closing. Returns a function that removes the hook. */
+  failOnClose(fail: Stop): () => void {
+    if (this.#isClosing) fail(clientClosed());
+    return this.onClose(() => fail(clientClosed()));
   }
 
   /** The groups that hold keys. */
@@ -134,29 +134,18 @@ export class ClientContext {
   /** Runs an operation. `group` addresses one that is not routed by its key. Throws if the options are invalid. */
   submit(operation: Operation, options: CallOptions, freshness?: Freshness, group?: GroupId): Promise<Submitted> {
     const signal = checkSignal(options);
-    const timeoutMs = this.timeoutOf(options);
-    const { core } = this;
-    return settleOnce(signal, (settle) => {
-      let failed: KvorumError | undefined;
-      const onOutcome: Done = (outcome, asked) => {
-        if (!(outcome instanceof KvorumError)) return settle({ reply: outcome, group: asked });
-        failed = outcome;
-        settle(core.layout === undefined ? this.connections.explain(failed) : failed);
-      };
-      const call = core.submit(operation, timeoutMs, onOutcome, freshness, group);
-      const unwatch = this.watchSeeds((error) => {
-        settle(error);
-        core.cancel(call);
+    const { core, connections } = this;
+    const submit: Action<Submitted> = (timeoutMs, done) => {
+      let seedFailure: KvorumError | undefined;
+      const unwatch = this.watchSeeds((error) => stop((seedFailure = error)));
+      const stop = submitting(core, operation, { group, freshness })(timeoutMs, (outcome) => {
+        unwatch();
+        const isUnconnected = outcome instanceof KvorumError && core.layout === undefined;
+        done(seedFailure ?? (isUnconnected ? connections.explain(outcome) : outcome));
       });
-      return {
-        // The core knows whether the operation was sent.
-        cancel: () => {
-          core.cancel(call);
-          return failed ?? new KvorumError('cancelled', 'the operation was cancelled');
-        },
-        release: unwatch,
-      };
-    });
+      return stop;
+    };
+    return toPromise(submit, signal, 'the operation', this.timeoutOf(options));
   }
 
   /**

@@ -1,10 +1,13 @@
 /**
- * All that a group has, as it is at one revision, read as fast as somebody takes it.
+ * Streams a snapshot of a group, at the pace of its consumer. Backup and verify share it and its retry policy.
  */
 import type { Clock, GroupId, NodeId, Version } from '@kvorum/common';
 import { KvorumError } from '@kvorum/common';
 import type { ClientCore, ClientTimings } from '../core/index.ts';
+import type { RetryPolicy } from '../core/procedures/retry.ts';
+import { setDeadline } from '../core/procedures/steps.ts';
 import type { BackupEntry, Block } from './backup-file.ts';
+import { cancelled, onAbort } from './bridge.ts';
 import { timeSlice } from './time-slices.ts';
 
 export interface ExportSettings {
@@ -15,14 +18,16 @@ export interface ExportSettings {
   readonly signal: AbortSignal | undefined;
 }
 
-/** All of one revision. */
+/** All parts of an export have the same revision. */
 type Part =
   (Extract<Block, { type: 'entries' }> & { readonly revision: Version }) | Extract<Block, { type: 'group-end' }>;
 
-/**
- * What the group has, in the order of keys, as that member has it, or whichever is asked. Rejects with a retryable error when the member is
- * lost.
- */
+export function exportRetries({ timings }: ExportSettings): RetryPolicy {
+  const { backupPauseMsMin: pauseMsMin, backupPauseMsMax: pauseMsMax, backupAttemptsMax } = timings;
+  return { pauseMsMin, pauseMsMax, mayRetry: ({ retryable }, attempt) => retryable && attempt < backupAttemptsMax };
+}
+
+/** Yields the group's entries in key order, from `member` or else from any member. Throws a retryable error if that member is lost. */
 export async function* exportGroup(
   core: ClientCore,
   group: GroupId,
@@ -53,20 +58,16 @@ export async function* exportGroup(
     },
     member,
   );
-  const onAbort = (): void =>
-    add(new KvorumError('cancelled', 'the operation was cancelled', { cause: signal?.reason }));
-  signal?.addEventListener('abort', onAbort, { once: true });
-  if (signal?.aborted === true) onAbort();
+  const removeListener = onAbort(signal, () => add(cancelled(signal)));
   try {
     for (;;) {
       if (came.length === 0) {
-        const silent = new KvorumError('unavailable', `group ${group}: no data received for ${timeoutMs} ms`);
-        const onTimeout = (): void => {
-          const leftMs = (stream.advancedMs?.() ?? -Infinity) + timeoutMs - clock.monotonicMs();
-          if (leftMs > 0) cancelTimer = clock.setTimer(Math.ceil(leftMs), onTimeout);
-          else add(silent);
-        };
-        let cancelTimer = clock.setTimer(timeoutMs, onTimeout);
+        const startMs = clock.monotonicMs();
+        const leftMs = (): number =>
+          Math.max(startMs, stream.advancedMs?.() ?? startMs) + timeoutMs - clock.monotonicMs();
+        const cancelTimer = setDeadline(clock, leftMs, () =>
+          add(new KvorumError('unavailable', `group ${group}: no data received for ${timeoutMs} ms`)),
+        );
         await new Promise<void>((resolve) => (wake = resolve));
         cancelTimer();
       }
@@ -79,7 +80,7 @@ export async function* exportGroup(
       }
     }
   } finally {
-    signal?.removeEventListener('abort', onAbort);
+    removeListener();
     stream.cancel();
   }
 }

@@ -3,11 +3,11 @@
  * version.
  */
 import { performance } from 'node:perf_hooks';
-import type { Layout, NodeLayout, ReplyBody, RequestBody } from '@kvorum/common';
+import type { NodeLayout, ReplyBody } from '@kvorum/common';
 import { clusterVersionOf, KvorumError, nodeName } from '@kvorum/common';
-import { delay } from '../adapters/system-clock.ts';
-import type { ClientCore } from '../core/index.ts';
 import { askAll } from './cluster/ask-all.ts';
+import { membersOf, submitFinalize } from './cluster/submit.ts';
+import type { ClusterContext } from './cluster/survey.ts';
 import type { NodeStatus } from './node-status.ts';
 import { parseNodeStatus } from './node-status.ts';
 
@@ -19,33 +19,19 @@ export interface FinalizeResult {
   readonly changed: boolean;
 }
 
-interface FinalizeSettings {
-  readonly timeoutMs: number;
-  readonly signal: AbortSignal | undefined;
-}
-
 type Answer = ReplyBody | KvorumError;
 
-const POLL_MS = 50;
-/** An attempt may take this long, or as long as all earlier ones together. */
+/** How long a member that its peers suspect is waited for. */
 const ATTEMPT_MS = 2000;
 
-export async function finalizeUpgrade(
-  core: Pick<ClientCore, 'ask' | 'layout'>,
-  layout: Layout,
-  { timeoutMs, signal }: FinalizeSettings,
-): Promise<FinalizeResult> {
+export async function finalizeUpgrade(context: ClusterContext): Promise<FinalizeResult> {
+  const { core, timeoutMs } = context;
   const startMs = performance.now();
-  const deadlineMs = startMs + timeoutMs;
-  const members = (): readonly NodeLayout[] => (core.layout ?? layout).nodes;
-  const ask = ({ address }: NodeLayout, body: RequestBody, attemptMs: number): Promise<Answer> =>
-    new Promise((done) => core.ask(address, body, attemptMs, done));
-  const askStatus = async (node: NodeLayout, attemptMs: number) => {
-    const answer = await ask(node, { type: 'status' }, attemptMs);
+  const askStatus = async ({ address }: NodeLayout, attemptMs: number) => {
+    const answer = await new Promise<Answer>((done) => core.ask(address, { type: 'status' }, attemptMs, done));
     return { answer, status: statusOf(answer) };
   };
-
-  const nodes = members();
+  const nodes = membersOf(context);
   const results = await askAll(nodes, askStatus, timeoutMs, Math.min(timeoutMs, ATTEMPT_MS));
   const statusAnswers = results.map(({ answer }) => answer);
   const statuses = results.flatMap(({ status }) => status ?? []);
@@ -53,31 +39,7 @@ export async function finalizeUpgrade(
   const wasFinal = statuses.some(isFinal);
   // The members would need a while to suspect a peer that has just stopped.
   if (!wasFinal) requireAllUp(nodes, statusAnswers);
-
-  let mayBeProposed = false;
-  const failure = ({ code, message }: Pick<KvorumError, 'code' | 'message'>): KvorumError =>
-    new KvorumError(code, message, { outcome: mayBeProposed ? 'unknown' : 'not-applied' });
-
-  while (signal?.aborted !== true) {
-    const attemptMs = Math.min(timeoutMs, Math.max(ATTEMPT_MS, performance.now() - startMs));
-    const answers = await Promise.all(members().map((node) => ask(node, { type: 'finalize' }, attemptMs)));
-    const lost = answers.filter((answer) => answer instanceof KvorumError);
-    const replies = answers.flatMap((answer) => (answer instanceof KvorumError ? [] : answer));
-    const refusals = replies.filter((reply) => reply.type === 'refused');
-    const finalized = replies.find((reply) => reply.type === 'layout')?.layout;
-    mayBeProposed ||= lost.length > 0 || refusals.some(({ code }) => code === 'outcome-unknown');
-
-    const errors = [...refusals, ...lost].map(failure);
-    const permanent = errors.find(({ retryable }) => !retryable);
-    if (permanent !== undefined) throw permanent;
-    const isLate = performance.now() >= deadlineMs;
-    if (finalized !== undefined && (refusals.length === 0 || isLate)) {
-      return { clusterVersion: clusterVersionOf(finalized), changed: !wasFinal };
-    }
-    if (isLate) throw errors[0] ?? failure({ code: 'unavailable', message: 'no member reported its cluster version' });
-    await delay(POLL_MS);
-  }
-  throw failure({ code: 'cancelled', message: 'finalize was cancelled' });
+  return { clusterVersion: clusterVersionOf(await submitFinalize(context, startMs)), changed: !wasFinal };
 }
 
 function statusOf(answer: Answer): NodeStatus | undefined {

@@ -6,6 +6,7 @@
 import type { Address, BasicCommand, GroupId, Layout, NodeId } from '@kvorum/common';
 import { KvorumError } from '@kvorum/common';
 import type { ConnectionEvent, Operation, Seen } from '../core/index.ts';
+import { clientClosed } from '../core/procedures/errors.ts';
 import type { Tokens } from './access/access.ts';
 import { tokenManagement } from './access/token-management.ts';
 import { backUp, clusterCalls, clusterContext, inspect, restore, verify } from './administration.ts';
@@ -16,7 +17,7 @@ import type { Bucket } from './buckets/buckets.ts';
 import { ClientBucket } from './buckets/client-bucket.ts';
 import { keepingErrors, rejectInCaller } from './call-error.ts';
 import type { Boundary } from './calls.ts';
-import { clientClosed, withinCall } from './calls.ts';
+import { withinCall } from './calls.ts';
 import { catchUp } from './catch-up.ts';
 import type { Client, CloseOptions } from './client.ts';
 import type { ClientContext } from './context.ts';

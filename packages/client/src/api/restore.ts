@@ -9,10 +9,12 @@
 import { createHash } from 'node:crypto';
 import type { Command, GroupId, Layout, RestoreMarker, Version } from '@kvorum/common';
 import { groupOfKey, KEY_TTL_MS_MAX, KEY_TTL_MS_MIN, KvorumError, METADATA_GROUP } from '@kvorum/common';
+import { withOutcome } from '../core/procedures/errors.ts';
 import type { BackupEntry } from './backup-file.ts';
 import { readBlocks } from './backup-file.ts';
 import type { BackupFacts } from './backup.ts';
 import { checkBackup } from './backup.ts';
+import { throwIfAborted } from './bridge.ts';
 import type { Execute, MarkedGroups } from './restore-markers.ts';
 import { FIRST_GROUP, RestoreMarkers } from './restore-markers.ts';
 
@@ -41,8 +43,7 @@ export async function verifyBackup(
   async function* read(): AsyncGenerator<Uint8Array, void, undefined> {
     const hash = createHash('sha256');
     for await (const chunk of open()) {
-      if (signal?.aborted === true)
-        throw new KvorumError('cancelled', 'the restore was cancelled', { cause: signal.reason });
+      throwIfAborted(signal, 'the restore');
       hash.update(chunk);
       yield chunk;
     }
@@ -62,8 +63,7 @@ export async function restoreInto(
   const groups = target.layout.groups.map(({ id }) => id).filter((id) => id !== METADATA_GROUP);
   const markers = new RestoreMarkers(groups, target.execute);
   const found = await admit(target, markers, backup).catch((error: unknown) => {
-    if (!(error instanceof KvorumError) || error.outcome === 'not-applied') throw error;
-    throw new KvorumError(error.code, error.message, { cause: error.cause, outcome: 'not-applied' });
+    throw error instanceof KvorumError && error.outcome === 'unknown' ? withOutcome(error, 'not-applied') : error;
   });
   let done = 0;
   let remedy =

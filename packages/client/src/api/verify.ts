@@ -1,15 +1,14 @@
 /**
- * Whether all members of each group have the same: their states are read side by side, in the order of keys, while others go on writing.
- * Each member's is as it was at one revision, and versions tell what had to be there by then.
+ * Checks that the members of each group agree, by merging their snapshots in key order while writes continue. The snapshots have
+ * different revisions, and a key's version tells which of them must contain it.
  */
-import { setMaxListeners } from 'node:events';
 import type { GroupId, GroupLayout, NodeId, Version } from '@kvorum/common';
 import { KvorumError, nodeName } from '@kvorum/common';
 import type { ClientCore } from '../core/index.ts';
 import type { BackupEntry } from './backup-file.ts';
+import { retryAsync, withScope } from './bridge.ts';
 import type { ExportSettings } from './export-group.ts';
-import { exportGroup } from './export-group.ts';
-import { pauseBeforeRetry } from './retry.ts';
+import { exportGroup, exportRetries } from './export-group.ts';
 
 /** A key on which the replicas of a group disagree. */
 export interface Difference {
@@ -31,7 +30,7 @@ export interface Verification {
 
 const DIFFERENCES_MAX = 100;
 
-/** What one member has, key by key. */
+/** A cursor over one member's snapshot. */
 class MemberState {
   readonly node: NodeId;
   readonly #parts: ReturnType<typeof exportGroup>;
@@ -54,7 +53,7 @@ class MemberState {
     this.#place += 1;
   }
 
-  /** Until there is a first one, or none will come. */
+  /** Reads until `first` is defined or the snapshot has ended. */
   async fill(): Promise<void> {
     while (this.first === undefined && !this.#ended) {
       const { value: part } = await this.#parts.next();
@@ -82,15 +81,9 @@ export async function verifyGroups(
 ): Promise<Verification> {
   let total: Verification = { keys: 0, differences: [], differing: 0 };
   for (const group of groups) {
-    for (let attempt = 1; ; attempt += 1) {
-      try {
-        // The group may have moved since the last attempt.
-        total = await verifyGroup(core, core.layout?.groups[group.id] ?? group, total, settings);
-        break;
-      } catch (error) {
-        await pauseBeforeRetry(error, attempt, settings);
-      }
-    }
+    // The group may have moved since the last attempt.
+    const attempt = () => verifyGroup(core, core.layout?.groups[group.id] ?? group, total, settings);
+    total = await retryAsync(exportRetries(settings), attempt, settings.signal);
   }
   return total;
 }
@@ -104,15 +97,9 @@ async function verifyGroup(
 ): Promise<Verification> {
   const differences = [...before.differences];
   let { keys, differing } = before;
-  // When one member fails, the exports of the others end without waiting for their next page.
-  const ended = new AbortController();
-  setMaxListeners(members.length, ended.signal);
-  const end = (): void => ended.abort(settings.signal?.reason);
-  settings.signal?.addEventListener('abort', end);
-  if (settings.signal?.aborted === true) end();
-  const exporting = { ...settings, signal: ended.signal };
-  const states = members.map((node) => new MemberState(node, exportGroup(core, group, exporting, node)));
-  try {
+  let states: MemberState[] = [];
+  const compare = async (signal: AbortSignal): Promise<Verification> => {
+    states = members.map((node) => new MemberState(node, exportGroup(core, group, { ...settings, signal }, node)));
     for (;;) {
       await Promise.all(states.map((state) => fill(state)));
       const key = firstKey(states);
@@ -127,9 +114,11 @@ async function verifyGroup(
       }
       for (const state of states) if (isOf(state.first, key)) state.skip();
     }
+  };
+  try {
+    // When one member fails, the exports of the others end without waiting for their next page.
+    return await withScope(settings.signal, compare);
   } finally {
-    settings.signal?.removeEventListener('abort', end);
-    end();
     for (const state of states) await state.close();
   }
 }
@@ -159,7 +148,7 @@ interface Found {
   readonly revision: Version;
 }
 
-/** Whether no order of commands leads to both. */
+/** True if no sequence of commands explains both observations. */
 function differ(one: Found, other: Found): boolean {
   const [older, newer] = (one.entry?.version ?? 0) <= (other.entry?.version ?? 0) ? [one, other] : [other, one];
   if (newer.entry === undefined) return false;
@@ -168,7 +157,7 @@ function differ(one: Found, other: Found): boolean {
     if (one.revision === other.revision && !expireAlike(older.entry, newer.entry)) return true;
     return Buffer.compare(older.entry.value, newer.entry.value) !== 0;
   }
-  // It may not have come to that write; or it has, and to one that deleted the key again.
+  // The member may not have applied that write yet, or may have applied a later delete too.
   if (newer.entry.version > older.revision) return false;
   return older.entry !== undefined || older.revision <= newer.revision;
 }

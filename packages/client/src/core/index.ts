@@ -3,7 +3,7 @@ export { ClientCore } from './client-core.ts';
 export type { KeptLease } from './leases/kept-lease.ts';
 export { LeaseEngine } from './leases/lease-engine.ts';
 export type { ClaimSpec, HeldClaim, Holder } from './leases/lock-protocol.ts';
-export type { Callback, Stop } from './leases/steps.ts';
+export type { Callback, Stop } from './procedures/steps.ts';
 export type { Fallback, Freshness, ReadLevel, Seen } from './levels.ts';
 export { fallbacks, levelNames, parseLevel } from './levels.ts';
 export type { Answer, OnPushed, ReplyStream } from './node-link.ts';

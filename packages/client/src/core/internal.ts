@@ -1,3 +1,4 @@
 /** For Kvorum's own packages. These names may change in any release. */
-export type { ListedLocks } from './leases/lock-listing.ts';
-export { Pacer } from './leases/pacer.ts';
+export { Requests } from './procedures/requests.ts';
+export { type Action, perform, performAll, type Steps } from './procedures/steps.ts';
+export { type BodyRun, type KeyRead, transact, type TransactionHost } from './procedures/transaction.ts';

@@ -80,10 +80,10 @@ export const defaultClientTimings = {
   backupCreditBytes: 1024 * 1024,
   /** The attempts to export one group. With their pauses they outlast an election or a restart. */
   backupAttemptsMax: 10,
-  /** The first pause between those attempts. */
-  backupPauseMsMin: 50,
-  /** The longest such pause. */
-  backupPauseMsMax: 2000,
+  /** The pause between those attempts is random, in the upper half of a ceiling that starts at twice this and doubles. */
+  backupPauseMsMin: 65,
+  /** The highest such ceiling. */
+  backupPauseMsMax: 2700,
   /** A watch leaves a member that has neither advanced it nor proven its freshness for this long. */
   watchMoveMs: 1500,
   /** A watch reports `stale` after this long without a proof of freshness. */

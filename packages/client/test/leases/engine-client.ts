@@ -7,6 +7,7 @@ import { at } from '../../../server/test/core/changes/memory-cluster.ts';
 import { b } from '../../../server/test/core/values.ts';
 import type { Callback, ClaimSpec, HeldClaim, KeptLease, Operation, OperationResult } from '../../src/core/index.ts';
 import { ClientCore, defaultClientTimings, LeaseEngine } from '../../src/core/index.ts';
+import { listLeases } from '../../src/core/leases/lease-protocol.ts';
 
 export const TTL_MS = 3000;
 export const TIMEOUT_MS = 5000;
@@ -87,11 +88,11 @@ export class EngineClient {
   }
 
   grant(renews = true): KeptLease {
-    return this.call((done) => this.engine.grant(TTL_MS, renews, TIMEOUT_MS, done));
+    return this.call((done) => this.engine.grant(TTL_MS, renews)(TIMEOUT_MS, done));
   }
 
   attach(id: number, group: number): void {
-    this.call<void>((done) => this.engine.attach(id, group, TIMEOUT_MS, done));
+    this.call<void>((done) => this.engine.attach(id, group)(TIMEOUT_MS, done));
   }
 
   revoke(id: number): boolean {
@@ -100,12 +101,14 @@ export class EngineClient {
 
   /** The ids of the principal's leases. */
   list(): number[] {
-    return this.call<{ lease: number }[]>((done) => this.engine.list(TIMEOUT_MS, done)).map(({ lease }) => lease);
+    return this.call<{ lease: number }[]>((done) => this.engine.procedure(listLeases)(TIMEOUT_MS, done)).map(
+      ({ lease }) => lease,
+    );
   }
 
   claim(changes: Partial<ClaimSpec> = {}, timeoutMs = Infinity): Pending<HeldClaim> {
     const spec = { name: b('job'), ttlMs: TTL_MS, permits: 1, value: b(''), waits: true, ...changes };
-    return this.start((done) => this.engine.claim(spec, timeoutMs, done as Callback<HeldClaim | undefined>));
+    return this.start((done) => this.engine.claim(spec)(timeoutMs, done as Callback<HeldClaim | undefined>));
   }
 
   #dialer(credential: Credential | undefined): Dialer {

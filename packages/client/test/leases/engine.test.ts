@@ -6,6 +6,7 @@ import { create, formSecured, manage, token } from '../../../server/test/core/ac
 import { MemoryCluster } from '../../../server/test/core/changes/memory-cluster.ts';
 import { b } from '../../../server/test/core/values.ts';
 import type { HeldClaim, Holder, KeptLease } from '../../src/core/index.ts';
+import { describeLease } from '../../src/core/leases/lease-protocol.ts';
 import { EngineClient, TIMEOUT_MS, TTL_MS } from './engine-client.ts';
 
 function setUp(partitions = 2) {
@@ -31,7 +32,7 @@ describe('renewal', () => {
   it('renews many leases with few commands, three times per TTL', () => {
     const { cluster, ann } = setUp(1);
     const grants = Array.from({ length: LEASES_PER_COMMAND_MAX + 1 }, () =>
-      ann.start<KeptLease>((done) => ann.engine.grant(1200, true, TIMEOUT_MS, done)),
+      ann.start<KeptLease>((done) => ann.engine.grant(1200, true)(TIMEOUT_MS, done)),
     );
     const leases = grants.map((grant) => grant.wait());
     ann.submitted.length = 0;
@@ -69,7 +70,7 @@ describe('renewal', () => {
     const { cluster, ann } = setUp(1);
     ann.grant();
     ann.loses = loses;
-    const grant = ann.start<KeptLease>((done) => ann.engine.grant(TTL_MS, true, Infinity, done));
+    const grant = ann.start<KeptLease>((done) => ann.engine.grant(TTL_MS, true)(Infinity, done));
     cluster.run(1.5 * TTL_MS);
     ann.loses = 'nothing';
     expect(grant.wait().heldUntilMs).toBeGreaterThan(cluster.clock.monotonicMs() + TTL_MS / 2);
@@ -80,7 +81,7 @@ describe('renewal', () => {
     const { id } = ann.grant(false);
     const owned = ann.grant();
     ann.call<void>((done) => ann.engine.close(done));
-    const kept = ben.call<KeptLease>((done) => ben.engine.keep(id, TIMEOUT_MS, done));
+    const kept = ben.call<KeptLease>((done) => ben.engine.keep(id)(TIMEOUT_MS, done));
     cluster.run(2 * TTL_MS);
     ben.call<void>((done) => ben.engine.close(done));
     expect([owned.endReason?.code, kept.endReason?.code]).toEqual(['closed', 'closed']);
@@ -161,7 +162,7 @@ describe('claims', () => {
     ann.loses = 'replies';
     const spec = { name: b('job'), ttlMs: 600_000, permits: 1, value: b(''), waits: true };
     let stop = (_reason: KvorumError): void => undefined;
-    const claim = ann.start<HeldClaim | undefined>((done) => (stop = ann.engine.claim(spec, 500, done)));
+    const claim = ann.start<HeldClaim | undefined>((done) => (stop = ann.engine.claim(spec)(500, done)));
     cluster.run(200);
     expect(ben.list()).toHaveLength(1);
     ann.loses = 'everything';
@@ -265,8 +266,10 @@ it('confines leases to their principal, and locks to its prefixes', () => {
   const { id } = ann.claim({ name: b('ann/job') }).wait().lease;
   expect(() => ann.claim({ name: b('ben/job') }).wait()).toThrow(withCode('forbidden'));
   expect(() => ben.revoke(id)).toThrow(withCode('forbidden'));
-  expect(() => ben.call((done) => ben.engine.renew(id, TIMEOUT_MS, done))).toThrow(withCode('forbidden'));
-  expect(() => ben.call((done) => ben.engine.describe(id, TIMEOUT_MS, done))).toThrow(withCode('forbidden'));
+  expect(() => ben.call((done) => ben.engine.renew(id)(TIMEOUT_MS, done))).toThrow(withCode('forbidden'));
+  expect(() => ben.call((done) => ben.engine.procedure(describeLease, id)(TIMEOUT_MS, done))).toThrow(
+    withCode('forbidden'),
+  );
   cluster.run(2 * TTL_MS);
   expect([ann.list(), ben.list()]).toEqual([[id], []]);
 });

@@ -4,8 +4,8 @@ import { KvorumError } from '@kvorum/common';
 import { expect, it } from 'vitest';
 import { claimIdempotently } from '../../src/core/leases/idempotent-protocol.ts';
 import type { ClaimContext } from '../../src/core/leases/lock-protocol.ts';
-import type { Action } from '../../src/core/leases/steps.ts';
-import { perform, run } from '../../src/core/leases/steps.ts';
+import type { Action } from '../../src/core/procedures/steps.ts';
+import { perform, run } from '../../src/core/procedures/steps.ts';
 
 const groups = [0, 1].map((id) => ({ id, members: [1], protocol: 'sequence-paxos' }));
 const layout: Layout = { clusterId: 'c', epoch: 1, routing: 'tag', nodes: [], groups };
@@ -15,6 +15,7 @@ const spec = { name: digest, ttlMs: 1000, permits: 1, value: digest, waits: true
 
 const lost = new KvorumError('outcome-unknown', 'the session expired');
 const queued = { type: 'claim', token: 7 };
+const random = { nextUint32: () => 1 };
 const paused = undefined;
 const cancelled = new KvorumError('cancelled', 'the caller left');
 const late = new KvorumError('timeout', 'the deadline passed');
@@ -32,8 +33,7 @@ it.each([
     return () => undefined;
   };
   const context = {
-    requests: { layout: () => perform(next), pause: () => perform(next), send: () => next },
-    random: { nextUint32: () => 1 },
+    requests: { layout: () => perform(next), pause: () => perform(next), send: () => next, random },
     draft: { record: () => undefined, abandon: () => undefined },
   } as unknown as ClaimContext;
   let ended: unknown;

@@ -8,7 +8,8 @@ import { describe, expect, it } from 'vitest';
 import { create, manage, token, withTls } from '../../../server/test/core/access/secured-cluster.ts';
 import { MemoryCluster } from '../../../server/test/core/changes/memory-cluster.ts';
 import { b, layoutOf } from '../../../server/test/core/values.ts';
-import type { ListedLocks } from '../../src/core/internal.ts';
+import type { ListedLocks } from '../../src/core/leases/lock-listing.ts';
+import { breakClaim, describeLock, listLocks } from '../../src/core/leases/lock-listing.ts';
 import { claimCommand } from '../../src/core/leases/lock-protocol.ts';
 import { outcomeOf, refusal, sharedCluster } from '../shared-cluster.ts';
 import { EngineClient, TIMEOUT_MS } from './engine-client.ts';
@@ -99,9 +100,9 @@ it.each<[string, () => unknown]>([
 });
 
 const holdersOf = (by: EngineClient, name = 'job') =>
-  by.call<ListedLock | undefined>((done) => by.engine.describeLock(b(name), TIMEOUT_MS, done))?.holders;
+  by.call<ListedLock | undefined>((done) => by.engine.procedure(describeLock, b(name))(TIMEOUT_MS, done))?.holders;
 const startBreak = (by: EngineClient, lease: number) =>
-  by.start<boolean>((done) => by.engine.breakClaim(lease, 60_000, done));
+  by.start<boolean>((done) => by.engine.procedure(breakClaim, lease)(60_000, done));
 
 it('spares the next holder when the reply to a break is lost and its leader dies', () => {
   const nodes = MemoryCluster.form(3, { partitions: 1 });
@@ -135,7 +136,7 @@ it('lets readers list within their prefixes, and only the owner or an admin brea
   const [ann, ben, cy, root] = [as('ann'), as('ben'), as('cy'), as('root')];
   const claim = () => ann.claim({ name: b('ann/job'), label: 'web-1', ttlMs }).wait().lease;
   const list = (prefix: string) =>
-    cy.call<ListedLocks>((done) => cy.engine.listLocks(keysWith(b(prefix)), 9, TIMEOUT_MS, done));
+    cy.call<ListedLocks>((done) => cy.engine.procedure(listLocks, keysWith(b(prefix)), 9)(TIMEOUT_MS, done));
 
   const { id } = claim();
   expect(list('ann/').locks).toMatchObject([{ holders: [{ lease: id, label: 'web-1' }] }]);

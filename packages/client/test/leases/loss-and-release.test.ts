@@ -8,8 +8,8 @@ import { b } from '../../../server/test/core/values.ts';
 import type { Holder, KeptLease } from '../../src/core/index.ts';
 import { OWN_WATCHES_MAX } from '../../src/core/leases/claim-waits.ts';
 import { SHARING } from '../../src/core/leases/lease-feed.ts';
-import { Pacer } from '../../src/core/leases/pacer.ts';
-import { REQUESTS_PER_GROUP_MAX } from '../../src/core/leases/requests.ts';
+import { Pacer } from '../../src/core/procedures/pacer.ts';
+import { REQUESTS_PER_GROUP_MAX } from '../../src/core/procedures/requests.ts';
 import { EngineClient, TIMEOUT_MS, TTL_MS } from './engine-client.ts';
 
 /** No renewal falls within a test. */
@@ -33,7 +33,7 @@ function seeVersion2({ core }: EngineClient): void {
 
 function startGrants(client: EngineClient, count: number) {
   return Array.from({ length: count }, () =>
-    client.start<KeptLease>((done) => client.engine.grant(LONG_MS, true, TIMEOUT_MS, done)),
+    client.start<KeptLease>((done) => client.engine.grant(LONG_MS, true)(TIMEOUT_MS, done)),
   );
 }
 
@@ -61,7 +61,7 @@ describe('a holder', () => {
   it('learns it for a lease that it keeps by id', () => {
     const { cluster, ann, ben } = setUp();
     const { id } = grantOne(ben);
-    const kept = ann.call<KeptLease>((done) => ann.engine.keep(id, TIMEOUT_MS, done));
+    const kept = ann.call<KeptLease>((done) => ann.engine.keep(id)(TIMEOUT_MS, done));
     ben.revoke(id);
     cluster.run(AT_ONCE_MS);
     expect(kept.isHeld).toBe(false);
@@ -140,7 +140,7 @@ describe('after an outage of several TTLs', () => {
     const state = ann.start<{ holders: readonly Holder[] }>((done) =>
       outage(cluster, () => {
         // The reads are sent ahead of the release.
-        ann.engine.lockState(b('job'), Infinity, done);
+        ann.engine.lockState(b('job'))(Infinity, done);
         ann.engine.observe(b('job'), (holder) => observed.push(holder?.token), vi.fn());
         ann.call<void>((discarded) => ann.engine.discard(first.lease, discarded));
       }),
@@ -216,8 +216,10 @@ describe('a burst', () => {
     ['patient', 'fail', ['unavailable', 'unavailable', 'timeout', 'timeout']],
   ] as const)('behind a %s pacer whose actions %s ends as %j', (timing, result, expected) => {
     const clock = new ManualClock();
-    const action = new Pacer(clock, 1, timing).pace<string>((_timeoutMs, done) =>
-      clock.setTimer(60, () => done(result === 'succeed' ? 'done' : new KvorumError('unavailable', ''))),
+    const action = new Pacer(clock, 1).pace<string>(
+      (_timeoutMs, done) =>
+        clock.setTimer(60, () => done(result === 'succeed' ? 'done' : new KvorumError('unavailable', ''))),
+      timing,
     );
     const outcomes: string[] = [];
     for (const place of expected.keys())

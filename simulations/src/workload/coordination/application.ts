@@ -5,6 +5,7 @@
 import type { AtomicCommand, GroupId, KvorumError } from '@kvorum/common';
 import type { ClientCore, Operation, OperationResult } from '@kvorum/client/core';
 import { LeaseEngine } from '@kvorum/client/core';
+import { Requests } from '@kvorum/client/core/internal';
 import type { SimulatedClient } from '../../world/clients.ts';
 import type { ProcessId } from '../../world/network.ts';
 import { processName } from '../../world/process-name.ts';
@@ -29,6 +30,7 @@ export class Application {
   readonly process: ProcessId;
   readonly core: ClientCore;
   readonly leases: LeaseEngine;
+  readonly requests: Requests;
   readonly #client: SimulatedClient;
   #stepsInFlight = 0;
 
@@ -36,7 +38,9 @@ export class Application {
     this.host = host;
     this.process = client.process;
     this.core = client.core;
-    this.leases = new LeaseEngine({ clock: client.clock, random: host.random }, client.core);
+    const ports = { clock: client.clock, random: host.random };
+    this.leases = new LeaseEngine(ports, client.core);
+    this.requests = new Requests(ports, client.core);
     this.#client = client;
   }
 

@@ -26,7 +26,7 @@ export class LeaseLoad implements Program {
     const { random, timeoutMs } = app.host;
     app.repeat((done) => {
       const renews = random.chance(0.7);
-      app.leases.grant(random.pick(LEASE_TTLS_MS), renews, timeoutMs, (lease) => {
+      app.leases.grant(random.pick(LEASE_TTLS_MS), renews)(timeoutMs, (lease) => {
         if (lease instanceof Error) return done();
         this.holdings.push({ app, lease });
         const revoke = (): void => app.leases.revoke(lease.id, timeoutMs, done);
@@ -43,7 +43,7 @@ function putKeys(app: Application, lease: KeptLease, count: number, done: () => 
   if (count === 0 || core.layout === undefined) return done();
   const next = (): void => app.after(host.random.int(0, 500), () => putKeys(app, lease, count - 1, done));
   const key = encodeUtf8(`lease/${host.random.int(1, KEYS)}`);
-  app.leases.attach(lease.id, groupOfKey(core.layout, key), host.timeoutMs, (error) => {
+  app.leases.attach(lease.id, groupOfKey(core.layout, key))(host.timeoutMs, (error) => {
     if (error instanceof Error) return next();
     const value = encodeUtf8(host.freshValue());
     app.submit(atomic([], [{ type: 'put', key, value, expiry: { type: 'lease', lease: lease.id } }]), next);

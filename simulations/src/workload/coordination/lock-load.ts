@@ -38,7 +38,7 @@ export class LockLoad implements Program, LockHistory {
     app.repeat((done) => {
       const ttlMs = random.pick(LEASE_TTLS_MS);
       const spec = { name, ttlMs, permits: this.permits, value: name, waits: random.chance(0.85) };
-      app.leases.claim(spec, random.pick([timeoutMs, Infinity, Infinity]), (claim) => {
+      app.leases.claim(spec)(random.pick([timeoutMs, Infinity, Infinity]), (claim) => {
         if (claim === undefined || claim instanceof Error) done();
         else this.#hold(app, claim, done);
       });

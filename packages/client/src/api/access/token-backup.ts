@@ -3,15 +3,16 @@
  *
  * Invariant: tokens are left out only for a reason that the report names. Any other failure fails the backup or the restore.
  */
-import type { AccessRequest, Address, ReplyBody, SecurityStatus } from '@kvorum/common';
+import type { Address, ReplyBody, SecurityStatus } from '@kvorum/common';
 import { formatAddress, KvorumError } from '@kvorum/common';
 import type { TokenSet } from '@kvorum/common/internal';
 import { revocationsOf } from '@kvorum/common/internal';
+import { submitAccess } from '../cluster/submit.ts';
 import type { ClusterContext } from '../cluster/survey.ts';
 import { ask } from '../cluster/survey.ts';
 import { parseNodeStatus } from '../node-status.ts';
 import type { TokenReport } from './access.ts';
-import { awaitSpread, submitAccess, submitFor } from './submit-access.ts';
+import { awaitSpread } from './await-spread.ts';
 
 type Omission = Extract<TokenReport, { status: 'omitted' }>;
 
@@ -38,7 +39,7 @@ export async function saveTokens(context: ClusterContext, isRequested: boolean):
   const { mode, address } = await securityOf(context);
   if (mode === 'open') return {};
   try {
-    const { set } = await submitFor('token-set', context, { type: 'backup' }, address);
+    const { set } = await submitAccess(context, { type: 'backup' }, 'token-set', address);
     return { set, report: { status: 'saved', tokens: set.tokens.length, revocations: revocationsOf(set).size } };
   } catch (error) {
     const missing = 'the backup has no tokens and no revocations';
@@ -68,10 +69,7 @@ export async function prepareTokenRestore(
   const ignored = "the backup's tokens and revocations were not restored";
   if (mode === 'open')
     return without(omitted('not-secured', `${ignored}: this cluster is not secured, so anyone can use its keys`));
-  const submit = (dryRun: boolean) => {
-    const request: AccessRequest = { type: 'restore', dryRun, set };
-    return submitFor('token-merge', context, request, address);
-  };
+  const submit = (dryRun: boolean) => submitAccess(context, { type: 'restore', dryRun, set }, 'token-merge', address);
   try {
     await submit(true);
   } catch (error) {

@@ -7,11 +7,12 @@ import type { TokenInfo } from '@kvorum/common';
 import { isTokenName, KvorumError, limits, tokenProblem } from '@kvorum/common';
 import { describe, valueBytes } from '../arguments.ts';
 import type { ClusterOptions } from '../cluster/cluster.ts';
+import { submitAccess } from '../cluster/submit.ts';
 import type { ClusterContext } from '../cluster/survey.ts';
 import { generateToken, hideTokens } from '../secret.ts';
 import { warnOfUnknownOptions } from '../unknown-options.ts';
 import type { EnforceResult, TokenRequest, Tokens } from './access.ts';
-import { awaitEnforced, awaitSpread, submitAccess } from './submit-access.ts';
+import { awaitEnforced, awaitSpread } from './await-spread.ts';
 
 const FIELDS: readonly string[] = ['name', 'role', 'prefixes', 'expiresAtMs'] satisfies (keyof TokenRequest)[];
 

@@ -4,15 +4,16 @@
 import { performance } from 'node:perf_hooks';
 import type { ClusterChange, GroupLayout, Layout } from '@kvorum/common';
 import { KvorumError } from '@kvorum/common';
-import { delay } from '../../adapters/system-clock.ts';
+import { AGAIN } from '../../core/procedures/retry.ts';
+import { retryAsync } from '../bridge.ts';
 import { hasNode } from './change-plan.ts';
 import { describeProgress, isChanging } from './change-progress.ts';
 import type { ChangeOptions } from './cluster.ts';
 import type { ClusterContext, Survey } from './survey.ts';
 import { survey } from './survey.ts';
 
-const POLL_MS_MIN = 50;
-const POLL_MS_MAX = 500;
+const POLLS = { pauseMsMin: 32, pauseMsMax: 600 };
+const SETTLE_POLLS = { pauseMsMin: 64, pauseMsMax: 128 };
 /** Long enough for all nodes to restart. */
 const SILENCE_MS_MIN = 30_000;
 const SETTLE_MS_MAX = 5000;
@@ -27,8 +28,9 @@ export async function awaitChange(
   if (!isChanging(accepted)) return;
   const hasFailed = ({ failure }: Layout): boolean => failure !== undefined && failure !== accepted.failure;
   let answeredMs = performance.now();
-  for (let pauseMs = POLL_MS_MIN; ; pauseMs = Math.min(1.5 * pauseMs, POLL_MS_MAX)) {
-    await delay(pauseMs);
+  await retryAsync(POLLS, async (poll) => {
+    // The nodes need a moment to learn of the change.
+    if (poll === 1) return AGAIN;
     const latest = await surveyOrDetach(context);
     const { layout, statuses } = latest;
     const progress = describeProgress(latest);
@@ -36,7 +38,7 @@ export async function awaitChange(
     // A cancellation is recorded at once, but a cancelled move ends only when its group has a quorum.
     const isAbandoned = layout.goal === undefined && statuses.size > 0 && progress.blockedBy !== undefined;
     // A goal after a cancellation belongs to a later change, such as self-healing, which may never end.
-    if (change.type === 'cancel' && (isAbandoned || layout.goal !== undefined)) return;
+    if (change.type === 'cancel' && (isAbandoned || layout.goal !== undefined)) return undefined;
     if (!isChanging(layout) || (isAbandoned && hasFailed(layout))) {
       if (hasFailed(layout) || !isFulfilled(change, accepted, layout))
         throw new KvorumError('cancelled', layout.failure ?? 'the change was superseded by another one');
@@ -45,14 +47,17 @@ export async function awaitChange(
     if (statuses.size > 0) answeredMs = performance.now();
     else if (performance.now() - answeredMs > Math.max(context.timeoutMs, SILENCE_MS_MIN))
       throw new KvorumError('unavailable', 'no member of the cluster answers any more', { outcome: 'unknown' });
-  }
+    return AGAIN;
+  });
 }
 
 /** Gives the last layout and the leaderships time to arrive, so that a caller sees the planned state. The change is complete anyway. */
-async function awaitSettled(context: ClusterContext, first: Survey): Promise<void> {
+function awaitSettled(context: ClusterContext, first: Survey): Promise<void> {
   const deadlineMs = performance.now() + SETTLE_MS_MAX;
-  for (let latest = first; !isSettled(latest) && performance.now() < deadlineMs; latest = await surveyOrDetach(context))
-    await delay(2 * POLL_MS_MIN);
+  return retryAsync(SETTLE_POLLS, async (poll) => {
+    const latest = poll === 1 ? first : await surveyOrDetach(context);
+    return !isSettled(latest) && performance.now() < deadlineMs ? AGAIN : undefined;
+  });
 }
 
 function isSettled({ layout, statuses }: Survey): boolean {

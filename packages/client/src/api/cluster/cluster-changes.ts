@@ -13,7 +13,7 @@ import type { ClusterChanges, ClusterOptions, RecoveryPlan } from './cluster.ts'
 import { fencingIntactGroups } from './recovery-fence.ts';
 import { learnersOf, planRecovery, recoveryChange } from './recovery-plan.ts';
 import { resolveChange } from './resolve-change.ts';
-import { submitChange } from './submit-change.ts';
+import { submitChange } from './submit.ts';
 import type { ClusterContext, Survey } from './survey.ts';
 import { survey } from './survey.ts';
 

@@ -6,6 +6,8 @@
 import type { Address, Layout, NodeId, ReplyBody, RequestBody } from '@kvorum/common';
 import { formatAddress, isSameAddress, KvorumError } from '@kvorum/common';
 import type { ClientCore } from '../../core/index.ts';
+import { asking } from '../../core/procedures/requests.ts';
+import { throwIfAborted, toPromise } from '../bridge.ts';
 import type { NodeStatus } from '../node-status.ts';
 import { parseNodeStatus } from '../node-status.ts';
 import { askAll } from './ask-all.ts';
@@ -89,21 +91,12 @@ export async function statusAt(
 }
 
 /** Resolves with the reply, or with the reason why there is none. Rejects if the call is cancelled or the client is closed. */
-export function ask(
+export async function ask(
   { core, signal }: ClusterContext,
   address: Address,
   body: RequestBody,
   timeoutMs: number,
 ): Promise<ReplyBody | KvorumError> {
-  return new Promise((resolve, reject) => {
-    const cancel = (): void =>
-      reject(new KvorumError('cancelled', 'the operation was cancelled', { cause: signal?.reason }));
-    if (signal?.aborted === true) return cancel();
-    signal?.addEventListener('abort', cancel, { once: true });
-    core.ask(address, body, timeoutMs, (reply) => {
-      signal?.removeEventListener('abort', cancel);
-      if (reply instanceof KvorumError && reply.code === 'closed') reject(reply);
-      else resolve(reply);
-    });
-  });
+  throwIfAborted(signal);
+  return (await toPromise(asking(core, address, body, timeoutMs), signal)).answer;
 }

@@ -1,9 +1,9 @@
 /** Implements `client.lease` and `client.leases`. Stateless. */
 import type { LeaseStatus } from '@kvorum/common';
 import { formatLeaseId, KvorumError } from '@kvorum/common';
-import type { KeptLease } from '../../core/index.ts';
+import { describeLease, listLeases } from '../../core/leases/lease-protocol.ts';
+import { throwAsNotApplied } from '../../core/procedures/errors.ts';
 import { describe } from '../arguments.ts';
-import { throwAsNotApplied } from '../transactions/commit.ts';
 import { refuseUnknownOptions } from '../unknown-options.ts';
 import { checkLeaseId, checkLeaseTtl } from './lease-arguments.ts';
 import type { LeaseContext } from './lease-context.ts';
@@ -16,12 +16,9 @@ export async function grantLease(context: LeaseContext, options: LeaseOptions): 
   const { renew = true, idempotency } = options;
   if (typeof renew !== 'boolean')
     throw new KvorumError('bad-request', `renew must be a boolean; got ${describe(renew)}`);
-  const lease = await context.request<KeptLease>(options, (timeoutMs, done) =>
-    idempotency === undefined
-      ? context.engine.grant(ttlMs, renew, timeoutMs, done)
-      : context.engine.grantOnce(ttlMs, idempotency, timeoutMs, done),
-  );
-  return new LeaseHandle(context, lease);
+  const { engine } = context;
+  const grant = idempotency === undefined ? engine.grant(ttlMs, renew) : engine.grantOnce(ttlMs, idempotency);
+  return new LeaseHandle(context, await context.request(options, grant));
 }
 
 export function leasesById(context: LeaseContext): Leases {
@@ -31,7 +28,7 @@ export function leasesById(context: LeaseContext): Leases {
       refuseUnknownOptions.getLease(options);
       const lease = checkLeaseId(id);
       try {
-        const status = await context.request<LeaseStatus>(options, (ms, done) => engine.describe(lease, ms, done));
+        const status = await context.request(options, engine.procedure(describeLease, lease));
         return { ...infoOf(status), keyCount: status.keyCount };
       } catch (error) {
         if (error instanceof KvorumError && error.code === 'lease-expired') return undefined;
@@ -41,24 +38,20 @@ export function leasesById(context: LeaseContext): Leases {
 
     async list(options = {}) {
       refuseUnknownOptions.listLeases(options);
-      const leases = await context
-        .request<LeaseStatus[]>(options, (ms, done) => engine.list(ms, done))
-        .catch(throwAsNotApplied);
+      const leases = await context.request(options, engine.procedure(listLeases)).catch(throwAsNotApplied);
       return leases.sort((a, b) => a.lease - b.lease).map(infoOf);
     },
 
     async renew(id, options = {}) {
       refuseUnknownOptions.renewLease(options);
       const lease = checkLeaseId(id);
-      const ttlMs = await context.request<number>(options, (ms, done) => engine.renew(lease, ms, done));
+      const ttlMs = await context.request(options, engine.renew(lease));
       return infoOf({ lease, ttlMs, remainingMs: ttlMs });
     },
 
     async keep(id, options = {}) {
       refuseUnknownOptions.keepLease(options);
-      const lease = checkLeaseId(id);
-      const kept = await context.request<KeptLease>(options, (ms, done) => engine.keep(lease, ms, done));
-      return new LeaseHandle(context, kept);
+      return new LeaseHandle(context, await context.request(options, engine.keep(checkLeaseId(id))));
     },
 
     async revoke(id, options = {}) {

@@ -1,18 +1,17 @@
 /**
- * Connects the lease engine to a client: promises and abort signals around its callbacks, the step before a write that names a
- * lease, and the close hook.
+ * Connects the lease engine to a client: the admission of its actions, the step before a write that names a lease, and the close hook.
  *
  * Invariant: a promise settles only when the engine calls back, so a cancelled claim is withdrawn before its caller hears of it.
  */
-import { setMaxListeners } from 'node:events';
 import type { GroupId, LeaseId } from '@kvorum/common';
-import { KvorumError } from '@kvorum/common';
-import type { Callback, KeptLease, Stop } from '../../core/index.ts';
+import type { KeptLease } from '../../core/index.ts';
 import { LeaseEngine } from '../../core/index.ts';
-import { Pacer } from '../../core/internal.ts';
+import { clientClosed, withOutcome } from '../../core/procedures/errors.ts';
+import { Pacer } from '../../core/procedures/pacer.ts';
+import type { Action, Stop } from '../../core/procedures/steps.ts';
 import { checkSignal } from '../arguments.ts';
+import { throwIfAborted, toPromise } from '../bridge.ts';
 import type { Calls } from '../calls.ts';
-import { clientClosed } from '../calls.ts';
 import type { ClientContext } from '../context.ts';
 import type { RequestOptions } from './leases.ts';
 
@@ -31,7 +30,7 @@ export class LeaseContext {
     this.engine = new LeaseEngine(client, client.core);
     this.calls = client.calls;
     this.#client = client;
-    this.#pacer = new Pacer(client.clock, CALLS_IN_FLIGHT_MAX, 'patient');
+    this.#pacer = new Pacer(client.clock, CALLS_IN_FLIGHT_MAX);
     client.prepareLease = (id, group, options) => this.#attach(id, group, options);
     client.onClose(() => this.#close());
   }
@@ -41,17 +40,11 @@ export class LeaseContext {
   }
 
   /** Starts an action of the engine, which `options.signal` stops. */
-  request<Result>(
-    options: RequestOptions,
-    start: (timeoutMs: number, done: Callback<Result>) => Stop,
-  ): Promise<Result> {
-    return this.#start(options, options?.timeoutMs === undefined ? this.#pacer.pace(start) : start);
+  request<Result>(options: RequestOptions, action: Action<Result>): Promise<Result> {
+    return this.#start(options, options?.timeoutMs === undefined ? this.#pacer.pace(action, 'patient') : action);
   }
 
-  async #start<Result>(
-    options: RequestOptions,
-    start: (timeoutMs: number, done: Callback<Result>) => Stop,
-  ): Promise<Result> {
+  async #start<Result>(options: RequestOptions, action: Action<Result>): Promise<Result> {
     const client = this.#client;
     const signal = checkSignal(options);
     let timeoutMs = options.timeoutMs === Infinity ? Infinity : client.timeoutOf(options);
@@ -61,29 +54,17 @@ export class LeaseContext {
       await client.ready({ signal, timeoutMs });
       timeoutMs = Math.max(1, timeoutMs - (client.clock.monotonicMs() - startMs));
     }
-    if (signal?.aborted) throw cancelled(signal);
-    return new Promise((resolve, reject) => {
-      const onAbort = (): void => stop(cancelled(signal));
-      if (signal !== undefined) setMaxListeners(0, signal);
-      signal?.addEventListener('abort', onAbort, { once: true });
-      const stop = start(timeoutMs, (outcome) => {
-        signal?.removeEventListener('abort', onAbort);
-        if (outcome instanceof KvorumError) reject(outcome);
-        else resolve(outcome);
-      });
-    });
+    throwIfAborted(signal);
+    return toPromise(action, signal, 'the operation', timeoutMs);
   }
 
   /** Like `request`, for an action that `close` stops instead of awaiting it. */
-  async waitFor<Result>(
-    options: RequestOptions,
-    start: (timeoutMs: number, done: Callback<Result>) => Stop,
-  ): Promise<Result> {
+  async waitFor<Result>(options: RequestOptions, action: Action<Result>): Promise<Result> {
     let stop: Stop | undefined;
     const removeHook = this.calls.onDrain(() => stop?.(clientClosed()));
     try {
       return await this.request<Result>(options, (timeoutMs, done) => {
-        if (!this.calls.isDraining) return (stop = start(timeoutMs, done));
+        if (!this.calls.isDraining) return (stop = action(timeoutMs, done));
         done(clientClosed());
         return () => undefined;
       });
@@ -106,13 +87,13 @@ export class LeaseContext {
   revoke(id: LeaseId, options: RequestOptions): Promise<boolean> {
     return this.#start(options, (timeoutMs, done) => {
       this.engine.revoke(id, timeoutMs, done);
-      return ({ code, message, cause }) => done(new KvorumError(code, message, { cause, outcome: 'unknown' }));
+      return (reason) => done(withOutcome(reason, 'unknown'));
     });
   }
 
   async #attach(id: LeaseId, group: GroupId, options: RequestOptions): Promise<void> {
     if (this.engine.isAttached(id, group)) return;
-    await this.request<void>(options, (timeoutMs, done) => this.engine.attach(id, group, timeoutMs, done));
+    await this.request(options, this.engine.attach(id, group));
   }
 
   /** Returns no promise if there is nothing to revoke, so that such a client closes at once. */
@@ -130,8 +111,4 @@ export class LeaseContext {
     );
     return isClosed ? undefined : closing;
   }
-}
-
-function cancelled(signal: AbortSignal | undefined): KvorumError {
-  return new KvorumError('cancelled', 'the operation was cancelled', { cause: signal?.reason });
 }

@@ -2,11 +2,11 @@
  * The abort signal of a lease or lock. A process that was paused runs its own code before its overdue timers, so reading the signal
  * checks the clock first.
  */
-import { setMaxListeners } from 'node:events';
 import type { KvorumError } from '@kvorum/common';
 import type { KeptLease } from '../../core/index.ts';
+import { clientClosed } from '../../core/procedures/errors.ts';
+import { withoutListenerLimit } from '../bridge.ts';
 import type { Calls } from '../calls.ts';
-import { clientClosed } from '../calls.ts';
 
 /**
  * `reasonFor` turns the end of the lease into the signal's reason. If it returns undefined, the signal never aborts. The signal also
@@ -18,7 +18,7 @@ export function lossSignal(
   reasonFor: (end: KvorumError) => KvorumError | undefined,
 ): AbortSignal {
   const controller = new AbortController();
-  const { signal } = controller;
+  const signal = withoutListenerLimit(controller.signal);
   const onEnd = (end: KvorumError): void => {
     const reason = reasonFor(end);
     if (reason !== undefined) controller.abort(reason);
@@ -30,7 +30,6 @@ export function lossSignal(
     lease.onEnd(onEnd);
     lease.onEnd(calls.onDrain(() => onEnd(lease.endReason ?? clientClosed())));
   }
-  setMaxListeners(0, signal);
   for (const name of ['aborted', 'reason', 'throwIfAborted']) {
     const get = (): unknown => {
       void lease.isHeld;

@@ -1,14 +1,14 @@
 /** Implements `client.locks`. Stateless. */
 import { formatLeaseId, KvorumError, PAGE_KEYS_MAX } from '@kvorum/common';
 import type { ListedHolder, ListedLock } from '@kvorum/common/internal';
-import type { ListedLocks } from '../../core/internal.ts';
+import { breakClaim, describeLock, listLocks } from '../../core/leases/lock-listing.ts';
+import { throwAsNotApplied } from '../../core/procedures/errors.ts';
 import { keyBytes, scanRange } from '../arguments.ts';
 import type { Bytes } from '../key-value.ts';
 import { checkInteger } from '../leases/lease-arguments.ts';
 import type { LeaseContext } from '../leases/lease-context.ts';
 import type { RequestOptions } from '../leases/leases.ts';
 import { textDecoder } from '../results.ts';
-import { throwAsNotApplied } from '../transactions/commit.ts';
 import { refuseUnknownOptions } from '../unknown-options.ts';
 import { holderOf } from './leader-observer.ts';
 import type { LockHolderInfo, LockInfo, Locks } from './lock-directory.ts';
@@ -19,18 +19,14 @@ export function locksByName(context: LeaseContext): Locks {
   const { engine } = context;
   const find = (given: Bytes, options: RequestOptions): Promise<ListedLock | undefined> => {
     const name = keyBytes(given, "the lock's name").slice();
-    return context
-      .request<ListedLock | undefined>(options, (ms, done) => engine.describeLock(name, ms, done))
-      .catch(throwAsNotApplied);
+    return context.request(options, engine.procedure(describeLock, name)).catch(throwAsNotApplied);
   };
   return {
     async list(options = {}) {
       refuseUnknownOptions.listLocks(options);
       const range = scanRange(options);
       const limit = checkInteger('limit', options.limit ?? DEFAULT_LIMIT, 1, PAGE_KEYS_MAX);
-      const page = await context
-        .request<ListedLocks>(options, (ms, done) => engine.listLocks(range, limit, ms, done))
-        .catch(throwAsNotApplied);
+      const page = await context.request(options, engine.procedure(listLocks, range, limit)).catch(throwAsNotApplied);
       const locks = page.locks.map(lockInfoOf);
       return { locks, cursor: page.hasMore ? locks.at(-1)?.name : undefined };
     },
@@ -48,9 +44,7 @@ export function locksByName(context: LeaseContext): Locks {
       const holder = choose((await find(name, options))?.holders ?? [], token);
       if (holder === undefined) return undefined;
       try {
-        const existed = await context.request<boolean>(options, (ms, done) =>
-          engine.breakClaim(holder.lease, ms, done),
-        );
+        const existed = await context.request(options, engine.procedure(breakClaim, holder.lease));
         return existed ? holderInfoOf(holder) : undefined;
       } catch (cause) {
         if (!(cause instanceof KvorumError) || cause.outcome === 'not-applied') throw cause;

@@ -4,9 +4,9 @@
  * State: the latest leader that was not yielded yet, the calls of `next` that wait, and the end. Invariants: at most one leader is
  * buffered; consecutive results differ; `return` takes effect at once, also while a `next` waits.
  */
-import { setMaxListeners } from 'node:events';
-import { KvorumError } from '@kvorum/common';
+import type { KvorumError } from '@kvorum/common';
 import type { Holder, LeaseEngine, Stop } from '../../core/index.ts';
+import { cancelled, onAbort } from '../bridge.ts';
 import { textDecoder } from '../results.ts';
 import { timeSlice } from '../time-slices.ts';
 import type { LockHolder } from './locks.ts';
@@ -24,6 +24,7 @@ export function observeLeader(
   let latest: { readonly holder: Holder | undefined } | undefined;
   let yieldedToken: number | undefined;
   let stop: Stop | undefined;
+  let removeListener: (() => void) | undefined;
   let isOver = false;
   let failure: KvorumError | undefined;
 
@@ -35,18 +36,16 @@ export function observeLeader(
   const onEnd = (error: KvorumError): void => {
     isOver = true;
     if (error.code !== 'cancelled' && error.code !== 'closed') failure = error;
-    signal?.removeEventListener('abort', cancel);
+    removeListener?.();
     wake();
   };
   const cancel = (): void => {
     isOver = true;
-    stop?.(new KvorumError('cancelled', 'the observation was cancelled'));
+    stop?.(cancelled(signal, 'the observation'));
   };
   const start = (): void => {
-    if (signal?.aborted) return cancel();
-    if (signal !== undefined) setMaxListeners(0, signal);
-    signal?.addEventListener('abort', cancel);
-    stop = engine.observe(name, onHolder, onEnd);
+    removeListener = onAbort(signal, cancel);
+    if (!isOver) stop = engine.observe(name, onHolder, onEnd);
   };
 
   const iterator: AsyncIterableIterator<LockHolder | undefined> = {

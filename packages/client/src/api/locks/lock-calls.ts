@@ -1,7 +1,5 @@
 /** Implements `client.mutex`, `client.semaphore` and `client.election`. A lock object has no state: each acquisition is a claim. */
-import type { LockStateAnswer } from '@kvorum/common';
 import { defaultLimits, KvorumError, LOCK_PERMITS_MAX, LOCK_VALUE_BYTES_MAX } from '@kvorum/common';
-import type { HeldClaim } from '../../core/index.ts';
 import { checkSignal, describe, valueBytes } from '../arguments.ts';
 import type { Bytes } from '../key-value.ts';
 import { checkInteger, checkLeaseTtl } from '../leases/lease-arguments.ts';
@@ -103,20 +101,13 @@ async function claim(
   waits: boolean,
   options: AcquireOptions,
 ): Promise<LockHandle | undefined> {
-  const held = await context.waitFor<HeldClaim | undefined>(options, (timeoutMs, done) =>
-    context.engine.claim(
-      { name, ttlMs, permits, value, waits, label, idempotency: options.idempotency },
-      timeoutMs,
-      done,
-    ),
-  );
+  const spec = { name, ttlMs, permits, value, waits, label, idempotency: options.idempotency };
+  const held = await context.waitFor(options, context.engine.claim(spec));
   return held && new LockHandle(context, given, held);
 }
 
 async function stateOf({ context, name }: Definition, options: RequestOptions): Promise<LockState> {
   refuseUnknownOptions.lockState(options);
-  const { holders, waiting } = await context.request<LockStateAnswer>(options, (timeoutMs, done) =>
-    context.engine.lockState(name, timeoutMs, done),
-  );
+  const { holders, waiting } = await context.request(options, context.engine.lockState(name));
   return { holders: holders.map(holderOf), waiting };
 }

@@ -6,7 +6,7 @@
  */
 import { KvorumError } from '@kvorum/common';
 import type { HeldClaim, KeptLease } from '../../core/index.ts';
-import { clientClosed } from '../calls.ts';
+import { clientClosed } from '../../core/procedures/errors.ts';
 import type { Bytes } from '../key-value.ts';
 import type { LeaseContext } from '../leases/lease-context.ts';
 import { LeaseHandle } from '../leases/lease-handle.ts';

@@ -6,6 +6,7 @@
  */
 import type { AtomicCommand, StepResult, TransactionCheck, TransactionOperation, Version } from '@kvorum/common';
 import { KvorumError } from '@kvorum/common';
+import { throwAsNotApplied } from '../../core/procedures/errors.ts';
 import { checkOptions, keyBytes } from '../arguments.ts';
 import { formatOf } from '../buckets/bucket-format.ts';
 import type { Bucket } from '../buckets/buckets.ts';
@@ -15,7 +16,7 @@ import { unexpected, withCounterJson, withKeyText, withText } from '../results.t
 import { refuseUnknownOptions } from '../unknown-options.ts';
 import { guardCheck } from '../writes/write-options.ts';
 import type { Verdict } from './commit.ts';
-import { atomicCommand, commit, throwAsNotApplied } from './commit.ts';
+import { atomicCommand, commit } from './commit.ts';
 import { addStep, checkStep, putStep } from './steps.ts';
 import type {
   Atomic,

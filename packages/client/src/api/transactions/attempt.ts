@@ -1,8 +1,8 @@
 /**
- * One run of a transaction's body: its reads, its buffered writes, and the commit that validates the reads.
+ * One run of a transaction's body: its reads and its buffered writes.
  *
  * State: the first read of each key, the writes in order, and whether the body has ended. Invariants: a key is fetched once, so
- * reads are repeatable; every value that the body has received is checked at commit; all keys share a partition.
+ * reads are repeatable; every value that the body has received is in `reads`; all keys share a partition.
  */
 import type { Layout, TransactionCheck, TransactionOperation } from '@kvorum/common';
 import {
@@ -14,52 +14,42 @@ import {
   parseCounter,
   sharePartition,
 } from '@kvorum/common';
+import type { Steps } from '../../core/procedures/steps.ts';
+import type { BodyRun, KeyRead } from '../../core/procedures/transaction.ts';
 import { keyBytes } from '../arguments.ts';
+import { awaiting } from '../bridge.ts';
 import { formatOf } from '../buckets/bucket-format.ts';
 import type { Bucket } from '../buckets/buckets.ts';
-import type { ClientContext } from '../context.ts';
-import type { Bytes, CallOptions, ExpiryOptions, GetResult, ServedBy } from '../key-value.ts';
-import { getResult, withText } from '../results.ts';
+import type { Bytes, ExpiryOptions } from '../key-value.ts';
+import { withText } from '../results.ts';
 import { refuseUnknownOptions } from '../unknown-options.ts';
-import { atomicCommand, commit, throwAsNotApplied } from './commit.ts';
 import { addStep, putStep } from './steps.ts';
 import type { BucketTransaction, CounterOptions, Transaction, TransactionRead } from './transactions.ts';
 
 /** What the attempts of one transaction share. */
-export interface TransactionScope {
-  readonly context: ClientContext;
+interface TransactionScope<Result> {
   readonly layout: Layout;
   readonly guard: TransactionCheck | undefined;
-  /** The options of the next request. Throws once the transaction's time is up. */
-  callOptions(): CallOptions;
+  readonly body: (tx: Transaction) => Result | Promise<Result>;
+  read(key: Uint8Array): Promise<KeyRead>;
 }
 
-interface Read {
-  readonly key: Uint8Array;
-  readonly found: GetResult | undefined;
-  readonly served: ServedBy;
-}
-
-export class Attempt implements Transaction {
+export class Attempt<Result> implements Transaction, BodyRun<Result> {
   readonly attempt: number;
-  readonly #scope: TransactionScope;
-  readonly #fetches = new Map<string, Promise<Read>>();
   /** The fetches that completed before the body ended. */
-  readonly #reads: Read[] = [];
-  readonly #writes: TransactionOperation[] = [];
+  readonly reads: KeyRead[] = [];
+  readonly writes: TransactionOperation[] = [];
+  firstKey: Uint8Array | undefined;
+  readonly #scope: TransactionScope<Result>;
+  readonly #fetches = new Map<string, Promise<KeyRead>>();
   readonly #writesByKey = new Map<string, TransactionOperation[]>();
   readonly #validations: Promise<unknown>[] = [];
-  #firstKey: Uint8Array | undefined;
   #hasEnded = false;
 
-  constructor(scope: TransactionScope, attempt: number) {
+  constructor(scope: TransactionScope<Result>, attempt: number) {
     this.#scope = scope;
     this.attempt = attempt;
-    this.#firstKey = scope.guard?.key;
-  }
-
-  get firstKey(): Uint8Array | undefined {
-    return this.#firstKey;
+    this.firstKey = scope.guard?.key;
   }
 
   async get(key: Bytes, options?: unknown): Promise<TransactionRead | undefined> {
@@ -105,90 +95,49 @@ export class Attempt implements Transaction {
   }
 
   /** Runs the body, and waits for the schemas of its writes. */
-  async run<Result>(body: (tx: Transaction) => Result | Promise<Result>): Promise<Result> {
-    let result: Result;
-    try {
-      result = await body(this);
-    } finally {
-      this.#hasEnded = true;
-    }
-    await Promise.all(this.#validations);
+  *run(): Steps<Result> {
+    const { body } = this.#scope;
+    const result = yield* awaiting(async () => {
+      try {
+        return await body(this);
+      } finally {
+        this.#hasEnded = true;
+      }
+    });
+    if (this.#validations.length > 0) yield* awaiting(() => Promise.all(this.#validations));
     return result;
-  }
-
-  /** Returns false, and writes nothing, if a key that was read has changed. */
-  commit(): Promise<boolean> {
-    if (this.#writes.length > 0) return this.#send(this.#writes);
-    return this.#scope.guard === undefined ? this.areReadsConsistent() : this.#send([]).catch(throwAsNotApplied);
-  }
-
-  /**
-   * Whether the values that were read all existed at one moment. Reading them again usually decides that, because a batch of gets is
-   * served at one revision; this needs neither the log nor the right to write.
-   */
-  async areReadsConsistent(): Promise<boolean> {
-    if (isSnapshot(this.#reads)) return true;
-    const again = await Promise.all(this.#reads.map(({ key }) => this.#fetch(key)));
-    if (again.some(({ found }, index) => found?.version !== this.#reads[index]?.found?.version)) return false;
-    // A key that was absent twice may have existed in between; any other key has not changed.
-    if (isSnapshot(again) || again.every(({ found }) => found !== undefined)) return true;
-    return this.#send([]).catch(throwAsNotApplied);
-  }
-
-  async #send(operations: readonly TransactionOperation[]): Promise<boolean> {
-    const { context, guard } = this.#scope;
-    const checks = this.#reads.map(({ key, found }): TransactionCheck => ({
-      type: 'version',
-      key,
-      version: found?.version ?? 0,
-    }));
-    if (guard !== undefined) checks.push(guard);
-    const command = atomicCommand(checks, operations, {});
-    return commit(context, command, this.#scope.callOptions(), ({ type }) => type === 'committed');
   }
 
   #admit(key: Uint8Array): void {
     if (this.#hasEnded)
       throw new KvorumError('bad-request', 'the body of this transaction has ended; await its work before it returns');
     const { layout } = this.#scope;
-    this.#firstKey ??= key;
-    if (sharePartition(layout, this.#firstKey, key)) return;
-    const { code, message } = crossPartition(layout, this.#firstKey, key);
+    this.firstKey ??= key;
+    if (sharePartition(layout, this.firstKey, key)) return;
+    const { code, message } = crossPartition(layout, this.firstKey, key);
     throw new KvorumError(code, message);
   }
 
   #buffer(write: TransactionOperation): void {
     this.#admit(write.key);
-    this.#writes.push(write);
+    this.writes.push(write);
     const name = bytesToMapKey(write.key);
     const earlier = this.#writesByKey.get(name);
     if (earlier === undefined) this.#writesByKey.set(name, [write]);
     else earlier.push(write);
   }
 
-  #fetchOnce(key: Uint8Array): Promise<Read> {
+  #fetchOnce(key: Uint8Array): Promise<KeyRead> {
     const name = bytesToMapKey(key);
     const fetch =
       this.#fetches.get(name) ??
-      this.#fetch(key).then((read) => {
-        if (!this.#hasEnded) this.#reads.push(read);
+      this.#scope.read(key).then((read) => {
+        if (!this.#hasEnded) this.reads.push(read);
         return read;
       });
     this.#fetches.set(name, fetch);
     return fetch;
   }
-
-  async #fetch(key: Uint8Array): Promise<Read> {
-    return this.#scope.context.call(
-      () => ({ type: 'get', key }),
-      this.#scope.callOptions(),
-      (reply, served) => ({ key, found: getResult(reply, served), served }),
-    );
-  }
-}
-
-function isSnapshot(reads: readonly Read[]): boolean {
-  return reads.every(({ served }) => served.revision === reads[0]?.served.revision);
 }
 
 /** The bounds of a counter are enforced by the commit. */

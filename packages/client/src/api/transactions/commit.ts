@@ -20,6 +20,7 @@ import {
   tagProblem,
   withIdempotency,
 } from '@kvorum/common';
+import { throwAsNotApplied } from '../../core/procedures/errors.ts';
 import { checkSignal } from '../arguments.ts';
 import type { ClientContext } from '../context.ts';
 import type { CallOptions, GuardOptions, ServedBy } from '../key-value.ts';
@@ -72,13 +73,6 @@ export function commit<Result>(
 function failingAsExpired({ random }: ClientContext, { key }: AtomicCommand): AtomicCommand {
   const expiry = { type: 'lease', lease: drawLeaseId(random, 1) } as const;
   return { type: 'atomic', key, checks: [], operations: [{ type: 'touch', key, expiry }] };
-}
-
-/** For the failure of a step that writes none of the caller's keys, so that the caller's write certainly had no effect. */
-export function throwAsNotApplied(error: unknown): never {
-  if (!(error instanceof KvorumError) || error.outcome === 'not-applied') throw error;
-  const code = error.code === 'timeout' || error.code === 'outcome-unknown' ? 'unavailable' : error.code;
-  throw new KvorumError(code, error.message, { cause: error.cause, outcome: 'not-applied' });
 }
 
 function hasLease(operation: TransactionOperation): boolean {

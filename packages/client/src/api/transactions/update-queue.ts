@@ -7,10 +7,11 @@
  * State: one line per key that is being updated. Invariants: a line exists only while an update owns it; every wait is bounded.
  */
 import { KvorumError } from '@kvorum/common';
+import { setDeadline, waiting } from '../../core/procedures/steps.ts';
 import { checkSignal } from '../arguments.ts';
+import { toPromise } from '../bridge.ts';
 import type { ClientContext } from '../context.ts';
 import type { CallOptions } from '../key-value.ts';
-import { settleOnce } from '../settle-once.ts';
 
 /** For all keys together. A further update that would have to wait fails with `busy`. */
 export const WAITING_UPDATES_MAX = 16_384;
@@ -77,33 +78,27 @@ export class UpdateQueue {
   }
 
   /** Without a deadline, an update waits while the line makes progress. An outage fails all waiters together, not one per timeout. */
-  #wait(line: Line, update: Update): Promise<undefined> {
+  #wait(line: Line, update: Update): Promise<void> {
     const context = this.#context;
     const { clock } = context;
     if (this.#waitingCount >= WAITING_UPDATES_MAX) return new Promise((_, reject) => context.core.sayBusy(reject));
-    return settleOnce<undefined>(update.signal, (settle) => {
-      const startMs = clock.monotonicMs();
-      const leftMs = (): number =>
-        (update.deadlineMs ?? Math.max(startMs, line.progressMs) + context.timeoutMs) - clock.monotonicMs();
-      const onTimer = (): void => {
-        if (leftMs() > 0) cancelTimer = clock.setTimer(leftMs(), onTimer);
-        else if (update.deadlineMs !== undefined) settle(timedOut('waited for earlier updates of the key'));
-        else settle(new KvorumError('unavailable', 'the cluster has not answered an earlier update of the key'));
-      };
-      let cancelTimer = clock.setTimer(leftMs(), onTimer);
-      const onClose = (): void => settle(new KvorumError('closed', 'the client is closed'));
-      const removeHook = context.onClose(onClose);
-      line.waiting.set(update, () => settle(undefined));
+    const startMs = clock.monotonicMs();
+    const leftMs = (): number =>
+      (update.deadlineMs ?? Math.max(startMs, line.progressMs) + context.timeoutMs) - clock.monotonicMs();
+    const turn = waiting<void>((finish) => {
+      line.waiting.set(update, finish);
       this.#waitingCount += 1;
-      if (context.isClosing) onClose();
-      const release = (): void => {
-        cancelTimer();
-        removeHook();
+      const leave = (): void => {
         line.waiting.delete(update);
         this.#waitingCount -= 1;
       };
-      return { cancel: cancelled, release };
+      const expire = (): void => {
+        if (update.deadlineMs !== undefined) finish(timedOut('waited for earlier updates of the key'));
+        else finish(new KvorumError('unavailable', 'the cluster has not answered an earlier update of the key'));
+      };
+      return [leave, setDeadline(clock, leftMs, expire), context.failOnClose(finish)];
     });
+    return toPromise(turn, update.signal, 'the update');
   }
 
   async #supervise<Value>(line: Line, update: Update, callback: () => Value | Promise<Value>): Promise<Value> {
@@ -115,14 +110,12 @@ export class UpdateQueue {
     });
     try {
       const result = callIn(line, callback);
-      await settleOnce<undefined>(update.signal, (settle) => {
-        const onEnd = (): void => settle(undefined);
-        result.then(onEnd, onEnd);
-        const leftMs = update.deadlineMs === undefined ? undefined : update.deadlineMs - clock.monotonicMs();
-        const onTimer = (): void => settle(timedOut('waited for its function'));
-        const cancelTimer = leftMs === undefined ? undefined : clock.setTimer(Math.max(0, leftMs), onTimer);
-        return { cancel: cancelled, release: () => cancelTimer?.() };
+      const leftMs = (): number => (update.deadlineMs ?? Infinity) - clock.monotonicMs();
+      const end = waiting<void>((finish) => {
+        void Promise.allSettled([result]).then(() => finish());
+        return [setDeadline(clock, leftMs, () => finish(timedOut('waited for its function')))];
       });
+      await toPromise(end, update.signal, 'the update');
       return await result;
     } finally {
       cancelPatience();
@@ -150,8 +143,4 @@ function callIn<Value>(line: Line, callback: () => Value | Promise<Value>): Prom
 
 function timedOut(activity: string): KvorumError {
   return new KvorumError('unavailable', `the deadline passed while the update ${activity}; nothing was written`);
-}
-
-function cancelled(): KvorumError {
-  return new KvorumError('cancelled', 'the update was cancelled');
 }

@@ -7,12 +7,10 @@
 import { inspect } from 'node:util';
 import type { Change, GroupId, Version } from '@kvorum/common';
 import type { ChangeItem, Trail, WatchItem } from '../../core/index.ts';
-import { withGetter } from '../results.ts';
+import { textDecoder, withGetter } from '../results.ts';
 import type { WatchEvent, WatchKeyEvent, WatchPutEvent, WatchRemoveEvent } from './watch.ts';
 
 export type FormatTrail = (trail: Trail) => string;
-
-const textDecoder = new TextDecoder('utf-8', { ignoreBOM: true });
 
 export function eventOf(item: WatchItem, format: FormatTrail, isShared = false): WatchEvent {
   if (item.type !== 'change') {

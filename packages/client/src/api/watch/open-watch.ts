@@ -5,10 +5,11 @@
  * it; an abort discards the buffered events; an ended watch holds no listener, hook, timer or stream; an event leaves the buffer only in
  * the time slice in which it is returned.
  */
-import { setMaxListeners } from 'node:events';
 import { KvorumError } from '@kvorum/common';
 import type { KeySelection, Watcher, WatchItem } from '../../core/index.ts';
+import { clientClosed } from '../../core/procedures/errors.ts';
 import { checkSignal } from '../arguments.ts';
+import { cancelled, onAbort } from '../bridge.ts';
 import { rejectInCaller } from '../call-error.ts';
 import type { ClientContext } from '../context.ts';
 import { runInSlice } from '../time-slices.ts';
@@ -69,8 +70,8 @@ export class OpenWatch implements Watch {
       onItems: () => this.#schedule(),
       onError: (error) => this.#end(error),
     });
-    if (signal?.aborted === true) this.#abort(signal);
-    else if (context.calls.isDraining) this.#discard(new KvorumError('closed', 'the client is closed'));
+    if (signal?.aborted === true) this.#discard(cancelled(signal, 'the watch'));
+    else if (context.calls.isDraining) this.#discard(clientClosed());
     if (!this.#isEnded) this.#listenForEnd(context, signal);
   }
 
@@ -109,13 +110,8 @@ export class OpenWatch implements Watch {
     this.#cleanups.push(
       context.calls.onDrain(() => this.#discard()),
       context.watchSeeds((error) => this.#discard(error)),
+      onAbort(signal, () => this.#discard(cancelled(signal, 'the watch'))),
     );
-    if (signal === undefined) return;
-    const onAbort = (): void => this.#abort(signal);
-    // Watches often share a signal; Node.js would warn of a leak from the eleventh listener on.
-    setMaxListeners(0, signal);
-    signal.addEventListener('abort', onAbort);
-    this.#cleanups.push(() => signal.removeEventListener('abort', onAbort));
   }
 
   #read<Value>(valueOf: (item: WatchItem) => Value): Promise<Next<Value>> {
@@ -168,10 +164,6 @@ export class OpenWatch implements Watch {
     if (item !== undefined || this.#error === undefined) return waiter?.resolve(item);
     waiter?.reject(this.#error);
     this.#error = undefined;
-  }
-
-  #abort(signal: AbortSignal): void {
-    this.#discard(new KvorumError('cancelled', 'the watch was cancelled', { cause: signal.reason }));
   }
 
   #discard(error?: KvorumError): void {

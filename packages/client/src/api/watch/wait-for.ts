@@ -2,10 +2,11 @@
  * Waits until a key satisfies a predicate, by watching the key from its current state.
  */
 import { KvorumError } from '@kvorum/common';
+import { waiting } from '../../core/procedures/steps.ts';
 import { checkSignal, checkTimeout, describe, keyBytes } from '../arguments.ts';
+import { toPromise } from '../bridge.ts';
 import type { ClientContext } from '../context.ts';
 import type { Bytes } from '../key-value.ts';
-import { settleOnce } from '../settle-once.ts';
 import { entryOf } from './mirror-entry.ts';
 import { OpenWatch } from './open-watch.ts';
 import type { MirrorEntry, WaitForOptions, Watch, Watching } from './watch.ts';
@@ -24,17 +25,16 @@ export async function waitFor(
     throw new KvorumError('bad-request', `the predicate must be a function; got ${describe(predicate)}`);
   const watch = new OpenWatch(context, { key: keyBytes(key), start: 'state' });
   const match = firstMatch(watch, predicate);
+  // The timer and the signal also end the wait while an asynchronous predicate is running.
+  const wait = waiting<void>((finish) => {
+    void Promise.allSettled([match]).then(() => finish());
+    const message = `the key did not satisfy the predicate within ${timeoutMs} ms`;
+    return [
+      context.clock.setTimer(timeoutMs, () => finish(new KvorumError('timeout', message, { outcome: 'not-applied' }))),
+    ];
+  });
   try {
-    // The timer and the signal also end the wait while an asynchronous predicate is running.
-    await settleOnce<undefined>(signal, (settle) => {
-      const finish = (): void => settle(undefined);
-      match.then(finish, finish);
-      const release = context.clock.setTimer(timeoutMs, () => {
-        const message = `the key did not satisfy the predicate within ${timeoutMs} ms`;
-        settle(new KvorumError('timeout', message, { outcome: 'not-applied' }));
-      });
-      return { cancel: () => new KvorumError('cancelled', 'the wait was cancelled'), release };
-    });
+    await toPromise(wait, signal, 'the wait');
     return await match;
   } finally {
     match.catch(() => undefined);

@@ -6,9 +6,9 @@
  */
 import type { Change, GroupId, Version } from '@kvorum/common';
 import type { Keeper } from './keeper.ts';
-import type { Requests } from './requests.ts';
-import type { Action, Callback } from './steps.ts';
-import { deadlinePassed } from './steps.ts';
+import type { Requests } from '../procedures/requests.ts';
+import type { Action, Callback } from '../procedures/steps.ts';
+import { waiting } from '../procedures/steps.ts';
 
 export const OWN_WATCHES_MAX = 128;
 /** Without a lease feed, the waiters beyond this number poll. */
@@ -35,26 +35,17 @@ export class ClaimWaits {
 
   /** The result is undefined if the caller must read the claim's state. Never completes before it has returned. */
   next(claim: WaitingClaim): Action<Change | undefined> {
-    return (timeoutMs, done) => {
-      const { hasLeaseFeed, clock } = this.#requests;
-      let stop: (() => void) | undefined;
-      const finish: Callback<Change | undefined> = (outcome) => {
-        if (stop === undefined) return;
-        stop();
-        stop = undefined;
-        cancelTimer?.();
-        done(outcome);
-      };
-      const read = (): void => finish(undefined);
-      const cancelTimer = timeoutMs < Infinity ? clock.setTimer(timeoutMs, () => finish(deadlinePassed())) : undefined;
-      if (this.#ownWatches < (hasLeaseFeed ? OWN_WATCHES_MAX : OWN_WATCHES_WITHOUT_FEED_MAX))
-        stop = this.#watch(claim, finish);
-      else if (hasLeaseFeed) {
-        const listener = { onChange: finish, onGap: read, onUnavailable: read };
-        stop = this.#keeper.feedOf(claim.group).follow(claim.token, claim.from, listener);
-      } else stop = clock.setTimer(POLL_MS, read);
-      return finish;
-    };
+    return waiting((finish, timeoutMs) => [this.#requests.failAfter(timeoutMs, finish), this.#listen(claim, finish)]);
+  }
+
+  #listen(claim: WaitingClaim, finish: Callback<Change | undefined>): () => void {
+    const { hasLeaseFeed, clock } = this.#requests;
+    const read = (): void => finish(undefined);
+    if (this.#ownWatches < (hasLeaseFeed ? OWN_WATCHES_MAX : OWN_WATCHES_WITHOUT_FEED_MAX))
+      return this.#watch(claim, finish);
+    if (!hasLeaseFeed) return clock.setTimer(POLL_MS, read);
+    const listener = { onChange: finish, onGap: read, onUnavailable: read };
+    return this.#keeper.feedOf(claim.group).follow(claim.token, claim.from, listener);
   }
 
   #watch({ name, group, token, from }: WaitingClaim, finish: Callback<Change | undefined>): () => void {

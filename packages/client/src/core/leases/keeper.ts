@@ -12,9 +12,9 @@ import { KeptLease } from './kept-lease.ts';
 import { LeaseFeed } from './lease-feed.ts';
 import { leaseExpired, renewLease } from './lease-protocol.ts';
 import { Renewals } from './renewals.ts';
-import type { Requests } from './requests.ts';
+import type { Requests } from '../procedures/requests.ts';
 import type { Revocable, Revoker } from './revoker.ts';
-import type { Steps } from './steps.ts';
+import type { Steps } from '../procedures/steps.ts';
 
 const RENEWALS_PER_TTL = 3;
 const RETRIES_PER_TTL = 30;

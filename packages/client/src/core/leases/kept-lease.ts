@@ -6,6 +6,7 @@
  */
 import type { CancelTimer, Clock, GroupId, LeaseId, Version } from '@kvorum/common';
 import { formatLeaseId, KvorumError } from '@kvorum/common';
+import { setDeadline } from '../procedures/steps.ts';
 
 /** The share of the TTL that the holder relies on. The rest covers clocks whose rates differ by 5 % in either direction. */
 const HELD_SHARE = 0.9;
@@ -24,14 +25,15 @@ export class KeptLease {
   readonly #listeners = new Set<(reason: KvorumError) => void>();
   #heldUntilMs: number;
   #endReason: KvorumError | undefined;
-  #cancelTimer: CancelTimer;
+  readonly #cancelTimer: CancelTimer;
 
   constructor(clock: Clock, id: LeaseId, ttlMs: number, sentMs: number) {
     this.id = id;
     this.ttlMs = ttlMs;
     this.#clock = clock;
     this.#heldUntilMs = sentMs + HELD_SHARE * ttlMs;
-    this.#cancelTimer = this.#setTimer();
+    const leftMs = (): number => this.#heldUntilMs - clock.monotonicMs();
+    this.#cancelTimer = setDeadline(clock, leftMs, () => this.end(this.#lapsed()));
   }
 
   /** On the monotonic clock. After the end it is no later than the end. */
@@ -69,13 +71,6 @@ export class KeptLease {
     this.#cancelTimer();
     for (const listener of this.#listeners) listener(reason);
     this.#listeners.clear();
-  }
-
-  #setTimer(): CancelTimer {
-    const delayMs = Math.max(0, Math.ceil(this.#heldUntilMs - this.#clock.monotonicMs()));
-    return this.#clock.setTimer(delayMs, () => {
-      if (this.isHeld) this.#cancelTimer = this.#setTimer();
-    });
   }
 
   #lapsed(): KvorumError {

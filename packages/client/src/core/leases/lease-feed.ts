@@ -7,7 +7,7 @@
  */
 import type { CancelTimer, Change, GroupId, Version } from '@kvorum/common';
 import { NO_KEY } from '@kvorum/common';
-import type { Requests } from './requests.ts';
+import type { Requests } from '../procedures/requests.ts';
 
 /** The leases share a subscription once there are more than `above`, and until there are at most `until`. */
 export const SHARING = { above: 32, until: 8 };

@@ -8,9 +8,9 @@
  */
 import type { GroupId, Layout, LeaseId, LeasePart, LeaseStatus, RenewedLease } from '@kvorum/common';
 import { formatLeaseId, homeOfLease, KvorumError, METADATA_GROUP, NO_KEY } from '@kvorum/common';
-import type { Requests } from './requests.ts';
-import type { Action, Steps } from './steps.ts';
-import { perform, performAll } from './steps.ts';
+import type { Requests } from '../procedures/requests.ts';
+import type { Action, Steps } from '../procedures/steps.ts';
+import { perform, performAll } from '../procedures/steps.ts';
 
 /** Renews the lease's part in a group. The result is undefined if the part is gone. */
 export type RenewPart = (lease: LeaseId, group: GroupId) => Action<RenewedLease | undefined>;

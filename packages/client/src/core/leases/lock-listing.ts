@@ -7,11 +7,10 @@ import type { KeyRange, LeaseId } from '@kvorum/common';
 import { bytesToMapKey, groupOfKey, KvorumError } from '@kvorum/common';
 import type { ListedLock } from '@kvorum/common/internal';
 import { dataGroupsOf, revokeLease } from './lease-protocol.ts';
-import type { Requests } from './requests.ts';
-import type { Steps } from './steps.ts';
-import { perform, performAll } from './steps.ts';
+import type { Requests } from '../procedures/requests.ts';
+import type { Steps } from '../procedures/steps.ts';
+import { perform, performAll } from '../procedures/steps.ts';
 
-/** @internal */
 export interface ListedLocks {
   readonly locks: readonly ListedLock[];
   /** If true, `locks` is not empty. */
@@ -39,7 +38,10 @@ export function* describeLock(requests: Requests, name: Uint8Array): Steps<Liste
   return (yield* perform(requests.send(query, 'lock-list', group))).locks[0];
 }
 
-/** Ends a claim's lease as its owner, or else as an admin. Returns whether the claim still existed. */
+/**
+ * Ends a claim's lease as its owner, or else as an admin. Even for a claim of this client, that is a loss and not a release.
+ * Returns whether the claim still existed.
+ */
 export function* breakClaim(requests: Requests, lease: LeaseId): Steps<boolean> {
   for (const type of ['lease-revoke', 'lease-break'] as const) {
     try {

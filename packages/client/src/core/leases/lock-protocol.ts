@@ -8,26 +8,19 @@
  * 3. A waiter keeps its place for as long as its claim exists, and otherwise joins the end of the queue.
  * 4. A client does not read a holder that it has released itself, even if the release is still being retried.
  */
-import type {
-  Change,
-  Idempotency,
-  Layout,
-  LeaseId,
-  LockCommand,
-  LockStateAnswer,
-  Random,
-  Version,
-} from '@kvorum/common';
+import type { Change, Idempotency, Layout, LeaseId, LockCommand, LockStateAnswer, Version } from '@kvorum/common';
 import { clusterVersionOf, drawLeaseId, groupOfKey, homeOfLease, KvorumError } from '@kvorum/common';
 import type { ClaimWaits } from './claim-waits.ts';
 import type { Draft } from './draft.ts';
 import type { Keeper } from './keeper.ts';
 import type { KeptLease } from './kept-lease.ts';
 import { leaseExpired } from './lease-protocol.ts';
-import type { ReplyOf, Requests } from './requests.ts';
+import type { ReplyOf, Requests } from '../procedures/requests.ts';
+import type { RetryPolicy } from '../procedures/retry.ts';
+import { AGAIN, retry } from '../procedures/retry.ts';
 import type { Revoker } from './revoker.ts';
-import type { Action, Steps } from './steps.ts';
-import { perform } from './steps.ts';
+import type { Action, Steps } from '../procedures/steps.ts';
+import { perform } from '../procedures/steps.ts';
 
 /** @internal */
 export interface ClaimSpec {
@@ -52,15 +45,15 @@ export type Holder = LockStateAnswer['holders'][number];
 
 export interface ClaimContext {
   readonly requests: Requests;
-  readonly random: Random;
   readonly keeper: Keeper;
   readonly claimWaits: ClaimWaits;
   readonly draft: Draft;
 }
 
+const PAUSES = { pauseMsMin: 25, pauseMsMax: 100 };
 /** A procedure that waits without a limit starts over after these errors. The core retries the other transient ones itself. */
-const PASSING_CODES: ReadonlySet<KvorumError['code']> = new Set(['lease-expired', 'busy', 'outcome-unknown']);
-export const RETRY_PAUSE_MS = 50;
+const TRANSIENT_CODES: ReadonlySet<KvorumError['code']> = new Set(['lease-expired', 'busy', 'outcome-unknown']);
+export const LOCK_RETRIES = { ...PAUSES, mayRetry: ({ code }) => TRANSIENT_CODES.has(code) } satisfies RetryPolicy;
 /** A claim with less than this share of its TTL left is renewed before it is returned. */
 const HELD_SHARE_MIN = 1 / 3;
 
@@ -69,13 +62,12 @@ export function readLock(requests: Requests, name: Uint8Array, token = 0): Steps
 }
 
 /** Reads the state of a lock by rule 4. */
-export function* readHolders(requests: Requests, revoker: Revoker, name: Uint8Array): Steps<ReplyOf<'lock-state'>> {
-  for (;;) {
+export function readHolders(requests: Requests, revoker: Revoker, name: Uint8Array): Steps<ReplyOf<'lock-state'>> {
+  return retry(requests, PAUSES, function* () {
     const state = yield* readLock(requests, name);
     const group = groupOfKey(yield* requests.layout(), name);
-    if (!state.holders.some(({ token }) => revoker.isReleasing(group, token))) return state;
-    yield* requests.pause(RETRY_PAUSE_MS);
-  }
+    return state.holders.some(({ token }) => revoker.isReleasing(group, token)) ? AGAIN : state;
+  });
 }
 
 /** Leaves out the label below cluster version 3, where a server may be unable to decode it. */
@@ -85,18 +77,18 @@ export function claimCommand(layout: Layout, spec: ClaimSpec, lease: LeaseId): L
 }
 
 export function* claimLock(context: ClaimContext, spec: ClaimSpec): Steps<HeldClaim | undefined> {
-  const { requests, random, draft } = context;
+  const { requests, draft } = context;
   const home = groupOfKey(yield* requests.layout(), spec.name);
-  for (;;) {
+  const mayRetry = (error: KvorumError) => (spec.waits ? LOCK_RETRIES.mayRetry(error) : error.code === 'lease-expired');
+  return yield* retry(requests, { ...PAUSES, mayRetry }, function* () {
     try {
-      return yield* claimOnce(context, spec, drawLeaseId(random, home));
+      return yield* claimOnce(context, spec, drawLeaseId(requests.random, home));
     } catch (error) {
-      if (!isPassing(error) || (!spec.waits && error.code !== 'lease-expired')) throw error;
+      // The old claim is revoked before the new one is sent, so the new one does not wait behind it.
+      if (error instanceof KvorumError && mayRetry(error)) draft.withdraw(() => undefined);
+      throw error;
     }
-    // The old claim is revoked before the new one is sent, so the new one does not wait behind it.
-    draft.withdraw(() => undefined);
-    yield* requests.pause(RETRY_PAUSE_MS);
-  }
+  });
 }
 
 /** Reports the first holder now and after each change, until the run is stopped. */
@@ -113,8 +105,8 @@ export function* observeLock(
     reported = first?.token ?? 0;
     onHolder(first);
   };
-  for (;;) {
-    try {
+  return yield* retry<never>(requests, LOCK_RETRIES, function* () {
+    for (;;) {
       const state = yield* readHolders(requests, revoker, name);
       let { holders } = state;
       report(holders);
@@ -125,11 +117,8 @@ export function* observeLock(
       };
       const start = { group, from: state.served.revision };
       yield* perform(requests.follow({ type: 'lock', name, token: undefined }, start, consume));
-    } catch (error) {
-      if (!isPassing(error)) throw error;
-      yield* requests.pause(RETRY_PAUSE_MS);
     }
-  }
+  });
 }
 
 /** Throws `lease-expired` if the claim ends before it holds the lock. */
@@ -183,8 +172,4 @@ function whileHeld<Result>(lease: KeptLease, action: Action<Result | undefined>)
 function holdersAfter(holders: readonly Holder[], change: Change): readonly Holder[] {
   if (change.type === 'granted') return [...holders, change];
   return change.type === 'released' ? holders.filter(({ token }) => token !== change.token) : holders;
-}
-
-export function isPassing(error: unknown): error is KvorumError {
-  return error instanceof KvorumError && PASSING_CODES.has(error.code);
 }

@@ -7,9 +7,8 @@
 import type { CancelTimer, GroupId, LeaseId, RenewedLease } from '@kvorum/common';
 import { KvorumError, LEASES_PER_COMMAND_MAX, NO_KEY } from '@kvorum/common';
 import type { RenewPart } from './lease-protocol.ts';
-import type { Requests } from './requests.ts';
-import type { Callback } from './steps.ts';
-import { deadlinePassed } from './steps.ts';
+import type { Requests } from '../procedures/requests.ts';
+import type { Callback } from '../procedures/steps.ts';
 
 /** A renewal whose timeout is this close to that of its batch needs no timer of its own. */
 const SHARED_TIMEOUT_MS = 100;
@@ -50,7 +49,7 @@ export class Renewals {
     const timeoutMs = Math.max(...batch.map((renewal) => renewal.timeoutMs));
     for (const renewal of batch) {
       if (renewal.done === undefined || renewal.timeoutMs + SHARED_TIMEOUT_MS >= timeoutMs) continue;
-      renewal.cancelTimer = this.#requests.clock.setTimer(renewal.timeoutMs, () => complete(renewal, deadlinePassed()));
+      renewal.cancelTimer = this.#requests.failAfter(renewal.timeoutMs, (error) => complete(renewal, error));
     }
     const command = { type: 'lease-renew', key: NO_KEY, leases: batch.map(({ lease }) => lease) } as const;
     const send = this.#requests.send(command, 'renewed', group);

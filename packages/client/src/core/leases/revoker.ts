@@ -7,10 +7,21 @@
 import type { GroupId, LeaseId, Version } from '@kvorum/common';
 import { homeOfLease, KvorumError } from '@kvorum/common';
 import { revokeLease } from './lease-protocol.ts';
-import type { Requests } from './requests.ts';
-import type { Callback, Steps, Stop } from './steps.ts';
+import type { Requests } from '../procedures/requests.ts';
+import type { RetryPolicy } from '../procedures/retry.ts';
+import { retry } from '../procedures/retry.ts';
+import type { Callback, Steps, Stop } from '../procedures/steps.ts';
+import { waiting } from '../procedures/steps.ts';
+import { withOutcome } from '../procedures/errors.ts';
 
-const RETRY_PAUSE_MS = 250;
+/** The pauses stay short, because others may be waiting for the lock. */
+const OUTAGES = { pauseMsMin: 125, pauseMsMax: 330, mayRetry: ({ retryable }) => retryable } satisfies RetryPolicy;
+/** A refused token may be accepted again, for instance once a node's token table is fresh after an outage. A revoked one never is. */
+const DENIALS = {
+  pauseMsMin: 125,
+  pauseMsMax: 30_000,
+  mayRetry: ({ code }) => code === 'unauthenticated',
+} satisfies RetryPolicy;
 /** Bounds the memory of a client that is asked to revoke ever new ids during an outage. */
 const RETRIED_MAX = 500_000;
 /** How long a caller that has no use for the result waits for it: enough for a healthy cluster. */
@@ -38,21 +49,21 @@ export class Revoker {
   /** `done` learns whether the lease existed, or why the first attempt failed. */
   revoke(lease: Revocable, timeoutMs: number, done: Callback<boolean>): void {
     this.#run(this.#noting(lease, revokeLease(this.#requests, lease.id, lease.groups)), timeoutMs, (outcome) => {
-      if (!isUndecided(outcome)) return done(outcome);
+      const isUndecided = outcome instanceof KvorumError && (OUTAGES.mayRetry(outcome) || DENIALS.mayRetry(outcome));
+      if (!isUndecided) return done(outcome);
       this.#persist(lease, () => undefined);
-      done(new KvorumError(outcome.code, outcome.message, { cause: outcome.cause, outcome: 'unknown' }));
+      done(withOutcome(outcome, 'unknown'));
     });
   }
 
   /** Revokes in the background. Calls `done` when the revocation is decided, or after a brief wait. */
   discard(lease: Revocable, done?: () => void): void {
     if (done === undefined) return this.#persist(lease, () => undefined);
-    const finish = once(done);
-    const cancelTimer = this.#requests.clock.setTimer(DISCARD_WAIT_MS, finish);
-    this.#persist(lease, () => {
-      cancelTimer();
-      finish();
+    const wait = waiting<void>((finish, waitMs) => {
+      this.#persist(lease, finish);
+      return [this.#requests.clock.setTimer(waitMs, finish)];
     });
+    wait(DISCARD_WAIT_MS, () => done());
   }
 
   /** True while the release of the claim with this token is undecided. */
@@ -84,16 +95,9 @@ export class Revoker {
     });
   }
 
-  *#retry({ id, groups }: Revocable): Steps<void> {
-    for (;;) {
-      try {
-        yield* revokeLease(this.#requests, id, groups);
-        return;
-      } catch (error) {
-        if (!isUndecided(error)) throw error;
-      }
-      yield* this.#requests.pause(RETRY_PAUSE_MS);
-    }
+  #retry({ id, groups }: Revocable): Steps<boolean> {
+    const requests = this.#requests;
+    return retry(requests, DENIALS, () => retry(requests, OUTAGES, () => revokeLease(requests, id, groups)));
   }
 
   /** Makes `isReleasing` true while the steps run. */
@@ -117,18 +121,4 @@ export class Revoker {
       if (this.#running.size === 0) for (const onIdle of this.#onIdle.splice(0)) onIdle();
     });
   }
-}
-
-/** A refused token may be accepted again, for instance once a node's token table is fresh after an outage. */
-function isUndecided(outcome: unknown): outcome is KvorumError {
-  return outcome instanceof KvorumError && (outcome.retryable || outcome.code === 'unauthenticated');
-}
-
-function once(callback: () => void): () => void {
-  let isCalled = false;
-  return () => {
-    if (isCalled) return;
-    isCalled = true;
-    callback();
-  };
 }

@@ -13,6 +13,7 @@ import type {
   Version,
   WatchRequest,
 } from '@kvorum/common';
+import { backoffMs } from '../procedures/retry.ts';
 import type { Answer, OnPushed, ReplyStream } from '../node-link.ts';
 import type { ClientTimings } from '../timings.ts';
 
@@ -51,8 +52,6 @@ export interface WatchHost {
   observe(group: GroupId, revision: Version): void;
 }
 
-/** Doubles with each failure and varies by half, so that the watchers of a failed node do not return together. */
 export function retryDelayMs({ random, timings }: WatchHost, failures: number): number {
-  const ceiling = Math.min(timings.watchBackoffMsMax, timings.backoffMsMin * 2 ** failures);
-  return (ceiling / 2) * (1 + random.nextUint32() / 2 ** 32);
+  return backoffMs(random, { pauseMsMin: timings.backoffMsMin, pauseMsMax: timings.watchBackoffMsMax }, failures);
 }

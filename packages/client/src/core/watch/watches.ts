@@ -7,6 +7,7 @@
 import type { CancelTimer, Layout, WatchStart, WatchTarget } from '@kvorum/common';
 import { KvorumError } from '@kvorum/common';
 import type { Denial } from '../denial.ts';
+import { clientClosed } from '../procedures/errors.ts';
 import { SharedSubscriptions } from './shared-subscriptions.ts';
 import { StartingPoints } from './starting-points.ts';
 import type { SubscriptionListener } from './subscription.ts';
@@ -66,7 +67,7 @@ export class Watches {
     };
     const watcher = new Watcher(this.#host, owner, spec, listener);
     const layout = this.#host.layout();
-    if (this.#isClosed) watcher.fail(closed());
+    if (this.#isClosed) watcher.fail(clientClosed());
     else if (layout !== undefined) watcher.begin(layout);
     else {
       this.#awaitingLayout.set(watcher, startMs);
@@ -90,7 +91,7 @@ export class Watches {
       },
     );
     this.#subscriptions.set(subscription, this.#host.clock.monotonicMs());
-    if (this.#isClosed) this.#host.clock.defer(() => subscription.fail(closed()));
+    if (this.#isClosed) this.#host.clock.defer(() => subscription.fail(clientClosed()));
     this.#updateTimer();
     return subscription;
   }
@@ -108,7 +109,7 @@ export class Watches {
 
   close(): void {
     this.#isClosed = true;
-    this.failAll(closed());
+    this.failAll(clientClosed());
   }
 
   #updateTimer(): void {
@@ -142,8 +143,4 @@ export class Watches {
     }
     this.#shared.mergeSoon();
   }
-}
-
-function closed(): KvorumError {
-  return new KvorumError('closed', 'the client is closed');
 }

@@ -4,7 +4,9 @@
  *
  * Invariants: a run has one action in flight and one deadline; it calls `done` once; it starts no action after `stop` or the deadline.
  */
+import type { CancelTimer, Clock } from '@kvorum/common';
 import { KvorumError } from '@kvorum/common';
+import { deadlinePassed } from './errors.ts';
 
 /** @internal */
 export type Callback<Result> = (outcome: Result | KvorumError) => void;
@@ -76,6 +78,40 @@ export function run<Result>(
   };
 }
 
-export function deadlinePassed(): KvorumError {
-  return new KvorumError('timeout', 'the deadline passed');
+/**
+ * An action that only waits, so that a stop ends it at once. `start` sets up timers and listeners, of which the first to call
+ * `finish` decides the outcome, and returns the functions that remove them.
+ */
+export function waiting<Result>(
+  start: (finish: Callback<Result>, timeoutMs: number) => readonly ((() => void) | undefined)[],
+): Action<Result> {
+  return (timeoutMs, done) => {
+    let removers: ReturnType<typeof start> = [];
+    let isFinished = false;
+    const finish: Callback<Result> = (outcome) => {
+      if (isFinished) return;
+      isFinished = true;
+      for (const remove of removers) remove?.();
+      done(outcome);
+    };
+    removers = start(finish, timeoutMs);
+    if (isFinished) for (const remove of removers) remove?.();
+    return finish;
+  };
+}
+
+/** Waits for `delayMs`, or until the deadline. */
+export function pause(clock: Clock, delayMs: number): Action<void> {
+  return waiting((finish, timeoutMs) => [clock.setTimer(Math.min(delayMs, timeoutMs), () => finish())]);
+}
+
+/** Calls `onExpiry` once `leftMs` is no longer positive. Progress may extend the time that is left, and it may be `Infinity`. */
+export function setDeadline(clock: Pick<Clock, 'setTimer'>, leftMs: () => number, onExpiry: () => void): CancelTimer {
+  let cancel: CancelTimer | undefined;
+  const arm = (delayMs: number): void => {
+    if (delayMs < Infinity) cancel = clock.setTimer(Math.max(0, Math.ceil(delayMs)), check);
+  };
+  const check = (): void => (leftMs() > 0 ? arm(leftMs()) : onExpiry());
+  arm(leftMs());
+  return () => cancel?.();
 }

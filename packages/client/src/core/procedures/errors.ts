@@ -1,0 +1,22 @@
+/** The errors that procedures share. */
+import type { Outcome } from '@kvorum/common';
+import { KvorumError } from '@kvorum/common';
+
+export function clientClosed(): KvorumError {
+  return new KvorumError('closed', 'the client is closed');
+}
+
+export function deadlinePassed(): KvorumError {
+  return new KvorumError('timeout', 'the deadline passed');
+}
+
+export function withOutcome({ code, message, cause }: KvorumError, outcome: Outcome): KvorumError {
+  return new KvorumError(code, message, { cause, outcome });
+}
+
+/** For the failure of a step that writes none of the caller's keys, so that the caller's write certainly had no effect. */
+export function throwAsNotApplied(error: unknown): never {
+  if (!(error instanceof KvorumError) || error.outcome === 'not-applied') throw error;
+  const code = error.code === 'timeout' || error.code === 'outcome-unknown' ? 'unavailable' : error.code;
+  throw new KvorumError(code, error.message, { cause: error.cause, outcome: 'not-applied' });
+}

@@ -1,0 +1,168 @@
+/** The client core and the clock as actions for procedures. State: the pacer of each group. */
+import type {
+  Address,
+  CancelTimer,
+  Change,
+  Clock,
+  CommandResult,
+  GroupId,
+  Layout,
+  Random,
+  ReplyBody,
+  RequestBody,
+  WatchStart,
+  WatchTarget,
+} from '@kvorum/common';
+import { clusterVersionOf, groupOfKey, KvorumError } from '@kvorum/common';
+import type { ClientCore } from '../client-core.ts';
+import type { Freshness } from '../levels.ts';
+import type { ClientPorts } from '../routes.ts';
+import type { Done, Operation, OperationResult } from '../task.ts';
+import type { Subscription, SubscriptionListener } from '../watch/subscription.ts';
+import { deadlinePassed, withOutcome } from './errors.ts';
+import { Pacer } from './pacer.ts';
+import type { Action, Callback, Steps, Stop } from './steps.ts';
+import { pause, perform, run, waiting } from './steps.ts';
+
+export type RequestCore = Pick<ClientCore, 'submit' | 'cancel' | 'whenReady' | 'watches' | 'layout'>;
+
+export const REQUESTS_PER_GROUP_MAX = 512;
+const LEASE_FEED_CLUSTER_VERSION = 3;
+
+type Reply = CommandResult | Exclude<OperationResult, { type: 'result' }>;
+export type ReplyOf<Type> = Extract<Reply, { type: Type }>;
+
+export interface Submitted {
+  readonly reply: OperationResult;
+  readonly group: GroupId;
+}
+
+export class Requests {
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly #core: RequestCore;
+  readonly #pacers: Pacer[] = [];
+
+  constructor({ clock, random }: Pick<ClientPorts, 'clock' | 'random'>, core: RequestCore) {
+    this.clock = clock;
+    this.random = random;
+    this.#core = core;
+  }
+
+  readonly nowMs = (): number => this.clock.monotonicMs();
+
+  get hasLeaseFeed(): boolean {
+    const { layout } = this.#core;
+    return layout !== undefined && clusterVersionOf(layout) >= LEASE_FEED_CLUSTER_VERSION;
+  }
+
+  run<Result>(steps: Steps<Result>, timeoutMs: number, done: Callback<Result>): Stop {
+    return run(steps, this.nowMs, timeoutMs, done);
+  }
+
+  /** Submits an operation whose reply has the given type, or one of them. `group` addresses an operation that has no key. */
+  send<Type extends Reply['type']>(
+    operation: Operation,
+    type: Type | readonly Type[],
+    group?: GroupId,
+  ): Action<ReplyOf<Type>> {
+    const submit: Action<ReplyOf<Type>> = (timeoutMs, done) =>
+      submitting(this.#core, operation, { group })(timeoutMs, (outcome) => {
+        if (outcome instanceof KvorumError) return done(outcome);
+        const reply = outcome.reply.type === 'result' ? outcome.reply.result : outcome.reply;
+        const isExpected = typeof type === 'string' ? reply.type === type : type.includes(reply.type as Type);
+        done(isExpected ? (reply as ReplyOf<Type>) : unexpectedReply(operation, reply));
+      });
+    const { layout } = this.#core;
+    // A renewal must not be late, and serves many leases.
+    if (layout === undefined || operation.type === 'lease-renew') return submit;
+    const target = group ?? groupOfKey(layout, operation.key);
+    return (this.#pacers[target] ??= new Pacer(this.clock, REQUESTS_PER_GROUP_MAX)).pace(submit, 'strict');
+  }
+
+  subscribe(target: WatchTarget, start: WatchStart, listener: SubscriptionListener): Subscription {
+    return this.#core.watches.subscribe(target, [start], listener);
+  }
+
+  /**
+   * Passes pushed changes to `consume` until it returns true. The result is false if changes were lost or may be overdue, or after
+   * `waitMs`.
+   */
+  follow(
+    target: WatchTarget,
+    start: WatchStart,
+    consume: (changes: readonly Change[]) => boolean,
+    waitMs = Infinity,
+  ): Action<boolean> {
+    return waiting((finish, timeoutMs) => {
+      const subscription = this.subscribe(target, start, {
+        onProgress: (_group, _from, _to, changes) => {
+          if (changes.length > 0 && consume(changes)) finish(true);
+        },
+        onReset: () => finish(false),
+        onStale: () => finish(false),
+        onError: finish,
+      });
+      const timer =
+        waitMs < timeoutMs ? this.clock.setTimer(waitMs, () => finish(false)) : this.failAfter(timeoutMs, finish);
+      return [timer, () => subscription.close()];
+    });
+  }
+
+  layout(): Steps<Layout> {
+    return perform(waiting((finish, timeoutMs) => [this.#core.whenReady(timeoutMs, finish)]));
+  }
+
+  pause(delayMs: number): Steps<void> {
+    return perform(pause(this.clock, delayMs));
+  }
+
+  failAfter(timeoutMs: number, fail: Stop): CancelTimer | undefined {
+    return timeoutMs < Infinity ? this.clock.setTimer(timeoutMs, () => fail(deadlinePassed())) : undefined;
+  }
+}
+
+/** Submits one operation. After a stop, the core decides the outcome, because it knows whether the operation was sent. */
+export function submitting(
+  core: Pick<ClientCore, 'submit' | 'cancel'>,
+  operation: Operation,
+  {
+    group,
+    freshness,
+    stallMsMax,
+  }: { group?: GroupId | undefined; freshness?: Freshness | undefined; stallMsMax?: number },
+): Action<Submitted> {
+  return (timeoutMs, done) => {
+    let stopReason: KvorumError | undefined;
+    const onOutcome: Done = (outcome, asked) => {
+      if (outcome instanceof KvorumError) done(stopReason ? withOutcome(stopReason, outcome.outcome) : outcome);
+      else done({ reply: outcome, group: asked });
+    };
+    const call = core.submit(operation, Math.min(timeoutMs, Number.MAX_SAFE_INTEGER), onOutcome, freshness, group);
+    if (stallMsMax !== undefined) call.stallMsMax = stallMsMax;
+    return (reason) => {
+      stopReason = reason;
+      core.cancel(call);
+    };
+  };
+}
+
+/** Asks one node, without retries. The answer is its reply, or the reason why there is none. Fails only if the client is closed. */
+export function asking(
+  core: Pick<ClientCore, 'ask'>,
+  address: Address,
+  body: RequestBody,
+  timeoutMs: number,
+): Action<{ readonly answer: ReplyBody | KvorumError }> {
+  return waiting((finish) => {
+    core.ask(address, body, timeoutMs, (answer) =>
+      finish(answer instanceof KvorumError && answer.code === 'closed' ? answer : { answer }),
+    );
+    return [];
+  });
+}
+
+function unexpectedReply(operation: Operation, reply: Reply): KvorumError {
+  const message = `the server sent an unexpected ${reply.type} reply to a ${operation.type} request`;
+  return new KvorumError('bad-request', message, { outcome: 'unknown' });
+}
