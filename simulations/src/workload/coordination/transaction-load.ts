@@ -19,7 +19,7 @@ const TAGS = ['a', 'b'];
 const KEYS_PER_TAG = 3;
 const ATTEMPTS_MAX = 4;
 /** The longest pause before each read of a body, which lets others interfere. */
-const THINK_MS_MAX = 200;
+const THINK_MS_MAX = 300;
 
 /** What a reply adds to the history. */
 type Ending = Pick<Transaction, 'reads' | 'outcome'>;
@@ -46,7 +46,7 @@ export class TransactionLoad implements Program {
       else if (dice === 1) this.#commit(app, [], all, [], done);
       else if (dice <= 3) this.#commit(app, [], some(0), some(1), done);
       else if (dice === 4) this.#readEach(app, some(1), [], (reads) => this.#commit(app, reads, [], some(1), done));
-      else if (dice <= 7) this.#transact(app, { readKeys: some(0), writtenKeys: some(1), throws: false }, done);
+      else if (dice <= 7) this.#transact(app, { readKeys: some(2), writtenKeys: some(2), throws: false }, done);
       else this.#transact(app, { readKeys: random.shuffle(all), writtenKeys: [], throws: dice === 9 }, done);
     });
   }
