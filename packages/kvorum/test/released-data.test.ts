@@ -1,27 +1,38 @@
 /** Real servers open a stored fixture of each released format. */
-import { execFileSync } from 'node:child_process';
-import { createReadStream, mkdirSync, readdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
+import { execFile } from 'node:child_process';
+import { createReadStream, mkdirSync, mkdtempSync, readdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { promisify } from 'node:util';
 import type { Client } from '@kvorum/client';
 import { connect } from '@kvorum/client';
 import { LocalCluster } from '@kvorum/local';
-import { beforeEach, describe, expect, it } from 'vitest';
-import { temporaryDirectory } from '../../cli/test/temporary-directory.ts';
+import { describe, expect, test } from 'vitest';
 import type { Contents } from '../../migrate/test/fixture.ts';
 import { extract, fingerprint, fixturePath, hex, unpack } from '../../migrate/test/fixture.ts';
 
 const PROGRAM = fileURLToPath(new URL('../bin/kvorum.js', import.meta.url));
+const LOCAL = '.kvorum/local';
 const YEAR_MS = 365 * 24 * 60 * 60 * 1000;
-let cwd: string;
-const at = (name: string) => path.join(cwd, '.kvorum/local', name);
-beforeEach(() => {
-  cwd = temporaryDirectory();
-  mkdirSync(at('.'), { recursive: true });
+
+/** Each test has a working directory of its own, so that tests can overlap while their clusters start. */
+const it = test.extend<{ cwd: string; at: (name: string) => string; local: (input: string) => Promise<string> }>({
+  cwd: async ({ onTestFinished }, use) => {
+    const cwd = mkdtempSync(path.join(tmpdir(), 'kvorum-data-'));
+    onTestFinished(() => rmSync(cwd, { recursive: true, force: true }));
+    mkdirSync(path.join(cwd, LOCAL), { recursive: true });
+    await use(cwd);
+  },
+  at: ({ cwd }, use) => use((name) => path.join(cwd, LOCAL, name)),
+  local: ({ cwd }, use) =>
+    use(async (input) => {
+      const running = promisify(execFile)(process.execPath, [PROGRAM, 'local', '-p', '0'], { cwd });
+      running.child.stdin?.end(input);
+      return (await running).stdout;
+    }),
 });
 
-const local = (input: string) =>
-  execFileSync(process.execPath, [PROGRAM, 'local', '-p', '0'], { cwd, input, encoding: 'utf8', stdio: 'pipe' });
 const valuesOf = (contents: Contents) => new Map(Object.entries(contents).map(([key, { value }]) => [key, value]));
 
 /** Starts a cluster on the directory and reads all of it. */
@@ -48,17 +59,20 @@ async function served(
   }
 }
 
-it.each([4, 5, 6])('opens directories of format %i, with a session token of format 1', async (format) => {
-  const expected = unpack(`format-${format}`, at('.'));
-  expect(readdirSync(at('n1/state')).join()).toContain('table-');
-  expect(await served(at('.'), { after: readFileSync(at('session-token'), 'utf8') })).toEqual(expected);
-  expect(readFileSync(at('n1/FORMAT'), 'utf8')).toBe(`${format}\n`);
-});
+it.concurrent.for([4, 5, 6])(
+  'opens directories of format %i, with a session token of format 1',
+  async (format, { at }) => {
+    const expected = unpack(`format-${format}`, at('.'));
+    expect(readdirSync(at('n1/state')).join()).toContain('table-');
+    expect(await served(at('.'), { after: readFileSync(at('session-token'), 'utf8') })).toEqual(expected);
+    expect(readFileSync(at('n1/FORMAT'), 'utf8')).toBe(`${format}\n`);
+  },
+);
 
-it.each([
+it.concurrent.for([
   [3, 'format-5-moved'],
   [4, 'format-6-drained'],
-])('opens directories with moved replicas, tombstones and a layout of format %i', async (_, fixture) => {
+])('opens directories with moved replicas, tombstones and a layout of format %i', async ([, fixture], { at }) => {
   const expected = unpack(fixture, at('.'));
   // The added node runs instead of a founder, so that the groups that both hold need it for a quorum.
   rmSync(at('n3'), { recursive: true });
@@ -66,13 +80,13 @@ it.each([
   expect(await served(at('.'), { after: readFileSync(at('session-token'), 'utf8') })).toEqual(expected);
 });
 
-it('restores a backup of format 1', async () => {
+it.concurrent('restores a backup of format 1', async ({ at }) => {
   const expected = unpack('format-4', at('.'));
   const found = await served(at('new'), { prepare: (client) => client.restore(() => createReadStream(at('backup'))) });
   expect(valuesOf(found)).toEqual(valuesOf(expected));
 });
 
-describe('the fixture with TTLs, leases and locks', () => {
+describe.concurrent('the fixture with TTLs, leases and locks', () => {
   const withoutLeased = (contents: Contents): Contents =>
     Object.fromEntries(Object.entries(contents).filter(([key]) => !Buffer.from(key, 'hex').includes('/leased/')));
 
@@ -81,7 +95,7 @@ describe('the fixture with TTLs, leases and locks', () => {
     expect(await client.ttl(`${name}/cleared`)).toMatchObject({ expiresInMs: undefined });
   }
 
-  it('opens, and its leases and locks go on working', async () => {
+  it('opens, and its leases and locks go on working', async ({ at }) => {
     const expected = unpack('format-5-coordination', at('.'));
     const recorded = JSON.parse(readFileSync(at('coordination.json'), 'utf8')) as {
       name: string;
@@ -103,7 +117,7 @@ describe('the fixture with TTLs, leases and locks', () => {
     expect(await served(at('.'), { prepare })).toEqual(withoutLeased(expected));
   });
 
-  it('has a backup of format 2, which restores', async () => {
+  it('has a backup of format 2, which restores', async ({ at }) => {
     const expected = unpack('format-5-coordination', at('.'));
     const prepare = async (client: Client): Promise<void> => {
       await client.restore(() => createReadStream(at('backup')));
@@ -113,7 +127,7 @@ describe('the fixture with TTLs, leases and locks', () => {
   });
 });
 
-it('repeats the responses that the fixture holds for idempotency keys', async () => {
+it.concurrent('repeats the responses that the fixture holds for idempotency keys', async ({ at }) => {
   const expected = unpack('format-5-idempotency', at('.'));
   const requests = JSON.parse(readFileSync(at('requests.json'), 'utf8')) as {
     path: string;
@@ -132,7 +146,7 @@ it('repeats the responses that the fixture holds for idempotency keys', async ()
   expect(await served(at('.'), { prepare })).toEqual(expected);
 });
 
-describe('the data of release bef07cfe', () => {
+describe.concurrent('the data of release bef07cfe', () => {
   const TTL_KEYS = ['ttl/1', 'ttl/2', '{t}/ttl'];
 
   function expectedValues(counter: number): Map<string, string> {
@@ -156,7 +170,7 @@ describe('the data of release bef07cfe', () => {
     for (const key of TTL_KEYS) expect(((await client.ttl(key))?.expiresInMs ?? 0) / YEAR_MS).toBeCloseTo(1);
   }
 
-  it('opens whole after replica moves and a kill, and finalizes', async () => {
+  it('opens whole after replica moves and a kill, and finalizes', async ({ cwd, at }) => {
     extract('bef07cfe-killed', cwd);
     for (const place of [0, 1, 2, 3]) renameSync(path.join(cwd, `d2500${place}`), at(`n${place + 1}`));
     const prepare = async (client: Client): Promise<void> => {
@@ -168,7 +182,7 @@ describe('the data of release bef07cfe', () => {
     expect(valuesOf(await served(at('.'), { prepare }))).toEqual(expectedValues(42));
   });
 
-  it('restores whole from a backup', async () => {
+  it('restores whole from a backup', async ({ at }) => {
     const prepare = async (client: Client): Promise<void> => {
       expect(await client.restore(() => createReadStream(fixturePath('bef07cfe.backup')))).toBe(2705);
       await expectTtls(client);
@@ -177,25 +191,29 @@ describe('the data of release bef07cfe', () => {
   });
 });
 
-describe('kvorum local', () => {
-  function unpackOldFolders() {
+describe.concurrent('kvorum local', () => {
+  function unpackOldFolders(cwd: string) {
     const expected = unpack('lmdb', cwd);
-    for (const node of [1, 2, 3]) renameSync(path.join(cwd, `n${node}`), at(`node-${node}`));
+    for (const node of [1, 2, 3]) renameSync(path.join(cwd, `n${node}`), path.join(cwd, LOCAL, `node-${node}`));
     return expected;
   }
 
-  it.each([4, 5])('finalizes a cluster of format %i', (format) => {
+  it.for([4, 5])('finalizes a cluster of format %i', async (format, { at, local }) => {
     const expected = unpack(`format-${format}`, at('.'));
-    expect(local('count')).toBe(`${Object.keys(expected).length}\n`);
+    expect(await local('count')).toBe(`${Object.keys(expected).length}\n`);
     for (const node of [1, 2, 3]) expect(readFileSync(at(`n${node}/FORMAT`), 'utf8')).toBe('6\n');
   });
 
-  it('migrates the folders of ffc11a1 once, keeps them, and recovers from interruptions', async () => {
-    const expected = valuesOf(unpackOldFolders());
+  it('migrates the folders of ffc11a1 once, keeps them, and recovers from interruptions', async ({
+    cwd,
+    at,
+    local,
+  }) => {
+    const expected = valuesOf(unpackOldFolders(cwd));
     const before = fingerprint(at('node-1'));
     // As after a crash before the commit point.
     mkdirSync(at('migrating/cluster-x/n1'), { recursive: true });
-    local('put A B');
+    await local('put A B');
     // As after a crash behind it.
     mkdirSync(at('migrated'));
     renameSync(at('n3'), at('migrated/n3'));
@@ -204,22 +222,22 @@ describe('kvorum local', () => {
     expect(readdirSync(at('.'))).toEqual(['n1', 'n2', 'n3', 'node-1', 'node-2', 'node-3']);
   });
 
-  it('replaces an empty cluster beside the old folders', () => {
-    local('');
-    const keys = Object.keys(unpackOldFolders()).length;
-    expect(local('count')).toBe(`${keys}\n`);
+  it('replaces an empty cluster beside the old folders', async ({ cwd, local }) => {
+    await local('');
+    const keys = Object.keys(unpackOldFolders(cwd)).length;
+    expect(await local('count')).toBe(`${keys}\n`);
   });
 
-  it('keeps serving a cluster with keys of its own', () => {
-    local('put own 1');
-    unpackOldFolders();
-    expect(local('keys')).toBe('own\n');
+  it('keeps serving a cluster with keys of its own', async ({ cwd, local }) => {
+    await local('put own 1');
+    unpackOldFolders(cwd);
+    expect(await local('keys')).toBe('own\n');
   });
 
-  it('forms no cluster beside folders that it cannot migrate', () => {
-    unpackOldFolders();
+  it('forms no cluster beside folders that it cannot migrate', async ({ cwd, at, local }) => {
+    unpackOldFolders(cwd);
     for (const node of [2, 3]) rmSync(at(`node-${node}`), { recursive: true });
-    expect(() => local('')).toThrow('too few directories');
+    await expect(local('')).rejects.toThrow('too few directories');
     expect(readdirSync(at('.'))).toEqual(['node-1']);
   });
 });
