@@ -80,4 +80,18 @@ export const coordinationBugs = [
       },
     ],
   },
+  {
+    ...common,
+    name: 'transaction-checks-one-read',
+    wrong: "The client's commit checks only the first key that the body has read.",
+    bound: 'not serializable',
+    edits: [{ at: 'commit', module: 'procedures/transaction', find: 'reads.map(', replace: 'reads.slice(0, 1).map(' }],
+  },
+  {
+    ...common,
+    name: 'read-only-transaction-not-validated',
+    wrong: 'The client returns the result of a body that only reads, although its reads have different revisions.',
+    bound: 'not serializable',
+    edits: [{ at: 'areConsistent', find: 'isSnapshot(reads)', replace: 'true' }],
+  },
 ];
