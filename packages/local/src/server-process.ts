@@ -6,7 +6,6 @@ import { spawn } from 'node:child_process';
 import { closeSync, fchmodSync, fstatSync, openSync, readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import path from 'node:path';
-import { setTimeout as delay } from 'node:timers/promises';
 import { pauseProcess } from './pause-process.ts';
 
 const STOP_TIMEOUT_MS = 5000;
@@ -135,14 +134,9 @@ export class ServerProcess {
     // On Windows every signal kills at once. A server also shuts down cleanly when its channel closes.
     if (process.platform === 'win32' && child.connected) child.disconnect();
     else child.kill('SIGTERM');
-    const patience = new AbortController();
-    const late = delay(STOP_TIMEOUT_MS, undefined, { signal: patience.signal }).then(
-      () => child.kill('SIGKILL'),
-      () => undefined,
-    );
+    const deadline = setTimeout(() => child.kill('SIGKILL'), STOP_TIMEOUT_MS);
     await ended;
-    patience.abort();
-    await late;
+    clearTimeout(deadline);
   }
 
   async isHealthy(): Promise<boolean> {

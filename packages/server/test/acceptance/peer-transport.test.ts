@@ -14,12 +14,7 @@ import type { OpenedTransports, TransportEnd } from '@kvorum/testing';
 import { ListLogger, peerTransportSuite } from '@kvorum/testing';
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { WebSocket } from 'ws';
-import {
-  PEER_PATH,
-  PEER_SUBPROTOCOL,
-  peerHeaders,
-  peerProtocolsAt,
-} from '../../src/adapters/websocket/peer-handshake.ts';
+import { PEER_PATH, peerHeaders, peerProtocolsAt } from '../../src/adapters/websocket/peer-handshake.ts';
 import type { WebServer } from '../../src/adapters/http/web-server.ts';
 import { listen } from '../../src/adapters/http/web-server.ts';
 import { WsPeerTransport } from '../../src/adapters/websocket/ws-peer-transport.ts';
@@ -28,6 +23,7 @@ import { processName } from '../../../../simulations/src/world/process-name.ts';
 import { World } from '../../../../simulations/src/world/world.ts';
 import { fakeNode } from '../adapters/web-handlers.ts';
 import { Relay } from './relay.ts';
+import { PEER_SUBPROTOCOL } from '../peer-subprotocol.ts';
 
 /** What the simulated world hands to its nodes: the ports are what is tested here. */
 const captured: NodePorts[] = [];

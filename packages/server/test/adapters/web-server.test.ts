@@ -10,9 +10,10 @@ import type { PageSources } from '../../src/adapters/http/pages.ts';
 import { healthChecks, livenessChecks, readinessChecks, servingChecks } from '../../src/adapters/http/probes.ts';
 import type { WebServer } from '../../src/adapters/http/web-server.ts';
 import { listen } from '../../src/adapters/http/web-server.ts';
-import { PEER_PATH, PEER_PROTOCOL_VERSION, PEER_SUBPROTOCOL } from '../../src/adapters/websocket/peer-handshake.ts';
+import { PEER_PATH, PEER_PROTOCOL_VERSION } from '../../src/adapters/websocket/peer-handshake.ts';
 import type { FakeNode } from './web-handlers.ts';
 import { fakeNode } from './web-handlers.ts';
+import { PEER_SUBPROTOCOL } from '../peer-subprotocol.ts';
 
 let web: WebServer | undefined;
 afterEach(() => web?.close());

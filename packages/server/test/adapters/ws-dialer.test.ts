@@ -3,7 +3,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import type { ErrorCode } from '@kvorum/common';
 import { expect, it, onTestFinished } from 'vitest';
-import { wsDialer } from '../../src/adapters/websocket/ws-dialer.ts';
+import { createWsDialer } from '../../src/adapters/websocket/ws-dialer.ts';
 
 /** What a node hears that dials somebody who answers like this. */
 async function refusalBy(status: string, body: string): Promise<[reason: string, code: ErrorCode | undefined]> {
@@ -16,7 +16,7 @@ async function refusalBy(status: string, body: string): Promise<[reason: string,
   onTestFinished(() => void server.close());
   const address = { host: '127.0.0.1', port: (server.address() as AddressInfo).port };
   return new Promise((resolve, reject) => {
-    wsDialer.dial(address, {
+    createWsDialer(undefined).dial(address, {
       onOpen: () => reject(new Error('it was taken')),
       onFrame: () => undefined,
       onClose: (reason, code) => resolve([reason, code]),

@@ -6,7 +6,7 @@ import type { Client } from '@kvorum/client';
 import { CLIENT_PATH, CLIENT_SUBPROTOCOL, identityHeaders } from '@kvorum/common';
 import { createAuthority, issueCertificate } from '@kvorum/security';
 import { beforeAll, describe, expect, it } from 'vitest';
-import { PEER_PATH, PEER_SUBPROTOCOL } from '../../src/adapters/websocket/peer-handshake.ts';
+import { PEER_PATH } from '../../src/adapters/websocket/peer-handshake.ts';
 import { sharedBench } from './support/bench.ts';
 import { Cluster } from './support/cluster.ts';
 import { until, WAIT_MS_MAX } from './support/deadline.ts';
@@ -15,6 +15,7 @@ import { peerHandshake, refusedUpgrade } from './support/raw.ts';
 import { outputOf } from './support/release.ts';
 import type { Caller } from './support/security-directory.ts';
 import { bearer } from './support/security-directory.ts';
+import { PEER_SUBPROTOCOL } from '../peer-subprotocol.ts';
 
 const ROLES = ['admin', 'writer', 'reader', 'monitor'] as const;
 const PROBES = ['/livez', '/readyz', '/servingz', '/healthz'];

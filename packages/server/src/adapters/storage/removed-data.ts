@@ -1,14 +1,14 @@
 /**
  * Disposes of the files of a node that was removed from its cluster. Stateless.
  */
-import { closeSync, copyFileSync, fsyncSync, linkSync, mkdirSync, openSync, renameSync, rmSync } from 'node:fs';
+import { copyFileSync, linkSync, mkdirSync, renameSync, rmSync } from 'node:fs';
 import path from 'node:path';
 import type { Logger } from '@kvorum/common';
 import type { Disposal } from '../../core/storage/disposal.ts';
 import { DATA_PARTS, namesIn } from './data-parts.ts';
 import { STORAGE_FILE, unusedName } from './set-aside.ts';
 import type { Storages } from './storages.ts';
-import { syncDirectory } from './sync-directory.ts';
+import { syncDirectory, syncPathBlocking } from './sync-directory.ts';
 
 /** Holds the copy until it is complete, so that a crash leaves no `removed-N` with files missing. */
 const PARTIAL_COPY = 'removed-partial';
@@ -76,10 +76,5 @@ function keepFile(from: string, to: string): void {
     // The part is on another volume, or the file system has no links.
   }
   copyFileSync(from, to);
-  const descriptor = openSync(to, 'r+');
-  try {
-    fsyncSync(descriptor);
-  } finally {
-    closeSync(descriptor);
-  }
+  syncPathBlocking(to, 'r+');
 }

@@ -14,8 +14,11 @@ export function canSyncDirectories(): boolean {
  * @internal
  */
 export function syncDirectory(directory: string): void {
-  if (!canSyncDirectories()) return;
-  const descriptor = openSync(directory, 'r');
+  if (canSyncDirectories()) syncPathBlocking(directory, 'r');
+}
+
+export function syncPathBlocking(target: string, flags: 'r' | 'r+'): void {
+  const descriptor = openSync(target, flags);
   try {
     fsyncSync(descriptor);
   } finally {

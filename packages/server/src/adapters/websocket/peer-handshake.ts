@@ -10,7 +10,6 @@ import { NEWEST_VERSION, OLDEST_VERSION } from '../../core/versions/cluster-vers
 export const PEER_PATH = '/peer';
 /** The newest version of the frames between nodes. Version 10 adds layouts of format 2 to version 9. */
 export const PEER_PROTOCOL_VERSION = NEWEST_VERSION.peerProtocol;
-export const PEER_SUBPROTOCOL = `kvorum.peer.${PEER_PROTOCOL_VERSION}`;
 
 /** The peer protocols that a member of a cluster of this version speaks. */
 export function peerProtocolsAt(version: ClusterVersion = OLDEST_VERSION): ProtocolRange {

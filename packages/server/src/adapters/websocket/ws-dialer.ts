@@ -71,5 +71,3 @@ export const createWsDialer = (
     };
   },
 });
-
-export const wsDialer = createWsDialer(undefined);

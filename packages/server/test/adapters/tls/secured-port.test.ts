@@ -13,8 +13,9 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { WebSocket } from 'ws';
 import { SocketBudget } from '../../../src/adapters/http/socket-budget.ts';
 import { systemClock } from '../../../src/adapters/process/system-clock.ts';
-import { PEER_PATH, PEER_SUBPROTOCOL, peerHeaders } from '../../../src/adapters/websocket/peer-handshake.ts';
+import { PEER_PATH, peerHeaders } from '../../../src/adapters/websocket/peer-handshake.ts';
 import { CLUSTER, End, HOST, sharedAuthority, TOKEN, TOKEN_HASH } from './secured-end.ts';
+import { PEER_SUBPROTOCOL } from '../../peer-subprotocol.ts';
 
 const ca = await sharedAuthority();
 const otherCa = await sharedAuthority();

@@ -7,9 +7,11 @@ import type { Operation, OperationResult } from '@kvorum/client/core';
 import { ClientCore, defaultClientTimings } from '@kvorum/client/core';
 import { systemClock } from '../../../src/adapters/process/system-clock.ts';
 import { systemRandom } from '../../../src/adapters/process/system-random.ts';
-import { wsDialer } from '../../../src/adapters/websocket/ws-dialer.ts';
+import { createWsDialer } from '../../../src/adapters/websocket/ws-dialer.ts';
 import type { Bench } from './bench.ts';
 import { WAIT_MS_MAX } from './deadline.ts';
+
+const wsDialer = createWsDialer(undefined);
 
 const TIMEOUT_MS = WAIT_MS_MAX / 2;
 
