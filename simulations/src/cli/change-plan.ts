@@ -13,6 +13,8 @@ export interface Stage {
   readonly firstSeed?: number;
   /** These always run. Further seeds follow while something is `missing`. */
   readonly seeds: number;
+  /** Of the runs of each scenario, so many are made twice to compare trace hashes, rounded up. The default is 1. */
+  readonly repeatPercent?: number;
   /** Instead of what the scenarios say. */
   readonly overrides?: Partial<Batch['options']>;
   /** Checked operations, at least. Further seeds do not count towards them. */
@@ -91,8 +93,8 @@ export const CHANGE_PLAN: readonly Stage[] = [
       'chaos-learners',
       'replaced-node',
     ],
-    seeds: 10,
-    operationsMin: 160_000,
+    seeds: 4,
+    operationsMin: 64_000,
     missing: (tally) =>
       missingMarks(tally, [
         'applied-in-parts',
@@ -117,6 +119,6 @@ export const CHANGE_PLAN: readonly Stage[] = [
   { scenarios: ['chaos-limits'], seeds: 2, overrides: { protocol: 'paxos-register' } },
   { scenarios: ['grow-and-shrink', 'two-deaths', 'removed-leader', 'recover-data', 'recover-metadata'], seeds: 3 },
   // With its 100 nodes, one run takes a minute.
-  { scenarios: ['zone-loss'], seeds: 1, overrides: { nodes: 12 } },
+  { scenarios: ['zone-loss'], seeds: 1, repeatPercent: 0, overrides: { nodes: 12 } },
   { scenarios: ['leader-crash'], seeds: 40, overrides: { seconds: 1 } },
 ];

@@ -39,7 +39,7 @@ export async function runStage(stage: Stage, known: readonly Scenario[], surroun
     return passed === runs && runs < RUNS_MAX && !interrupted.aborted;
   };
 
-  await runSeeds(seeds, 1);
+  await runSeeds(seeds, stage.repeatPercent ?? 1);
   const { operations } = totalOf(tally);
   while (missing(tally).length > 0 && mayGoOn()) await runSeeds(SEEDS_PER_ROUND, 0);
   output.progress.end();
