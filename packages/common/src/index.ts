@@ -83,7 +83,8 @@ export { formatAddress, isHost, isSameAddress, isWildcard, METADATA_GROUP, nodeN
 export * from './key-value/index.ts';
 export { murmur3 } from './layout/key-hash.ts';
 export type { ChangeGoal, GroupLayout, GroupRecovery, Layout, Move, NodeLayout, Routing } from './layout/layout.ts';
-export { clusterVersionOf, EPOCH_MAX, groupOfHash, groupOfKey, hostsOf, keyHash, routingTag } from './layout/layout.ts';
+export { clusterVersionOf, EPOCH_MAX, hostsOf } from './layout/layout.ts';
+export { groupOfHash, groupOfKey, keyHash, routingTag } from './layout/partitions.ts';
 export { readAddress, readLayout, writeAddress, writeLayout } from './layout/layout-codec.ts';
 export { isZone, readZone } from './layout/zone.ts';
 export type { Limits } from './limits.ts';

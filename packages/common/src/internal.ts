@@ -10,12 +10,17 @@ export {
   writeTokenSet,
 } from './access/token-set.ts';
 export type { SkippedToken } from './access/tokens.ts';
+export { featureAfterProtocol11 } from './client-protocol/protocol-11.ts';
 export { DISK_REFUSAL } from './errors.ts';
+export { definitionOfCommand, definitionOfResult } from './key-value/commands.ts';
+export type { Feature } from './key-value/definitions.ts';
 export type { ListedHolder, ListedLock, LockListAnswer, LockListQuery } from './key-value/lock-list.ts';
 export { listedLockBytes } from './key-value/lock-list.ts';
 export { lockLabelProblem } from './key-value/locks.ts';
-export { hasInitialTtl } from './key-value/operations.ts';
+export { definitionOf, queryTypes, scopeOf } from './key-value/operations.ts';
+export { definitionOfAnswer, isAnswer } from './key-value/queries.ts';
 export type { RemovedNode } from './layout/layout.ts';
+export { dataGroups, rangeOf } from './layout/partitions.ts';
 export { LOCK_LABEL_BYTES_MAX } from './limits.ts';
 export type { CountingStream } from './partial-records.ts';
 export { CLIENT_RECORD_POLL_MS, PartialRecords } from './partial-records.ts';

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { computeLayout, decodeCommands, decodeReplies, dialectOf, encodeReplies, ProtocolRange } from '../src/index.ts';
-import { hasInitialTtl } from '../src/key-value/operations.ts';
+import { unwrapped } from '../src/key-value/operations.ts';
 import { fixed, groupRequest } from './arbitraries.ts';
 
 const ranges = fc
@@ -42,7 +42,9 @@ it('sends protocol 10 only the basic operations, wherever they are in a batch', 
     const known = ['put', 'cas', 'cas-version', 'delete', 'add', 'get', 'gets', 'scan'];
     const body = { type: 'group', forward: false, request } as const;
     expect(dialectOf(10).supports(body)).toBe(types.every((type) => known.includes(type)));
-    expect(dialectOf(11).supports(body)).toBe(!types.includes('lock-list') && !commands.some(hasInitialTtl));
+    const steps = commands.map(unwrapped).flatMap((command) => (command.type === 'atomic' ? command.operations : []));
+    const hasInitialTtl = steps.some((step) => 'expiry' in step && step.expiry.type === 'initial-ttl');
+    expect(dialectOf(11).supports(body)).toBe(!types.includes('lock-list') && !hasInitialTtl);
   });
   fc.assert(property, fixed);
 });

@@ -3,6 +3,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { Layout } from '../src/index.ts';
 import { encodeUtf8, groupOfHash, groupOfKey, murmur3 } from '../src/index.ts';
+import { dataGroups, rangeOf } from '../src/layout/partitions.ts';
 import { fixed } from './arbitraries.ts';
 import { Noise } from './fuzz.ts';
 
@@ -93,4 +94,15 @@ describe('the group of a key', () => {
     const bytes = encodeUtf8(key);
     expect([16, 7, 1024].map((partitions) => groupOfKey(layout(partitions), bytes))).toEqual([of16, of7, of1024]);
   });
+});
+
+it.each([1, 3, 12, 1024])('the ranges of %i data groups cover the hashes as groupOfHash assigns them', (partitions) => {
+  const layout = { groups: Array.from({ length: partitions + 1 }, (_, id) => ({ id, members: [1], protocol: '' })) };
+  let next = 0;
+  for (const group of dataGroups(layout)) {
+    const [first, last] = rangeOf(layout, group);
+    expect([first, groupOfHash(first, partitions), groupOfHash(last, partitions)]).toEqual([next, group, group]);
+    next = last + 1;
+  }
+  expect(next).toBe(2 ** 32);
 });

@@ -5,13 +5,14 @@
  * metrics on demand, so they add nothing to the request path.
  */
 import type { Clock, GroupId, Layout, MetricsRegistry, RequestOperation } from '@kvorum/common';
-import { requestOperations } from '@kvorum/common';
+import { requestOperationOf, requestOperations } from '@kvorum/common';
+import { queryTypes } from '@kvorum/common/internal';
 import type { DiskSpace } from './adapters/process/process-metrics.ts';
 import type { NodeObserver } from './core/node-options.ts';
 
 const EVENTS_MAX = 32;
 
-const READS: readonly RequestOperation[] = ['get', 'scan', 'ttl', 'lock-state'];
+const READS = [...new Set(queryTypes.map(requestOperationOf))];
 /** Clients send these on their own. */
 const OVERHEAD: readonly RequestOperation[] = ['open-session', 'revision'];
 const WRITES = requestOperations.filter((operation) => !READS.includes(operation) && !OVERHEAD.includes(operation));

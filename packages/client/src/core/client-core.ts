@@ -7,6 +7,7 @@
  */
 import type { Address, GroupId, Layout, NodeId, ReplyBody, RequestBody, Version } from '@kvorum/common';
 import { commandBytes, getBytes, groupOfKey, isQuery, KvorumError } from '@kvorum/common';
+import { definitionOf } from '@kvorum/common/internal';
 import { admissionProblem } from './admission.ts';
 import { Batcher } from './batcher.ts';
 import { Channels } from './channels.ts';
@@ -130,7 +131,7 @@ export class ClientCore {
     const call: Call = { operation, group, weight, done, task: undefined, sequence: 0, stallMsMax };
     const { layout } = this;
     // Overload must not cost the client its leases.
-    if (this.isBusy && operation.type !== 'lease-renew') this.#rejectAsBusy(call);
+    if (this.isBusy && definitionOf(operation.type).hasPriority !== true) this.#rejectAsBusy(call);
     else if (layout === undefined || this.#closed) this.#start([call], timeoutMs, undefined, wanted);
     else if (this.#admit(call, layout)) {
       if (isBatched(operation)) this.#addToBatch(call, layout, this.#ports.clock.monotonicMs() + timeoutMs, wanted);
@@ -302,7 +303,7 @@ export class ClientCore {
 
   /** See watch/write-gate.ts. A renewal causes no event, and must not be late. */
   #waitsForWatch(task: Task): boolean {
-    if (task.calls.every(({ operation }) => operation.type === 'lease-renew')) return false;
+    if (task.calls.every(({ operation }) => definitionOf(operation.type).hasPriority === true)) return false;
     const stopWaiting = this.watches.gate.wait(task.group, task.startMs, () => this.#attempt(task));
     if (stopWaiting === undefined) return false;
     task.stopWaiting = stopWaiting;

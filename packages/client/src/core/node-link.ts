@@ -23,7 +23,6 @@ import { LinkProgress } from './link-progress.ts';
 import type { ClientTimings } from './timings.ts';
 import {
   Arena,
-  decodeCommands,
   DecodeError,
   decodeReplies,
   dialectOf,
@@ -34,7 +33,7 @@ import {
   REQUESTS_PER_FRAME_MAX,
   SmoothedTime,
 } from '@kvorum/common';
-import { hasInitialTtl } from '@kvorum/common/internal';
+import { featureAfterProtocol11 } from '@kvorum/common/internal';
 
 /** How a request ended. `sent` is false when it certainly never left; `successor` leads its group now, where that is known. */
 export type Answer =
@@ -484,8 +483,5 @@ function requestBytes(body: RequestBody): number {
 /** Names a request that an older release does not support. */
 function featureOf(body: RequestBody): string {
   if (body.type !== 'group') return body.type;
-  const commands = body.request.type === 'execute' ? decodeCommands(body.request.commands) : [];
-  if (commands.some(({ command }) => hasInitialTtl(command))) return 'an add that both sets and keeps a TTL';
-  const isListing = 'query' in body.request && body.request.query.type === 'lock-list';
-  return isListing ? 'listing or breaking locks' : 'transactions, TTLs, prefix deletes, leases or locks';
+  return featureAfterProtocol11(body.request)?.displayName ?? 'transactions, TTLs, prefix deletes, leases or locks';
 }

@@ -15,10 +15,11 @@ import type {
 import type { ErrorCode } from '../errors.ts';
 import type { Address, GroupId, NodeId } from '../ids.ts';
 import type { CommandBlock } from '../key-value/command-block.ts';
+import type { CommandResult } from '../key-value/commands.ts';
 import type { Problem } from '../key-value/definitions.ts';
 import type { Answer, Query } from '../key-value/queries.ts';
+import { isAnswer } from '../key-value/queries.ts';
 import type { Version, Versioned } from '../key-value/records.ts';
-import type { CommandResult } from '../key-value/results.ts';
 import type { GetBlock } from '../key-value/get-block.ts';
 import type { Layout } from '../layout/layout.ts';
 import type { WatchReply, WatchRequest } from '../watch/watch-protocol.ts';
@@ -163,15 +164,7 @@ export interface Values {
 export type ReadReply = (Answer | Values) & { readonly served: Served };
 
 export function isReadReply(body: ReplyBody): body is ReadReply {
-  const { type } = body;
-  return (
-    type === 'value' ||
-    type === 'values' ||
-    type === 'page' ||
-    type === 'ttl' ||
-    type === 'lock-state' ||
-    type === 'lock-list'
-  );
+  return body.type === 'values' || isAnswer(body);
 }
 
 export type GroupReply =

@@ -1,19 +1,19 @@
 /**
- * The dialect of client protocol 11, spoken by release 0.2.0. It knows the layout formats up to 3, and cannot back up or restore tokens,
- * list locks or set an initial TTL. Labelled claims and `lease-break` need no check: a client sends them only after it has seen cluster
- * version 3.
+ * The dialect of client protocol 11, spoken by release 0.2. It knows the layout formats up to 3 and the operations of cluster version 2,
+ * and cannot back up or restore tokens.
  */
-import type { CommandBlock } from '../key-value/command-block.ts';
 import { CommandCursor } from '../key-value/command-block.ts';
-import { hasInitialTtl, operationTypes } from '../key-value/operations.ts';
-import type { ReplyBody, RequestBody } from './client-protocol.ts';
+import type { Command } from '../key-value/commands.ts';
+import type { Feature } from '../key-value/definitions.ts';
+import { definitionOf, operationTypes } from '../key-value/operations.ts';
+import type { Query } from '../key-value/queries.ts';
+import type { GroupRequest, ReplyBody, RequestBody } from './client-protocol.ts';
 
 export const protocol11 = {
   needsEveryProgressReport: true,
 
   supports: (body: RequestBody): boolean => {
-    if (body.type === 'group' && body.request.type === 'execute') return !hasInitialTtlIn(body.request.commands);
-    if (body.type === 'group') return !('query' in body.request) || body.request.query.type !== 'lock-list';
+    if (body.type === 'group') return featureAfterProtocol11(body.request) === undefined;
     return body.type !== 'access' || !['backup', 'restore'].includes(body.request.type);
   },
 
@@ -26,8 +26,19 @@ export const protocol11 = {
       : reply,
 };
 
-function hasInitialTtlIn(commands: CommandBlock): boolean {
-  for (const command = new CommandCursor(commands); command.next();)
-    if (!operationTypes.has(command.type) && hasInitialTtl(command.decode())) return true;
-  return false;
+/** The first feature of the request that needs a later protocol. A client never sends a negotiated one to an older node. */
+export function featureAfterProtocol11(request: GroupRequest): Feature | undefined {
+  if (request.type === 'execute') {
+    for (const command = new CommandCursor(request.commands); command.next();) {
+      const feature = operationTypes.has(command.type) ? undefined : newerFeature(command.decode());
+      if (feature !== undefined) return feature;
+    }
+  }
+  return 'query' in request && request.query.type !== 'gets' ? newerFeature(request.query) : undefined;
+}
+
+function newerFeature(operation: Command | Query): Feature | undefined {
+  const definition = definitionOf(operation.type);
+  const feature = definition.newerOption?.(operation) ?? definition;
+  return feature.clusterVersion > 2 && feature.isNegotiated !== true ? feature : undefined;
 }

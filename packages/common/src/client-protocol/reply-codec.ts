@@ -15,14 +15,11 @@ import {
 import { readTokenSet, writeTokenSet } from '../access/token-set.ts';
 import { DecodeError, Reader, Writer } from '../codec.ts';
 import { errorCodes } from '../errors.ts';
-import { readTtlAnswer, writeTtlAnswer } from '../key-value/expiry.ts';
+import type { CommandResult } from '../key-value/commands.ts';
+import { readCommandResult, writeCommandResult } from '../key-value/commands.ts';
 import { hasExpiringKeys, readExpiringPage, writeExpiringPage } from '../key-value/export-page.ts';
-import { readLockList, writeLockList } from '../key-value/lock-list.ts';
-import { readLockState, writeLockState } from '../key-value/locks.ts';
-import type { CommandResult } from '../key-value/results.ts';
 import { readFound, readKind, writeFound } from '../key-value/fields.ts';
-import { readCommandResult, writeCommandResult } from '../key-value/results.ts';
-import { readPage, writePage } from '../key-value/scan.ts';
+import { definitionOfAnswer } from '../key-value/queries.ts';
 import { readLayout, writeLayout } from '../layout/layout-codec.ts';
 import { COMMANDS_PER_REQUEST_MAX, FRAME_BYTES_MAX } from '../limits.ts';
 import { readWatchReply, writeWatchReply } from '../watch/watch-codec.ts';
@@ -122,28 +119,8 @@ export function writeGroupReply(writer: Writer, reply: GroupReply): void {
       writeOutcomes(writer, reply.results);
       writeServed(writer, reply.served);
       return;
-    case 'value':
-      writeFound(writer, reply.found);
-      writeServed(writer, reply.served);
-      return;
     case 'values':
       writeServed(writer.list(reply.found, writeFound), reply.served);
-      return;
-    case 'page':
-      writePage(writer, reply);
-      writeServed(writer, reply.served);
-      return;
-    case 'ttl':
-      writeTtlAnswer(writer, reply);
-      writeServed(writer, reply.served);
-      return;
-    case 'lock-state':
-      writeLockState(writer, reply);
-      writeServed(writer, reply.served);
-      return;
-    case 'lock-list':
-      writeLockList(writer, reply);
-      writeServed(writer, reply.served);
       return;
     case 'revision':
       writeServed(writer, reply.served);
@@ -152,6 +129,9 @@ export function writeGroupReply(writer: Writer, reply: GroupReply): void {
       writer.u8(errorCodes.indexOf(reply.code)).text(reply.message).uint(reply.leader).uint(reply.epoch);
       writer.uint(reply.retryAfterMs ?? 0, RETRY_AFTER_MS_MAX);
       return;
+    default:
+      definitionOfAnswer(reply.type).write(writer, reply);
+      writeServed(writer, reply.served);
   }
 }
 
@@ -179,20 +159,13 @@ function readReplyBody(reader: Reader): ReplyBody {
       return { type, session: reader.uint(), served: readServed(reader) };
     case 'results':
       return { type, results: readOutcomes(reader), served: readServed(reader) };
+    // The default case would copy the answer of every get.
     case 'value':
       return { type, found: readFound(reader), served: readServed(reader) };
     case 'values':
       return { type, found: reader.list(COMMANDS_PER_REQUEST_MAX, readFound), served: readServed(reader) };
-    case 'page':
-      return { type, ...readPage(reader), served: readServed(reader) };
     case 'expiring-page':
       return { type: 'page', ...readExpiringPage(reader), served: readServed(reader) };
-    case 'ttl':
-      return { ...readTtlAnswer(reader), served: readServed(reader) };
-    case 'lock-state':
-      return { ...readLockState(reader), served: readServed(reader) };
-    case 'lock-list':
-      return { ...readLockList(reader), served: readServed(reader) };
     case 'revision':
       return { type, served: readServed(reader) };
     case 'refused': {
@@ -222,6 +195,8 @@ function readReplyBody(reader: Reader): ReplyBody {
       return readTokenMergeReply(reader);
     case 'watched':
       return readWatchReply(reader);
+    default:
+      return { ...definitionOfAnswer(type).read(reader), served: readServed(reader) };
   }
 }
 

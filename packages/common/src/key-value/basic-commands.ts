@@ -1,10 +1,10 @@
 /** The commands on one key. They need nothing but {@link Records}, so their effects are defined here, for logs and registers alike. */
 import { DecodeError, decodeUtf8, encodeUtf8, equalBytes } from '../codec.ts';
-import type { CommandDefinition } from './definitions.ts';
+import type { CommandDefinition, ResultDefinitions } from './definitions.ts';
 import { sizeProblem } from './definitions.ts';
+import type { Failed } from './failure.ts';
 import { anyBytes, readOptionalBytes, writeOptionalBytes } from './fields.ts';
 import type { Records, Version, Versioned } from './records.ts';
-import type { CommandResult } from './results.ts';
 
 /** What each command has besides its type and key. */
 interface CommandFields {
@@ -21,13 +21,26 @@ interface CommandFields {
 type CommandOf<T extends keyof CommandFields> = { readonly type: T; readonly key: Uint8Array } & CommandFields[T];
 export type BasicCommand = { [T in keyof CommandFields]: CommandOf<T> }[keyof CommandFields];
 
+export type BasicResult =
+  | { readonly type: 'written'; readonly version: Version }
+  /** Nothing was written; this is what the key has. Version 0 and no value: absent. */
+  | { readonly type: 'mismatch'; readonly version: Version; readonly value: Uint8Array | undefined }
+  /** `existed` is false when there was nothing to delete. */
+  | { readonly type: 'deleted'; readonly existed: boolean; readonly version: Version }
+  /** The counter after the addition. */
+  | { readonly type: 'added'; readonly version: Version; readonly value: bigint };
+
 export interface BasicDefinition<Command> extends CommandDefinition<Command> {
-  apply(records: Records, command: Command, version: Version): CommandResult;
+  apply(records: Records, command: Command, version: Version): BasicResult | Failed;
 }
+
+const basic = { clusterVersion: 1, scope: 'key', grows: () => true } as const;
 
 export const basicCommands: { readonly [T in keyof CommandFields]: BasicDefinition<CommandOf<T>> } = {
   put: {
+    ...basic,
     tag: 0,
+    displayName: 'put',
     write: (writer, { value }) => void writer.bytes(value),
     read: (reader, key) => ({ type: 'put', key, value: reader.bytes(anyBytes) }),
     skip: (reader) => reader.skipBytes(anyBytes),
@@ -36,7 +49,9 @@ export const basicCommands: { readonly [T in keyof CommandFields]: BasicDefiniti
     apply: (records, { key, value }, version) => written(records, key, version, value),
   },
   cas: {
+    ...basic,
     tag: 1,
+    displayName: 'cas',
     write: (writer, { expected, next }) => {
       writeOptionalBytes(writer, expected);
       writer.bytes(next);
@@ -52,7 +67,9 @@ export const basicCommands: { readonly [T in keyof CommandFields]: BasicDefiniti
     },
   },
   'cas-version': {
+    ...basic,
     tag: 2,
+    displayName: 'cas-version',
     write: (writer, { expectedVersion, next }) => void writer.uint(expectedVersion).bytes(next),
     read: (reader, key) => {
       return { type: 'cas-version', key, expectedVersion: reader.uint(), next: reader.bytes(anyBytes) };
@@ -69,7 +86,11 @@ export const basicCommands: { readonly [T in keyof CommandFields]: BasicDefiniti
     },
   },
   delete: {
+    ...basic,
     tag: 3,
+    displayName: 'delete',
+    grows: () => false,
+    deletes: () => true,
     write: () => undefined,
     read: (_, key) => ({ type: 'delete', key }),
     skip: () => 0,
@@ -82,7 +103,9 @@ export const basicCommands: { readonly [T in keyof CommandFields]: BasicDefiniti
     },
   },
   add: {
+    ...basic,
     tag: 4,
+    displayName: 'add',
     write: (writer, { delta }) => void writer.i64(delta),
     read: (reader, key) => ({ type: 'add', key, delta: reader.i64() }),
     skip: (reader) => {
@@ -100,6 +123,31 @@ export const basicCommands: { readonly [T in keyof CommandFields]: BasicDefiniti
       records.set(key, version, encodeUtf8(value.toString()));
       return { type: 'added', version, value };
     },
+  },
+};
+
+export const basicResults: ResultDefinitions<BasicResult> = {
+  written: {
+    tag: 0,
+    write: (writer, { version }) => void writer.uint(version),
+    read: (reader) => ({ type: 'written', version: reader.uint() }),
+  },
+  mismatch: {
+    tag: 1,
+    write: (writer, { version, value }) => writeOptionalBytes(writer.uint(version), value),
+    read: (reader) => ({ type: 'mismatch', version: reader.uint(), value: readOptionalBytes(reader) }),
+    outcome: () => 'mismatch',
+  },
+  deleted: {
+    tag: 2,
+    write: (writer, { version, existed }) => void writer.uint(version).bool(existed),
+    read: (reader) => ({ type: 'deleted', version: reader.uint(), existed: reader.bool() }),
+    outcome: ({ existed }) => (existed ? 'ok' : 'not_found'),
+  },
+  added: {
+    tag: 3,
+    write: (writer, { version, value }) => void writer.uint(version).i64(value),
+    read: (reader) => ({ type: 'added', version: reader.uint(), value: reader.i64() }),
   },
 };
 
@@ -133,13 +181,13 @@ export function put(
   value: Uint8Array,
   valueStart: number,
   valueEnd: number,
-): CommandResult {
+): BasicResult {
   if (records.setSlice !== undefined) records.setSlice(key, keyStart, keyEnd, version, value, valueStart, valueEnd);
   else records.set(slice(key, keyStart, keyEnd), version, slice(value, valueStart, valueEnd));
   return { type: 'written', version };
 }
 
-function written(records: Records, key: Uint8Array, version: Version, value: Uint8Array): CommandResult {
+function written(records: Records, key: Uint8Array, version: Version, value: Uint8Array): BasicResult {
   return put(records, key, 0, key.length, version, value, 0, value.length);
 }
 
@@ -147,6 +195,6 @@ function slice(bytes: Uint8Array, start: number, end: number): Uint8Array {
   return end - start === bytes.length ? bytes : bytes.subarray(start, end);
 }
 
-function mismatch(found: Versioned | undefined): CommandResult {
+function mismatch(found: Versioned | undefined): BasicResult {
   return { type: 'mismatch', version: found?.version ?? 0, value: found?.value };
 }

@@ -1,30 +1,37 @@
 /**
- * The table of commands, which go through the log or change a register. An entry defines a command's encoding, routing, weight and
- * argument checks, so clients, routers and logs need no knowledge of single commands. Each family has its own file.
+ * The tables of commands, which go through the log or change a register, and of their results. Each family defines both in its own
+ * file, so clients, routers and logs need no knowledge of single commands.
  *
  * This package executes the basic commands. All others need the state machine of a protocol with a log.
  */
 import type { Reader, Writer } from '../codec.ts';
 import { KvorumError } from '../errors.ts';
-import type { BasicCommand, BasicDefinition } from './basic-commands.ts';
-import { basicCommands, put } from './basic-commands.ts';
-import type { CommandDefinition, CommandDefinitions, KeyLimits } from './definitions.ts';
+import type { BasicCommand, BasicDefinition, BasicResult } from './basic-commands.ts';
+import { basicCommands, basicResults, put } from './basic-commands.ts';
+import type {
+  CommandDefinition,
+  CommandDefinitions,
+  KeyLimits,
+  ResultDefinition,
+  ResultDefinitions,
+} from './definitions.ts';
 import { sizeProblem } from './definitions.ts';
-import type { DeleteRangeCommand } from './delete-range.ts';
-import { deleteRangeCommand } from './delete-range.ts';
-import type { FenceCommand } from './fence.ts';
-import { fenceCommand } from './fence.ts';
-import { anyBytes, byTag, readTag } from './fields.ts';
+import type { DeleteRangeCommand, RangeDeleted } from './delete-range.ts';
+import { deleteRangeCommand, rangeDeletedResult } from './delete-range.ts';
+import type { Failed } from './failure.ts';
+import { failedResult } from './failure.ts';
+import type { FenceCommand, Fenced } from './fence.ts';
+import { fenceCommand, fencedResult } from './fence.ts';
+import { anyBytes, byTag, readKind, readTag } from './fields.ts';
 import type { IdempotentCommand } from './idempotency.ts';
 import { idempotentCommand } from './idempotency.ts';
-import type { LeaseCommand } from './leases.ts';
-import { leaseCommands } from './leases.ts';
-import type { LockCommand } from './locks.ts';
-import { lockCommand } from './locks.ts';
+import type { LeaseCommand, LeaseResult } from './leases.ts';
+import { leaseCommands, leaseResults } from './leases.ts';
+import type { AcquiredResult, ClaimResult, LockCommand } from './locks.ts';
+import { lockCommand, lockResults } from './locks.ts';
 import type { Records, Version } from './records.ts';
-import type { CommandResult } from './results.ts';
-import type { AtomicCommand } from './transactions.ts';
-import { atomicCommand } from './transactions.ts';
+import type { AtomicCommand, Committed, Rejected } from './transactions.ts';
+import { atomicCommand, transactionResults } from './transactions.ts';
 
 export type Command =
   BasicCommand | AtomicCommand | DeleteRangeCommand | LeaseCommand | LockCommand | FenceCommand | IdempotentCommand;
@@ -39,11 +46,29 @@ export const commands: CommandDefinitions<Command> = {
   idempotent: idempotentCommand,
 };
 
+export type CommandResult =
+  BasicResult | Failed | Committed | Rejected | RangeDeleted | LeaseResult | ClaimResult | AcquiredResult | Fenced;
+
+const results: ResultDefinitions<CommandResult> = {
+  ...basicResults,
+  failed: failedResult,
+  ...transactionResults,
+  'range-deleted': rangeDeletedResult,
+  ...leaseResults,
+  ...lockResults,
+  fenced: fencedResult,
+};
+
 const commandsByTag = byTag(commands);
+const resultsByTag = byTag(results);
 
 /** The compiler cannot follow that a command and the entry under its type belong together. */
-export function definitionOf(type: Command['type']): CommandDefinition<Command> {
-  return commands[type];
+export function definitionOfCommand(type: Command['type']): CommandDefinition<Command> {
+  return commands[type] as CommandDefinition<Command>;
+}
+
+export function definitionOfResult(type: CommandResult['type']): ResultDefinition<CommandResult> {
+  return results[type];
 }
 
 /** Whether {@link applyCommand} can execute a command of this type. @internal */
@@ -52,14 +77,23 @@ export function isBasicType(type: Command['type']): type is BasicCommand['type']
 }
 
 export function writeCommand(writer: Writer, command: Command): void {
-  const definition = definitionOf(command.type);
+  const definition = definitionOfCommand(command.type);
   writer.u8(definition.tag).bytes(command.key);
   definition.write(writer, command);
 }
 
 export function readCommand(reader: Reader): Command {
   const type = readTag(reader, commandsByTag);
-  return definitionOf(type).read(reader, reader.bytes(anyBytes));
+  return definitionOfCommand(type).read(reader, reader.bytes(anyBytes));
+}
+
+export function writeCommandResult(writer: Writer, result: CommandResult): void {
+  const definition = definitionOfResult(result.type);
+  definition.write(writer.u8(definition.tag), result);
+}
+
+export function readCommandResult(reader: Reader): CommandResult {
+  return definitionOfResult(readKind(reader, resultsByTag)).read(reader);
 }
 
 /** What a command weighs besides its key and values. */
@@ -86,7 +120,7 @@ export class CommandSpan {
     const keyBytes = reader.skipBytes(anyBytes);
     this.keyEnd = reader.offset;
     this.keyStart = this.keyEnd - keyBytes;
-    const definition = definitionOf(this.type);
+    const definition = definitionOfCommand(this.type);
     this.valueBytes = definition.skip?.(reader) ?? definition.payloadBytes(definition.read(reader, NO_KEY));
     this.end = reader.offset;
     return this;
@@ -105,13 +139,13 @@ export class CommandSpan {
 
 /** The approximate size of the command in a frame or a log entry. */
 export function commandBytes(command: Command): number {
-  return COMMAND_HEAD_BYTES + command.key.length + definitionOf(command.type).payloadBytes(command);
+  return COMMAND_HEAD_BYTES + command.key.length + definitionOfCommand(command.type).payloadBytes(command);
 }
 
 /** Executes a command whose type is in `operationTypes`, with `version` as its revision. Throws `unsupported` for any other. */
 export function applyCommand(records: Records, command: Command, version: Version): CommandResult {
   if (!isBasicType(command.type)) throw new KvorumError('unsupported', `${command.type} needs a protocol with a log`);
-  const definition: BasicDefinition<Command> = basicCommands[command.type];
+  const definition = basicCommands[command.type] as BasicDefinition<Command>;
   return definition.apply(records, command, version);
 }
 

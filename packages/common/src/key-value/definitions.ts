@@ -1,7 +1,14 @@
-/** The shape of an entry in the tables of commands and queries, and the size checks that the entries share. */
+/**
+ * The shape of a definition, and the checks that definitions share. A definition says everything about a command or query except how
+ * a state machine executes it. Clients, authorization, validation, the disk guard and metrics read it instead of naming types.
+ */
 import type { Reader, Writer } from '../codec.ts';
 import type { ErrorCode } from '../errors.ts';
+import type { GroupId } from '../ids.ts';
+import type { Layout } from '../layout/layout.ts';
 import type { Limits } from '../limits.ts';
+import type { RequestOperation } from '../metrics/metrics.ts';
+import type { KeyRange } from './records.ts';
 
 /** Why an operation is refused before it is executed. */
 export interface Problem {
@@ -11,16 +18,47 @@ export interface Problem {
 
 export type KeyLimits = Pick<Limits, 'keyBytesMax' | 'valueBytesMax'>;
 
-export interface Definition<Operation> {
+/** Something that a cluster supports from a certain version on. */
+export interface Feature {
+  readonly clusterVersion: number;
+  /** Names it in refusals. Users know the client's calls, not the commands behind them. */
+  readonly displayName: string;
+  /** Clients use it only after they have seen its cluster version. */
+  readonly isNegotiated?: true;
+}
+
+/** What a token's prefixes must contain: these keys and lock names, or this range. No prefix contains the whole `group`. */
+export type Scope = readonly Uint8Array[] | KeyRange | 'group';
+
+/** Where a server is about to send an operation. */
+export interface Target {
+  /** A data group of the layout. */
+  readonly group: GroupId;
+  readonly layout: Layout;
+  /** No group can have reached a higher revision by itself. */
+  readonly revisionMax: number;
+}
+
+export interface Definition<Operation> extends Feature {
   /** Identifies the operation in frames and in the log. A tag is never reused. */
   readonly tag: number;
+  /** The `operation` label of its metrics. The default is its type. */
+  readonly metricLabel?: RequestOperation;
+  /** `key` stands for the operation's key alone, which is then authorized without decoding the operation. */
+  readonly scope: 'key' | 'group' | ((operation: Operation) => Scope);
   /** The sender chooses the group. Otherwise the operation's key determines it. */
   readonly isGroupAddressed?: true;
+  /** Neither an overloaded client nor the other commands of a log entry crowd it out. */
+  readonly hasPriority?: true;
   /** Writes the fields that follow the tag and the key. */
   write(writer: Writer, operation: Operation): void;
   read(reader: Reader, key: Uint8Array): Operation;
   /** Checks the arguments, without looking at any data. */
   problem(operation: Operation, limits: KeyLimits): Problem | undefined;
+  /** Checks valid arguments against the cluster. The state machine knows no layout, and relies on this. */
+  targetProblem?(operation: Operation, target: Target): Problem | undefined;
+  /** The option that the operation uses, if that is newer than its type. */
+  newerOption?(operation: Operation): Feature | undefined;
 }
 
 export interface CommandDefinition<Command> extends Definition<Command> {
@@ -28,15 +66,63 @@ export interface CommandDefinition<Command> extends Definition<Command> {
   payloadBytes(command: Command): number;
   /** Like `read` followed by `payloadBytes`, without allocating. For commands on the hot path. */
   skip?(reader: Reader): number;
+  /** Whether it can add data. A full disk refuses such commands. */
+  grows(command: Command): boolean;
+  /** Whether it deletes keys that it names. A nearly full disk delays such commands. */
+  deletes?(command: Command): boolean;
+  /** It ends a lease, and so deletes any number of keys. */
+  readonly isRevocation?: true;
+  /** Otherwise the role writer suffices. */
+  needsAdmin?(command: Command): boolean;
+  /** Describes the command in the audit log, which omits the commands without this method. */
+  auditText?(command: Command): string;
 }
 
-export type Definitions<Query extends { type: string }> = {
-  readonly [Type in Query['type']]: Definition<Extract<Query, { type: Type }>>;
-};
+/** What a command or query returns. */
+export interface ReplyDefinition<Reply> {
+  /** Writes the fields that follow the tag. */
+  write(writer: Writer, reply: Reply): void;
+  read(reader: Reader): Reply;
+  /** The `outcome` label of its metrics. The default is `ok`. */
+  outcome?(reply: Reply): 'ok' | 'not_found' | 'mismatch' | 'refused';
+}
+
+export interface ResultDefinition<Result> extends ReplyDefinition<Result> {
+  /** Identifies the result in replies and in stored sessions. A tag is never reused. */
+  readonly tag: number;
+}
+
+/** Its tag is its place among the kinds of replies, in reply-codec.ts. */
+export interface AnswerDefinition<Answer> extends ReplyDefinition<Answer> {
+  /** The size of its keys and values. */
+  payloadBytes(answer: Answer): number;
+}
 
 export type CommandDefinitions<Command extends { type: string }> = {
-  readonly [Type in Command['type']]: CommandDefinition<Extract<Command, { type: Type }>>;
+  readonly [Each in Command as Each['type']]: CommandDefinition<Each>;
 };
+
+export type ResultDefinitions<Result extends { type: string }> = {
+  readonly [Each in Result as Each['type']]: ResultDefinition<Each>;
+};
+
+/** Denies by default: unless the definition names keys or a range, the scope is the whole group. */
+export function scopeIn<Operation extends { readonly key: Uint8Array }>(
+  { scope }: Definition<Operation>,
+  operation: Operation,
+): Scope {
+  if (scope === 'key') return [operation.key];
+  return typeof scope === 'function' ? scope(operation) : 'group';
+}
+
+interface RangeOperation {
+  readonly key: Uint8Array;
+  readonly end: Uint8Array | undefined;
+}
+
+export function rangeScope({ key, end }: RangeOperation): Scope {
+  return { start: key, end };
+}
 
 /** Checks the sizes of a key and a value. */
 export function sizeProblem(keyBytes: number, valueBytes: number, limits: KeyLimits): Problem | undefined {
@@ -50,10 +136,7 @@ export function rangeEndBytesMax({ keyBytesMax }: Pick<Limits, 'keyBytesMax'>): 
   return keyBytesMax + 1;
 }
 
-export function rangeProblem(
-  { key, end }: { readonly key: Uint8Array; readonly end: Uint8Array | undefined },
-  limits: KeyLimits,
-): Problem | undefined {
+export function rangeProblem({ key, end }: RangeOperation, limits: KeyLimits): Problem | undefined {
   const longest = Math.max(key.length, end?.length ?? 0);
   const limit = rangeEndBytesMax(limits);
   return longest > limit ? tooLarge('end of the range', longest, limit) : undefined;

@@ -1,6 +1,6 @@
 /** The command that deletes one batch of a group's keys in a range, at one revision. */
-import type { CommandDefinition } from './definitions.ts';
-import { rangeProblem } from './definitions.ts';
+import type { CommandDefinition, ResultDefinition } from './definitions.ts';
+import { rangeProblem, rangeScope } from './definitions.ts';
 import { readOptionalBytes, writeOptionalBytes } from './fields.ts';
 
 /** @internal */
@@ -23,9 +23,20 @@ export interface RangeDeleted {
 
 export const deleteRangeCommand: CommandDefinition<DeleteRangeCommand> = {
   tag: 6,
+  clusterVersion: 2,
+  displayName: 'a delete by prefix',
+  scope: rangeScope,
   isGroupAddressed: true,
   write: (writer, { end }) => writeOptionalBytes(writer, end),
   read: (reader, key) => ({ type: 'delete-range', key, end: readOptionalBytes(reader) }),
   payloadBytes: ({ end }) => end?.length ?? 0,
   problem: rangeProblem,
+  grows: () => false,
+  deletes: () => true,
+};
+
+export const rangeDeletedResult: ResultDefinition<RangeDeleted> = {
+  tag: 7,
+  write: (writer, { count, next }) => writeOptionalBytes(writer.uint(count), next),
+  read: (reader) => ({ type: 'range-deleted', count: reader.uint(), next: readOptionalBytes(reader) }),
 };

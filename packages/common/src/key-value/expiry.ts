@@ -1,7 +1,7 @@
 /** When a key expires: the option of a write that sets it, and the query that reads it. A key has a TTL or a lease, never both. */
 import type { Reader, Writer } from '../codec.ts';
 import { KEY_TTL_MS_MAX, KEY_TTL_MS_MIN } from '../limits.ts';
-import type { Definition, Problem } from './definitions.ts';
+import type { AnswerDefinition, Definition, Problem } from './definitions.ts';
 import { integerProblem, sizeProblem } from './definitions.ts';
 import { readKind, readOptionalUint, writeOptionalUint } from './fields.ts';
 import type { LeaseId } from './lease-id.ts';
@@ -68,21 +68,27 @@ export interface TtlAnswer {
 
 export const ttlQuery: Definition<TtlQuery> = {
   tag: 2,
+  clusterVersion: 2,
+  displayName: 'reading a TTL',
+  scope: 'key',
   write: () => undefined,
   read: (_, key) => ({ type: 'ttl', key }),
   problem: ({ key }, limits) => sizeProblem(key.length, 0, limits),
 };
 
-export function writeTtlAnswer(writer: Writer, { found }: TtlAnswer): void {
-  writer.bool(found !== undefined);
-  if (found === undefined) return;
-  writeOptionalUint(writer.uint(found.version), found.expiresInMs);
-  writeOptionalUint(writer, found.lease);
-}
-
-export function readTtlAnswer(reader: Reader): TtlAnswer {
-  const found = reader.bool()
-    ? { version: reader.uint(), expiresInMs: readOptionalUint(reader), lease: readOptionalUint(reader) }
-    : undefined;
-  return { type: 'ttl', found };
-}
+export const ttlAnswer: AnswerDefinition<TtlAnswer> = {
+  write: (writer, { found }) => {
+    writer.bool(found !== undefined);
+    if (found === undefined) return;
+    writeOptionalUint(writer.uint(found.version), found.expiresInMs);
+    writeOptionalUint(writer, found.lease);
+  },
+  read: (reader) => {
+    const found = reader.bool()
+      ? { version: reader.uint(), expiresInMs: readOptionalUint(reader), lease: readOptionalUint(reader) }
+      : undefined;
+    return { type: 'ttl', found };
+  },
+  payloadBytes: () => 0,
+  outcome: ({ found }) => (found === undefined ? 'not_found' : 'ok'),
+};

@@ -3,7 +3,7 @@
  * fencing token repeats; every lease ends; and watches are reset.
  */
 import { FENCE_REVISION_MAX } from '../limits.ts';
-import type { CommandDefinition } from './definitions.ts';
+import type { CommandDefinition, ResultDefinition } from './definitions.ts';
 import { integerProblem, keylessProblem } from './definitions.ts';
 import type { Version } from './records.ts';
 
@@ -18,15 +18,36 @@ export interface FenceCommand {
   readonly force: boolean;
 }
 
+export interface Fenced {
+  readonly type: 'fenced';
+  /** The group's revision after the fence. */
+  readonly version: Version;
+}
+
 /** @internal */
 export const FENCE_REVISION_JUMP = 2 ** 32;
 
 export const fenceCommand: CommandDefinition<FenceCommand> = {
   tag: 13,
+  clusterVersion: 2,
+  displayName: 'fence',
+  scope: 'group',
   isGroupAddressed: true,
   write: (writer, { after, force }) => void writer.uint(after).bool(force),
   read: (reader, key) => ({ type: 'fence', key, after: reader.uint(), force: reader.bool() }),
   payloadBytes: () => 0,
   problem: (fence) =>
     keylessProblem(fence) ?? integerProblem('the revision of a fence', fence.after, 0, FENCE_REVISION_MAX),
+  targetProblem: ({ after, force }, { revisionMax }) =>
+    force || after <= revisionMax
+      ? undefined
+      : { code: 'forbidden', message: `only an admin may raise the revision of a group to ${after}` },
+  grows: () => true,
+  needsAdmin: ({ force }) => force,
+};
+
+export const fencedResult: ResultDefinition<Fenced> = {
+  tag: 13,
+  write: (writer, { version }) => void writer.uint(version),
+  read: (reader) => ({ type: 'fenced', version: reader.uint() }),
 };

@@ -38,7 +38,11 @@ export function byTag<K extends string>(
   table: Readonly<Record<K, { readonly tag: number }>>,
 ): readonly (K | undefined)[] {
   const types: K[] = [];
-  for (const type in table) types[table[type].tag] = type;
+  for (const type in table) {
+    const { tag } = table[type];
+    if (types[tag] !== undefined) throw new Error(`${type} has the tag of ${types[tag]}`);
+    types[tag] = type;
+  }
   return types;
 }
 
@@ -51,7 +55,7 @@ export function readTag<K extends string>(reader: Reader, types: readonly (K | u
 }
 
 /** Reads a discriminator that was written as its place in `kinds`. */
-export function readKind<K extends string>(reader: Reader, kinds: readonly K[]): K {
+export function readKind<K extends string>(reader: Reader, kinds: readonly (K | undefined)[]): K {
   const number = reader.u8();
   const kind = kinds[number];
   if (kind === undefined) throw new DecodeError(`unknown kind ${number}`);

@@ -7,7 +7,7 @@ import { DecodeError } from '../codec.ts';
 import type { BasicCommand } from './basic-commands.ts';
 import { basicCommands } from './basic-commands.ts';
 import type { CommandDefinition, CommandDefinitions } from './definitions.ts';
-import { badRequest } from './definitions.ts';
+import { badRequest, scopeIn } from './definitions.ts';
 import { byTag } from './fields.ts';
 import type { LeaseCommand } from './leases.ts';
 import { leaseCommands } from './leases.ts';
@@ -49,11 +49,14 @@ const wrappable: CommandDefinitions<WrappedCommand> = {
 const wrappableByTag = byTag(wrappable);
 
 function definitionOf(type: WrappedCommand['type']): CommandDefinition<WrappedCommand> {
-  return wrappable[type];
+  return wrappable[type] as CommandDefinition<WrappedCommand>;
 }
 
 export const idempotentCommand: CommandDefinition<IdempotentCommand> = {
   tag: 14,
+  clusterVersion: 2,
+  displayName: 'a write with an idempotency key',
+  scope: ({ command }) => scopeIn(definitionOf(command.type), command),
   write: (writer, { idempotency, command }) => {
     const definition = definitionOf(command.type);
     definition.write(writer.raw(idempotency.key).raw(idempotency.fingerprint).u8(definition.tag), command);
@@ -73,6 +76,11 @@ export const idempotentCommand: CommandDefinition<IdempotentCommand> = {
     key.length === IDEMPOTENCY_DIGEST_BYTES && fingerprint.length === IDEMPOTENCY_DIGEST_BYTES
       ? definitionOf(command.type).problem(command, limits)
       : badRequest(`an idempotency key and its fingerprint must have ${IDEMPOTENCY_DIGEST_BYTES} bytes each`),
+  targetProblem: ({ command }, target) => definitionOf(command.type).targetProblem?.(command, target),
+  newerOption: ({ command }) => definitionOf(command.type).newerOption?.(command),
+  grows: ({ command }) => definitionOf(command.type).grows(command),
+  deletes: ({ command }) => definitionOf(command.type).deletes?.(command) === true,
+  needsAdmin: ({ command }) => definitionOf(command.type).needsAdmin?.(command) === true,
 };
 
 /** Returns the command itself if there is no `idempotency`. @internal */

@@ -2,13 +2,15 @@
  * The commands on leases. A lease has a part in its home group and in each group where it has keys; the home part lists the others.
  * A part belongs to the principal that created it. Every command has the empty key, and the sender chooses the group.
  */
+import type { Reader, Writer } from '../codec.ts';
+import type { GroupId } from '../ids.ts';
 import { LEASE_TTL_MS_MAX, LEASE_TTL_MS_MIN, LEASES_PER_COMMAND_MAX, PARTITIONS_MAX } from '../limits.ts';
-import type { CommandDefinitions, Problem } from './definitions.ts';
-import { countProblem, integerProblem, keylessProblem } from './definitions.ts';
+import type { CommandDefinitions, Problem, ResultDefinitions, Target } from './definitions.ts';
+import { badRequest, countProblem, integerProblem, keylessProblem } from './definitions.ts';
+import { readOptionalUint, writeOptionalUint } from './fields.ts';
 import type { LeaseId } from './lease-id.ts';
-import { leaseIdProblem } from './lease-id.ts';
-import type { LeasePart } from './lease-results.ts';
-import { readLeasePart, writeLeasePart } from './lease-results.ts';
+import { formatLeaseId, homeOfLease, leaseIdProblem } from './lease-id.ts';
+import type { Version } from './records.ts';
 
 /** @internal */
 export type LeaseCommand = { readonly key: Uint8Array } & (
@@ -26,12 +28,57 @@ export type LeaseCommand = { readonly key: Uint8Array } & (
   | { readonly type: 'lease-list'; readonly after: number }
 );
 
+/** An entry in the home part's list. @internal */
+export interface LeasePart {
+  readonly group: GroupId;
+  /** The revision that created the part. It distinguishes the part from a successor that lacks its keys. */
+  readonly grantedAt: Version;
+}
+
+/** The part of a lease in the group that replies. @internal */
+export interface LeaseStatus {
+  readonly lease: LeaseId;
+  readonly ttlMs: number;
+  /** A whole number, at least 0. */
+  readonly remainingMs: number;
+  readonly grantedAt: Version;
+  /** The parts in other groups. Empty except at home. */
+  readonly parts: readonly LeasePart[];
+  readonly keyCount: number;
+}
+
+/** @internal */
+export type RenewedLease = Pick<LeaseStatus, 'grantedAt' | 'parts'>;
+
+/** @internal */
+export type LeaseResult = { readonly version?: undefined } & (
+  | ({ readonly type: 'lease' } & LeaseStatus)
+  /** One entry per id, in order; undefined if the part is gone or belongs to another principal. */
+  | { readonly type: 'renewed'; readonly leases: readonly (RenewedLease | undefined)[] }
+  | { readonly type: 'revoked'; readonly existed: boolean; readonly parts: readonly LeasePart[] }
+  /** Ordered by id. `next` is the `after` of the next page; undefined on the last one. */
+  | { readonly type: 'leases'; readonly leases: readonly LeaseStatus[]; readonly next: LeaseId | undefined }
+);
+
 const LEASE_ID_BYTES = 8;
+
+export const lockAdministration = { clusterVersion: 3, displayName: 'listing or breaking locks' };
+
+const onLeases = {
+  clusterVersion: 2,
+  displayName: 'a lease',
+  metricLabel: 'lease',
+  // The state machine confines a sender to its own leases, which have only keys and claims that the sender was allowed.
+  scope: () => [],
+  isGroupAddressed: true,
+  payloadBytes: () => 0,
+  grows: () => false,
+} as const;
 
 export const leaseCommands: CommandDefinitions<LeaseCommand> = {
   'lease-grant': {
+    ...onLeases,
     tag: 7,
-    isGroupAddressed: true,
     write: (writer, { lease, ttlMs, remainingMs }) => void writer.uint(lease).uint(ttlMs).uint(remainingMs),
     read: (reader, key) => ({
       type: 'lease-grant',
@@ -40,16 +87,18 @@ export const leaseCommands: CommandDefinitions<LeaseCommand> = {
       ttlMs: reader.uint(),
       remainingMs: reader.uint(),
     }),
-    payloadBytes: () => 0,
     problem: (grant) =>
       keylessProblem(grant) ??
       leaseIdProblem(grant.lease) ??
       leaseTtlProblem(grant.ttlMs) ??
       integerProblem("a lease's remaining time in milliseconds", grant.remainingMs, 0, grant.ttlMs),
+    targetProblem: ({ lease }, { layout }) =>
+      homeOfLease(lease) < layout.groups.length ? undefined : badLease(lease, 'is not of this cluster'),
+    grows: () => true,
   },
   'lease-link': {
+    ...onLeases,
     tag: 8,
-    isGroupAddressed: true,
     write: (writer, { lease, part }) => {
       writer.uint(lease).bool(part !== undefined);
       if (part !== undefined) writeLeasePart(writer, part);
@@ -60,15 +109,22 @@ export const leaseCommands: CommandDefinitions<LeaseCommand> = {
       lease: reader.uint(),
       part: reader.bool() ? readLeasePart(reader) : undefined,
     }),
-    payloadBytes: () => 0,
     problem: (link) =>
       keylessProblem(link) ??
       leaseIdProblem(link.lease) ??
       (link.part && integerProblem("the group of a lease's part", link.part.group, 1, PARTITIONS_MAX)),
+    targetProblem: ({ lease, part }, target) => {
+      // Without a part the command only reads, which any group may serve.
+      if (part === undefined) return undefined;
+      if (part.group !== target.group && part.group < target.layout.groups.length) return homeProblem(lease, target);
+      return badLease(lease, `cannot list a part in group ${part.group}`);
+    },
+    grows: ({ part }) => part !== undefined,
   },
   'lease-renew': {
+    ...onLeases,
     tag: 9,
-    isGroupAddressed: true,
+    hasPriority: true,
     write: (writer, { leases }) => void writer.list(leases, (w, lease) => w.uint(lease)),
     read: (reader, key) => ({ type: 'lease-renew', key, leases: reader.list(LEASES_PER_COMMAND_MAX, (r) => r.uint()) }),
     payloadBytes: ({ leases }) => LEASE_ID_BYTES * leases.length,
@@ -80,31 +136,108 @@ export const leaseCommands: CommandDefinitions<LeaseCommand> = {
     },
   },
   'lease-revoke': {
+    ...onLeases,
     tag: 10,
-    isGroupAddressed: true,
+    isRevocation: true,
     write: (writer, { lease }) => void writer.uint(lease),
     read: (reader, key) => ({ type: 'lease-revoke', key, lease: reader.uint() }),
-    payloadBytes: () => 0,
     problem: (revoke) => keylessProblem(revoke) ?? leaseIdProblem(revoke.lease),
   },
   'lease-break': {
+    ...onLeases,
+    ...lockAdministration,
     tag: 15,
-    isGroupAddressed: true,
+    isNegotiated: true,
+    scope: 'group',
+    isRevocation: true,
     write: (writer, { lease }) => void writer.uint(lease),
     read: (reader, key) => ({ type: 'lease-break', key, lease: reader.uint() }),
-    payloadBytes: () => 0,
     problem: (command) => keylessProblem(command) ?? leaseIdProblem(command.lease),
+    needsAdmin: () => true,
+    auditText: ({ lease }) => `break of the lock with the lease ${formatLeaseId(lease)}`,
   },
   'lease-list': {
+    ...onLeases,
     tag: 11,
-    isGroupAddressed: true,
     write: (writer, { after }) => void writer.uint(after),
     read: (reader, key) => ({ type: 'lease-list', key, after: reader.uint() }),
-    payloadBytes: () => 0,
     problem: keylessProblem,
+  },
+};
+
+export const leaseResults: ResultDefinitions<LeaseResult> = {
+  lease: {
+    tag: 8,
+    write: writeStatus,
+    read: (reader) => ({ type: 'lease', ...readStatus(reader) }),
+  },
+  renewed: {
+    tag: 9,
+    write: (writer, { leases }) => void writer.list(leases, writeRenewed),
+    read: (reader) => ({ type: 'renewed', leases: reader.list(LEASES_PER_COMMAND_MAX, readRenewed) }),
+  },
+  revoked: {
+    tag: 10,
+    write: (writer, { existed, parts }) => void writer.bool(existed).list(parts, writeLeasePart),
+    read: (reader) => ({ type: 'revoked', existed: reader.bool(), parts: readParts(reader) }),
+    outcome: ({ existed }) => (existed ? 'ok' : 'not_found'),
+  },
+  leases: {
+    tag: 11,
+    write: (writer, { leases, next }) => writeOptionalUint(writer.list(leases, writeStatus), next),
+    read: (reader) => ({
+      type: 'leases',
+      leases: reader.list(LEASES_PER_COMMAND_MAX, readStatus),
+      next: readOptionalUint(reader),
+    }),
   },
 };
 
 export function leaseTtlProblem(ttlMs: number): Problem | undefined {
   return integerProblem("a lease's TTL in milliseconds", ttlMs, LEASE_TTL_MS_MIN, LEASE_TTL_MS_MAX);
+}
+
+export function homeProblem(lease: LeaseId, { group }: Target): Problem | undefined {
+  const home = homeOfLease(lease);
+  return home === group ? undefined : badLease(lease, `has its home in group ${home}, not in group ${group}`);
+}
+
+function badLease(lease: LeaseId, why: string): Problem {
+  return badRequest(`lease ${formatLeaseId(lease)} ${why}`);
+}
+
+function writeLeasePart(writer: Writer, { group, grantedAt }: LeasePart): void {
+  writer.uint(group).uint(grantedAt);
+}
+
+function readLeasePart(reader: Reader): LeasePart {
+  return { group: reader.uint(PARTITIONS_MAX), grantedAt: reader.uint() };
+}
+
+function readParts(reader: Reader): LeasePart[] {
+  return reader.list(PARTITIONS_MAX, readLeasePart);
+}
+
+function writeStatus(writer: Writer, { lease, ttlMs, remainingMs, grantedAt, parts, keyCount }: LeaseStatus): void {
+  writer.uint(lease).uint(ttlMs).uint(remainingMs).uint(grantedAt).list(parts, writeLeasePart).uint(keyCount);
+}
+
+function readStatus(reader: Reader): LeaseStatus {
+  return {
+    lease: reader.uint(),
+    ttlMs: reader.uint(),
+    remainingMs: reader.uint(),
+    grantedAt: reader.uint(),
+    parts: readParts(reader),
+    keyCount: reader.uint(),
+  };
+}
+
+function writeRenewed(writer: Writer, renewed: RenewedLease | undefined): void {
+  writer.bool(renewed !== undefined);
+  if (renewed !== undefined) writer.uint(renewed.grantedAt).list(renewed.parts, writeLeasePart);
+}
+
+function readRenewed(reader: Reader): RenewedLease | undefined {
+  return reader.bool() ? { grantedAt: reader.uint(), parts: readParts(reader) } : undefined;
 }

@@ -1,10 +1,11 @@
 /** The query for a page of a group's locks in the order of their names, and the encoding of its answer. */
 import type { Reader, Writer } from '../codec.ts';
 import { LOCK_LABEL_BYTES_MAX, LOCK_PERMITS_MAX } from '../limits.ts';
-import type { Definition } from './definitions.ts';
-import { integerProblem, rangeProblem } from './definitions.ts';
+import type { AnswerDefinition, Definition } from './definitions.ts';
+import { integerProblem, rangeProblem, rangeScope } from './definitions.ts';
 import { anyBytes, readOptionalBytes, readOptionalUint, writeOptionalBytes, writeOptionalUint } from './fields.ts';
 import type { LeaseId } from './lease-id.ts';
+import { lockAdministration } from './leases.ts';
 import type { Version } from './records.ts';
 import { PAGE_KEYS_MAX } from './scan.ts';
 
@@ -45,7 +46,10 @@ export interface LockListAnswer {
 }
 
 export const lockListQuery: Definition<LockListQuery> = {
+  ...lockAdministration,
   tag: 4,
+  metricLabel: 'lock-state',
+  scope: rangeScope,
   isGroupAddressed: true,
   write: (writer, { end, locksMax }) => {
     writeOptionalBytes(writer, end);
@@ -63,22 +67,24 @@ export function listedLockBytes({ name, holders }: ListedLock): number {
   return holders.reduce((sum, { label, value }) => sum + HOLDER_HEAD_BYTES + label.length + value.length, name.length);
 }
 
-export function writeLockList(writer: Writer, { locks, next }: LockListAnswer): void {
-  writer.list(locks, (w, { name, permits, holders, waiting }) =>
-    w.bytes(name).uint(permits).list(holders, writeHolder).uint(waiting),
-  );
-  writeOptionalBytes(writer, next);
-}
-
-export function readLockList(reader: Reader): LockListAnswer {
-  const locks = reader.list(PAGE_KEYS_MAX, (r) => ({
-    name: r.bytes(anyBytes),
-    permits: r.uint(),
-    holders: r.list(LOCK_PERMITS_MAX, readHolder),
-    waiting: r.uint(),
-  }));
-  return { type: 'lock-list', locks, next: readOptionalBytes(reader) };
-}
+export const lockListAnswer: AnswerDefinition<LockListAnswer> = {
+  write: (writer, { locks, next }) => {
+    writer.list(locks, (w, { name, permits, holders, waiting }) =>
+      w.bytes(name).uint(permits).list(holders, writeHolder).uint(waiting),
+    );
+    writeOptionalBytes(writer, next);
+  },
+  read: (reader) => {
+    const locks = reader.list(PAGE_KEYS_MAX, (r) => ({
+      name: r.bytes(anyBytes),
+      permits: r.uint(),
+      holders: r.list(LOCK_PERMITS_MAX, readHolder),
+      waiting: r.uint(),
+    }));
+    return { type: 'lock-list', locks, next: readOptionalBytes(reader) };
+  },
+  payloadBytes: ({ locks }) => locks.reduce((sum, lock) => sum + listedLockBytes(lock), 0),
+};
 
 function writeHolder(writer: Writer, { token, lease, label, ageMs, value }: ListedHolder): void {
   writeOptionalUint(writer.uint(token).uint(lease).text(label).bytes(value), ageMs);

@@ -2,15 +2,21 @@
  * The command that claims a lock, and the query for a lock's state. A lock is a FIFO queue of claims, of which the first `permits`
  * hold it. A claim is a lease, and leaves the queue when that lease ends. Lock names are routed and authorised like keys.
  */
-import type { Reader, Writer } from '../codec.ts';
 import { encodeUtf8 } from '../codec.ts';
 import { LOCK_LABEL_BYTES_MAX, LOCK_PERMITS_MAX, LOCK_VALUE_BYTES_MAX } from '../limits.ts';
-import type { CommandDefinition, Definition, KeyLimits, Problem } from './definitions.ts';
+import type {
+  AnswerDefinition,
+  CommandDefinition,
+  Definition,
+  KeyLimits,
+  Problem,
+  ResultDefinitions,
+} from './definitions.ts';
 import { badRequest, integerProblem, tooLarge } from './definitions.ts';
 import { anyBytes, readKind } from './fields.ts';
 import type { LeaseId } from './lease-id.ts';
 import { leaseIdProblem } from './lease-id.ts';
-import { leaseTtlProblem } from './leases.ts';
+import { homeProblem, leaseTtlProblem } from './leases.ts';
 import type { Version } from './records.ts';
 
 /** Grants the lease and appends it to the queue of the lock named `key`. @internal */
@@ -72,7 +78,10 @@ const claimStates = ['held', 'waiting', 'gone'] as const;
 const WAITS = 1;
 const HAS_LABEL = 2;
 
+const onLock = { clusterVersion: 2, displayName: 'a lock or an election', scope: 'key' } as const;
+
 export const lockCommand: CommandDefinition<LockCommand> = {
+  ...onLock,
   tag: 12,
   write: (writer, { lease, ttlMs, permits, value, waits, label }) => {
     writer.uint(lease).uint(ttlMs).uint(permits).bytes(value);
@@ -93,9 +102,28 @@ export const lockCommand: CommandDefinition<LockCommand> = {
     lockLabelProblem(label) ??
     integerProblem('the number of permits', permits, 1, LOCK_PERMITS_MAX) ??
     (value.length > LOCK_VALUE_BYTES_MAX ? tooLarge("lock's value", value.length, LOCK_VALUE_BYTES_MAX) : undefined),
+  targetProblem: ({ lease }, target) => homeProblem(lease, target),
+  newerOption: ({ label }) =>
+    label === undefined ? undefined : { clusterVersion: 3, displayName: "a lock's label", isNegotiated: true },
+  grows: () => true,
+};
+
+export const lockResults: ResultDefinitions<ClaimResult | AcquiredResult> = {
+  claim: {
+    tag: 12,
+    write: (writer, { token, isHeld }) => void writer.uint(token).bool(isHeld),
+    read: (reader) => ({ type: 'claim', token: reader.uint(), isHeld: reader.bool() }),
+    outcome: ({ token }) => (token === 0 ? 'mismatch' : 'ok'),
+  },
+  acquired: {
+    tag: 14,
+    write: (writer, { token, lease }) => void writer.uint(token).uint(lease),
+    read: (reader) => ({ type: 'acquired', token: reader.uint(), lease: reader.uint() }),
+  },
 };
 
 export const lockStateQuery: Definition<LockStateQuery> = {
+  ...onLock,
   tag: 3,
   write: (writer, { token }) => void writer.uint(token),
   read: (reader, key) => ({ type: 'lock-state', key, token: reader.uint() }),
@@ -103,20 +131,20 @@ export const lockStateQuery: Definition<LockStateQuery> = {
     nameProblem(key, limits) ?? integerProblem('a fencing token', token, 0, Number.MAX_SAFE_INTEGER),
 };
 
-export function writeLockState(writer: Writer, { permits, holders, waiting, claim }: LockStateAnswer): void {
-  writer.uint(permits).list(holders, (w, { token, value }) => w.uint(token).bytes(value));
-  writer.uint(waiting).u8(claimStates.indexOf(claim));
-}
-
-export function readLockState(reader: Reader): LockStateAnswer {
-  return {
+export const lockStateAnswer: AnswerDefinition<LockStateAnswer> = {
+  write: (writer, { permits, holders, waiting, claim }) => {
+    writer.uint(permits).list(holders, (w, { token, value }) => w.uint(token).bytes(value));
+    writer.uint(waiting).u8(claimStates.indexOf(claim));
+  },
+  read: (reader) => ({
     type: 'lock-state',
     permits: reader.uint(),
     holders: reader.list(LOCK_PERMITS_MAX, (r) => ({ token: r.uint(), value: r.bytes(anyBytes) })),
     waiting: reader.uint(),
     claim: readKind(reader, claimStates),
-  };
-}
+  }),
+  payloadBytes: ({ holders }) => holders.reduce((sum, { value }) => sum + value.length, 0),
+};
 
 /** A label is one line of text. @internal */
 export function lockLabelProblem(label: string): Problem | undefined {

@@ -1,7 +1,7 @@
 /** The query for a page of a group's keys in order, and the encoding of pages. */
 import type { Reader, Writer } from '../codec.ts';
-import type { Definition } from './definitions.ts';
-import { rangeProblem } from './definitions.ts';
+import type { AnswerDefinition, Definition } from './definitions.ts';
+import { rangeProblem, rangeScope } from './definitions.ts';
 import { anyBytes, readKind, readOptionalBytes, writeOptionalBytes } from './fields.ts';
 import type { OrderedRecords, PageEntry } from './records.ts';
 
@@ -46,6 +46,9 @@ export interface Page {
 
 export const scanQuery: Definition<ScanQuery> = {
   tag: 1,
+  clusterVersion: 1,
+  displayName: 'scan',
+  scope: rangeScope,
   isGroupAddressed: true,
   write: (writer, { end, reverse, detail, keysMax }) => {
     writeOptionalBytes(writer, end);
@@ -60,6 +63,12 @@ export const scanQuery: Definition<ScanQuery> = {
     keysMax: reader.uint(),
   }),
   problem: rangeProblem,
+};
+
+export const pageAnswer: AnswerDefinition<{ readonly type: 'page' } & Page> = {
+  write: writePage,
+  read: (reader) => ({ type: 'page', ...readPage(reader) }),
+  payloadBytes: ({ entries }) => entries.reduce((sum, { key, value }) => sum + key.length + (value?.length ?? 0), 0),
 };
 
 export function writePage(writer: Writer, { entries, count, next }: Page): void {

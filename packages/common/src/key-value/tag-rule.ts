@@ -5,17 +5,20 @@
 import { DecodeError, decodeUtf8, equalBytes } from '../codec.ts';
 import type { GroupId } from '../ids.ts';
 import type { Layout } from '../layout/layout.ts';
-import { groupOfKey, routingTag } from '../layout/layout.ts';
+import { dataGroups, groupOfKey, routingTag } from '../layout/partitions.ts';
+import type { Command } from './commands.ts';
 import type { Problem } from './definitions.ts';
-import type { AtomicCommand } from './transactions.ts';
+import { scopeOf } from './operations.ts';
+import type { Query } from './queries.ts';
 
 type Partitioning = Pick<Layout, 'routing' | 'groups'>;
 
-/** Refuses a transaction whose keys and lock names are not certain to share a group. @internal */
-export function tagProblem(layout: Partitioning, { key, checks, operations }: AtomicCommand): Problem | undefined {
-  const isStray = (step: { readonly key: Uint8Array }): boolean => !sharePartition(layout, key, step.key);
-  const stray = checks.find(isStray) ?? operations.find(isStray);
-  return stray && crossPartition(layout, key, stray.key);
+/** Refuses an operation, such as a transaction, whose keys and lock names are not certain to share a group. @internal */
+export function tagProblem(layout: Partitioning, operation: Command | Query): Problem | undefined {
+  const scope = scopeOf(operation);
+  if (scope === 'group' || 'start' in scope) return undefined;
+  const stray = scope.find((key) => !sharePartition(layout, operation.key, key));
+  return stray && crossPartition(layout, operation.key, stray);
 }
 
 /** Whether one transaction may name both keys. @internal */
@@ -40,7 +43,7 @@ export function crossPartition({ routing }: Partitioning, a: Uint8Array, b: Uint
 /** The groups that may hold keys with this prefix: one if the prefix contains a whole tag, otherwise all. @internal */
 export function groupsOfPrefix(layout: Partitioning, prefix: Uint8Array): GroupId[] {
   if (layout.routing === 'tag' && routingTag(prefix).length < prefix.length) return [groupOfKey(layout, prefix)];
-  return layout.groups.slice(1).map(({ id }) => id);
+  return dataGroups(layout);
 }
 
 /** A refusal's message has at most 1,024 bytes, and a byte of a key takes up to four characters here. */

@@ -4,11 +4,15 @@
  */
 import type { Reader, Writer } from '../codec.ts';
 import { TRANSACTION_BYTES_MAX, TRANSACTION_CHECKS_MAX, TRANSACTION_OPERATIONS_MAX } from '../limits.ts';
-import type { CommandDefinition, KeyLimits, Problem } from './definitions.ts';
+import type { BasicResult } from './basic-commands.ts';
+import { basicResults } from './basic-commands.ts';
+import type { CommandDefinition, KeyLimits, Problem, ReplyDefinition, ResultDefinitions } from './definitions.ts';
 import { badRequest, countProblem, integerProblem, sizeProblem, tooLarge } from './definitions.ts';
 import type { Expiry } from './expiry.ts';
 import { expiryProblem, readExpiry, writeExpiry } from './expiry.ts';
-import { anyBytes, readKind } from './fields.ts';
+import { anyBytes, readKind, readOptionalBytes, writeOptionalBytes } from './fields.ts';
+import type { ValueAnswer } from './get.ts';
+import { valueAnswer } from './get.ts';
 import type { Version } from './records.ts';
 
 /** @internal */
@@ -46,15 +50,48 @@ export interface AtomicCommand {
   readonly operations: readonly TransactionOperation[];
 }
 
+/** The result of one operation of a transaction. @internal */
+export type StepResult =
+  Exclude<BasicResult, { type: 'mismatch' }> | ValueAnswer | { readonly type: 'touched'; readonly existed: boolean };
+
+/** @internal */
+export interface FailedCheck {
+  /** The position in the command's checks. */
+  readonly index: number;
+  /** The key's current version; 0 if it is absent. */
+  readonly version: Version;
+  /** Undefined if the key is absent, or if the reply has no room for the value. */
+  readonly value?: Uint8Array | undefined;
+}
+
+/** @internal */
+export interface Committed {
+  readonly type: 'committed';
+  readonly version: Version;
+  /** One per operation, in order. */
+  readonly results: readonly StepResult[];
+}
+
+/** @internal */
+export interface Rejected {
+  readonly type: 'rejected';
+  readonly failed: readonly FailedCheck[];
+  readonly version?: undefined;
+}
+
 // A type's index is its tag on the wire.
 const checkTypes = ['version', 'exists', 'value', 'lock'] as const;
 const operationTypes = ['put', 'delete', 'add', 'get', 'touch'] as const;
+const stepResultTypes = ['written', 'deleted', 'added', 'value', 'touched'] as const;
 
 /** The largest encoding of a check or an operation, without its key and value. */
 const STEP_BYTES = 40;
 
 export const atomicCommand: CommandDefinition<AtomicCommand> = {
   tag: 5,
+  clusterVersion: 2,
+  displayName: 'a transaction or a write with a TTL, lease or guard',
+  scope: (command) => [command, ...command.checks, ...command.operations].map(({ key }) => key),
   write: (writer, { checks, operations }) => void writer.list(checks, writeCheck).list(operations, writeOperation),
   read: (reader, key) => ({
     type: 'atomic',
@@ -66,6 +103,55 @@ export const atomicCommand: CommandDefinition<AtomicCommand> = {
     skipSteps(reader, TRANSACTION_CHECKS_MAX, skipCheck) + skipSteps(reader, TRANSACTION_OPERATIONS_MAX, skipOperation),
   payloadBytes: (command) => dataBytes(command) + STEP_BYTES * (command.checks.length + command.operations.length),
   problem: transactionProblem,
+  newerOption: ({ operations }) =>
+    operations.some((step) => 'expiry' in step && step.expiry.type === 'initial-ttl')
+      ? { clusterVersion: 3, displayName: 'an add that both sets and keeps a TTL' }
+      : undefined,
+  // A `touch` renews a TTL, or sets one.
+  grows: ({ operations }) => operations.some(({ type }) => type === 'put' || type === 'add'),
+  deletes: ({ operations }) => operations.some(({ type }) => type === 'delete'),
+};
+
+export const transactionResults: ResultDefinitions<Committed | Rejected> = {
+  committed: {
+    tag: 5,
+    write: (writer, { version, results }) =>
+      void writer.uint(version).list(results, (w, result) => {
+        stepResults[result.type].write(w.u8(stepResultTypes.indexOf(result.type)), result);
+      }),
+    read: (reader) => ({
+      type: 'committed',
+      version: reader.uint(),
+      results: reader.list(TRANSACTION_OPERATIONS_MAX, (r) => stepResults[readKind(r, stepResultTypes)].read(r)),
+    }),
+  },
+  rejected: {
+    tag: 6,
+    write: (writer, { failed }) =>
+      void writer.list(failed, (w, { index, version, value }) =>
+        writeOptionalBytes(w.uint(index).uint(version), value),
+      ),
+    read: (reader) => {
+      const failed = reader.list(TRANSACTION_CHECKS_MAX, (r) => ({
+        index: r.uint(TRANSACTION_CHECKS_MAX - 1),
+        version: r.uint(),
+        value: readOptionalBytes(r),
+      }));
+      return { type: 'rejected', failed };
+    },
+    outcome: () => 'mismatch',
+  },
+};
+
+const touchedResult: ReplyDefinition<Extract<StepResult, { type: 'touched' }>> = {
+  write: (writer, { existed }) => void writer.bool(existed),
+  read: (reader) => ({ type: 'touched', existed: reader.bool() }),
+};
+
+const stepResults: Readonly<Record<StepResult['type'], ReplyDefinition<StepResult>>> = {
+  ...basicResults,
+  value: valueAnswer,
+  touched: touchedResult,
 };
 
 function writeCheck(writer: Writer, check: TransactionCheck): void {

@@ -3,7 +3,6 @@
  * its group. A value of the metadata group; every node and client caches it by its epoch.
  */
 import type { Address, GroupId, NodeId } from '../ids.ts';
-import { murmur3 } from './key-hash.ts';
 
 export interface GroupLayout {
   readonly id: GroupId;
@@ -88,42 +87,6 @@ export interface Layout {
 
 /** Epochs up to here are read, and none above it is made. */
 export const EPOCH_MAX = 2 ** 48;
-
-const BRACE_OPEN = 0x7b;
-const BRACE_CLOSE = 0x7d;
-
-/** The part of a key that decides its group under `tag` routing: Redis Cluster's hash tags. */
-export function routingTag(key: Uint8Array): Uint8Array {
-  // Keys are short: a loop is faster than two calls of indexOf.
-  let open = 0;
-  while (open < key.length && key[open] !== BRACE_OPEN) open += 1;
-  let close = open + 1;
-  while (close < key.length && key[close] !== BRACE_CLOSE) close += 1;
-  return close >= key.length || close === open + 1 ? key : key.subarray(open + 1, close);
-}
-
-/** The group that holds the key between these places: the hash scaled to the number of partitions, so that all of its bits count. */
-export function groupOfKey(
-  layout: Pick<Layout, 'routing' | 'groups'>,
-  key: Uint8Array,
-  start = 0,
-  end = key.length,
-): GroupId {
-  return groupOfHash(keyHash(layout, key, start, end), layout.groups.length - 1);
-}
-
-/** The hash of what decides the group of a key. */
-export function keyHash({ routing }: Pick<Layout, 'routing'>, key: Uint8Array, start = 0, end = key.length): number {
-  if (routing === 'tag')
-    for (let at = start; at < end; at += 1)
-      if (key[at] === BRACE_OPEN) return murmur3(routingTag(key.subarray(start, end)));
-  return murmur3(key, 0, start, end);
-}
-
-/** As {@link groupOfKey}, from a 32-bit hash and the number of partitions. */
-export function groupOfHash(hash: number, partitions: number): GroupId {
-  return 1 + Math.floor((hash / 2 ** 32) * partitions);
-}
 
 /** @internal */
 export function clusterVersionOf(layout: Layout): number {

@@ -10,7 +10,7 @@
  */
 
 import type { OperationType } from '../key-value/operations.ts';
-import { allOperationTypes } from '../key-value/operations.ts';
+import { allOperationTypes, definitionOf } from '../key-value/operations.ts';
 
 /** A label whose values are bounded by the layout rather than by a list. */
 const OPEN = 'open';
@@ -22,10 +22,7 @@ export interface MetricFamily {
   readonly labels: Readonly<Record<string, typeof OPEN | readonly string[]>>;
 }
 
-/**
- * What a group is asked. The commands on leases count together, as `lease`, and a listing of locks as `lock-state`. An idempotency
- * wrapper counts as its command.
- */
+/** What a group is asked: the metric labels of the operations. An idempotency wrapper counts as its command. */
 export type RequestOperation =
   Exclude<OperationType, `lease-${string}` | 'idempotent' | 'lock-list'> | 'lease' | 'open-session' | 'revision';
 export const requestOperations: readonly RequestOperation[] = [
@@ -36,8 +33,7 @@ export const requestOperations: readonly RequestOperation[] = [
 
 /** @internal */
 export function requestOperationOf(type: OperationType): RequestOperation {
-  if (type === 'lock-list') return 'lock-state';
-  return type.startsWith('lease-') ? 'lease' : (type as RequestOperation);
+  return definitionOf(type).metricLabel ?? (type as RequestOperation);
 }
 
 export const requestOutcomes = ['ok', 'not_found', 'mismatch', 'refused', 'unknown', 'busy'] as const;

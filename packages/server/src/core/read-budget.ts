@@ -3,7 +3,7 @@
  * is unknown until the values are read, so the budget is checked when the read is served, not when it arrives.
  */
 import type { Answer, ReadReply, ReplyBody } from '@kvorum/common';
-import { listedLockBytes } from '@kvorum/common/internal';
+import { definitionOfAnswer } from '@kvorum/common/internal';
 import { refusal } from './replies.ts';
 
 export interface ReadBudget {
@@ -23,11 +23,8 @@ export function isOverBudget(body: ReplyBody): boolean {
 
 /** The size of the keys and values in a reply. */
 export function payloadBytes(reply: Answer | ReadReply): number {
-  if (reply.type === 'value') return reply.found?.value.length ?? 0;
+  if (reply.type !== 'values') return definitionOfAnswer(reply.type).payloadBytes(reply);
   let bytes = 0;
-  if (reply.type === 'values') for (const found of reply.found) bytes += found?.value.length ?? 0;
-  if (reply.type === 'lock-state') for (const { value } of reply.holders) bytes += value.length;
-  if (reply.type === 'lock-list') for (const lock of reply.locks) bytes += listedLockBytes(lock);
-  if (reply.type === 'page') for (const { key, value } of reply.entries) bytes += key.length + (value?.length ?? 0);
+  for (const found of reply.found) bytes += found?.value.length ?? 0;
   return bytes;
 }

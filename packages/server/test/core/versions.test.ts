@@ -2,7 +2,7 @@ import type { Layout } from '@kvorum/common';
 import { describe, expect, it } from 'vitest';
 import { UnknownFormat } from '../../src/core/index.ts';
 import { NEWEST_VERSION, versionOf } from '../../src/core/versions/cluster-version.ts';
-import { gate } from '../../src/core/versions/feature-gate.ts';
+import { gateOperation } from '../../src/core/versions/feature-gate.ts';
 import { finalize } from '../../src/core/versions/finalize.ts';
 import { layoutOf } from './values.ts';
 
@@ -44,8 +44,9 @@ describe('finalize at n1', () => {
 });
 
 it('refuses an operation that is newer than the cluster version, and names the next step', () => {
-  expect(gate('put', 1)).toBeUndefined();
-  expect(gate('put', 0)).toMatchObject({
+  const put = { type: 'put', key: Uint8Array.of(1), value: Uint8Array.of(1) } as const;
+  expect(gateOperation(put, 1)).toBeUndefined();
+  expect(gateOperation(put, 0)).toMatchObject({
     code: 'unsupported-version',
     message: expect.stringContaining('kvorum cluster finalize') as string,
   });

@@ -14,7 +14,8 @@ import type {
   RequestBody,
   Timings,
 } from '@kvorum/common';
-import { CommandCursor, formatAddress, formatLeaseId, isTokenName, nodeName } from '@kvorum/common';
+import { CommandCursor, formatAddress, isTokenName, nodeName } from '@kvorum/common';
+import { definitionOfCommand } from '@kvorum/common/internal';
 import type { Refused } from '../replies.ts';
 
 type Kind = 'action' | 'denial';
@@ -90,17 +91,17 @@ export function adminAction(body: RequestBody): string | undefined {
     case 'access':
       return describeAccess(body.request);
     case 'group':
-      return body.request.type === 'execute' ? describeBreaks(body.request.commands) : undefined;
+      return body.request.type === 'execute' ? describeCommands(body.request.commands) : undefined;
     default:
       return undefined;
   }
 }
 
-/** Names the first lease only, which bounds the line. */
-function describeBreaks(commands: CommandBlock): string | undefined {
+/** Names the first audited command only, which bounds the line. */
+function describeCommands(commands: CommandBlock): string | undefined {
   for (const cursor = new CommandCursor(commands); cursor.next();) {
-    const command = cursor.type === 'lease-break' ? cursor.decode() : undefined;
-    if (command?.type === 'lease-break') return `break of the lock with the lease ${formatLeaseId(command.lease)}`;
+    const text = definitionOfCommand(cursor.type).auditText?.(cursor.decode());
+    if (text !== undefined) return text;
   }
   return undefined;
 }

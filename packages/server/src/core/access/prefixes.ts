@@ -1,8 +1,9 @@
 /**
- * Tests keys and ranges against a token's prefixes, without decoding batches. Stateless.
+ * Tests keys, ranges and operations against a token's prefixes. Gets and commands on one key are tested without decoding them. Stateless.
  */
-import type { GetBlock } from '@kvorum/common';
-import { GetCursor, keysWith } from '@kvorum/common';
+import type { Command, CommandBlock, GetBlock, Query } from '@kvorum/common';
+import { CommandCursor, GetCursor, keysWith } from '@kvorum/common';
+import { definitionOf, scopeOf } from '@kvorum/common/internal';
 import { compareKey } from '../storage/key-order.ts';
 
 /** Whether the key between these offsets begins with one of the prefixes. */
@@ -21,6 +22,25 @@ export function hasKeys(prefixes: readonly Uint8Array[], gets: GetBlock): boolea
     if (!hasKey(prefixes, gets.bytes, get.keyStart, get.keyEnd)) return false;
   }
   return true;
+}
+
+/** The restore marker has the empty key, which is within no prefix. */
+export function hasCommands(prefixes: readonly Uint8Array[], commands: CommandBlock): boolean {
+  for (const cursor = new CommandCursor(commands); cursor.next();) {
+    const isWithin =
+      definitionOf(cursor.type).scope === 'key'
+        ? hasKey(prefixes, cursor.bytes, cursor.keyStart, cursor.keyEnd)
+        : hasOperation(prefixes, cursor.decode());
+    if (!isWithin) return false;
+  }
+  return true;
+}
+
+export function hasOperation(prefixes: readonly Uint8Array[], operation: Command | Query): boolean {
+  const scope = scopeOf(operation);
+  if (scope === 'group') return false;
+  if ('start' in scope) return hasRange(prefixes, scope.start, scope.end);
+  return scope.every((key) => hasKey(prefixes, key, 0, key.length));
 }
 
 /** Whether the range is empty or lies within one prefix. `end` is exclusive; undefined is past the last key. */

@@ -1,12 +1,14 @@
 /**
  * Who may send which request. Stateless.
  *
- * Invariant: every table lists all types of its kind, so a new request, operation or role does not compile without a rule.
+ * Invariants: a new request or role does not compile without a rule here, nor an operation without a scope in its definition; a batch
+ * is allowed only if each of its commands is.
  */
-import type { AccessRequest, GroupRequest, RequestBody, Role } from '@kvorum/common';
+import type { AccessRequest, CommandBlock, GroupRequest, RequestBody, Role } from '@kvorum/common';
+import { CommandCursor } from '@kvorum/common';
+import { definitionOfCommand } from '@kvorum/common/internal';
 import { isLeaseFeed } from '../watch/check-watch.ts';
-import { hasCommands, needsAdmin } from './command-rules.ts';
-import { hasKey, hasKeys, hasRange } from './prefixes.ts';
+import { hasCommands, hasKey, hasKeys, hasOperation, hasRange } from './prefixes.ts';
 
 /** Each rank includes the lower ones. Only a node certificate has the rank `node`. */
 export type Rank = Role | 'node';
@@ -31,31 +33,9 @@ type Rules<Request extends { type: string }> = {
 /** The rule of a request that names and reveals no keys. */
 const keyless = (rank: Rank): Rule<unknown> => ({ rank: () => rank, isWithin: () => true });
 
-type Read = Extract<GroupRequest, { type: 'read' | 'local-read' }>;
-
-/** A lock's name is authorised like a key. */
-const oneKeyQuery: Rule<{ readonly key: Uint8Array }> = {
+const readRule: Rule<Extract<GroupRequest, { type: 'read' | 'local-read' }>> = {
   rank: () => 'reader',
-  isWithin: ({ key }, prefixes) => hasKey(prefixes, key, 0, key.length),
-};
-
-const rangeQuery: Rule<{ readonly key: Uint8Array; readonly end: Uint8Array | undefined }> = {
-  rank: () => 'reader',
-  isWithin: ({ key, end }, prefixes) => hasRange(prefixes, key, end),
-};
-
-const queryRules: Rules<Read['query']> = {
-  get: oneKeyQuery,
-  ttl: oneKeyQuery,
-  'lock-state': oneKeyQuery,
-  gets: { rank: () => 'reader', isWithin: (gets, prefixes) => hasKeys(prefixes, gets) },
-  scan: rangeQuery,
-  'lock-list': rangeQuery,
-};
-
-const readRule: Rule<Read> = {
-  rank: ({ query }) => ruleOf(queryRules, query).rank(query),
-  isWithin: ({ query }, prefixes) => ruleOf(queryRules, query).isWithin(query, prefixes),
+  isWithin: ({ query }, prefixes) => (query.type === 'gets' ? hasKeys(prefixes, query) : hasOperation(prefixes, query)),
 };
 
 const groupRules: Rules<GroupRequest> = {
@@ -68,6 +48,12 @@ const groupRules: Rules<GroupRequest> = {
     isWithin: ({ commands }, prefixes) => hasCommands(prefixes, commands),
   },
 };
+
+function needsAdmin(commands: CommandBlock): boolean {
+  for (const cursor = new CommandCursor(commands); cursor.next();)
+    if (definitionOfCommand(cursor.type).needsAdmin?.(cursor.decode()) === true) return true;
+  return false;
+}
 
 const accessRanks: Readonly<Record<AccessRequest['type'], Rank>> = {
   create: 'admin',

@@ -23,6 +23,7 @@ import {
   requestOutcomes,
   unwrapped,
 } from '@kvorum/common';
+import { definitionOfAnswer, definitionOfResult, isAnswer } from '@kvorum/common/internal';
 
 type RequestOutcome = (typeof requestOutcomes)[number];
 
@@ -101,52 +102,18 @@ function both(first: Histogram, second: Histogram): Histogram {
 }
 
 function operationOf(request: Exclude<GroupRequest, { type: 'execute' }>): RequestOperation {
-  switch (request.type) {
-    case 'open-session':
-      return 'open-session';
-    case 'read':
-    case 'local-read':
-      return request.query.type === 'gets' ? 'get' : requestOperationOf(request.query.type);
-    case 'revision':
-      return request.type;
-  }
+  if (!('query' in request)) return request.type;
+  return request.query.type === 'gets' ? 'get' : requestOperationOf(request.query.type);
 }
 
 function outcomeOf(reply: GroupReply): RequestOutcome {
-  switch (reply.type) {
-    case 'session':
-    case 'revision':
-    case 'page':
-    case 'values':
-    case 'results':
-    case 'lock-state':
-    case 'lock-list':
-      return 'ok';
-    case 'value':
-    case 'ttl':
-      return reply.found === undefined ? 'not_found' : 'ok';
-    case 'refused':
-      return refusalOutcome(reply.code);
-  }
+  if (reply.type === 'refused') return refusalOutcome(reply.code);
+  return isAnswer(reply) ? (definitionOfAnswer(reply.type).outcome?.(reply) ?? 'ok') : 'ok';
 }
 
 function commandOutcome(outcome: CommandOutcome): RequestOutcome {
-  switch (outcome.type) {
-    case 'refused':
-      return refusalOutcome(outcome.code);
-    case 'mismatch':
-    case 'rejected':
-      return 'mismatch';
-    case 'failed':
-      return 'refused';
-    case 'claim':
-      return outcome.token === 0 ? 'mismatch' : 'ok';
-    case 'deleted':
-    case 'revoked':
-      return outcome.existed ? 'ok' : 'not_found';
-    default:
-      return 'ok';
-  }
+  if (outcome.type === 'refused') return refusalOutcome(outcome.code);
+  return definitionOfResult(outcome.type).outcome?.(outcome) ?? 'ok';
 }
 
 function refusalOutcome(code: ErrorCode): RequestOutcome {

@@ -31,12 +31,10 @@ import {
   routingKey,
   sizeProblem,
   tagProblem,
-  unwrapped,
 } from '@kvorum/common';
-import { hasInitialTtl } from '@kvorum/common/internal';
+import { definitionOf } from '@kvorum/common/internal';
 import { refusal, wrongGroup } from '../replies.ts';
-import { featureOf, gate, gateInitialTtl, gateLockLabel, gateRestoreMarker } from '../versions/feature-gate.ts';
-import { leaseHomeProblem } from './lease-homes.ts';
+import { gate, gateOperation, RESTORE_MARKER } from '../versions/feature-gate.ts';
 import type { RouterHost } from './router-host.ts';
 
 export class RequestValidator {
@@ -104,26 +102,18 @@ export class RequestValidator {
   #checkOperation(operation: Command | Query, group: GroupId, layout: Layout): GroupReply | undefined {
     // A restore begins with a scan, and only the groups that can scan keep a marker.
     if (changesRestoreMarker(operation))
-      return this.#checkSupported(group, layout, 'scan') ?? gateRestoreMarker(clusterVersionOf(layout));
-    const inner = unwrapped(operation);
+      return this.#checkSupported(group, layout, 'scan') ?? gate(RESTORE_MARKER, clusterVersionOf(layout));
     const unavailable =
-      this.#checkSupported(group, layout, operation.type) ??
-      (hasInitialTtl(inner) ? gateInitialTtl(clusterVersionOf(layout)) : undefined) ??
-      gate(operation.type, clusterVersionOf(layout)) ??
-      (inner.type === 'lock' && inner.label !== undefined ? gateLockLabel(clusterVersionOf(layout)) : undefined);
+      this.#checkSupported(group, layout, operation.type) ?? gateOperation(operation, clusterVersionOf(layout));
     if (unavailable !== undefined) return unavailable;
-    const problem =
-      operationProblem(operation, this.#host.settings.limits) ??
-      (inner.type === 'atomic' ? tagProblem(layout, inner) : undefined);
+    const problem = operationProblem(operation, this.#host.settings.limits) ?? tagProblem(layout, operation);
     if (problem !== undefined) return refusal(problem.code, problem.message);
     const key = routingKey(operation);
     if (key !== undefined && groupOfKey(layout, key) !== group) {
       return wrongGroup(layout, `the key is not in group ${group}`);
     }
-    if (operation.type === 'fence' && !operation.force && operation.after > revisionCap(this.#host.clock)) {
-      return refusal('forbidden', `only an admin may raise the revision of a group to ${operation.after}`);
-    }
-    const misplaced = leaseHomeProblem(inner, group, layout);
+    const target = { group, layout, revisionMax: revisionCap(this.#host.clock) };
+    const misplaced = definitionOf(operation.type).targetProblem?.(operation, target);
     return misplaced && refusal(misplaced.code, misplaced.message);
   }
 
@@ -135,7 +125,7 @@ export class RequestValidator {
     if (what === 'open-session' ? traits?.sessions === true : traits?.operations.has(what) === true) return undefined;
     if (protocol === undefined)
       return refusal('unsupported', `group ${group} runs ${name}, which this node does not know`);
-    const feature = what === 'open-session' ? 'sessions' : featureOf(what);
+    const feature = what === 'open-session' ? 'sessions' : definitionOf(what).displayName;
     const isBasic = what === 'open-session' || operationTypes.has(what);
     const remedy = isBasic ? '' : `; use a protocol with a log, such as ${METADATA_PROTOCOL}`;
     return refusal('unsupported', `group ${group} runs ${name}, which does not support ${feature}${remedy}`);

@@ -1,6 +1,7 @@
 /** Which commands can add or delete data of a group, and whether a request only repeats such commands. Stateless. */
-import type { Command, CommandBlock, ExecuteRequest } from '@kvorum/common';
+import type { CommandBlock, ExecuteRequest } from '@kvorum/common';
 import { CommandCursor } from '@kvorum/common';
+import { definitionOfCommand } from '@kvorum/common/internal';
 import type { Entry } from '@kvorum/consensus';
 import { decodeBatch } from './batch.ts';
 import type { GroupState } from './group-state.ts';
@@ -9,51 +10,19 @@ import { resultName } from './idempotency/result-records.ts';
 /** Yields one cursor, at each growing command in turn. */
 export function* growingCommands(commands: CommandBlock): Generator<CommandCursor, void, void> {
   for (const cursor = new CommandCursor(commands); cursor.next();)
-    if (cursor.type === 'put' || grows(cursor.decode())) yield cursor;
-}
-
-function grows(command: Command): boolean {
-  switch (command.type) {
-    case 'put':
-    case 'cas':
-    case 'cas-version':
-    case 'add':
-    case 'lease-grant':
-    case 'lock':
-    case 'fence':
-      return true;
-    case 'delete':
-    case 'delete-range':
-    case 'lease-renew':
-    case 'lease-revoke':
-    case 'lease-break':
-    case 'lease-list':
-      return false;
-    case 'lease-link':
-      return command.part !== undefined;
-    // A `touch` renews a TTL, or sets one.
-    case 'atomic':
-      return command.operations.some(({ type }) => type === 'put' || type === 'add');
-    case 'idempotent':
-      return grows(command.command);
-  }
+    if (cursor.type === 'put' || definitionOfCommand(cursor.type).grows(cursor.decode())) yield cursor;
 }
 
 /** Whether every command deletes keys. A batch that also renews or revokes a lease does not count. */
 export function onlyDeletes(commands: CommandBlock): boolean {
-  for (const cursor = new CommandCursor(commands); cursor.next();) if (!deletes(cursor.decode())) return false;
+  for (const cursor = new CommandCursor(commands); cursor.next();)
+    if (definitionOfCommand(cursor.type).deletes?.(cursor.decode()) !== true) return false;
   return true;
-}
-
-function deletes(command: Command): boolean {
-  if (command.type === 'idempotent') return deletes(command.command);
-  if (command.type === 'atomic') return command.operations.some(({ type }) => type === 'delete');
-  return command.type === 'delete' || command.type === 'delete-range';
 }
 
 export function hasRevocation(commands: CommandBlock): boolean {
   for (const cursor = new CommandCursor(commands); cursor.next();)
-    if (cursor.type === 'lease-revoke' || cursor.type === 'lease-break') return true;
+    if (definitionOfCommand(cursor.type).isRevocation === true) return true;
   return false;
 }
 

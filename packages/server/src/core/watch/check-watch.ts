@@ -6,7 +6,7 @@ import { clusterVersionOf, groupOfKey, METADATA_GROUP, sizeProblem } from '@kvor
 import type { ProtocolTable } from '../replication/replication-protocol.ts';
 import { protocolOf } from '../replication/replication-protocol.ts';
 import { refusal, wrongGroup } from '../replies.ts';
-import { gateWatch } from '../versions/feature-gate.ts';
+import { gate, WATCH } from '../versions/feature-gate.ts';
 
 /** Returns the refusal of an invalid request, or undefined for a valid one. */
 export function checkWatch(
@@ -21,7 +21,7 @@ export function checkWatch(
     const remedy = 'use a protocol with a log and the built-in state machine';
     return refusal('unsupported', `the cluster runs ${protocol} and does not support watches; ${remedy}`);
   }
-  const gated = gateWatch(clusterVersionOf(layout));
+  const gated = gate(WATCH, clusterVersionOf(layout));
   if (gated !== undefined) return gated;
   const problem = sizeProblem(keyBytesOf(target), 0, limits);
   if (problem !== undefined) return refusal(problem.code, problem.message);

@@ -13,9 +13,11 @@ import type {
   WrappedCommand,
 } from '@kvorum/common';
 import { ANY_PAGE, encodeGets, keysWith, NO_EXPIRY, NO_KEY, withIdempotency } from '@kvorum/common';
+import { definitionOf } from '@kvorum/common/internal';
 import fc from 'fast-check';
-import { beforeAll, describe, expect, it } from 'vitest';
+import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { hasKey, hasRange } from '../../../src/core/access/prefixes.ts';
+import { isWithin } from '../../../src/core/access/rules.ts';
 import type { MemoryCluster } from '../changes/memory-cluster.ts';
 import { at, NODE_CERTIFICATE } from '../changes/memory-cluster.ts';
 import { add, b, cas, casVersion, put, remove } from '../values.ts';
@@ -353,6 +355,19 @@ it('a transitional node allows an anonymous client everything but token manageme
     each.map(([name]) => [name, type === 'access' ? 'unauthenticated' : 'allowed'] as const),
   );
   expect(decisions(new Caller(formSecured(1, 'transitional'), 1, ANONYMOUS))).toEqual(Object.fromEntries(expected));
+});
+
+it.each([
+  ['put', execute(1, [put('app/a', '')])],
+  ['put', execute(1, [once({ type: 'put', key: allowedKey, value })])],
+  ['get', toGroup({ type: 'read', group: 1, query: get('app/a') })],
+] as const)('a %s whose definition lacks a scope is within no prefix: %#', (type, body) => {
+  const definition = definitionOf(type);
+  const { scope } = definition;
+  onTestFinished(() => void Object.assign(definition, { scope }));
+  expect(isWithin(body, PREFIXES)).toBe(true);
+  Object.assign(definition, { scope: undefined });
+  expect(isWithin(body, PREFIXES)).toBe(false);
 });
 
 it('a range is allowed only if each of its keys is, and the range of a prefix is allowed', () => {
