@@ -5,7 +5,8 @@
  * stays open until the close hooks have finished.
  */
 import type { Address, CancelTimer, Clock, GroupId, Layout, Random } from '@kvorum/common';
-import { KvorumError, METADATA_GROUP, METADATA_PROTOCOL } from '@kvorum/common';
+import { KvorumError, METADATA_PROTOCOL } from '@kvorum/common';
+import { dataGroups } from '@kvorum/common/internal';
 import { backgroundClock, SystemClock } from '../adapters/system-clock.ts';
 import { SystemRandom } from '../adapters/system-random.ts';
 import type {
@@ -127,8 +128,7 @@ export class ClientContext {
 
   /** The groups that hold keys. */
   async dataGroups(options: CallOptions): Promise<GroupId[]> {
-    const { groups } = this.core.layout ?? (await this.ready(options));
-    return groups.map(({ id }) => id).filter((id) => id !== METADATA_GROUP);
+    return dataGroups(this.core.layout ?? (await this.ready(options)));
   }
 
   /** Runs an operation. `group` addresses one that is not routed by its key. Throws if the options are invalid. */

@@ -8,7 +8,8 @@
  */
 import { createHash } from 'node:crypto';
 import type { Command, GroupId, Layout, RestoreMarker, Version } from '@kvorum/common';
-import { groupOfKey, KEY_TTL_MS_MAX, KEY_TTL_MS_MIN, KvorumError, METADATA_GROUP } from '@kvorum/common';
+import { groupOfKey, KEY_TTL_MS_MAX, KEY_TTL_MS_MIN, KvorumError } from '@kvorum/common';
+import { dataGroups } from '@kvorum/common/internal';
 import { withOutcome } from '../core/procedures/errors.ts';
 import type { BackupEntry } from './backup-file.ts';
 import { readBlocks } from './backup-file.ts';
@@ -60,7 +61,7 @@ export async function restoreInto(
   backup: VerifiedBackup,
   onProgress: (keys: number) => void,
 ): Promise<void> {
-  const groups = target.layout.groups.map(({ id }) => id).filter((id) => id !== METADATA_GROUP);
+  const groups = dataGroups(target.layout);
   const markers = new RestoreMarkers(groups, target.execute);
   const found = await admit(target, markers, backup).catch((error: unknown) => {
     throw error instanceof KvorumError && error.outcome === 'unknown' ? withOutcome(error, 'not-applied') : error;

@@ -13,6 +13,7 @@ import type {
   Timings,
 } from '@kvorum/common';
 import { settingsWith } from '@kvorum/common';
+import { dataGroups } from '@kvorum/common/internal';
 import { Node, recordsOfMember } from '@kvorum/server/core';
 import { MemoryLogStorage, MemoryNodeRecords, MemoryStateStorage, murmurDigest } from '@kvorum/testing';
 import type { Links } from '../node/links.ts';
@@ -63,7 +64,7 @@ export function startMember(
       join: undefined,
       clusterSize: layout.nodes.length,
       replication: layout.nodes.length,
-      partitions: layout.groups.length - 1,
+      partitions: dataGroups(layout).length,
       settings: settingsWith({ timings: timingsFor(hopMs) }),
       onRejected: (reason) => node.log(reason),
     },

@@ -7,6 +7,7 @@
  */
 import type { Address, Connection, Credential, GroupId, Layout, NodeId, Settings } from '@kvorum/common';
 import { checkSettings, defaultSettings, MetricsRegistry } from '@kvorum/common';
+import { dataGroups } from '@kvorum/common/internal';
 import type { Term } from '@kvorum/consensus';
 import { AccessControl } from './access/access-control.ts';
 import { ControlPlane } from './changes/control-plane.ts';
@@ -169,7 +170,7 @@ export class NodeCore {
   /** The size of the cluster; undefined until the node has been a member. */
   get formed(): { readonly nodes: number; readonly partitions: number } | undefined {
     const layout = this.layout ?? this.#local.storedLayout;
-    return layout && { nodes: layout.nodes.length, partitions: layout.groups.length - 1 };
+    return layout && { nodes: layout.nodes.length, partitions: dataGroups(layout).length };
   }
 
   get layout(): Layout | undefined {

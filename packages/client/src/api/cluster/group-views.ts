@@ -3,6 +3,7 @@
  */
 import type { GroupId, GroupLayout, KvorumError, Layout, NodeId, NodeLayout } from '@kvorum/common';
 import { formatAddress, hasLeader, METADATA_GROUP, nodeName } from '@kvorum/common';
+import { rangeOf } from '@kvorum/common/internal';
 import type { CallOptions, Client } from '../client.ts';
 import type { GroupStatus, NodeStatus } from '../node-status.ts';
 
@@ -84,7 +85,7 @@ function viewGroup(
     own === undefined ? Math.max(0, ...reports.map((report) => of(report.status))) : of(own);
   return {
     id,
-    hashes: id === METADATA_GROUP ? undefined : hashRange(id, layout.groups.length - 1),
+    hashes: id === METADATA_GROUP ? undefined : rangeOf(layout, id),
     protocol,
     members,
     silent: members.filter((member) => !statuses.has(member)),
@@ -126,10 +127,4 @@ function findLeader(
   );
   if (silentLeader !== undefined) return { leader: silentLeader.status.leader, state: 'leader does not answer' };
   return { leader: 0, state: 'no leader' };
-}
-
-/** The hashes that groupOfHash gives to the group. */
-function hashRange(group: GroupId, partitions: number): [number, number] {
-  const from = (partition: number): number => Math.ceil((partition * 2 ** 32) / partitions);
-  return [from(group - 1), from(group) - 1];
 }

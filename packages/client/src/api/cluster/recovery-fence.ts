@@ -3,7 +3,8 @@
  * recovered groups fence themselves, through their logs. Stateless.
  */
 import type { GroupId, Version } from '@kvorum/common';
-import { KvorumError, METADATA_GROUP, NO_KEY } from '@kvorum/common';
+import { KvorumError, NO_KEY } from '@kvorum/common';
+import { dataGroups } from '@kvorum/common/internal';
 import { withCommands } from '../command-scope.ts';
 import type { Recovery } from './recovery-plan.ts';
 import type { ClusterContext } from './survey.ts';
@@ -18,7 +19,7 @@ export async function fencingIntactGroups(
   awaitRecovery: () => Promise<void>,
 ): Promise<void> {
   const recovered = new Set(groups.map(({ group }) => group));
-  const intact = context.layout.groups.map(({ id }) => id).filter((id) => id !== METADATA_GROUP && !recovered.has(id));
+  const intact = dataGroups(context.layout).filter((id) => !recovered.has(id));
   const postponed = await fence(context, intact, revision);
   await awaitRecovery();
   const failed = await fence(context, [...postponed.keys()], revision);

@@ -7,8 +7,8 @@
  */
 import type { GroupId, Idempotency } from '@kvorum/common';
 import { drawLeaseId, groupOfKey, KvorumError, NO_KEY, withIdempotency } from '@kvorum/common';
+import { dataGroups } from '@kvorum/common/internal';
 import type { KeptLease } from './kept-lease.ts';
-import { dataGroupsOf } from './lease-protocol.ts';
 import type { ClaimContext, ClaimSpec, HeldClaim } from './lock-protocol.ts';
 import { claimCommand, LOCK_RETRIES, readLock } from './lock-protocol.ts';
 import type { ReplyOf } from '../procedures/requests.ts';
@@ -25,7 +25,7 @@ export function* grantIdempotently(
   ttlMs: number,
   idempotency: Idempotency,
 ): Steps<KeptLease> {
-  const groups = dataGroupsOf(yield* requests.layout());
+  const groups = dataGroups(yield* requests.layout());
   const home = groups[idempotency.key.reduce((rest, byte) => (rest * 256 + byte) % groups.length, 0)] as GroupId;
   const id = drawLeaseId(requests.random, home);
   const grant = { type: 'lease-grant', key: NO_KEY, lease: id, ttlMs, remainingMs: ttlMs } as const;

@@ -7,13 +7,14 @@
  */
 import type { GroupId, Idempotency, LeaseId, LockStateAnswer } from '@kvorum/common';
 import { drawLeaseId, homeOfLease, KvorumError, NO_KEY } from '@kvorum/common';
+import { dataGroups } from '@kvorum/common/internal';
 import type { ClientPorts } from '../routes.ts';
 import { ClaimWaits } from './claim-waits.ts';
 import { Draft } from './draft.ts';
 import { claimIdempotently, grantIdempotently } from './idempotent-protocol.ts';
 import { Keeper } from './keeper.ts';
 import type { KeptLease } from './kept-lease.ts';
-import { dataGroupsOf, ensurePart, readHome } from './lease-protocol.ts';
+import { ensurePart, readHome } from './lease-protocol.ts';
 import type { ClaimSpec, HeldClaim, Holder } from './lock-protocol.ts';
 import { claimLock, LOCK_RETRIES, observeLock, readHolders } from './lock-protocol.ts';
 import type { RequestCore } from '../procedures/requests.ts';
@@ -129,7 +130,7 @@ export class LeaseEngine {
 
   *#grant(draft: Draft, ttlMs: number, renews: boolean): Steps<KeptLease> {
     const { random } = this.#requests;
-    const groups = dataGroupsOf(yield* this.#requests.layout());
+    const groups = dataGroups(yield* this.#requests.layout());
     const home = groups[random.nextUint32() % groups.length] as GroupId;
     const lease = drawLeaseId(random, home);
     const sentMs = this.#requests.nowMs();

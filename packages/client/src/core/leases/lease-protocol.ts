@@ -6,8 +6,9 @@
  * 2. A renewal counts only when the home part and every part that it lists have acknowledged it.
  * 3. A part that is gone, or was created again, has lost its keys; the whole lease is then lost.
  */
-import type { GroupId, Layout, LeaseId, LeasePart, LeaseStatus, RenewedLease } from '@kvorum/common';
-import { formatLeaseId, homeOfLease, KvorumError, METADATA_GROUP, NO_KEY } from '@kvorum/common';
+import type { GroupId, LeaseId, LeasePart, LeaseStatus, RenewedLease } from '@kvorum/common';
+import { formatLeaseId, homeOfLease, KvorumError, NO_KEY } from '@kvorum/common';
+import { dataGroups } from '@kvorum/common/internal';
 import type { Requests } from '../procedures/requests.ts';
 import type { Action, Steps } from '../procedures/steps.ts';
 import { perform, performAll } from '../procedures/steps.ts';
@@ -17,10 +18,6 @@ export type RenewPart = (lease: LeaseId, group: GroupId) => Action<RenewedLease 
 
 export function leaseExpired(lease: LeaseId): KvorumError {
   return new KvorumError('lease-expired', `lease ${formatLeaseId(lease)} has expired or was revoked; grant a new one`);
-}
-
-export function dataGroupsOf({ groups }: Layout): GroupId[] {
-  return groups.map(({ id }) => id).filter((id) => id !== METADATA_GROUP);
 }
 
 /** False for an id that cannot be of this cluster. */
@@ -45,7 +42,7 @@ export function* describeLease(requests: Requests, lease: LeaseId): Steps<LeaseS
 
 export function* listLeases(requests: Requests): Steps<LeaseStatus[]> {
   const leases: LeaseStatus[] = [];
-  let pages = dataGroupsOf(yield* requests.layout()).map((group) => ({ group, after: 0 }));
+  let pages = dataGroups(yield* requests.layout()).map((group) => ({ group, after: 0 }));
   while (pages.length > 0) {
     const replies = yield* performAll(
       pages.map(({ group, after }) => requests.send({ type: 'lease-list', key: NO_KEY, after }, 'leases', group)),

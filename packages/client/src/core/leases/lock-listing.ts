@@ -6,7 +6,8 @@
 import type { KeyRange, LeaseId } from '@kvorum/common';
 import { bytesToMapKey, groupOfKey, KvorumError } from '@kvorum/common';
 import type { ListedLock } from '@kvorum/common/internal';
-import { dataGroupsOf, revokeLease } from './lease-protocol.ts';
+import { dataGroups } from '@kvorum/common/internal';
+import { revokeLease } from './lease-protocol.ts';
 import type { Requests } from '../procedures/requests.ts';
 import type { Steps } from '../procedures/steps.ts';
 import { perform, performAll } from '../procedures/steps.ts';
@@ -20,7 +21,7 @@ export interface ListedLocks {
 /** Merges one page of each group. The result ends where the first of those pages does, because later names may be missing. */
 export function* listLocks(requests: Requests, { start, end }: KeyRange, locksMax: number): Steps<ListedLocks> {
   const query = { type: 'lock-list', key: start, end, locksMax } as const;
-  const groups = dataGroupsOf(yield* requests.layout());
+  const groups = dataGroups(yield* requests.layout());
   const pages = yield* performAll(groups.map((group) => requests.send(query, 'lock-list', group)));
   const [bound] = pages.flatMap(({ next }) => (next === undefined ? [] : bytesToMapKey(next))).sort();
   const complete = pages

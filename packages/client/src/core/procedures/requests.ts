@@ -14,6 +14,7 @@ import type {
   WatchTarget,
 } from '@kvorum/common';
 import { clusterVersionOf, groupOfKey, KvorumError } from '@kvorum/common';
+import { definitionOf } from '@kvorum/common/internal';
 import type { ClientCore } from '../client-core.ts';
 import type { Freshness } from '../levels.ts';
 import type { ClientPorts } from '../routes.ts';
@@ -75,7 +76,7 @@ export class Requests {
       });
     const { layout } = this.#core;
     // A renewal must not be late, and serves many leases.
-    if (layout === undefined || operation.type === 'lease-renew') return submit;
+    if (layout === undefined || definitionOf(operation.type).hasPriority === true) return submit;
     const target = group ?? groupOfKey(layout, operation.key);
     return (this.#pacers[target] ??= new Pacer(this.clock, REQUESTS_PER_GROUP_MAX)).pace(submit, 'strict');
   }

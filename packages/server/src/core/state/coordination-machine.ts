@@ -14,6 +14,7 @@ import type {
   Version,
 } from '@kvorum/common';
 import { applyEncodedCommand, isBasicType } from '@kvorum/common';
+import { definitionOf } from '@kvorum/common/internal';
 import type { Flush } from '../storage/record-span.ts';
 import type { StateRecord } from '../storage/storage-ports.ts';
 import { CorruptRecord } from '../storage/storage-ports.ts';
@@ -55,7 +56,7 @@ export function loadTables(place: GroupStorage, { cache, metrics, changes = unwa
 /** The work of an entry beyond which a command of this type is not executed. No other command can crowd out renewals. */
 function workBytesMax(type: Command['type']): number {
   if (isBasicType(type)) return Infinity;
-  return type === 'lease-renew' ? 8 * ENTRY_WORK_BYTES_MAX : ENTRY_WORK_BYTES_MAX;
+  return definitionOf(type).hasPriority === true ? 8 * ENTRY_WORK_BYTES_MAX : ENTRY_WORK_BYTES_MAX;
 }
 
 export class CoordinationMachine implements StateMachine {
