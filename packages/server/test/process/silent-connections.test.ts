@@ -34,8 +34,9 @@ afterEach(() => expectServing(cluster, normal));
 it.runIf(isLinux)(
   'connections that say nothing are closed: 10,000 of TCP, and websocket clients that ask for nothing',
   async () => {
-    // At the same time: each waits for a limit of the server.
-    await Promise.all([silentWebsockets(), silentTcp()]);
+    // The websockets are counted first: on a busy machine, the flood can outlast their timeout.
+    const expectClosed = await silentWebsockets();
+    await Promise.all([expectClosed(), silentTcp()]);
   },
 );
 
@@ -61,8 +62,8 @@ async function silentTcp(): Promise<void> {
   printRss(cluster.server(0), 'without them');
 }
 
-/** They are told the reason; clients that ask for something are not closed. */
-async function silentWebsockets(): Promise<void> {
+/** Returns the check that they are closed and told the reason, while a client that asks for something is not. */
+async function silentWebsockets(): Promise<() => Promise<void>> {
   const own = testBench();
   const busy = await RawClient.open(own, cluster.address(0));
   expect((await busy.request({ type: 'layout' })).type).toBe('layout');
@@ -71,13 +72,15 @@ async function silentWebsockets(): Promise<void> {
   // A ping is no request.
   for (const client of clients.slice(0, 10)) client.socket.ping();
   expect((await cluster.server(0).status()).clients).toBeGreaterThanOrEqual(SILENT_CLIENTS);
-  const closes = await Promise.all(clients.map((client) => client.closing()));
-  const tookMs = performance.now() - openedMs;
-  expect(tookMs).toBeGreaterThanOrEqual(defaultTimings.firstFrameTimeoutMs - 100);
-  const expected: Closed = { code: 1008, reason: 'no request was received within 10 s' };
-  expect(closes).toEqual(clients.map(() => expected));
-  expect(tookMs).toBeLessThan(3 * defaultTimings.firstFrameTimeoutMs);
-  print(`${SILENT_CLIENTS} silent websocket clients were closed after ${Math.round(tookMs)} ms`);
-  expect((await busy.request({ type: 'layout' })).type).toBe('layout');
-  await until('few clients', WAIT_MS_MAX, async () => (await cluster.server(0).status()).clients < SILENT_CLIENTS);
+  return async () => {
+    const closes = await Promise.all(clients.map((client) => client.closing()));
+    const tookMs = performance.now() - openedMs;
+    expect(tookMs).toBeGreaterThanOrEqual(defaultTimings.firstFrameTimeoutMs - 100);
+    const expected: Closed = { code: 1008, reason: 'no request was received within 10 s' };
+    expect(closes).toEqual(clients.map(() => expected));
+    expect(tookMs).toBeLessThan(3 * defaultTimings.firstFrameTimeoutMs);
+    print(`${SILENT_CLIENTS} silent websocket clients were closed after ${Math.round(tookMs)} ms`);
+    expect((await busy.request({ type: 'layout' })).type).toBe('layout');
+    await until('few clients', WAIT_MS_MAX, async () => (await cluster.server(0).status()).clients < SILENT_CLIENTS);
+  };
 }

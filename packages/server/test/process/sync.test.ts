@@ -13,13 +13,14 @@ import { decodePeerFrame } from '../../src/core/index.ts';
 import type { Bench } from './support/bench.ts';
 import { testBench } from './support/bench.ts';
 import { Cluster } from './support/cluster.ts';
+import { until, WAIT_MS_MAX } from './support/deadline.ts';
 import type { PlantedBug } from './support/planted.ts';
 import { earlyCommits, unawaitedSync, withoutDsync } from './support/planted.ts';
 import { asPlatform } from './support/platform.ts';
 import { print } from './support/print.ts';
 import type { SystemCall } from './support/system-calls.ts';
 import { readTrace, straceCommand, whyNoTrace } from './support/system-calls.ts';
-import { keyInGroup } from './support/test-client.ts';
+import { keyInGroup, onlyTo, TestClient } from './support/test-client.ts';
 import { framesIn, framesOf } from './support/websocket-frames.ts';
 
 const LOG = /\/log\/segment-\d+$/;
@@ -100,12 +101,16 @@ async function faultsOfPuts(
 
 /** Puts to a cluster of three, of which a follower is under trace. Returns what is wrong with its answers to the leader. */
 async function faultsOfAccepts(bench: Bench, bug?: PlantedBug): Promise<(string | undefined)[]> {
-  const cluster = await Cluster.form(bench, 3, { partitions: 3 });
+  // On a busy machine, the default timeout would let the traced follower win an election.
+  const cluster = await Cluster.form(bench, 3, { partitions: 3, flags: ['--election-timeout', '1000'] });
   await restartTraced(cluster, [2], bug);
-  const client = cluster.client();
+  // The traced node must get the values from the leader only, so the client cannot reach it.
+  const client = new TestClient(bench, [cluster.address(0)], onlyTo(cluster.address(0)));
   const layout = await client.layout();
-  const leaders = await Promise.all([1, 2, 3].map((group) => cluster.leaderOf(group)));
-  const group = 1 + leaders.findIndex((leader) => leader !== cluster.node(2));
+  // The first member is the preferred leader. The traced node would soon take over a group that prefers it.
+  const { node: traced } = await cluster.server(2).status();
+  const group = layout.groups.findIndex(({ id, members }) => id > 0 && members[0] !== traced);
+  await until('another leader', WAIT_MS_MAX, async () => (await cluster.leaderOf(group)) !== cluster.node(2));
   const key = keyInGroup(layout, group, 'key');
   const values = Array.from({ length: PUTS }, (_, number) => `the value of put ${number}`);
   for (const value of values) {
