@@ -99,11 +99,12 @@ function start<Result>(action: Action<Result>, signal: Signal, what?: string, ti
 
 /** Runs a procedure without a deadline. Unlike one in the core, it may throw or return any value, as the application's code does. */
 export function runProcedure<Result>(steps: Steps<Result>, signal?: AbortSignal): Promise<Result> {
-  return new Promise((resolve, reject: (error: unknown) => void) => {
+  return new Promise((resolve, reject) => {
     function* settle(): Steps<void> {
       try {
         resolve(yield* steps);
       } catch (error) {
+        // eslint-disable-next-line @typescript-eslint/prefer-promise-reject-errors -- the application may throw any value
         reject(error);
       }
     }
