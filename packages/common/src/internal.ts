@@ -20,6 +20,7 @@ export { lockLabelProblem } from './key-value/locks.ts';
 export { definitionOf, queryTypes, scopeOf } from './key-value/operations.ts';
 export { definitionOfAnswer, isAnswer } from './key-value/queries.ts';
 export type { RemovedNode } from './layout/layout.ts';
+export { newcomersOf } from './layout/layout.ts';
 export { dataGroups, rangeOf } from './layout/partitions.ts';
 export { LOCK_LABEL_BYTES_MAX } from './limits.ts';
 export type { CountingStream } from './partial-records.ts';

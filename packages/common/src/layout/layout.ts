@@ -93,6 +93,11 @@ export function clusterVersionOf(layout: Layout): number {
   return layout.clusterVersion ?? 1;
 }
 
+/** The nodes that the group's move adds, whatever its state. */
+export function newcomersOf({ members, move }: GroupLayout): NodeId[] {
+  return move?.members.filter((node) => !members.includes(node)) ?? [];
+}
+
 /** The members of the group, and the nodes that a started move copies it to. @internal */
 export function hostsOf({ members, move }: GroupLayout): readonly NodeId[] {
   if (move === undefined || move.state === 'planned') return members;

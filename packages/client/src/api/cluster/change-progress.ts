@@ -3,6 +3,7 @@
  */
 import type { GroupLayout, Layout, Move, NodeId } from '@kvorum/common';
 import { METADATA_GROUP, nodeName } from '@kvorum/common';
+import { newcomersOf } from '@kvorum/common/internal';
 import type { ChangeProgress, MoveProgress } from './cluster.ts';
 import { stallBlocker } from './stall-blocker.ts';
 import type { Survey } from './survey.ts';
@@ -21,7 +22,7 @@ export function describeProgress(survey: Survey): ChangeProgress {
 }
 
 function describeMove(survey: Survey, group: GroupLayout, { members, state }: Move): MoveProgress {
-  const newcomers = state === 'cancelled' ? [] : members.filter((node) => !group.members.includes(node));
+  const newcomers = state === 'cancelled' ? [] : newcomersOf(group);
   const copied = newcomers.map(
     (node) => survey.statuses.get(node)?.groups.find((each) => each.group === group.id)?.copiedBytes ?? 0,
   );

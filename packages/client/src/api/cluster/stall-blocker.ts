@@ -6,6 +6,7 @@
  */
 import type { GroupId, GroupLayout, NodeId } from '@kvorum/common';
 import { hostsOf, METADATA_GROUP, nodeName } from '@kvorum/common';
+import { newcomersOf } from '@kvorum/common/internal';
 import type { GroupStatus } from '../node-status.ts';
 import type { Survey } from './survey.ts';
 
@@ -16,7 +17,10 @@ export function stallBlocker(survey: Survey): string | undefined {
   const { layout, statuses } = survey;
   const started = layout.groups.filter(({ move, recovery }) => (move && move.state !== 'planned') || recovery?.source);
   // Only a newcomer sees its snapshot arrive.
-  const receivers = started.flatMap(newcomersOf).flatMap((node) => statuses.get(node)?.changeIdleMs ?? []);
+  const receivers = started
+    .filter(({ move }) => move?.state !== 'planned')
+    .flatMap(newcomersOf)
+    .flatMap((node) => statuses.get(node)?.changeIdleMs ?? []);
   // A node with an older layout has missed the latest progress.
   const newest = Math.max(...[...statuses.values()].map(({ epoch }) => epoch));
   const informed = [...statuses.values()].filter(({ epoch }) => epoch === newest);
@@ -45,9 +49,7 @@ function causeIn(survey: Survey, group: GroupLayout): string | undefined {
   if (leader === undefined) return `group ${group.id} has no leader; check the links between ${names(voters)}`;
   // The leader of the metadata group also starts the planned moves.
   const moving = group.id === METADATA_GROUP ? layout.groups.filter(({ move }) => move?.state === 'planned') : [];
-  const targets = [group, ...moving].flatMap(({ members, move }) =>
-    move === undefined || move.state === 'cancelled' ? [] : move.members.filter((node) => !members.includes(node)),
-  );
+  const targets = [group, ...moving].flatMap((each) => (each.move?.state === 'cancelled' ? [] : newcomersOf(each)));
   const unreached = targets.find((node) => statuses.get(leader)?.suspected.includes(node));
   if (unreached === undefined) return undefined;
   return `${nodeName(leader)}, the leader of group ${group.id}, cannot reach ${nodeName(unreached)}; repair that link, ${CANCEL}`;
@@ -74,10 +76,6 @@ function generalCause({ layout }: Survey, [group]: readonly GroupLayout[]): stri
 
 function replicaOf({ statuses }: Survey, node: NodeId, id: GroupId): GroupStatus | undefined {
   return statuses.get(node)?.groups.find(({ group }) => group === id);
-}
-
-function newcomersOf(group: GroupLayout): readonly NodeId[] {
-  return hostsOf(group).filter((node) => !group.members.includes(node));
 }
 
 function names(nodes: readonly NodeId[]): string {

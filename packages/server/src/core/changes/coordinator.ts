@@ -7,8 +7,8 @@
  */
 import type { Layout, NodeId, Settings } from '@kvorum/common';
 import { METADATA_GROUP, nodeName } from '@kvorum/common';
+import { newcomersOf } from '@kvorum/common/internal';
 import { coordinate } from '../layout/coordinate.ts';
-import { newcomersOf } from '../layout/moves.ts';
 import { rollBack } from '../layout/roll-back.ts';
 import type { Member } from '../membership/member.ts';
 import type { NodePorts } from '../node-options.ts';

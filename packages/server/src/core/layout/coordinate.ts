@@ -6,9 +6,10 @@
  */
 import type { GroupLayout, Layout, NodeId } from '@kvorum/common';
 import { METADATA_GROUP } from '@kvorum/common';
+import { newcomersOf } from '@kvorum/common/internal';
 import { heal } from './heal.ts';
 import type { IsDown } from './moves.ts';
-import { cancelMove, EVACUATE, hasQuorum, hasStarted, newcomersOf, replan, without } from './moves.ts';
+import { cancelMove, EVACUATE, hasQuorum, hasStarted, replan, without } from './moves.ts';
 import { refuseUnsupported } from './refusal.ts';
 import type { Spare } from './roster.ts';
 import { leavingNodes, markNodes, nextEpoch, removeNodes, sampleDown } from './roster.ts';

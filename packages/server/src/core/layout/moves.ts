@@ -23,10 +23,6 @@ export function intendedMembers({ members, move }: GroupLayout): readonly NodeId
   return move === undefined || move.state === 'cancelled' ? members : move.members;
 }
 
-export function newcomersOf({ members, move }: GroupLayout): NodeId[] {
-  return move?.members.filter((node) => !members.includes(node)) ?? [];
-}
-
 export function hasQuorum(members: readonly NodeId[], isDown: IsDown): boolean {
   return 2 * members.filter((node) => !isDown(node)).length > members.length;
 }

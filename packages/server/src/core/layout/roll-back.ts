@@ -5,7 +5,8 @@
  */
 import type { Layout } from '@kvorum/common';
 import { EPOCH_MAX } from '@kvorum/common';
-import { cancelMove, newcomersOf, without } from './moves.ts';
+import { newcomersOf } from '@kvorum/common/internal';
+import { cancelMove, without } from './moves.ts';
 import { markNodes, nextEpoch, nodeIdsOf } from './roster.ts';
 
 /** Keeps any text within the 1,024 bytes that a layout has for it. */

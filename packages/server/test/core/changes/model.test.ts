@@ -1,12 +1,13 @@
 /** Drives changes and the coordinator with random commands and failures, checks every layout, and then lets the cluster settle. */
 import type { Layout, NodeId } from '@kvorum/common';
 import { decodeAll, hostsOf, readLayout } from '@kvorum/common';
+import { newcomersOf } from '@kvorum/common/internal';
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import type { ResolvedChange } from '../../../src/core/layout/apply-change.ts';
 import { applyChange } from '../../../src/core/layout/apply-change.ts';
 import { coordinate } from '../../../src/core/layout/coordinate.ts';
-import { hasQuorum, hasStarted, newcomersOf } from '../../../src/core/layout/moves.ts';
+import { hasQuorum, hasStarted } from '../../../src/core/layout/moves.ts';
 import { rollBack } from '../../../src/core/layout/roll-back.ts';
 import type { Spare } from '../../../src/core/layout/roster.ts';
 import { encodeLayout } from '../../../src/core/layout/replicated-layout.ts';

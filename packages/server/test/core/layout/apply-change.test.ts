@@ -1,10 +1,22 @@
 import type { Layout } from '@kvorum/common';
 import { EPOCH_MAX, NODES_MAX } from '@kvorum/common';
+import { newcomersOf } from '@kvorum/common/internal';
 import { describe, expect, it } from 'vitest';
 import type { ResolvedChange } from '../../../src/core/layout/apply-change.ts';
 import { applyChange } from '../../../src/core/layout/apply-change.ts';
-import { hasStarted, newcomersOf, without } from '../../../src/core/layout/moves.ts';
-import { changed, cluster, idsOf, loadsOf, settle, sizesOf, spare, step, viewOf, withMembers } from '../changes/layouts.ts';
+import { hasStarted, without } from '../../../src/core/layout/moves.ts';
+import {
+  changed,
+  cluster,
+  idsOf,
+  loadsOf,
+  settle,
+  sizesOf,
+  spare,
+  step,
+  viewOf,
+  withMembers,
+} from '../changes/layouts.ts';
 
 const add = (...numbers: number[]): ResolvedChange => ({ type: 'add', spares: numbers.map((number) => spare(number)) });
 const drain = (...nodes: number[]): ResolvedChange => ({ type: 'drain', nodes });

@@ -1,8 +1,9 @@
 import type { GroupLayout, Layout } from '@kvorum/common';
 import { encodeUtf8 } from '@kvorum/common';
+import { newcomersOf } from '@kvorum/common/internal';
 import { describe, expect, it } from 'vitest';
 import { coordinate } from '../../../src/core/layout/coordinate.ts';
-import { hasStarted, newcomersOf, without } from '../../../src/core/layout/moves.ts';
+import { hasStarted, without } from '../../../src/core/layout/moves.ts';
 import { rollBack } from '../../../src/core/layout/roll-back.ts';
 import {
   changed,
