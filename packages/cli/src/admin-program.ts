@@ -6,11 +6,12 @@ import { Command, CommanderError } from 'commander';
 import type { Client } from '@kvorum/client';
 import { createClient, DEFAULT_SERVER, DEFAULT_TIMEOUT_MS, KvorumError } from '@kvorum/client';
 import type { ClusterAction } from './cluster/run-command.ts';
-import { printerOf, runClusterCommand } from './cluster/run-command.ts';
+import { runClusterCommand } from './cluster/run-command.ts';
 import { exitStatus } from './exit-status.ts';
 import { collectServers, parseTimeout } from './flag-values.ts';
 import { endByInterrupt } from './interrupt.ts';
 import { Output } from './output.ts';
+import { printError } from './report.ts';
 import type { SecurityFlags } from './security-flags.ts';
 import { addSecurityFlags, securityOptions } from './security-flags.ts';
 
@@ -59,14 +60,14 @@ export async function runAdminProgram(definition: AdminProgram, argv: readonly s
 
 /** Runs the action on the standard streams. The first Ctrl-C aborts its signal. */
 async function inProcess(flags: Flags, action: ClusterAction, ifUnknown: string | undefined): Promise<number> {
-  const { server = DEFAULT_SERVER, json = false, timeout: timeoutMs } = flags;
+  const { server = DEFAULT_SERVER, json: isJson = false, timeout: timeoutMs } = flags;
   const output = new Output(process.stdout, process.stderr, process.env);
   let client: Client;
   try {
     client = createClient({ servers: server, timeoutMs, ...securityOptions(flags) });
   } catch (error) {
     if (!(error instanceof KvorumError)) throw error;
-    printerOf({ json, output }).error(error);
+    printError({ output, isJson }, error);
     return output.finish(exitStatus.usage);
   }
   const interrupted = new AbortController();
@@ -76,7 +77,7 @@ async function inProcess(flags: Flags, action: ClusterAction, ifUnknown: string 
   };
   process.once('SIGINT', interrupt);
   try {
-    const context = { client, json, timeoutMs, input: process.stdin, output, signal: interrupted.signal };
+    const context = { client, isJson, timeoutMs, input: process.stdin, output, signal: interrupted.signal };
     return await runClusterCommand(context, action, ifUnknown);
   } finally {
     process.off('SIGINT', interrupt);

@@ -7,11 +7,13 @@ import type { ChangeRequest } from '@kvorum/client';
 import type { RunAction } from './admin-program.ts';
 import { runAdminProgram } from './admin-program.ts';
 import { runCanStop } from './cluster/can-stop-command.ts';
-import type { ChangeFlags, ClusterCommandContext } from './cluster/change-commands.ts';
+import type { ChangeFlags } from './cluster/change-commands.ts';
 import { runChange, runRecover } from './cluster/change-commands.ts';
-import { printerOf } from './cluster/run-command.ts';
+import type { ClusterCommandContext } from './cluster/run-command.ts';
 import { runStatus } from './cluster/status-command.ts';
 import { collectServers } from './flag-values.ts';
+import type { Report } from './report.ts';
+import { ok } from './report.ts';
 
 const moreHelp = `
 A change prints its plan, asks for confirmation, shows its progress, and returns when it is complete. --yes skips the question,
@@ -90,9 +92,10 @@ function addCommands(program: Command, run: RunAction): void {
     .action(() => run(finalize));
 }
 
-async function finalize(context: ClusterCommandContext): Promise<void> {
-  const result = await context.client.cluster.finalize({ signal: context.signal });
-  printerOf(context).result({ type: 'finalized', ...result }, undefined);
+async function finalize({ client, output, signal }: ClusterCommandContext): Promise<Report> {
+  const { clusterVersion, changed } = await client.cluster.finalize({ signal });
+  const line = ok(output, `the cluster version is ${changed ? 'now' : 'already'} ${clusterVersion}`);
+  return { json: { command: 'finalize', clusterVersion, changed }, lines: [line] };
 }
 
 function parseFactor(text: string): number {

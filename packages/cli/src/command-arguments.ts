@@ -130,6 +130,11 @@ export function atMostOne(flags: Flags, names: readonly string[]): void {
   if (second !== undefined) throw new UsageError(`give ${first} or ${second}, not both`);
 }
 
+export function numberFlag(flags: Flags, flag: string, least: number): number | undefined {
+  const word = flags.get(flag);
+  return word && wholeNumber(flag, word, least);
+}
+
 export function wholeNumber(flag: string, word: Word, least: number): number {
   const number = /^\d+$/.test(word.text) ? Number(word.text) : NaN;
   if (Number.isSafeInteger(number) && number >= least) return number;

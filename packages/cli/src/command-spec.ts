@@ -2,47 +2,6 @@
  * The description of a command, from which its parser, help and completion are derived.
  */
 
-export type CommandName =
-  | 'get'
-  | 'mget'
-  | 'scan'
-  | 'keys'
-  | 'count'
-  | 'put'
-  | 'cas'
-  | 'delete'
-  | 'add'
-  | 'export'
-  | 'import'
-  | 'txn'
-  | 'check'
-  | 'commit'
-  | 'discard'
-  | 'watch'
-  | 'ttl'
-  | 'touch'
-  | 'persist'
-  | 'lease'
-  | 'lock'
-  | 'elect'
-  | 'locks'
-  | 'backup'
-  | 'restore'
-  | 'verify'
-  | 'where'
-  | 'status'
-  | 'nodes'
-  | 'groups'
-  | 'node'
-  | 'group'
-  | 'level'
-  | 'token'
-  | 'timing'
-  | 'history'
-  | 'dashboard'
-  | 'help'
-  | 'exit';
-
 /** What stands at a place of a command, for completion. */
 export type ArgumentKind = 'key' | 'value' | 'node' | 'group' | 'switch' | 'level' | 'command' | 'text';
 
@@ -64,7 +23,7 @@ export interface FlagSpec {
 }
 
 export interface CommandSpec {
-  readonly name: CommandName;
+  readonly name: string;
   readonly aliases: readonly string[];
   readonly section: string;
   readonly summary: string;
@@ -93,15 +52,7 @@ export type Topic = keyof typeof sections;
 export const topics = Object.keys(sections) as readonly Topic[];
 
 export const keyArgument: ArgumentSpec = { name: 'KEY', kind: 'key' };
-
-export const readFlags: readonly FlagSpec[] = [
-  { name: '--level', value: 'LEVEL', summary: 'consistency level of this read: see "help level"' },
-  {
-    name: '--fallback',
-    value: 'HOW',
-    summary: 'what to do if a replica is too far behind for LEVEL: leader, weaker or refuse',
-  },
-];
+export const prefixArgument: ArgumentSpec = { name: 'PREFIX', kind: 'key', optional: true };
 
 /** Understood by every command. */
 export const commonFlags: readonly FlagSpec[] = [

@@ -3,8 +3,8 @@
  */
 import type { Address } from '@kvorum/common';
 import { formatAddress, KvorumError } from '@kvorum/common';
-import type { ParsedCommand } from './parse-command.ts';
-import type { ShownError } from './printer.ts';
+import type { ParsedCommand } from './command.ts';
+import type { ShownError } from './report.ts';
 import { UsageError } from './words.ts';
 
 /** Undefined for an error that nobody expected. */
@@ -28,31 +28,22 @@ function sentence(error: KvorumError, command: ParsedCommand | undefined): strin
   if (error.outcome === 'not-applied') {
     return error.code === 'cancelled' ? 'cancelled; nothing was changed' : error.detail;
   }
-  // It says how far it came.
-  if (command?.name === 'restore' || command?.name === 'import' || (command?.name === 'delete' && 'prefix' in command))
-    return error.detail;
-  const what =
-    command?.name === 'txn' ? 'transaction' : command?.name === 'locks' ? 'break' : (command?.name ?? 'write');
-  // The message of a break names the fencing token.
-  const why = error.code === 'cancelled' && command?.name !== 'locks' ? 'cancelled' : error.detail;
-  const repeat = repeatAdvice(command);
-  return `${why}: the outcome of the ${what} is unknown, it may still take effect; ${repeat}`;
+  return (command?.ifUnknown ?? unknownOutcome(command?.name ?? 'write'))(error);
 }
 
-function repeatAdvice(command: ParsedCommand | undefined): string {
-  switch (command?.name) {
-    case 'cas':
-      return 'repeating it is safe: if it did take effect, the repeat finds the new value and changes nothing';
-    case 'add':
-      return 'check the value before you repeat it, or the delta may be added twice';
-    case 'locks':
-      return 'repeat it only with --fencing-token, or it may break the next holder';
-    case 'txn':
-    case 'commit':
-      return 'all of it or none applies, so read one of its keys before you repeat it';
-    default:
-      return 'repeating it is safe';
-  }
+/** The usual message for an error whose outcome is unknown. */
+export function unknownOutcome(what: string, advice = 'repeating it is safe', reasonOf = shortReason) {
+  return (error: KvorumError): string =>
+    `${reasonOf(error)}: the outcome of the ${what} is unknown, it may still take effect; ${advice}`;
+}
+
+function shortReason({ code, detail }: KvorumError): string {
+  return code === 'cancelled' ? 'cancelled' : detail;
+}
+
+/** The message of a command whose errors say how far it came. */
+export function ownDetail({ detail }: KvorumError): string {
+  return detail;
 }
 
 function hintFor(error: KvorumError, message: string, servers: readonly Address[]): string | undefined {

@@ -3,7 +3,6 @@
  */
 import type { CommandSpec, Topic } from './command-spec.ts';
 import { commonFlags, sections, topics, usageOf } from './command-spec.ts';
-import { commandTable } from './command-table.ts';
 import type { Paint } from './style.ts';
 import { alignColumns } from './table.ts';
 
@@ -15,16 +14,16 @@ export interface HelpSubject {
   readonly topic?: Topic | undefined;
 }
 
-export function helpText({ about, topic }: HelpSubject, paint: Paint): string[] {
-  if (about === undefined) return topic === undefined ? helpOverview(paint) : helpTopic(topic, paint);
-  const hasOthers = topic !== undefined && commandsOf(topic).some((spec) => spec !== about);
-  return [...helpAbout(about, paint), ...(hasOthers ? ['', ...helpTopic(topic, paint)] : [])];
+export function helpText(table: readonly CommandSpec[], { about, topic }: HelpSubject, paint: Paint): string[] {
+  if (about === undefined) return topic === undefined ? helpOverview(table, paint) : helpTopic(table, topic, paint);
+  const hasOthers = topic !== undefined && commandsOf(table, topic).some((spec) => spec !== about);
+  return [...helpAbout(about, paint), ...(hasOthers ? ['', ...helpTopic(table, topic, paint)] : [])];
 }
 
-function helpOverview(paint: Paint): string[] {
+function helpOverview(table: readonly CommandSpec[], paint: Paint): string[] {
   const indent = Math.max(...topics.map((topic) => topic.length)) + 2;
   const rows = topics.flatMap((topic) => {
-    const usages = commandsOf(topic).map((spec, i, all) => `${usageOf(spec)}${i < all.length - 1 ? ',' : ''}`);
+    const usages = commandsOf(table, topic).map((spec, i, all) => `${usageOf(spec)}${i < all.length - 1 ? ',' : ''}`);
     return fill(usages, COLUMNS - indent).map((line, i) => [i === 0 ? paint('bold', topic) : '', line]);
   });
   return [
@@ -35,8 +34,8 @@ function helpOverview(paint: Paint): string[] {
   ];
 }
 
-function helpTopic(topic: Topic, paint: Paint): string[] {
-  const specs = commandsOf(topic);
+function helpTopic(table: readonly CommandSpec[], topic: Topic, paint: Paint): string[] {
+  const specs = commandsOf(table, topic);
   const indent = Math.max(...specs.map((spec) => usageOf(spec).length)) + 4;
   const rows = specs.flatMap((spec) =>
     fill(spec.summary.split(' '), COLUMNS - indent).map((line, i) => [i === 0 ? `  ${usageOf(spec)}` : '', line]),
@@ -77,8 +76,8 @@ function wrap(line: string): string[] {
   return lines.map((text, i) => (i === 0 ? start : ' '.repeat(start.length)) + text);
 }
 
-function commandsOf(topic: Topic): CommandSpec[] {
-  return commandTable.filter((spec) => spec.section === sections[topic]);
+function commandsOf(table: readonly CommandSpec[], topic: Topic): CommandSpec[] {
+  return table.filter((spec) => spec.section === sections[topic]);
 }
 
 /** Joins `items` with spaces into lines of at most `width` characters, without splitting an item. */

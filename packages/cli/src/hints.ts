@@ -1,13 +1,12 @@
 /**
  * Hints for commands that follow the habits of another tool or of a word processor.
  */
-import type { CommandName } from './command-spec.ts';
 import { explainLookalike } from './lookalikes.ts';
 import { showBytes } from './show-bytes.ts';
 import type { Word } from './words.ts';
 
 /** Commands of Redis, etcdctl, Consul and shells. Spelling alone would suggest "get" for "set". */
-const foreignCommands = new Map<string, CommandName>([
+const foreignCommands = new Map([
   ['set', 'put'],
   ['mset', 'put'],
   ['setnx', 'cas'],
@@ -43,7 +42,7 @@ const foreignCommands = new Map<string, CommandName>([
   ['snapshot', 'backup'],
 ]);
 
-export function equivalentCommand(typed: string): CommandName | undefined {
+export function equivalentCommand(typed: string): string | undefined {
   return foreignCommands.get(typed.toLowerCase());
 }
 

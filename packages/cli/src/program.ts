@@ -4,7 +4,7 @@
 import { Command, InvalidArgumentError } from 'commander';
 import type { ReadLevel } from '@kvorum/client';
 import { DEFAULT_SERVER, DEFAULT_TIMEOUT_MS, levelNames, parseLevel } from '@kvorum/client';
-import { escapeNotes } from './command-table.ts';
+import { escapeNotes } from './commands/writes.ts';
 import { collectServers, parseTimeout } from './flag-values.ts';
 import type { SecurityFlags, SecurityOptions } from './security-flags.ts';
 import { addSecurityFlags, securityOptions } from './security-flags.ts';

@@ -31,6 +31,24 @@ export function textOf(bytes: Uint8Array): string | undefined {
   }
 }
 
+/** Text where it is UTF-8; else base64, marked: "encoding" for a value, "keyEncoding" for a key, and so on. */
+export function bytesToJson(
+  name: 'key' | 'value' | 'prefix' | 'name' | 'cursor',
+  bytes: Uint8Array,
+): Record<string, string> {
+  const text = textOf(bytes);
+  if (text !== undefined) return { [name]: text };
+  return {
+    [name]: Buffer.from(bytes).toString('base64'),
+    [name === 'value' ? 'encoding' : `${name}Encoding`]: 'base64',
+  };
+}
+
+/** A key, a tab and its value. */
+export function showEntry(key: Uint8Array, value: Uint8Array): string {
+  return `${showBytes(key)}\t${showBytes(value)}`;
+}
+
 function showText(text: string, byteFollows = false): string {
   // First the backslashes of the text itself, so that those of the escapes stay.
   const unambiguous = text.replaceAll(/\\+/g, (backslashes, at: number) => {

@@ -2,6 +2,7 @@
  * Columns of text, aligned by the width they have on a terminal.
  */
 import { stripVTControlCharacters } from 'node:util';
+import type { Paint } from './style.ts';
 
 /** Rows of cells as lines; the last column is not padded, and no cell begins a new line. */
 export function alignColumns(cells: readonly (readonly string[])[]): string[] {
@@ -18,6 +19,11 @@ export function alignColumns(cells: readonly (readonly string[])[]): string[] {
       .join('  ')
       .trimEnd(),
   );
+}
+
+/** A table under a row of bold titles. */
+export function titled(titles: readonly string[], rows: readonly (readonly string[])[], paint: Paint): string[] {
+  return alignColumns([titles.map((title) => paint('bold', title)), ...rows]);
 }
 
 const wide =

@@ -4,27 +4,29 @@ import type { NodeStatus, SecurityStatus } from '@kvorum/client';
 import { KvorumError } from '@kvorum/client';
 import { describe, expect, it, vi } from 'vitest';
 import { parseExpiry } from '../src/access/expiry.ts';
-import { createToken, listTokens, revokeToken } from '../src/access/token-commands.ts';
+import { createToken, listTokens, revokeToken } from '../src/access/token-program.ts';
 import type { ClusterAction } from '../src/cluster/run-command.ts';
 import { runClusterCommand } from '../src/cluster/run-command.ts';
 import { securityRows, viewSecurity } from '../src/cluster/security-view.ts';
 import { HistoryFile } from '../src/history-file.ts';
 import { Output } from '../src/output.ts';
 import { escapeOutput, toJsonLine } from '../src/terminal-text.ts';
-import { FakeClient } from './fake-client.ts';
+import { useCluster } from './cluster-session.ts';
 import { temporaryDirectory } from './temporary-directory.ts';
 import { Streams } from './terminal.ts';
 
 const info = { name: 'app', role: 'reader', prefixes: [Uint8Array.of(0x61, 0x1b)], createdAtMs: 0 } as const;
 
-function setUp() {
-  const client = new FakeClient();
+const { cluster } = useCluster();
+
+async function setUp() {
+  const client = await cluster().connect();
   const streams = new Streams();
   const create = vi.spyOn(client.tokens, 'create').mockResolvedValue({ ...info, token: 'secret' });
   const revoke = vi.spyOn(client.tokens, 'revoke').mockResolvedValue({ existed: false });
   const list = vi.spyOn(client.tokens, 'list').mockResolvedValue([{ ...info, expiresAtMs: 1000 }]);
   const output = new Output(streams.output, streams.error, {});
-  const context = { client, json: false, timeoutMs: 1000, input: streams.input, output };
+  const context = { client, isJson: false, timeoutMs: 1000, input: streams.input, output };
   const run = (action: ClusterAction) =>
     runClusterCommand({ ...context, signal: new AbortController().signal }, action);
   const createInto = (file?: string) =>
@@ -34,7 +36,7 @@ function setUp() {
 
 describe('kvorum token', () => {
   it('prints the secret alone on standard output', async () => {
-    const { streams, createInto } = setUp();
+    const { streams, createInto } = await setUp();
     expect(await createInto()).toBe(0);
     expect(streams.out).toBe('secret\n');
     expect(streams.err).not.toContain('secret');
@@ -42,7 +44,7 @@ describe('kvorum token', () => {
   });
 
   it('writes the secret to a private file, and creates no token if the file exists', async () => {
-    const { streams, create, createInto } = setUp();
+    const { streams, create, createInto } = await setUp();
     const file = path.join(temporaryDirectory(), 'app.token');
     expect([await createInto(file), await createInto(file)]).toEqual([0, 1]);
     expect(readFileSync(file, 'utf8')).toBe('secret\n');
@@ -52,23 +54,23 @@ describe('kvorum token', () => {
   });
 
   it('revokes a token whose file cannot be written', async () => {
-    const { revoke, createInto } = setUp();
+    const { revoke, createInto } = await setUp();
     expect(await createInto(path.join(temporaryDirectory(), 'missing', 'app.token'))).toBe(1);
     expect(revoke).toHaveBeenCalledWith('app');
   });
 
   it('lists prefixes escaped, and marks expired tokens', async () => {
-    const { streams, run } = setUp();
+    const { streams, run } = await setUp();
     await run(listTokens);
     expect(streams.out).toContain('app   reader  1970-01-01T00:00:00Z  1970-01-01T00:00:01Z (expired)  "a\\x1b"\n');
   });
 
   it('fails to revoke an unknown name', async () => {
-    expect(await setUp().run((context) => revokeToken(context, 'typo'))).toBe(3);
+    expect(await (await setUp()).run((context) => revokeToken(context, 'typo'))).toBe(3);
   });
 
   it("exits with 5 when access is denied, and escapes the server's text", async () => {
-    const { streams, list, run } = setUp();
+    const { streams, list, run } = await setUp();
     list.mockRejectedValue(new KvorumError('forbidden', 'no\n\x1b[2J'));
     expect(await run(listTokens)).toBe(5);
     expect(streams.err).toBe('no\\x0a\\x1b[2J\n');

@@ -4,14 +4,16 @@ import { expect, it, vi } from 'vitest';
 import { runCanStop } from '../src/cluster/can-stop-command.ts';
 import { runClusterCommand } from '../src/cluster/run-command.ts';
 import { Output } from '../src/output.ts';
-import { FakeClient } from './fake-client.ts';
+import { useCluster } from './cluster-session.ts';
 import { Streams } from './terminal.ts';
+
+const { cluster } = useCluster();
 
 const yes: StopVerdict = { canStop: true, nodes: [3], blockers: [] };
 const no: StopVerdict = { canStop: false, nodes: [3], blockers: [{ groups: [0, 1], reason: 'n2 does not answer' }] };
 
 async function run(answers: readonly (StopVerdict | KvorumError)[], { wait = false, json = false } = {}) {
-  const client = new FakeClient();
+  const client = await cluster().connect();
   const canStop = vi.spyOn(client.cluster, 'canStop');
   for (const answer of answers) {
     if (answer instanceof KvorumError) canStop.mockRejectedValueOnce(answer);
@@ -19,7 +21,14 @@ async function run(answers: readonly (StopVerdict | KvorumError)[], { wait = fal
   }
   const streams = new Streams();
   const output = new Output(streams.output, streams.error, {});
-  const context = { client, json, timeoutMs: 1000, input: streams.input, output, signal: new AbortController().signal };
+  const context = {
+    client,
+    isJson: json,
+    timeoutMs: 1000,
+    input: streams.input,
+    output,
+    signal: new AbortController().signal,
+  };
   const status = await runClusterCommand(context, (each) => runCanStop(each, 'n3', wait));
   return { status, out: streams.out, err: streams.err };
 }

@@ -7,7 +7,8 @@ import type { ClusterAction } from '../src/cluster/run-command.ts';
 import { runClusterCommand } from '../src/cluster/run-command.ts';
 import { runStatus } from '../src/cluster/status-command.ts';
 import { Output } from '../src/output.ts';
-import { FakeClient, layout } from './fake-client.ts';
+import { useCluster } from './cluster-session.ts';
+import { layout, scriptNodes } from './scripted-nodes.ts';
 import { Streams } from './terminal.ts';
 
 const move = { group: 1, from: [1, 2, 3], to: [1, 2, 4] };
@@ -35,8 +36,10 @@ const recovery: RecoveryPlan = {
   ],
 };
 
-function setUp({ json = false, isTTY = false } = {}) {
-  const client = new FakeClient();
+const { cluster } = useCluster();
+
+async function setUp({ json = false, isTTY = false } = {}) {
+  const client = await cluster().connect();
   const streams = new Streams();
   const interrupt = new AbortController();
   const planned = vi.spyOn(client.cluster, 'plan').mockResolvedValue(plan);
@@ -46,7 +49,7 @@ function setUp({ json = false, isTTY = false } = {}) {
   const input = Object.assign(streams.input, { isTTY });
   const output = new Output(streams.output, streams.error, {});
   const run = (action: ClusterAction) =>
-    runClusterCommand({ client, json, timeoutMs: 1000, input, output, signal: interrupt.signal }, action);
+    runClusterCommand({ client, isJson: json, timeoutMs: 1000, input, output, signal: interrupt.signal }, action);
   const add = (flags: ChangeFlags) =>
     run((context) => runChange(context, { type: 'add', addresses: ['db-4:1'] }, flags));
   return { client, streams, interrupt, planned, change, recover, run, add };
@@ -58,7 +61,7 @@ describe('a change', () => {
     ['', 1, 0],
     ['no', 1, 0],
   ])('prints its plan and takes the answer "%s"', async (answer, status, calls) => {
-    const { streams, change, add } = setUp({ isTTY: true });
+    const { streams, change, add } = await setUp({ isTTY: true });
     streams.type(`${answer}\n`);
     expect(await add({})).toBe(status);
     expect(streams.out).toMatch(/n4 +db-4:1 +b +0 -> 1 +0 +add\n[^]*1 +n1 n2 n3 +-n3 \+n4\n/);
@@ -66,7 +69,7 @@ describe('a change', () => {
   });
 
   it('warns of members that are down, and of single replicas', async () => {
-    const { streams, planned, add } = setUp();
+    const { streams, planned, add } = await setUp();
     const nodes = plan.nodes.map((node) => ({ ...node, action: 'keep' as const, down: true }));
     planned.mockResolvedValue({ ...plan, nodes, moves: [{ group: 1, from: [1], to: [2] }] });
     await add({ dryRun: true });
@@ -74,7 +77,7 @@ describe('a change', () => {
   });
 
   it('prints what blocks a cancelled move', async () => {
-    const { streams, change, run } = setUp();
+    const { streams, change, run } = await setUp();
     change.mockImplementation((_, options) => {
       options?.onProgress?.({ inProgress: true, moves: [], blockedBy: 'group 1 has no quorum', failure: 'cancelled' });
       return Promise.resolve(plan);
@@ -85,22 +88,22 @@ describe('a change', () => {
   });
 
   it('says that self-healing has started again after a cancellation', async () => {
-    const { client, streams, run } = setUp();
+    const { client, streams, run } = await setUp();
     const nodes = layout.nodes.map((node) => (node.id === 2 ? { ...node, leaving: 'dead' as const } : node));
-    client.layout = { ...layout, nodes, goal: { rebalance: false } };
+    scriptNodes(client, {}, { ...layout, nodes, goal: { rebalance: false } });
     expect(await run((context) => runChange(context, { type: 'cancel' }, { yes: true }))).toBe(0);
     expect(streams.out).toContain('Self-healing has started again');
   });
 
   it('is refused without a terminal and without --yes', async () => {
-    const { streams, change, add } = setUp();
+    const { streams, change, add } = await setUp();
     expect(await add({})).toBe(1);
     expect(streams.err).toContain('add --yes');
     expect(change).not.toHaveBeenCalled();
   });
 
   it.each([true, false])('prints one JSON object (dry run: %s)', async (dryRun) => {
-    const { streams, change, add } = setUp({ json: true });
+    const { streams, change, add } = await setUp({ json: true });
     expect(await add({ yes: true, dryRun })).toBe(0);
     expect(JSON.parse(streams.out)).toEqual({ command: 'add', dryRun, ...plan });
     expect(change).toHaveBeenCalledTimes(dryRun ? 0 : 1);
@@ -110,21 +113,21 @@ describe('a change', () => {
     [[move], 1],
     [[], 0],
   ])('needs no confirmation when it is repeated (%#)', async (moves, calls) => {
-    const { planned, change, add } = setUp();
+    const { planned, change, add } = await setUp();
     planned.mockResolvedValue({ changed: false, nodes: [], moves });
     expect(await add({})).toBe(0);
     expect(change).toHaveBeenCalledTimes(calls);
   });
 
   it('exits with 3 and the reason after a rollback', async () => {
-    const { streams, change, add } = setUp();
+    const { streams, change, add } = await setUp();
     change.mockRejectedValue(new KvorumError('cancelled', 'the disk of n4 is full'));
     expect(await add({ yes: true })).toBe(3);
     expect(streams.err).toContain('the disk of n4 is full');
   });
 
   it('detaches on Ctrl-C', async () => {
-    const { streams, interrupt, change, add } = setUp();
+    const { streams, interrupt, change, add } = await setUp();
     change.mockImplementation(() => {
       interrupt.abort();
       return Promise.reject(new KvorumError('cancelled', 'stopped waiting', { outcome: 'unknown' }));
@@ -134,7 +137,7 @@ describe('a change', () => {
   });
 
   it('does not start after Ctrl-C at the question', async () => {
-    const { streams, interrupt, change, add } = setUp({ isTTY: true });
+    const { streams, interrupt, change, add } = await setUp({ isTTY: true });
     const adding = add({});
     await streams.seeError('[y/N]');
     interrupt.abort();
@@ -152,7 +155,7 @@ it.each<[ChangeFlags, string, number, number]>([
   [{ yes: true }, '', 1, 0],
   [{}, 'yes\n', 1, 0],
 ])('recover with %j and the input %j exits with %i', async (flags, input, status, calls) => {
-  const { streams, recover, run } = setUp();
+  const { streams, recover, run } = await setUp();
   streams.input.end(input);
   expect(await run((context) => runRecover(context, flags))).toBe(status);
   expect(streams.out).toMatch(/writes after revision 7\n.*ALL KEYS/);
@@ -160,13 +163,16 @@ it.each<[ChangeFlags, string, number, number]>([
 });
 
 it('status shows zones, leaving nodes, moves, their blockers, the last failure and recovered groups', async () => {
-  const { client, streams, run } = setUp();
-  client.layout = {
-    ...layout,
-    nodes: layout.nodes.map((node) => (node.id === 3 ? { ...node, zone: 'b', leaving: 'drained' } : node)),
-    groups: layout.groups.map((group) => (group.id === 2 ? { ...group, recovery: { revision: 1 } } : group)),
-  };
-  vi.spyOn(client, 'ready').mockResolvedValue(client.layout);
+  const { client, streams, run } = await setUp();
+  scriptNodes(
+    client,
+    {},
+    {
+      ...layout,
+      nodes: layout.nodes.map((node) => (node.id === 3 ? { ...node, zone: 'b', leaving: 'drained' } : node)),
+      groups: layout.groups.map((group) => (group.id === 2 ? { ...group, recovery: { revision: 1 } } : group)),
+    },
+  );
   vi.spyOn(client.cluster, 'progress').mockResolvedValue({
     inProgress: true,
     moves: [{ ...move, state: 'copying', copiedBytes: 2 ** 20, blockedBy: 'n4 does not answer' }],

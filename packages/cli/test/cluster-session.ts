@@ -1,7 +1,9 @@
 /**
  * Runs the command line in this process against a cluster in this process.
  */
-import { afterAll, beforeAll } from 'vitest';
+import { afterAll, beforeAll, onTestFinished, vi } from 'vitest';
+import type { Client } from '@kvorum/client';
+import { KvorumError } from '@kvorum/client';
 import type { TestCluster } from '@kvorum/testing';
 import { startTestCluster } from '@kvorum/testing';
 import type { SessionOptions } from '../src/index.ts';
@@ -49,6 +51,37 @@ export function useCluster() {
     begin,
     run: (input: Input, options: Partial<SessionOptions> = {}) => begin(input, options).done,
   };
+}
+
+/** An empty cluster for one test. It has one partition, so versions count log entries: 1 opens the session, and 2 is the first write. */
+export async function newCluster(nodes = 1): Promise<TestCluster> {
+  const cluster = await startTestCluster({ nodes, partitions: 1 });
+  onTestFinished(() => cluster.close());
+  return cluster;
+}
+
+export async function newClient(): Promise<Client> {
+  return (await newCluster()).client;
+}
+
+/** Makes the client behave as one that has never reached a server. */
+export function refuseConnections(client: Client): void {
+  const refusal = new KvorumError('unavailable', 'no answer from 127.0.0.1:7001: connection refused');
+  vi.spyOn(client, 'layout', 'get').mockReturnValue(undefined);
+  vi.spyOn(client, 'ready').mockRejectedValue(refusal);
+}
+
+/** The calls about single keys from now on, such as "put a". */
+export function recordCalls(client: Client): string[] {
+  const calls: string[] = [];
+  for (const name of ['get', 'put', 'cas', 'delete', 'add'] as const) {
+    const method = client[name].bind(client) as (...args: unknown[]) => never;
+    vi.spyOn(client, name).mockImplementation((...args: unknown[]) => {
+      calls.push(`${name} ${Buffer.from(args[0] as Uint8Array).toString()}`);
+      return method(...args);
+    });
+  }
+  return calls;
 }
 
 export function objectsOf(out: string): Record<string, unknown>[] {

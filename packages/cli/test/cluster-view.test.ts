@@ -1,15 +1,19 @@
-import type { NodeStatus } from '@kvorum/client';
 import { expect, test } from 'vitest';
 import { diskWarnings } from '../src/cluster/disk-warnings.ts';
 import { viewCluster } from '../src/cluster-view.ts';
 import { runCommands } from '../src/index.ts';
-import { FakeClient, layout } from './fake-client.ts';
+import { useCluster } from './cluster-session.ts';
+import type { Answers } from './scripted-nodes.ts';
+import { allUp, layout, scriptNodes } from './scripted-nodes.ts';
 import { Streams } from './terminal.ts';
 
-const view = (client: FakeClient) => viewCluster(client, layout, { timeoutMs: 1000 });
+const { cluster } = useCluster();
+const clientWith = async (answers: Answers) => scriptNodes(await cluster().connect(), answers);
+const view = async (answers: Answers, seen = layout) =>
+  viewCluster(await clientWith(answers), seen, { timeoutMs: 1000 });
 
 test('everything is well', async () => {
-  const { nodes, groups } = await view(new FakeClient().allUp());
+  const { nodes, groups } = await view(allUp);
   expect(groups.map((group) => group.state)).toEqual(['ok', 'ok', 'ok']);
   expect(groups[1]).toMatchObject({ leader: 1, ballot: 4, decidedIndex: 11, silent: [] });
   expect(groups[1]?.hashes).toEqual([0, 0x7fffffff]);
@@ -18,56 +22,45 @@ test('everything is well', async () => {
 });
 
 test('a leader that only this client cannot reach is named as such', async () => {
-  const client = new FakeClient();
-  client.answer(2, { leading: false });
-  client.answer(3, { leading: false });
-  const { nodes, groups } = await view(client);
+  const answers = { 2: {}, 3: {} };
+  const { nodes, groups } = await view(answers);
   expect(groups[1]).toMatchObject({ leader: 1, state: 'leader does not answer', silent: [1] });
   expect(nodes[0]).toMatchObject({ status: undefined, trouble: 'connection refused' });
 });
 
 test('a leader that nobody hears is none', async () => {
-  const client = new FakeClient();
-  client.answer(2, { leading: false, suspects: [1] });
-  client.answer(3, { leading: false, suspects: [1] });
-  const { nodes, groups } = await view(client);
+  const answers = { 2: { suspects: [1] }, 3: { suspects: [1] } };
+  const { nodes, groups } = await view(answers);
   expect(groups[1]).toMatchObject({ leader: 0, state: 'no leader' });
   expect(nodes[0]?.suspectedBy).toEqual([2, 3]);
   expect(nodes[0]?.leads).toEqual([]);
 });
 
 test('of two that say they lead, the higher ballot does', async () => {
-  const client = new FakeClient();
-  client.answer(1, { leading: true, ballot: 4, suspects: [2, 3] });
-  client.answer(2, { leading: true, leader: 2, ballot: 5, suspects: [1] });
-  client.answer(3, { leading: false, leader: 2, ballot: 5, suspects: [1] });
-  expect((await view(client)).groups[1]).toMatchObject({ leader: 2, ballot: 5, state: 'ok' });
+  const answers = {
+    1: { leading: true, ballot: 4, suspects: [2, 3] },
+    2: { leading: true, leader: 2, ballot: 5, suspects: [1] },
+    3: { leader: 2, ballot: 5, suspects: [1] },
+  };
+  expect((await view(answers)).groups[1]).toMatchObject({ leader: 2, ballot: 5, state: 'ok' });
 });
 
 test('a leader without a majority', async () => {
-  const client = new FakeClient();
-  client.answer(1, { leading: true, suspects: [2, 3] });
-  expect((await view(client)).groups[1]).toMatchObject({ leader: 1, state: 'no majority', silent: [2, 3] });
+  const answers = { 1: { leading: true, suspects: [2, 3] } };
+  expect((await view(answers)).groups[1]).toMatchObject({ leader: 1, state: 'no majority', silent: [2, 3] });
 });
 
 test('members that have forgotten something are no majority', async () => {
-  const client = new FakeClient();
-  client.answer(1, { leading: true });
-  client.answer(2, { leading: false, learner: true });
-  client.answer(3, { leading: false });
-  expect((await view(client)).groups[1]).toMatchObject({ leader: 1, state: 'ok' });
-  client.answer(3, { leading: false, learner: true });
-  expect((await view(client)).groups[1]).toMatchObject({ leader: 1, state: 'no majority' });
+  const one = { ...allUp, 2: { learner: true } };
+  expect((await view(one)).groups[1]).toMatchObject({ leader: 1, state: 'ok' });
+  expect((await view({ ...one, 3: { learner: true } })).groups[1]).toMatchObject({ leader: 1, state: 'no majority' });
 });
 
 test('where nobody leads, a group serves as long as a member says so', async () => {
   const groups = layout.groups.map((group) => ({ ...group, protocol: 'abd' }));
-  const of = async (client: FakeClient) =>
-    (await viewCluster(client, { ...layout, groups }, { timeoutMs: 1000 })).groups[1];
-  expect(await of(new FakeClient().allUp())).toMatchObject({ isLed: false, leader: 0, state: 'ok' });
-  const alone = new FakeClient();
-  alone.answer(1, { leading: false, suspects: [2, 3] });
-  expect(await of(alone)).toMatchObject({ leader: 0, state: 'does not serve' });
+  const of = async (answers: Answers) => (await view(answers, { ...layout, groups })).groups[1];
+  expect(await of(allUp)).toMatchObject({ isLed: false, leader: 0, state: 'ok' });
+  expect(await of({ 1: { suspects: [2, 3] } })).toMatchObject({ leader: 0, state: 'does not serve' });
 });
 
 test.each([
@@ -75,16 +68,12 @@ test.each([
   ['c0ffee', 'cluster c0ffee answers at its address'],
   ['', 'a server without a cluster answers at its address'],
 ])('who stands in the place of a node is named: one of cluster "%s"', async (clusterId, trouble) => {
-  const client = new FakeClient().allUp();
-  const status = client.statuses.get('127.0.0.1:7001') as NodeStatus;
-  client.statuses.set('127.0.0.1:7003', { ...status, clusterId });
-  expect((await view(client)).nodes[2]).toMatchObject({ status: undefined, trouble });
+  const answers = { ...allUp, 3: { node: 1, clusterId } };
+  expect((await view(answers)).nodes[2]).toMatchObject({ status: undefined, trouble });
 });
 
 test('the tables', async () => {
-  const client = new FakeClient();
-  client.answer(1, { leading: true });
-  client.answer(2, { leading: false });
+  const client = await clientWith({ 1: { leading: true }, 2: {} });
   const streams = new Streams();
   const options = { client, output: streams.output, error: streams.error, env: {} };
   expect(await runCommands(options, { type: 'text', text: 'groups; nodes; status' })).toBe(0);
@@ -112,29 +101,12 @@ test('the tables', async () => {
   );
 });
 
-test.each<[string, (client: FakeClient) => void, string, string]>([
-  ['a leader without a majority', (client) => client.answer(1, { leading: true, suspects: [2, 3] }), '0-2', '3 of 3'],
-  [
-    'a leader that does not answer here',
-    (client) => {
-      client.answer(2, { leading: false });
-      client.answer(3, { leading: false });
-    },
-    '0-2',
-    '3 of 3',
-  ],
-  [
-    'no leader',
-    (client) => {
-      client.answer(2, { leading: false, suspects: [1] });
-      client.answer(3, { leading: false, suspects: [1] });
-    },
-    '-',
-    '0 of 3',
-  ],
-])('nodes, groups and status agree about leaders: %s', async (trouble, answer, leads, led) => {
-  const client = new FakeClient();
-  answer(client);
+test.each<[string, Answers, string, string]>([
+  ['a leader without a majority', { 1: { leading: true, suspects: [2, 3] } }, '0-2', '3 of 3'],
+  ['a leader that does not answer here', { 2: {}, 3: {} }, '0-2', '3 of 3'],
+  ['no leader', { 2: { suspects: [1] }, 3: { suspects: [1] } }, '-', '0 of 3'],
+])('nodes, groups and status agree about leaders: %s', async (trouble, answers, leads, led) => {
+  const client = await clientWith(answers);
   const streams = new Streams();
   const options = { client, output: streams.output, error: streams.error, env: {} };
   expect(await runCommands(options, { type: 'text', text: 'nodes; status' })).toBe(0);
@@ -155,13 +127,13 @@ test.each([
   { low: [2], warning: 'n2 is low on disk space: writes continue on the other nodes' },
   { low: [2, 3], warning: 'n2, n3 are low on disk space: 2 of 2 partitions refuse writes that add data' },
 ])('says what low disk space on $low means', async ({ low, warning }) => {
-  const { nodes, groups } = await view(new FakeClient().allUp());
+  const { nodes, groups } = await view(allUp);
   const answers = nodes.map(({ id, status }) => ({ id, status: status && { ...status, diskLow: low.includes(id) } }));
   expect(diskWarnings(answers, groups)).toEqual([`${warning}; delete keys or free disk space`]);
 });
 
 test('names another remedy than deleting keys for a node that has no space at all', async () => {
-  const { nodes, groups } = await view(new FakeClient().allUp());
+  const { nodes, groups } = await view(allUp);
   const answers = nodes.map(({ id, status }) => ({
     id,
     status: status && { ...status, diskLow: id === 2, diskFull: id === 2 },

@@ -1,10 +1,12 @@
-import { readdirSync, writeFileSync } from 'node:fs';
+import { readdirSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import { temporaryDirectory } from './temporary-directory.ts';
+import type { Client } from '@kvorum/client';
 import { defaultLimits, KvorumError } from '@kvorum/common';
 import { runCommands } from '../src/index.ts';
-import { FakeClient } from './fake-client.ts';
+import { newClient, newCluster, refuseConnections, useCluster } from './cluster-session.ts';
+import { allUp, scriptNodes } from './scripted-nodes.ts';
 import { Streams } from './terminal.ts';
 
 interface Ran {
@@ -13,11 +15,7 @@ interface Ran {
   readonly err: string;
 }
 
-async function run(
-  client: FakeClient,
-  words: string[],
-  options: { json?: boolean; input?: string } = {},
-): Promise<Ran> {
+async function run(client: Client, words: string[], options: { json?: boolean; input?: string } = {}): Promise<Ran> {
   const streams = new Streams();
   const { input, output, error } = streams;
   if (options.input !== undefined) input.end(options.input);
@@ -28,18 +26,21 @@ async function run(
   return { status, out: streams.out, err: streams.err };
 }
 
+/** For the tests that need no empty cluster. */
+const { cluster } = useCluster();
+
 describe('what people see, and exit statuses', () => {
   test('put, get, cas, delete', async () => {
-    const client = new FakeClient();
-    expect(await run(client, ['put', 'a', '1'])).toEqual({ status: 0, out: 'OK version 1\n', err: '' });
+    const client = await newClient();
+    expect(await run(client, ['put', 'a', '1'])).toEqual({ status: 0, out: 'OK version 2\n', err: '' });
     expect(await run(client, ['get', 'a'])).toEqual({ status: 0, out: '1\n', err: '' });
-    expect(await run(client, ['cas', 'a', '1', '2'])).toEqual({ status: 0, out: 'OK version 2\n', err: '' });
+    expect(await run(client, ['cas', 'a', '1', '2'])).toEqual({ status: 0, out: 'OK version 3\n', err: '' });
     expect(await run(client, ['cas', 'a', '1', '3'])).toEqual({
       status: 3,
       out: '',
-      err: 'MISMATCH value 2 version 2\n',
+      err: 'MISMATCH value 2 version 3\n',
     });
-    expect(await run(client, ['cas', 'a', '--version', '2', '3'])).toMatchObject({ status: 0 });
+    expect(await run(client, ['cas', 'a', '--version', '3', '3'])).toMatchObject({ status: 0 });
     expect(await run(client, ['cas', 'b', 'x', '3'])).toEqual({
       status: 3,
       out: '',
@@ -52,39 +53,43 @@ describe('what people see, and exit statuses', () => {
   });
 
   test('a level is told to programs that ask for one, and by itself', async () => {
-    const client = new FakeClient();
+    const client = await newClient();
     await run(client, ['put', 'a', '1']);
     const asked = await run(client, ['get', 'a', '--level', 'session'], { json: true });
-    expect(JSON.parse(asked.out)).toMatchObject({ value: '1', timing: { level: 'linearizable', node: 1 } });
+    expect(JSON.parse(asked.out)).toMatchObject({ value: '1', timing: { level: 'session', node: 1 } });
     expect((await run(client, ['get', 'a'], { json: true })).out).not.toContain('timing');
     expect((await run(client, ['level'])).out).toBe('linearizable\n');
   });
 
   test('backup and restore', async () => {
-    const client = new FakeClient();
+    const client = await newClient();
     const folder = temporaryDirectory();
     const file = join(folder, 'all');
-    client.breaksOff = true;
+    for (const key of ['a', 'b']) await client.put(key, '1');
+    vi.spyOn(client, 'backup').mockImplementationOnce(async function* () {
+      yield await Promise.resolve(Buffer.from('a first part'));
+      throw new KvorumError('unavailable', 'no node is in reach');
+    });
     expect(await run(client, ['backup', file])).toMatchObject({ status: 2, out: '' });
     expect(readdirSync(folder)).toEqual([]);
-    client.breaksOff = false;
     expect(await run(client, ['backup', file])).toEqual({
       status: 0,
-      out: `OK 2 keys, 13 bytes in ${file}\n`,
+      out: `OK 2 keys, ${statSync(file).size} bytes in ${file}\n`,
       err: '',
     });
     expect(readdirSync(folder)).toEqual(['all']);
     expect((await run(client, ['backup', file])).err).toContain('already exists');
     expect((await run(client, ['backup', join(folder, 'none', 'all')])).err).toContain('cannot write');
-    expect(await run(client, ['restore', file])).toEqual({ status: 0, out: 'OK 2 keys\n', err: '' });
-    expect((await run(client, ['restore', file], { json: true })).out).toBe(
+    expect(await run(await newClient(), ['restore', file])).toEqual({ status: 0, out: 'OK 2 keys\n', err: '' });
+    expect((await run(await newClient(), ['restore', file], { json: true })).out).toBe(
       `${JSON.stringify({ command: 'restore', file, keys: 2 })}\n`,
     );
     expect((await run(client, ['restore', join(folder, 'none')])).err).toContain('cannot read');
   });
 
   test('verify', async () => {
-    const client = new FakeClient();
+    const client = (await newCluster(3)).client;
+    for (const key of ['a', 'b', 'c']) await client.put(key, '1');
     expect(await run(client, ['verify'])).toEqual({
       status: 0,
       out: 'OK 3 keys are the same on all members\n',
@@ -94,7 +99,8 @@ describe('what people see, and exit statuses', () => {
       [1, 5],
       [2, 0],
     ]);
-    client.differing = [{ group: 2, key: Buffer.from('city'), versions }];
+    const differences = [{ group: 2, key: Buffer.from('city'), versions }];
+    vi.spyOn(client, 'verify').mockResolvedValue({ keys: 3, differing: 1, differences });
     expect(await run(client, ['verify'])).toEqual({
       status: 3,
       out: 'city, group 2: n1 version 5, n2 nothing\n1 of 3 keys differ\n',
@@ -109,7 +115,8 @@ describe('what people see, and exit statuses', () => {
   });
 
   test('scan, keys and count', async () => {
-    const client = new FakeClient();
+    const own = await newCluster();
+    const { client } = own;
     for (const key of ['b1', 'a', 'b2', 'b3']) await run(client, ['put', key, `v${key}`]);
     expect(await run(client, ['scan', 'b'])).toEqual({ status: 0, out: 'b1\tvb1\nb2\tvb2\nb3\tvb3\n', err: '' });
     expect((await run(client, ['keys', '--from', 'b', '--to', 'b3', '--reverse'])).out).toBe('b2\nb1\n');
@@ -117,17 +124,17 @@ describe('what people see, and exit statuses', () => {
     expect((await run(client, ['keys', '--limit', '2', '--cursor', 'b1'])).out).toBe('b2\nb3\n');
     expect((await run(client, ['count', 'b'])).out).toBe('3\n');
     expect((await run(client, ['scan', 'a'], { json: true })).out).toBe(
-      '{"command":"scan","key":"a","value":"va","version":2}\n',
+      '{"command":"scan","key":"a","value":"va","version":3}\n',
     );
     expect((await run(client, ['count'], { json: true })).out).toBe('{"command":"count","count":4}\n');
     expect(await run(client, ['keys', 'x'])).toEqual({ status: 0, out: '', err: '' });
     expect(await run(client, ['keys', '--limit', 'few'])).toMatchObject({ status: 1, out: '' });
-    client.failures.push(new KvorumError('unavailable', 'nobody'));
-    expect(await run(client, ['scan'])).toMatchObject({ status: 2, out: '' });
+    own.kill(1);
+    expect(await run(client, ['scan', '--timeout', '50'])).toMatchObject({ status: 2, out: '' });
   });
 
   test('bytes that do not print are escaped, and exact with --raw', async () => {
-    const client = new FakeClient();
+    const client = await newClient();
     await run(client, ['put', 'a', 'x\\x00\\xff']);
     expect((await run(client, ['get', 'a'])).out).toBe('x\\x00\\xff\n');
     const streams = new Streams();
@@ -147,8 +154,8 @@ describe('what people see, and exit statuses', () => {
     [new KvorumError('cancelled', 'stop', { outcome: 'unknown' }), 4],
     [new KvorumError('too-large', 'big'), 1],
   ])('%s', async (failure, status) => {
-    const client = new FakeClient();
-    client.failures.push(failure);
+    const client = await cluster().connect();
+    vi.spyOn(client, 'put').mockRejectedValue(failure);
     const ran = await run(client, ['put', 'a', '1']);
     expect(ran.status).toBe(status);
     expect(ran.err).not.toBe('');
@@ -157,29 +164,28 @@ describe('what people see, and exit statuses', () => {
   });
 
   test('an unreachable server: which one, why, and what to do', async () => {
-    const client = new FakeClient();
-    client.layout = undefined;
-    client.failures.push(new KvorumError('unavailable', 'no answer from 127.0.0.1:7001: connection refused'));
+    const client = await cluster().connect();
+    refuseConnections(client);
     const { status, err } = await run(client, ['get', 'a']);
     expect(status).toBe(2);
     expect(err).toContain('127.0.0.1:7001: connection refused');
-    expect(err).toContain('npx kvorum server -p 7001');
+    expect(err).toContain('npx kvorum server -p 45678');
     expect(err).toContain('-s HOST:PORT');
   });
 
   test('usage errors', async () => {
-    expect(await run(new FakeClient(), ['put', 'a'])).toEqual({
+    expect(await run(cluster().client, ['put', 'a'])).toEqual({
       status: 1,
       out: '',
       err: 'put needs VALUE: put KEY VALUE\n',
     });
-    expect((await run(new FakeClient(), ['get', ''])).err).toContain('the key is empty');
+    expect((await run(cluster().client, ['get', ''])).err).toContain('the key is empty');
   });
 });
 
 describe('add', () => {
   test('counts, from nothing on, by one unless told otherwise', async () => {
-    const client = new FakeClient();
+    const client = await newClient();
     expect(await run(client, ['add', 'n'])).toEqual({ status: 0, out: '1\n', err: '' });
     expect(await run(client, ['add', 'n', '41'])).toEqual({ status: 0, out: '42\n', err: '' });
     expect((await run(client, ['add', 'n', '-9223372036854775808'])).out).toBe('-9223372036854775766\n');
@@ -187,18 +193,18 @@ describe('add', () => {
       command: 'add',
       key: 'm',
       value: '9223372036854775807',
-      version: 4,
+      version: 5,
     });
   });
 
   test.each(['x', '1.5', '', '9223372036854775808', '1e3'])('of "%s" is a usage error', async (delta) => {
-    const { status, err } = await run(new FakeClient(), ['add', 'n', delta]);
+    const { status, err } = await run(cluster().client, ['add', 'n', delta]);
     expect(status).toBe(1);
     expect(err).toContain(`DELTA must be a 64-bit integer, not "${delta}"`);
   });
 
   test('to something else than a number changes nothing', async () => {
-    const client = new FakeClient();
+    const client = await newClient();
     await run(client, ['put', 'n', 'Stockholm']);
     const { status, err } = await run(client, ['add', 'n', '1']);
     expect(status).toBe(3);
@@ -207,8 +213,8 @@ describe('add', () => {
   });
 
   test('of unknown outcome is not said to be safe to repeat', async () => {
-    const client = new FakeClient();
-    client.failures.push(new KvorumError('outcome-unknown', 'who knows'));
+    const client = await cluster().connect();
+    vi.spyOn(client, 'add').mockRejectedValue(new KvorumError('outcome-unknown', 'who knows'));
     const { status, err } = await run(client, ['add', 'n', '1']);
     expect(status).toBe(4);
     expect(err).toContain('check the value before you repeat it');
@@ -218,7 +224,7 @@ describe('add', () => {
 
 describe('values from elsewhere', () => {
   test('a file', async () => {
-    const client = new FakeClient();
+    const client = await newClient();
     const path = join(temporaryDirectory(), 'value');
     writeFileSync(path, 'from a file\n');
     await run(client, ['put', 'a', `@${path}`]);
@@ -226,7 +232,7 @@ describe('values from elsewhere', () => {
   });
 
   test('standard input', async () => {
-    const client = new FakeClient();
+    const client = await newClient();
     await run(client, ['put', 'a', '-'], { input: 'from outside' });
     expect((await run(client, ['get', 'a'])).out).toBe('from outside\n');
     await run(client, ['put', 'a', '--', '-']);
@@ -234,12 +240,12 @@ describe('values from elsewhere', () => {
   });
 
   test('what cannot be read or is too large', async () => {
-    const missing = await run(new FakeClient(), ['put', 'a', `@${temporaryDirectory()}/missing`]);
+    const missing = await run(cluster().client, ['put', 'a', `@${temporaryDirectory()}/missing`]);
     expect(missing).toMatchObject({ status: 1, out: '' });
     expect(missing.err).toContain('there is no such file');
     const path = join(temporaryDirectory(), 'large');
     writeFileSync(path, Buffer.alloc(defaultLimits.valueBytesMax + 1));
-    const large = await run(new FakeClient(), ['put', 'a', `@${path}`]);
+    const large = await run(cluster().client, ['put', 'a', `@${path}`]);
     expect(large.status).toBe(1);
     expect(large.err).toContain(
       `${defaultLimits.valueBytesMax + 1} bytes; the limit of a value is ${defaultLimits.valueBytesMax}`,
@@ -248,7 +254,7 @@ describe('values from elsewhere', () => {
 });
 
 describe('--json', () => {
-  const json = async (client: FakeClient, words: string[]): Promise<unknown> => {
+  const json = async (client: Client, words: string[]): Promise<unknown> => {
     const { out, err } = await run(client, words, { json: true });
     expect(err).toBe('');
     expect(out.endsWith('\n')).toBe(true);
@@ -256,29 +262,29 @@ describe('--json', () => {
   };
 
   test('results', async () => {
-    const client = new FakeClient();
-    expect(await json(client, ['put', 'a', '1'])).toEqual({ command: 'put', key: 'a', version: 1 });
-    expect(await json(client, ['get', 'a'])).toEqual({ command: 'get', key: 'a', found: true, value: '1', version: 1 });
+    const client = await newClient();
+    expect(await json(client, ['put', 'a', '1'])).toEqual({ command: 'put', key: 'a', version: 2 });
+    expect(await json(client, ['get', 'a'])).toEqual({ command: 'get', key: 'a', found: true, value: '1', version: 2 });
     expect(await json(client, ['get', 'b'])).toEqual({ command: 'get', key: 'b', found: false });
     expect(await json(client, ['cas', 'a', '1', '2'])).toEqual({
       command: 'cas',
       key: 'a',
       applied: true,
-      version: 2,
+      version: 3,
     });
     expect(await json(client, ['cas', 'a', '1', '3'])).toEqual({
       command: 'cas',
       key: 'a',
       applied: false,
       value: '2',
-      version: 2,
+      version: 3,
     });
     expect(await json(client, ['cas', 'b', '1', '3'])).toMatchObject({ applied: false, value: null, version: 0 });
-    expect(await json(client, ['delete', 'a'])).toEqual({ command: 'delete', key: 'a', existed: true, version: 3 });
+    expect(await json(client, ['delete', 'a'])).toEqual({ command: 'delete', key: 'a', existed: true, version: 6 });
   });
 
   test('what is not UTF-8 is base64, marked', async () => {
-    const client = new FakeClient();
+    const client = await newClient();
     await run(client, ['put', '\\xfe', '\\xff\\x00']);
     expect(await json(client, ['get', '\\xfe'])).toEqual({
       command: 'get',
@@ -287,19 +293,19 @@ describe('--json', () => {
       found: true,
       value: '/wA=',
       encoding: 'base64',
-      version: 1,
+      version: 2,
     });
   });
 
   test('errors', async () => {
-    const client = new FakeClient();
-    client.failures.push(new KvorumError('timeout', 'late'));
+    const client = await cluster().connect();
+    vi.spyOn(client, 'put').mockRejectedValue(new KvorumError('timeout', 'late'));
     expect(await json(client, ['put', 'a', '1'])).toMatchObject({ error: { code: 'timeout', outcome: 'unknown' } });
     expect(await json(client, ['gte'])).toMatchObject({ error: { code: 'usage', outcome: 'not-applied' } });
   });
 
   test('the cluster', async () => {
-    const client = new FakeClient().allUp();
+    const client = scriptNodes(await cluster().connect(), allUp);
     expect(await json(client, ['status'])).toEqual({
       command: 'status',
       state: 'formed',

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { complete } from '../src/completion.ts';
-import { layout } from './fake-client.ts';
+import { layout } from './scripted-nodes.ts';
 
 const sources = { client: { layout }, keysSeen: ['city', 'New York', 'cities'] };
 const offers = (line: string): string[] => complete(line, sources)[0];

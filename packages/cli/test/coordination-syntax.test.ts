@@ -2,8 +2,8 @@ import { showDuration } from '@kvorum/common';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { CommandReader } from '../src/command-reader.ts';
+import { parseCommand } from '../src/command-table.ts';
 import { parseDuration } from '../src/duration.ts';
-import { parseCommand } from '../src/parse-command.ts';
 import { shellWord } from '../src/words.ts';
 
 const parse = (line: string) => parseCommand(new CommandReader().push(line)?.[0] ?? []);

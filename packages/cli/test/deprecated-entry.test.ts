@@ -3,19 +3,19 @@ import { copyFileSync } from 'node:fs';
 import path from 'node:path';
 import { expect, test } from 'vitest';
 import * as deprecated from '@kvorum/client/cli';
-import { FakeClient } from './fake-client.ts';
+import { newClient } from './cluster-session.ts';
 import { temporaryDirectory } from './temporary-directory.ts';
 import { Streams } from './terminal.ts';
 
 test('@kvorum/client/cli runs scripts and commands', async () => {
   const streams = new Streams();
   const { input, output, error } = streams;
-  const options = { client: new FakeClient(), input, output, error, interactive: false, timeoutMs: 1000, env: {} };
+  const options = { client: await newClient(), input, output, error, interactive: false, timeoutMs: 1000, env: {} };
   input.end('put a 1\n');
   expect(await deprecated.runSession(options)).toBe(0);
   expect(await deprecated.runCommands(options, { type: 'text', text: 'put a 2; get a' })).toBe(0);
   expect(await deprecated.runCommands(options, { type: 'command', words: ['get', 'absent'] })).toBe(3);
-  expect(streams.out).toBe('OK version 1\nOK version 2\n2\n');
+  expect(streams.out).toBe('OK version 2\nOK version 3\n2\n');
 });
 
 test('@kvorum/client/cli names the package to install when it is missing', () => {

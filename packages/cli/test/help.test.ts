@@ -3,11 +3,10 @@ import { sections, topics, usageOf } from '../src/command-spec.ts';
 import { commandTable } from '../src/command-table.ts';
 import { complete } from '../src/completion.ts';
 import { helpText } from '../src/help.ts';
-import { start } from './cluster-session.ts';
-import { FakeClient } from './fake-client.ts';
+import { useCluster } from './cluster-session.ts';
 
-const run = (line: string, dashboard = 'http://db1:45678/ui/') =>
-  start(line, { client: new FakeClient(), dashboard }).done;
+const session = useCluster();
+const run = (line: string, dashboard = 'http://db1:45678/ui/') => session.run(line, { dashboard });
 
 /** The typed command and the next prompt take a line each. */
 function expectOneScreen(lines: readonly string[]): void {
@@ -30,7 +29,7 @@ test.each(topics)('"help %s" describes the commands of the topic', async (topic)
   expect(status).toBe(0);
   for (const spec of commandTable.filter(({ section }) => section === sections[topic]))
     expect(out.replaceAll(/\s+/g, ' ')).toContain(`${usageOf(spec)} ${spec.summary}`);
-  expectOneScreen(helpText({ about: undefined, topic }, (_style, text) => text));
+  expectOneScreen(helpText(commandTable, { about: undefined, topic }, (_style, text) => text));
 });
 
 test.each([...topics, ...commandTable.map(({ name }) => name)])('"help %s" fits 80 columns', async (word) => {
@@ -40,8 +39,12 @@ test.each([...topics, ...commandTable.map(({ name }) => name)])('"help %s" fits 
     expect(out.replaceAll(/\s+/g, ' ')).toContain(line.replaceAll(/\s+/g, ' '));
 });
 
+test('--help explains the command alone, also with --json', async () => {
+  expect(await run('get --help --json')).toEqual(await run('help get'));
+});
+
 test('topics are completed and suggested', async () => {
-  expect(complete('help clu', { client: new FakeClient(), keysSeen: [] })[0]).toEqual(['cluster ']);
+  expect(complete('help clu', { client: session.cluster().client, keysSeen: [] })[0]).toEqual(['cluster ']);
   expect((await run('help clustre')).err).toContain('did you mean "cluster"?');
 });
 

@@ -1,9 +1,9 @@
 import { homedir } from 'node:os';
 import { expect, test } from 'vitest';
+import { IncompleteCommand } from '../src/command-arguments.ts';
 import { CommandReader } from '../src/command-reader.ts';
-import { commandTable } from '../src/command-table.ts';
+import { commandTable, parseCommand } from '../src/command-table.ts';
 import { didYouMean } from '../src/did-you-mean.ts';
-import { IncompleteCommand, parseCommand } from '../src/parse-command.ts';
 
 const parse = (line: string) => parseCommand(new CommandReader().push(line)?.[0] ?? []);
 const error = (line: string): string => {
@@ -27,11 +27,11 @@ test('commands have second names, and case does not matter', () => {
 });
 
 test('cas has three forms', () => {
-  expect(parse('cas k a b')).toMatchObject({ expected: { type: 'value', value: { text: 'a' } }, next: { text: 'b' } });
-  expect(parse('cas k --absent b')).toMatchObject({ expected: { type: 'absent' }, next: { text: 'b' } });
+  expect(parse('cas k a b')).toMatchObject({ expected: { type: 'value', value: { text: 'a' } }, value: { text: 'b' } });
+  expect(parse('cas k --absent b')).toMatchObject({ expected: { type: 'absent' }, value: { text: 'b' } });
   expect(parse('cas k --version 7 b')).toMatchObject({
     expected: { type: 'version', version: 7 },
-    next: { text: 'b' },
+    value: { text: 'b' },
   });
   expect(parse('cas --version=0 k b')).toMatchObject({ expected: { type: 'version', version: 0 }, key: { text: 'k' } });
 });
@@ -54,7 +54,7 @@ test('a timeout may exceed the 32 bits of a timer', () => {
 
 test('flags of every command', () => {
   expect(parse('get a --json --timeout 100')).toMatchObject({ json: true, timeoutMs: 100 });
-  expect(parse('get --help')).toMatchObject({ name: 'help', about: { name: 'get' } });
+  expect(parse('get --help')).toMatchObject({ name: 'help' });
 });
 
 test.each([

@@ -1,9 +1,13 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, readFileSync } from 'node:fs';
+import type { AddressInfo } from 'node:net';
+import { connect, createServer } from 'node:net';
 import { fileURLToPath } from 'node:url';
-import { afterEach, beforeAll, expect, test } from 'vitest';
+import { CommanderError } from 'commander';
+import { afterEach, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { FakeServer } from '../../client/test/fake-server.ts';
+import { parseInvocation } from '../src/program.ts';
 
 const program = fileURLToPath(new URL('../bin/client.js', import.meta.url));
 const built = fileURLToPath(new URL('../dist/main.js', import.meta.url));
@@ -21,11 +25,9 @@ interface Ran {
   readonly status: number | null;
   readonly out: string;
   readonly err: string;
-  readonly durationMs: number;
 }
 
 function run(words: string[], input = ''): Promise<Ran> {
-  const startedMs = performance.now();
   const child = spawn(process.execPath, [program, ...words], { env: { ...process.env, KVORUM_HISTFILE: '' } });
   let out = '';
   let err = '';
@@ -34,7 +36,7 @@ function run(words: string[], input = ''): Promise<Ran> {
   child.stdin.on('error', () => undefined);
   child.stdin.end(input);
   return new Promise((resolve) => {
-    child.on('close', (status) => resolve({ status, out, err, durationMs: performance.now() - startedMs }));
+    child.on('close', (status) => resolve({ status, out, err }));
   });
 }
 
@@ -44,25 +46,61 @@ async function start(): Promise<FakeServer> {
   return server;
 }
 
-test('an address where nothing listens: status 2 in time, and what to do', async () => {
-  const ran = await run(['-s', '127.0.0.1:1', 'get', 'a']);
+/** The local end of a connection: nothing listens on its port, and no other test can take it. */
+async function refusingPort(): Promise<number> {
+  const server = createServer().listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  const socket = connect((server.address() as AddressInfo).port, '127.0.0.1');
+  await once(socket, 'connect');
+  onTestFinished(() => {
+    socket.destroy();
+    server.close();
+  });
+  return socket.localPort as number;
+}
+
+/** What the parser of the flags writes when it ends the program. It needs no process of its own. */
+function parseFlags(words: string[]): Ran {
+  const spies = [process.stdout, process.stderr].map((stream) => vi.spyOn(stream, 'write').mockReturnValue(true));
+  try {
+    parseInvocation(words);
+    return expect.unreachable('the flags were accepted');
+  } catch (error) {
+    if (!(error instanceof CommanderError)) throw error;
+    const [out = '', err = ''] = spies.map(({ mock }) => mock.calls.map(([text]) => String(text)).join(''));
+    return { status: error.exitCode, out, err };
+  } finally {
+    for (const spy of spies) spy.mockRestore();
+  }
+}
+
+test('an address where nothing listens: status 2 without waiting for the timeout, and what to do', async () => {
+  const port = await refusingPort();
+  // The timeout of a day cannot pass in this test, so only the refusal can end the command.
+  const ran = await run(['-s', `127.0.0.1:${port}`, '--timeout', '86400000', 'get', 'a']);
   expect(ran).toMatchObject({ status: 2, out: '' });
-  expect(ran.err).toContain('no answer from 127.0.0.1:1: connection refused');
-  expect(ran.err).toContain('npx kvorum server -p 1');
-  expect(ran.durationMs).toBeLessThan(5000);
+  expect(ran.err).toContain(`no answer from 127.0.0.1:${port}: connection refused`);
+  expect(ran.err).toContain(`npx kvorum server -p ${port}`);
 });
 
 test.each([
-  [['--bogus'], "unknown option '--bogus'"],
   [['-s', 'nowhere', 'get', 'a'], '"nowhere" is not HOST:PORT'],
   [['-p', '0', 'get', 'a'], 'A port is a number'],
   [['--timeout', 'soon', 'get', 'a'], 'A timeout is a whole number'],
   [['-e', 'get a', 'get', 'b'], 'either -e or a command'],
+])('flags: %j', (words, message) => {
+  const ran = parseFlags(words);
+  expect(ran).toMatchObject({ status: 1, out: '' });
+  expect(ran.err).toContain(message);
+});
+
+test.each([
+  [['--bogus'], "unknown option '--bogus'"],
   [['--after', 'nonsense', 'get', 'a'], '`after` is not a valid session token'],
   [['frob'], 'unknown command "frob"'],
   [['put', 'a'], 'put needs VALUE'],
 ])('usage: %j', async (words, message) => {
-  const ran = await run(words);
+  const ran = await run(['-s', `127.0.0.1:${await refusingPort()}`, ...words]);
   expect(ran).toMatchObject({ status: 1, out: '' });
   expect(ran.err).toContain(message);
 });
@@ -77,19 +115,23 @@ test('help explains every flag, and goes to standard output', async () => {
 });
 
 test.each([
-  ['127.0.0.1:1,127.0.0.1:2', 'http://127.0.0.1:1/ui/'],
-  ['wss://127.0.0.1:1/', 'https://127.0.0.1:1/ui/'],
-])('the dashboard of -s %s is %s', async (servers, link) => {
+  ['FIRST,SECOND', 'http://FIRST/ui/'],
+  ['wss://FIRST/', 'https://FIRST/ui/'],
+])('the dashboard of -s %s is %s', async (...texts) => {
+  const [first, second] = [await refusingPort(), await refusingPort()];
+  const [servers = '', link] = texts.map((text) =>
+    text.replace('FIRST', `127.0.0.1:${first}`).replace('SECOND', `127.0.0.1:${second}`),
+  );
   expect(await run(['-s', servers, 'dashboard'])).toMatchObject({ status: 0, out: `${link}\n` });
 });
 
-test('the version is that of the package', async () => {
+test('the version is that of the package', () => {
   const manifest = JSON.parse(readFileSync(new URL('../package.json', import.meta.url), 'utf8')) as { version: string };
-  expect(await run(['--version'])).toMatchObject({ status: 0, out: `${manifest.version}\n`, err: '' });
+  expect(parseFlags(['--version'])).toMatchObject({ status: 0, out: `${manifest.version}\n`, err: '' });
 });
 
-test('no help speaks of what does not exist', async () => {
-  const { out } = await run(['--help']);
+test('no help speaks of what does not exist', () => {
+  const { out } = parseFlags(['--help']);
   expect(out).not.toMatch(/credential/i);
   expect(out.replaceAll(/\s+/g, ' ')).toContain('4 the outcome of a write is unknown; 5 access denied. A script');
   expect(out).not.toMatch(/^ {2}client/m);

@@ -2,19 +2,21 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, expect, onTestFinished, test, vi } from 'vitest';
 import { temporaryDirectory } from './temporary-directory.ts';
+import type { TestCluster } from '@kvorum/testing';
 import { runSession } from '../src/index.ts';
 import { EventStream } from '@kvorum/client';
-import { FakeClient } from './fake-client.ts';
+import { newCluster, recordCalls } from './cluster-session.ts';
 import { Streams } from './terminal.ts';
 import { until } from '../../client/test/until.ts';
 
-const PROMPT = 'kvorum 127.0.0.1:7001> ';
+const PROMPT = 'kvorum node-1.invalid:45678> ';
 const CTRL_C = '\x03';
 const CTRL_D = '\x04';
 const CTRL_R = '\x12';
 
 interface Repl {
-  readonly client: FakeClient;
+  readonly cluster: TestCluster;
+  readonly calls: readonly string[];
   readonly terminal: Streams;
   readonly history: string;
   readonly news: EventStream<string>;
@@ -29,23 +31,29 @@ afterEach(async () => {
   }
 });
 
-async function start(history = join(temporaryDirectory(), 'history'), terminal = new Streams()): Promise<Repl> {
-  const client = new FakeClient().allUp();
+async function start(
+  history = join(temporaryDirectory(), 'history'),
+  terminal = new Streams(),
+  nodes = 1,
+): Promise<Repl> {
+  const cluster = await newCluster(nodes);
+  const { client } = cluster;
+  const calls = recordCalls(client);
   const { input, output, error } = terminal;
   const env = { KVORUM_HISTFILE: history };
   const news = new EventStream<string>();
   const session = { client, input, output, error, interactive: true, env, news: news.subscribe([]) };
   const status = runSession(session);
-  const repl = { client, terminal, history, news, status };
+  const repl = { cluster, calls, terminal, history, news, status };
   open.push(repl);
-  await terminal.see(PROMPT);
+  await terminal.see('.invalid:45678> ');
   return repl;
 }
 
 test('commands, one after the other', async () => {
   const { terminal } = await start();
   terminal.type('put a 1\r');
-  await terminal.see('OK version 1\n');
+  await terminal.see('OK version 2\n');
   await terminal.see(PROMPT);
   terminal.type('get a\r');
   await terminal.see('\n1\n');
@@ -53,11 +61,11 @@ test('commands, one after the other', async () => {
 });
 
 test('a paste of many lines runs all of them in order', async () => {
-  const { client, terminal } = await start();
+  const { calls, terminal } = await start();
   terminal.type('put a 1\nput a 2\nget a\nget b\nput b\nput c 3\n');
-  await terminal.see('OK version 1\nOK version 2\n2\n');
-  await terminal.see('OK version 3\n');
-  expect(client.calls).toEqual(['put a', 'put a', 'get a', 'get b', 'put c']);
+  await terminal.see('OK version 2\nOK version 3\n2\n');
+  await terminal.see('OK version 4\n');
+  expect(calls).toEqual(['put a', 'put a', 'get a', 'get b', 'put c']);
   // In the middle of a paste nobody is asked for what was left out.
   expect(terminal.err).toContain('put needs VALUE');
 });
@@ -69,55 +77,55 @@ test('Ctrl-D leaves with 0', async () => {
 });
 
 test('exit leaves with 0, and does not run what comes after it', async () => {
-  const { client, terminal, status } = await start();
+  const { calls, terminal, status } = await start();
   terminal.type('exit\rput a 1\r');
   expect(await status).toBe(0);
-  expect(client.calls).toEqual([]);
+  expect(calls).toEqual([]);
 });
 
 test('when the input ends, what was typed still runs', async () => {
-  const { client, terminal, status } = await start();
+  const { calls, terminal, status } = await start();
   terminal.input.end('put a 1\nput b 2\n');
   expect(await status).toBe(0);
-  expect(client.calls).toEqual(['put a', 'put b']);
+  expect(calls).toEqual(['put a', 'put b']);
 });
 
 test('Ctrl-C cancels the running command, drops the lines behind it, and says what that means', async () => {
-  const { client, terminal } = await start();
-  client.stuck = true;
+  const { cluster, calls, terminal } = await start();
+  cluster.partition([1], [cluster.client]);
   terminal.type('put a 1\rget a\r');
-  await until(() => client.calls.length === 1);
+  await until(() => calls.length === 1);
   terminal.type(CTRL_C);
   await terminal.see('^C');
   await terminal.see(PROMPT);
   expect(terminal.err).toContain('1 more line is dropped');
   expect(terminal.err).toContain('the outcome of the put is unknown, it may still take effect; repeating it is safe');
-  expect(client.calls).toEqual(['put a']);
+  expect(calls).toEqual(['put a']);
 });
 
 test('Ctrl-C clears the line', async () => {
-  const { client, terminal } = await start();
+  const { calls, terminal } = await start();
   terminal.type('put a ');
   await terminal.see('put a ');
   terminal.type(CTRL_C);
   await terminal.see(PROMPT);
   terminal.type('get b\r');
   await terminal.seeError('not found');
-  expect(client.calls).toEqual(['get b']);
+  expect(calls).toEqual(['get b']);
 });
 
 test('what is typed while a command runs is kept', async () => {
-  const { client, terminal } = await start();
-  client.stuck = true;
+  const { cluster, calls, terminal } = await start();
+  cluster.partition([1], [cluster.client]);
   terminal.type('get a\r');
-  await until(() => client.calls.length === 1);
+  await until(() => calls.length === 1);
   terminal.type('get b');
-  client.stuck = false;
   terminal.type(CTRL_C);
   await terminal.see(PROMPT);
+  cluster.heal();
   terminal.type('\r');
-  await until(() => client.calls.length === 2);
-  expect(client.calls).toEqual(['get a', 'get b']);
+  await until(() => calls.length === 2);
+  expect(calls).toEqual(['get a', 'get b']);
 });
 
 test('the history is kept, and searched with Ctrl-R', async () => {
@@ -129,42 +137,42 @@ test('the history is kept, and searched with Ctrl-R', async () => {
   second.terminal.type(`${CTRL_R}cit`);
   await second.terminal.see('(search) cit: put city 1');
   second.terminal.type('\r');
-  await second.terminal.see('OK version 1\n');
+  await second.terminal.see('OK version 2\n');
   second.terminal.type(`${CTRL_R}other\r`);
-  await until(() => second.client.calls.length === 2);
-  expect(second.client.calls).toEqual(['put city', 'get other']);
+  await until(() => second.calls.length === 2);
+  expect(second.calls).toEqual(['put city', 'get other']);
   second.terminal.type('\x1b[A\r');
-  await until(() => second.client.calls.length === 3);
-  expect(second.client.calls[2]).toBe('get other');
+  await until(() => second.calls.length === 3);
+  expect(second.calls[2]).toBe('get other');
 });
 
 test('arguments that were left out are asked for, also when the answers were typed ahead', async () => {
-  const { client, terminal } = await start();
+  const { calls, terminal } = await start();
   terminal.type('put\r');
   await terminal.see('KEY:');
   terminal.type('city\rNew York\rget city\r');
-  await terminal.see('OK version 1\n');
+  await terminal.see('OK version 2\n');
   await terminal.see('New York\n');
-  expect(client.calls).toEqual(['put city', 'get city']);
+  expect(calls).toEqual(['put city', 'get city']);
 });
 
 test.each([
   ['Ctrl-C', CTRL_C],
   ['Ctrl-D', CTRL_D],
 ])('%s at a question goes back to the prompt', async (_name, key) => {
-  const { client, terminal } = await start();
+  const { calls, terminal } = await start();
   terminal.type('get\r');
   await terminal.see('KEY:');
   terminal.type(key);
   await terminal.seeError('nothing was done');
   await terminal.see(PROMPT);
   terminal.type('put a 1\r');
-  await terminal.see('OK version 1\n');
-  expect(client.calls).toEqual(['put a']);
+  await terminal.see('OK version 2\n');
+  expect(calls).toEqual(['put a']);
 });
 
 test('a guided delete asks whether that is meant', async () => {
-  const { client, terminal } = await start();
+  const { calls, terminal } = await start();
   terminal.type('put a 1\r');
   await terminal.see('OK');
   await terminal.see(PROMPT);
@@ -174,31 +182,28 @@ test('a guided delete asks whether that is meant', async () => {
   await terminal.see('Delete a?');
   terminal.type('\r');
   await terminal.seeError('nothing was done');
-  expect(client.calls).toEqual(['put a']);
+  expect(calls).toEqual(['put a']);
 });
 
 test('a node to look at is chosen from a list', async () => {
-  const { terminal } = await start();
+  const { terminal } = await start(undefined, undefined, 3);
   terminal.type('node\r');
   await terminal.see('Which node?');
   terminal.type('\x1b[B');
   await terminal.see('❯ n2');
   terminal.type('\r');
-  await terminal.see('address    127.0.0.1:7002');
+  await terminal.see(' node-2.invalid:45678\nstate ');
 });
 
 test('news about the connection stand above the line that is being typed', async () => {
-  const { client, terminal } = await start();
+  const { cluster, terminal } = await start();
   terminal.type('get ci');
   await terminal.see('get ci');
-  const address = client.connected[0] as { host: string; port: number };
-  client.connected = [];
-  client.events.push({ type: 'disconnected', address, reason: 'the connection broke' });
-  await terminal.seeError('disconnected from 127.0.0.1:7001; reconnecting');
+  cluster.kill(1);
+  await terminal.seeError('disconnected from node-1.invalid:45678; reconnecting');
   await terminal.see(`${PROMPT}get ci`);
-  client.connected = [address];
-  client.events.push({ type: 'connected', address });
-  await terminal.seeError('connected to 127.0.0.1:7001');
+  cluster.restart(1);
+  await terminal.seeError('connected to node-1.invalid:45678');
 });
 
 test('news of the program around it stand above the line too, those of a search behind it', async () => {
@@ -221,35 +226,35 @@ test('news of the program around it stand above the line too, those of a search 
 test('nothing is coloured where it is not a terminal', async () => {
   const { terminal } = await start();
   terminal.type('put a 1\r');
-  await terminal.see('OK version 1');
+  await terminal.see('OK version 2');
   expect(terminal.out).not.toMatch(/\x1b\[3\dm/);
 });
 
 test('a value without a line end is not overwritten by the prompt', async () => {
   const { terminal } = await start();
   terminal.type('put a 1\rget a --raw\r');
-  await terminal.see('OK version 1\n');
+  await terminal.see('OK version 2\n');
   await terminal.see(PROMPT);
   // The prompt is drawn from the first column of its line on.
   expect(terminal.screen).toContain('\n1\n');
 });
 
 test('semicolons separate commands', async () => {
-  const { client, terminal } = await start();
+  const { calls, terminal } = await start();
   terminal.type('put a 1; get a ;get b\r');
-  await terminal.see('OK version 1\n1\n');
+  await terminal.see('OK version 2\n1\n');
   await terminal.seeError('not found');
-  expect(client.calls).toEqual(['put a', 'get a', 'get b']);
+  expect(calls).toEqual(['put a', 'get a', 'get b']);
 });
 
 test('Ctrl-C drops the rest of the line too', async () => {
-  const { client, terminal } = await start();
-  client.stuck = true;
+  const { cluster, calls, terminal } = await start();
+  cluster.partition([1], [cluster.client]);
   terminal.type('put a 1; put b 1\r');
-  await until(() => client.calls.length === 1);
+  await until(() => calls.length === 1);
   terminal.type(CTRL_C);
   await terminal.see(PROMPT);
-  expect(client.calls).toEqual(['put a']);
+  expect(calls).toEqual(['put a']);
 });
 
 test('JSON and apostrophes are stored as they were typed', async () => {
@@ -261,12 +266,12 @@ test('JSON and apostrophes are stored as they were typed', async () => {
 });
 
 test('what is open goes on in the next line, and Ctrl-C drops it', async () => {
-  const { client, terminal } = await start();
+  const { calls, terminal } = await start();
   terminal.type('put a "one\r');
   await terminal.seeError('a double quote is open and continues on the next line; Ctrl-C discards it');
   await terminal.see('"> ');
   terminal.type('two"\r');
-  await terminal.see('OK version 1\n');
+  await terminal.see('OK version 2\n');
   await terminal.see(PROMPT);
   terminal.type('get a\r');
   await terminal.see('one\\x0atwo\n');
@@ -276,22 +281,22 @@ test('what is open goes on in the next line, and Ctrl-C drops it', async () => {
   await terminal.see(PROMPT);
   terminal.type('get b\r');
   await terminal.seeError('not found');
-  expect(client.calls).toEqual(['put a', 'get a', 'get b']);
+  expect(calls).toEqual(['put a', 'get a', 'get b']);
 });
 
 test('a pasted value of several lines', async () => {
-  const { client, terminal } = await start();
+  const { calls, terminal } = await start();
   terminal.type('put j {\n  "a": 1\n}\nget j\n');
   await terminal.see('{\\x0a  "a": 1\\x0a}\n');
-  expect(client.calls).toEqual(['put j', 'get j']);
+  expect(calls).toEqual(['put j', 'get j']);
 });
 
 test('when the input ends with a quote open, that is said', async () => {
-  const { client, terminal, status } = await start();
+  const { calls, terminal, status } = await start();
   terminal.input.end('put a "one\n');
   expect(await status).toBe(0);
   expect(terminal.err).toContain('a double quote is not closed');
-  expect(client.calls).toEqual([]);
+  expect(calls).toEqual([]);
 });
 
 test.skipIf(process.platform === 'win32')('Ctrl-Z stops the job, and the prompt works when it continues', async () => {
@@ -311,14 +316,14 @@ test.skipIf(process.platform === 'win32')('Ctrl-Z stops the job, and the prompt 
   await terminal.see(`${PROMPT}put a`);
   expect(steps.slice(4)).toEqual([false, true]);
   terminal.type(' 1\r');
-  await terminal.see('OK version 1\n');
+  await terminal.see('OK version 2\n');
 });
 
 test('bytes that are not UTF-8 are refused, not changed', async () => {
-  const { client, terminal } = await start();
+  const { calls, terminal } = await start();
   terminal.input.write(Buffer.from('put a Göteborg\r', 'latin1'));
   await terminal.seeError('the line is not UTF-8');
-  expect(client.calls).toEqual([]);
+  expect(calls).toEqual([]);
 });
 
 test('@FILE may begin with "~"', async () => {

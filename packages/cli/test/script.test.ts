@@ -1,18 +1,15 @@
 import { Writable } from 'node:stream';
 import { setImmediate } from 'node:timers/promises';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import { KvorumError } from '@kvorum/common';
 import { runCommands, runSession } from '../src/index.ts';
+import type { Client } from '@kvorum/client';
 import { EventStream } from '@kvorum/client';
-import { FakeClient } from './fake-client.ts';
+import { newClient, recordCalls, refuseConnections } from './cluster-session.ts';
 import { Streams } from './terminal.ts';
 
-async function script(
-  text: string | Buffer | (string | Buffer)[],
-  client = new FakeClient(),
-  json = false,
-  parallel = 1,
-) {
+async function script(text: string | Buffer | (string | Buffer)[], given?: Client, json = false, parallel = 1) {
+  const client = given ?? (await newClient());
   const streams = new Streams();
   const { input, output, error } = streams;
   for (const chunk of Array.isArray(text) ? text : [text]) input.write(chunk);
@@ -25,57 +22,58 @@ test('the example of the issue', async () => {
   const { status, out, err } = await script('put city Stockholm\nget city\ncas city Stockholm Göteborg\nget city\n');
   expect({ status, out, err }).toEqual({
     status: 0,
-    out: 'OK version 1\nStockholm\nOK version 2\nGöteborg\n',
+    out: 'OK version 2\nStockholm\nOK version 3\nGöteborg\n',
     err: '',
   });
 });
 
 test('CRLF, comments, empty lines, a byte order mark and a last line without an end', async () => {
   const { status, out } = await script('\ufeffput a 1\r\n\r\n# comment\r\n  \nget a');
-  expect({ status, out }).toEqual({ status: 0, out: 'OK version 1\n1\n' });
+  expect({ status, out }).toEqual({ status: 0, out: 'OK version 2\n1\n' });
 });
 
 test('chunks end anywhere', async () => {
   const bytes = Buffer.from('put a Göteborg\nget a\n');
   const { out } = await script([...bytes].map((byte) => Buffer.of(byte)));
-  expect(out).toBe('OK version 1\nGöteborg\n');
+  expect(out).toBe('OK version 2\nGöteborg\n');
 });
 
 test('a line that fails does not stop the script; the first failure is the status', async () => {
   const ran = await script('get nothing\nfrob\nput a 1\nget a\n');
   expect(ran.status).toBe(3);
-  expect(ran.out).toBe('OK version 1\n1\n');
+  expect(ran.out).toBe('OK version 2\n1\n');
   expect(ran.err).toContain('not found');
   expect(ran.err).toContain('line 2: unknown command "frob"');
 });
 
 test('a write whose outcome is unknown gives 4, and the script goes on', async () => {
-  const client = new FakeClient();
-  client.failures.push(new KvorumError('timeout', 'late'));
+  const client = await newClient();
+  vi.spyOn(client, 'put').mockRejectedValueOnce(new KvorumError('timeout', 'late'));
   const ran = await script('put a 1\nput a 2\nget a\n', client);
-  expect(ran).toMatchObject({ status: 4, out: 'OK version 1\n2\n' });
+  expect(ran).toMatchObject({ status: 4, out: 'OK version 2\n2\n' });
 });
 
 test('where no server can be reached at all, the script stops', async () => {
-  const client = new FakeClient();
-  client.layout = undefined;
-  client.failures.push(new KvorumError('unavailable', 'no answer from 127.0.0.1:7001: connection refused'));
+  const client = await newClient();
+  refuseConnections(client);
+  const calls = recordCalls(client);
   const ran = await script('put a 1\nput b 1\n', client);
   expect(ran.status).toBe(2);
-  expect(client.calls).toEqual([]);
+  expect(calls).toEqual([]);
 });
 
 test('exit ends it, help needs no server', async () => {
-  const client = new FakeClient();
-  client.layout = undefined;
+  const client = await newClient();
+  refuseConnections(client);
+  const calls = recordCalls(client);
   const ran = await script('help get\nexit\nput a 1\n', client);
   expect(ran.status).toBe(0);
   expect(ran.out).toContain('get KEY');
-  expect(client.calls).toEqual([]);
+  expect(calls).toEqual([]);
 });
 
 test('json: one object per line, errors name theirs', async () => {
-  const { out } = await script('put a 1\nfrob\n', new FakeClient(), true);
+  const { out } = await script('put a 1\nfrob\n', await newClient(), true);
   const objects = out
     .trim()
     .split('\n')
@@ -97,8 +95,8 @@ test('bytes that are not UTF-8 are refused, not changed', async () => {
 
 test('timing goes to the error stream', async () => {
   const ran = await script('put a 1\ntiming on\nget a\n');
-  expect(ran.out).toBe('OK version 1\n1\n');
-  expect(ran.err).toMatch(/ms, served by n1 for group 1, ballot 4, revision 10/);
+  expect(ran.out).toBe('OK version 2\n1\n');
+  expect(ran.err).toMatch(/ms, served by n1 for group 1, ballot \d+, revision 2\n/);
 });
 
 /** Takes so many writes, and then fails. */
@@ -119,19 +117,20 @@ describe('lost output', () => {
   ])('%s stops a script with status %i, and says where', async (code, status, message) => {
     const streams = new Streams();
     const { input, error } = streams;
-    const client = new FakeClient();
+    const client = await newClient();
+    const calls = recordCalls(client);
     // The input stays open: it must not be waited for.
     input.write('put a 1\nget a; delete a\nput b 2\n');
     const output = failingOutput(code, 1);
     expect(await runSession({ client, input, output, error, interactive: false, env: {} })).toBe(status);
-    expect(client.calls).toEqual(['put a', 'get a']);
+    expect(calls).toEqual(['put a', 'get a']);
     expect(streams.err).toBe(`the output was lost, so the script stopped; no line after line 2 was run\n${message}`);
   });
 
   test.each([['get', 'a'], ['get', 'a', '--raw'], ['get', 'b', '--json'], ['scan'], ['count'], ['help']])(
     'of one command is never status 0: %s %s',
     async (...words) => {
-      const client = new FakeClient();
+      const client = await newClient();
       await client.put('a', '1');
       const streams = new Streams();
       const run = (code: string): Promise<number> =>
@@ -142,8 +141,8 @@ describe('lost output', () => {
   );
 
   test('does not hide a write whose outcome is unknown', async () => {
-    const client = new FakeClient();
-    client.failures.push(new KvorumError('timeout', 'late'));
+    const client = await newClient();
+    vi.spyOn(client, 'put').mockRejectedValueOnce(new KvorumError('timeout', 'late'));
     const options = { client, output: failingOutput('EPIPE'), error: new Streams().error, json: true, env: {} };
     expect(await runCommands(options, { type: 'text', text: 'put a 1' })).toBe(4);
   });
@@ -156,14 +155,15 @@ test('a script that is stopped or cannot be read to its end does not give 0', as
   ] as const) {
     const streams = new Streams();
     const { input, output, error } = streams;
-    const [client, stop] = [new FakeClient(), new AbortController()];
+    const [client, stop] = [await newClient(), new AbortController()];
+    const calls = recordCalls(client);
     const session = runSession({ client, input, output, error, signal: stop.signal, env: {} });
     input.write('put a 1\nput b unfini');
     await streams.see('OK');
     if (how === 'abort') stop.abort();
     else input.destroy(new Error('read EIO'));
     expect(await session).toBe(status);
-    expect(client.calls).toEqual(['put a']);
+    expect(calls).toEqual(['put a']);
     expect(streams.err).toBe(how === 'abort' ? '' : 'cannot read standard input: read EIO\n');
   }
 });
@@ -179,7 +179,7 @@ describe('scripts as editors save them', () => {
   describe.each(Object.entries(encodings))('%s', (_name, encode) => {
     test.each(['\n', '\r\n', '\r'])('with %j', async (ending) => {
       const { out, err } = await script(encode(lines.join(ending)));
-      expect(out).toBe('OK version 1\nGöte\nborg');
+      expect(out).toBe('OK version 2\nGöte\nborg');
       expect(err).toMatch(/^line 4: unknown command "frob"[^\n]*\n$/);
     });
   });
@@ -190,13 +190,14 @@ describe('scripts as editors save them', () => {
 
   test('concatenated files, a Latin-1 comment and the end mark of DOS', async () => {
     const ran = await script(['\ufeffput a 1\n', Buffer.from('# Göteborg\n', 'latin1'), '\ufeffget a\n\x1a']);
-    expect(ran).toEqual({ status: 0, out: 'OK version 1\n1\n', err: '' });
+    expect(ran).toEqual({ status: 0, out: 'OK version 2\n1\n', err: '' });
   });
 
   test('a line that cannot be decoded and opens a quote ends the script', async () => {
-    const client = new FakeClient();
+    const client = await newClient();
+    const calls = recordCalls(client);
     expect((await script(Buffer.from('put a "ö\ndelete b\n"\n', 'latin1'), client)).status).toBe(1);
-    expect(client.calls).toEqual([]);
+    expect(calls).toEqual([]);
   });
 
   test('UTF-32 is refused in one line', async () => {
@@ -228,7 +229,7 @@ describe('scripts as editors save them', () => {
   test('what is meant as written gets no hint', async () => {
     expect(await script('put a* "“Oslo”"\nkeys a*\nkeys b\n')).toEqual({
       status: 0,
-      out: 'OK version 1\na*\n',
+      out: 'OK version 2\na*\n',
       err: '',
     });
   });
@@ -237,54 +238,57 @@ describe('scripts as editors save them', () => {
 test('-e runs commands separated by semicolons', async () => {
   const streams = new Streams();
   const { output, error } = streams;
-  const options = { client: new FakeClient(), output, error, env: {} };
+  const options = { client: await newClient(), output, error, env: {} };
   const status = await runCommands(options, { type: 'text', text: 'put a "x;y"; get a; get b' });
   expect(status).toBe(3);
-  expect(streams.out).toBe('OK version 1\nx;y\n');
+  expect(streams.out).toBe('OK version 2\nx;y\n');
 });
 
 test('semicolons separate commands in a script too', async () => {
   const { status, out } = await script('put a 1; get a;\nput b x\\;y;get b\n');
-  expect({ status, out }).toEqual({ status: 0, out: 'OK version 1\n1\nOK version 2\nx;y\n' });
+  expect({ status, out }).toEqual({ status: 0, out: 'OK version 2\n1\nOK version 3\nx;y\n' });
 });
 
 test('of a line that is not understood nothing is run', async () => {
-  const client = new FakeClient();
+  const client = await newClient();
+  const calls = recordCalls(client);
   const ran = await script('put url http://x/?a;b\nget url\n', client);
   expect(ran).toMatchObject({ status: 1, out: '' });
   expect(ran.err).toContain('line 1: unknown command "b"');
-  expect(client.calls).toEqual(['get url']);
+  expect(calls).toEqual(['get url']);
 });
 
 test('values of several lines', async () => {
   const { status, out } = await script('put a "one\ntwo"\r\nput j {\n  "b": "x y"\n}\nget a --raw; get j --raw\n');
-  expect({ status, out }).toEqual({ status: 0, out: 'OK version 1\nOK version 2\none\ntwo{\n  "b": "x y"\n}' });
+  expect({ status, out }).toEqual({ status: 0, out: 'OK version 2\nOK version 3\none\ntwo{\n  "b": "x y"\n}' });
 });
 
 test('a quote that is never closed is an error at the line where it was opened, and nothing behind it runs', async () => {
-  const client = new FakeClient();
+  const client = await newClient();
+  const calls = recordCalls(client);
   const ran = await script("get a\n\nput b 'tis\nput c 1\n", client);
   expect(ran.status).toBe(3);
   expect(ran.err).toContain('line 3: a single quote is not closed');
-  expect(client.calls).toEqual(['get a']);
+  expect(calls).toEqual(['get a']);
 });
 
 test('a line inside a quote that cannot be read ends the script: the rest may be a value', async () => {
-  const client = new FakeClient();
+  const client = await newClient();
+  const calls = recordCalls(client);
   const ran = await script(
     [Buffer.from("put a 'one\n"), Buffer.from([0xff, 0x0a]), Buffer.from("delete b'\nget c\n")],
     client,
   );
   expect(ran.status).toBe(1);
   expect(ran.err).toContain('line 1: the line is not UTF-8');
-  expect(client.calls).toEqual([]);
+  expect(calls).toEqual([]);
 });
 
 test('-e takes several lines too', async () => {
   const streams = new Streams();
-  const options = { client: new FakeClient(), output: streams.output, error: streams.error, env: {} };
+  const options = { client: await newClient(), output: streams.output, error: streams.error, env: {} };
   expect(await runCommands(options, { type: 'text', text: 'put a "x\ny"\nget a' })).toBe(0);
-  expect(streams.out).toBe('OK version 1\nx\\x0ay\n');
+  expect(streams.out).toBe('OK version 2\nx\\x0ay\n');
   expect(await runCommands(options, { type: 'text', text: 'put a "open' })).toBe(1);
   expect(streams.err).toBe('a double quote is not closed\n');
 });
@@ -294,7 +298,7 @@ test('news of the program around it go to the error stream', async () => {
   const { input, output, error } = streams;
   const news = new EventStream<string>();
   const session = runSession({
-    client: new FakeClient(),
+    client: await newClient(),
     input,
     output,
     error,
@@ -307,23 +311,18 @@ test('news of the program around it go to the error stream', async () => {
 });
 
 /** Takes longer for some operations than for those after them. */
-class UnevenClient extends FakeClient {
-  #asked = 0;
-
-  async #wait(): Promise<void> {
-    this.#asked += 1;
-    for (let turns = (this.#asked * 7) % 5; turns > 0; turns -= 1) await setImmediate();
+async function unevenClient(): Promise<Client> {
+  const client = await newClient();
+  let asked = 0;
+  for (const name of ['get', 'put'] as const) {
+    const method = client[name].bind(client) as (...args: unknown[]) => never;
+    vi.spyOn(client, name).mockImplementation(async (...args: unknown[]) => {
+      asked += 1;
+      for (let turns = (asked * 7) % 5; turns > 0; turns -= 1) await setImmediate();
+      return method(...args);
+    });
   }
-
-  override async get(...call: Parameters<FakeClient['get']>): ReturnType<FakeClient['get']> {
-    await this.#wait();
-    return super.get(...call);
-  }
-
-  override async put(...call: Parameters<FakeClient['put']>): ReturnType<FakeClient['put']> {
-    await this.#wait();
-    return super.put(...call);
-  }
+  return client;
 }
 
 test('lines at the same time show what one after the other would, and those about a key are done in their order', async () => {
@@ -334,17 +333,18 @@ test('lines at the same time show what one after the other would, and those abou
     n % 40 === 0 ? 'frob' : `get nothing-${n}`,
   ]);
   const text = lines.flat().join('\n');
-  const one = await script(text, new FakeClient());
+  const one = await script(text);
   expect(one.out.split('\n').length).toBeGreaterThan(800);
-  const { out, err } = await script(text, new UnevenClient(), false, 50);
+  const { out, err } = await script(text, await unevenClient(), false, 50);
   // Keys get their versions in another order.
   const plain = (shown: string): string => shown.replaceAll(/version \d+/g, 'version');
   expect([plain(out), err]).toEqual([plain(one.out), one.err]);
 });
 
 test('exit ends a script whose lines are worked on at the same time', async () => {
-  const client = new FakeClient();
+  const client = await newClient();
+  const calls = recordCalls(client);
   const ran = await script('put a 1\nput b 2\nexit\nput c 3\n', client, false, 10);
-  expect(ran).toEqual({ status: 0, out: 'OK version 1\nOK version 2\n', err: '' });
-  expect(client.calls).toHaveLength(2);
+  expect(ran).toEqual({ status: 0, out: 'OK version 2\nOK version 3\n', err: '' });
+  expect(calls).toHaveLength(2);
 });

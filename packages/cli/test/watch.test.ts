@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import type { Client, WatchEvent } from '@kvorum/client';
 import { until } from '../../client/test/until.ts';
 import { objectsOf, start, useCluster } from './cluster-session.ts';
-import { layout } from './fake-client.ts';
+import { layout } from './scripted-nodes.ts';
 
 const { cluster, begin, run } = useCluster();
 const cursorIn = (err: string): string => /^to resume: --from (\S+)$/m.exec(err)?.[1] ?? 'no cursor';

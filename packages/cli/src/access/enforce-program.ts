@@ -4,7 +4,9 @@
 import type { Command } from 'commander';
 import type { RunAction } from '../admin-program.ts';
 import { runAdminProgram } from '../admin-program.ts';
-import type { ClusterCommandContext } from '../cluster/change-commands.ts';
+import type { ClusterCommandContext } from '../cluster/run-command.ts';
+import type { Report } from '../report.ts';
+import { ok } from '../report.ts';
 
 const moreHelp = `
 Run it when every node has been restarted with --security-dir, and every client has a token. It needs the role admin, and
@@ -26,8 +28,8 @@ function addCommands(program: Command, run: RunAction): void {
   program.action(() => run(enforce, 'Repeating the command is safe.'));
 }
 
-async function enforce({ client, output, json, signal }: ClusterCommandContext): Promise<void> {
+async function enforce({ client, output, signal }: ClusterCommandContext): Promise<Report> {
   const { changed } = await client.cluster.enforceSecurity({ signal });
-  if (json) output.printJson({ command: 'security enforce', changed });
-  else output.printLine(`${output.paintData('green', 'OK')} security is ${changed ? 'now' : 'already'} enforced`);
+  const line = ok(output, `security is ${changed ? 'now' : 'already'} enforced`);
+  return { json: { command: 'security enforce', changed }, lines: [line] };
 }

@@ -1,16 +1,28 @@
 /**
  * The program `kvorum token`: its commands, flags and help.
+ *
+ * Invariants: a secret goes to standard output or to the named file, and nowhere else; a token whose secret cannot be delivered is revoked.
  */
+import { lstatSync } from 'node:fs';
 import type { Command } from 'commander';
 import { Option } from 'commander';
+import type { Role, TokenInfo } from '@kvorum/client';
+import { writeNewFile } from '@kvorum/client/new-file';
 import { roles } from '@kvorum/common';
 import type { RunAction } from '../admin-program.ts';
 import { runAdminProgram } from '../admin-program.ts';
+import type { ClusterCommandContext } from '../cluster/run-command.ts';
+import { exitStatus } from '../exit-status.ts';
+import { fileFault } from '../file-fault.ts';
+import type { Report } from '../report.ts';
+import { ok, printMessage } from '../report.ts';
 import { parsePath } from '../security-flags.ts';
-import { shellWord } from '../words.ts';
+import { showBytes } from '../show-bytes.ts';
+import type { Paint } from '../style.ts';
+import { titled } from '../table.ts';
+import { shellWord, UsageError } from '../words.ts';
 import { parseExpiry } from './expiry.ts';
-import type { CreateFlags } from './token-commands.ts';
-import { createToken, listTokens, revokeToken } from './token-commands.ts';
+import { FIRST_ADMIN, FIRST_ADMIN_ADVICE } from './token-report.ts';
 
 const moreHelp = `
 Every command needs the role admin. If the admin token is lost, use --security-dir with the folder of any host.
@@ -74,4 +86,105 @@ function addCommands(program: Command, run: RunAction): void {
     .action((name: string) =>
       run((context) => revokeToken(context, name), '"kvorum token list" shows whether the token still exists.'),
     );
+}
+
+interface CreateFlags {
+  readonly role: Role;
+  readonly prefix?: readonly Uint8Array[];
+  readonly expires?: number;
+  readonly output?: string;
+}
+
+export async function createToken(context: ClusterCommandContext, name: string, flags: CreateFlags): Promise<Report> {
+  const { client, output, isJson, signal } = context;
+  const { role, prefix: prefixes, expires: expiresAtMs } = flags;
+  const file = flags.output === '-' ? undefined : flags.output;
+  if (file !== undefined && exists(file)) throw new UsageError(`${file} exists already; name a new file`);
+  const { token, ...info } = await client.tokens.create({ name, role, prefixes, expiresAtMs }, { signal });
+  const withdraw = async (fault: string): Promise<never> => {
+    const fate = await client.tokens.revoke(name).then(
+      () => 'the token was revoked',
+      () => `run "kvorum token revoke ${name}"`,
+    );
+    throw new UsageError(`${fault}; ${fate}`);
+  };
+  const result = { command: 'token create', ...tokenToJson(info) };
+  const created = `created the ${role} token ${name}`;
+  if (file !== undefined) {
+    await writeNewFile(file, [Buffer.from(`${token}\n`)]).catch((error: unknown) =>
+      withdraw(`cannot write ${file}: ${fileFault(error as NodeJS.ErrnoException)}`),
+    );
+    return { json: { ...result, file }, lines: [ok(output, `${created} in ${file}${limitsOf(info)}`)] };
+  }
+  printMessage(context, { json: { ...result, token }, lines: [token] });
+  await output.flushed();
+  if (output.broken.aborted) await withdraw('cannot print the token');
+  return { notices: isJson ? [] : [`${created}${limitsOf(info)}; store it now, because it cannot be shown again`] };
+}
+
+export async function listTokens({ client, output, signal }: ClusterCommandContext): Promise<Report> {
+  const tokens = (await client.tokens.list({ signal })).toSorted((a, b) => a.name.localeCompare(b.name, 'en'));
+  return {
+    json: { command: 'token list', tokens: tokens.map(tokenToJson) },
+    lines: tokenTable(tokens, output.paintData),
+  };
+}
+
+/** A misspelled name fails, so that nobody believes a live token to be revoked. */
+export async function revokeToken(context: ClusterCommandContext, name: string): Promise<Report> {
+  const { client, output, signal } = context;
+  const { existed } = await client.tokens.revoke(name, { signal });
+  const hint = existed && name === FIRST_ADMIN ? FIRST_ADMIN_ADVICE : undefined;
+  const json = { command: 'token revoke', name, existed, hint };
+  if (existed)
+    return { json, lines: [ok(output, `revoked the token ${name}`)], notices: hint === undefined ? [] : [hint] };
+  return {
+    json,
+    notices: [`there is no token ${name}; "kvorum token list" shows the names`],
+    status: exitStatus.mismatch,
+  };
+}
+
+/** Any other fault shows when the file is written. */
+function exists(file: string): boolean {
+  try {
+    lstatSync(file);
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+function tokenTable(tokens: readonly TokenInfo[], paint: Paint): string[] {
+  const expiry = (atMs: number | undefined): string => {
+    if (atMs === undefined) return 'never';
+    return atMs <= Date.now() ? paint('red', `${showTime(atMs)} (expired)`) : showTime(atMs);
+  };
+  const rows = tokens.map(({ name, role, createdAtMs, expiresAtMs, prefixes }) => [
+    name,
+    role,
+    showTime(createdAtMs),
+    expiry(expiresAtMs),
+    showPrefixes(prefixes) || '-',
+  ]);
+  return titled(['NAME', 'ROLE', 'CREATED', 'EXPIRES', 'PREFIXES'], rows, paint);
+}
+
+/** Repeats the restrictions, so that a mistake such as a comma between two prefixes shows at once. */
+function limitsOf({ prefixes, expiresAtMs }: TokenInfo): string {
+  const keys = prefixes.length === 0 ? '' : `, for keys that start with ${showPrefixes(prefixes, ' or ')}`;
+  return expiresAtMs === undefined ? keys : `${keys}, until ${showTime(expiresAtMs)}`;
+}
+
+function showPrefixes(prefixes: readonly Uint8Array[], separator = ' '): string {
+  return prefixes.map((prefix) => `"${showBytes(prefix).replaceAll('"', '\\x22')}"`).join(separator);
+}
+
+function showTime(atMs: number): string {
+  return `${new Date(atMs).toJSON()}`.replace(/\.\d+Z$/, 'Z');
+}
+
+/** Each prefix is written as `--prefix` takes it. */
+function tokenToJson({ name, role, prefixes, createdAtMs, expiresAtMs }: TokenInfo): Record<string, unknown> {
+  return { name, role, prefixes: prefixes.map(showBytes), createdAtMs, expiresAtMs: expiresAtMs ?? null };
 }

@@ -6,22 +6,20 @@ import type { StopVerdict } from '@kvorum/client';
 import { KvorumError } from '@kvorum/client';
 import { nodeName } from '@kvorum/common';
 import { exitStatus } from '../exit-status.ts';
-import type { ClusterCommandContext } from './change-commands.ts';
+import type { Report } from '../report.ts';
+import { ok } from '../report.ts';
+import type { ClusterCommandContext } from './run-command.ts';
 
 const RETRY_MS = 500;
 
-export async function runCanStop(context: ClusterCommandContext, node: string, wait: boolean): Promise<number> {
-  const { client, output, json, signal } = context;
+export async function runCanStop(context: ClusterCommandContext, node: string, wait: boolean): Promise<Report> {
+  const { client, output, signal } = context;
   const verdict = wait ? await awaitVerdict(context, node) : await client.cluster.canStop(node, { signal });
   const name = verdict.nodes.map(nodeName).join(' and ') || `the spare ${node}`;
-  if (json) output.printJson({ command: 'can-stop', ...verdict });
-  else if (verdict.canStop)
-    output.printLine(`${output.paintData('green', 'OK')} every group keeps a caught-up majority without ${name}`);
-  else {
-    output.printLine(`${output.paintData('red', 'NO')} some groups have no caught-up majority without ${name}`);
-    for (const line of blockerLines(verdict)) output.printLine(`  ${line}`);
-  }
-  return verdict.canStop ? exitStatus.done : exitStatus.mismatch;
+  const json = { command: 'can-stop', ...verdict };
+  if (verdict.canStop) return { json, lines: [ok(output, `every group keeps a caught-up majority without ${name}`)] };
+  const refusal = `${output.paintData('red', 'NO')} some groups have no caught-up majority without ${name}`;
+  return { json, lines: [refusal, ...blockerLines(verdict).map((line) => `  ${line}`)], status: exitStatus.mismatch };
 }
 
 /** Also outlasts a time in which no server answers, because the server that was named may be restarting. */

@@ -5,17 +5,13 @@
  */
 import type { ChangeOptions, ChangePlan, ChangeProgress, ChangeRequest, Client } from '@kvorum/client';
 import { nodeName } from '@kvorum/common';
+import type { Report } from '../report.ts';
+import { ok } from '../report.ts';
 import { withSpinner } from '../spinner.ts';
 import { isCapable } from '../style.ts';
 import { counted, planLines, progressLine, recoveryLines } from './change-text.ts';
-import type { Dialog } from './confirm.ts';
 import { confirmChange, confirmRecovery } from './confirm.ts';
-
-export interface ClusterCommandContext extends Dialog {
-  readonly client: Client;
-  readonly json: boolean;
-  readonly timeoutMs: number;
-}
+import type { ClusterCommandContext } from './run-command.ts';
 
 export interface ChangeFlags {
   readonly yes?: boolean;
@@ -31,15 +27,16 @@ export async function runChange(
   context: ClusterCommandContext,
   request: ChangeRequest,
   { yes = false, dryRun = false }: ChangeFlags,
-): Promise<void> {
+): Promise<Report> {
   const { client, signal } = context;
   const command = request.type === 'replication' ? 'set replication' : request.type;
   const plan = await client.cluster.plan(request, { signal });
+  const json = { command, dryRun, ...plan };
   const hasWork = plan.changed || plan.moves.length > 0 || plan.nodes.some(({ action }) => action === 'remove');
-  if (!hasWork) return finish(context, { command, dryRun, ...plan }, `Nothing to do: ${nothingToDo(request)}.`);
+  if (!hasWork) return { json, lines: [`Nothing to do: ${nothingToDo(request)}.`] };
 
   showPlan(context, planLines(request, plan), plan.changed && !yes && !dryRun);
-  if (dryRun) return finish(context, { command, dryRun, ...plan }, DRY_RUN);
+  if (dryRun) return { json, lines: [DRY_RUN] };
   if (!plan.changed) context.output.notice('Nothing new to start; waiting for the change in progress.');
   else if (!yes) await confirmChange(context);
   let blockedBy: string | undefined;
@@ -51,7 +48,7 @@ export async function runChange(
     return client.cluster.change(request, { ...options, onProgress });
   });
   const rest = request.type === 'cancel' ? afterCancel(client, blockedBy) : '';
-  finish(context, { command, dryRun, ...accepted, blockedBy }, summary(context, request, accepted) + rest);
+  return { json: { command, dryRun, ...accepted, blockedBy }, lines: [summary(context, request, accepted) + rest] };
 }
 
 function afterCancel({ layout }: Client, blockedBy: string | undefined): string {
@@ -62,36 +59,28 @@ function afterCancel({ layout }: Client, blockedBy: string | undefined): string 
     : '\nAnother change has started since; "kvorum cluster status" shows it.';
 }
 
-export async function runRecover(context: ClusterCommandContext, flags: ChangeFlags): Promise<void> {
+export async function runRecover(context: ClusterCommandContext, flags: ChangeFlags): Promise<Report> {
   const { client, signal } = context;
   const { dryRun = false, confirm } = flags;
   const plan = await client.cluster.planRecovery({ signal });
-  const result = { command: 'recover', dryRun, ...plan };
+  const json = { command: 'recover', dryRun, ...plan };
   showPlan(context, recoveryLines(plan), confirm === undefined && !dryRun);
-  if (dryRun) return finish(context, result, DRY_RUN);
+  if (dryRun) return { json, lines: [DRY_RUN] };
   await confirmRecovery(context, plan.clusterId, confirm);
   await withProgress(context, 0, (options) => client.cluster.recover(plan, options));
   const before = Math.max(...plan.groups.map(({ from }) => from.length));
   const now = Math.min(...(client.layout?.groups ?? []).map(({ members }) => members.length));
   const advice = `; the replication factor is now ${now}, so add nodes and run "kvorum cluster set replication ${before}"`;
-  finish(
-    context,
-    result,
-    `${ok(context)} recovered ${counted(plan.groups.length, 'group')}${now < before ? advice : ''}`,
-  );
+  const recovered = `recovered ${counted(plan.groups.length, 'group')}${now < before ? advice : ''}`;
+  return { json, lines: [ok(context.output, recovered)] };
 }
 
 /** With --json the plan is part of the result, and is shown beforehand only if a question about it follows. */
-function showPlan({ output, json }: ClusterCommandContext, lines: readonly string[], willAsk: boolean): void {
+function showPlan({ output, isJson }: ClusterCommandContext, lines: readonly string[], willAsk: boolean): void {
   for (const line of lines) {
-    if (!json) output.printLine(line);
+    if (!isJson) output.printLine(line);
     else if (willAsk) output.notice(line);
   }
-}
-
-function finish({ output, json }: ClusterCommandContext, result: object, text: string): void {
-  if (json) output.printJson(result);
-  else output.printLine(text);
 }
 
 async function withProgress<T>(
@@ -144,9 +133,5 @@ function summary(context: ClusterCommandContext, request: ChangeRequest, { nodes
     replication: `the replication factor is ${context.client.layout?.groups[0]?.members.length}`,
     cancel: 'the change is cancelled; completed moves stay',
   };
-  return `${ok(context)} ${outcomes[request.type]}`;
-}
-
-function ok({ output }: ClusterCommandContext): string {
-  return output.paintData('green', 'OK');
+  return ok(context.output, outcomes[request.type]);
 }

@@ -2,15 +2,16 @@
  * Runs one administrative command, shows its error, and chooses the exit status.
  */
 import { KvorumError } from '@kvorum/client';
+import type { Caller } from '../command.ts';
 import { exitStatus, statusOfError } from '../exit-status.ts';
 import { explainError } from '../explain-error.ts';
-import { HumanPrinter } from '../human-printer.ts';
-import { JsonPrinter } from '../json-printer.ts';
-import type { Printer } from '../printer.ts';
-import type { ClusterCommandContext } from './change-commands.ts';
+import type { Destination, Report } from '../report.ts';
+import { printError, printMessage } from '../report.ts';
+import type { Dialog } from './confirm.ts';
 
-/** May resolve with an exit status; the default is success. */
-export type ClusterAction = (context: ClusterCommandContext) => Promise<void> | Promise<number>;
+export type ClusterCommandContext = Caller & Destination & Dialog;
+
+export type ClusterAction = (context: ClusterCommandContext) => Promise<Report>;
 
 const RESUME = 'Repeat the command to wait for the change; "kvorum cluster status" shows it, and "cancel" stops it.';
 
@@ -20,15 +21,12 @@ export async function runClusterCommand(
   ifUnknown = RESUME,
 ): Promise<number> {
   try {
-    const status = await action(context);
-    return await context.output.finish(typeof status === 'number' ? status : exitStatus.done);
+    const report = await action(context);
+    printMessage(context, report);
+    return await context.output.finish(report.status ?? exitStatus.done);
   } catch (error) {
     return context.output.finish(showError(context, error, ifUnknown));
   }
-}
-
-export function printerOf({ json, output }: Pick<ClusterCommandContext, 'json' | 'output'>): Printer {
-  return json ? new JsonPrinter(output) : new HumanPrinter(output);
 }
 
 /** Returns the exit status. */
@@ -36,12 +34,12 @@ function showError(context: ClusterCommandContext, error: unknown, ifUnknown: st
   const shown = explainError(error, undefined, context.client.servers);
   if (shown === undefined) throw error;
   if (!(error instanceof KvorumError)) {
-    printerOf(context).error(shown);
+    printError(context, shown);
     return exitStatus.usage;
   }
   const isInterrupted = error.code === 'cancelled' && context.signal.aborted;
-  if (error.outcome === 'unknown') printerOf(context).error({ ...shown, message: error.detail, hint: ifUnknown });
-  else printerOf(context).error(isInterrupted ? shown : { ...shown, message: error.detail });
+  if (error.outcome === 'unknown') printError(context, { ...shown, message: error.detail, hint: ifUnknown });
+  else printError(context, isInterrupted ? shown : { ...shown, message: error.detail });
   if (isInterrupted) return exitStatus.interrupted;
   return error.code === 'cancelled' ? exitStatus.mismatch : statusOfError(error);
 }

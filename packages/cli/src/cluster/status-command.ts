@@ -6,16 +6,15 @@ import type { GroupId, Layout, NodeLayout } from '@kvorum/common';
 import { nodeName } from '@kvorum/common';
 import type { ClusterView } from '../cluster-view.ts';
 import { viewCluster } from '../cluster-view.ts';
-import { clusterStatus } from '../execute.ts';
-import { statusLines } from '../human-printer.ts';
-import { resultToJson } from '../json-printer.ts';
+import { layoutOf } from '../command.ts';
+import type { Report } from '../report.ts';
 import type { Paint } from '../style.ts';
-import { alignColumns } from '../table.ts';
-import type { ClusterCommandContext } from './change-commands.ts';
+import { titled } from '../table.ts';
 import { counted, progressTable } from './change-text.ts';
 import { LOW_DISK } from './disk-warnings.ts';
-import { printerOf } from './run-command.ts';
+import type { ClusterCommandContext } from './run-command.ts';
 import { securityRows, viewSecurity } from './security-view.ts';
+import { reportForming, reportStatus } from './status-report.ts';
 
 /** The fields that `cluster status --json` adds to those of `client status`. */
 interface Placement {
@@ -48,26 +47,27 @@ const QUORUM_ADVICE =
   'Start the nodes that are down. If they are permanently lost, see "kvorum cluster recover --dry-run".';
 const leavingText = { drained: 'draining', dead: 'declared dead', lost: 'lost' };
 
-export async function runStatus(context: ClusterCommandContext): Promise<void> {
-  const { client, output, json, signal, timeoutMs } = context;
-  const first = await clusterStatus(client, { signal, timeoutMs }, { signal });
-  if (first.type !== 'status') return printerOf(context).result(first, undefined);
+export async function runStatus(context: ClusterCommandContext): Promise<Report> {
+  const { client, output, signal } = context;
+  const forming = await reportForming(context);
+  if (forming !== undefined) return forming;
+  const first = await viewCluster(client, await layoutOf(context), context);
   // The first node to answer may have had an old layout.
   const change = await client.cluster.progress({ signal });
   const layout = await client.ready({ signal });
-  const view = layout.epoch === first.view.epoch ? first.view : await viewCluster(client, layout, context);
+  const view = layout.epoch === first.epoch ? first : await viewCluster(client, layout, context);
   const placement = placementOf(layout, view, change);
   const security = viewSecurity(view.nodes);
-  if (json) return output.printJson({ ...resultToJson({ type: 'status', view }), ...placement, security });
   const paint = output.paintData;
+  const summary = reportStatus(view, paint, [...securityRows(security, paint), ...placementRows(placement, paint)]);
   const lines = [
-    ...statusLines(view, paint, [...securityRows(security, paint), ...placementRows(placement, paint)]),
+    ...summary.lines,
     ...(view.groups.some(({ members, silent }) => 2 * silent.length >= members.length) ? [QUORUM_ADVICE] : []),
     '',
     ...nodesTable(placement, paint),
     ...progressTable(change.moves),
   ];
-  for (const line of lines) output.printLine(line);
+  return { json: { ...summary.json, ...placement, security }, lines };
 }
 
 function placementOf(layout: Layout, { nodes }: ClusterView, change: ChangeProgress): Placement {
@@ -125,8 +125,7 @@ function nodesTable({ members, spares, removed }: Placement, paint: Paint): stri
     const notes = [leaving && leavingText[leaving], trouble].flatMap((note) => (note ? paint('yellow', note) : []));
     return [up ? paint('green', 'up') : paint('red', 'down'), ...notes].join(', ');
   };
-  return alignColumns([
-    ['NODE', 'ADDRESS', 'ZONE', 'REPLICAS', 'LEADERS', 'STATE'].map((title) => paint('bold', title)),
+  const rows = [
     ...members.map((each) => [
       each.name,
       each.address,
@@ -137,5 +136,6 @@ function nodesTable({ members, spares, removed }: Placement, paint: Paint): stri
     ]),
     ...spares.map(({ address, zone = '-' }) => ['-', address, zone, '-', '-', 'spare']),
     ...removed.map(({ address, zone = '-' }) => ['-', address, zone, '-', '-', 'removed, can be stopped']),
-  ]);
+  ];
+  return titled(['NODE', 'ADDRESS', 'ZONE', 'REPLICAS', 'LEADERS', 'STATE'], rows, paint);
 }

@@ -7,36 +7,47 @@ import { once } from 'node:events';
 import type { Client, HeldLock } from '@kvorum/client';
 import { KvorumError } from '@kvorum/client';
 import { showDuration } from '@kvorum/common';
+import type { CommandContext } from '../command.ts';
+import { connectOnce, isWritten } from '../command.ts';
 import { exitStatus } from '../exit-status.ts';
-import { bytesToJson } from '../json-printer.ts';
-import type { Foreground, Report } from '../report.ts';
-import { isWritten } from '../report.ts';
-import { showBytes } from '../show-bytes.ts';
+import type { Report } from '../report.ts';
+import { bytesToJson, showBytes } from '../show-bytes.ts';
 import { withSpinner } from '../spinner.ts';
 import { escapeControls } from '../terminal-text.ts';
-import type { ValueSource } from '../value-source.ts';
+import type { Word } from '../words.ts';
 import { diagnose, HELD, reportOutages } from './diagnose.ts';
-import type { HoldCommand } from './lock-commands.ts';
 import { runProgram } from './run-program.ts';
 
-export async function holdLock(
-  client: Client,
-  command: HoldCommand,
-  values: ValueSource,
-  foreground: Foreground,
-): Promise<number> {
-  const { output, signal, timeoutMs, print } = foreground;
+export interface Claim {
+  readonly lockName: Uint8Array;
+  readonly ttlMs: number;
+  readonly label: string | undefined;
+  /** Undefined: no limit. */
+  readonly waitMs: number | undefined;
+  readonly killAfterMs: number;
+  /** How long descendants may outlive a program that ended on a signal. Undefined: no limit. */
+  readonly drainMs: number | undefined;
+  /** The program and its arguments; empty to hold until Ctrl-C. */
+  readonly program: readonly string[];
+}
+
+export type HoldCommand =
+  | (Claim & { readonly name: 'lock'; readonly permits: number; readonly waits: boolean })
+  | (Claim & { readonly name: 'elect'; readonly value: Word });
+
+export async function holdLock(command: HoldCommand, context: CommandContext): Promise<Report> {
+  const { client, output, signal, timeoutMs } = context;
+  await connectOnce(context);
   const waiting = `waiting for ${titleOf(command)} ...`;
-  const held = await withSpinner(output, waiting, () => acquire(client, command, values, foreground));
+  const held = await withSpinner(output, waiting, () => acquire(command, context));
   if (held === undefined) {
     const within = command.waitMs === undefined ? 'at once' : `within ${showDuration(command.waitMs)}`;
     const { reason, text } = command.waitMs === undefined ? HELD : await diagnose(client, command.lockName, signal);
     const notice = `${titleOf(command)} was not acquired ${within}: ${text}`;
-    print({ json: { ...eventOf(command, 'not-acquired'), reason }, notices: [notice] });
-    return exitStatus.notAcquired;
+    return { json: { ...eventOf(command, 'not-acquired'), reason }, notices: [notice], status: exitStatus.notAcquired };
   }
   try {
-    return await hold(client, held, command, foreground);
+    return { status: await hold(held, command, context) };
   } finally {
     // The exit status belongs to the program, and the lock expires in any case.
     await held.release({ timeoutMs }).catch((error: unknown) => {
@@ -49,10 +60,8 @@ export async function holdLock(
 
 /** Undefined if others hold the lock for longer than the command waits. */
 async function acquire(
-  client: Client,
   command: HoldCommand,
-  values: ValueSource,
-  { signal, timeoutMs, output }: Foreground,
+  { client, values, signal, timeoutMs, output }: CommandContext,
 ): Promise<HeldLock | undefined> {
   const { lockName, ttlMs, label, waitMs } = command;
   const wait = { signal, timeoutMs: waitMs };
@@ -74,8 +83,8 @@ async function acquire(
   }
 }
 
-async function hold(client: Client, held: HeldLock, command: HoldCommand, foreground: Foreground): Promise<number> {
-  const { signal, input, output, isJson, keyboard, print } = foreground;
+async function hold(held: HeldLock, command: HoldCommand, context: CommandContext): Promise<number> {
+  const { client, signal, input, output, isJson, keyboard, print } = context;
   const { program, killAfterMs, drainMs } = command;
   const { token } = held;
   const json = { ...eventOf(command, 'acquired'), token };
@@ -83,7 +92,7 @@ async function hold(client: Client, held: HeldLock, command: HoldCommand, foregr
   print(
     hasProgram ? { json } : { json, lines: [String(token)], notices: [`holding ${titleOf(command)} until Ctrl-C`] },
   );
-  if (!(await isWritten(foreground))) return exitStatus.interrupted;
+  if (!(await isWritten(context))) return exitStatus.interrupted;
 
   const stop = AbortSignal.any([signal, held.signal]);
   let status: number = exitStatus.interrupted;
@@ -130,6 +139,6 @@ function titleOf({ name, lockName }: HoldCommand): string {
   return `${name === 'lock' ? 'the lock' : 'the leadership of'} "${showBytes(lockName)}"`;
 }
 
-function eventOf({ name, lockName }: HoldCommand, event: string): Report['json'] {
+function eventOf({ name, lockName }: HoldCommand, event: string): object {
   return { command: name, ...bytesToJson('name', lockName), event };
 }

@@ -5,23 +5,20 @@
  * Invariant: a script continues after an error, so a block with any error, also in its `txn` line, stays open and applies
  * nothing. Otherwise its remaining steps would be committed without the failed one, or run one by one.
  */
-import type { Client } from '@kvorum/client';
-import { findCommand } from '../command-table.ts';
-import type { ParsedCommand } from '../parse-command.ts';
-import { parseCommand } from '../parse-command.ts';
-import type { Report } from '../report.ts';
+import type { Client, Guard } from '@kvorum/client';
+import { findCommand, parseCommand } from '../command-table.ts';
+import type { CommonFlags, ParsedCommand } from '../command.ts';
+import { connect } from '../command.ts';
+import { ONE_SHOT_EXAMPLE } from '../commands/transactions.ts';
 import type { ValueSource } from '../value-source.ts';
 import type { Word } from '../words.ts';
 import { UsageError } from '../words.ts';
-import { ONE_SHOT_EXAMPLE } from './transaction-commands.ts';
 import { stepNames, Transaction } from './transaction.ts';
 
-type Txn = Extract<ParsedCommand, { readonly name: 'txn' }>;
-
-/** A transaction that is ready to be sent. */
-export interface Commit extends Pick<ParsedCommand, 'json' | 'timeoutMs'> {
-  readonly name: 'commit';
-  readonly transaction: Transaction;
+interface Txn extends CommonFlags {
+  /** The steps of the one-shot form; undefined if they follow as commands. */
+  readonly steps: readonly (readonly Word[])[] | undefined;
+  readonly guard?: Guard;
 }
 
 type Block = { readonly txn: Txn; readonly transaction: Transaction } | 'failed';
@@ -46,36 +43,38 @@ export class TransactionBlock {
     return block && `txn(${block === 'failed' ? 'failed' : block.transaction.stepCount})`;
   }
 
-  /** Returns the transaction of the one-shot form; the other form opens a block. */
-  async begin(txn: Txn): Promise<Commit | undefined> {
+  /** Returns the commit of the one-shot form; the other form opens a block. */
+  async begin(txn: Txn): Promise<ParsedCommand | undefined> {
     if (this.isOpen) throw new UsageError('a transaction is already open; "commit" or "discard" ends it');
     if (txn.steps === undefined) {
       // The constructor throws for an invalid guard.
       this.#block = 'failed';
-      this.#block = { txn, transaction: new Transaction(this.#client, this.#values, txn) };
+      this.#block = { txn, transaction: new Transaction(this.#client, this.#values, txn.guard) };
       return undefined;
     }
-    const transaction = new Transaction(this.#client, this.#values, txn);
+    const transaction = new Transaction(this.#client, this.#values, txn.guard);
     for (const step of txn.steps.map(parseCommand)) await transaction.add(step);
-    return { name: 'commit', json: txn.json, timeoutMs: txn.timeoutMs, transaction };
+    return commitOf(transaction, txn);
   }
 
   async add(step: ParsedCommand): Promise<void> {
-    const block = this.#opened(step.name);
-    if (block !== 'failed') await block.transaction.add(step);
+    if (this.#block !== 'failed') await this.#block?.transaction.add(step);
   }
 
   /** The flags of `txn` apply, unless `commit` has its own. */
-  commit({ json, timeoutMs }: ParsedCommand): Commit {
-    const block = this.#close('commit');
+  commit({ json, timeoutMs }: CommonFlags): ParsedCommand {
+    const block = this.close('commit');
     if (block === 'failed') throw new UsageError('the transaction had an error, so nothing was applied');
     const { txn, transaction } = block;
-    return { name: 'commit', json: json || txn.json, timeoutMs: timeoutMs ?? txn.timeoutMs, transaction };
+    return commitOf(transaction, { json: json || txn.json, timeoutMs: timeoutMs ?? txn.timeoutMs });
   }
 
-  discard(): Report {
-    this.#close('discard');
-    return { type: 'report', json: { command: 'discard' }, notices: ['discarded; nothing was applied'] };
+  /** `name` is the command that ends the block. */
+  close(name: string): Block {
+    const block = this.#block;
+    if (block === undefined) throw new UsageError(`${name} needs an open transaction; "txn" begins one`);
+    this.#block = undefined;
+    return block;
   }
 
   /** Call after every error. */
@@ -106,17 +105,11 @@ export class TransactionBlock {
       `the transaction has no "commit", so nothing was applied; as one command: ${ONE_SHOT_EXAMPLE}`,
     );
   }
+}
 
-  #opened(name: string): Block {
-    if (this.#block === undefined) throw new UsageError(`${name} needs an open transaction; "txn" begins one`);
-    return this.#block;
-  }
-
-  #close(name: string): Block {
-    const block = this.#opened(name);
-    this.#block = undefined;
-    return block;
-  }
+/** The request that sends a transaction. */
+function commitOf(transaction: Transaction, { json, timeoutMs }: CommonFlags): ParsedCommand {
+  return { name: 'commit', json, timeoutMs, run: async (context) => transaction.commit(await connect(context)) };
 }
 
 function nameOf(text = ''): string {

@@ -1,17 +1,24 @@
 /**
  * The steps of one transaction, collected in the client and sent as one request.
  */
-import type { Atomic, AtomicResult, CallOptions, Check, Client, KeyState } from '@kvorum/client';
+import type { Atomic, AtomicResult, CallOptions, Check, Client, Guard, KeyState } from '@kvorum/client';
+import type { ParsedCommand } from '../command.ts';
 import { exitStatus } from '../exit-status.ts';
-import { bytesToJson } from '../json-printer.ts';
-import type { ParsedCommand } from '../parse-command.ts';
 import type { Report } from '../report.ts';
-import { showBytes } from '../show-bytes.ts';
+import { bytesToJson, showBytes, showEntry } from '../show-bytes.ts';
 import type { ValueSource } from '../value-source.ts';
+import type { Word } from '../words.ts';
 import { UsageError } from '../words.ts';
-import type { CheckCommand } from './transaction-commands.ts';
 
 export const stepNames: readonly string[] = ['check', 'get', 'put', 'cas', 'delete', 'add'];
+
+/** What a cas or a check expects; a word may still stand for a file. */
+export type Expected =
+  | { readonly type: 'value'; readonly value: Word }
+  | { readonly type: 'absent' }
+  | { readonly type: 'version'; readonly version: number };
+
+export type Condition = Expected | { readonly type: 'exists' };
 
 export class Transaction {
   readonly #atomic: Atomic;
@@ -20,7 +27,7 @@ export class Transaction {
   readonly #keys: Uint8Array[] = [];
   #stepCount = 0;
 
-  constructor(client: Client, values: ValueSource, { guard }: Extract<ParsedCommand, { name: 'txn' }>) {
+  constructor(client: Client, values: ValueSource, guard: Guard | undefined) {
     this.#atomic = client.atomic();
     this.#values = values;
     if (guard !== undefined) this.#atomic.guard(guard);
@@ -30,46 +37,34 @@ export class Transaction {
     return this.#stepCount;
   }
 
-  async add(step: ParsedCommand): Promise<void> {
-    if (!('key' in step) || !stepNames.includes(step.name)) {
-      const name = step.name === 'delete' ? 'delete --prefix' : step.name;
-      throw new UsageError(`${name} cannot be part of a transaction; its steps are ${stepNames.join(', ')}`);
+  async add({ name, key, guard, step }: ParsedCommand): Promise<void> {
+    if (key === undefined || step === undefined) {
+      const what = name === 'delete' ? 'delete --prefix' : name;
+      throw new UsageError(`${what} cannot be part of a transaction; its steps are ${stepNames.join(', ')}`);
     }
-    const atomic = this.#atomic;
-    const key = step.key.bytes;
-    if ('guard' in step && step.guard !== undefined) atomic.guard(step.guard);
-    if ('expected' in step) atomic.check(key, await this.#checkOf(step.expected));
-    if (step.name === 'put') atomic.put(key, await this.#values.read(step.value), step.expiry);
-    else if (step.name === 'cas') atomic.put(key, await this.#values.read(step.next), step.expiry);
-    else if (step.name === 'add') atomic.add(key, step.delta, step.expiry);
-    else if (step.name === 'delete') atomic.delete(key);
-    else if (step.name === 'get') {
-      if (step.raw || step.level !== undefined || step.fallback !== undefined)
-        throw new UsageError('in a transaction, get takes no --raw, --level or --fallback');
-      atomic.get(key);
-    }
-    if (step.name !== 'check') this.#keys.push(key);
+    if (guard !== undefined) this.#atomic.guard(guard);
+    await step(this.#atomic, this.#values);
+    if (name !== 'check') this.#keys.push(key.bytes);
     this.#stepCount += 1;
   }
 
   async commit(call: CallOptions): Promise<Report> {
-    if (this.#stepCount === 0)
-      return { type: 'report', json: { command: 'txn', applied: true, results: [] }, lines: ['OK'] };
+    if (this.#stepCount === 0) return { json: { command: 'txn', applied: true, results: [] }, lines: ['OK'] };
     const result = await this.#atomic.commit(call);
     return result.applied ? reportApplied(result, this.#keys) : reportRejected(result.failed);
   }
+}
 
-  async #checkOf(expected: CheckCommand['expected']): Promise<Check> {
-    switch (expected.type) {
-      case 'version':
-        return { version: expected.version };
-      case 'value':
-        return { value: await this.#values.read(expected.value) };
-      case 'absent':
-        return { absent: true };
-      case 'exists':
-        return { exists: true };
-    }
+export async function checkOf(expected: Condition, values: ValueSource): Promise<Check> {
+  switch (expected.type) {
+    case 'version':
+      return { version: expected.version };
+    case 'value':
+      return { value: await values.read(expected.value) };
+    case 'absent':
+      return { absent: true };
+    case 'exists':
+      return { exists: true };
   }
 }
 
@@ -92,11 +87,11 @@ function reportApplied({ version, results }: AtomicResult & { applied: true }, k
           notices.push(`not found: ${showBytes(key)}`);
           return { ...head, found: false };
         }
-        lines.push(`${showBytes(key)}\t${showBytes(result.value)}`);
+        lines.push(showEntry(key, result.value));
         return { ...head, found: true, ...bytesToJson('value', result.value), version: result.version };
     }
   });
-  return { type: 'report', json: { command: 'txn', applied: true, version, results: objects }, lines, notices };
+  return { json: { command: 'txn', applied: true, version, results: objects }, lines, notices };
 }
 
 function reportRejected(states: readonly KeyState[]): Report {
@@ -112,7 +107,6 @@ function reportRejected(states: readonly KeyState[]): Report {
     return `MISMATCH ${showBytes(key)}: ${has}`;
   });
   return {
-    type: 'report',
     json: { command: 'txn', applied: false, failed },
     notices: [...mismatches, 'a check failed; nothing was applied'],
     status: exitStatus.mismatch,

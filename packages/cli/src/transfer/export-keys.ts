@@ -3,26 +3,24 @@
  *
  * Invariant: the output of an export that fails or is cancelled ends with an error object, which `import` refuses.
  */
-import type { Client, ScanResult } from '@kvorum/client';
+import type { ScanResult } from '@kvorum/client';
 import { KEY_TTL_MS_MAX, KEY_TTL_MS_MIN, KvorumError } from '@kvorum/common';
 import { counted } from '../cluster/change-text.ts';
-import { exitStatus } from '../exit-status.ts';
+import type { CommandContext } from '../command.ts';
+import { isWritten, layoutOf } from '../command.ts';
 import { patternHint } from '../hints.ts';
-import { bytesToJson } from '../json-printer.ts';
-import type { Foreground } from '../report.ts';
-import { isWritten } from '../report.ts';
+import type { Report } from '../report.ts';
+import { bytesToJson } from '../show-bytes.ts';
 import { isTerminal } from '../style.ts';
 import { toJsonLine } from '../terminal-text.ts';
-import type { ExportCommand } from './transfer-commands.ts';
 
 const BATCH_KEYS_MAX = 500;
 const BATCH_BYTES_MAX = 1024 * 1024;
 /** A key that changes more often than this gets the TTL of a later value. */
 const REREADS_MAX = 3;
 
-/** Returns the exit status. */
-export async function exportKeys(client: Client, { prefix }: ExportCommand, foreground: Foreground): Promise<number> {
-  const { output, signal, timeoutMs, isJson } = foreground;
+export async function exportKeys(prefix: Uint8Array | undefined, context: CommandContext): Promise<Report> {
+  const { client, output, signal, timeoutMs, isJson } = context;
   let [exported, leased] = [0, 0];
   let hasTtls = true;
 
@@ -51,10 +49,10 @@ export async function exportKeys(client: Client, { prefix }: ExportCommand, fore
   }
 
   try {
-    if (client.layout === undefined) await client.ready({ signal, timeoutMs });
+    await layoutOf(context);
     for await (const batch of inBatches(client.scan({ prefix, signal, timeoutMs }))) {
       output.writeData((await Promise.all(batch.map(lineOf))).join(''));
-      if (!(await isWritten(foreground))) throw new KvorumError('cancelled', 'the export was cancelled');
+      if (!(await isWritten(context))) throw new KvorumError('cancelled', 'the export was cancelled');
     }
   } catch (error) {
     // With --json the session prints the error object.
@@ -64,8 +62,7 @@ export async function exportKeys(client: Client, { prefix }: ExportCommand, fore
   }
   if (leased > 0) output.notice(`left out ${counted(leased, 'key')} with a lease`);
   const hint = exported === 0 ? patternHint('export', prefix) : undefined;
-  if (!isJson) output.notice(hint ?? `OK ${counted(exported, 'key')} exported`);
-  return exitStatus.done;
+  return { notices: isJson ? [] : [hint ?? `OK ${counted(exported, 'key')} exported`] };
 }
 
 async function* inBatches(entries: AsyncIterable<ScanResult>): AsyncGenerator<ScanResult[], void, undefined> {

@@ -1,10 +1,11 @@
 /**
  * The command `import`: checks the whole input, then writes it.
  */
-import type { Client } from '@kvorum/client';
 import { KvorumError } from '@kvorum/common';
-import type { BackupContext } from '../backup-file.ts';
 import { counted } from '../cluster/change-text.ts';
+import type { CommandContext } from '../command.ts';
+import { layoutOf } from '../command.ts';
+import type { ImportCommand } from '../commands/transfer.ts';
 import { exitStatus } from '../exit-status.ts';
 import { fileFault } from '../file-fault.ts';
 import { readOnce } from '../input-file.ts';
@@ -15,15 +16,14 @@ import { BadInput, quote } from './entry.ts';
 import { findDuplicates } from './find-duplicates.ts';
 import type { Parsed } from './read-entries.ts';
 import { readEntries } from './read-entries.ts';
-import type { ImportCommand } from './transfer-commands.ts';
 import { Tally, writeEntries } from './write-entries.ts';
 
 const DUPLICATES_NAMED_MAX = 10;
 /** Progress is shown at each percent, and at least this often. */
 const PROGRESS_KEYS = 10_000;
 
-export async function importKeys(client: Client, command: ImportCommand, context: BackupContext): Promise<Report> {
-  const { timeoutMs, signal } = context;
+export async function importKeys(command: ImportCommand, context: CommandContext): Promise<Report> {
+  const { client, timeoutMs, signal } = context;
   const spool = new EntrySpool(command.keyPrefix);
   const tally = new Tally();
   let shownPercent = -1;
@@ -36,7 +36,7 @@ export async function importKeys(client: Client, command: ImportCommand, context
   let isWriting = false;
   try {
     const parsed = await check(command, spool, context);
-    if (client.layout === undefined) await client.ready({ timeoutMs, signal });
+    await layoutOf(context);
     // A cluster without TTLs refuses this read, before any key is written.
     if (spool.keyWithTtl !== undefined)
       await client.ttl(spool.keyWithTtl, { timeoutMs, signal }).catch(unlessForbidden);
@@ -51,7 +51,7 @@ export async function importKeys(client: Client, command: ImportCommand, context
   }
 }
 
-async function check(command: ImportCommand, spool: EntrySpool, context: BackupContext): Promise<Parsed> {
+async function check(command: ImportCommand, spool: EntrySpool, context: CommandContext): Promise<Parsed> {
   const flush = (): Promise<void> => {
     context.signal.throwIfAborted();
     context.onProgress(`import: checked ${counted(spool.count, 'key')}`);
@@ -105,7 +105,6 @@ function report({ file, dryRun }: ImportCommand, { format, warnings }: Parsed, t
   const conflict = `${kept === 1 ? '1 key exists' : `${kept} keys exist`} with another value: ${names}; --overwrite replaces existing keys`;
   const notices = [...warnings, ...(kept > 0 ? [conflict] : [])];
   return {
-    type: 'report',
     json: { command: 'import', file, format, dryRun, keys, written, unchanged, skipped: kept, warnings: notices },
     lines: [`${dryRun ? 'dry run: ' : kept > 0 ? '' : 'OK '}${counts.join(', ')}`],
     notices,

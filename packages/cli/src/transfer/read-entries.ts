@@ -1,6 +1,7 @@
 /**
  * Detects the format of an input from its start, and parses it.
  */
+import type { Format, InputOptions } from '../commands/transfer.ts';
 import { JsonScan } from '../json-word.ts';
 import { countLineEnds, decodeText } from './decode-text.ts';
 import type { EntryReader, OnEntry } from './entry.ts';
@@ -8,7 +9,6 @@ import { BadInput, ENTRY_TEXT_MAX, optionalFields, quote } from './entry.ts';
 import { arrayReader, consulReader, etcdReader, linesReader, objectReader, recordsReader } from './json-readers.ts';
 import { findLayout } from './table-layout.ts';
 import { tableReader } from './table-reader.ts';
-import type { Format, InputOptions } from './transfer-commands.ts';
 
 export interface Parsed {
   /** Undefined for an empty input. */

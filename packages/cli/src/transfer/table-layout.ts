@@ -2,10 +2,10 @@
  * Finds the delimiter, the header and the columns of a CSV or TSV file in its first lines. What is ambiguous is refused.
  */
 import Papa from 'papaparse';
+import type { InputOptions } from '../commands/transfer.ts';
 import { counted } from '../cluster/change-text.ts';
 import type { Fields } from './entry.ts';
 import { BadInput, optionalFields, quote } from './entry.ts';
-import type { InputOptions } from './transfer-commands.ts';
 
 export interface TableLayout {
   readonly delimiter: string;

@@ -5,9 +5,9 @@
  */
 import type { Client } from '@kvorum/client';
 import { KvorumError } from '@kvorum/common';
+import type { ImportCommand } from '../commands/transfer.ts';
 import type { Entry } from './entry.ts';
 import { quote } from './entry.ts';
-import type { ImportCommand } from './transfer-commands.ts';
 
 /** In a dry run, what would happen. */
 export class Tally {

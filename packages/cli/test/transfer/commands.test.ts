@@ -6,6 +6,7 @@ import { fileURLToPath } from 'node:url';
 import fc from 'fast-check';
 import { afterEach, expect, test, vi } from 'vitest';
 import { KvorumError } from '@kvorum/common';
+import type { CommandContext } from '../../src/command.ts';
 import { importKeys } from '../../src/transfer/import-keys.ts';
 import { objectsOf, useCluster } from '../cluster-session.ts';
 import { temporaryDirectory } from '../temporary-directory.ts';
@@ -174,14 +175,14 @@ test.each([
 
 test('import reports the progress of checking and of writing', async () => {
   const told: string[] = [];
-  const command = { name: 'import', file: '-', keyPrefix: new Uint8Array(), overwrite: false, dryRun: false } as const;
-  await importKeys(cluster().client, command, {
+  const command = { file: '-', keyPrefix: new Uint8Array(), overwrite: false, dryRun: false } as const;
+  await importKeys(command, {
+    client: cluster().client,
     timeoutMs: 60_000,
     signal: new AbortController().signal,
     input: Readable.from([Buffer.from(rows(2))]),
-    output: { writeExclusively: () => Promise.resolve() },
-    onProgress: (text) => void told.push(text),
-  });
+    onProgress: (text: string) => void told.push(text),
+  } as unknown as CommandContext);
   expect(told).toContain('import: checked 2 keys');
   expect(told.slice(-2)).toEqual(['import: 1 of 2 keys (50%)', 'import: 2 of 2 keys (100%)']);
 });

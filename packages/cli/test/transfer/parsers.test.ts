@@ -8,7 +8,7 @@ import type { Entry } from '../../src/transfer/entry.ts';
 import { BadInput } from '../../src/transfer/entry.ts';
 import { findDuplicates } from '../../src/transfer/find-duplicates.ts';
 import { readEntries } from '../../src/transfer/read-entries.ts';
-import type { InputOptions } from '../../src/transfer/transfer-commands.ts';
+import type { InputOptions } from '../../src/commands/transfer.ts';
 
 const RUNS = { seed: 1, numRuns: 150 };
 

@@ -1,20 +1,66 @@
 /**
- * Runs `watch`: prints events no faster than they are read, and at the end the cursor to resume from.
+ * `watch`: prints events no faster than they are read, and at the end the cursor to resume from.
  *
  * Invariant: that cursor is never ahead of the events that were written.
  */
-import type { Client, WatchEvent } from '@kvorum/client';
+import type { WatchEvent } from '@kvorum/client';
 import { showDuration } from '@kvorum/common';
+import type { Given } from '../command-arguments.ts';
+import { checkCount } from '../command-arguments.ts';
+import { keyArgument, sections } from '../command-spec.ts';
+import type { CommandContext } from '../command.ts';
+import { connectOnce, defineCommand, isWritten } from '../command.ts';
 import { exitStatus } from '../exit-status.ts';
-import { bytesToJson } from '../json-printer.ts';
-import type { Foreground, Message } from '../report.ts';
-import { isWritten } from '../report.ts';
-import { showBytes } from '../show-bytes.ts';
-import type { WatchCommand } from './watch-command.ts';
+import type { Message, Report } from '../report.ts';
+import { bytesToJson, showBytes } from '../show-bytes.ts';
 
-export async function printWatch(client: Client, command: WatchCommand, foreground: Foreground): Promise<number> {
-  const { signal, output, print } = foreground;
-  const { target, from, start } = command;
+export const watch = defineCommand({
+  name: 'watch',
+  section: sections.watch,
+  summary: 'print each change of a key or a prefix, until Ctrl-C',
+  arguments: [keyArgument],
+  flags: [
+    { name: '--prefix', summary: 'watch every key that begins with KEY; without KEY, every key' },
+    { name: '--state', summary: 'begin with the current keys and values; ignored with --from' },
+    { name: '--from', value: 'CURSOR', summary: 'resume an earlier watch of the same keys' },
+  ],
+  example: 'watch config/ --prefix --state',
+  details: [
+    'Each line holds "put", "delete" or "expired", a tab and the key; after "put", another tab and the value.',
+    'Changes come in order within a partition, without gaps or duplicates. Ctrl-C prints a cursor for --from.',
+    '',
+    'These events go to standard error, or with --json to standard output like the changes:',
+    '  synced   the current keys have all been printed',
+    '  stale    the watch cannot confirm that it is up to date, and keeps trying; "resumed" follows',
+    '  reset    changes were missed: forget the earlier lines, the current keys follow',
+  ],
+  mode: 'foreground',
+  hasForms: true,
+  parse: parseWatch,
+  run: printWatch,
+});
+
+interface WatchCommand {
+  readonly target: { readonly key: Uint8Array } | { readonly prefix: Uint8Array };
+  readonly from: string | undefined;
+  readonly start: 'now' | 'state';
+}
+
+function parseWatch(given: Given): WatchCommand {
+  const { operands, flags } = given;
+  const isPrefix = flags.has('--prefix');
+  if (!isPrefix || operands.length > 0) checkCount(given, 1, isPrefix ? 'watch PREFIX --prefix' : 'watch KEY');
+  const bytes = operands[0]?.bytes ?? new Uint8Array();
+  return {
+    target: isPrefix ? { prefix: bytes } : { key: bytes },
+    from: flags.get('--from')?.text,
+    start: flags.has('--state') ? 'state' : 'now',
+  };
+}
+
+async function printWatch({ target, from, start }: WatchCommand, context: CommandContext): Promise<Report> {
+  const { client, signal, output, print } = context;
+  await connectOnce(context);
   const watch = client.watch({ ...target, from, start, signal });
   // The iterator throws the same error.
   watch.ready.then(
@@ -31,7 +77,7 @@ export async function printWatch(client: Client, command: WatchCommand, foregrou
   try {
     for await (const event of watch) {
       print(messageOf(event));
-      isBehind = !(await isWritten(foreground));
+      isBehind = !(await isWritten(context));
       if (isBehind) break;
       written = event;
     }
@@ -42,7 +88,7 @@ export async function printWatch(client: Client, command: WatchCommand, foregrou
     }
   }
   printCursor();
-  return exitStatus.interrupted;
+  return { status: exitStatus.interrupted };
 }
 
 function describeTarget(target: WatchCommand['target']): string {

@@ -4,13 +4,13 @@
 import type { Client, LockHolderInfo, LockInfo, RequestOptions } from '@kvorum/client';
 import { PAGE_KEYS_MAX, showDuration } from '@kvorum/common';
 import type { Given } from '../command-arguments.ts';
-import { wholeNumber } from '../command-arguments.ts';
-import type { CommandSpec } from '../command-spec.ts';
+import { numberFlag } from '../command-arguments.ts';
 import { sections } from '../command-spec.ts';
+import { defineCommand, layoutOf } from '../command.ts';
 import { exitStatus } from '../exit-status.ts';
-import { bytesToJson } from '../json-printer.ts';
+import { ownDetail, unknownOutcome } from '../explain-error.ts';
 import type { Report } from '../report.ts';
-import { showBytes } from '../show-bytes.ts';
+import { bytesToJson, showBytes } from '../show-bytes.ts';
 import { alignColumns } from '../table.ts';
 import { escapeControls } from '../terminal-text.ts';
 import { UsageError } from '../words.ts';
@@ -20,9 +20,8 @@ const forms = {
   break: { usage: 'locks break NAME [--fencing-token N]', flags: ['--fencing-token'] },
 };
 
-export const locksSpec: CommandSpec = {
+export const locks = defineCommand({
   name: 'locks',
-  aliases: [],
   section: sections.locks,
   summary: 'list locks and elections, or break one',
   arguments: [
@@ -39,7 +38,17 @@ export const locksSpec: CommandSpec = {
     'locks list [PREFIX]  show the fencing token, lease, age and label of each holder',
     'locks break NAME     end the claim of its holder, as its owner or an admin',
   ],
-};
+  // The message of a break names the fencing token.
+  ifUnknown: unknownOutcome('break', 'repeat it only with --fencing-token, or it may break the next holder', ownDetail),
+  hasForms: true,
+  parse: parseLocks,
+  async run(args, context) {
+    const { client, signal, timeoutMs } = context;
+    await layoutOf(context);
+    const call = { signal, timeoutMs };
+    return args.action === 'list' ? list(client, args, call) : breakLock(client, args, call);
+  },
+});
 
 interface ListCommand {
   readonly action: 'list';
@@ -54,9 +63,7 @@ interface BreakCommand {
   readonly token: number | undefined;
 }
 
-export type LocksCommand = { readonly name: 'locks' } & (ListCommand | BreakCommand);
-
-export function parseLocks({ operands: [first, operand, extra], flags }: Given): LocksCommand {
+function parseLocks({ operands: [first, operand, extra], flags }: Given): ListCommand | BreakCommand {
   const action = first?.text.toLowerCase() ?? 'list';
   if (action !== 'list' && action !== 'break') {
     const shown = showBytes(first?.bytes ?? new Uint8Array());
@@ -66,20 +73,12 @@ export function parseLocks({ operands: [first, operand, extra], flags }: Given):
   if (extra !== undefined) throw new UsageError(`too many arguments for locks: ${usage}`);
   const misplaced = forms[action === 'list' ? 'break' : 'list'].flags.find((flag) => flags.has(flag));
   if (misplaced !== undefined) throw new UsageError(`locks ${action} does not take ${misplaced}: ${usage}`);
-  const number = (flag: string): number | undefined => {
-    const word = flags.get(flag);
-    return word && wholeNumber(flag, word, 1);
-  };
   if (action === 'list') {
-    const limit = number('--limit') ?? PAGE_KEYS_MAX;
-    return { name: 'locks', action, prefix: operand?.bytes, limit, cursor: flags.get('--cursor')?.bytes };
+    const limit = numberFlag(flags, '--limit', 1) ?? PAGE_KEYS_MAX;
+    return { action, prefix: operand?.bytes, limit, cursor: flags.get('--cursor')?.bytes };
   }
   if (operand === undefined) throw new UsageError(`locks break needs NAME: ${usage}`);
-  return { name: 'locks', action, lockName: operand.bytes, token: number('--fencing-token') };
-}
-
-export function runLocksCommand(client: Client, command: LocksCommand, call: RequestOptions): Promise<Report> {
-  return command.action === 'list' ? list(client, command, call) : breakLock(client, command, call);
+  return { action, lockName: operand.bytes, token: numberFlag(flags, '--fencing-token', 1) };
 }
 
 async function list(client: Client, { prefix, limit, cursor }: ListCommand, call: RequestOptions): Promise<Report> {
@@ -103,7 +102,7 @@ async function list(client: Client, { prefix, limit, cursor }: ListCommand, call
   const head = ['NAME', 'TOKEN', 'LEASE', 'AGE', 'WAITING', 'LABEL', 'VALUE'];
   const lines = locks.length === 0 ? [] : alignColumns([head, ...locks.flatMap(rowsOf)]);
   const notices = cursor === undefined ? [] : [`more locks follow; continue with --cursor "${showBytes(cursor)}"`];
-  return { type: 'report', json, lines, notices };
+  return { json, lines, notices };
 }
 
 async function breakLock(client: Client, { lockName, token }: BreakCommand, call: RequestOptions): Promise<Report> {
@@ -112,11 +111,11 @@ async function breakLock(client: Client, { lockName, token }: BreakCommand, call
   if (holder === undefined) {
     const why = token === undefined ? 'is not held' : `is not held with the fencing token ${token}`;
     const notices = [`not found: the lock "${showBytes(lockName)}" ${why}`];
-    return { type: 'report', json, notices, status: exitStatus.mismatch };
+    return { json, notices, status: exitStatus.mismatch };
   }
   const who = holder.label === undefined ? '' : ` (${escapeControls(holder.label)})`;
   const lines = [`OK the holder with the fencing token ${holder.token}${who} has lost the lock`];
-  return { type: 'report', json: { ...json, holder: holderToJson(holder) }, lines };
+  return { json: { ...json, holder: holderToJson(holder) }, lines };
 }
 
 function rowsOf({ name, holders, waiting }: LockInfo): string[][] {

@@ -1,0 +1,79 @@
+/**
+ * The summary of a cluster's health, which `kvorum client status` and `kvorum cluster status` share.
+ */
+import type { KvorumError } from '@kvorum/common';
+import { formatAddress, METADATA_GROUP } from '@kvorum/common';
+import type { ClusterView } from '../cluster-view.ts';
+import { countLed, groupTroubles } from '../cluster-view.ts';
+import type { Caller } from '../command.ts';
+import type { Report } from '../report.ts';
+import { restoreRows, viewRestore } from '../restore-view.ts';
+import type { Paint } from '../style.ts';
+import { alignColumns } from '../table.ts';
+import { versionRows } from '../version-view.ts';
+
+/** Of a cluster that is still being formed there is no layout, but its nodes answer. Undefined once there is a layout. */
+export async function reportForming({ client, signal: outer, timeoutMs }: Caller): Promise<Report | undefined> {
+  if (client.layout !== undefined) return undefined;
+  const settled = new AbortController();
+  const signal = AbortSignal.any([outer, settled.signal]);
+  const ready = client.ready({ signal, timeoutMs }).then(() => undefined);
+  const forming = firstForming({ client, signal, timeoutMs }).then((found) => found ?? ready);
+  try {
+    return await Promise.race([ready, forming]);
+  } finally {
+    settled.abort();
+    await Promise.allSettled([ready, forming]);
+  }
+}
+
+async function firstForming({ client, ...call }: Caller): Promise<Report | undefined> {
+  for (const server of client.servers) {
+    try {
+      const { state, present = 1, wanted = 0 } = await client.inspect(server, call);
+      if (state !== 'forming') continue;
+      const address = formatAddress(server);
+      return {
+        json: { command: 'status', state, address, nodes: { present, wanted } },
+        lines: [`the cluster is being formed: ${present} of ${wanted} nodes have joined at ${address}`],
+      };
+    } catch (error) {
+      if ((error as KvorumError).code === 'cancelled') throw error;
+    }
+  }
+  return undefined;
+}
+
+export function reportStatus(view: ClusterView, paint: Paint, moreRows: readonly string[][] = []) {
+  const { clusterId, epoch, versions, nodes, groups, warnings } = view;
+  const up = nodes.filter((node) => node.status !== undefined).length;
+  const led = countLed(groups);
+  const restore = viewRestore(groups);
+  const troubles = groupTroubles(groups);
+  const serving = groups.every(({ isLed }) => isLed) ? 'with a leader' : 'serve';
+  const judge = (good: boolean, text: string): string => paint(good ? 'green' : 'red', text);
+  const facts = alignColumns([
+    ['cluster', clusterId],
+    ['epoch', String(epoch)],
+    ['protocol', groups.find(({ id }) => id !== METADATA_GROUP)?.protocol ?? ''],
+    ['nodes', judge(up === nodes.length, `${up} of ${nodes.length} up`)],
+    ['groups', judge(led === groups.length, `${led} of ${groups.length} ${serving}`)],
+    ...versionRows(versions),
+    ...(restore === undefined ? [] : restoreRows(restore)),
+    ...moreRows,
+    ...warnings.map((warning) => ['warning', paint('yellow', warning)]),
+  ]);
+  const json = {
+    command: 'status',
+    state: 'formed',
+    clusterId,
+    epoch,
+    nodes: { up, total: nodes.length },
+    groups: { withLeader: led, total: groups.length },
+    troubles,
+    warnings,
+    ...versions,
+    restore,
+  };
+  return { json, lines: [...facts, ...troubles.map((trouble) => paint('red', trouble))] };
+}

@@ -1,0 +1,210 @@
+/**
+ * `backup` and `restore`, on regular files, pipes and the standard streams, and `verify`.
+ */
+import { lstat, stat } from 'node:fs/promises';
+import { pipeline } from 'node:stream/promises';
+import type { Difference, TokenReport } from '@kvorum/client';
+import { writeNewFile } from '@kvorum/client/new-file';
+import { KvorumError, nodeName } from '@kvorum/common';
+import { tokenCounts, tokenNotices } from '../access/token-report.ts';
+import { counted } from '../cluster/change-text.ts';
+import type { Given } from '../command-arguments.ts';
+import { sections } from '../command-spec.ts';
+import type { CommandContext } from '../command.ts';
+import { defineCommand } from '../command.ts';
+import { exitStatus } from '../exit-status.ts';
+import { ownDetail } from '../explain-error.ts';
+import { fileFault } from '../file-fault.ts';
+import { fileNameOf } from '../file-name.ts';
+import { readRepeatedly } from '../input-file.ts';
+import type { Report } from '../report.ts';
+import { ok } from '../report.ts';
+import { bytesToJson, showBytes } from '../show-bytes.ts';
+import { isSpecialFile, writeSpecialFile } from '../special-file.ts';
+import { TextLines, UnsupportedEncoding } from '../text-lines.ts';
+import type { Word } from '../words.ts';
+import { UsageError } from '../words.ts';
+
+/** These paths cannot be opened if the stream is a socket, and look like an existing file if it is redirected to one. */
+const STANDARD_OUTPUT = new Set(['-', '/dev/stdout', '/dev/fd/1', '/proc/self/fd/1']);
+const SAMPLE_BYTES = 256;
+
+const backup = defineCommand({
+  name: 'backup',
+  section: sections.cluster,
+  summary: 'write all keys and values to a new file, while the cluster is online',
+  arguments: [{ name: 'FILE', kind: 'text' }],
+  flags: [{ name: '--no-tokens', summary: 'leave out the tokens and revocations' }],
+  example: 'backup friday.kvorum',
+  details: [
+    'The backup contains every write acknowledged before it began; each group is captured at one point in time. --timeout is how',
+    'long a server may be unresponsive. FILE appears when the backup is complete, and only its owner can read it.',
+    'An admin’s backup of a secured cluster also holds the hashes of the tokens, and the revocations.',
+    'With "-" as FILE the backup goes to standard output: kvorum client backup - | gzip > friday.kvorum.gz',
+  ],
+  parse: parseBackup,
+  run: saveBackup,
+});
+
+const restore = defineCommand({
+  name: 'restore',
+  section: sections.cluster,
+  summary: 'restore a backup into an empty cluster',
+  arguments: [{ name: 'FILE', kind: 'text' }],
+  flags: [{ name: '--no-tokens', summary: "ignore the backup's tokens and revocations" }],
+  example: 'restore friday.kvorum',
+  details: [
+    'The cluster may differ from the original in size and number of partitions. Nothing is written unless the',
+    'whole file is intact. Key versions continue above the old ones.',
+    'An admin’s restore ends by merging the backup’s tokens into a secured cluster. A token that either side has revoked',
+    'is revoked, even the one that runs the restore.',
+    'With "-" as FILE the backup comes from standard input: gunzip < friday.kvorum.gz | kvorum client restore -',
+    'To complete an interrupted restore, run it again with the same backup.',
+  ],
+  ifUnknown: ownDetail,
+  parse: parseBackup,
+  run: restoreBackup,
+});
+
+const verify = defineCommand({
+  name: 'verify',
+  section: sections.cluster,
+  summary: 'check that all replicas hold identical data, while the cluster is online',
+  example: 'verify',
+  details: [
+    'Every member sends all of its data. Exit status 3 if keys differ: the data of a member is corrupt or belongs to another',
+    'node. Run "kvorum server inspect DIR" on that machine for details.',
+  ],
+  async run(_args, { client, output, timeoutMs, signal, onProgress: tell }) {
+    const onProgress = (keys: number): void => tell(`verify: ${counted(keys, 'key')}`);
+    const { keys, differing, differences } = await client.verify({ timeoutMs, signal, onProgress });
+    const json = { command: 'verify', keys, differing, differences: differences.map(differenceToJson) };
+    const all = counted(keys, 'key');
+    if (differing === 0)
+      return { json, lines: [ok(output, `${all} ${keys === 1 ? 'is' : 'are'} the same on all members`)] };
+    const summary = output.paintData('red', `${differing} of ${all} ${keys === 1 ? 'differs' : 'differ'}`);
+    return { json, lines: [...differences.map(differenceLine), summary], status: exitStatus.mismatch };
+  },
+});
+
+export const backupCommands = [backup, restore, verify];
+
+/** The file "-" is standard output or standard input. */
+interface BackupCommand {
+  readonly file: string;
+  /** Present for --no-tokens. */
+  readonly tokens?: false;
+}
+
+function parseBackup({ flags }: Given, file: Word): BackupCommand {
+  return { file: fileNameOf(file), ...(flags.has('--no-tokens') && { tokens: false }) };
+}
+
+async function saveBackup({ file, tokens }: BackupCommand, context: CommandContext): Promise<Report> {
+  const { client, output, timeoutMs, signal } = context;
+  let keys = 0;
+  let bytes = 0;
+  let report: TokenReport | undefined;
+  const onTokens = (each: TokenReport): void => void (report = each);
+  const onProgress = (saved: number): void => {
+    keys = saved;
+    context.onProgress(`backup: ${counted(keys, 'key')}`);
+  };
+  async function* chunks(): AsyncGenerator<Uint8Array, void, undefined> {
+    for await (const chunk of client.backup({ timeoutMs, signal, onProgress, tokens, onTokens })) {
+      bytes += chunk.length;
+      yield chunk;
+    }
+  }
+  try {
+    await writeTo(file, chunks(), context);
+  } catch (error) {
+    throw explain(error, `cannot write ${file}`);
+  }
+  const place = file === '-' ? 'on standard output' : `in ${file}`;
+  return {
+    json: { command: 'backup', file, keys, bytes, tokens: report },
+    lines: [ok(output, `${counted(keys, 'key')}${tokenCounts(report)}, ${bytes} bytes ${place}`)],
+    notices: tokenNotices(report),
+  };
+}
+
+async function writeTo(
+  file: string,
+  chunks: AsyncIterable<Uint8Array>,
+  { output, signal }: CommandContext,
+): Promise<void> {
+  if (STANDARD_OUTPUT.has(file)) return output.writeExclusively(chunks);
+  const stats = await stat(file).catch(() => undefined);
+  if (stats !== undefined && isSpecialFile(stats))
+    return pipeline(chunks, await writeSpecialFile(file, stats, signal), { signal });
+  const isTaken = (await lstat(file).catch(() => undefined)) !== undefined;
+  if (isTaken) throw new UsageError(`${file} already exists; a backup never overwrites a file`);
+  await writeNewFile(file, chunks);
+}
+
+async function restoreBackup({ file, tokens }: BackupCommand, context: CommandContext): Promise<Report> {
+  const { client, output, timeoutMs, signal } = context;
+  const name = file === '-' ? 'standard input' : file;
+  const onProgress = (restored: number): void => context.onProgress(`restore: ${counted(restored, 'key')}`);
+  let report: TokenReport | undefined;
+  const onTokens = (each: TokenReport): void => void (report = each);
+  let start: Uint8Array = new Uint8Array();
+  async function* sampled(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void, undefined> {
+    for await (const chunk of chunks) {
+      if (start.length < SAMPLE_BYTES) start = Buffer.concat([start, chunk]);
+      yield chunk;
+    }
+  }
+  try {
+    const keys = await readRepeatedly(file, context, (read) =>
+      client.restore(() => sampled(read()), { timeoutMs, signal, onProgress, tokens, onTokens }),
+    );
+    return {
+      json: { command: 'restore', file, keys, tokens: report },
+      lines: [ok(output, `${counted(keys, 'key')}${tokenCounts(report)}`)],
+      notices: tokenNotices(report),
+    };
+  } catch (error) {
+    if (!(error instanceof KvorumError)) throw explain(error, `cannot read ${name}`);
+    const { code, outcome } = error;
+    const isForImport = code === 'bad-request' && isText(start);
+    const message = isForImport
+      ? `it is text, not a backup; to load JSON or CSV, run: kvorum client import ${file}`
+      : error.detail;
+    throw new KvorumError(code, `${name} was not restored: ${message}`, { cause: error, outcome });
+  }
+}
+
+/** Every backup has control characters in its first block. */
+function isText(start: Uint8Array): boolean {
+  try {
+    const lines = new TextLines(SAMPLE_BYTES);
+    const text = [...lines.push(start.subarray(0, SAMPLE_BYTES)), ...lines.end()].map((line) => line.text).join('');
+    return /^[\P{Cc}\t]+$/u.test(text);
+  } catch (error) {
+    if (error instanceof UnsupportedEncoding) return false;
+    throw error;
+  }
+}
+
+/** Turns the errors of files and streams into those that a session shows. Returns others unchanged. */
+function explain(error: unknown, what: string): unknown {
+  if (!(error instanceof Error)) return error;
+  if (error.name === 'AbortError') return new KvorumError('cancelled', 'it was cancelled');
+  if (!('syscall' in error)) return error;
+  const fault = error as NodeJS.ErrnoException;
+  return new UsageError(`${what}: ${fault.code === 'EEXIST' ? 'it already exists' : fileFault(fault)}`);
+}
+
+function differenceLine({ group, key, versions }: Difference): string {
+  const has = [...versions].map(
+    ([node, version]) => `${nodeName(node)} ${version === 0 ? 'nothing' : `version ${version}`}`,
+  );
+  return `${showBytes(key)}, group ${group}: ${has.join(', ')}`;
+}
+
+function differenceToJson({ group, key, versions }: Difference): object {
+  const byName = Object.fromEntries([...versions].map(([node, version]) => [nodeName(node), version]));
+  return { ...bytesToJson('key', key), group, versions: byName };
+}

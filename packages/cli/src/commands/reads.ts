@@ -1,0 +1,200 @@
+/**
+ * The commands that read keys: `get`, `mget`, `scan`, `keys` and `count`.
+ */
+import type { Fallback, GetOptions, GetResult, KeyResult, ReadLevel, ScanOptions } from '@kvorum/client';
+import { fallbacks, levelNames, parseLevel } from '@kvorum/client';
+import type { Flags, Given } from '../command-arguments.ts';
+import { numberFlag } from '../command-arguments.ts';
+import type { FlagSpec } from '../command-spec.ts';
+import { keyArgument, prefixArgument, sections } from '../command-spec.ts';
+import type { CommandContext } from '../command.ts';
+import { connect, defineCommand } from '../command.ts';
+import { exitStatus } from '../exit-status.ts';
+import { patternHint } from '../hints.ts';
+import type { Message, Report } from '../report.ts';
+import { notFound } from '../report.ts';
+import { bytesToJson, showBytes, showEntry } from '../show-bytes.ts';
+import type { Word } from '../words.ts';
+import { UsageError } from '../words.ts';
+
+const readFlags: readonly FlagSpec[] = [
+  { name: '--level', value: 'LEVEL', summary: 'consistency level of this read: see "help level"' },
+  {
+    name: '--fallback',
+    value: 'HOW',
+    summary: 'what to do if a replica is too far behind for LEVEL: leader, weaker or refuse',
+  },
+];
+const rangeFlags: readonly FlagSpec[] = [
+  { name: '--from', value: 'KEY', summary: 'start at this key (inclusive)' },
+  { name: '--to', value: 'KEY', summary: 'end at this key (exclusive)' },
+  ...readFlags,
+];
+const listFlags: readonly FlagSpec[] = [
+  { name: '--limit', value: 'N', summary: 'maximum number of keys' },
+  { name: '--reverse', summary: 'list in descending order' },
+  { name: '--cursor', value: 'KEY', summary: 'continue after this key, the last one of the previous page' },
+  ...rangeFlags,
+];
+const rangeNotes = [
+  'PREFIX is not a pattern: "*" and "?" are ordinary characters.',
+  'Keys are sorted bytewise and read in pages. Each page reflects one point in time; concurrent writes may',
+  'appear in later pages. --timeout applies to each page.',
+];
+
+const get = defineCommand({
+  name: 'get',
+  aliases: ['read'],
+  section: sections.data,
+  summary: 'print the value of a key',
+  arguments: [keyArgument],
+  flags: [
+    { name: '--raw', summary: 'print the exact bytes, without a trailing newline (except at the prompt)' },
+    ...readFlags,
+  ],
+  example: 'get city',
+  details: ['Non-printable bytes are shown as \\xHH. Exit status 3 if the key does not exist.'],
+  parse: ({ flags }, key) => ({ key, raw: flags.has('--raw'), ...parseConsistency(flags) }),
+  async run(args, context) {
+    const key = args.key.bytes;
+    const found = await context.client.get(key, await readOptions(args, context));
+    const json = { command: 'get', ...entryToJson(key, found) };
+    if (found === undefined) return { key, json, ...notFound };
+    return args.raw ? { key, json, bytes: found.value } : { key, json, lines: [showBytes(found.value)] };
+  },
+  step({ key, raw, level, fallback }, atomic) {
+    if (raw || level !== undefined || fallback !== undefined)
+      throw new UsageError('in a transaction, get takes no --raw, --level or --fallback');
+    atomic.get(key.bytes);
+  },
+});
+
+const mget = defineCommand({
+  name: 'mget',
+  section: sections.data,
+  summary: 'print several keys with their values',
+  arguments: [{ ...keyArgument, repeats: true }],
+  flags: readFlags,
+  example: 'mget city country',
+  details: [
+    'Each line holds a key, a tab and the value. Absent keys are named on standard error, and the exit status is 3.',
+    'The keys are read independently. For values from one point in time, use "get" in a transaction ("help txn").',
+  ],
+  parse: ({ operands, flags }) => ({ keys: operands.map((word) => word.bytes), ...parseConsistency(flags) }),
+  async run(args, context) {
+    const values = await context.client.getMany(args.keys, await readOptions(args, context));
+    const entries = args.keys.map((key, index) => ({ key, found: values[index] }));
+    const notices = entries.flatMap(({ key, found }) => (found ? [] : [`not found: ${showBytes(key)}`]));
+    return {
+      json: { command: 'mget', results: entries.map(({ key, found }) => entryToJson(key, found)) },
+      lines: entries.flatMap(({ key, found }) => (found ? [showEntry(key, found.value)] : [])),
+      notices,
+      status: notices.length === 0 ? exitStatus.done : exitStatus.mismatch,
+    };
+  },
+});
+
+const scan = defineCommand({
+  name: 'scan',
+  section: sections.data,
+  summary: 'list keys with their values, all or those that begin with PREFIX',
+  arguments: [prefixArgument],
+  flags: [...listFlags, { name: '--keys', summary: 'list only the keys, like the command "keys"' }],
+  example: 'scan user: --limit 10',
+  details: ['Each line holds a key, a tab and the value.', ...rangeNotes],
+  parse: (given) => parseListing(given.flags.has('--keys') ? 'keys' : 'scan', given),
+  run: list,
+});
+
+const keys = defineCommand({
+  name: 'keys',
+  section: sections.data,
+  summary: 'list keys, all or those that begin with PREFIX',
+  arguments: [prefixArgument],
+  flags: listFlags,
+  example: 'keys user:',
+  details: rangeNotes,
+  parse: (given) => parseListing('keys', given),
+  run: list,
+});
+
+const count = defineCommand({
+  name: 'count',
+  section: sections.data,
+  summary: 'count keys, all or those that begin with PREFIX',
+  arguments: [prefixArgument],
+  flags: rangeFlags,
+  example: 'count user:',
+  details: rangeNotes,
+  parse: (given) => ({ range: parseRange(given), ...parseConsistency(given.flags) }),
+  async run(args, context) {
+    const count = await context.client.count({ ...args.range, ...(await readOptions(args, context)) });
+    const warning = count === 0 ? patternHint('count', args.range.prefix) : undefined;
+    return { json: { command: 'count', count }, lines: [String(count)], warning };
+  },
+});
+
+export const readCommands = [get, mget, scan, keys, count];
+
+/** What a read promises, as far as the command says it. */
+interface Consistency {
+  readonly level: ReadLevel | undefined;
+  readonly fallback: Fallback | undefined;
+}
+
+function parseConsistency(flags: Flags): Consistency {
+  const fallback = flags.get('--fallback')?.text;
+  const known = fallbacks.find((name) => name === fallback);
+  if (known === undefined && fallback !== undefined)
+    throw new UsageError(`--fallback is ${fallbacks.join(', ')}, not "${fallback}"`);
+  return { level: levelOf(flags.get('--level')), fallback: known };
+}
+
+export function levelOf(word: Word | undefined): ReadLevel | undefined {
+  if (word === undefined || parseLevel(word.text) !== undefined) return word?.text as ReadLevel | undefined;
+  throw new UsageError(`a level is ${levelNames.join(', ')}, not "${word.text}"; "help level" explains`);
+}
+
+async function readOptions({ level, fallback }: Consistency, context: CommandContext): Promise<GetOptions> {
+  return { ...(await connect(context)), level: level ?? context.session.level, fallback };
+}
+
+function parseRange({ operands: [prefix], flags }: Given) {
+  return { prefix: prefix?.bytes, from: flags.get('--from')?.bytes, to: flags.get('--to')?.bytes };
+}
+
+interface Listing extends Consistency {
+  readonly name: 'scan' | 'keys';
+  readonly range: ScanOptions & { readonly prefix: Uint8Array | undefined };
+}
+
+function parseListing(name: Listing['name'], given: Given): Listing {
+  const { flags } = given;
+  const limit = numberFlag(flags, '--limit', 0);
+  const range = { ...parseRange(given), limit, reverse: flags.has('--reverse'), cursor: flags.get('--cursor')?.bytes };
+  return { name, range, ...parseConsistency(flags) };
+}
+
+async function list(listing: Listing, context: CommandContext): Promise<Report> {
+  const { name, range } = listing;
+  const entries = context.client[name]({ ...range, ...(await readOptions(listing, context)) });
+  async function* stream(): AsyncGenerator<Message> {
+    let isEmpty = true;
+    for await (const { key, version, value } of entries as AsyncIterable<Listed>) {
+      isEmpty = false;
+      // A listing can be long, so only one format is built.
+      yield context.isJson
+        ? { json: { command: name, ...bytesToJson('key', key), ...(value && bytesToJson('value', value)), version } }
+        : { lines: [value === undefined ? showBytes(key) : showEntry(key, value)] };
+    }
+    if (isEmpty) yield { warning: patternHint(name, range.prefix) };
+  }
+  return { stream: stream() };
+}
+
+type Listed = KeyResult & Partial<GetResult>;
+
+function entryToJson(key: Uint8Array, found: GetResult | undefined): object {
+  const value = found && { ...bytesToJson('value', found.value), version: found.version };
+  return { ...bytesToJson('key', key), found: found !== undefined, ...value };
+}

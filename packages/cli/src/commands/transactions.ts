@@ -1,0 +1,120 @@
+/**
+ * `txn`, `check`, `commit` and `discard`.
+ */
+import type { Given } from '../command-arguments.ts';
+import { atMostOne, wholeNumber } from '../command-arguments.ts';
+import { CommandReader } from '../command-reader.ts';
+import { keyArgument, sections } from '../command-spec.ts';
+import { defineCommand } from '../command.ts';
+import { unknownOutcome } from '../explain-error.ts';
+import type { Condition } from '../transactions/transaction.ts';
+import { checkOf } from '../transactions/transaction.ts';
+import type { Word } from '../words.ts';
+import { UsageError } from '../words.ts';
+import { guardFlags, parseGuardFlags } from './write-flags.ts';
+
+export const ONE_SHOT_EXAMPLE = `kvorum client txn 'check {a}/x 3' 'put {a}/x 1' 'add {a}/n'`;
+const ALL_OR_NONE = 'all of it or none applies, so read one of its keys before you repeat it';
+
+const txn = defineCommand({
+  name: 'txn',
+  section: sections.transactions,
+  summary: 'begin a transaction, or run the quoted STEPs as one',
+  arguments: [{ name: 'STEP', kind: 'text', optional: true, repeats: true }],
+  flags: guardFlags,
+  example: 'txn',
+  details: [
+    'After "txn", the commands check, get, put, cas, delete and add are collected, and "commit" applies all or none of',
+    'them. Checks see the state before the transaction; the other steps run in order and see earlier ones.',
+    'All keys must share a tag, the text in the first {braces}, unless the cluster has one partition.',
+    '',
+    '  txn',
+    '  check {order:7}/state --value open',
+    '  put {order:7}/state paid',
+    '  add {order:7}/payments',
+    '  commit',
+    '',
+    'After an error in any step, "commit" applies nothing. Neither does a script that ends before "commit".',
+    `With STEPs, each is one quoted line and "commit" is implied: ${ONE_SHOT_EXAMPLE}`,
+  ],
+  mode: 'session',
+  ifUnknown: unknownOutcome('transaction', ALL_OR_NONE),
+  hasForms: true,
+  parse: ({ operands, flags }) => ({
+    steps: operands.length === 0 ? undefined : operands.flatMap(readSteps),
+    ...parseGuardFlags(flags),
+  }),
+  async run(args, { session, execute }) {
+    const commit = await session.transaction.begin(args);
+    return commit === undefined ? {} : execute(commit);
+  },
+});
+
+const check = defineCommand({
+  name: 'check',
+  section: sections.transactions,
+  summary: 'make the transaction depend on the version of a key',
+  arguments: [keyArgument, { name: 'VERSION', kind: 'text', optional: true }],
+  flags: [
+    { name: '--value', value: 'VALUE', summary: 'expect this value; omit VERSION' },
+    { name: '--exists', summary: 'expect that the key exists; omit VERSION' },
+    { name: '--absent', summary: 'expect that the key does not exist; omit VERSION' },
+  ],
+  example: 'check {order:7}/state 3',
+  details: ['"put" and "get KEY --json" print the version of a key.'],
+  hasForms: true,
+  parse: parseCheck,
+  run() {
+    throw new UsageError('check needs an open transaction; "txn" begins one');
+  },
+  step: async ({ key, expected }, atomic, values) => atomic.check(key.bytes, await checkOf(expected, values)),
+});
+
+const commit = defineCommand({
+  name: 'commit',
+  section: sections.transactions,
+  summary: 'apply the transaction',
+  example: 'commit',
+  details: [
+    'Prints the new version, then a key, a tab and a value for each get and add. If a check fails, nothing is applied,',
+    'the current value is shown, and the exit status is 3.',
+  ],
+  mode: 'session',
+  ifUnknown: unknownOutcome('commit', ALL_OR_NONE),
+  run: (flags, { session, execute }) => execute(session.transaction.commit(flags)),
+});
+
+const discard = defineCommand({
+  name: 'discard',
+  section: sections.transactions,
+  summary: 'drop the transaction',
+  example: 'discard',
+  mode: 'session',
+  run(_args, { session }) {
+    session.transaction.close('discard');
+    return { json: { command: 'discard' }, notices: ['discarded; nothing was applied'] };
+  },
+});
+
+export const transactionCommands = [txn, check, commit, discard];
+
+function readSteps({ text }: Word): Word[][] {
+  const reader = new CommandReader();
+  const steps = text.split(/\r?\n/).flatMap((line) => reader.push(line) ?? []);
+  if (reader.open !== undefined) throw new UsageError(`${reader.open.name} is not closed in a step of txn`);
+  if (steps.some((words) => words.length === 1))
+    throw new UsageError(`each step of txn is one quoted command with its key: ${ONE_SHOT_EXAMPLE}`);
+  return steps;
+}
+
+function parseCheck({ operands: [key, version, extra], flags }: Given): { key: Word; expected: Condition } {
+  const conditions = ['--value', '--exists', '--absent'];
+  atMostOne(flags, conditions);
+  const hasFlag = conditions.some((flag) => flags.has(flag));
+  if (key === undefined || extra !== undefined || hasFlag === (version !== undefined))
+    throw new UsageError('check needs KEY and one condition: VERSION, --value VALUE, --exists or --absent');
+  if (version !== undefined) return { key, expected: { type: 'version', version: wholeNumber('VERSION', version, 0) } };
+  const value = flags.get('--value');
+  if (value !== undefined) return { key, expected: { type: 'value', value } };
+  return { key, expected: { type: flags.has('--exists') ? 'exists' : 'absent' } };
+}

@@ -1,0 +1,95 @@
+/**
+ * `export` and `import`. The code behind them is loaded only when they run.
+ */
+import type { Given } from '../command-arguments.ts';
+import { atMostOne } from '../command-arguments.ts';
+import { prefixArgument, sections } from '../command-spec.ts';
+import { defineCommand } from '../command.ts';
+import { ownDetail } from '../explain-error.ts';
+import { fileNameOf } from '../file-name.ts';
+import type { Word } from '../words.ts';
+import { UsageError } from '../words.ts';
+
+const formats = ['jsonl', 'json', 'csv', 'tsv', 'etcd', 'consul'] as const;
+
+export type Format = (typeof formats)[number];
+
+/** What the user has said about the input. Everything else is detected. */
+export interface InputOptions {
+  readonly format?: Format | undefined;
+  readonly keyColumn?: string | undefined;
+  readonly valueColumn?: string | undefined;
+  readonly noHeader?: boolean;
+}
+
+export interface ImportCommand extends InputOptions {
+  readonly file: string;
+  readonly keyPrefix: Uint8Array;
+  readonly overwrite: boolean;
+  readonly dryRun: boolean;
+}
+
+const exportCommand = defineCommand({
+  name: 'export',
+  section: sections.data,
+  summary: 'print keys, values and TTLs as JSON Lines, for import',
+  arguments: [prefixArgument],
+  example: 'export user:',
+  details: [
+    'To write a file: kvorum client export user: > users.jsonl',
+    'Binary keys and values are base64. A key keeps the TTL that it has left.',
+    'Keys with a lease are left out. An export is not a snapshot: writes made',
+    'while it runs may appear in it. --timeout applies to each request.',
+  ],
+  mode: 'foreground',
+  parse: (_given, prefix?: Word) => ({ prefix: prefix?.bytes }),
+  run: async ({ prefix }, context) => (await import('../transfer/export-keys.ts')).exportKeys(prefix, context),
+});
+
+const importCommand = defineCommand({
+  name: 'import',
+  section: sections.data,
+  summary: 'write the keys of a JSON, CSV, etcd or Consul file',
+  arguments: [{ name: 'FILE', kind: 'text' }],
+  flags: [
+    { name: '--prefix', value: 'PREFIX', summary: 'put PREFIX before every key' },
+    { name: '--overwrite', summary: 'replace keys that exist' },
+    { name: '--dry-run', summary: 'check the file and count, but write nothing' },
+    { name: '--format', value: 'NAME', summary: `${formats.join(', ')}; default: detected` },
+    { name: '--key-column', value: 'COLUMN', summary: 'name or number of the CSV column with the keys' },
+    { name: '--value-column', value: 'COLUMN', summary: 'name or number of the CSV column with the values' },
+    { name: '--no-header', summary: 'the first CSV row is data' },
+  ],
+  example: 'import users.csv --prefix user:',
+  details: [
+    'Reads the output of export, "scan --json", "etcdctl get -w json" and',
+    '"consul kv export", a JSON object, CSV and TSV, in UTF-8 or UTF-16. With "-"',
+    'as FILE it reads standard input. Nothing is written unless all of it is valid.',
+    'Without --overwrite, a key that exists is kept; the exit status is 3 if its',
+    'value differs. To complete an interrupted import, run it again.',
+  ],
+  ifUnknown: ownDetail,
+  parse: parseImport,
+  run: async (args, context) => (await import('../transfer/import-keys.ts')).importKeys(args, context),
+});
+
+export const transferCommands = [exportCommand, importCommand];
+
+function parseImport({ flags }: Given, file: Word): ImportCommand {
+  const named = flags.get('--format')?.text;
+  const format = formats.find((each) => each === named?.toLowerCase());
+  if (named !== undefined && format === undefined)
+    throw new UsageError(`--format is ${formats.join(', ')}, not "${named}"`);
+  if (format !== 'csv' && format !== 'tsv')
+    for (const flag of ['--key-column', '--value-column', '--no-header']) atMostOne(flags, ['--format', flag]);
+  return {
+    file: fileNameOf(file),
+    keyPrefix: flags.get('--prefix')?.bytes ?? new Uint8Array(),
+    overwrite: flags.has('--overwrite'),
+    dryRun: flags.has('--dry-run'),
+    format,
+    keyColumn: flags.get('--key-column')?.text,
+    valueColumn: flags.get('--value-column')?.text,
+    noHeader: flags.has('--no-header'),
+  };
+}
