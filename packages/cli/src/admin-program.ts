@@ -41,7 +41,12 @@ export async function runAdminProgram(definition: AdminProgram, argv: readonly s
       collectServers,
     )
     .option('--json', 'print the result or the error as one JSON object')
-    .option('--timeout <MS>', 'how long each request may take, in milliseconds', parseTimeout, DEFAULT_TIMEOUT_MS)
+    .option(
+      '--timeout <DURATION>',
+      'how long each request may take, such as 10s; a number without a unit is milliseconds',
+      parseTimeout,
+      DEFAULT_TIMEOUT_MS,
+    )
     .addHelpText('afterAll', definition.moreHelp)
     .showHelpAfterError(`"${definition.name} --help" lists the commands and flags`)
     .configureHelp({ helpWidth: 120, showGlobalOptions: true })

@@ -57,7 +57,7 @@ export const prefixArgument: ArgumentSpec = { name: 'PREFIX', kind: 'key', optio
 /** Understood by every command. */
 export const commonFlags: readonly FlagSpec[] = [
   { name: '--json', summary: 'print JSON: one object, or one per listed key or event' },
-  { name: '--timeout', value: 'MS', summary: 'timeout for this command' },
+  { name: '--timeout', value: 'DURATION', summary: 'timeout for this command, such as 10s' },
   { name: '--help', summary: 'show help for this command' },
 ];
 

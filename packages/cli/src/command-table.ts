@@ -2,7 +2,7 @@
  * The list of all commands, and the way from words to one of them. Parsing, help and completion all read this list.
  */
 import type { Given } from './command-arguments.ts';
-import { splitFlags, unquoteFlags, wholeNumber } from './command-arguments.ts';
+import { splitFlags, unquoteFlags } from './command-arguments.ts';
 import type { CommandSpec } from './command-spec.ts';
 import { sections, topics } from './command-spec.ts';
 import type { Command, CommandContext, ParsedCommand } from './command.ts';
@@ -20,6 +20,7 @@ import { ttlCommands } from './commands/ttl.ts';
 import { watch } from './commands/watch.ts';
 import { writeCommands } from './commands/writes.ts';
 import { didYouMean } from './did-you-mean.ts';
+import { parseDuration } from './duration.ts';
 import type { HelpSubject } from './help.ts';
 import { helpText } from './help.ts';
 import { equivalentCommand, explainName } from './hints.ts';
@@ -97,7 +98,7 @@ function parseGiven(command: Command, given: Given): ParsedCommand {
   const timeout = flags.get('--timeout');
   return command.parse(given, {
     json: flags.has('--json'),
-    timeoutMs: timeout && wholeNumber('--timeout', timeout, 1),
+    timeoutMs: timeout && parseDuration('--timeout', timeout, undefined, 'ms'),
   });
 }
 

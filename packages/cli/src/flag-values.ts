@@ -3,6 +3,7 @@
  */
 import { InvalidArgumentError } from 'commander';
 import { parseSeed } from '@kvorum/client';
+import { readDuration } from '@kvorum/common';
 
 export function collectServers(text: string, before: string[] = []): string[] {
   const servers = text.split(',').map((part) => part.trim());
@@ -15,7 +16,9 @@ export function collectServers(text: string, before: string[] = []): string[] {
 }
 
 export function parseTimeout(text: string): number {
-  const timeoutMs = /^\d+$/.test(text) ? Number(text) : 0;
-  if (timeoutMs >= 1) return Math.min(timeoutMs, Number.MAX_SAFE_INTEGER);
-  throw new InvalidArgumentError('A timeout is a whole number of milliseconds from 1.');
+  const timeoutMs = readDuration(text, 'ms') ?? 0;
+  if (timeoutMs >= 1) return Math.min(Math.round(timeoutMs), Number.MAX_SAFE_INTEGER);
+  throw new InvalidArgumentError(
+    'A timeout is a duration from 1ms, such as 250ms or 10s, or a whole number of milliseconds.',
+  );
 }

@@ -53,6 +53,8 @@ scripts and with -e, ";" separates commands, quotes keep spaces (put city "New Y
 
 ${escapeNotes.join('\n')}
 
+Durations: numbers with the units ms, s, m, h and d, such as 250ms, 10s, 1.5h, 1h30m or 30d.
+
 Output: data goes to standard output, everything else to standard error. Non-printable bytes are shown as \\xHH;
 "get KEY --raw" prints them unchanged. With --json there is one JSON object per result on standard output, for example
   {"command":"get","key":"city","found":true,"value":"Stockholm","version":3}
@@ -115,11 +117,11 @@ export function parseInvocation(argv: readonly string[]): Invocation {
       parseReadLevel,
     )
     .option(
-      '--timeout <MS>',
+      '--timeout <DURATION>',
       help(
-        'how long connecting and each command may take, in milliseconds',
+        'how long connecting and each command may take; a number without a unit is milliseconds',
         String(DEFAULT_TIMEOUT_MS),
-        '--timeout 1000',
+        '--timeout 10s',
       ),
       parseTimeout,
       DEFAULT_TIMEOUT_MS,

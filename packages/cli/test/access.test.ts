@@ -80,8 +80,9 @@ describe('kvorum token', () => {
     expect(['90s', '2d', '1970-01-02', '1970-01-01T02:00+01:00'].map((text) => parseExpiry(text, 5))).toEqual([
       90_005, 172_800_005, 86_400_000, 3_600_000,
     ]);
-    for (const text of ['', '30', '0s', '-1d', '1.5h', '2030-02-30', '2030-13-01', '2030-01-01T12:00', '1970-01-01'])
+    for (const text of ['', '30', '0s', '-1d', '1h30', '2030-02-30', '2030-13-01', '2030-01-01T12:00', '1970-01-01'])
       expect(() => parseExpiry(text, 5), text).toThrow(/duration|future/);
+    expect(() => parseExpiry('99999999d', 5)).toThrow('too far ahead');
   });
 });
 

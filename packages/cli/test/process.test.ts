@@ -77,7 +77,7 @@ function parseFlags(words: string[]): Ran {
 test('an address where nothing listens: status 2 without waiting for the timeout, and what to do', async () => {
   const port = await refusingPort();
   // The timeout of a day cannot pass in this test, so only the refusal can end the command.
-  const ran = await run(['-s', `127.0.0.1:${port}`, '--timeout', '86400000', 'get', 'a']);
+  const ran = await run(['-s', `127.0.0.1:${port}`, '--timeout', '1d', 'get', 'a']);
   expect(ran).toMatchObject({ status: 2, out: '' });
   expect(ran.err).toContain(`no answer from 127.0.0.1:${port}: connection refused`);
   expect(ran.err).toContain(`npx kvorum server -p ${port}`);
@@ -86,7 +86,7 @@ test('an address where nothing listens: status 2 without waiting for the timeout
 test.each([
   [['-s', 'nowhere', 'get', 'a'], '"nowhere" is not HOST:PORT'],
   [['-p', '0', 'get', 'a'], 'A port is a number'],
-  [['--timeout', 'soon', 'get', 'a'], 'A timeout is a whole number'],
+  [['--timeout', 'soon', 'get', 'a'], 'A timeout is a duration'],
   [['-e', 'get a', 'get', 'b'], 'either -e or a command'],
 ])('flags: %j', (words, message) => {
   const ran = parseFlags(words);

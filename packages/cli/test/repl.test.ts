@@ -92,6 +92,8 @@ test('when the input ends, what was typed still runs', async () => {
 
 test('Ctrl-C cancels the running command, drops the lines behind it, and says what that means', async () => {
   const { cluster, calls, terminal } = await start();
+  // A first write opens the session, without which the put would not be sent.
+  await cluster.client.persist('a');
   cluster.partition([1], [cluster.client]);
   terminal.type('put a 1\rget a\r');
   await until(() => calls.length === 1);

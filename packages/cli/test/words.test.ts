@@ -1,8 +1,8 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { CommandReader } from '../src/command-reader.ts';
-import type { ParsedCommand } from '../src/parse-command.ts';
-import { parseCommand } from '../src/parse-command.ts';
+import { parseCommand } from '../src/command-table.ts';
+import type { ParsedCommand } from '../src/command.ts';
 import { shellWord } from '../src/words.ts';
 
 test('of what the shell has split only \\xHH is special', () => {
@@ -43,7 +43,7 @@ test('an argument that is JSON is taken as it stands', () => {
 });
 
 test('the key of --from=KEY is what follows the sign', () => {
-  const from = (command: ParsedCommand): string => text(command.name === 'scan' ? command.from : undefined);
+  const from = (command: ParsedCommand): string => text(command.name === 'scan' ? command.range.from : undefined);
   expect(from(fromShell('scan', '--from=ö\\x41'))).toBe('öA');
   expect(from(fromLine('scan --from=ö\\x41'))).toBe('öA');
   expect(from(fromLine('scan --from="a b"'))).toBe('a b');

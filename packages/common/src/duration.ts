@@ -1,4 +1,4 @@
-/** Durations as text, for the command line and the HTTP API. Stateless. */
+/** The one syntax of durations, for every flag, variable, file and HTTP parameter. Stateless. */
 
 /** Largest first. */
 const UNIT_MS = new Map([
@@ -10,8 +10,13 @@ const UNIT_MS = new Map([
 ]);
 const TERM = /(\d+(?:\.\d+)?)(ms|s|m|h|d)/gy;
 
-/** The milliseconds of "500ms", "1.5s" or "1h30m", not rounded. Undefined for any other form, such as a bare number. @internal */
-export function readDuration(text: string): number | undefined {
+/**
+ * The milliseconds of "500ms", "1.5s" or "1h30m", not rounded. Undefined for any other form. A number without a unit must be 0, or a
+ * whole number of `bareUnit`. @internal
+ */
+export function readDuration(text: string, bareUnit?: 'ms' | 'd'): number | undefined {
+  if (text === '0') return 0;
+  if (bareUnit !== undefined && /^\d+$/.test(text)) return readDuration(text + bareUnit);
   const terms = [...text.matchAll(TERM)];
   if (terms.length === 0 || terms.map(([term]) => term).join('') !== text) return undefined;
   return terms.reduce((sum, [, count, unit = '']) => sum + Number(count) * (UNIT_MS.get(unit) as number), 0);

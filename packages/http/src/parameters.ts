@@ -56,7 +56,7 @@ export function integer(description: string, min?: number, max?: number): Parame
 export function duration(description: string, minMs: number, maxMs: number): Parameter<number> {
   const json = { type: 'string', pattern: '^(0|([0-9]+(\\.[0-9]+)?(ms|s|m|h|d))+)$' };
   return parsed(description, json, (value, name) => {
-    const exactMs = value === '0' ? 0 : readDuration(value);
+    const exactMs = readDuration(value);
     if (exactMs === undefined)
       throw badRequest(`${name} must be a duration with a unit, such as 500ms, 10s, 5m or 1h30m, not ${quote(value)}`);
     const ms = Math.round(exactMs);

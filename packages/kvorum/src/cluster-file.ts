@@ -4,7 +4,7 @@
  * servers there are and what their ports are.
  */
 import type { Address } from '@kvorum/common';
-import { formatAddress, isWildcard, NODES_MAX, parseAddress, protocolNames } from '@kvorum/common';
+import { formatAddress, isWildcard, NODES_MAX, parseAddress, protocolNames, readDuration } from '@kvorum/common';
 import type { Field } from './file-source.ts';
 import { fail, FileProblem, readSource, wholeNumber } from './file-source.ts';
 
@@ -87,8 +87,12 @@ export function roundMsFor(delayMs: number): number {
 
 /** Such as `100ms`, `0.1s` or a number of milliseconds; undefined if it is none. */
 export function parseDelay(text: string | number): number | undefined {
-  const [, digits, unit] = /^(\d+(?:\.\d+)?)\s*(ms|s)?$/.exec(String(text)) ?? [];
-  const ms = Number(digits) * (unit === 's' ? 1000 : 1);
+  // A space may precede the unit, and a bare number may have a fraction.
+  const duration = String(text).replace(
+    /^([\d.]+)\s*(ms|s)?$/,
+    (_all, count: string, unit = 'ms') => `${count}${unit}`,
+  );
+  const ms = readDuration(duration) ?? Infinity;
   return ms <= DELAY_MS_MAX ? ms : undefined;
 }
 

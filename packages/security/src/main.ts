@@ -3,6 +3,7 @@
  */
 import path from 'node:path';
 import { Command, CommanderError, InvalidArgumentError } from 'commander';
+import { readDuration } from '@kvorum/common';
 import { finishRotation, startRotation } from './authority.ts';
 import { inDays, NODE_DAYS } from './certificates.ts';
 import type { IssuedHost } from './directory.ts';
@@ -10,6 +11,7 @@ import { createAdminToken, initDirectory, issueHosts, renewHosts } from './direc
 import { FILES } from './files.ts';
 import { SetupError } from './setup-error.ts';
 
+const DAY_MS = 86_400_000;
 const DAYS_MAX = 3650;
 
 interface HostFlags {
@@ -63,7 +65,12 @@ function createProgram(): Command {
         'further names in each certificate, such as a load balancer, localhost or *.db.example',
         list,
       )
-      .option('--days <n>', 'validity of the certificates, limited by that of the CA', days, NODE_DAYS);
+      .option(
+        '--days <n>',
+        'validity of the certificates, such as 90 or 90d, limited by that of the CA',
+        days,
+        NODE_DAYS,
+      );
   const newHosts = 'names or IP addresses of the hosts, as clients and peers reach them';
 
   issuing('init', 'creates a CA, an admin token and a folder for each host', newHosts).action(init);
@@ -145,6 +152,9 @@ function list(text: string, before: readonly string[] = []): readonly string[] {
 }
 
 function days(text: string): number {
-  if (/^\d+$/.test(text) && Number(text) >= 1 && Number(text) <= DAYS_MAX) return Number(text);
-  throw new InvalidArgumentError(`It must be a whole number from 1 to ${DAYS_MAX}.`);
+  const count = (readDuration(text, 'd') ?? 0) / DAY_MS;
+  if (Number.isInteger(count) && count >= 1 && count <= DAYS_MAX) return count;
+  throw new InvalidArgumentError(
+    `It must be a whole number from 1 to ${DAYS_MAX}, or a duration of whole days such as 90d.`,
+  );
 }

@@ -5,7 +5,7 @@ import { accessSync, constants, existsSync, statSync } from 'node:fs';
 import { dirname } from 'node:path';
 import type { Command } from 'commander';
 import { InvalidArgumentError } from 'commander';
-import { takeMarks } from '@kvorum/common';
+import { readDuration, takeMarks } from '@kvorum/common';
 import { protocols } from '@kvorum/server/core';
 import type { Scenario } from '../run/run.ts';
 import type { Branch } from '../world/random-stream.ts';
@@ -21,6 +21,15 @@ export function positiveInteger(text: string): number {
   const value = Number(text);
   if (!Number.isSafeInteger(value) || value < 1) throw new InvalidArgumentError('It takes a whole number from 1 on.');
   return value;
+}
+
+export function wholeSeconds(text: string): number {
+  const durationMs = readDuration(text);
+  const seconds = durationMs === undefined ? Number(text) : Math.round(durationMs) / 1000;
+  if (Number.isSafeInteger(seconds) && seconds >= 1) return seconds;
+  throw new InvalidArgumentError(
+    'It takes a whole number from 1 on, or a duration of whole seconds such as 90s or 1h30m.',
+  );
 }
 
 export interface FirstSeed {

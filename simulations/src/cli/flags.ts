@@ -20,6 +20,7 @@ import {
   protocolName,
   refuseArguments,
   scenariosOf,
+  wholeSeconds,
 } from './flag-values.ts';
 
 export interface Flags {
@@ -113,7 +114,11 @@ export function simulateCommand(scenarios: readonly Scenario[]): Command {
         .default({ seed: 1 }, '1'),
     )
     .option('--seeds <n>', 'number of consecutive seeds to run', positiveInteger, 1)
-    .option('--seconds <n>', 'simulated seconds of load and faults (default: set by the scenario)', positiveInteger)
+    .option(
+      '--seconds <n>',
+      'simulated seconds of load and faults, such as 30 or 2m (default: set by the scenario)',
+      wholeSeconds,
+    )
     .option('--nodes <n>', 'number of nodes (default: set by the scenario)', nodeCount)
     .option('--protocol <name>', 'replication protocol of the data groups (default: set by the scenario)', protocolName)
     .option('--clients <n>', 'maximum number of clients', positiveInteger)

@@ -3,7 +3,7 @@
  */
 import { Command, Option } from 'commander';
 import type { Scenario } from '../run/run.ts';
-import { positiveInteger, refuseArguments, scenariosOf } from './flag-values.ts';
+import { positiveInteger, refuseArguments, scenariosOf, wholeSeconds } from './flag-values.ts';
 import type { Batch } from './plan.ts';
 import { runsOf } from './plan.ts';
 
@@ -57,7 +57,11 @@ export function longRunCommand(scenarios: readonly Scenario[]): Command {
         .argParser(scenariosOf(scenarios))
         .default(usual, usual.map(({ name }) => name).join(',')),
     )
-    .option('--seconds <n>', 'simulated seconds of load and faults (default: what the scenario says)', positiveInteger)
+    .option(
+      '--seconds <n>',
+      'simulated seconds of load and faults, such as 30 or 2m (default: what the scenario says)',
+      wholeSeconds,
+    )
     .option('--jobs <n>', 'processes that run seeds at the same time', positiveInteger, 2)
     .option('--restart', 'discard the saved progress')
     .option('--append-now', 'append the results so far to the report, and run nothing')

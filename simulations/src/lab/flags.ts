@@ -5,7 +5,7 @@ import { Command, InvalidArgumentError, Option } from 'commander';
 import { NODES_MAX } from '@kvorum/common';
 import { protocols } from '@kvorum/server/core';
 import { FileProblem, parseDelay, readClusterFile } from 'kvorum/cluster-file';
-import { outputFile, positiveInteger } from '../cli/flag-values.ts';
+import { outputFile, positiveInteger, wholeSeconds } from '../cli/flag-values.ts';
 import { nearNames } from '../cli/near-names.ts';
 import { invocation } from '../cli/bundled.ts';
 import type { Delay } from './lab-world.ts';
@@ -68,7 +68,7 @@ export function labCommand(): Command {
     )
     .option('--reads <percent>', 'percentage of operations that are reads', percent, 50)
     .option('--faults <names>', 'faults after which to measure unavailability, or "none"', faults, faultNames)
-    .option('--seconds <n>', 'simulated seconds of load', positiveInteger, 10)
+    .option('--seconds <n>', 'simulated seconds of load, such as 30 or 2m', wholeSeconds, 10)
     .option('--seed <n>', 'random seed', positiveInteger, 1)
     .option('--json <file>', 'write the results as JSON', outputFile)
     .option('--markdown <file>', 'write the tables as Markdown', outputFile)

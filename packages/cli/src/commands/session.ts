@@ -32,7 +32,7 @@ const level = defineCommand({
   details: [
     'linearizable  a read sees every write that was acknowledged before it began (the default)',
     'linearizable:any  the same guarantee from any member: two more messages, but less load on the leader',
-    'bounded:MS    a read sees every write that was acknowledged MS milliseconds before it began: bounded:500',
+    'bounded:MS    a read sees every write that was acknowledged MS milliseconds before it began: bounded:500, or with a unit bounded:2s',
     'sequential    all writes and sequential reads have one total order that respects the order of each client',
     'causal        a read sees everything this client has seen, and every write that causally precedes it',
     'session       a read sees everything this client has written or read',

@@ -3,7 +3,7 @@
  * member is fresh enough.
  */
 import type { GroupId, Version } from '@kvorum/common';
-import { AGE_MS_MAX } from '@kvorum/common';
+import { AGE_MS_MAX, readDuration } from '@kvorum/common';
 
 /**
  * The consistency level of a read.
@@ -50,7 +50,7 @@ export const fallbacks = ['leader', 'refuse', 'weaker'] as const;
 export type Fallback = (typeof fallbacks)[number];
 
 /**
- * Parses the name of a read level, such as `bounded:500`.
+ * Parses the name of a read level, such as `bounded:500` or `bounded:2s`.
  *
  * @returns `'linearizable'` for a read from the leader, the freshness requirement for any other level, or `undefined`
  *   for an invalid name.
@@ -60,8 +60,6 @@ export function parseLevel(text: string): Freshness | 'linearizable' | undefined
   if (text === 'linearizable:any') return { level: 'linearizable', ageMsMax: 0 };
   const level = weakLevels.find((name) => name === text);
   if (level !== undefined) return { level };
-  const ageMsMax = /^bounded:(\d{1,9})$/.exec(text)?.[1];
-  return ageMsMax === undefined || Number(ageMsMax) > AGE_MS_MAX
-    ? undefined
-    : { level: 'bounded', ageMsMax: Number(ageMsMax) };
+  const ageMs = text.startsWith('bounded:') ? readDuration(text.slice('bounded:'.length), 'ms') : undefined;
+  return ageMs === undefined || ageMs > AGE_MS_MAX ? undefined : { level: 'bounded', ageMsMax: Math.round(ageMs) };
 }

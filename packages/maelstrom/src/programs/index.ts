@@ -2,6 +2,7 @@
  * The programs that run as nodes, by name.
  */
 import { parseArgs } from 'node:util';
+import { readDuration } from '@kvorum/common';
 import type { MaelstromNode } from '../node/maelstrom-node.ts';
 
 /** A flag that takes a whole number. */
@@ -10,6 +11,8 @@ interface Flag {
   readonly default: number;
   readonly min: number;
   readonly max: number;
+  /** The number is milliseconds, and may be written as a duration. */
+  readonly isDuration?: boolean;
 }
 
 type Flags = Readonly<Record<string, number>>;
@@ -25,7 +28,8 @@ interface Program {
 }
 
 const within: Flag = {
-  summary: 'time within which a value reaches every node, in milliseconds',
+  summary: 'time within which a value reaches every node, in milliseconds or with a unit',
+  isDuration: true,
   default: 350,
   min: 1,
   // The harness reads for the last time ten seconds after the network is whole.
@@ -94,9 +98,10 @@ export async function loadProgram(name: string, args: readonly string[]): Promis
   const flags = Object.entries(program.flags ?? {});
   const options = Object.fromEntries(flags.map(([flag]) => [flag, { type: 'string' as const }]));
   const { values } = parseArgs({ args: [...args], options });
-  const numbers = flags.map(([flag, { default: usual, min, max }]): [string, number] => {
+  const numbers = flags.map(([flag, { default: usual, min, max, isDuration }]): [string, number] => {
     const text = values[flag];
-    const number = text === undefined ? usual : Number(text);
+    const durationMs = isDuration ? readDuration(text ?? '') : undefined;
+    const number = durationMs === undefined ? Number(text ?? usual) : Math.round(durationMs);
     if (Number.isInteger(number) && number >= min && number <= max) return [flag, number];
     throw new Error(`--${flag} takes a whole number from ${min} to ${max}, not "${text ?? ''}"`);
   });

@@ -2,6 +2,7 @@
  * The flags of the workbench: those of the harness, and a few of its own.
  */
 import { Command, InvalidArgumentError, Option } from 'commander';
+import { readDuration } from '@kvorum/common';
 import { consistencyModels } from './checkers/transactions.ts';
 import { SERVICES } from '../node/maelstrom-node.ts';
 import type { Latency } from './network.ts';
@@ -101,18 +102,23 @@ export function parseFlags(argv: readonly string[]): TestFlags {
         .argParser(nodeNames)
         .conflicts('nodeCount'),
     )
-    .option('--time-limit <s>', 'duration of the load, in seconds', amount(0, SECONDS_MAX), 60)
+    .option('--time-limit <s>', 'duration of the load, in seconds or with a unit', time(1000, 0, SECONDS_MAX), 60)
     .option('--rate <n>', 'operations per second, across all clients', amount(0, 100_000), 5)
     .option('--concurrency <n>', 'number of clients, in total or per node, such as 2n')
-    .option('--latency <ms>', 'mean latency of messages between nodes', amount(0, 1000 * SECONDS_MAX), 0)
+    .option(
+      '--latency <ms>',
+      'mean latency of messages between nodes, in milliseconds or with a unit',
+      time(1, 0, 1000 * SECONDS_MAX),
+      0,
+    )
     .addOption(
       new Option('--latency-dist <name>', 'its distribution').choices(latencyDistributions).default('constant'),
     )
     .addOption(new Option('--nemesis <name>', 'alternately partition and heal the network').choices(['partition']))
     .option(
       '--nemesis-interval <s>',
-      'mean time between partitioning and healing, in seconds',
-      amount(0.01, SECONDS_MAX),
+      'mean time between partitioning and healing, in seconds or with a unit',
+      time(1000, 0.01, SECONDS_MAX),
       10,
     )
     .addOption(
@@ -142,7 +148,7 @@ export function parseFlags(argv: readonly string[]): TestFlags {
     .option('--report <file>', 'write an HTML report of the run to this file')
     .option(
       '--report-window <from..to>',
-      'time range of the report, in seconds; default: around the first problem, else around the first partition',
+      'time range of the report, in seconds or with units; default: around the first problem, else around the first partition',
       span,
     )
     .option('--seed <n>', 'random seed for the load, latencies and partitions', wholeNumber(0, 2 ** 31), 1)
@@ -239,6 +245,23 @@ function amount(min: number, max: number): (text: string) => number {
   };
 }
 
+/** As in the harness, a number counts units of `unitMs`. A duration is converted to that unit. */
+function time(unitMs: number, min: number, max: number): (text: string) => number {
+  return (text) => {
+    const number = inUnit(text, unitMs);
+    if (number >= min && number <= max) return number;
+    throw new InvalidArgumentError(
+      `It must be a number from ${min} to ${max}, or a duration in that range, such as 10s.`,
+    );
+  };
+}
+
+function inUnit(text: string, unitMs: number): number {
+  const durationMs = readDuration(text);
+  if (durationMs !== undefined) return durationMs / unitMs;
+  return text.trim() === '' ? NaN : Number(text);
+}
+
 function wholeNumber(min: number, max: number): (text: string) => number {
   return (text) => {
     const number = Number(text);
@@ -248,9 +271,11 @@ function wholeNumber(min: number, max: number): (text: string) => number {
 }
 
 function span(text: string): Span {
-  const [, from, to] = /^(\d+(?:\.\d+)?)\.\.(\d+(?:\.\d+)?)$/.exec(text) ?? [];
-  if (Number(from) < Number(to)) return { fromMs: Number(from) * 1000, toMs: Number(to) * 1000 };
-  throw new InvalidArgumentError('It must be two numbers of seconds, such as 2..3.5.');
+  const [from = NaN, to = NaN, extra] = text.split('..').map((part) => inUnit(part, 1000));
+  if (from >= 0 && from < to && to < Infinity && extra === undefined) return { fromMs: from * 1000, toMs: to * 1000 };
+  throw new InvalidArgumentError(
+    'It must be two numbers of seconds, such as 2..3.5, or two durations, such as 500ms..1m.',
+  );
 }
 
 function availability(text: string): number {

@@ -17,6 +17,7 @@ const EXPECTED: Readonly<Record<Kind, string>> = {
   text: 'a string in quotes',
   path: 'a string in quotes',
   integer: 'a whole number without quotes',
+  duration: 'a duration in quotes, such as "10s"',
   switch: 'true or false, without quotes',
   list: 'an array of strings',
   repeated: 'an array of strings',
@@ -80,6 +81,8 @@ function itemsOf(option: ServerOption, value: unknown, directory: string): reado
       return undefined;
     case 'integer':
       return typeof value === 'bigint' ? [String(value)] : undefined;
+    case 'duration':
+      return typeof value === 'string' || typeof value === 'bigint' ? [String(value)] : undefined;
     case 'text':
       return typeof value === 'string' ? [value] : undefined;
     case 'path':

@@ -17,7 +17,7 @@ import * as values from './values.ts';
  * How a variable or a file writes the value. A `path` in a file is relative to that file. A `list` is one flag with commas, and
  * `repeated` is one flag per item; both have commas in a variable and are arrays in a file.
  */
-export type Kind = 'text' | 'path' | 'integer' | 'switch' | 'list' | 'repeated';
+export type Kind = 'text' | 'path' | 'integer' | 'duration' | 'switch' | 'list' | 'repeated';
 
 export interface ServerOption {
   /** The long flag without its dashes, and the key in a file. */
@@ -94,14 +94,14 @@ export const serverOptions: readonly ServerOption[] = [
   },
   {
     name: 'dead-after',
-    kind: 'text',
+    kind: 'duration',
     argument: 'duration',
     help: `how long a node may be down before its replicas are rebuilt on a spare or on the other nodes, such as 90s or 1h, or off; use the same value on every node (default: ${defaultTimings.deadAfterMs / 60_000}m)`,
     parse: values.deadAfter,
   },
   {
     name: 'shutdown-delay',
-    kind: 'text',
+    kind: 'duration',
     argument: 'duration',
     help: 'how long to keep serving after SIGTERM or SIGINT while the probes fail, so that a load balancer can take the node out, such as 5s (default: 0s)',
     parse: values.shutdownDelay,
@@ -190,24 +190,24 @@ export const serverOptions: readonly ServerOption[] = [
   },
   {
     name: 'heartbeat-round',
-    kind: 'integer',
-    argument: 'ms',
-    help: 'interval between heartbeats; grows automatically when peers respond slowly',
+    kind: 'duration',
+    argument: 'duration',
+    help: 'interval between heartbeats, such as 250ms; a number without a unit is milliseconds; grows automatically when peers respond slowly',
     parse: values.milliseconds(HEARTBEAT_ROUND_MS_MAX),
     default: defaultTimings.heartbeatRoundMs,
   },
   {
     name: 'election-timeout',
-    kind: 'integer',
-    argument: 'ms',
-    help: 'how long a leader may be unresponsive before an election starts (default: one heartbeat round)',
+    kind: 'duration',
+    argument: 'duration',
+    help: 'how long a leader may be unresponsive before an election starts, such as 1.5s; a number without a unit is milliseconds (default: one heartbeat round)',
     parse: values.milliseconds(ELECTION_TIMEOUT_MS_MAX),
   },
   {
     name: 'peer-delay',
     kind: 'repeated',
-    argument: 'host:port=ms',
-    help: 'for experiments: delay messages to the given node; may be repeated (default: none)',
+    argument: 'host:port=duration',
+    help: 'for experiments: delay messages to the given node, such as db-2:45678=100ms; may be repeated (default: none)',
     parse: values.peerDelay,
   },
   {
@@ -220,7 +220,7 @@ export const serverOptions: readonly ServerOption[] = [
   },
   {
     name: 'http-keep-alive',
-    kind: 'text',
+    kind: 'duration',
     argument: 'duration',
     help: `how long an idle HTTP connection stays open; set it above the idle timeout of a proxy or load balancer in front (default: ${defaultTimings.httpIdleMs / 1000}s)`,
     parse: values.keepAlive,

@@ -5,7 +5,16 @@
 import { isIPv6 } from 'node:net';
 import { InvalidArgumentError } from 'commander';
 import type { Address, NodeId } from '@kvorum/common';
-import { isHost, isWildcard, isZone, NODES_MAX, parseAddress, ZONE_BYTES_MAX } from '@kvorum/common';
+import {
+  isHost,
+  isWildcard,
+  isZone,
+  NODES_MAX,
+  parseAddress,
+  readDuration,
+  showDuration,
+  ZONE_BYTES_MAX,
+} from '@kvorum/common';
 import type { PeerDelay } from '../adapters/websocket/delayed-transport.ts';
 
 export interface Advertised {
@@ -19,7 +28,6 @@ const DEAD_AFTER_MS_MAX = 365 * 24 * 3_600_000;
 const SHUTDOWN_DELAY_MS_MAX = 3_600_000;
 const KEEP_ALIVE_MS_MIN = 1000;
 const KEEP_ALIVE_MS_MAX = 24 * 3_600_000;
-const UNIT_MS: Readonly<Record<string, number>> = { ms: 1, s: 1000, m: 60_000, h: 3_600_000, d: 24 * 3_600_000 };
 const ALLOWED_HOSTS_MAX = 100;
 const PEER_DELAY_MS_MAX = 60_000;
 
@@ -54,7 +62,7 @@ export function deadAfter(text: string): number {
 
 /** In milliseconds. */
 export function shutdownDelay(text: string): number {
-  const ms = text === '0' ? 0 : durationMs(text);
+  const ms = durationMs(text);
   if (ms <= SHUTDOWN_DELAY_MS_MAX) return ms;
   throw new InvalidArgumentError('It must be a duration from 0s to 1h with its unit, for example 500ms or 5s.');
 }
@@ -67,9 +75,8 @@ export function keepAlive(text: string): number {
 }
 
 /** NaN for text that is not a duration. */
-function durationMs(text: string): number {
-  const [, amount, unit = ''] = /^(\d+(?:\.\d+)?)(ms|s|m|h|d)$/.exec(text) ?? [];
-  return Math.round(Number(amount) * (UNIT_MS[unit] ?? NaN));
+function durationMs(text: string, bareUnit?: 'ms'): number {
+  return Math.round(readDuration(text, bareUnit) ?? NaN);
 }
 
 export function address(text: string): Address {
@@ -120,11 +127,13 @@ export function hostName(text: string, before: readonly string[] = []): readonly
 
 /** Collects the delays of a flag that may be repeated. */
 export function peerDelay(text: string, before: readonly PeerDelay[] = []): readonly PeerDelay[] {
-  const [, name = '', digits = ''] = /^(.*)=(\d{1,5}(?:\.\d+)?)$/.exec(text) ?? [];
-  const [address, ms] = [parseAddress(name), Number(digits)];
-  if (address === undefined || ms > PEER_DELAY_MS_MAX) {
+  const [, name = '', delay = ''] = /^(.*)=(.*)$/.exec(text) ?? [];
+  const address = parseAddress(name);
+  // A delay may be a fraction of a millisecond, with or without the unit.
+  const ms = readDuration(/^[\d.]+$/.test(delay) ? `${delay}ms` : delay);
+  if (address === undefined || ms === undefined || ms > PEER_DELAY_MS_MAX) {
     throw new InvalidArgumentError(
-      `It must be HOST:PORT=MS with up to ${PEER_DELAY_MS_MAX} ms, for example 127.0.0.1:45679=100.`,
+      `It must be HOST:PORT=DURATION with up to ${showDuration(PEER_DELAY_MS_MAX)}, for example 127.0.0.1:45679=100ms.`,
     );
   }
   if (before.length === NODES_MAX) throw new InvalidArgumentError(`No more than ${NODES_MAX} nodes.`);
@@ -139,17 +148,19 @@ export function hostNames(text: string): readonly string[] {
 }
 
 export function count(max: number): (text: string) => number {
-  return (text) => wholeNumber(text, 1, max);
+  return (text) => {
+    const value = Number(text);
+    if (/^\d+$/.test(text) && value >= 1 && value <= max) return value;
+    throw new InvalidArgumentError(`It must be a whole number from 1 to ${max}.`);
+  };
 }
 
 export function milliseconds(max: number): (text: string) => number {
-  return (text) => wholeNumber(text, TIME_MS_MIN, max);
-}
-
-function wholeNumber(text: string, min: number, max: number): number {
-  const value = Number(text);
-  if (!/^\d+$/.test(text) || value < min || value > max) {
-    throw new InvalidArgumentError(`It must be a whole number from ${min} to ${max}.`);
-  }
-  return value;
+  return (text) => {
+    const ms = durationMs(text, 'ms');
+    if (ms >= TIME_MS_MIN && ms <= max) return ms;
+    throw new InvalidArgumentError(
+      `It must be a duration from ${TIME_MS_MIN}ms to ${showDuration(max)}, for example 250ms or 1.5s, or a whole number of milliseconds.`,
+    );
+  };
 }
