@@ -27,5 +27,18 @@ export type { CountingStream } from './partial-records.ts';
 export { CLIENT_RECORD_POLL_MS, PartialRecords } from './partial-records.ts';
 export type { ReceiptSocket } from './receipts.ts';
 export { atReceiptRate, DELAY_NOTICE, readAsClient, RECEIPT_INTERVAL_MS, sendReceipt } from './receipts.ts';
+export type {
+  GroupStatus,
+  LatencyCounts,
+  NodeStatus,
+  OutsiderStatus,
+  PeerStatus,
+  ReplicaFigures,
+  RestoreStatus,
+  StatusEvent,
+  Unchecked,
+  Vitals,
+} from './status.ts';
+export { fieldsOf, statusFieldsOf } from './status.ts';
 export { roundTripMsMax, timingsFor } from './timings.ts';
 export { isCaughtUp } from './watch/watch-protocol.ts';

@@ -3,10 +3,12 @@
  * anything of an unknown shape is left out. Stateless.
  */
 import type { NodeStatus } from '@kvorum/client';
+import type { StatusEvent } from '@kvorum/common/internal';
+import { fieldsOf } from '@kvorum/common/internal';
 import type { ClusterEvent, Vitals } from './view/cluster-view.ts';
 
 export function vitalsOf({ raw }: NodeStatus): Vitals | undefined {
-  const { startedAtMs, diskFreeBytes, diskTotalBytes, reads, writes, fsyncs } = fieldsOf(raw['vitals']);
+  const { startedAtMs, diskFreeBytes, diskTotalBytes, reads, writes, fsyncs } = fieldsOf<Vitals>(raw['vitals']);
   if (!isNumber(startedAtMs) || !isNumbers(reads) || !isNumbers(writes) || !isNumbers(fsyncs)) return undefined;
   const disk = isNumber(diskFreeBytes) && isNumber(diskTotalBytes) && { diskFreeBytes, diskTotalBytes };
   return { startedAtMs, ...disk, reads, writes, fsyncs };
@@ -15,7 +17,7 @@ export function vitalsOf({ raw }: NodeStatus): Vitals | undefined {
 /** `answeredAtMs` is when the status arrived. */
 export function eventsOf({ node, raw: { events } }: NodeStatus, answeredAtMs: number): ClusterEvent[] {
   return (Array.isArray(events) ? events : []).flatMap((event): ClusterEvent | [] => {
-    const { type, id, ageMs, group, ballot, reason, from, to } = fieldsOf(event);
+    const { type, id, ageMs, group, ballot, reason, from, to } = fieldsOf<StatusEvent & { ageMs: number }>(event);
     if (typeof id !== 'string' || !isNumber(ageMs) || !isNumber(group)) return [];
     const atMs = answeredAtMs - ageMs;
     if (type === 'election' && isNumber(ballot) && typeof reason === 'string')
@@ -24,10 +26,6 @@ export function eventsOf({ node, raw: { events } }: NodeStatus, answeredAtMs: nu
       return { type, id: `${type}-${id}`, atMs, group, from, to };
     return [];
   });
-}
-
-function fieldsOf(value: unknown): Record<string, unknown> {
-  return typeof value === 'object' ? { ...value } : {};
 }
 
 function isNumber(value: unknown): value is number {

@@ -5,6 +5,7 @@
  * metrics on demand, so they add nothing to the request path.
  */
 import type { Clock, GroupId, Layout, MetricsRegistry, RequestOperation } from '@kvorum/common';
+import type { NodeStatus, StatusEvent } from '@kvorum/common/internal';
 import { requestOperationOf, requestOperations } from '@kvorum/common';
 import { queryTypes } from '@kvorum/common/internal';
 import type { DiskSpace } from './adapters/process/process-metrics.ts';
@@ -22,7 +23,7 @@ export class NodeActivity implements NodeObserver {
   readonly #metrics: MetricsRegistry;
   readonly #disk: Readonly<DiskSpace>;
   readonly #startedAtMs: number;
-  readonly #events: { readonly atMs: number; readonly fields: object }[] = [];
+  readonly #events: { readonly atMs: number; readonly fields: StatusEvent }[] = [];
   #elections = 0;
 
   constructor(clock: Pick<Clock, 'wallMs' | 'monotonicMs'>, metrics: MetricsRegistry, disk: Readonly<DiskSpace>) {
@@ -47,7 +48,7 @@ export class NodeActivity implements NodeObserver {
     }
   }
 
-  status(): Record<string, unknown> {
+  status(): Pick<NodeStatus, 'vitals' | 'events'> {
     const nowMs = this.#clock.monotonicMs();
     const requests = (operations: readonly RequestOperation[]): number[] =>
       bucketCounts(operations.map((operation) => this.#servedBuckets(operation)));
@@ -70,7 +71,7 @@ export class NodeActivity implements NodeObserver {
     return all.map((count, bucket) => count - (failed[bucket] ?? 0));
   }
 
-  #record(fields: object): void {
+  #record(fields: StatusEvent): void {
     if (this.#events.push({ atMs: this.#clock.monotonicMs(), fields }) > EVENTS_MAX) this.#events.shift();
   }
 }

@@ -3,7 +3,7 @@
  */
 import type { Gauge, Metrics, NodeId } from '@kvorum/common';
 import { marksPassed, nodeName } from '@kvorum/common';
-import type { NodeView } from './node-view.ts';
+import type { NodeStatus } from '@kvorum/common/internal';
 
 const states = ['forming', 'spare', 'member', 'removed', 'stopping'] as const;
 type State = (typeof states)[number];
@@ -26,17 +26,17 @@ export class NodeMetrics {
     this.#states = new Map(states.map((state) => [state, metrics.gauge('node_state', { state })]));
   }
 
-  /** `view` is undefined while the node is just starting. */
-  collect(view: NodeView | undefined, clientConnections: number, stopping: boolean): void {
+  /** `status` is undefined while the node is just starting. */
+  collect(status: NodeStatus | undefined, clientConnections: number, stopping: boolean): void {
     this.#clients.set(clientConnections);
-    const now = stopping ? 'stopping' : (view?.state ?? 'forming');
+    const now = stopping ? 'stopping' : (status?.state ?? 'forming');
     for (const [state, gauge] of this.#states) gauge.set(state === now ? 1 : 0);
     if (this.#tellsMarks) this.#tellMarks();
-    if (view?.state !== 'member' || view.node === this.#buildInfo?.node) return;
+    if (status?.state !== 'member' || status.node === this.#buildInfo?.node) return;
     // A removed node that is added again has a new id.
     this.#buildInfo?.gauge.set(0);
-    const labels = { version: this.#version, node: nodeName(view.node), cluster: view.clusterId };
-    this.#buildInfo = { node: view.node, gauge: this.#metrics.gauge('build_info', labels) };
+    const labels = { version: this.#version, node: nodeName(status.node), cluster: status.clusterId };
+    this.#buildInfo = { node: status.node, gauge: this.#metrics.gauge('build_info', labels) };
     this.#buildInfo.gauge.set(1);
   }
 

@@ -2,6 +2,7 @@
  * Collects the facts that the probes judge. adapters/http/probes.ts has the checks. Stateless.
  */
 import type { Timings } from '@kvorum/common';
+import type { NodeStatus } from '@kvorum/common/internal';
 import type { Check, ProbeSources } from './adapters/http/probes.ts';
 import {
   catchUpCheck,
@@ -16,8 +17,6 @@ import {
 import type { ProcessMetrics } from './adapters/process/process-metrics.ts';
 import type { Node } from './core/index.ts';
 import type { NodeSecurity } from './node-security.ts';
-import type { NodeView } from './node-view.ts';
-import { viewOf } from './node-view.ts';
 
 /** Each part is absent until it has started. */
 interface ProbedParts {
@@ -32,8 +31,8 @@ export function nodeProbes(
   { turnMsMax }: Timings,
   isStopping: () => boolean,
 ): ProbeSources {
-  const look = (): NodeView | undefined => parts.node && viewOf(parts.node);
-  const readiness = (view: NodeView | undefined): readonly Check[] =>
+  const look = (): NodeStatus | undefined => parts.node?.report();
+  const readiness = (view: NodeStatus | undefined): readonly Check[] =>
     readinessChecks({ state: undefined, ...view, stopping: isStopping() });
   const certificate = (): Check => certificateCheck(parts.security?.certificates.current.expiresAtMs, Date.now());
   return {

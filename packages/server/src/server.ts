@@ -56,7 +56,6 @@ import { NodeMetrics } from './node-metrics.ts';
 import { nodeProbes } from './node-probes.ts';
 import type { NodeSecurity } from './node-security.ts';
 import { loadSecurity } from './node-security.ts';
-import { viewOf } from './node-view.ts';
 import { Shutdown } from './shutdown.ts';
 import { signalActions } from './signals.ts';
 import type { Failure } from './start-failure.ts';
@@ -253,7 +252,7 @@ async function startWeb(
         running.storages?.collect();
         running.transport?.collect();
         running.node?.collectMetrics();
-        nodeMetrics.collect(running.node && viewOf(running.node), web.clientConnections, shutdown.hasBegun);
+        nodeMetrics.collect(running.node?.report(), web.clientConnections, shutdown.hasBegun);
       }),
       onClient: (socket, stream, credential) => {
         if (running.node === undefined) socket.terminate();
@@ -294,7 +293,7 @@ function socketBudget({ connectionsMax }: ServerFlags): SocketBudget {
 function pageSources(processMetrics: ProcessMetrics, collect: () => void): PageSources {
   return {
     ...nodeProbes(running, processMetrics, settings.timings, () => shutdown.hasBegun),
-    status: () => ({ ...running.node?.status(), pid: process.pid, droppedPeerFrames: running.transport?.dropped }),
+    status: () => ({ ...running.node?.report(), pid: process.pid, droppedPeerFrames: running.transport?.dropped }),
     metrics: () => {
       collect();
       return metricsText(metrics);

@@ -82,6 +82,6 @@ export class Configurations implements WorldWatcher {
 }
 
 function votes(node: Node, group: number): boolean {
-  const replicas = node.status()['groups'] as readonly { group: number; voting: boolean; learner?: boolean }[];
+  const replicas = node.report().groups;
   return replicas.some((replica) => replica.group === group && replica.voting && replica.learner !== true);
 }

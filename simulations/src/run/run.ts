@@ -541,7 +541,7 @@ export class Run {
   /** In whole milliseconds, of heartbeats, of any node: where answers have taken long, rounds and elections stay longer for a while. */
   get longestRoundMs(): number {
     const { world } = this;
-    const delays = world.up.map((process) => Number(world.node(process)?.status()['heartbeatDelayMs'] ?? 0));
+    const delays = world.up.map((process) => world.node(process)?.report().heartbeatDelayMs ?? 0);
     return Math.ceil(Math.max(...delays));
   }
 

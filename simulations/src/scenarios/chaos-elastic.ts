@@ -117,7 +117,7 @@ function lostNodes({ world, roster }: Run): NodeId[] {
   const sound = world.sound.map((process) => roster.idOf(process));
   // A spare that has just been added does not know its id yet.
   const intact = world.up.filter((process) => !world.disk(process).damaged);
-  const running = intact.map((process) => world.node(process)?.status()['instance']);
+  const running = intact.map((process) => world.node(process)?.report().instance);
   return roster.layout.nodes
     .filter(({ id, instance }) => !sound.includes(id) && !running.includes(instance))
     .map(({ id }) => id);
@@ -197,7 +197,7 @@ function restore(run: Run): void {
   const outside = world.up.filter((process) => roster.isOutside(process));
   // Otherwise the cluster could take a returned node back during the final checks.
   const returned = outside.filter(
-    (process) => roster.idOf(process) !== 0 && world.node(process)?.status()['state'] === 'spare',
+    (process) => roster.idOf(process) !== 0 && world.node(process)?.report().state === 'spare',
   );
   if (staying() < REPLICATION) begin(run, add(run, outside));
   else if (world.options.zones !== undefined && returned.length > 0) begin(run, add(run, returned));

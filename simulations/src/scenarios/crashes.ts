@@ -393,7 +393,7 @@ function returnOfTheLost(run: Run, process: ProcessId, other: ProcessId, lost: D
 }
 
 export function isLearner(run: Run, process: ProcessId): boolean {
-  const { groups = [] } = (run.world.node(process)?.status() ?? {}) as { groups?: readonly { learner?: boolean }[] };
+  const groups = run.world.node(process)?.report().groups ?? [];
   return groups.some(({ learner }) => learner === true);
 }
 

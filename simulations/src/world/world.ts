@@ -298,7 +298,7 @@ export class World {
 
   /** Starts each founder once the one before it has checked in, so that process 0 is n1 and process 1 is n2. */
   startInOrder(): void {
-    const checkedIn = (): unknown => this.#machine(0).node?.status()['present'];
+    const checkedIn = (): unknown => this.#machine(0).node?.report().present;
     for (const process of this.processes.slice(0, this.options.nodes)) {
       this.start(process);
       if (process < this.options.nodes - 1) this.runUntil(() => checkedIn() === process + 1, CHECK_IN_MS_MAX);

@@ -3,6 +3,7 @@
  */
 import { DecodeError } from '../codec.ts';
 import type { NodeIdentity } from '../ports.ts';
+import { statusFieldsOf } from '../status.ts';
 import { decodeReplies } from './reply-codec.ts';
 import { encodeRequests } from './request-codec.ts';
 
@@ -15,11 +16,11 @@ export function encodeIdentityRequest(): Uint8Array {
 export function decodeIdentityReply(frame: Uint8Array): (NodeIdentity & { readonly address: unknown }) | undefined {
   try {
     const body = decodeReplies(frame)[0]?.body;
-    const status = body?.type === 'status' ? (JSON.parse(body.json) as Record<string, unknown> | null) : null;
-    const { clusterId, node, address } = status ?? {};
+    if (body?.type !== 'status') return undefined;
+    const { clusterId, node, address } = statusFieldsOf(body.json);
     return typeof clusterId === 'string' && typeof node === 'number' ? { clusterId, node, address } : undefined;
   } catch (error) {
-    if (error instanceof DecodeError || error instanceof SyntaxError) return undefined;
+    if (error instanceof DecodeError) return undefined;
     throw error;
   }
 }

@@ -2,6 +2,9 @@
  * The body of `GET /ui/api/cluster`: the cluster as one node sees it, after it has asked every node for its status.
  * The server and the page share these types. Times ending in `AtMs` are milliseconds since the Unix epoch.
  */
+import type { LatencyCounts, Vitals } from '@kvorum/common/internal';
+
+export type { LatencyCounts, Vitals };
 
 export interface ClusterView {
   /** Empty until the node has joined a cluster or found one to wait for. */
@@ -66,21 +69,6 @@ export interface NodeReport {
   /** Absent on releases before 0.2.0. */
   readonly vitals?: Vitals | undefined;
 }
-
-/** Counts are cumulative since `startedAtMs`, which changes when the node restarts. */
-export interface Vitals {
-  readonly startedAtMs: number;
-  readonly diskFreeBytes?: number | undefined;
-  readonly diskTotalBytes?: number | undefined;
-  /** Latency of client requests. The sum of the counts is the number of requests. */
-  readonly reads: LatencyCounts;
-  readonly writes: LatencyCounts;
-  /** Latency of WAL writes, including fsync. */
-  readonly fsyncs: LatencyCounts;
-}
-
-/** Element `i` counts the durations above `latencyBoundMs(i - 1)` and up to `latencyBoundMs(i)`. Trailing zeros are omitted. */
-export type LatencyCounts = readonly number[];
 
 /** 0.25 ms, 0.5 ms, 1 ms, and so on: the buckets of the node's Prometheus histograms. */
 export function latencyBoundMs(bucket: number): number {

@@ -2,6 +2,7 @@
  * The ports and options of a node.
  */
 import type { Address, Dialer, Digest, GroupId, Layout, Metrics, NodeId, Settings } from '@kvorum/common';
+import type { NodeStatus } from '@kvorum/common/internal';
 import type { HostPorts } from './host-options.ts';
 import type { FormationOptions } from './membership/formation.ts';
 import type { ProtocolTable } from './replication/replication-protocol.ts';
@@ -32,7 +33,7 @@ export interface NodeObserver {
   /** This node has become the leader of the group. */
   onElected(group: GroupId, ballot: number, reason: string): void;
   onLayout(former: Layout, layout: Layout): void;
-  status(): Record<string, unknown>;
+  status(): Pick<NodeStatus, 'vitals' | 'events'>;
 }
 
 export interface NodeOptions extends FormationOptions {

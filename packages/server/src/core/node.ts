@@ -7,6 +7,7 @@
  */
 import type { Address, Connection, Credential, GroupId, Layout, NodeId, Settings } from '@kvorum/common';
 import { checkSettings, defaultSettings, MetricsRegistry } from '@kvorum/common';
+import type { NodeStatus } from '@kvorum/common/internal';
 import { dataGroups } from '@kvorum/common/internal';
 import type { Term } from '@kvorum/consensus';
 import { AccessControl } from './access/access-control.ts';
@@ -139,7 +140,7 @@ export class NodeCore {
       transport: ports.transport,
       admission: new Admission(options, local, this.#joiner, this.#bootstrap, this.#control),
       control: this.#control,
-      status: () => this.status(),
+      status: () => this.report(),
     });
     this.#gateway = new Gateway(
       (body, responder, link) => this.#requests.dispatch(body, responder, link),
@@ -223,6 +224,11 @@ export class NodeCore {
 
   /** The report that answers a `status` request. */
   status(): Record<string, unknown> {
+    return this.report();
+  }
+
+  /** The same as `status`, whose released type has no fields. @internal */
+  report(): NodeStatus {
     const { transport, logStorage } = this.#ports;
     const resources = {
       joinProblem: this.#joiner.problem,

@@ -6,6 +6,7 @@
  */
 import type { GroupRequest, Layout, PeerTransport, RequestBody } from '@kvorum/common';
 import { clusterVersionOf } from '@kvorum/common';
+import type { NodeStatus } from '@kvorum/common/internal';
 import type { AccessControl } from './access/access-control.ts';
 import type { ControlPlane } from './changes/control-plane.ts';
 import { extended } from './extended.ts';
@@ -21,7 +22,7 @@ export interface RequestHandlers {
   readonly transport: PeerTransport;
   readonly admission: Admission;
   readonly control: ControlPlane;
-  status(): Record<string, unknown>;
+  status(): NodeStatus;
 }
 
 const NOT_A_MEMBER = refusal('unavailable', 'this node is not a member of a cluster yet');

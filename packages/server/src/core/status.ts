@@ -1,8 +1,9 @@
 /**
- * The status report of a node. Stateless. Tools parse the report, so its field names are a stable interface.
+ * The status report of a node. Stateless.
  */
 import type { PeerTransport, SecurityStatus } from '@kvorum/common';
 import { clusterVersionOf, formatAddress } from '@kvorum/common';
+import type { NodeStatus, ReplicaFigures } from '@kvorum/common/internal';
 import type { Ballot } from '@kvorum/consensus';
 import type { LocalNode } from './lifecycle/local-node.ts';
 import type { NodeOptions } from './node-options.ts';
@@ -25,7 +26,7 @@ export function nodeStatus(
   gateway: Pick<Gateway, 'connections' | 'badFrames'>,
   transport: Pick<PeerTransport, 'protocolVersionOf'>,
   { joinProblem, diskFull, space, stopping, security }: OtherParts,
-): Record<string, unknown> {
+): NodeStatus {
   const formation = state.type === 'new' ? state.formation : undefined;
   const { node, clusterId, instance, incarnation } = identity;
   return {
@@ -40,7 +41,6 @@ export function nodeStatus(
     clusterVersion: knownLayout && clusterVersionOf(knownLayout),
     clusterVersionMax: NEWEST_VERSION.number,
     incarnation,
-    // Deprecated alias.
     starts: incarnation,
     epoch: groups?.layout.epoch ?? 0,
     present: formation?.roster.length,
@@ -74,7 +74,7 @@ export function nodeStatus(
       caughtUp: replica.members.includes(node) ? groups?.fitness.isCaughtUp(replica) : undefined,
       acceptedBallot: ballotFields(replica.log?.acceptedBallot),
       copiedBytes: groups?.copiedBytesOf(replica.group),
-      ...replica.describe(),
+      ...(replica.describe() as ReplicaFigures),
       restore: restoreMarkerOf(replica.applied),
     })),
   };

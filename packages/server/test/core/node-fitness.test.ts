@@ -6,12 +6,11 @@ import { catchUpCheck, servingChecks } from '../../src/adapters/http/probes.ts';
 import type { ProcessMetrics } from '../../src/adapters/process/process-metrics.ts';
 import { CatchUp } from '../../src/core/replication/catch-up.ts';
 import { nodeProbes } from '../../src/node-probes.ts';
-import { viewOf } from '../../src/node-view.ts';
 import { at, MemoryCluster } from './changes/memory-cluster.ts';
 
 function setUp(size = 3) {
   const cluster = MemoryCluster.form(size, { partitions: size });
-  const view = (port: number) => viewOf(cluster.server(port).node);
+  const view = (port: number) => cluster.server(port).node.report();
   const isCaughtUp = (port: number) => view(port).groups.every(({ caughtUp }) => caughtUp);
   const notServing = (port: number) => servingChecks(view(port)).flatMap(({ trouble }) => trouble ?? []);
   /** Appends an entry to the log of group 1. */

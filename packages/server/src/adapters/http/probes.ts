@@ -5,6 +5,7 @@
  * /servingz: should a load balancer send requests here? The node is ready, and can get them to a quorum.
  * /healthz: can the node stand in for another one? Each of its groups has a leader, and it is caught up.
  */
+import type { GroupStatus, NodeStatus } from '@kvorum/common/internal';
 
 export interface Check {
   readonly name: string;
@@ -40,12 +41,8 @@ export function livenessChecks({ sinceTurnMs, turnMsMax, storageFailure }: Liven
   ];
 }
 
-export interface Membership {
-  /** Undefined until the data on disk has been read. */
-  readonly state: 'forming' | 'spare' | 'member' | 'removed' | undefined;
-  /** Why the node does not get into its cluster. */
-  readonly joinProblem?: string | undefined;
-}
+/** The state is undefined until the data on disk has been read. */
+type Membership = Pick<NodeStatus, 'joinProblem'> & { readonly state: NodeStatus['state'] | undefined };
 
 export interface Readiness extends Membership {
   readonly stopping: boolean;
@@ -74,16 +71,12 @@ function troubleOfState({ state, joinProblem }: Membership): string | undefined 
     case 'spare':
       return 'the cluster does not include this node, which is a spare; "kvorum cluster add" makes it a member';
     case 'member':
+    case 'stopping':
       return undefined;
   }
 }
 
-export interface Service extends Pick<Membership, 'joinProblem'> {
-  readonly reachesQuorum?: boolean;
-  readonly caughtUpSinceStart?: boolean;
-  readonly diskFull?: boolean;
-  readonly newcomer?: boolean;
-}
+type Service = Pick<NodeStatus, 'joinProblem' | 'reachesQuorum' | 'caughtUpSinceStart' | 'diskFull' | 'newcomer'>;
 
 /**
  * Only the first catch-up counts: it keeps a disruption budget from releasing the next pod too early. A node that falls behind later,
@@ -116,14 +109,7 @@ export function certificateCheck(
   return { name: 'certificate', trouble };
 }
 
-export interface GroupHealth {
-  readonly group: number;
-  /** 0: none is known. */
-  readonly leader: number;
-  readonly learner?: boolean;
-  /** Absent where the node is not a member, as during a move. */
-  readonly caughtUp?: boolean;
-}
+type GroupHealth = Pick<GroupStatus, 'group' | 'leader' | 'learner' | 'caughtUp'>;
 
 /** A group without a leader is left to `healthChecks`. */
 export function catchUpCheck(groups: readonly GroupHealth[]): Check {

@@ -6,6 +6,7 @@
  */
 import type { Address, ClusterChange, Layout, Metrics, NodeId, ReplyBody, Settings } from '@kvorum/common';
 import { clusterVersionOf, EPOCH_MAX, formatAddress, METADATA_GROUP } from '@kvorum/common';
+import type { NodeStatus, OutsiderStatus } from '@kvorum/common/internal';
 import type { Spare } from '../layout/roster.ts';
 import type { Member, ThisNode } from '../membership/member.ts';
 import type { NodeOptions, NodePorts } from '../node-options.ts';
@@ -68,10 +69,14 @@ export class ControlPlane {
   }
 
   /** The control plane's fields of the status report. Only a member has them. */
-  get status(): Record<string, unknown> {
+  get status(): Pick<NodeStatus, 'spares' | 'removed' | 'changeIdleMs'> {
     const layout = this.#member?.layout;
     if (layout === undefined) return {};
-    const describe = (node: Spare): object => ({ ...node, address: formatAddress(node.address) });
+    const describe = (node: Spare): OutsiderStatus => ({
+      ...node,
+      address: formatAddress(node.address),
+      zone: node.zone,
+    });
     return {
       spares: this.#spares.waiting(layout).map(describe),
       removed: this.#spares.retired(layout).map(describe),

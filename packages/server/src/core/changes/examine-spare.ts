@@ -3,6 +3,7 @@
  */
 import type { Address, ErrorCode, Layout, ReplyBody } from '@kvorum/common';
 import { clusterVersionOf, formatAddress, isSameAddress, isZone, parseAddress } from '@kvorum/common';
+import { statusFieldsOf } from '@kvorum/common/internal';
 import type { Spare } from '../layout/roster.ts';
 import type { CallResult } from '../peers/node-caller.ts';
 import { refusal } from '../replies.ts';
@@ -31,7 +32,8 @@ export function examineSpare(layout: Layout, member: Address, address: Address, 
     );
   }
 
-  const { clusterId, clusterVersionMax, state, instance, zone, diskFull, address: advertised } = readStatus(result);
+  const status = statusFieldsOf(result.type === 'status' ? result.json : '{}');
+  const { clusterId, clusterVersionMax, state, instance, zone, diskFull, address: advertised } = status;
   const own = typeof advertised === 'string' ? parseAddress(advertised) : undefined;
   if (own === undefined) return refuse('bad-request', 'it does not answer like a Kvorum server; check the address');
   const isRecent = typeof clusterVersionMax === 'number' && clusterVersionMax >= clusterVersionOf(layout);
@@ -51,16 +53,6 @@ export function examineSpare(layout: Layout, member: Address, address: Address, 
   }
   if (diskFull === true) return refuse('bad-request', 'its disk is full; free some space, then add it again');
   return { instance, address: own, ...(typeof zone === 'string' && isZone(zone) && { zone }) };
-}
-
-function readStatus(reply: ReplyBody): Record<string, unknown> {
-  if (reply.type !== 'status') return {};
-  try {
-    return { ...(JSON.parse(reply.json) as object | null) };
-  } catch (error) {
-    if (error instanceof SyntaxError) return {};
-    throw error;
-  }
 }
 
 function isId(value: unknown): value is string {

@@ -4,7 +4,6 @@ import { describe, expect, it } from 'vitest';
 import { servingChecks } from '../../../src/adapters/http/probes.ts';
 import { protocols, recordsToRepair } from '../../../src/core/index.ts';
 import { isTombstone } from '../../../src/core/storage/tombstone.ts';
-import { viewOf } from '../../../src/node-view.ts';
 import { at, DEAD_AFTER_MS, MemoryCluster } from './memory-cluster.ts';
 
 const CHECK_INS_MS = 2 * defaultTimings.spareCheckInMs;
@@ -244,7 +243,7 @@ it("the load balancer's probe of a member says why it reaches no quorum", () => 
   cluster.kill(1, 2, 3);
   const { node } = cluster.start(2);
   cluster.run(CHECK_INS_MS);
-  expect(servingChecks(viewOf(node))[0]?.trouble).toMatch(/no quorum; cannot reach h:1: connection refused/);
+  expect(servingChecks(node.report())[0]?.trouble).toMatch(/no quorum; cannot reach h:1: connection refused/);
 });
 
 it('a node reports why it cannot join, until it has joined', () => {

@@ -1,0 +1,174 @@
+/**
+ * The status of a node: the JSON that answers a `status` request and `GET /status`. Tools parse it, so its field names are a stable
+ * interface. A reader may face another release, and therefore checks each field that it takes from `fieldsOf`.
+ */
+import type { SecurityStatus } from './access/tokens.ts';
+import type { GroupId, NodeId } from './ids.ts';
+import type { NodeLayout } from './layout/layout.ts';
+
+export type NodeStatus = {
+  readonly node: NodeId;
+  readonly clusterId: string;
+  /** Names the data directory. */
+  readonly instance: string;
+  /** The address that the node advertises, as "HOST:PORT". */
+  readonly address: string;
+  readonly zone?: string | undefined;
+  readonly state: 'forming' | 'spare' | 'member' | 'removed' | 'stopping';
+  /** Why the node does not get into its cluster. */
+  readonly joinProblem?: string | undefined;
+  /** The release that the node runs. Absent, like the next two fields, before 0.2.0. */
+  readonly release?: string | undefined;
+  /** The cluster version in force on the node. */
+  readonly clusterVersion?: number | undefined;
+  /** The highest cluster version that its binary supports. */
+  readonly clusterVersionMax?: number | undefined;
+  /** How often the node has started. */
+  readonly incarnation: number;
+  /** @deprecated Use `incarnation`. */
+  readonly starts: number;
+  /** The epoch of the node's layout. */
+  readonly epoch: number;
+  /** During bootstrap, on the coordinating node: the number of nodes that have asked to join. */
+  readonly present: number | undefined;
+  /** During bootstrap, on the coordinating node: the number of nodes required. */
+  readonly wanted: number | undefined;
+  readonly nodes?: readonly PeerStatus[] | undefined;
+  readonly heartbeatDelayMs?: number | undefined;
+  /** True if the disk is full or unresponsive. The node then writes nothing, and other nodes take over its leaderships. */
+  readonly diskStalled: boolean;
+  /** True if the disk is full. Absent before 0.2.0. */
+  readonly diskFull?: boolean;
+  /** True if free disk space has fallen below the node's reserve. Absent before 0.3.0. */
+  readonly diskLow?: boolean;
+  /** True once a shutdown has begun. */
+  readonly stopping: boolean;
+  readonly reachesQuorum?: boolean | undefined;
+  readonly caughtUpSinceStart?: boolean | undefined;
+  /** True while the first replicas of a new member are moving to it. */
+  readonly newcomer?: boolean | undefined;
+  /** Absent before 0.2.0. */
+  readonly security?: SecurityStatus;
+  readonly clients: number;
+  readonly badFrames: number;
+  readonly groups: readonly GroupStatus[];
+  /** The spares that this member knows to be waiting. Absent before 0.2.0. */
+  readonly spares?: readonly OutsiderStatus[];
+  /** The removed nodes that still run and are no spares, as far as this member knows. Absent before 0.3.0. */
+  readonly removed?: readonly OutsiderStatus[];
+  /** During a change: the time since this member last got a layout or a part of a snapshot. Absent before 0.3.0. */
+  readonly changeIdleMs?: number | undefined;
+  readonly vitals?: Vitals;
+  readonly events?: readonly (StatusEvent & { readonly ageMs: number })[];
+};
+
+/** One node's view of a member. */
+export interface PeerStatus {
+  readonly id: NodeId;
+  readonly address: string;
+  readonly zone: string | undefined;
+  readonly leaving: NodeLayout['leaving'];
+  readonly suspected: boolean;
+  readonly peerProtocol: number | undefined;
+}
+
+/** A running server that is no member. */
+export interface OutsiderStatus {
+  readonly address: string;
+  readonly zone: string | undefined;
+}
+
+/** One node's view of a group that it hosts. */
+export interface GroupStatus extends ReplicaFigures {
+  readonly group: GroupId;
+  readonly protocol: string;
+  readonly members: readonly NodeId[];
+  /** The number of the replica's configuration. Absent, like `voters` and `acceptedBallot`, before 0.2.0. */
+  readonly configuration?: number | undefined;
+  /** The members of that configuration. */
+  readonly voters?: readonly NodeId[] | undefined;
+  readonly voting: boolean;
+  /** Absent where the node is not a member, as during a move. */
+  readonly caughtUp?: boolean | undefined;
+  /** The ballot in which the replica last accepted entries: its number, priority and node. */
+  readonly acceptedBallot?: readonly number[] | undefined;
+  /** The bytes received so far, while the replica receives a snapshot. */
+  readonly copiedBytes?: number | undefined;
+  /** Present while a restore is unfinished; `restored` counts this group's keys. */
+  readonly restore?: RestoreStatus | undefined;
+}
+
+/** What a replica reports of itself. Its protocol and its state machine may add figures; a protocol without a log has no indexes. */
+export type ReplicaFigures = {
+  /** The leader known to this node; 0 for none. */
+  readonly leader: NodeId;
+  /** True if this node is the leader. */
+  readonly leading: boolean;
+  /** The ballot number, comparable to a Raft term. */
+  readonly ballot?: number;
+  /** The end of the decided (committed) part of the log. */
+  readonly decidedIndex?: number;
+  /** The end of the part of the log that is applied to the state. */
+  readonly appliedIndex?: number;
+  /** The end of the log, including entries that are not decided. */
+  readonly logLength?: number;
+  /** The revision of the applied state. */
+  readonly revision?: number;
+  readonly sessions?: number;
+  /** True if the replica may have lost durable state and does not vote until it has caught up; absent otherwise. */
+  readonly learner?: boolean;
+};
+
+/** A restore that is running or was interrupted. */
+export interface RestoreStatus {
+  /** The SHA-256 of the backup, in hex. */
+  readonly digest: string;
+  /** The cluster that the backup was taken from. */
+  readonly clusterId: string;
+  /** When the backup was taken, in milliseconds since the Unix epoch. */
+  readonly madeMs: number;
+  /** The number of keys in the whole backup. */
+  readonly keys: number;
+  /** The number of keys written so far. */
+  readonly restored: number;
+  /** False if too many keys have been deleted since the restore began. */
+  readonly resumable: boolean;
+}
+
+/** Counts are cumulative since `startedAtMs`, which changes when the node restarts. */
+export interface Vitals {
+  readonly startedAtMs: number;
+  readonly diskFreeBytes?: number | undefined;
+  readonly diskTotalBytes?: number | undefined;
+  /** Latency of client requests. The sum of the counts is the number of requests. */
+  readonly reads: LatencyCounts;
+  readonly writes: LatencyCounts;
+  /** Latency of WAL writes, including fsync. */
+  readonly fsyncs: LatencyCounts;
+}
+
+/** Element `i` counts the durations above 0.25 · 2^(i - 1) ms and up to 0.25 · 2^i ms. Trailing zeros are omitted. */
+export type LatencyCounts = readonly number[];
+
+/** An election that the node has won, or a move that it has seen complete. */
+export type StatusEvent = { readonly id: string; readonly group: GroupId } & (
+  | { readonly type: 'election'; readonly ballot: number; readonly reason: string }
+  | { readonly type: 'move'; readonly from: readonly NodeId[]; readonly to: readonly NodeId[] }
+);
+
+/** The fields of any variant of `T`, as outside input. */
+export type Unchecked<T> = { readonly [Name in T extends unknown ? keyof T : never]?: unknown };
+
+/** No fields if `value` is not an object. */
+export function fieldsOf<T>(value: unknown): Unchecked<T> {
+  return typeof value === 'object' && value !== null ? value : {};
+}
+
+/** No fields if `json` is not a JSON object. */
+export function statusFieldsOf(json: string): Unchecked<NodeStatus> {
+  try {
+    return fieldsOf<NodeStatus>(JSON.parse(json));
+  } catch {
+    return {};
+  }
+}
