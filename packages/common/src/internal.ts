@@ -1,5 +1,5 @@
 /** For Kvorum's own packages. These names may change in any release. */
-export type { TokenMerge, TokenMergeReply, TokenSetReply } from './access/access-protocol.ts';
+export type { TokenMerge } from './access/access-protocol.ts';
 export type { HashedToken, TokenSet } from './access/token-set.ts';
 export {
   fingerprintOf,
@@ -19,13 +19,10 @@ export { listedLockBytes } from './key-value/lock-list.ts';
 export { lockLabelProblem } from './key-value/locks.ts';
 export { definitionOf, queryTypes, scopeOf } from './key-value/operations.ts';
 export { definitionOfAnswer, isAnswer } from './key-value/queries.ts';
-export type { RemovedNode } from './layout/layout.ts';
 export { newcomersOf } from './layout/layout.ts';
 export { dataGroups, rangeOf } from './layout/partitions.ts';
 export { LOCK_LABEL_BYTES_MAX } from './limits.ts';
-export type { CountingStream } from './partial-records.ts';
 export { CLIENT_RECORD_POLL_MS, PartialRecords } from './partial-records.ts';
-export type { ReceiptSocket } from './receipts.ts';
 export { atReceiptRate, DELAY_NOTICE, readAsClient, RECEIPT_INTERVAL_MS, sendReceipt } from './receipts.ts';
 export type {
   GroupStatus,

@@ -4,27 +4,21 @@
  *
  * State: the lines of this turn, and of each group who leads it and why this node last set out to; how long the disk has hung.
  */
-import type { GroupId, LogFields, Logger, NodeId } from '@kvorum/common';
+import type { GroupId, Logger, NodeId } from '@kvorum/common';
 import { nodeName } from '@kvorum/common';
 import { formatTerm } from '@kvorum/consensus';
 import type { ReplicaEvent } from './replication/replication-protocol.ts';
 
-type NewsKind =
-  | 'leading'
-  | 'leader-transferred'
-  | 'quorum-lost'
-  | 'disk-stalled'
-  | 'stepped-down'
-  | 'snapshot-needed'
-  | 'retention-exceeded'
-  | 'learner-waits'
-  | 'learner-done'
-  | 'other-log';
+/** Words a line for several groups. `groups` and `ballots` are phrases, such as "groups 1, 2"; `terms` is the bare list of ballots. */
+type Wording = (groups: string, ballots: string, terms: string) => string;
 
-interface Item {
-  readonly group: GroupId;
-  /** What belongs to the group alone, such as the ballot. */
-  readonly detail: string;
+/** The news of one turn that differs only in the group and its ballot. */
+interface Line {
+  readonly kind: string;
+  readonly level: 'info' | 'warn' | 'error';
+  readonly wording: Wording;
+  readonly groups: GroupId[];
+  readonly terms: string[];
 }
 
 /**
@@ -43,8 +37,8 @@ export interface GroupNewsHost {
 export class GroupNews {
   readonly #logger: Logger;
   readonly #host: GroupNewsHost;
-  /** By kind and reason. */
-  readonly #items = new Map<string, { readonly kind: NewsKind; readonly why: string; readonly items: Item[] }>();
+  /** By their wording. */
+  readonly #lines = new Map<string, Line>();
   /** The last that was known to lead. */
   readonly #leaders = new Map<GroupId, NodeId>();
   /** As people are told it. */
@@ -61,53 +55,70 @@ export class GroupNews {
 
   /** Tells what people should know of; of `snapshot-needed`, once the snapshot is being fetched. */
   tell(group: GroupId, event: ReplicaEvent): void {
+    const term = 'term' in event ? formatTerm(event.term) : '';
+    const peer = 'from' in event ? nodeName(event.from) : '';
+    const add = (level: Line['level'], wording: Wording, kind: string = event.type): void =>
+      this.#add({ kind, level, wording }, group, term);
     switch (event.type) {
-      case 'leading':
-        this.#add(event.type, group, formatTerm(event.term), this.reasonToLead(group));
-        return;
+      case 'leading': {
+        const why = this.reasonToLead(group);
+        return add('info', (groups, ballots) => `leads ${groups} with ${ballots}: ${why}`);
+      }
       case 'leader-transferred':
-        this.#add(event.type, group, '', nodeName(event.to));
-        return;
+        return add('info', (groups) => `transfers leadership of ${groups} to ${nodeName(event.to)}`);
       case 'asked-to-lead':
         this.#askedBy.set(group, event.from);
         return;
       case 'quorum-lost':
         // A leader with a stalled disk gives up its quorum on purpose, so that another member takes over.
-        this.#add(this.#host.isDiskStalled ? 'disk-stalled' : event.type, group, formatTerm(event.term), '');
-        return;
+        if (this.#host.isDiskStalled)
+          return add(
+            'warn',
+            (groups, ballots) => `stops leading ${groups} with ${ballots}: its disk is stalled or full`,
+            'disk-stalled',
+          );
+        // Comes again and again where a link flaps.
+        return add('warn', (groups, ballots) => `leads ${groups} with ${ballots}, but reaches no majority`);
       case 'stepped-down':
-        this.#add(event.type, group, formatTerm(event.term), '');
-        return;
+        return add('info', (groups, _, terms) => `no longer leads ${groups}: a higher ballot than ${terms} was seen`);
       case 'leader-changed':
         if (event.term.node !== 0) this.#leaders.set(group, event.term.node);
-        this.#logger.debug(`group ${group} follows ballot ${formatTerm(event.term)}`);
-        return;
+        return this.#logger.debug(`group ${group} follows ballot ${term}`);
       case 'implausible': {
-        const peer = nodeName(event.from);
-        this.#logger.warn(
-          `${peer} sent the implausibly high ballot ${formatTerm(event.term)} in group ${group}; it is ignored`,
-          { event: 'peer.implausible', peer },
-        );
-        return;
+        const message = `${peer} sent the implausibly high ballot ${term} in group ${group}; it is ignored`;
+        return this.#logger.warn(message, { event: 'peer.implausible', peer });
       }
       case 'snapshot-needed':
-        this.#add(event.type, group, '', nodeName(event.from));
-        return;
-      case 'learner-waits':
-        this.#add(event.type, group, '', event.missing.map(nodeName).join(' and '));
-        return;
-      case 'retention-exceeded':
+        return add(
+          'info',
+          (groups) => `requests a snapshot of ${groups}: ${peer} has compacted the missing log entries`,
+        );
+      case 'learner-waits': {
+        const missing = event.missing.map(nodeName).join(' and ');
+        if (missing === '') return add('error', (groups) => `${LOST} ${groups}: ${RESTORE}`);
+        return add(
+          'warn',
+          (groups) => `recovery of ${groups} is waiting for ${missing}; this node does not vote until it has caught up`,
+        );
+      }
       case 'learner-done':
-        this.#add(event.type, group, '', '');
-        return;
+        return add('info', (groups) => `recovery complete; voting resumed in ${groups}`);
+      case 'retention-exceeded':
+        return add(
+          'warn',
+          (groups) =>
+            `log retention limit exceeded in ${groups}: writes outpace a member that is receiving a snapshot, so it will need another snapshot`,
+        );
       case 'other-log':
-        this.#add(event.type, group, '', nodeName(event.from));
-        return;
+        return add(
+          'error',
+          (groups) =>
+            `ignores the vote of ${peer} in ${groups}: its decided log diverges. A node was started with a stale data directory`,
+        );
       case 'reconfigured': {
         const { number, members } = event.configuration;
         const message = `group ${group} has configuration ${number}: ${members.map(nodeName).join(', ')}`;
-        this.#logger.info(message, { event: 'group.reconfigured', group });
-        return;
+        return this.#logger.info(message, { event: 'group.reconfigured', group });
       }
       case 'applied':
       case 'standing':
@@ -166,68 +177,23 @@ export class GroupNews {
 
   /** Writes the lines of this turn. */
   flush(): void {
-    if (this.#items.size === 0) return;
-    for (const { kind, why, items } of this.#items.values()) this.#write(kind, why, items);
-    this.#items.clear();
-  }
-
-  /** `why` is what the groups have in common. */
-  #add(kind: NewsKind, group: GroupId, detail: string, why: string): void {
-    const name = `${kind} ${why}`;
-    const known = this.#items.get(name);
-    if (known === undefined) this.#items.set(name, { kind, why, items: [{ group, detail }] });
-    else known.items.push({ group, detail });
-  }
-
-  #write(kind: NewsKind, why: string, items: readonly Item[]): void {
-    const groups = `group${items.length > 1 ? 's' : ''} ${items.map(({ group }) => group).join(', ')}`;
-    const details = items.map(({ detail }) => detail).join(', ');
-    const ballots = `ballot${items.length > 1 ? 's' : ''} ${details}`;
-    const fields: LogFields = { event: `group.${kind}` };
-    switch (kind) {
-      case 'leading':
-        this.#logger.info(`leads ${groups} with ${ballots}: ${why}`);
-        return;
-      case 'leader-transferred':
-        this.#logger.info(`transfers leadership of ${groups} to ${why}`, fields);
-        return;
-      case 'quorum-lost':
-        // Comes again and again where a link flaps.
-        this.#logger.warn(`leads ${groups} with ${ballots}, but reaches no majority`, fields);
-        return;
-      case 'disk-stalled':
-        this.#logger.warn(`stops leading ${groups} with ${ballots}: its disk is stalled or full`, fields);
-        return;
-      case 'stepped-down':
-        this.#logger.info(`no longer leads ${groups}: a higher ballot than ${details} was seen`, fields);
-        return;
-      case 'learner-waits':
-        if (why === '') this.#logger.error(`${LOST} ${groups}: ${RESTORE}`, fields);
-        else
-          this.#logger.warn(
-            `recovery of ${groups} is waiting for ${why}; this node does not vote until it has caught up`,
-            fields,
-          );
-        return;
-      case 'learner-done':
-        this.#logger.info(`recovery complete; voting resumed in ${groups}`, fields);
-        return;
-      case 'retention-exceeded':
-        this.#logger.warn(
-          `log retention limit exceeded in ${groups}: writes outpace a member that is receiving a snapshot, so it will need another snapshot`,
-          fields,
-        );
-        return;
-      case 'other-log':
-        this.#logger.error(
-          `ignores the vote of ${why} in ${groups}: its decided log diverges. A node was started with a stale data directory`,
-          fields,
-        );
-        return;
-      case 'snapshot-needed':
-        this.#logger.info(`requests a snapshot of ${groups}: ${why} has compacted the missing log entries`, fields);
-        return;
+    if (this.#lines.size === 0) return;
+    for (const { kind, level, wording, groups, terms } of this.#lines.values()) {
+      const plural = groups.length > 1 ? 's' : '';
+      const list = terms.join(', ');
+      const message = wording(`group${plural} ${groups.join(', ')}`, `ballot${plural} ${list}`, list);
+      if (kind === 'leading') this.#logger[level](message);
+      else this.#logger[level](message, { event: `group.${kind}` });
     }
+    this.#lines.clear();
+  }
+
+  #add(news: Pick<Line, 'kind' | 'level' | 'wording'>, group: GroupId, term: string): void {
+    const name = news.wording('', '', '');
+    const line = this.#lines.get(name) ?? { ...news, groups: [], terms: [] };
+    line.groups.push(group);
+    line.terms.push(term);
+    this.#lines.set(name, line);
   }
 }
 

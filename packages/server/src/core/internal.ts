@@ -1,4 +1,3 @@
 /** For Kvorum's own packages. These names may change in any release. */
 export type { Silence } from './peer-protocol.ts';
-export type { LogPosition } from './replication/replication-protocol.ts';
 export type { DiskSpace } from './storage/storage-ports.ts';

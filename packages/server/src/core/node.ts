@@ -14,14 +14,12 @@ import { AccessControl } from './access/access-control.ts';
 import { ControlPlane } from './changes/control-plane.ts';
 import { HostedGroups } from './hosted-groups.ts';
 import { AddressClaim, describeDuplicate } from './lifecycle/address-claim.ts';
-import { Admission } from './lifecycle/admission.ts';
 import { Bootstrap } from './lifecycle/bootstrap.ts';
 import { ForeignCallers } from './lifecycle/foreign-callers.ts';
 import { Joiner, protocolMismatch } from './lifecycle/join.ts';
 import { LocalNode } from './lifecycle/local-node.ts';
 import type { NodeState } from './lifecycle/node-state.ts';
 import { Recovery } from './lifecycle/recovery.ts';
-import { rejoinIfAdded } from './lifecycle/rejoin.ts';
 import { layoutRecord } from './membership/identity.ts';
 import { NodeLoop } from './node-loop.ts';
 import { NodeMeasures } from './node-measures.ts';
@@ -138,7 +136,9 @@ export class NodeCore {
       local,
       access: this.#access,
       transport: ports.transport,
-      admission: new Admission(options, local, this.#joiner, this.#bootstrap, this.#control),
+      options,
+      joiner: this.#joiner,
+      bootstrap: this.#bootstrap,
       control: this.#control,
       status: () => this.report(),
     });
@@ -413,13 +413,7 @@ export class NodeCore {
     this.#ports.clock.defer(() => {
       if (this.#local.groups !== groups) return;
       this.#joiner.startIfIdle();
-      rejoinIfAdded(groups, {
-        local: this.#local,
-        transport: this.#ports.transport,
-        peerCommits: this.#peerCommits,
-        recovery: this.#recovery,
-        startMember: (layout) => this.#startMember(layout),
-      });
+      this.#recovery.rejoinIfAdded(groups);
     });
   }
 

@@ -8,20 +8,16 @@ import type { GroupRequest, Layout, PeerTransport, RequestBody } from '@kvorum/c
 import { clusterVersionOf } from '@kvorum/common';
 import type { NodeStatus } from '@kvorum/common/internal';
 import type { AccessControl } from './access/access-control.ts';
-import type { ControlPlane } from './changes/control-plane.ts';
 import { extended } from './extended.ts';
-import type { Admission } from './lifecycle/admission.ts';
-import type { LocalNode } from './lifecycle/local-node.ts';
+import type { AdmissionHost } from './lifecycle/admission.ts';
+import { admit } from './lifecycle/admission.ts';
 import { refusal, wrongGroup } from './replies.ts';
 import type { ClientLink, Responder } from './requests/gateway.ts';
 import { finalize } from './versions/finalize.ts';
 
-export interface RequestHandlers {
-  readonly local: LocalNode;
+export interface RequestHandlers extends AdmissionHost {
   readonly access: AccessControl;
   readonly transport: PeerTransport;
-  readonly admission: Admission;
-  readonly control: ControlPlane;
   status(): NodeStatus;
 }
 
@@ -38,7 +34,7 @@ export class RequestDispatcher {
   }
 
   dispatch(body: RequestBody, responder: Responder, link: ClientLink): void {
-    const { local, access, transport, admission, control } = this.#handlers;
+    const { local, access, transport, control } = this.#handlers;
     const refused = access.authorize(link, body);
     if (refused !== undefined) return responder.reply(refused);
     const { groups } = local;
@@ -74,7 +70,7 @@ export class RequestDispatcher {
         access.onAccessRequest(link, body.request, (answer) => responder.reply(answer));
         return;
       case 'check-in':
-        admission.onJoinRequest(body, (answer) => responder.reply(answer));
+        admit(this.#handlers, body, (answer) => responder.reply(answer));
         return;
       case 'credit':
       case 'cancel':

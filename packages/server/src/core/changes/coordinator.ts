@@ -32,9 +32,7 @@ export class Coordinator {
   readonly #ports: CoordinatorPorts;
   readonly #settings: Settings;
   readonly #groups: Member;
-  readonly #spares: Spares;
-  readonly #arrivals: Arrivals;
-  readonly #witnesses: Witnesses;
+  readonly #observations: Observations;
   /** When each node last reported a full disk. */
   readonly #fullMs = new Map<NodeId, number>();
   #leadingSinceMs: number | undefined;
@@ -42,18 +40,11 @@ export class Coordinator {
   /** The last input for which there was nothing to do. */
   #idleInput = '';
 
-  constructor(
-    ports: CoordinatorPorts,
-    settings: Settings,
-    groups: Member,
-    { spares, arrivals, witnesses }: Observations,
-  ) {
+  constructor(ports: CoordinatorPorts, settings: Settings, groups: Member, observations: Observations) {
     this.#ports = ports;
     this.#settings = settings;
     this.#groups = groups;
-    this.#spares = spares;
-    this.#arrivals = arrivals;
-    this.#witnesses = witnesses;
+    this.#observations = observations;
   }
 
   onDiskFull(node: NodeId): void {
@@ -81,19 +72,20 @@ export class Coordinator {
   #coordinate(layout: Layout, leadingMs: number): Layout | undefined {
     const groups = this.#groups;
     const { limits, timings } = this.#settings;
+    const { arrivals, witnesses } = this.#observations;
     const ids = layout.nodes.map(({ id }) => id);
     // A rollback frees space at its target. Healing would fill it again at once, whereas an operator may have made room.
     const isHealing = layout.goal === undefined || layout.nodes.some(({ leaving }) => leaving === 'dead');
     const fullForMs = isHealing ? timings.fullDiskPauseMs : this.#reportIntervalMs;
-    const suspects = ids.filter((id) => !groups.answers(id) && !this.#arrivals.has(id));
-    this.#witnesses.ask(suspects);
-    const down = suspects.filter((id) => !this.#witnesses.reach(id));
+    const suspects = ids.filter((id) => !groups.answers(id) && !arrivals.has(id));
+    witnesses.ask(suspects);
+    const down = suspects.filter((id) => !witnesses.reach(id));
     const unfit = ids.filter((id) => suspects.includes(id) || this.#msSince(this.#fullMs.get(id)) < fullForMs);
     // A new leader may have been cut off itself, so its suspicions count only after its links have had time to return.
     const mayJudge = timings.deadAfterMs > 0 && leadingMs >= Math.min(timings.deadAfterMs, timings.lostAfterMs);
-    const dead = mayJudge ? down.filter((id) => this.#witnesses.silentForMs(id) >= timings.deadAfterMs) : [];
-    const lost = mayJudge ? down.filter((id) => this.#witnesses.silentForMs(id) >= timings.lostAfterMs) : [];
-    const spares = mayJudge ? this.#spares.waiting(layout) : [];
+    const dead = mayJudge ? down.filter((id) => witnesses.silentForMs(id) >= timings.deadAfterMs) : [];
+    const lost = mayJudge ? down.filter((id) => witnesses.silentForMs(id) >= timings.lostAfterMs) : [];
+    const spares = mayJudge ? this.#observations.spares.waiting(layout) : [];
 
     const input = [
       layout.epoch,

@@ -1,19 +1,15 @@
 /**
  * Recovers a member that has lost durable state, because its data directory is stale, its disk was full, or it replaces another node.
- * The member restarts as a learner, and votes again in each group once it has caught up.
+ * The member restarts as a learner, and votes again in each group once it has caught up. A removed node that is added again restarts too.
  *
  * State: the groups in which the node is a learner, and the number of WAL writes that it lost, and its last rebuild. Invariants: a loss is
  * persisted before the replicas reopen; a node that cannot recover safely stops.
  */
-import type { GroupId, Layout, NodeId } from '@kvorum/common';
+import type { GroupId, Layout, NodeId, PeerHandlers } from '@kvorum/common';
 import { nodeName } from '@kvorum/common';
 import type { HostedGroups } from '../hosted-groups.ts';
+import { layoutRecord } from '../membership/identity.ts';
 import type { LostData } from '../membership/lost-data.ts';
-import type { NodeLoop } from '../node-loop.ts';
-import type { NodePorts } from '../node-options.ts';
-import type { ProtocolTable } from '../replication/replication-protocol.ts';
-import type { NodeRecord } from '../storage/storage-ports.ts';
-import type { LocalNode } from './local-node.ts';
 import {
   afterErasure,
   afterLoss,
@@ -24,12 +20,15 @@ import {
   recordsAfterLoss,
   whyNoLearner,
 } from '../membership/lost-data.ts';
+import type { NodeLoop } from '../node-loop.ts';
+import type { NodePorts } from '../node-options.ts';
 import type { PeerCommits } from '../peers/peer-commits.ts';
+import type { ProtocolTable } from '../replication/replication-protocol.ts';
+import type { NodeRecord } from '../storage/storage-ports.ts';
+import type { LocalNode } from './local-node.ts';
 
-type RecoveryPorts = Pick<
-  NodePorts,
-  'nodeRecords' | 'logStorage' | 'stateStorage' | 'rebuildStorage' | 'logger' | 'clock'
->;
+const ignore = (): void => undefined;
+const NO_HANDLERS: PeerHandlers = { onFrame: ignore, onLinked: ignore, onEnded: ignore };
 
 /** A node that fills its disk again and again must not keep the others copying. The pause doubles with each rebuild in a series. */
 const REBUILD_PAUSE_MS = { min: 5000, max: 300_000 };
@@ -45,13 +44,13 @@ export interface RecoveryHost {
 }
 
 export class Recovery {
-  readonly #ports: RecoveryPorts;
+  readonly #ports: NodePorts;
   readonly #protocols: ProtocolTable;
   readonly #host: RecoveryHost;
   #lost: LostData;
   #lastRebuild = { atMs: -Infinity, pauseMs: 0 };
 
-  constructor(ports: RecoveryPorts, protocols: ProtocolTable, host: RecoveryHost) {
+  constructor(ports: NodePorts, protocols: ProtocolTable, host: RecoveryHost) {
     this.#ports = ports;
     this.#protocols = protocols;
     this.#host = host;
@@ -136,6 +135,33 @@ export class Recovery {
       rebuildStorage.erase(recordsAfterLoss(identity, lost), () => {
         peerCommits.lost = lost.commits;
         this.#host.startMember(layout);
+      });
+    });
+  }
+
+  /**
+   * Lets a removed node start over if the layout lists its data directory under another id. Node ids are never reused, so nothing of the
+   * former member may survive: its promises and its replicas belong to an id that the cluster has given up.
+   *
+   * The steps are durable in this order: the layout with the new id, the deletion of all data, the new identity. After a crash in between,
+   * the stored layout still differs from the identity, and the node repeats the steps.
+   */
+  rejoinIfAdded(groups: HostedGroups): void {
+    const { local, peerCommits } = this.#host;
+    const { identity } = local;
+    const { layout } = groups;
+    const added = layout.nodes.find(({ instance }) => instance === identity.instance);
+    if (added === undefined || added.id === identity.node) return;
+    groups.close();
+    local.beginRestart(identity);
+    // A link that is still open was made under the former id.
+    this.#ports.transport.setPeers(identity.node, layout.clusterId, [], NO_HANDLERS);
+    local.persist([layoutRecord(layout)], () => {
+      groups.wipe(() => {
+        if (local.state.type === 'stopping') return;
+        local.beginRestart({ ...identity, node: added.id, incarnation: identity.incarnation + 1 });
+        peerCommits.lost = 0;
+        local.persistIdentity([this.onFirstLayout(layout, added.id)], () => this.#host.startMember(layout));
       });
     });
   }
