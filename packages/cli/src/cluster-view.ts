@@ -3,9 +3,9 @@
  * of them is marked as such.
  */
 import type { GroupId, Layout, NodeId } from '@kvorum/common';
-import type { Client, GroupState, GroupView, NodeStatus } from '@kvorum/client';
-import { askNode, viewGroups } from '@kvorum/client';
-import { askAll } from '@kvorum/client/internal';
+import type { Client, GroupState, GroupView, NodeAnswer } from '@kvorum/client';
+import { viewGroups } from '@kvorum/client';
+import { surveyMembers } from '@kvorum/client/internal';
 import { diskWarnings } from './cluster/disk-warnings.ts';
 import { viewRisks } from './cluster/risks.ts';
 import type { VersionView } from './version-view.ts';
@@ -13,12 +13,7 @@ import { viewVersions } from './version-view.ts';
 
 export type { GroupView };
 
-export interface NodeView {
-  readonly id: NodeId;
-  readonly address: string;
-  /** Undefined when it does not answer; then `trouble` says why. */
-  readonly status: NodeStatus | undefined;
-  readonly trouble: string | undefined;
+export interface NodeView extends NodeAnswer {
   readonly suspectedBy: readonly NodeId[];
   readonly leads: readonly GroupId[];
   readonly holds: readonly GroupId[];
@@ -40,18 +35,11 @@ export interface AskOptions {
 }
 
 export async function viewCluster(client: Client, layout: Layout, options: AskOptions): Promise<ClusterView> {
-  const { signal } = options;
-  const answers = await askAll(
-    layout.nodes,
-    (node, timeoutMs) => askNode(client, layout, node, { signal, timeoutMs }),
-    options.timeoutMs,
-  );
+  const answers = await surveyMembers(client, layout, options);
   const groups = viewGroups(layout, answers);
-  const nodes = answers.map(({ id, address, status, trouble }): NodeView => ({
+  const nodes = answers.map(({ id, ...answer }): NodeView => ({
     id,
-    address,
-    status,
-    trouble,
+    ...answer,
     suspectedBy: answers.filter((other) => other.status?.suspected.includes(id)).map((other) => other.id),
     leads: groups.filter((group) => group.leader === id).map((group) => group.id),
     holds: groups.filter((group) => group.members.includes(id)).map((group) => group.id),

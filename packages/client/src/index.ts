@@ -84,8 +84,10 @@ export type {
   StopBlocker,
   StopVerdict,
 } from './api/cluster/cluster.ts';
-export type { GroupState, GroupView, NodeAnswer } from './api/cluster/group-views.ts';
-export { askNode, viewGroups } from './api/cluster/group-views.ts';
+export type { GroupState, GroupView } from './api/cluster/group-views.ts';
+export { viewGroups } from './api/cluster/group-views.ts';
+export type { NodeAnswer } from './api/cluster/survey.ts';
+export { askNode } from './api/cluster/survey.ts';
 export type { Difference, Verification } from './api/verify.ts';
 export type { FinalizeResult } from './api/finalize.ts';
 export type {

@@ -14,7 +14,7 @@ interface Answer {
   readonly status: NodeStatus | undefined;
 }
 
-/** Returns the answers in the order of `targets`. A target without an `id` is waited for only while no other one answers. @internal */
+/** Returns the answers in the order of `targets`. A target without an `id` is waited for only while no other one answers. */
 export async function askAll<Target extends { readonly id?: NodeId | undefined }, Result extends Answer>(
   targets: readonly Target[],
   ask: (target: Target, timeoutMs: number) => Promise<Result>,

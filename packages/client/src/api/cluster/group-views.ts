@@ -1,11 +1,12 @@
 /**
  * Derives the state of each group from the statuses of the nodes, for the command line and the dashboard. Stateless.
  */
-import type { GroupId, GroupLayout, KvorumError, Layout, NodeId, NodeLayout } from '@kvorum/common';
-import { formatAddress, hasLeader, METADATA_GROUP, nodeName } from '@kvorum/common';
+import type { GroupId, GroupLayout, Layout, NodeId } from '@kvorum/common';
+import { hasLeader, METADATA_GROUP } from '@kvorum/common';
 import { rangeOf } from '@kvorum/common/internal';
-import type { CallOptions, Client } from '../client.ts';
 import type { GroupStatus, NodeStatus } from '../node-status.ts';
+import type { NodeAnswer } from './survey.ts';
+import { statusesOf } from './survey.ts';
 
 /** @internal */
 export type GroupState = 'ok' | 'no leader' | 'no majority' | 'leader does not answer' | 'does not serve';
@@ -30,43 +31,9 @@ export interface GroupView {
   readonly reports: readonly { readonly node: NodeId; readonly status: GroupStatus }[];
 }
 
-/** The status of a node, or the reason why there is none. @internal */
-export interface NodeAnswer {
-  readonly id: NodeId;
-  readonly address: string;
-  readonly status: NodeStatus | undefined;
-  readonly trouble: string | undefined;
-}
-
-/** Names a server that answered in place of the expected node. */
-function whoIs({ clusterId, node }: NodeStatus, layout: Layout): string {
-  if (clusterId === layout.clusterId) return node === 0 ? 'a server that waits as a spare' : nodeName(node);
-  return clusterId === '' ? 'a server without a cluster' : `cluster ${clusterId}`;
-}
-
-/** Rejects only if `options.signal` is aborted. @internal */
-export async function askNode(
-  client: Pick<Client, 'inspect'>,
-  layout: Layout,
-  { id, address }: NodeLayout,
-  options: CallOptions,
-): Promise<NodeAnswer> {
-  const common = { id, address: formatAddress(address) };
-  try {
-    const status = await client.inspect(address, options);
-    if (status.node === id && status.clusterId === layout.clusterId) return { ...common, status, trouble: undefined };
-    return { ...common, status: undefined, trouble: `${whoIs(status, layout)} answers at its address` };
-  } catch (error) {
-    if (options.signal?.aborted) throw error;
-    const prefix = `${common.address}: `;
-    const { message } = error as KvorumError;
-    return { ...common, status: undefined, trouble: message.replace(prefix, '') };
-  }
-}
-
 /** @internal */
 export function viewGroups(layout: Layout, answers: readonly NodeAnswer[]): GroupView[] {
-  const statuses = new Map(answers.flatMap(({ id, status }) => (status === undefined ? [] : [[id, status] as const])));
+  const statuses = statusesOf(answers);
   const reports = layout.groups.map((): GroupView['reports'][number][] => []);
   for (const [node, { groups }] of statuses) for (const status of groups) reports[status.group]?.push({ node, status });
   return layout.groups.map((group) => viewGroup(layout, group, reports[group.id] ?? [], statuses));

@@ -3,11 +3,12 @@
  *
  * Invariant: a survey holds only answers from the very nodes that its layout names.
  */
-import type { Address, Layout, NodeId, ReplyBody, RequestBody } from '@kvorum/common';
-import { formatAddress, isSameAddress, KvorumError } from '@kvorum/common';
+import type { Address, Layout, NodeId, NodeLayout, ReplyBody, RequestBody } from '@kvorum/common';
+import { formatAddress, isSameAddress, KvorumError, nodeName } from '@kvorum/common';
 import type { ClientCore } from '../../core/index.ts';
 import { asking } from '../../core/procedures/requests.ts';
 import { throwIfAborted, toPromise } from '../bridge.ts';
+import type { CallOptions, Client } from '../client.ts';
 import type { NodeStatus } from '../node-status.ts';
 import { parseNodeStatus } from '../node-status.ts';
 import { askAll } from './ask-all.ts';
@@ -28,24 +29,87 @@ export interface Survey {
   readonly statuses: ReadonlyMap<NodeId, NodeStatus>;
 }
 
+/** The status of a node, or the reason why there is none. @internal */
+export interface NodeAnswer {
+  readonly id: NodeId;
+  readonly address: string;
+  readonly status: NodeStatus | undefined;
+  readonly trouble: string | undefined;
+}
+
+/** What answered at an address, whichever node that was. Only a server of the surveyed cluster has a `status`. */
+interface Finding {
+  readonly status: NodeStatus | undefined;
+  readonly trouble?: string;
+}
+
+/** How a survey reaches the cluster: through the client's core, or through its public interface. */
+interface Surveyor {
+  readonly seeds: readonly Address[];
+  readonly timeoutMs: number;
+  layout(): Layout;
+  find(address: Address, timeoutMs: number): Promise<Finding>;
+  /** Makes `layout` return the layout of the node at `address`. Without it, the survey keeps to one layout. */
+  fetchLayout?(address: Address): Promise<void>;
+}
+
+type Inspector = Pick<Client, 'inspect'>;
+
 const STATUS_TIMEOUT_MS = 1000;
 
 /** `firstAttemptMs` is how long a node that its peers suspect is waited for. */
 export async function survey(context: ClusterContext, firstAttemptMs?: number): Promise<Survey> {
-  const { core, seeds } = context;
-  const answers = new Map<string, { readonly address: Address; readonly status: NodeStatus | undefined }>();
+  const { core } = context;
+  const surveyor: Surveyor = {
+    ...context,
+    layout: () => core.layout ?? context.layout,
+    find: async (address, timeoutMs) => ({ status: await statusAt(context, address, timeoutMs) }),
+    fetchLayout: (address) => fetchLayout(context, address, attemptMsAt(context, address, STATUS_TIMEOUT_MS)),
+  };
+  const { layout, answers } = await runSurvey(surveyor, firstAttemptMs);
+  if (core.denial !== undefined) throw new KvorumError('unauthenticated', core.denial.message);
+  return { layout, statuses: statusesOf(answers) };
+}
+
+/** Surveys the members of one layout. Rejects only if `signal` is aborted. */
+export async function surveyMembers(
+  client: Inspector,
+  layout: Layout,
+  { signal, timeoutMs }: CallOptions & { readonly timeoutMs: number },
+): Promise<NodeAnswer[]> {
+  const find: Surveyor['find'] = (address, timeoutMs) => inspectAt(client, layout, address, { signal, timeoutMs });
+  return (await runSurvey({ seeds: [], timeoutMs, layout: () => layout, find })).answers;
+}
+
+/** Asks one member, once. Rejects only if `options.signal` is aborted. @internal */
+export async function askNode(
+  client: Inspector,
+  layout: Layout,
+  node: NodeLayout,
+  options: CallOptions,
+): Promise<NodeAnswer> {
+  return answerOf(layout, node, await inspectAt(client, layout, node.address, options));
+}
+
+export function statusesOf(answers: readonly NodeAnswer[]): Map<NodeId, NodeStatus> {
+  return new Map(answers.flatMap(({ id, status }) => (status === undefined ? [] : [[id, status] as const])));
+}
+
+async function runSurvey(
+  surveyor: Surveyor,
+  firstAttemptMs?: number,
+): Promise<{ layout: Layout; answers: NodeAnswer[] }> {
+  const findings = new Map<string, Finding & { readonly address: Address }>();
   for (;;) {
-    const layout = core.layout ?? context.layout;
-    const known = [...seeds, ...layout.nodes.map(({ address }) => address)];
+    const layout = surveyor.layout();
+    const known = [...surveyor.seeds, ...layout.nodes.map(({ address }) => address)];
     const unasked = new Map(known.map((address) => [formatAddress(address), address]));
-    for (const name of answers.keys()) unasked.delete(name);
+    for (const name of findings.keys()) unasked.delete(name);
     if (unasked.size === 0) {
-      if (core.denial !== undefined) throw new KvorumError('unauthenticated', core.denial.message);
-      const members = layout.nodes.flatMap(({ id, address }) => {
-        const status = answers.get(formatAddress(address))?.status;
-        return status?.node === id ? [[id, status] as const] : [];
-      });
-      return { layout, statuses: new Map(members) };
+      const answers = layout.nodes.map((node) =>
+        answerOf(layout, node, findings.get(formatAddress(node.address)) as Finding),
+      );
+      return { layout, answers };
     }
     const targets = [...unasked.values()].map((address) => ({
       address,
@@ -53,21 +117,47 @@ export async function survey(context: ClusterContext, firstAttemptMs?: number): 
     }));
     const results = await askAll(
       targets,
-      async ({ address }, attemptMs) => ({ address, status: await statusAt(context, address, attemptMs) }),
-      context.timeoutMs,
+      async ({ address }, attemptMs) => ({ address, ...(await surveyor.find(address, attemptMs)) }),
+      surveyor.timeoutMs,
       firstAttemptMs,
     );
-    for (const result of results) answers.set(formatAddress(result.address), result);
-    const [newest] = [...answers.values()].sort((a, b) => (b.status?.epoch ?? 0) - (a.status?.epoch ?? 0));
-    if (newest?.status === undefined || newest.status.epoch <= layout.epoch) continue;
-    const reply = await ask(
-      context,
-      newest.address,
-      { type: 'layout' },
-      attemptMsAt(context, newest.address, STATUS_TIMEOUT_MS),
-    );
-    if (!(reply instanceof KvorumError)) core.adoptLayout(newest.address, reply);
+    for (const result of results) findings.set(formatAddress(result.address), result);
+    const [newest] = [...findings.values()].sort((a, b) => (b.status?.epoch ?? 0) - (a.status?.epoch ?? 0));
+    if (newest?.status !== undefined && newest.status.epoch > layout.epoch)
+      await surveyor.fetchLayout?.(newest.address);
   }
+}
+
+async function inspectAt(client: Inspector, layout: Layout, address: Address, options: CallOptions): Promise<Finding> {
+  try {
+    const status = await client.inspect(address, options);
+    return status.clusterId === layout.clusterId ? { status } : otherServer(status, layout);
+  } catch (error) {
+    if (options.signal?.aborted) throw error;
+    return { status: undefined, trouble: (error as KvorumError).message.replace(`${formatAddress(address)}: `, '') };
+  }
+}
+
+function answerOf(layout: Layout, { id, address }: NodeLayout, found: Finding): NodeAnswer {
+  const { status, trouble } =
+    found.status === undefined || found.status.node === id ? found : otherServer(found.status, layout);
+  return { id, address: formatAddress(address), status, trouble };
+}
+
+function otherServer(status: NodeStatus, layout: Layout): Finding {
+  return { status: undefined, trouble: `${whoIs(status, layout)} answers at its address` };
+}
+
+/** Names a server that answered in place of the expected node. */
+function whoIs({ clusterId, node }: NodeStatus, layout: Layout): string {
+  if (clusterId === layout.clusterId) return node === 0 ? 'a server that waits as a spare' : nodeName(node);
+  return clusterId === '' ? 'a server without a cluster' : `cluster ${clusterId}`;
+}
+
+/** Gives the core the layout of the node at `address`, if that node answers. */
+export async function fetchLayout(context: ClusterContext, address: Address, timeoutMs: number): Promise<void> {
+  const reply = await ask(context, address, { type: 'layout' }, timeoutMs);
+  if (!(reply instanceof KvorumError)) context.core.adoptLayout(address, reply);
 }
 
 /** The timeout of one attempt: `usualMs`, or more for a distant node, and at most the caller's timeout. */
