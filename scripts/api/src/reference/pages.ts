@@ -6,6 +6,7 @@ import { createRequire } from 'node:module';
 import path from 'node:path';
 import { defaultClientTimings } from '@kvorum/client/core';
 import * as common from '@kvorum/common';
+import * as internal from '@kvorum/common/internal';
 import { run } from '../program.ts';
 import { docComments } from './doc-comments.ts';
 
@@ -36,7 +37,8 @@ const COMMANDS = [
   'migrate',
 ];
 
-type ConstantName = Extract<keyof typeof common, `${Uppercase<string>}_${'MIN' | 'MAX'}`>;
+const named = { ...common, ...internal };
+type ConstantName = Extract<keyof typeof named, `${Uppercase<string>}_${'MIN' | 'MAX'}`>;
 
 const FORMAT_LIMITS: readonly ConstantName[] = [
   'NODES_MAX',
@@ -121,7 +123,7 @@ function limits(root: string): string[] {
       Object.entries(values).map(([name, value]) => [`\`${name}\``, formatLimit(name, value), describe(name)]),
     );
   const constants = (names: readonly ConstantName[]): string =>
-    rows(Object.fromEntries(names.map((name) => [name, common[name]])));
+    rows(Object.fromEntries(names.map((name) => [name, named[name]])));
   return [
     '# Limits',
     '## Server',
