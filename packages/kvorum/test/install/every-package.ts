@@ -69,6 +69,9 @@ export function testAllTogether(bench: Bench): void {
   ])('they compile for the module %s with the resolution %s', (module, resolution, include) =>
     compileFor(module, resolution, include, { noEmit: true, skipLibCheck: true }),
   );
+
+  test("the client's declarations resolve with node10, which ignores the exports of a package", () =>
+    compileFor('esnext', 'node10', ['src/-kvorum-client-0.mts'], { noEmit: true, ignoreDeprecations: '6.0' }));
 }
 
 export async function expectDashboard(server: ServerProcess): Promise<void> {
