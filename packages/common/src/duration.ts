@@ -16,7 +16,7 @@ const TERM = /(\d+(?:\.\d+)?)(ms|s|m|h|d)/gy;
  */
 export function readDuration(text: string, bareUnit?: 'ms' | 'd'): number | undefined {
   if (text === '0') return 0;
-  if (bareUnit !== undefined && /^\d+$/.test(text)) return readDuration(text + bareUnit);
+  if (bareUnit !== undefined && /^\d+$/.test(text)) return Number(text) * (UNIT_MS.get(bareUnit) as number);
   const terms = [...text.matchAll(TERM)];
   if (terms.length === 0 || terms.map(([term]) => term).join('') !== text) return undefined;
   return terms.reduce((sum, [, count, unit = '']) => sum + Number(count) * (UNIT_MS.get(unit) as number), 0);
