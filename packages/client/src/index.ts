@@ -89,7 +89,7 @@ export { viewGroups } from './api/cluster/group-views.ts';
 export type { NodeAnswer } from './api/cluster/survey.ts';
 export { askNode } from './api/cluster/survey.ts';
 export type { Difference, Verification } from './api/verify.ts';
-export type { FinalizeResult } from './api/finalize.ts';
+export type { FinalizeResult } from './api/cluster/cluster.ts';
 export type {
   Mirror,
   MirrorChange,

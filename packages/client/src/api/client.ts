@@ -6,10 +6,9 @@ import type { Address, GroupId, Layout, NodeId } from '@kvorum/common';
 import type { EnforceResult, Tokens } from './access/access.ts';
 import type { BackupOptions, BackupTokenOptions } from './backup.ts';
 import type { Buckets } from './buckets/buckets.ts';
-import type { ClusterChanges, ClusterOptions } from './cluster/cluster.ts';
+import type { ClusterChanges, ClusterOptions, FinalizeResult } from './cluster/cluster.ts';
 import type { Verification } from './verify.ts';
 import type { ConnectionEvent } from '../core/index.ts';
-import type { FinalizeResult } from './finalize.ts';
 import type {
   AddResult,
   Bytes,

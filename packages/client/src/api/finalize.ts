@@ -6,18 +6,11 @@ import { performance } from 'node:perf_hooks';
 import type { NodeLayout, ReplyBody } from '@kvorum/common';
 import { clusterVersionOf, KvorumError, nodeName } from '@kvorum/common';
 import { askAll } from './cluster/ask-all.ts';
+import type { FinalizeResult } from './cluster/cluster.ts';
 import { membersOf, submitFinalize } from './cluster/submit.ts';
 import type { ClusterContext } from './cluster/survey.ts';
 import type { NodeStatus } from './node-status.ts';
 import { parseNodeStatus } from './node-status.ts';
-
-/** The result of `cluster.finalize`. */
-export interface FinalizeResult {
-  /** The cluster version now in force. */
-  readonly clusterVersion: number;
-  /** False if the cluster had this version already. */
-  readonly changed: boolean;
-}
 
 type Answer = ReplyBody | KvorumError;
 

@@ -160,3 +160,11 @@ export interface ClusterChanges {
    */
   recover(plan: RecoveryPlan, options?: ChangeOptions): Promise<void>;
 }
+
+/** The result of `cluster.finalize`. */
+export interface FinalizeResult {
+  /** The cluster version now in force. */
+  readonly clusterVersion: number;
+  /** False if the cluster had this version already. */
+  readonly changed: boolean;
+}
