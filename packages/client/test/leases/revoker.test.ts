@@ -31,7 +31,8 @@ function attemptsWith(code: ErrorCode): number {
 }
 
 it('backs off a release that is refused as unauthenticated', () => {
-  expect(attemptsWith('unauthenticated')).toBe(8);
+  // In 20 s with the shortest pauses: 125, 250 and 500 ms, and then 1 s each.
+  expect(attemptsWith('unauthenticated')).toBe(23);
 });
 
 it('retries a release often during an outage, and not after a permanent refusal', () => {

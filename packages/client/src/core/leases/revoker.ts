@@ -19,7 +19,7 @@ const OUTAGES = { pauseMsMin: 125, pauseMsMax: 330, mayRetry: ({ retryable }) =>
 /** A refused token may be accepted again, for instance once a node's token table is fresh after an outage. A revoked one never is. */
 const DENIALS = {
   pauseMsMin: 125,
-  pauseMsMax: 30_000,
+  pauseMsMax: 2000,
   mayRetry: ({ code }) => code === 'unauthenticated',
 } satisfies RetryPolicy;
 /** Bounds the memory of a client that is asked to revoke ever new ids during an outage. */
