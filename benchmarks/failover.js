@@ -30,7 +30,10 @@ const partialPartitions = {
   chained: [(a, b) => Math.abs(a - b) > 1],
 };
 
-const flags = benchmark('failover', 'Measures formation time and write outages, and prints each beside its bound.')
+const flags = benchmark(
+  'failover',
+  'Measures formation time and write outages, and fails if a median exceeds its bound.',
+)
   .option('--nodes <list>', 'cluster sizes', numbers(3, NODES_MAX), [3])
   .option('--repetitions <n>', 'of each row', positiveInteger, 3)
   .option('--partial', 'instead: partial partitions of one group that has a replica on every node')
@@ -44,8 +47,10 @@ for (const nodes of flags.nodes) {
     if (!flags.partial) await failServers(nodes);
     else for (const [name, stages] of Object.entries(partialPartitions)) await cutLinks(nodes, name, stages);
   }
-  for (const [name, { times, boundMs }] of results)
+  for (const [name, { times, boundMs }] of results) {
     row(name, nodes, Math.round(median(times)), Math.max(...times), boundMs);
+    if (median(times) > boundMs) process.exitCode = 1;
+  }
   results.clear();
 }
 

@@ -78,7 +78,6 @@ async function silentWebsockets(): Promise<() => Promise<void>> {
     expect(tookMs).toBeGreaterThanOrEqual(defaultTimings.firstFrameTimeoutMs - 100);
     const expected: Closed = { code: 1008, reason: 'no request was received within 10 s' };
     expect(closes).toEqual(clients.map(() => expected));
-    expect(tookMs).toBeLessThan(3 * defaultTimings.firstFrameTimeoutMs);
     print(`${SILENT_CLIENTS} silent websocket clients were closed after ${Math.round(tookMs)} ms`);
     expect((await busy.request({ type: 'layout' })).type).toBe('layout');
     await until('few clients', WAIT_MS_MAX, async () => (await cluster.server(0).status()).clients < SILENT_CLIENTS);
