@@ -1,12 +1,12 @@
 /**
- * Names of release ffc11a1, as aliases of current code. See docs/reference/deprecated.md.
+ * Names of release 0.0, as aliases of current code. See docs/reference/deprecated.md.
  */
 import type { Reader, Writer } from './codec.ts';
 import { defaultLimits, FRAME_BYTES_MAX, NODES_MAX, PARTITIONS_MAX, REQUESTS_PER_FRAME_MAX } from './limits.ts';
 import { declareMarks } from './marks.ts';
 import { defaultTimings } from './timings.ts';
 
-/** The default limits, with the members that ffc11a1 also listed. The client library exports them under this name. */
+/** The default limits, with the members that release 0.0 also listed. The client library exports them under this name. */
 export const limits = {
   ...defaultLimits,
   frameBytesMax: FRAME_BYTES_MAX,
@@ -28,7 +28,7 @@ export function readOptionalBytes(reader: Reader): Uint8Array | undefined {
   return reader.bool() ? reader.bytes(FRAME_BYTES_MAX) : undefined;
 }
 
-/** @deprecated The marks of ffc11a1. The keys of `takeMarks()` are the current ones. */
+/** @deprecated The marks of release 0.0. The keys of `takeMarks()` are the current ones. */
 export const markNames = [
   'accept-gap',
   'accept-sync-in-parts',

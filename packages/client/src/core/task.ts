@@ -122,9 +122,9 @@ export interface Task {
   weakerAtMs: number;
   /** What it counts for in the window of its group. */
   bytes: number;
-  /** Where it is under way; undefined while it waits for that. */
+  /** The window in which the task is in flight; undefined while it waits for one. */
   window: Window<Task> | undefined;
-  /** How long it does; Infinity while it does not. */
+  /** When the wait for a window ends; Infinity while the task does not wait. */
   waitsUntilMs: number;
   /** Takes it off the queue for a session. */
   stopWaiting: () => void;
@@ -137,7 +137,7 @@ export function isOpen({ done }: Call): boolean {
   return done !== undefined;
 }
 
-/** Those of them that are. */
+/** The calls that have not ended. */
 export function openOf(calls: readonly Call[]): readonly Call[] {
   return calls.every(isOpen) ? calls : calls.filter(isOpen);
 }

@@ -48,7 +48,7 @@ export interface Definition<Operation> extends Feature {
   readonly scope: 'key' | 'group' | ((operation: Operation) => Scope);
   /** The sender chooses the group. Otherwise the operation's key determines it. */
   readonly isGroupAddressed?: true;
-  /** Neither an overloaded client nor the other commands of a log entry crowd it out. */
+  /** Neither an overloaded client nor the other commands of a log entry crowd it out. Replicas must agree on this, so it never changes after a release. */
   readonly hasPriority?: true;
   /** Writes the fields that follow the tag and the key. */
   write(writer: Writer, operation: Operation): void;

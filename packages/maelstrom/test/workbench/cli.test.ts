@@ -37,7 +37,7 @@ it('a network that was never cut is told', async () => {
 it('the keys may be spread over several groups; nodes on virtual time speak, too', async () => {
   const flags = '-w lin-kv --node-count 3 --time-limit 5 --rate 40 --nemesis partition --nemesis-interval 1';
   expect(await run(`${flags} --seeds 2 --log-stderr -- --partitions 4`)).toBe(0);
-  expect(errors).toContain('n1: nodes are counted here: n1 to n3 are n0, n1, n2\n');
+  expect(errors).toContain('n1: cluster maelstrom is formed: 3 nodes, 4 partitions; this is n1\n');
   expect(errors).toContain('leads groups 2, 4');
 });
 

@@ -1,5 +1,5 @@
 /**
- * Names of release ffc11a1, as aliases of current code. See docs/reference/deprecated.md.
+ * Names of release 0.0, as aliases of current code. See docs/reference/deprecated.md.
  */
 import type { Command } from '@kvorum/common';
 import { crc32, decodeAll, DecodeError, defaultTimings, writeCommand, Writer } from '@kvorum/common';
@@ -25,7 +25,7 @@ export const joinSegments = joinAppends;
 /** @deprecated Use `AppliedStateStorage`. */
 export type StateStorage = AppliedStateStorage;
 
-/** @deprecated Writes the record of ffc11a1. Use `encodeLogHead` with `sequencePaxosCodec.writeHardState`. */
+/** @deprecated Writes the record of release 0.0. Use `encodeLogHead` with `sequencePaxosCodec.writeHardState`. */
 export function encodeHardState(state: HardState & { readonly compactedIndex: number }): Uint8Array {
   const writer = new Writer();
   sequencePaxosCodec.writeHardState(writer, state);
@@ -33,7 +33,7 @@ export function encodeHardState(state: HardState & { readonly compactedIndex: nu
   return new Writer().u32(crc32(body)).raw(body).finish();
 }
 
-/** @deprecated Reads the record of ffc11a1. Use `decodeLogHead` with `sequencePaxosCodec.readHardState`. */
+/** @deprecated Reads the record of release 0.0. Use `decodeLogHead` with `sequencePaxosCodec.readHardState`. */
 export function decodeHardState(record: Uint8Array, what: string): HardState & { readonly compactedIndex: number } {
   checkSeal(record, what);
   try {
@@ -57,13 +57,13 @@ type SingleLoggedCommand =
       readonly command: Command;
     };
 
-/** @deprecated Writes the log format of ffc11a1, which `decodeBatch` does not read. Use `encodeBatch`. */
+/** @deprecated Writes the log format of release 0.0, which `decodeBatch` does not read. Use `encodeBatch`. */
 export function writeLoggedCommand(writer: Writer, logged: SingleLoggedCommand): void {
   if (logged.type === 'open-session') writer.u8(0);
   else writeCommand(writer.u8(1).uint(logged.session).uint(logged.sequence).uint(logged.floor), logged.command);
 }
 
-/** @deprecated Writes the log format of ffc11a1, which `decodeBatch` does not read. Use `encodeBatch`. */
+/** @deprecated Writes the log format of release 0.0, which `decodeBatch` does not read. Use `encodeBatch`. */
 export function assembleBatch(timeMs: number, commands: number, body: Uint8Array): Uint8Array {
   return new Writer().uint(timeMs).uint(commands).raw(body).finish();
 }

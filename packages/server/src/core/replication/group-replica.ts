@@ -91,7 +91,7 @@ export class GroupReplica extends DeprecatedGroupView {
     return this.#replica.serves;
   }
 
-  /** Whom it sees at work, itself included; 0 for nobody. */
+  /** The live leader that this replica sees, which may be itself; 0 if there is none. */
   get leader(): NodeId {
     return this.#replica.leader;
   }
