@@ -18,6 +18,8 @@ export class LogClock {
   #outageMs = 0;
   /** Whether requests could be served when the last turn ended. */
   #served = false;
+  /** The members have changed since the last entry. A new member measures from when it caught up, so as leader it would lose time. */
+  isUnshared = false;
 
   constructor(timings: Timings, nowMs: number) {
     this.#stoodStillMs = 2 * timings.suspicionFactorMax * timings.heartbeatRoundMs;
@@ -41,6 +43,7 @@ export class LogClock {
   onReceived(nowMs: number): void {
     this.#lastEntryMs = nowMs;
     this.#outageMs = 0;
+    this.isUnshared = false;
   }
 
   /** What passed since the last entry. */
@@ -54,6 +57,7 @@ export class LogClock {
     const elapsed = this.peek(nowMs);
     this.#lastEntryMs += elapsed.elapsedMs;
     this.#outageMs = 0;
+    this.isUnshared = false;
     return elapsed;
   }
 }

@@ -426,6 +426,7 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
     const { machine, applied, isBeingReplaced } = this.#state;
     const mayTick = this.serves && this.#log.hasQuorum && !this.#isParking && !isBeingReplaced;
     if (!mayTick || applied.index < this.#log.logLength) return Infinity;
+    if (this.#clock.isUnshared && this.#hasDeadlines) return 0;
     return tickInMs(machine, applied, this.#clock.peek(nowMs), this.#isExpiryPaused);
   }
 
@@ -470,6 +471,7 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
         if (this.#successor === 0) this.#abortPending(LEADER_CHANGED);
         return;
       case 'reconfigured':
+        this.#clock.isUnshared = true;
         this.#electionRoundsLeft = 0;
         this.#successor = 0;
         this.#abortPending(LEADER_CHANGED);
