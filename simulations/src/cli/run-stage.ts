@@ -45,7 +45,10 @@ export async function runStage(stage: Stage, known: readonly Scenario[], surroun
   output.progress.end();
 
   const { runs, passed } = totalOf(tally);
-  const name = [...stage.scenarios, ...Object.entries(overrides).map((entry) => entry.join(' '))].join(', ');
+  const name = [
+    ...stage.scenarios,
+    ...Object.entries(overrides).map(([key, value]) => `${key} ${JSON.stringify(value)}`),
+  ].join(', ');
   const figures = `${count(passed)} of ${several(runs, 'run')} passed, ${duration(log.elapsedMs)}`;
   output.print([`${name}; seeds ${firstSeed} to ${nextSeed - 1}: ${figures}`]);
   if (interrupted.aborted) return false;
