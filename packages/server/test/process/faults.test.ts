@@ -1,7 +1,6 @@
 /**
- * Real servers under every kind of fault, in an order that a seed chooses: processes that are killed, again and again too, and stand still, links that carry
- * nothing in one direction or both, and as root disks that are full or fail.
- * What clients saw is linearizable, and when all is well again all members have the same.
+ * Runs real servers under every kind of fault, in a seeded order: single and repeated kills, pauses, links cut in one or both
+ * directions and, as root, full or failing disks. The history must be linearizable, and the replicas must converge after recovery.
  *
  * `npm run soak` does the same for as long as it is told.
  */
