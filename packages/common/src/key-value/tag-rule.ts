@@ -8,13 +8,14 @@ import type { Layout } from '../layout/layout.ts';
 import { dataGroups, groupOfKey, routingTag } from '../layout/partitions.ts';
 import type { Command } from './commands.ts';
 import type { Problem } from './definitions.ts';
-import { scopeOf } from './operations.ts';
+import { definitionOf, scopeOf } from './operations.ts';
 import type { Query } from './queries.ts';
 
 type Partitioning = Pick<Layout, 'routing' | 'groups'>;
 
 /** Refuses an operation, such as a transaction, whose keys and lock names are not certain to share a group. @internal */
 export function tagProblem(layout: Partitioning, operation: Command | Query): Problem | undefined {
+  if (definitionOf(operation.type).scope === 'key') return undefined;
   const scope = scopeOf(operation);
   if (scope === 'group' || 'start' in scope) return undefined;
   const stray = scope.find((key) => !sharePartition(layout, operation.key, key));

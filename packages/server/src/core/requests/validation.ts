@@ -112,8 +112,13 @@ export class RequestValidator {
     if (key !== undefined && groupOfKey(layout, key) !== group) {
       return wrongGroup(layout, `the key is not in group ${group}`);
     }
-    const target = { group, layout, revisionMax: revisionCap(this.#host.clock) };
-    const misplaced = definitionOf(operation.type).targetProblem?.(operation, target);
+    const definition = definitionOf(operation.type);
+    // Few definitions have this check, and only those pay for reading the clock.
+    const misplaced = definition.targetProblem?.(operation, {
+      group,
+      layout,
+      revisionMax: revisionCap(this.#host.clock),
+    });
     return misplaced && refusal(misplaced.code, misplaced.message);
   }
 
