@@ -100,6 +100,22 @@ describe('a leader', () => {
     expect(rig.entriesDuring(11_000)).toBe(1);
   });
 
+  it('ticks after a change of members, so that a new member has the time that has passed', () => {
+    const rig = new Rig();
+    rig.run(putWith('a', ttl(3_600_000)));
+    const startMs = rig.nowMs;
+    rig.cluster.run(3000);
+    rig.cluster.startSpare(4);
+    rig.cluster.change(1, { type: 'add', addresses: [at(4)] });
+    rig.cluster.change(1, { type: 'drain', nodes: [3] });
+    rig.cluster.run(300);
+    const query = { type: 'ttl', key: b('a') } as const;
+    const read = { type: 'local-read', group: GROUP, query, floor: 0, ageMsMax: undefined, after: undefined } as const;
+    const reply = rig.cluster.ask(4, toGroup(read));
+    const leftMs = reply?.type === 'ttl' ? reply.found?.expiresInMs : undefined;
+    expectBetween(3_600_000 - (leftMs ?? 0), rig.nowMs - startMs - 1000, rig.nowMs - startMs + CALL_MS);
+  });
+
   it('expires on time even if heartbeat rounds are long', () => {
     const rig = new Rig({ settings: settingsWith({ timings: { heartbeatRoundMs: 900, electionTimeoutMs: 900 } }) });
     for (const [place, ttlMs] of [100, 330, 1270].entries()) {
