@@ -130,6 +130,23 @@ describe('the checks', () => {
     expect(runScenario(harmless, { seed: 1, seconds: 1 }).complaints).toEqual(['no fault did anything']);
   });
 
+  it('report damage on a sound disk even if the run stalls before its final checks', () => {
+    const garbled: Scenario = {
+      ...forgetful,
+      run(run) {
+        run.form();
+        for (const process of run.world.processes) {
+          run.world.crash(process);
+          run.world.disk(process).rewriteLogs((record) => record.subarray(1));
+          run.world.start(process);
+        }
+        run.requireProgress(100, 'after the restart');
+      },
+    };
+    const { complaints } = runScenario(garbled, { seed: 1, seconds: 1 });
+    expect(complaints).toContainEqual(expect.stringMatching(/^n1 is not back: .* is corrupt/));
+  });
+
   it('report what a scenario throws', () => {
     const broken: Scenario = {
       ...forgetful,

@@ -272,7 +272,18 @@ export class Run {
   require(holds: boolean, complaint: string): void {
     if (holds) return;
     this.#complaints.push(complaint);
-    throw new Abandoned(complaint);
+    this.#abandon();
+  }
+
+  /** Skips the final checks, but reports the nodes that found damage on a sound disk: they may be why the cluster stalled. */
+  #abandon(): never {
+    const damaged = this.world.sound.filter((process) => this.world.brokenBecause(process) !== undefined);
+    this.#complaints.push(...damaged.map((process) => this.#notBack(process)));
+    throw new Abandoned();
+  }
+
+  #notBack(process: ProcessId): string {
+    return `${processName(process)} is not back: ${this.world.brokenBecause(process) ?? 'down'}`;
   }
 
   count(name: string, by = 1): void {
@@ -401,7 +412,7 @@ export class Run {
     const ended = this.world.runUntil(() => this.load.idle, 30_000);
     const open = 'operations were still open 30 s after the load ended';
     this.#judge('every operation ended', `${this.load.calls.length} operations`, ended ? [] : [open]);
-    if (!ended) throw new Abandoned(open);
+    if (!ended) this.#abandon();
     const quietMs = this.world.nowMs;
     const prompt = `${this.load.calls.length} operations`;
     const lost = marked('session-lost-with-unknown-outcome');
@@ -514,9 +525,7 @@ export class Run {
       world.node(process) !== undefined && this.#isHealthyIfMember(process);
     const missing = (): number[] => world.sound.filter((process) => !isBack(process));
     world.runUntil(() => missing().length === 0, RECOVERY_MS_MAX);
-    const complaints = missing().map(
-      (process) => `${processName(process)} is not back: ${world.brokenBecause(process) ?? 'down'}`,
-    );
+    const complaints = missing().map((process) => this.#notBack(process));
     this.#judge(
       'every node is back',
       `${world.sound.length} of ${world.processes.length} with a sound disk`,
