@@ -12,7 +12,7 @@ import type {
   TransactionOperation,
   WrappedCommand,
 } from '@kvorum/common';
-import { ANY_PAGE, encodeGets, keysWith, NO_EXPIRY, NO_KEY, withIdempotency } from '@kvorum/common';
+import { allOperationTypes, ANY_PAGE, encodeGets, keysWith, NO_EXPIRY, NO_KEY, withIdempotency } from '@kvorum/common';
 import { definitionOf } from '@kvorum/common/internal';
 import fc from 'fast-check';
 import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
@@ -287,6 +287,12 @@ function decisions(caller: Caller): Record<string, string> {
     }),
   );
 }
+
+it('the tables have every command and query', () => {
+  expect(new Set(Object.keys({ ...commands, ...groupWide, ...queries }))).toEqual(
+    new Set([...allOperationTypes, 'gets']),
+  );
+});
 
 describe('a secured node', () => {
   let cluster: MemoryCluster;
