@@ -6,8 +6,8 @@ import type { Run, Scenario } from '../run/run.ts';
 import type { ProcessId } from '../world/network.ts';
 import { processName } from '../world/process-name.ts';
 
-/** A seed that is silent for longer is not counted; and some time for the layout to be written. */
-const SILENCE_MS_MAX = defaultTimings.checkInAnswerMsMax + 200;
+/** A seed is counted for the two stages of a join request, the handshake and the reply. The rest is time to write the layout. */
+const SILENCE_MS_MAX = 2 * defaultTimings.checkInAnswerMsMax + 200;
 
 /** Where a cluster's data are: on the disks of the nodes that have entered it. */
 class Homes {
@@ -77,6 +77,7 @@ export const seeds: Scenario = {
     world.start(early);
     world.runFor(random.int(0, 200));
     nemesis.crash(early);
+    if (world.random.stream('absent seed').chance(0.1)) loseSeedAfterCheckIn(run);
     for (let step = random.int(8, 30); step > 0; step -= 1) {
       const [process = 0, other = 0] = random.shuffle(world.processes);
       // The first one matters most.
@@ -105,3 +106,15 @@ export const seeds: Scenario = {
     run.finish({ okShareMin: 0.3, okRateMin: 0.9 });
   },
 };
+
+/** A seed checks in and dies. The remaining seeds arrive once it must no longer be counted. */
+function loseSeedAfterCheckIn({ world, nemesis }: Run): void {
+  const [first = 0, lost = 0, ...others] = world.processes;
+  world.start(first);
+  world.start(lost);
+  world.runFor(500);
+  nemesis.crash(lost);
+  world.runFor(SILENCE_MS_MAX);
+  for (const process of others) world.start(process);
+  world.runFor(500);
+}
