@@ -1,5 +1,6 @@
 /**
  * `npm run check`: the one list of what CI checks. CI passes `--after-tests`, because it runs the README's test command itself.
+ * `npm run check:static` passes `--static`.
  *
  * The tests run alone. The other steps run in two lanes, one for each core. A step's output is printed in one piece when it ends,
  * and a failed step does not stop the others.
@@ -23,18 +24,24 @@ const COMPUTING = [
   { script: 'check:api', budgetSeconds: 60 },
   { script: 'simulate:change', budgetSeconds: 180 },
 ];
+/** The parts of `check:static`, which share its budget. */
+const STATIC = ['lint:code', 'lint:format', 'check:allocations'].map((script) => ({ script, budgetSeconds: Infinity }));
 
-const { values: flags } = parseArgs({ options: { 'after-tests': { type: 'boolean' } } });
+const { values: flags } = parseArgs({ options: { 'after-tests': { type: 'boolean' }, static: { type: 'boolean' } } });
 process.env.SAMPLE ||= 'change';
 const results = [];
 
 await run(BUILD);
-if (!flags['after-tests']) await run(TESTS);
-// Every step builds first. Only after a successful build do their builds change nothing, so that they can overlap.
-if (results[0].passed) await Promise.all([runLane(WITH_SERVERS), runLane(COMPUTING, constants.priority.PRIORITY_LOW)]);
-else await runLane([...WITH_SERVERS, ...COMPUTING]);
+await (flags.static ? runLane(STATIC) : runAll());
 process.stdout.write(`\n${results.map(summaryLine).join('\n')}\n`);
 process.exitCode = results.every(({ passed }) => passed) ? 0 : 1;
+
+async function runAll() {
+  if (!flags['after-tests']) await run(TESTS);
+  // Every step builds first. Only after a successful build do their builds change nothing, so that they can overlap.
+  if (!results[0].passed) return runLane([...WITH_SERVERS, ...COMPUTING]);
+  await Promise.all([runLane(WITH_SERVERS), runLane(COMPUTING, constants.priority.PRIORITY_LOW)]);
+}
 
 async function runLane(steps, priority) {
   for (const step of steps) await run(step, { buffered: true, priority });
