@@ -6,6 +6,8 @@ import { sampleSize } from './simulations/test/sample.ts';
 // Workspace packages are tested from source, found by an export condition of their own.
 const conditions = ['kvorum-source'];
 
+const ofPackage = (name: string, files: readonly string[]): string[] =>
+  files.map((file) => `packages/${name}/test/${file}.test.ts`);
 const onServers = (names: readonly string[]): string[] =>
   names.map((name) => `packages/server/test/process/${name}.test.ts`);
 const ofSimulations = (names: readonly string[]): string[] => names.map((name) => `simulations/test/${name}.test.ts`);
@@ -29,14 +31,21 @@ const SAMPLED_TESTS = ofSimulations([
 /** `npm test` leaves these to CI: they are slow, or need a browser, strace, Prometheus or proxies. */
 const SLOW_TESTS = [
   ...onServers([
+    'bad-flags',
+    'bad-frames',
     'copies',
     'damaged-data',
     'data-directory',
     'disk-rebuild',
     'disk-reserve',
+    'dns',
+    'durability',
     'elasticity',
     'faults',
+    'formation',
     'full-disk',
+    'http-history',
+    'logs',
     'many-connections',
     'much-load',
     'one-after-the-other',
@@ -44,7 +53,9 @@ const SLOW_TESTS = [
     'prometheus',
     'protocols',
     'proxies',
+    'resources',
     'secured-access',
+    'secured-backup',
     'secured-data',
     'secured-operations',
     'seeds',
@@ -55,13 +66,46 @@ const SLOW_TESTS = [
     'sync',
     'volumes',
   ]),
-  'packages/dashboard/test/process/browser.test.ts',
-  'packages/local/test/process/control.test.ts',
-  ...['deploy', 'import', 'lock-signals', 'mutex'].map((name) => `packages/kvorum/test/process/${name}.test.ts`),
-  ...ofSimulations(['behaviours', 'report/comparison', 'report/page', 'report/page-speed']),
-  'packages/kvorum/test/released-data.test.ts',
-  'packages/consensus/test/registers/all-orders.test.ts',
-  'packages/maelstrom/test/workbench/availability.test.ts',
+  ...ofPackage('cli', ['process']),
+  ...ofPackage('client', ['cluster/can-stop', 'watch/watcher-model']),
+  ...ofPackage('consensus', ['registers/all-orders']),
+  ...ofPackage('dashboard', ['process/browser', 'process/cluster-view']),
+  ...ofPackage('http', ['bad-input']),
+  ...ofPackage('kvorum', [
+    'process/deploy',
+    'process/examples',
+    'process/import',
+    'process/lock-signals',
+    'process/mutex',
+    'process/restore-interrupted',
+    'released-data',
+  ]),
+  ...ofPackage('local', ['process/control']),
+  ...ofPackage('maelstrom', ['process/workbench', 'workbench/availability', 'workbench/report', 'workbench/spreading']),
+  ...ofPackage('server', [
+    'adapters/lsm-tree/deletes',
+    'adapters/lsm-tree/in-parts',
+    'adapters/origin-in-browser',
+    'adapters/write-ahead-log/damage',
+  ]),
+  ...ofSimulations([
+    'behaviours',
+    'chaos',
+    'checkers/differential',
+    'cli/shrink',
+    'cli/simulate',
+    'cli/worker-process',
+    'exhaustive/exhaustive',
+    'lab/outages',
+    'lab/processors',
+    'levels/litmus',
+    'nemesis',
+    'report/comparison',
+    'report/page',
+    'report/page-speed',
+    'world/formation-restarts',
+    'world/seeds',
+  ]),
 ];
 const leftOut = sampleSize() === 'quick' ? SLOW_TESTS : [];
 
@@ -106,7 +150,14 @@ export default defineConfig({
       },
       {
         extends: true,
-        test: { name: 'sampled', ...nativeSource, include: SAMPLED_TESTS, maxWorkers: 2, sequence: { groupOrder: 0 } },
+        test: {
+          name: 'sampled',
+          ...nativeSource,
+          include: SAMPLED_TESTS,
+          exclude: leftOut,
+          maxWorkers: 2,
+          sequence: { groupOrder: 0 },
+        },
       },
       {
         extends: true,

@@ -2,6 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import type { LevelRead, LevelWrite } from '../../src/checkers/index.ts';
 import * as checkers from '../../src/checkers/index.ts';
+import { sampleOf, seedsUpTo } from '../sample.ts';
 import type { Draw } from './random-history.ts';
 import { drawFrom } from './random-history.ts';
 
@@ -10,7 +11,8 @@ type Call = LevelRead | LevelWrite;
 const checkCausal = (calls: readonly Call[]) => checkers.checkCausal(checkers.placed(calls));
 const checkSequential = (calls: readonly Call[]) => checkers.checkSequential(checkers.placed(calls));
 
-const HISTORIES = 50_000;
+const { chosen, meta } = sampleOf('histories of read levels', seedsUpTo(50_000), { quick: 10 });
+const HISTORIES = chosen.length;
 const groups: Readonly<Record<string, number>> = { x: 1, y: 2 };
 
 /** One call after another; `version` 0 is the absent key. */
@@ -156,7 +158,7 @@ function isCausal(calls: readonly Call[]): boolean {
   });
 }
 
-it(`agrees with the plain definitions on ${HISTORIES} small histories`, () => {
+it(`agrees with the plain definitions on ${HISTORIES} small histories`, { meta }, () => {
   const draw = drawFrom(7);
   const counts = { sequential: 0, causal: 0 };
   for (let n = 0; n < HISTORIES; n += 1) {
