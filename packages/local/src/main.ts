@@ -15,7 +15,7 @@ const help = `Usage: kvorum local [-p PORT]
 
 Starts three servers on this machine and opens a prompt on them; leaving the prompt stops them. Their data and logs stay in
 .kvorum/local of the directory it is started in. A server that dies is restarted. Without a terminal, standard input is
-a script. Data of the first release, in the folders node-1..3, is migrated at the first start; those folders are kept.
+a script. Data of release 0.0, in the folders node-1..3, is migrated at the first start; those folders are kept.
 The servers listen on loopback without TLS, and ignore KVORUM_* variables.
 
 It prints the link to a dashboard that can also kill, pause, restart and add nodes (up to ${NODES_MAX} in all) and run a small load.

@@ -39,7 +39,7 @@ export async function migrateOldFolders(directory: string, host: MigrationHost):
     if (hasMarker(directory, 'MIGRATED')) return;
     if (await hasKeysOfItsOwn(directory, host)) {
       host.notify(
-        `node-1..3 in ${directory} hold data of an earlier release, which is not served because n1..n3 have keys of their own. ` +
+        `node-1..3 in ${directory} hold data of release 0.0, which is not served because n1..n3 have keys of their own. ` +
           'To serve it instead, move n1..n3 elsewhere and start again; ' +
           'to export it, run there: kvorum migrate node-1 node-2 node-3 --out kvorum.backup',
       );
@@ -51,7 +51,7 @@ export async function migrateOldFolders(directory: string, host: MigrationHost):
     if (error instanceof ClusterNeverFormed) return;
     if (!(error instanceof MigrationError)) throw error;
     const advice = `To leave an old folder out, move it out of ${directory}`;
-    throw new Error(`the data of an earlier release cannot be migrated: ${error.message}. ${advice}`, { cause: error });
+    throw new Error(`the data of release 0.0 cannot be migrated: ${error.message}. ${advice}`, { cause: error });
   } finally {
     await discardStaging(directory).finally(() => lock.release());
   }
@@ -85,7 +85,7 @@ async function stageAndCommit(directory: string, host: MigrationHost): Promise<v
   const staged = await mkdtemp(path.join(directory, STAGING_FOLDER, 'cluster-'));
   const backup = `${staged}.backup`;
   const keys = await migrate(oldFoldersIn(directory), backup);
-  host.notify(`Migrating ${keys} keys of an earlier release from node-1..3 in ${directory}; those folders are kept`);
+  host.notify(`Migrating ${keys} keys of release 0.0 from node-1..3 in ${directory}; those folders are kept`);
   await host.withCluster(staged, (client) => client.restore(() => createReadStream(backup)));
   await writeMarker(staged, 'MIGRATED');
   syncDirectory(staged);
