@@ -19,9 +19,27 @@ export { listedLockBytes } from './key-value/lock-list.ts';
 export { lockLabelProblem } from './key-value/locks.ts';
 export { definitionOf, queryTypes, scopeOf } from './key-value/operations.ts';
 export { definitionOfAnswer, isAnswer } from './key-value/queries.ts';
+export type { Steps } from './key-value/transactions.ts';
+export { groupsOfSteps } from './key-value/transactions.ts';
+export type {
+  DecideCommand,
+  DistributedCommand,
+  Fates,
+  FinishCommand,
+  ForgetCommand,
+  IntentId,
+  Owners,
+  PrepareCommand,
+  ResolveCommand,
+  Settled,
+  TransactionOutcome,
+  TwoPhaseCommand,
+  Verdict,
+} from './key-value/two-phase.ts';
+export { valueBytesOf } from './key-value/two-phase.ts';
 export { newcomersOf } from './layout/layout.ts';
 export { dataGroups, rangeOf } from './layout/partitions.ts';
-export { LOCK_LABEL_BYTES_MAX } from './limits.ts';
+export { INTENT_BYTES_PER_GROUP_MAX, INTENTS_PER_GROUP_MAX, LOCK_LABEL_BYTES_MAX } from './limits.ts';
 export { CLIENT_RECORD_POLL_MS, PartialRecords } from './partial-records.ts';
 export { atReceiptRate, DELAY_NOTICE, readAsClient, RECEIPT_INTERVAL_MS, sendReceipt } from './receipts.ts';
 export type {

@@ -30,6 +30,12 @@ export const TRANSACTION_OPERATIONS_MAX = 1000;
 export const TRANSACTION_BYTES_MAX = 1024 * 1024 + 64 * 1024;
 /** Values that the checks and operations of one transaction look at. @internal */
 export const TRANSACTION_READ_BYTES_MAX = 32 * 1024 * 1024;
+/** Partitions in one transaction. @internal */
+export const TRANSACTION_PARTITIONS_MAX = 64;
+/** Transactions across partitions that are open in one partition. @internal */
+export const INTENTS_PER_GROUP_MAX = 4096;
+/** Keys and values of those transactions in one partition. @internal */
+export const INTENT_BYTES_PER_GROUP_MAX = 16 * 1024 * 1024;
 /** Keys that one batch of a prefix delete removes. @internal */
 export const DELETE_RANGE_KEYS_MAX = 1000;
 /** A batch of a prefix delete ends with the key and value that reach this size. @internal */

@@ -3,12 +3,38 @@
  * fails alone instead of disturbing its batch.
  */
 import type { Layout, Problem } from '@kvorum/common';
-import { defaultLimits, operationProblem, operationTypes, tagProblem } from '@kvorum/common';
-import type { Call } from './task.ts';
+import {
+  clusterVersionOf,
+  defaultLimits,
+  operationProblem,
+  operationTypes,
+  tagProblem,
+  unwrapped,
+} from '@kvorum/common';
+import { groupsOfSteps } from '@kvorum/common/internal';
+import type { Call, Operation } from './task.ts';
 
 /** Basic operations pass unchecked: the API has validated their arguments, and they are the hot path. */
-export function admissionProblem({ operation, group }: Call, layout: Layout): Problem | undefined {
+export function admissionProblem(
+  { operation, group }: Pick<Call, 'operation' | 'group'>,
+  layout: Layout,
+): Problem | undefined {
   if (operationTypes.has(operation.type)) return undefined;
   if (group >= layout.groups.length) return { code: 'bad-request', message: `the cluster has no group ${group}` };
-  return operationProblem(operation, defaultLimits) ?? tagProblem(layout, operation);
+  return (
+    operationProblem(operation, defaultLimits) ?? (hasDistributed(layout) ? undefined : tagProblem(layout, operation))
+  );
+}
+
+/** Whether a transaction may name keys in any groups. */
+export function hasDistributed(layout: Layout): boolean {
+  return clusterVersionOf(layout) >= 3;
+}
+
+/** Turns an admitted transaction whose keys are in several groups into a `distributed` command. */
+export function routed(operation: Operation, layout: Layout): Operation {
+  const command = unwrapped(operation);
+  if (command.type !== 'atomic' || groupsOfSteps(layout, command).size === 1) return operation;
+  const distributed = { ...command, type: 'distributed' } as const;
+  return operation.type === 'idempotent' ? { ...operation, command: distributed } : distributed;
 }

@@ -1,6 +1,6 @@
 /** Calls that wait for the end of a turn, in the blocks that they will leave in. Invariant: the blocks of a group are in the order of their calls. */
 import type { GroupId } from '@kvorum/common';
-import { COMMAND_BYTES_PER_REQUEST_MAX, COMMANDS_PER_REQUEST_MAX } from '@kvorum/common';
+import { COMMAND_BYTES_PER_REQUEST_MAX, COMMANDS_PER_REQUEST_MAX, unwrapped } from '@kvorum/common';
 import type { Freshness } from './levels.ts';
 import type { Block, Call } from './task.ts';
 import { bytesInWindow } from './window.ts';
@@ -59,7 +59,12 @@ function asksTheSame(a: Freshness | undefined, b: Freshness | undefined): boolea
   return a?.level === b?.level && a?.ageMsMax === b?.ageMsMax && a?.fallback === b?.fallback;
 }
 
+function travelsAlone({ operation }: Call): boolean {
+  return unwrapped(operation).type === 'distributed';
+}
+
 function hasRoom(block: Block, call: Call, bytesMax: number): boolean {
+  if (travelsAlone(call) || travelsAlone(block.calls[0] as Call)) return false;
   const calls = block.calls.length + 1;
   const weight = block.weight + call.weight;
   if (calls > COMMANDS_PER_REQUEST_MAX || weight > COMMAND_BYTES_PER_REQUEST_MAX) return false;

@@ -8,7 +8,7 @@
 import type { Address, GroupId, Layout, NodeId, ReplyBody, RequestBody, Version } from '@kvorum/common';
 import { commandBytes, getBytes, groupOfKey, isQuery, KvorumError } from '@kvorum/common';
 import { definitionOf } from '@kvorum/common/internal';
-import { admissionProblem } from './admission.ts';
+import { admissionProblem, routed } from './admission.ts';
 import { Batcher } from './batcher.ts';
 import { Channels } from './channels.ts';
 import { Deadlines } from './deadlines.ts';
@@ -252,6 +252,7 @@ export class ClientCore {
   #admit(call: Call, layout: Layout): boolean {
     const problem = admissionProblem(call, layout);
     if (problem !== undefined) this.#tasks.end(call, failure(problem.code, problem.message, false));
+    else call.operation = routed(call.operation, layout);
     return problem === undefined;
   }
 

@@ -42,7 +42,8 @@ export interface Call {
    * progress. @internal
    */
   stallMsMax?: number;
-  readonly operation: Operation;
+  /** Admission may replace it. */
+  operation: Operation;
   /** The group that the caller has named; 0 if the operation's key routes it. */
   readonly group: GroupId;
   /** What it counts against limits. */

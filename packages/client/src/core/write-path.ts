@@ -128,6 +128,11 @@ export class WritePath {
   }
 
   #onResult(task: Task, call: Call, channel: GroupChannel, result: CommandResult, served: Served): void {
+    if (result.type === 'verdict') {
+      // A session read at a member that has the intent waits for it.
+      for (const { group, revision } of result.intents) this.#channels.of(group).noteRevision(revision);
+      return this.#onResult(task, call, channel, result.outcome, served);
+    }
     const reply = { type: 'result', result, served } as const;
     // A failed command was executed too, and its error reveals the state at that revision.
     this.#channels.observe(channel, reply);

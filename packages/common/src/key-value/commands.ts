@@ -32,9 +32,18 @@ import { lockCommand, lockResults } from './locks.ts';
 import type { Records, Version } from './records.ts';
 import type { AtomicCommand, Committed, Rejected } from './transactions.ts';
 import { atomicCommand, transactionResults } from './transactions.ts';
+import type { Settled, TwoPhaseCommand, Verdict } from './two-phase.ts';
+import { twoPhaseCommands, twoPhaseResults } from './two-phase.ts';
 
 export type Command =
-  BasicCommand | AtomicCommand | DeleteRangeCommand | LeaseCommand | LockCommand | FenceCommand | IdempotentCommand;
+  | BasicCommand
+  | AtomicCommand
+  | DeleteRangeCommand
+  | LeaseCommand
+  | LockCommand
+  | FenceCommand
+  | IdempotentCommand
+  | TwoPhaseCommand;
 
 export const commands: CommandDefinitions<Command> = {
   ...basicCommands,
@@ -44,10 +53,21 @@ export const commands: CommandDefinitions<Command> = {
   lock: lockCommand,
   fence: fenceCommand,
   idempotent: idempotentCommand,
+  ...twoPhaseCommands,
 };
 
 export type CommandResult =
-  BasicResult | Failed | Committed | Rejected | RangeDeleted | LeaseResult | ClaimResult | AcquiredResult | Fenced;
+  | BasicResult
+  | Failed
+  | Committed
+  | Rejected
+  | RangeDeleted
+  | LeaseResult
+  | ClaimResult
+  | AcquiredResult
+  | Fenced
+  | Verdict
+  | Settled;
 
 const results: ResultDefinitions<CommandResult> = {
   ...basicResults,
@@ -57,6 +77,7 @@ const results: ResultDefinitions<CommandResult> = {
   ...leaseResults,
   ...lockResults,
   fenced: fencedResult,
+  ...twoPhaseResults,
 };
 
 const commandsByTag = byTag(commands);

@@ -48,6 +48,8 @@ export interface Definition<Operation> extends Feature {
   readonly scope: 'key' | 'group' | ((operation: Operation) => Scope);
   /** The sender chooses the group. Otherwise the operation's key determines it. */
   readonly isGroupAddressed?: true;
+  /** Only nodes send it. It is refused from every client. */
+  readonly isInternal?: true;
   /** Neither an overloaded client nor the other commands of a log entry crowd it out. Replicas must agree on this, so it never changes after a release. */
   readonly hasPriority?: true;
   /** Writes the fields that follow the tag and the key. */

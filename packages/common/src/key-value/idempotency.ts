@@ -15,6 +15,8 @@ import type { LockCommand } from './locks.ts';
 import { lockCommand } from './locks.ts';
 import type { AtomicCommand } from './transactions.ts';
 import { atomicCommand } from './transactions.ts';
+import type { DecideCommand, DistributedCommand } from './two-phase.ts';
+import { twoPhaseCommands } from './two-phase.ts';
 
 /** @internal */
 export const IDEMPOTENCY_DIGEST_BYTES = 16;
@@ -29,7 +31,12 @@ export interface Idempotency {
 
 /** @internal */
 export type WrappedCommand =
-  BasicCommand | AtomicCommand | LockCommand | Extract<LeaseCommand, { type: 'lease-grant' }>;
+  | BasicCommand
+  | AtomicCommand
+  | DistributedCommand
+  | DecideCommand
+  | LockCommand
+  | Extract<LeaseCommand, { type: 'lease-grant' }>;
 
 /** @internal */
 export interface IdempotentCommand {
@@ -42,6 +49,8 @@ export interface IdempotentCommand {
 const wrappable: CommandDefinitions<WrappedCommand> = {
   ...basicCommands,
   atomic: atomicCommand,
+  distributed: twoPhaseCommands.distributed,
+  decide: twoPhaseCommands.decide,
   'lease-grant': leaseCommands['lease-grant'],
   lock: lockCommand,
 };
@@ -77,7 +86,12 @@ export const idempotentCommand: CommandDefinition<IdempotentCommand> = {
       ? definitionOf(command.type).problem(command, limits)
       : badRequest(`an idempotency key and its fingerprint must have ${IDEMPOTENCY_DIGEST_BYTES} bytes each`),
   targetProblem: ({ command }, target) => definitionOf(command.type).targetProblem?.(command, target),
-  newerOption: ({ command }) => definitionOf(command.type).newerOption?.(command),
+  newerOption: ({ command }) => {
+    const definition = definitionOf(command.type);
+    return definition.clusterVersion > idempotentCommand.clusterVersion
+      ? definition
+      : definition.newerOption?.(command);
+  },
   grows: ({ command }) => definitionOf(command.type).grows(command),
   deletes: ({ command }) => definitionOf(command.type).deletes?.(command) === true,
   needsAdmin: ({ command }) => definitionOf(command.type).needsAdmin?.(command) === true,

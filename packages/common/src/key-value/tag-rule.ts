@@ -1,6 +1,6 @@
 /**
- * Which keys are certain to share a group. The answer depends on the keys and the routing mode, never on a hash, so a transaction that
- * works in one cluster with several partitions works in every other.
+ * Which keys are certain to share a group. The answer depends on the keys and the routing mode, never on a hash. Below cluster version 3 a
+ * transaction may name only such keys, so that one that works in one cluster with several partitions works in every other.
  */
 import { DecodeError, decodeUtf8, equalBytes } from '../codec.ts';
 import type { GroupId } from '../ids.ts';
@@ -8,18 +8,18 @@ import type { Layout } from '../layout/layout.ts';
 import { dataGroups, groupOfKey, routingTag } from '../layout/partitions.ts';
 import type { Command } from './commands.ts';
 import type { Problem } from './definitions.ts';
-import { definitionOf, scopeOf } from './operations.ts';
+import { unwrapped } from './operations.ts';
 import type { Query } from './queries.ts';
+import { stepsDefinition } from './transactions.ts';
 
 type Partitioning = Pick<Layout, 'routing' | 'groups'>;
 
-/** Refuses an operation, such as a transaction, whose keys and lock names are not certain to share a group. @internal */
+/** Refuses an `atomic` command whose keys and lock names are not certain to share a group. @internal */
 export function tagProblem(layout: Partitioning, operation: Command | Query): Problem | undefined {
-  if (definitionOf(operation.type).scope === 'key') return undefined;
-  const scope = scopeOf(operation);
-  if (scope === 'group' || 'start' in scope) return undefined;
-  const stray = scope.find((key) => !sharePartition(layout, operation.key, key));
-  return stray && crossPartition(layout, operation.key, stray);
+  const command = unwrapped(operation);
+  if (command.type !== 'atomic') return undefined;
+  const stray = stepsDefinition.scope(command).find((key) => !sharePartition(layout, command.key, key));
+  return stray && crossPartition(layout, command.key, stray);
 }
 
 /** Whether one transaction may name both keys. @internal */

@@ -3,6 +3,9 @@
  * first. The operations follow in order, and each sees the effects of the earlier ones.
  */
 import type { Reader, Writer } from '../codec.ts';
+import type { GroupId } from '../ids.ts';
+import type { Layout } from '../layout/layout.ts';
+import { groupOfKey } from '../layout/partitions.ts';
 import { TRANSACTION_BYTES_MAX, TRANSACTION_CHECKS_MAX, TRANSACTION_OPERATIONS_MAX } from '../limits.ts';
 import type { BasicResult } from './basic-commands.ts';
 import { basicResults } from './basic-commands.ts';
@@ -41,13 +44,17 @@ export type TransactionOperation =
   /** Changes the expiry of a key, if it exists. The key keeps its version, and watchers get no event. */
   | { readonly type: 'touch'; readonly key: Uint8Array; readonly expiry: Expiry };
 
-/** @internal */
-export interface AtomicCommand {
-  readonly type: 'atomic';
-  /** The first key that the checks and operations name. It routes the command. */
+/** A transaction, or one group's share of it. @internal */
+export interface Steps {
+  /** The first key that the checks and operations name. It routes the transaction, and a share keeps it. */
   readonly key: Uint8Array;
   readonly checks: readonly TransactionCheck[];
   readonly operations: readonly TransactionOperation[];
+}
+
+/** @internal */
+export interface AtomicCommand extends Steps {
+  readonly type: 'atomic';
 }
 
 /** The result of one operation of a transaction. @internal */
@@ -87,30 +94,50 @@ const stepResultTypes = ['written', 'deleted', 'added', 'value', 'touched'] as c
 /** The largest encoding of a check or an operation, without its key and value. */
 const STEP_BYTES = 40;
 
+/** What the definitions of all commands with steps have in common. */
+export const stepsDefinition = {
+  scope: (command) => [command, ...command.checks, ...command.operations].map(({ key }) => key),
+  write: (writer, { checks, operations }) => void writer.list(checks, writeCheck).list(operations, writeOperation),
+  payloadBytes: (command) => dataBytes(command) + STEP_BYTES * (command.checks.length + command.operations.length),
+  problem: transactionProblem,
+  // A `touch` renews a TTL, or sets one.
+  grows: ({ operations }) => operations.some(({ type }) => type === 'put' || type === 'add'),
+  deletes: ({ operations }) => operations.some(({ type }) => type === 'delete'),
+} satisfies Partial<CommandDefinition<Steps>>;
+
 export const atomicCommand: CommandDefinition<AtomicCommand> = {
+  ...stepsDefinition,
   tag: 5,
   clusterVersion: 2,
   displayName: 'a transaction or a write with a TTL, lease or guard',
-  scope: (command) => [command, ...command.checks, ...command.operations].map(({ key }) => key),
-  write: (writer, { checks, operations }) => void writer.list(checks, writeCheck).list(operations, writeOperation),
-  read: (reader, key) => ({
-    type: 'atomic',
-    key,
-    checks: reader.list(TRANSACTION_CHECKS_MAX, readCheck),
-    operations: reader.list(TRANSACTION_OPERATIONS_MAX, readOperation),
-  }),
-  skip: (reader) =>
-    skipSteps(reader, TRANSACTION_CHECKS_MAX, skipCheck) + skipSteps(reader, TRANSACTION_OPERATIONS_MAX, skipOperation),
-  payloadBytes: (command) => dataBytes(command) + STEP_BYTES * (command.checks.length + command.operations.length),
-  problem: transactionProblem,
+  read: (reader, key) => {
+    const { checks, operations } = readSteps(reader);
+    return { type: 'atomic', key, checks, operations };
+  },
+  skip: skipSteps,
   newerOption: ({ operations }) =>
     operations.some((step) => 'expiry' in step && step.expiry.type === 'initial-ttl')
       ? { clusterVersion: 3, displayName: 'an add that both sets and keeps a TTL' }
       : undefined,
-  // A `touch` renews a TTL, or sets one.
-  grows: ({ operations }) => operations.some(({ type }) => type === 'put' || type === 'add'),
-  deletes: ({ operations }) => operations.some(({ type }) => type === 'delete'),
 };
+
+export function readSteps(reader: Reader): Omit<Steps, 'key'> {
+  return {
+    checks: reader.list(TRANSACTION_CHECKS_MAX, readCheck),
+    operations: reader.list(TRANSACTION_OPERATIONS_MAX, readOperation),
+  };
+}
+
+export function skipSteps(reader: Reader): number {
+  return (
+    skipList(reader, TRANSACTION_CHECKS_MAX, skipCheck) + skipList(reader, TRANSACTION_OPERATIONS_MAX, skipOperation)
+  );
+}
+
+/** The groups of a transaction's keys and lock names. @internal */
+export function groupsOfSteps(layout: Layout, steps: Steps): ReadonlySet<GroupId> {
+  return new Set(stepsDefinition.scope(steps).map((key) => groupOfKey(layout, key)));
+}
 
 export const transactionResults: ResultDefinitions<Committed | Rejected> = {
   committed: {
@@ -228,7 +255,7 @@ function skipOperation(reader: Reader): number {
   return bytes;
 }
 
-function skipSteps(reader: Reader, countMax: number, skip: (reader: Reader) => number): number {
+function skipList(reader: Reader, countMax: number, skip: (reader: Reader) => number): number {
   let bytes = 0;
   for (let left = reader.uint(countMax); left > 0; left -= 1) bytes += STEP_BYTES + skip(reader);
   return bytes;
@@ -244,14 +271,14 @@ function readBound(reader: Reader): bigint | undefined {
 }
 
 /** The size of all keys and values. */
-function dataBytes({ checks, operations }: AtomicCommand): number {
+function dataBytes({ checks, operations }: Steps): number {
   let bytes = 0;
   for (const check of checks) bytes += check.key.length + (check.type === 'value' ? check.value.length : 0);
   for (const step of operations) bytes += step.key.length + (step.type === 'put' ? step.value.length : 0);
   return bytes;
 }
 
-function transactionProblem(command: AtomicCommand, limits: KeyLimits): Problem | undefined {
+function transactionProblem(command: Steps, limits: KeyLimits): Problem | undefined {
   const { key, checks, operations } = command;
   let problem =
     countProblem('checks in the transaction', checks.length, TRANSACTION_CHECKS_MAX) ??

@@ -11,6 +11,7 @@
 
 import type { OperationType } from '../key-value/operations.ts';
 import { allOperationTypes, definitionOf } from '../key-value/operations.ts';
+import type { TwoPhaseCommand } from '../key-value/two-phase.ts';
 
 /** A label whose values are bounded by the layout rather than by a list. */
 const OPEN = 'open';
@@ -24,7 +25,10 @@ export interface MetricFamily {
 
 /** What a group is asked: the metric labels of the operations. An idempotency wrapper counts as its command. */
 export type RequestOperation =
-  Exclude<OperationType, `lease-${string}` | 'idempotent' | 'lock-list'> | 'lease' | 'open-session' | 'revision';
+  | Exclude<OperationType, `lease-${string}` | 'idempotent' | 'lock-list' | TwoPhaseCommand['type']>
+  | 'lease'
+  | 'open-session'
+  | 'revision';
 export const requestOperations: readonly RequestOperation[] = [
   ...new Set([...allOperationTypes].filter((type) => type !== 'idempotent').map(requestOperationOf)),
   'open-session',
@@ -176,6 +180,12 @@ export const metricFamilies = {
     unit: 'none',
     help: 'Keys whose TTL ran out and leases that were not renewed in time, across all replicas on this node.',
     labels: { kind: ['key', 'lease'] },
+  },
+  transaction_attempts_total: {
+    kind: 'counter',
+    unit: 'none',
+    help: 'Attempts of transactions across partitions that this node coordinated. An attempt that ends in a conflict is repeated.',
+    labels: { outcome: ['decided', 'conflict', 'aborted', 'unknown'] },
   },
   timers: { kind: 'gauge', unit: 'none', help: 'Pending TTLs of keys, across all replicas on this node.', labels: {} },
   leases: {

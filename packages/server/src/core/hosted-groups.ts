@@ -35,6 +35,7 @@ import { Exports } from './requests/exports.ts';
 import { PeerReadBudgets } from './requests/peer-read-budgets.ts';
 import { Router } from './requests/router.ts';
 import { fitToVolume } from './storage/fit-to-volume.ts';
+import { Coordinator } from './transactions/coordinator.ts';
 import { WatchHub } from './watch/watch-hub.ts';
 
 /** Each incarnation numbers its snapshot transfers and its disk shortages within its own range of this size. */
@@ -59,6 +60,7 @@ export class HostedGroups implements Member {
   readonly #receiver: SnapshotReceiver;
   readonly #flusher: Flusher;
   readonly #diskGuard: DiskGuard;
+  readonly #transactions: Coordinator;
   readonly #rebuildGuard: RebuildGuard;
   readonly #dispatcher: PeerDispatcher;
   readonly #set: ReplicaSet;
@@ -151,7 +153,7 @@ export class HostedGroups implements Member {
       replica: (group) => replicas.get(group),
       isLayoutChange: (request) => isLayoutChange(request, layout().clusterId),
       mayUseTokenTable: (peer, request) => options.access?.mayUseTable(peer, request) === true,
-      admit: (replica, request, waiter) => this.#diskGuard.submit(replica, request, waiter),
+      admit: (replica, request, waiter) => this.#transactions.admit(replica, request, waiter),
       readBudgetOf: (peer) => this.#readBudgets.of(peer),
       onForward: (reason, to) => {
         measures.forwards[reason].add(1);
@@ -183,6 +185,16 @@ export class HostedGroups implements Member {
       missedForMs: (peer) => heartbeats.missedForMs(peer),
       isAvailable: (node) => liveness.isAvailable(node),
     });
+    this.#transactions = new Coordinator(
+      {
+        clock,
+        replicas,
+        layout,
+        sendToLeader: (request, waiter) => this.router.submitInternal(request, waiter),
+        admit: (replica, request, waiter) => this.#diskGuard.submit(replica, request, waiter),
+      },
+      measures.metrics,
+    );
     const rebuildHost = {
       ...peers,
       self,
@@ -317,6 +329,7 @@ export class HostedGroups implements Member {
     this.#sender.close();
     this.#receiver.close();
     this.exports.close();
+    this.#transactions.stop();
     this.watches.stop();
   }
 
@@ -472,6 +485,7 @@ export class HostedGroups implements Member {
     }
     this.#balancer.onHeartbeatRound();
     this.router.onHeartbeatRound();
+    this.#transactions.onHeartbeatRound();
     if (this.#hasDelayedRequests) this.#options.onDelayed?.();
     this.#sender.onHeartbeatRound();
     this.#receiver.onHeartbeatRound();

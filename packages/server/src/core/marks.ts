@@ -5,11 +5,14 @@ import { declareMarks } from '@kvorum/common';
 
 export const mark = declareMarks('server', [
   'applied-in-parts',
+  'blocked-by-intent',
   'busy',
   'ended-peer',
+  'finish-repeated',
   'forward-given-up',
   'forwarded-to-earlier-incarnation',
   'forwarded-twice',
+  'intent-resolved',
   'layout-moved',
   'local-read-behind',
   'pending-given-up',
@@ -23,4 +26,7 @@ export const mark = declareMarks('server', [
   'snapshot-given-up',
   'installed-record-at-start',
   'stood-still',
+  'transaction-aborted',
+  'transaction-conflict',
+  'waited-for-intent',
 ]);

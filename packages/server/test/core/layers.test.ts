@@ -13,6 +13,7 @@ const LAYERS = [
   'layout',
   'replication',
   'requests',
+  'transactions',
   'watch',
   'peers',
   'membership',

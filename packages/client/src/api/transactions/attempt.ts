@@ -2,7 +2,8 @@
  * One run of a transaction's body: its reads and its buffered writes.
  *
  * State: the first read of each key, the writes in order, and whether the body has ended. Invariants: a key is fetched once, so
- * reads are repeatable; every value that the body has received is in `reads`; all keys share a partition.
+ * reads are repeatable; every value that the body has received is in `reads`; below cluster version 3 all keys share a
+ * partition.
  */
 import type { Layout, TransactionCheck, TransactionOperation } from '@kvorum/common';
 import {
@@ -14,6 +15,7 @@ import {
   parseCounter,
   sharePartition,
 } from '@kvorum/common';
+import { hasDistributed } from '../../core/admission.ts';
 import type { Steps } from '../../core/procedures/steps.ts';
 import type { BodyRun, KeyRead } from '../../core/procedures/transaction.ts';
 import { keyBytes } from '../arguments.ts';
@@ -113,7 +115,7 @@ export class Attempt<Result> implements Transaction, BodyRun<Result> {
       throw new KvorumError('bad-request', 'the body of this transaction has ended; await its work before it returns');
     const { layout } = this.#scope;
     this.firstKey ??= key;
-    if (sharePartition(layout, this.firstKey, key)) return;
+    if (hasDistributed(layout) || sharePartition(layout, this.firstKey, key)) return;
     const { code, message } = crossPartition(layout, this.firstKey, key);
     throw new KvorumError(code, message);
   }

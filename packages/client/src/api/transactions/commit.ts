@@ -1,7 +1,7 @@
 /**
  * Sends `atomic` commands. Every transaction, and every write with a TTL, lease or guard, goes through `commit`.
  *
- * Invariant: a command that names a lease is sent only after the lease was prepared for the command's group.
+ * Invariant: a command that names a lease is sent only after the lease was prepared for the group of each key that gets it.
  */
 import type {
   AtomicCommand,
@@ -11,15 +11,8 @@ import type {
   TransactionCheck,
   TransactionOperation,
 } from '@kvorum/common';
-import {
-  defaultLimits,
-  drawLeaseId,
-  groupOfKey,
-  KvorumError,
-  operationProblem,
-  tagProblem,
-  withIdempotency,
-} from '@kvorum/common';
+import { drawLeaseId, groupOfKey, KvorumError, withIdempotency } from '@kvorum/common';
+import { admissionProblem } from '../../core/admission.ts';
 import { throwAsNotApplied } from '../../core/procedures/errors.ts';
 import { checkSignal } from '../arguments.ts';
 import type { ClientContext } from '../context.ts';
@@ -94,10 +87,14 @@ async function prepareLeases(
   const rest = (): CallOptions => ({ signal, timeoutMs: Math.max(1, deadlineMs - context.clock.monotonicMs()) });
   const layout = context.core.layout ?? (await context.ready(rest()));
   // A command that will be refused must not extend a lease to another group.
-  const problem = operationProblem(command, defaultLimits) ?? tagProblem(layout, command);
+  const problem = admissionProblem({ operation: command, group: 0 }, layout);
   if (problem !== undefined) throw new KvorumError(problem.code, problem.message);
-  const group = groupOfKey(layout, command.key);
-  const leases = new Set(command.operations.flatMap((operation) => leaseOf(operation) ?? []));
-  await Promise.all([...leases].map((lease) => context.prepareLease(lease, group, rest()))).catch(throwAsNotApplied);
+  const parts = new Map<string, Promise<unknown>>();
+  for (const operation of command.operations) {
+    const [lease, group] = [leaseOf(operation), groupOfKey(layout, operation.key)];
+    if (lease !== undefined && !parts.has(`${lease} ${group}`))
+      parts.set(`${lease} ${group}`, context.prepareLease(lease, group, rest()));
+  }
+  await Promise.all(parts.values()).catch(throwAsNotApplied);
   return { ...rest(), onServed: options.onServed };
 }

@@ -5,13 +5,13 @@
  * State: the inputs since the last step, and who waits for which ticket. Invariant: each request is answered once, at the latest when
  * the replica is closed.
  */
-import type { GroupId, GroupLayout, GroupReply, GroupRequest, LogFields, NodeId, Writer } from '@kvorum/common';
+import type { GroupId, GroupLayout, GroupRequest, LogFields, NodeId, Version, Writer } from '@kvorum/common';
 import { hostsOf, isRead, NumberMap, operationsIn } from '@kvorum/common';
 import type { Term } from '@kvorum/consensus';
 import { extended } from '../extended.ts';
-import type { ReadBudget } from '../read-budget.ts';
 import { noAnswer } from '../replies.ts';
 import { DeprecatedGroupView } from './deprecated-group-view.ts';
+import { IntentWaits } from './intent-waits.ts';
 import type {
   AppliedState,
   LogPosition,
@@ -23,15 +23,9 @@ import type {
   ReplicaSeat,
   ReplicationProtocol,
 } from './replication-protocol.ts';
+import type { Waiter } from './waiter.ts';
 
-/** Takes the one reply of a request. */
-export interface Waiter {
-  reply(reply: GroupReply): void;
-  /** Whether nobody would take the reply any more. */
-  readonly isAbandoned?: () => boolean;
-  /** Bounds the replies of reads. */
-  readonly budget?: ReadBudget | undefined;
-}
+export type { Waiter };
 
 /** What a replica asks of its node. */
 export interface ReplicaHost {
@@ -45,6 +39,8 @@ export interface ReplicaHost {
 interface Waiting {
   readonly waiter: Waiter;
   readonly request: GroupRequest;
+  /** It has waited for intents, and its waiter is that wait. */
+  readonly isRerun: boolean;
 }
 
 /** Bounds the frames that deferred messages keep in memory. */
@@ -59,6 +55,10 @@ export class GroupReplica extends DeprecatedGroupView {
   readonly protocol: ReplicationProtocol;
   readonly #replica: Replica;
   readonly #host: ReplicaHost;
+  readonly #intentWaits = new IntentWaits({
+    applied: () => this.applied,
+    run: (request, waiter) => this.#start({ request, waiter, isRerun: true }),
+  });
   #operations = 0;
   /** As of its last turn, for all peers that ask before the next. */
   #heartbeat: Uint8Array | undefined;
@@ -116,6 +116,11 @@ export class GroupReplica extends DeprecatedGroupView {
     return this.#replica.log;
   }
 
+  /** The intents and commit records up to this revision have lasted too long; 0 if none has. @internal */
+  get staleUpTo(): Version {
+    return this.#intentWaits.staleUpTo;
+  }
+
   heartbeat(): Uint8Array | undefined {
     return (this.#heartbeat ??= this.#replica.heartbeat());
   }
@@ -147,10 +152,14 @@ export class GroupReplica extends DeprecatedGroupView {
 
   submit(request: GroupRequest, waiter: Waiter): void {
     this.#operations += operationsIn(request);
+    if (!this.#intentWaits.holdBack(request, waiter)) this.#start({ request, waiter, isRerun: false });
+  }
+
+  #start(waiting: Waiting): void {
     this.#lastTicket += 1;
     const ticket = this.#lastTicket;
-    this.#waiting.set(ticket, { waiter, request });
-    this.input({ type: 'request', ticket, request });
+    this.#waiting.set(ticket, waiting);
+    this.input({ type: 'request', ticket, request: waiting.request });
   }
 
   /** The replica takes it with its next step. Its urgency decides when that is. */
@@ -170,6 +179,7 @@ export class GroupReplica extends DeprecatedGroupView {
     nowMs: number,
     delayed?: ReadonlySet<NodeId>,
   ): void {
+    this.#intentWaits.onHeartbeatRound();
     const round = { type: 'heartbeat-round', answers, stalled, delayed } as const;
     if (this.#isAwake || this.#replica.canSkip?.(round, nowMs, this.#inputs.length > 0) !== true) this.input(round);
   }
@@ -184,8 +194,10 @@ export class GroupReplica extends DeprecatedGroupView {
     for (const { ticket, reply } of effects.outcomes) {
       const waiting = this.#waiting.get(ticket);
       this.#waiting.delete(ticket);
-      waiting?.waiter.reply(reply);
+      if (waiting?.isRerun === false) this.#intentWaits.answer(waiting.request, waiting.waiter, reply);
+      else waiting?.waiter.reply(reply);
     }
+    this.#intentWaits.release();
     for (const event of effects.events) this.#host.onEvent(this.group, event);
     if (effects.again) this.#host.wake(this.group);
     return effects;
@@ -199,6 +211,7 @@ export class GroupReplica extends DeprecatedGroupView {
   /** It takes no further turn: nobody waits in vain. */
   close(): void {
     const message = `group ${this.group} is no longer served by this node`;
+    this.#intentWaits.close(message);
     for (const { waiter, request } of this.#waiting.values()) {
       waiter.reply(noAnswer(isRead(request), message));
     }

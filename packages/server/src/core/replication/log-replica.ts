@@ -43,6 +43,7 @@ import type { Elapsed } from '../state/batch.ts';
 import { isBlank } from '../state/batch.ts';
 import { GroupState, storedApplied } from '../state/group-state.ts';
 import { isRepeat } from '../state/growing-commands.ts';
+import type { Tables } from '../state/tables.ts';
 import type { LogWrite, StateRecord } from '../storage/storage-ports.ts';
 import { Applier } from './applier.ts';
 import { assign } from './assignment.ts';
@@ -319,6 +320,11 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
 
   query(query: Query): Answer {
     return this.#state.query(query, this.#now);
+  }
+
+  /** @internal */
+  get tables(): Tables | undefined {
+    return this.#state.machine.tables;
   }
 
   isRepeat(request: ExecuteRequest): boolean {

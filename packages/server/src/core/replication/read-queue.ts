@@ -11,6 +11,7 @@ import type {
   Answer,
   GetBlock,
   GroupReply,
+  GroupRequest,
   Limits,
   Query,
   ReadReply,
@@ -25,6 +26,7 @@ import { OVER_BUDGET, payloadBytes } from '../read-budget.ts';
 import type { ReplySink } from '../replies.ts';
 import { refusal } from '../replies.ts';
 import type { GroupState } from '../state/group-state.ts';
+import { conflictOfRead } from '../state/intents/conflicts.ts';
 import type { LogTime } from '../state/state-machine.ts';
 import type { ReplicaSeat } from './replication-protocol.ts';
 
@@ -195,9 +197,19 @@ export class ReadQueue {
     else if (this.#mustYield()) return false;
     else {
       const reply = this.#replyTo(request.query, served);
-      this.#finish(read, budget?.take(payloadBytes(reply)) === false ? OVER_BUDGET : reply);
+      const blocked = this.#blockedReply(request, reply);
+      this.#finish(read, blocked ?? (budget?.take(payloadBytes(reply)) === false ? OVER_BUDGET : reply));
     }
     return true;
+  }
+
+  /** An intent may have committed already, so only an `eventual` read, which has no floor, may return what it replaces. */
+  #blockedReply(request: Extract<GroupRequest, { query: unknown }>, reply: ReadReply): GroupReply | undefined {
+    const { tables } = this.#state.machine;
+    if (tables === undefined || tables.intents.size === 0) return undefined;
+    if (request.type === 'local-read' && request.floor === undefined) return undefined;
+    const blocked = conflictOfRead(tables, request.query, reply);
+    return blocked && { ...refusal(blocked.code, blocked.message), ...blocked };
   }
 
   #replyTo(query: Query | GetBlock, served: Served): ReadReply {

@@ -28,6 +28,7 @@ import { METADATA_GROUP, METADATA_PROTOCOL, operationTypes } from '@kvorum/commo
 import type { Ballot, Configuration, Entry, Term } from '@kvorum/consensus';
 import type { ReadBudget } from '../read-budget.ts';
 import type { StateMachineFactory } from '../state/state-machine.ts';
+import type { Tables } from '../state/tables.ts';
 import type { Flush } from '../storage/record-span.ts';
 import type { AppliedStateStorage, LogWrite, ReplicatedLogStorage, StateRecord } from '../storage/storage-ports.ts';
 import type { ChangeSink } from '../state/change-sink.ts';
@@ -275,6 +276,8 @@ export interface AppliedState {
   /** The replica's estimate of the present log time, in which the deadlines of keys count. @internal */
   readonly logMs?: number;
   query(query: Query): Answer;
+  /** For reading only, and only within one turn. @internal */
+  readonly tables?: Tables | undefined;
   /** Whether every growing command of the request has been executed or is in the log, so that it adds no data. @internal */
   isRepeat?(request: Extract<GroupRequest, { type: 'execute' }>): boolean;
   /** Limits the tombstones of the entries that this replica proposes. @internal */

@@ -31,7 +31,7 @@ export interface RouterHost {
   mayUseTokenTable?(peer: NodeId, request: GroupRequest): boolean;
   /** Bounds the replies to the reads that a peer forwards. */
   readBudgetOf?(peer: NodeId): ReadBudget;
-  /** Hands a request to this node's replica, or refuses it for lack of disk space. Default: none is refused. */
+  /** Hands a request to this node's replica, unless it is a transaction across groups or lacks disk space. Default: always. */
   admit?(replica: GroupReplica, request: GroupRequest, waiter: Waiter): void;
   /** For metrics, and so that the failure detector monitors the target. */
   onForward?(reason: ElsewhereReason, to: NodeId): void;

@@ -50,7 +50,7 @@ export class Router {
     const { request, hops } = message;
     const isMetadata =
       this.#host.isLayoutChange(request) || isLayoutRead(request) || this.#mayUseTokenTable(from, request);
-    const refused = isMetadata ? undefined : this.#validator.check(request);
+    const refused = isMetadata ? undefined : this.#validator.checkForwarded(request);
     if (refused !== undefined) waiter.reply(refused);
     else this.#route(request, hops, waiter);
   }

@@ -15,6 +15,7 @@ import type {
   Layout,
   LocalRead,
   OperationType,
+  Problem,
   Query,
 } from '@kvorum/common';
 import {
@@ -31,11 +32,15 @@ import {
   routingKey,
   sizeProblem,
   tagProblem,
+  unwrapped,
 } from '@kvorum/common';
-import { definitionOf } from '@kvorum/common/internal';
+import { definitionOf, groupsOfSteps } from '@kvorum/common/internal';
+import { soleCommand } from '../replication/sole-command.ts';
 import { refusal, wrongGroup } from '../replies.ts';
 import { gate, gateOperation, RESTORE_MARKER } from '../versions/feature-gate.ts';
 import type { RouterHost } from './router-host.ts';
+
+const NOT_RAISED = refusal('unavailable', 'this node does not know yet that the cluster version has been raised');
 
 export class RequestValidator {
   readonly #host: RouterHost;
@@ -51,15 +56,24 @@ export class RequestValidator {
     if (request.group === METADATA_GROUP) return refusal('bad-request', 'group 0 holds the layout, not keys');
     if (request.group >= layout.groups.length) return wrongGroup(layout, `there is no group ${request.group}`);
     if (request.type === 'revision') return undefined;
-    if ('principal' in request && clusterVersionOf(layout) < 2) {
-      return refusal('unavailable', 'this node does not know yet that the cluster version has been raised');
-    }
+    if ('principal' in request && clusterVersionOf(layout) < 2) return NOT_RAISED;
     if (request.type === 'open-session') return this.#checkSupported(request.group, layout, request.type);
     if (request.type === 'execute') return this.#checkCommands(request, layout);
     const { query, group } = request;
     const problem =
       query.type === 'gets' ? this.#checkGets(query, group, layout) : this.#checkOperation(query, group, layout);
     return request.type === 'local-read' ? (problem ?? this.#checkLevel(request, layout)) : problem;
+  }
+
+  /** Like `check`, for a request that a peer has forwarded. A node's own commands were built from validated ones. */
+  checkForwarded(request: GroupRequest): GroupReply | undefined {
+    const type = request.type === 'execute' && request.session === 0 ? soleCommand(request)?.type : undefined;
+    const layout = this.#host.layout();
+    if (type === undefined || definitionOf(type).isInternal !== true || layout === undefined)
+      return this.check(request);
+    if (request.group === METADATA_GROUP) return refusal('bad-request', 'group 0 holds the layout, not keys');
+    if (clusterVersionOf(layout) < definitionOf(type).clusterVersion) return NOT_RAISED;
+    return this.#checkSupported(request.group, layout, type);
   }
 
   /** One invalid command refuses the batch. The client can resend the others without it. */
@@ -70,7 +84,14 @@ export class RequestValidator {
       // Only basic commands fit, and every cluster version has those.
       const isInGroup = groupOfKey(layout, command.bytes, command.keyStart, command.keyEnd) === group;
       if (isInGroup && command.fits(this.#host.settings.limits) && offered?.has(command.type) === true) continue;
-      const problem = this.#checkOperation(command.decode(), group, layout);
+      const decoded = command.decode();
+      const { type } = unwrapped(decoded);
+      if (definitionOf(type).isInternal === true) return refusal('bad-request', `only nodes may send ${type}`);
+      if (type === 'distributed' && commands.length > 1)
+        return refusal('bad-request', 'a transaction across partitions needs a request of its own');
+      // A client sends it only after it has seen the cluster version.
+      if (type === 'distributed' && clusterVersionOf(layout) < 3) return NOT_RAISED;
+      const problem = this.#checkOperation(decoded, group, layout);
       if (problem !== undefined) return problem;
     }
     return commands.length === 1
@@ -106,7 +127,7 @@ export class RequestValidator {
     const unavailable =
       this.#checkSupported(group, layout, operation.type) ?? gateOperation(operation, clusterVersionOf(layout));
     if (unavailable !== undefined) return unavailable;
-    const problem = operationProblem(operation, this.#host.settings.limits) ?? tagProblem(layout, operation);
+    const problem = operationProblem(operation, this.#host.settings.limits) ?? spanProblem(layout, operation);
     if (problem !== undefined) return refusal(problem.code, problem.message);
     const key = routingKey(operation);
     if (key !== undefined && groupOfKey(layout, key) !== group) {
@@ -148,6 +169,14 @@ export class RequestValidator {
       `group ${group} runs ${name}, which does not offer this consistency level; ${instead}`,
     );
   }
+}
+
+/** From cluster version 3 on, a client sends `atomic` whenever the keys happen to be in one group. */
+function spanProblem(layout: Layout, operation: Command | Query): Problem | undefined {
+  const command = unwrapped(operation);
+  if (command.type !== 'atomic') return undefined;
+  const isInOneGroup = clusterVersionOf(layout) >= 3 && groupsOfSteps(layout, command).size === 1;
+  return isInOneGroup ? undefined : tagProblem(layout, command);
 }
 
 /**

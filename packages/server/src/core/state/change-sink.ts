@@ -26,6 +26,10 @@ export interface ChangeSink {
   granted(name: Uint8Array, revision: Version, token: Version, value: Uint8Array): void;
   /** The claim has ended, whether it held the lock or waited for it. */
   released(name: Uint8Array, revision: Version, token: Version): void;
+  /** An intent will make these changes at `revision` if it commits. They are not reported again. An undefined value is a delete. */
+  prepared(revision: Version, changes: readonly { key: Uint8Array; value: Uint8Array | undefined }[]): void;
+  /** The fate of the intent at `revision`. It may have been prepared before the last reset. */
+  finished(revision: Version, isCommitted: boolean): void;
   /** The state jumped to `revision`, and the changes so far do not lead there. Only changes above it will be delivered. */
   reset(revision: Version, reason: Extract<FloorReason, 'snapshot' | 'fenced' | 'recovered'>): void;
 }
@@ -39,5 +43,7 @@ export const unwatched: ChangeSink = {
   expired: ignore,
   granted: ignore,
   released: ignore,
+  prepared: ignore,
+  finished: ignore,
   reset: ignore,
 };

@@ -1,6 +1,6 @@
 /**
- * The state machine of a group with a log: a list of tables for keys with TTLs, restores, leases, locks and idempotency keys.
- * executors.ts says what commands and queries do with them, and docs/internals/state.md describes the rules.
+ * The state machine of a group with a log: a list of tables for keys with TTLs, restores, leases, locks, idempotency keys and
+ * transactions across groups. executors.ts says what commands and queries do with them, and docs/internals/state.md describes the rules.
  */
 import type {
   Answer,
@@ -20,9 +20,10 @@ import type { StateRecord } from '../storage/storage-ports.ts';
 import { CorruptRecord } from '../storage/storage-ports.ts';
 import type { ChangeSink } from './change-sink.ts';
 import { unwatched } from './change-sink.ts';
-import type { Tables } from './executors.ts';
 import { answer, execute } from './executors.ts';
 import { ResultTable } from './idempotency/result-table.ts';
+import { DecisionTable } from './intents/decision-table.ts';
+import { IntentTable } from './intents/intent-table.ts';
 import { decodeKeyRecord } from './key-value/key-record.ts';
 import { Keyspace } from './key-value/keyspace.ts';
 import type { RecordCache } from './key-value/record-cache.ts';
@@ -31,6 +32,7 @@ import type { GroupStorage } from './side-records.ts';
 import { flushAll } from './side-records.ts';
 import type { ApplyContext, Execution, LogTime, StateMachine, Table } from './state-machine.ts';
 import { ENTRY_WORK_BYTES_MAX, tooMuchWork } from './state-machine.ts';
+import type { Tables } from './tables.ts';
 
 export interface MachineOptions {
   readonly cache: RecordCache;
@@ -46,11 +48,14 @@ export interface LoadedTables extends Tables {
 }
 
 export function loadTables(place: GroupStorage, { cache, metrics, changes = unwatched }: MachineOptions): LoadedTables {
-  const keys = new Keyspace(place, cache, metrics, changes);
-  const leases = new LeaseTable(place, keys, metrics);
+  const intents = new IntentTable(place);
+  const keys = new Keyspace(place, cache, metrics, changes, intents);
+  const leases = new LeaseTable(place, keys, metrics, intents);
+  const decisions = new DecisionTable(place);
   const results = new ResultTable(place);
-  const all: Table[] = [keys.table, keys.restore, keys.leased, leases, keys.timers, results];
-  return { group: place.group, keys, leases, results, all, timed: all.filter((table) => 'expire' in table) };
+  const all: Table[] = [keys.table, keys.restore, keys.leased, leases, keys.timers, results, intents, decisions];
+  const timed = all.filter((table) => 'expire' in table);
+  return { group: place.group, keys, leases, results, intents, decisions, all, timed };
 }
 
 /** The work of an entry beyond which a command of this type is not executed. No other command can crowd out renewals. */
@@ -69,9 +74,14 @@ export class CoordinationMachine implements StateMachine {
     this.#tables = this.#load();
   }
 
+  get tables(): Tables {
+    return this.#tables;
+  }
+
   apply(cursor: CommandCursor, version: Version, context: ApplyContext): Execution {
     // A put is not decoded, so that it allocates nothing.
-    if (cursor.type === 'put') return applyEncodedCommand(this.#tables.keys, cursor, version);
+    const { keys, intents } = this.#tables;
+    if (cursor.type === 'put' && intents.size === 0) return applyEncodedCommand(keys, cursor, version);
     if (context.workBytes > workBytesMax(cursor.type)) return { type: 'not-executed', ...tooMuchWork };
     return execute(this.#tables, cursor.decode(), version, context);
   }

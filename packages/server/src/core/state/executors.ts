@@ -1,32 +1,16 @@
 /** What each command and query does with the tables of a group. The compiler demands an entry for every type. Stateless. */
-import type {
-  Answer,
-  Command,
-  CommandResult,
-  FenceCommand,
-  GroupId,
-  KeyLifetime,
-  Query,
-  Version,
-} from '@kvorum/common';
+import type { Answer, Command, CommandResult, FenceCommand, KeyLifetime, Query, Version } from '@kvorum/common';
 import { answerQuery, applyCommand, FENCE_REVISION_JUMP, NO_KEY } from '@kvorum/common';
 import { executeOnce } from './idempotency/execute-once.ts';
-import type { ResultTable } from './idempotency/result-table.ts';
+import { CONFLICT, conflictOfCommand } from './intents/conflicts.ts';
+import { decide, finish, forget, prepareShare, resolve } from './intents/two-phase-commands.ts';
 import { compareVersion, deleteRange, updateKey } from './key-value/key-commands.ts';
-import type { Keyspace } from './key-value/keyspace.ts';
 import { commit, prepare } from './key-value/transaction.ts';
 import { grant, link, list, renew, revoke } from './leases/lease-commands.ts';
-import type { LeaseTable } from './leases/lease-table.ts';
 import { claimLock, listLocks, lockState } from './leases/lock-commands.ts';
 import type { ApplyContext, Execution, LogTime } from './state-machine.ts';
 import { failed } from './state-machine.ts';
-
-export interface Tables {
-  readonly group: GroupId;
-  readonly keys: Keyspace;
-  readonly leases: LeaseTable;
-  readonly results: ResultTable;
-}
+import type { Tables } from './tables.ts';
 
 type Executor<C> = (tables: Tables, command: C, revision: Version, context: ApplyContext) => Execution;
 
@@ -51,9 +35,18 @@ const executors: { readonly [T in Command['type']]: Executor<Extract<Command, { 
   fence: (tables, command, _, context) => fence(tables, command, context),
   idempotent: (tables, command, revision, context) =>
     executeOnce(tables.results, command, context, (wrapped) => execute(tables, wrapped, revision, context)),
+  // Its coordinator logs it only to look up a stored result.
+  distributed: () => ({ type: 'not-executed', ...CONFLICT }),
+  prepare: prepareShare,
+  decide,
+  finish: (tables, command, _, context) => finish(tables, command, context),
+  resolve,
+  forget,
 };
 
 export function execute(tables: Tables, command: Command, revision: Version, context: ApplyContext): Execution {
+  const conflict = tables.intents.size === 0 ? undefined : conflictOfCommand(tables, command);
+  if (conflict !== undefined) return { type: 'not-executed', ...conflict };
   // The compiler cannot follow that a command and the entry under its type belong together.
   return (executors[command.type] as Executor<Command>)(tables, command, revision, context);
 }

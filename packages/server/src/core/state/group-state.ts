@@ -277,5 +277,5 @@ export class GroupState {
 
 function outcomeOf(execution: ReturnType<StateMachine['apply']>): CommandOutcome {
   if (execution.type !== 'not-executed') return execution;
-  return { type: 'refused', code: execution.code, message: execution.message };
+  return { ...execution, type: 'refused' };
 }

@@ -25,6 +25,9 @@ export const sideKinds = {
   resultQueue: 6,
   result: 7,
   resultDeadline: 8,
+  intent: 9,
+  commit: 10,
+  watermark: 11,
 } as const;
 
 const readOnDemand: readonly unknown[] = [

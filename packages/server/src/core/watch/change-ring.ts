@@ -56,6 +56,10 @@ export class ChangeRing implements ChangeSink {
   #floor: Version = 0;
   #floorReason: FloorReason = 'restarted';
 
+  prepared(): void {}
+
+  finished(): void {}
+
   constructor(onReset: () => void) {
     this.#onReset = onReset;
   }

@@ -2,14 +2,17 @@
  * The keys of a group with the tables that follow them. Every change of a key passes through `#change`, which updates those tables and
  * reports the change to watches.
  *
- * Invariants: a key's own record says what ends it; a key with a deadline has a timer for that deadline. A plain put reads nothing, so
- * it may leave one stale timer, which is discarded when it fires.
+ * Invariants: a key's own record says what ends it; a key with a deadline has a timer for that deadline, unless its expiry waits for an
+ * intent. A plain put reads nothing, so it may leave one stale timer, which is discarded when it fires.
  */
 import type { Counter, Metrics, Records, Version } from '@kvorum/common';
 import { bytesToMapKey, mapKeyToBytes } from '@kvorum/common';
 import type { ChangeSink } from '../change-sink.ts';
 import { TimerIndex } from '../expiry/timer-index.ts';
 import type { Timer } from '../expiry/timer-records.ts';
+import type { Write } from '../intents/intent-record.ts';
+import type { IntentTable } from '../intents/intent-table.ts';
+import { keyLock } from '../intents/lock-set.ts';
 import { LeasedKeys } from '../leases/leased-keys.ts';
 import type { GroupStorage } from '../side-records.ts';
 import type { ApplyContext } from '../state-machine.ts';
@@ -31,14 +34,16 @@ export class Keyspace implements Records {
   readonly leased: LeasedKeys;
   readonly timers: TimerIndex;
   readonly changes: ChangeSink;
+  readonly #intents: IntentTable;
   readonly #expirations: Counter;
 
-  constructor(place: GroupStorage, cache: RecordCache, metrics: Metrics, changes: ChangeSink) {
+  constructor(place: GroupStorage, cache: RecordCache, metrics: Metrics, changes: ChangeSink, intents: IntentTable) {
     this.table = new KeyTable(place, cache);
     this.restore = new RestoreTable(place);
     this.leased = new LeasedKeys(place);
     this.timers = new TimerIndex(place, (timer, context) => this.#onTimer(timer, context));
     this.changes = changes;
+    this.#intents = intents;
     this.#expirations = metrics.counter('expirations_total', { kind: 'key' });
   }
 
@@ -68,6 +73,29 @@ export class Keyspace implements Records {
     if (record === undefined) return this.remove(key, 'delete', revision);
     const { version, value } = record;
     this.#change(version === revision ? 'put' : 'touch', version, key, 0, key.length, value, 0, value.length, record);
+  }
+
+  /** Reports the writes of an intent to watches, which hold them back until it has finished. */
+  announce(writes: readonly Write[], revision: Version): void {
+    const changes = writes.filter(({ key, record }) =>
+      record ? record.version === revision : this.get(key) !== undefined,
+    );
+    this.changes.prepared(
+      revision,
+      changes.map(({ key, record }) => ({ key, value: record?.value })),
+    );
+  }
+
+  /** Like `write`, without an event. */
+  writeAnnounced(key: Uint8Array, record: KeyRecord | undefined): void {
+    if (record === undefined) return this.remove(key);
+    this.#change('touch', record.version, key, 0, key.length, record.value, 0, record.value.length, record);
+  }
+
+  /** Expires a key whose timer fired while an intent had locked it, unless the intent has given it more time. */
+  resumeExpiry(key: Uint8Array, context: ApplyContext): void {
+    const atMs = this.get(key)?.deadlineMs ?? Infinity;
+    if (atMs <= context.logMs) this.#onTimer({ id: bytesToMapKey(key), atMs }, context);
   }
 
   /** The key must exist. */
@@ -106,7 +134,7 @@ export class Keyspace implements Records {
   #onTimer(timer: Timer, context: ApplyContext): number {
     const key = mapKeyToBytes(timer.id);
     const found = this.get(key);
-    if (found?.deadlineMs === timer.atMs) {
+    if (found?.deadlineMs === timer.atMs && !this.#intents.deferExpiry(keyLock(key))) {
       this.remove(key, 'expired', context.nextRevision());
       this.#expirations.add(1);
     }

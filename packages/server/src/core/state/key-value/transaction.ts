@@ -7,7 +7,6 @@
  * 4. The draft is written to the keyspace, with at most one event per key.
  */
 import type {
-  AtomicCommand,
   Committed,
   Expiry,
   FailedCheck,
@@ -26,17 +25,13 @@ import {
   TRANSACTION_BYTES_MAX,
   TRANSACTION_READ_BYTES_MAX,
 } from '@kvorum/common';
+import type { Steps, TransactionOutcome } from '@kvorum/common/internal';
+import type { Write } from '../intents/intent-record.ts';
 import type { LeaseTable } from '../leases/lease-table.ts';
 import type { ApplyContext } from '../state-machine.ts';
 import { applyUpdate } from './key-commands.ts';
 import type { KeyRecord, Lifetime } from './key-record.ts';
 import type { Keyspace } from './keyspace.ts';
-
-interface Write {
-  readonly key: Uint8Array;
-  /** Undefined for a delete. */
-  readonly record: KeyRecord | undefined;
-}
 
 /** What a transaction will do. It is plain data that refers to no table, so it can be stored and committed later. */
 export interface Draft {
@@ -54,7 +49,7 @@ type KeyCheck = Exclude<TransactionCheck, { type: 'lock' }>;
 export function prepare(
   keys: Keyspace,
   leases: LeaseTable,
-  { checks, operations }: AtomicCommand,
+  { checks, operations }: Steps,
   version: Version,
   context: ApplyContext,
 ): Draft | Rejected | Failed {
@@ -71,6 +66,13 @@ export function commit(keys: Keyspace, { version, writes, restoredKeys, results 
   }
   keys.restore.countRestored(restoredKeys);
   return { type: 'committed', version, results };
+}
+
+/** What a prepared transaction comes to if it is committed. */
+export function outcomeOf(prepared: Draft | Rejected | Failed): TransactionOutcome {
+  return prepared.type === 'draft'
+    ? { type: 'committed', version: prepared.version, results: prepared.results }
+    : prepared;
 }
 
 /** A transaction while it is being prepared. */

@@ -1,5 +1,5 @@
 /** The commands on leases, which leases.ts in @kvorum/common describes. Stateless. Invariant: no command moves a deadline closer. */
-import type { CommandResult, GroupId, LeaseCommand, LeaseStatus, Version } from '@kvorum/common';
+import type { CommandResult, GroupId, LeaseCommand, LeasePart, LeaseStatus, Version } from '@kvorum/common';
 import { homeOfLease, LEASE_PARTS_MAX, LEASES_PER_COMMAND_MAX, LEASES_PER_GROUP_MAX } from '@kvorum/common';
 import type { ApplyContext, Execution } from '../state-machine.ts';
 import { failed, KEY_WORK_BYTES } from '../state-machine.ts';
@@ -48,18 +48,22 @@ export function link(
 ): CommandResult {
   let lease = leases.ownedBy(context.principal, id);
   if (typeof lease === 'string') return failed(lease);
-  const listed = lease.links.find(({ group }) => group === part?.group);
-  if (listed !== undefined && listed.grantedAt !== part?.grantedAt) {
-    // The listed part has expired with its keys, and a lease must not outlive any of them.
+  if (hasLostPart(lease, part)) {
+    // A lease must not outlive any of its keys.
     context.workBytes += KEY_WORK_BYTES * leases.end(lease, revision, 'expired', context);
     return failed('lease-expired');
   }
-  if (part !== undefined && listed === undefined) {
+  if (part !== undefined && !lease.links.some(({ group }) => group === part.group)) {
     if (lease.links.length >= LEASE_PARTS_MAX || !leases.hasRoomFor(LINK_BYTES)) return failed('limit-exceeded');
     lease = { ...lease, links: [...lease.links, part] };
     leases.set(lease);
   }
   return { type: 'lease', ...statusOf(leases, lease, context) };
+}
+
+/** Whether the lease lists an earlier part in the group of `part`. That one has expired with its keys. */
+export function hasLostPart(lease: Lease | undefined, part: LeasePart | undefined): boolean {
+  return lease?.links.some(({ group, grantedAt }) => group === part?.group && grantedAt !== part.grantedAt) === true;
 }
 
 export function renew(leases: LeaseTable, command: Of<'lease-renew'>, context: ApplyContext): CommandResult {

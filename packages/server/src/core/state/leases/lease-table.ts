@@ -2,15 +2,17 @@
  * The lease parts of a group, all in memory and each stored as one record, and the rules that tie them to their principals, keys and
  * locks. The commands are in lease-commands.ts and lock-commands.ts.
  *
- * State: the parts by id, their deadlines, and the lock queues of their claims. Invariants: each part has one deadline in the queue, and
- * each claim is in the queue of its lock; every leased key has its part here; a part, its keys and its claim end at one revision, and the
- * next claim gets the lock at that revision.
+ * State: the parts by id, their deadlines, and the lock queues of their claims. Invariants: each part has one deadline in the queue,
+ * unless its expiry waits for an intent; each claim is in the queue of its lock; every leased key has its part here; a part, its keys and
+ * its claim end at one revision, and the next claim gets the lock at that revision.
  */
 import type { Counter, LogFields, Metrics, Version } from '@kvorum/common';
 import { bytesToMapKey, LEASE_KEYS_MAX, LEASED_BYTES_PER_GROUP_MAX, mapKeyToBytes, NO_KEY } from '@kvorum/common';
 import type { Flush } from '../../storage/record-span.ts';
 import { CorruptRecord } from '../../storage/storage-ports.ts';
 import { DeadlineQueue } from '../expiry/deadline-queue.ts';
+import type { IntentTable } from '../intents/intent-table.ts';
+import { leaseLock } from '../intents/lock-set.ts';
 import type { Lifetime } from '../key-value/key-record.ts';
 import type { Keyspace } from '../key-value/keyspace.ts';
 import type { GroupStorage } from '../side-records.ts';
@@ -29,6 +31,7 @@ export const LINK_BYTES = 64;
 export class LeaseTable implements Table {
   readonly #records: SideRecords<Lease>;
   readonly #keys: Keyspace;
+  readonly #intents: IntentTable;
   readonly #expirations: Counter;
   readonly #byId = new Map<number, Lease>();
   readonly #deadlines = new DeadlineQueue<number>();
@@ -36,9 +39,10 @@ export class LeaseTable implements Table {
   /** The number of links of all parts. */
   #links = 0;
 
-  constructor(place: GroupStorage, keys: Keyspace, metrics: Metrics) {
+  constructor(place: GroupStorage, keys: Keyspace, metrics: Metrics, intents: IntentTable) {
     this.#records = new SideRecords(place, leaseRecords);
     this.#keys = keys;
+    this.#intents = intents;
     this.#expirations = metrics.counter('expirations_total', { kind: 'lease' });
     const stored = Array.from(storedRecords(place, leaseRecords), ([, lease]) => lease);
     for (const lease of stored.sort((a, b) => (a.claim?.token ?? 0) - (b.claim?.token ?? 0))) this.#index(lease);
@@ -92,7 +96,8 @@ export class LeaseTable implements Table {
 
   /** Whether the links and the leased keys may take this much more memory. */
   hasRoomFor(bytes: number): boolean {
-    return this.#keys.leased.bytes + LINK_BYTES * this.#links + bytes <= LEASED_BYTES_PER_GROUP_MAX;
+    const usedBytes = this.#keys.leased.bytes + this.#intents.reservedBytes + LINK_BYTES * this.#links;
+    return usedBytes + bytes <= LEASED_BYTES_PER_GROUP_MAX;
   }
 
   /** Whether these writes, by the names of their keys, keep each lease and the group within their limits. */
@@ -102,7 +107,7 @@ export class LeaseTable implements Table {
     let bytes = 0;
     const count = (lease: number | undefined, name: string, sign: number): void => {
       if (lease === undefined) return;
-      counts.set(lease, (counts.get(lease) ?? leased.countOf(lease)) + sign);
+      counts.set(lease, (counts.get(lease) ?? leased.countOf(lease) + this.#intents.reservedKeysOf(lease)) + sign);
       bytes += sign * leasedKeyBytes(name.length);
     };
     for (const [name, { record }] of writes) {
@@ -157,12 +162,23 @@ export class LeaseTable implements Table {
     while (context.expiredKeys < EXPIRED_KEYS_MAX) {
       const { first } = this.#deadlines;
       if (first === undefined || first.atMs > context.leaseMs) return;
+      if (this.#intents.deferExpiry(leaseLock(first.id))) {
+        this.#deadlines.delete(first.id);
+        continue;
+      }
       if (!chargeLease(context, this.tombstoneBytesOf(first.id), 'expiry')) return;
       const keys = Math.max(1, this.end(this.get(first.id) as Lease, context.nextRevision(), 'expired', context));
       context.expiredKeys += keys;
       context.workBytes += KEY_WORK_BYTES * keys;
       this.#expirations.add(1);
     }
+  }
+
+  /** Expires a lease that ran out while an intent had locked it, unless it was renewed since. */
+  resumeExpiry(id: number, context: ApplyContext): void {
+    const lease = this.get(id);
+    if (lease !== undefined) this.#deadlines.set(id, lease.deadlineMs);
+    this.expire(context);
   }
 
   dueInMs({ leaseMs }: LogTime): number {

@@ -31,6 +31,12 @@ export class LockTable {
       yield this.#names[place] as string;
   }
 
+  claimOf(name: string, token: Version): Claim | undefined {
+    const queue = this.queueOf(name);
+    const claim = queue[placeOf(queue, token)];
+    return claim?.token === token ? claim : undefined;
+  }
+
   stateOf(name: string, token: Version): ClaimState {
     const queue = this.queueOf(name);
     const place = placeOf(queue, token);

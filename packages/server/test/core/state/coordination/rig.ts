@@ -119,6 +119,8 @@ export class Replica<Storage extends AppliedStateStorage> {
   #open(): GroupState {
     const note = (revision: number, event: string): void => void this.#events.push(`${revision} ${event}`);
     const changes: ChangeSink = {
+      prepared: () => undefined,
+      finished: () => undefined,
       put: (key, keyStart, keyEnd, revision, value, start, end) =>
         note(revision, `put ${text(key.subarray(keyStart, keyEnd))}=${text(value.subarray(start, end))}`),
       delete: (key, revision) => note(revision, `delete ${text(key)}`),

@@ -1,0 +1,251 @@
+/**
+ * The commands of a transaction across groups: the one that a client sends, and those of the two-phase commit that its coordinator runs.
+ * docs/internals/two-phase-commit.md describes the protocol.
+ */
+import type { Reader, Writer } from '../codec.ts';
+import type { GroupId } from '../ids.ts';
+import {
+  INTENTS_PER_GROUP_MAX,
+  PARTITIONS_MAX,
+  TRANSACTION_CHECKS_MAX,
+  TRANSACTION_OPERATIONS_MAX,
+  TRANSACTION_PARTITIONS_MAX,
+} from '../limits.ts';
+import type { CommandDefinitions, ResultDefinition, ResultDefinitions } from './definitions.ts';
+import { countProblem, keylessProblem } from './definitions.ts';
+import type { Failed } from './failure.ts';
+import { failedResult } from './failure.ts';
+import { readKind } from './fields.ts';
+import type { Version } from './records.ts';
+import type { Committed, Rejected, Steps } from './transactions.ts';
+import { groupsOfSteps, readSteps, skipSteps, stepsDefinition, transactionResults } from './transactions.ts';
+
+/** What a transaction, or one group's share of it, comes to. @internal */
+export type TransactionOutcome = Committed | Rejected | Failed;
+
+/** Names an intent: its group, and the revision of its `prepare`. @internal */
+export interface IntentId {
+  readonly group: GroupId;
+  readonly revision: Version;
+}
+
+/** For each check and each operation of a transaction, the number of the share that has it. @internal */
+export interface Owners {
+  readonly checks: readonly number[];
+  readonly operations: readonly number[];
+}
+
+/** Like `atomic`, for keys in any groups. It goes to its home, the group of `key`, in a request of its own. @internal */
+export interface DistributedCommand extends Steps {
+  readonly type: 'distributed';
+}
+
+/** Evaluates a group's share, and stores the result as an intent. @internal */
+export interface PrepareCommand extends Steps {
+  readonly type: 'prepare';
+  readonly home: GroupId;
+  /** The revision that home had applied when the attempt began. */
+  readonly base: Version;
+  /** Whether the leader may queue it behind conflicting intents. */
+  readonly waits: boolean;
+}
+
+/** Evaluates home's share and decides the transaction. It takes the place of the `distributed` command in the client's session. @internal */
+export interface DecideCommand extends Steps {
+  readonly type: 'decide';
+  readonly base: Version;
+  /** The intents and the merged outcome of all other shares. */
+  readonly others: Verdict;
+  /** 0 for home's share, 1 for the others. */
+  readonly owners: Owners;
+}
+
+/** The revisions of intents of one group, by their fate. @internal */
+export interface Fates {
+  readonly commit: readonly Version[];
+  readonly abort: readonly Version[];
+}
+
+/** Applies or drops intents. It ignores those that the group does not have. @internal */
+export interface FinishCommand extends Fates {
+  readonly type: 'finish';
+  readonly key: Uint8Array;
+}
+
+/** Asks home for the fate of intents of `group`. Those without a commit record can no longer commit afterwards. @internal */
+export interface ResolveCommand {
+  readonly type: 'resolve';
+  readonly key: Uint8Array;
+  readonly group: GroupId;
+  readonly intents: readonly { readonly revision: Version; readonly base: Version }[];
+}
+
+/** Deletes the commit records of intents that `group` has applied. @internal */
+export interface ForgetCommand {
+  readonly type: 'forget';
+  readonly key: Uint8Array;
+  readonly group: GroupId;
+  readonly revisions: readonly Version[];
+}
+
+/** @internal */
+export type TwoPhaseCommand =
+  DistributedCommand | PrepareCommand | DecideCommand | FinishCommand | ResolveCommand | ForgetCommand;
+
+/** The result of `prepare`, `decide` and `distributed`: an outcome, and the intents that it rests on. @internal */
+export interface Verdict {
+  readonly type: 'verdict';
+  readonly outcome: TransactionOutcome;
+  readonly intents: readonly IntentId[];
+  readonly version?: undefined;
+}
+
+/** The result of `resolve`. That of `finish` and `forget` lists nothing. @internal */
+export interface Settled extends Fates {
+  readonly type: 'settled';
+  readonly version?: undefined;
+}
+
+const feature = { clusterVersion: 3, displayName: 'a transaction across partitions', metricLabel: 'atomic' } as const;
+const internal = { ...feature, isInternal: true, isGroupAddressed: true, scope: 'group' } as const;
+/** These commands release locks and records, so nothing may keep them out. */
+const cleanup = { ...internal, hasPriority: true, problem: keylessProblem, grows: () => false } as const;
+
+/** The largest encoding of a revision, with its group or base. */
+const ITEM_BYTES = 16;
+
+export const twoPhaseCommands: CommandDefinitions<TwoPhaseCommand> = {
+  distributed: {
+    ...stepsDefinition,
+    ...feature,
+    tag: 16,
+    read: (reader, key) => {
+      const { checks, operations } = readSteps(reader);
+      return { type: 'distributed', key, checks, operations };
+    },
+    skip: skipSteps,
+    targetProblem: (command, { layout }) =>
+      countProblem('partitions in the transaction', groupsOfSteps(layout, command).size, TRANSACTION_PARTITIONS_MAX),
+  },
+  prepare: {
+    ...stepsDefinition,
+    ...internal,
+    tag: 17,
+    write: (writer, command) =>
+      stepsDefinition.write(writer.uint(command.home).uint(command.base).bool(command.waits), command),
+    read: (reader, key) => {
+      const [home, base, waits] = [readGroup(reader), reader.uint(), reader.bool()];
+      const { checks, operations } = readSteps(reader);
+      return { type: 'prepare', key, home, base, waits, checks, operations };
+    },
+    skip: (reader) => {
+      readGroup(reader);
+      reader.uint();
+      reader.bool();
+      return skipSteps(reader);
+    },
+  },
+  decide: {
+    ...stepsDefinition,
+    ...internal,
+    tag: 18,
+    write: (writer, command) => {
+      const { base, others, owners } = command;
+      twoPhaseResults.verdict.write(writer.uint(base), others);
+      stepsDefinition.write(writer.list(owners.checks, writeUint).list(owners.operations, writeUint), command);
+    },
+    read: (reader, key) => {
+      const [base, others] = [reader.uint(), twoPhaseResults.verdict.read(reader)];
+      const owners = {
+        checks: reader.list(TRANSACTION_CHECKS_MAX, (r) => r.uint(1)),
+        operations: reader.list(TRANSACTION_OPERATIONS_MAX, (r) => r.uint(1)),
+      };
+      const { checks, operations } = readSteps(reader);
+      return { type: 'decide', key, base, others, owners, checks, operations };
+    },
+    payloadBytes: (command) => {
+      const { others, owners } = command;
+      const items = others.intents.length + 2 * (owners.checks.length + owners.operations.length);
+      return stepsDefinition.payloadBytes(command) + valueBytesOf(others.outcome) + ITEM_BYTES * items;
+    },
+  },
+  finish: {
+    ...cleanup,
+    tag: 19,
+    write: writeFates,
+    read: (reader, key) => ({ type: 'finish', key, commit: readRevisions(reader), abort: readRevisions(reader) }),
+    payloadBytes: ({ commit, abort }) => ITEM_BYTES * (commit.length + abort.length),
+  },
+  resolve: {
+    ...cleanup,
+    tag: 20,
+    write: (writer, { group, intents }) =>
+      void writer.uint(group).list(intents, (w, { revision, base }) => void w.uint(revision).uint(base)),
+    read: (reader, key) => ({
+      type: 'resolve',
+      key,
+      group: readGroup(reader),
+      intents: reader.list(INTENTS_PER_GROUP_MAX, (r) => ({ revision: r.uint(), base: r.uint() })),
+    }),
+    payloadBytes: ({ intents }) => ITEM_BYTES * intents.length,
+  },
+  forget: {
+    ...cleanup,
+    tag: 21,
+    write: (writer, { group, revisions }) => void writer.uint(group).list(revisions, writeUint),
+    read: (reader, key) => ({ type: 'forget', key, group: readGroup(reader), revisions: readRevisions(reader) }),
+    payloadBytes: ({ revisions }) => ITEM_BYTES * revisions.length,
+  },
+};
+
+const outcomeTypes = ['committed', 'rejected', 'failed'] as const;
+const outcomes: Readonly<Record<TransactionOutcome['type'], ResultDefinition<TransactionOutcome>>> = {
+  ...transactionResults,
+  failed: failedResult,
+};
+
+export const twoPhaseResults: ResultDefinitions<Verdict | Settled> = {
+  verdict: {
+    tag: 15,
+    write: (writer, { outcome, intents }) => {
+      outcomes[outcome.type].write(writer.u8(outcomeTypes.indexOf(outcome.type)), outcome);
+      writer.list(intents, (w, { group, revision }) => void w.uint(group).uint(revision));
+    },
+    read: (reader) => ({
+      type: 'verdict',
+      outcome: outcomes[readKind(reader, outcomeTypes)].read(reader),
+      intents: reader.list(TRANSACTION_PARTITIONS_MAX, (r) => ({ group: readGroup(r), revision: r.uint() })),
+    }),
+    outcome: ({ outcome }) => outcomes[outcome.type].outcome?.(outcome) ?? 'ok',
+  },
+  settled: {
+    tag: 16,
+    write: writeFates,
+    read: (reader) => ({ type: 'settled', commit: readRevisions(reader), abort: readRevisions(reader) }),
+  },
+};
+
+/** The size of the values that the outcome returns. @internal */
+export function valueBytesOf(outcome: TransactionOutcome): number {
+  let bytes = 0;
+  if (outcome.type === 'rejected') for (const { value } of outcome.failed) bytes += value?.length ?? 0;
+  if (outcome.type !== 'committed') return bytes;
+  for (const result of outcome.results) if (result.type === 'value') bytes += result.found?.value.length ?? 0;
+  return bytes;
+}
+
+function writeUint(writer: Writer, value: number): void {
+  writer.uint(value);
+}
+
+function writeFates(writer: Writer, { commit, abort }: Fates): void {
+  writer.list(commit, writeUint).list(abort, writeUint);
+}
+
+function readRevisions(reader: Reader): Version[] {
+  return reader.list(INTENTS_PER_GROUP_MAX, (r) => r.uint());
+}
+
+function readGroup(reader: Reader): GroupId {
+  return reader.uint(PARTITIONS_MAX);
+}

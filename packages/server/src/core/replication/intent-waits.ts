@@ -1,0 +1,184 @@
+/**
+ * The requests that wait at a replica until intents have finished. A request gets here after it was refused as blocked, so it has had no
+ * effect, and it is simply run again.
+ *
+ * 1. A request runs again once no intent conflicts with it.
+ * 2. Until it is answered it reserves its locks against prepares, so that a stream of transactions starves nobody. Prepares go in their
+ *    order of arrival, after all other requests. A prepare that must not wait is refused instead.
+ * 3. A request that is blocked by a stale intent reserves nothing: a home without a quorum must not stop transactions on other keys.
+ * 4. After `WAIT_ROUNDS_MAX` a request runs a last time, and gets whatever reply that has.
+ *
+ * State: the waits in their order of arrival, their reservations, and the revisions of the last heartbeat rounds.
+ */
+import type { GroupReply, GroupRequest, Version } from '@kvorum/common';
+import type { PrepareCommand } from '@kvorum/common/internal';
+import { mark } from '../marks.ts';
+import { refusal } from '../replies.ts';
+import type { Blocked } from '../state/intents/conflicts.ts';
+import { CONFLICT, locksOfSteps } from '../state/intents/conflicts.ts';
+import type { Locks, NamedLocks, RangeLock } from '../state/intents/lock-set.ts';
+import { conflictsWithRange, LockSet } from '../state/intents/lock-set.ts';
+import type { AppliedState } from './replication-protocol.ts';
+import { soleCommand } from './sole-command.ts';
+import type { Waiter } from './waiter.ts';
+
+interface Wait {
+  readonly request: GroupRequest;
+  readonly waiter: Waiter;
+  /** For each blocked command, or for the read. */
+  wanted: readonly Locks[];
+  isRunning: boolean;
+  roundsLeft: number;
+}
+
+export interface IntentWaitsHost {
+  applied(): AppliedState | undefined;
+  /** Hands the request to the replica. If it is blocked again, `waiter` gets that reply. */
+  run(request: GroupRequest, waiter: Waiter): void;
+}
+
+/** Below `forwardRoundsMax`, so that a forwarded request is answered in time. */
+const WAIT_ROUNDS_MAX = 5;
+/** An intent or commit record is stale once it has lasted this many whole heartbeat rounds. */
+const STALE_ROUNDS = 2;
+const WAITS_MAX = 4096;
+
+export class IntentWaits {
+  readonly #host: IntentWaitsHost;
+  readonly #waits = new Set<Wait>();
+  #reserved = new Reservations();
+  readonly #revisions: Version[] = [];
+
+  constructor(host: IntentWaitsHost) {
+    this.#host = host;
+  }
+
+  /** The intents and commit records up to this revision are stale. */
+  get staleUpTo(): Version {
+    return this.#revisions[STALE_ROUNDS] ?? 0;
+  }
+
+  /** Rule 2. Returns false if the new request may run now. */
+  holdBack(request: GroupRequest, waiter: Waiter): boolean {
+    if (this.#waits.size === 0) return false;
+    const tables = this.#host.applied()?.tables;
+    const prepare = prepareIn(request);
+    if (tables === undefined || prepare === undefined) return false;
+    const wanted = locksOfSteps(tables, prepare);
+    if (!this.#reserved.conflictsWith(wanted)) return false;
+    if (!prepare.waits || !this.#add(request, waiter, [wanted])) waiter.reply(refusal(CONFLICT.code, CONFLICT.message));
+    return true;
+  }
+
+  /** Passes the reply on to `waiter`, unless the request is blocked and can wait. */
+  answer(request: GroupRequest, waiter: Waiter, reply: GroupReply): void {
+    const wanted = wantedIn(reply);
+    if (wanted === undefined) waiter.reply(reply);
+    else if (!this.#add(request, waiter, wanted)) waiter.reply(forClient(request, reply));
+  }
+
+  /** Runs the requests that no longer have to wait. */
+  release(): void {
+    if (this.#waits.size === 0) return;
+    const intents = this.#host.applied()?.tables?.intents;
+    if (intents === undefined) return;
+    this.#reserved = new Reservations();
+    const waits = [...this.#waits];
+    for (const wait of [...waits.filter((each) => !isPrepare(each)), ...waits.filter(isPrepare)]) {
+      const { request, wanted } = wait;
+      const blocker = Math.min(...wanted.map((locks) => intents.blockerOf(locks)));
+      const isStale = blocker <= this.staleUpTo;
+      // The other gets of a batch must not wait with the blocked one.
+      if (isStale && isBatchOfGets(request)) wait.roundsLeft = 0;
+      const isFree =
+        blocker === Infinity && !(isPrepare(wait) && this.#reserved.conflictsWith(wanted[0] as NamedLocks));
+      if (!wait.isRunning && (isFree || wait.roundsLeft <= 0)) this.#run(wait);
+      if (!isStale) for (const locks of wanted) this.#reserved.add(locks);
+    }
+  }
+
+  onHeartbeatRound(): void {
+    const { tables, revision = 0 } = this.#host.applied() ?? {};
+    if (tables === undefined || tables.intents.size + tables.decisions.size === 0) this.#revisions.length = 0;
+    else if (this.#revisions.unshift(revision) > STALE_ROUNDS + 1) this.#revisions.pop();
+    for (const wait of this.#waits) wait.roundsLeft -= 1;
+    this.release();
+  }
+
+  /** Refuses the requests that are not running. The replica answers the others. */
+  close(message: string): void {
+    for (const { isRunning, waiter } of this.#waits) if (!isRunning) waiter.reply(refusal('unavailable', message));
+    this.#waits.clear();
+  }
+
+  /** Returns false if the queue is full. */
+  #add(request: GroupRequest, waiter: Waiter, wanted: readonly Locks[]): boolean {
+    if (this.#waits.size >= WAITS_MAX) return false;
+    mark('waited-for-intent');
+    this.#waits.add({ request, waiter, wanted, isRunning: false, roundsLeft: WAIT_ROUNDS_MAX });
+    return true;
+  }
+
+  #run(wait: Wait): void {
+    const { request, waiter } = wait;
+    const isLast = wait.roundsLeft <= 0;
+    wait.isRunning = true;
+    const reply = (answer: GroupReply): void => {
+      const wanted = wantedIn(answer);
+      wait.isRunning = false;
+      if (wanted !== undefined && !isLast) wait.wanted = wanted;
+      else {
+        this.#waits.delete(wait);
+        waiter.reply(wanted === undefined ? answer : forClient(request, answer));
+      }
+    };
+    this.#host.run(request, { reply, budget: waiter.budget });
+  }
+}
+
+class Reservations {
+  readonly #named = new LockSet();
+  readonly #ranges: RangeLock[] = [];
+
+  add(locks: Locks): void {
+    if ('start' in locks) this.#ranges.push(locks);
+    else this.#named.add(0, locks);
+  }
+
+  conflictsWith(locks: NamedLocks): boolean {
+    return this.#named.blockerOf(locks) < Infinity || this.#ranges.some((range) => conflictsWithRange(locks, range));
+  }
+}
+
+/** Undefined unless the whole request was blocked. If some of its commands were executed, their results must not wait. */
+function wantedIn(reply: GroupReply): readonly Locks[] | undefined {
+  if (reply.type !== 'results') return isBlocked(reply) ? [reply.wanted] : undefined;
+  const { results } = reply;
+  return results.every(isBlocked) ? results.map(({ wanted }) => wanted) : undefined;
+}
+
+function isBlocked<Outcome extends { type: string }>(outcome: Outcome): outcome is Outcome & Blocked {
+  return outcome.type === 'refused' && 'wanted' in outcome;
+}
+
+/** Clients of every release split a batch after `wrong-group`, and turn to the leader after `behind`. */
+function forClient(request: GroupRequest, blocked: GroupReply): GroupReply {
+  mark('blocked-by-intent');
+  if (blocked.type !== 'refused') return blocked;
+  const code = isBatchOfGets(request) ? 'wrong-group' : request.type === 'local-read' ? 'behind' : blocked.code;
+  return refusal(code, blocked.message);
+}
+
+function isBatchOfGets(request: GroupRequest): boolean {
+  return 'query' in request && request.query.type === 'gets';
+}
+
+/** No other command of a node itself can be blocked. */
+function isPrepare({ request }: Wait): boolean {
+  return request.type === 'execute' && request.session === 0;
+}
+
+function prepareIn(request: GroupRequest): PrepareCommand | undefined {
+  const command = request.type === 'execute' && request.session === 0 ? soleCommand(request)?.decode() : undefined;
+  return command?.type === 'prepare' ? command : undefined;
+}

@@ -1,0 +1,120 @@
+/**
+ * The locks that each command and read needs, and the refusal of one that meets an intent. Only `prepare` keeps its locks. Stateless.
+ *
+ * A step on a leased key and a guard also lock the lease, shared. So whatever ends a lease needs only that one lock.
+ */
+import type { Command, GetBlock, Problem, Query, ReadReply } from '@kvorum/common';
+import { bytesToMapKey, GetCursor } from '@kvorum/common';
+import type { Steps } from '@kvorum/common/internal';
+import { hasLostPart } from '../leases/lease-commands.ts';
+import type { Tables } from '../tables.ts';
+import type { Locks, NamedLocks } from './lock-set.ts';
+import { EVERYTHING, keyLock, leaseLock, rangeLock } from './lock-set.ts';
+
+/** A refusal after which the request may wait for `wanted`, which is never encoded. */
+export interface Blocked extends Problem {
+  readonly wanted: Locks;
+}
+
+const NONE: readonly never[] = [];
+
+/** Ends an attempt of a transaction. Its coordinator tries again, so no client sees it. */
+export const CONFLICT: Problem = { code: 'conflict', message: 'the transaction conflicts with another one' };
+
+/** Returns undefined if no intent is in the command's way. */
+export function conflictOfCommand(tables: Tables, command: Command): Blocked | Problem | undefined {
+  const blocked = blockedBy(tables, locksOfCommand(tables, command));
+  // These hold locks in other groups, taken in no particular order, so waiting could deadlock.
+  const mustNotWait = command.type === 'decide' || (command.type === 'prepare' && !command.waits);
+  return blocked !== undefined && mustNotWait ? CONFLICT : blocked;
+}
+
+/** Returns undefined if no intent can change the reply. */
+export function conflictOfRead(tables: Tables, query: Query | GetBlock, reply: ReadReply): Blocked | undefined {
+  return blockedBy(tables, locksOfRead(query, reply));
+}
+
+export function locksOfSteps({ keys, leases }: Tables, { checks, operations }: Steps): NamedLocks {
+  const shared: string[] = [];
+  const exclusive: string[] = [];
+  const lockLease = (lease: number | undefined): unknown => lease !== undefined && shared.push(leaseLock(lease));
+  const lockKey = (key: Uint8Array, names: string[]): void => {
+    names.push(keyLock(key));
+    if (keys.leased.bytes > 0) lockLease(keys.leased.leaseOf(bytesToMapKey(key)));
+  };
+  for (const check of checks) {
+    if (check.type === 'lock') lockLease(leases.locks.claimOf(bytesToMapKey(check.key), check.token)?.lease);
+    else lockKey(check.key, shared);
+  }
+  for (const operation of operations) {
+    lockKey(operation.key, operation.type === 'get' ? shared : exclusive);
+    if ('expiry' in operation && operation.expiry.type === 'lease') lockLease(operation.expiry.lease);
+  }
+  return { shared, exclusive };
+}
+
+function blockedBy({ intents, group }: Tables, wanted: Locks | undefined): Blocked | undefined {
+  if (wanted === undefined || intents.blockerOf(wanted) === Infinity) return undefined;
+  const message =
+    `a transaction across partitions has locked this data in group ${group} and has not finished; ` +
+    'retry later, and check with "kvorum status" that every partition has a quorum';
+  return { code: 'busy', message, wanted };
+}
+
+function locksOfCommand(tables: Tables, command: Command): Locks | undefined {
+  switch (command.type) {
+    case 'put':
+    case 'cas':
+    case 'cas-version':
+    case 'delete':
+    case 'add':
+      return { shared: NONE, exclusive: [keyLock(command.key)] };
+    case 'atomic':
+    case 'prepare':
+    case 'decide':
+      return locksOfSteps(tables, command);
+    case 'delete-range':
+      return rangeLock({ start: command.key, end: command.end }, true);
+    case 'lease-revoke':
+    case 'lease-break':
+      return { shared: NONE, exclusive: [leaseLock(command.lease)] };
+    case 'lease-link':
+      return hasLostPart(tables.leases.get(command.lease), command.part)
+        ? { shared: NONE, exclusive: [leaseLock(command.lease)] }
+        : undefined;
+    case 'fence':
+      return EVERYTHING;
+    case 'lease-grant':
+    case 'lease-renew':
+    case 'lease-list':
+    case 'lock':
+    case 'idempotent':
+    case 'distributed':
+    case 'finish':
+    case 'resolve':
+    case 'forget':
+      return undefined;
+  }
+}
+
+function locksOfRead(query: Query | GetBlock, reply: ReadReply): Locks | undefined {
+  switch (query.type) {
+    case 'get':
+    case 'ttl':
+      return { shared: [keyLock(query.key)], exclusive: NONE };
+    case 'gets': {
+      const shared: string[] = [];
+      for (const get = new GetCursor(query); get.next();) shared.push(keyLock(get.decode().key));
+      return { shared, exclusive: NONE };
+    }
+    case 'scan': {
+      // Only the part of the range that the page covers.
+      const { key: start, end, reverse } = query;
+      const next = reply.type === 'page' ? reply.next : undefined;
+      return rangeLock(reverse ? { start: next ?? start, end } : { start, end: next ?? end }, false);
+    }
+    case 'lock-state':
+    case 'lock-list':
+      return undefined;
+  }
+}

@@ -1,0 +1,99 @@
+/**
+ * What a group has decided as the home of transactions, all in memory.
+ *
+ * State: a commit record for each committed intent that its group may not have applied yet, and the watermark. Invariant: an attempt whose
+ * base is below the watermark never commits from now on, so an abort needs no record.
+ */
+import type { Version } from '@kvorum/common';
+import { PARTITIONS_MAX } from '@kvorum/common';
+import type { IntentId } from '@kvorum/common/internal';
+import type { Flush } from '../../storage/record-span.ts';
+import type { GroupStorage, RecordKind } from '../side-records.ts';
+import {
+  flushAll,
+  numberToName,
+  SIDE_RECORD,
+  sideKinds,
+  SideRecords,
+  SingleRecord,
+  storedRecords,
+} from '../side-records.ts';
+import type { Table } from '../state-machine.ts';
+
+export interface CommitRecord extends IntentId {
+  /** Home's revision of the decision. */
+  readonly decidedAt: Version;
+}
+
+/** Named by the intent. */
+const commitRecords: RecordKind<CommitRecord> = {
+  prefix: [SIDE_RECORD, sideKinds.commit],
+  what: (group) => `a commit record of group ${group}`,
+  write: (writer, { group, revision, decidedAt }) => void writer.uint(group).uint(revision).uint(decidedAt),
+  read: (reader) => ({ group: reader.uint(PARTITIONS_MAX), revision: reader.uint(), decidedAt: reader.uint() }),
+};
+
+const watermarkRecord: RecordKind<Version> = {
+  prefix: [SIDE_RECORD, sideKinds.watermark],
+  what: (group) => `the transaction watermark of group ${group}`,
+  write: (writer, watermark) => void writer.uint(watermark),
+  read: (reader) => reader.uint(),
+};
+
+export class DecisionTable implements Table {
+  readonly #records: SideRecords<CommitRecord>;
+  readonly #commits: Map<string, CommitRecord>;
+  readonly #watermark: SingleRecord<Version>;
+
+  constructor(place: GroupStorage) {
+    this.#records = new SideRecords(place, commitRecords);
+    this.#commits = new Map(storedRecords(place, commitRecords));
+    this.#watermark = new SingleRecord(place, watermarkRecord, 0);
+  }
+
+  /** The number of commit records. */
+  get size(): number {
+    return this.#commits.size;
+  }
+
+  get commits(): Iterable<CommitRecord> {
+    return this.#commits.values();
+  }
+
+  get watermark(): Version {
+    return this.#watermark.value;
+  }
+
+  get unflushedBytes(): number {
+    return this.#records.unflushedBytes;
+  }
+
+  isCommitted(intent: IntentId): boolean {
+    return this.#commits.has(nameOf(intent));
+  }
+
+  commit({ group, revision }: IntentId, decidedAt: Version): void {
+    const record = { group, revision, decidedAt };
+    const name = nameOf(record);
+    if (this.#commits.has(name)) return;
+    this.#commits.set(name, record);
+    this.#records.create(name, record);
+  }
+
+  forget(intent: IntentId): void {
+    const name = nameOf(intent);
+    if (this.#commits.delete(name)) this.#records.remove(name);
+  }
+
+  raiseWatermark(to: Version): void {
+    if (to > this.watermark) this.#watermark.set(to);
+  }
+
+  startFlush(): Flush {
+    return flushAll([this.#records, this.#watermark]);
+  }
+}
+
+function nameOf({ group, revision }: IntentId): string {
+  return String.fromCharCode(group >>> 8, group & 0xff) + numberToName(revision);
+}

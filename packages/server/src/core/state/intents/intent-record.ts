@@ -1,0 +1,79 @@
+/** An intent: a prepared share of a transaction across groups, whose fate this group does not know yet. Also its stored record. */
+import type { GroupId, Reader, Version, Writer } from '@kvorum/common';
+import {
+  bytesToMapKey,
+  copyBytes,
+  FRAME_BYTES_MAX,
+  mapKeyToBytes,
+  PARTITIONS_MAX,
+  TRANSACTION_CHECKS_MAX,
+  TRANSACTION_OPERATIONS_MAX,
+} from '@kvorum/common';
+import type { KeyRecord } from '../key-value/key-record.ts';
+import type { RecordKind } from '../side-records.ts';
+import { SIDE_RECORD, sideKinds } from '../side-records.ts';
+import type { NamedLocks } from './lock-set.ts';
+
+export interface Write {
+  readonly key: Uint8Array;
+  /** Undefined for a delete. */
+  readonly record: KeyRecord | undefined;
+}
+
+export interface Intent extends NamedLocks {
+  /** That of its `prepare`. If the transaction commits, this is the version of the keys that it writes here. */
+  readonly revision: Version;
+  /** The group that decides its fate. */
+  readonly home: GroupId;
+  readonly base: Version;
+  /** The log time of its `prepare`. */
+  readonly logMs: number;
+  /** Empty if the share was rejected or has failed. A record with an older version is a touch, and is kept without its value. */
+  readonly writes: readonly Write[];
+  /** The keys and leases whose expiry waits for it. It holds them exclusively. */
+  readonly overdue: readonly string[];
+}
+
+/** Each step locks its key, that key's lease, and the lease that it names. */
+const NAMES_MAX = 3 * (TRANSACTION_CHECKS_MAX + TRANSACTION_OPERATIONS_MAX);
+
+/** Named by the revision. */
+export const intentRecords: RecordKind<Intent> = {
+  prefix: [SIDE_RECORD, sideKinds.intent],
+  what: (group) => `an intent of group ${group}`,
+  write: (writer, { revision, home, base, logMs, shared, exclusive, overdue, writes }) => {
+    writer.uint(revision).uint(home).uint(base).uint(logMs);
+    for (const names of [shared, exclusive, overdue]) writer.list(names, (w, name) => w.bytes(mapKeyToBytes(name)));
+    writer.list(writes, writeWrite);
+  },
+  read: (reader) => ({
+    revision: reader.uint(),
+    home: reader.uint(PARTITIONS_MAX),
+    base: reader.uint(),
+    logMs: reader.uint(),
+    shared: readNames(reader),
+    exclusive: readNames(reader),
+    overdue: readNames(reader),
+    writes: reader.list(TRANSACTION_OPERATIONS_MAX, readWrite),
+  }),
+};
+
+function readNames(reader: Reader): string[] {
+  return reader.list(NAMES_MAX, (r) => bytesToMapKey(r.bytes(FRAME_BYTES_MAX)));
+}
+
+/** No version, deadline or lease is 0, so 0 stands for none. */
+function writeWrite(writer: Writer, { key, record }: Write): void {
+  writer.bytes(key).uint(record?.version ?? 0);
+  if (record === undefined) return;
+  const { deadlineMs = 0, lease = 0, value } = record;
+  writer.uint(deadlineMs).uint(lease).bytes(value);
+}
+
+function readWrite(reader: Reader): Write {
+  const key = copyBytes(reader.bytes(FRAME_BYTES_MAX));
+  const version = reader.uint();
+  if (version === 0) return { key, record: undefined };
+  const [deadlineMs, lease, value] = [reader.uint(), reader.uint(), copyBytes(reader.bytes(FRAME_BYTES_MAX))];
+  return { key, record: { version, value, ...(deadlineMs > 0 && { deadlineMs }), ...(lease > 0 && { lease }) } };
+}

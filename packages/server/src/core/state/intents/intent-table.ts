@@ -1,0 +1,123 @@
+/**
+ * The open intents of a group, all in memory and each stored as one record.
+ *
+ * State: the intents by revision, their locks, and the leased keys that they may add. Invariants: nothing changes a key or ends a lease
+ * that an intent has locked, except a recovery; the leased keys of an intent count against the limits from its `prepare` on.
+ */
+import type { Version } from '@kvorum/common';
+import { INTENT_BYTES_PER_GROUP_MAX, INTENTS_PER_GROUP_MAX } from '@kvorum/common/internal';
+import type { Flush } from '../../storage/record-span.ts';
+import { leasedKeyBytes } from '../leases/leased-keys.ts';
+import type { GroupStorage } from '../side-records.ts';
+import { numberToName, SideRecords, storedRecords } from '../side-records.ts';
+import type { Table } from '../state-machine.ts';
+import type { Intent } from './intent-record.ts';
+import { intentRecords } from './intent-record.ts';
+import type { Locks } from './lock-set.ts';
+import { LockSet } from './lock-set.ts';
+
+/** About the memory that a lock takes besides its name. */
+const LOCK_BYTES = 128;
+
+export class IntentTable implements Table {
+  readonly #records: SideRecords<Intent>;
+  /** In the order of their revisions. */
+  readonly #byRevision = new Map<Version, Intent>();
+  readonly #locks = new LockSet();
+  readonly #reservedKeysByLease = new Map<number, number>();
+  #reservedBytes = 0;
+  #bytes = 0;
+
+  constructor(place: GroupStorage) {
+    this.#records = new SideRecords(place, intentRecords);
+    for (const [, intent] of storedRecords(place, intentRecords)) this.#index(intent);
+  }
+
+  get size(): number {
+    return this.#byRevision.size;
+  }
+
+  /** The last intent that is added may go beyond the limit of bytes. */
+  get isFull(): boolean {
+    return this.size >= INTENTS_PER_GROUP_MAX || this.#bytes >= INTENT_BYTES_PER_GROUP_MAX;
+  }
+
+  /** The oldest first. */
+  get all(): Iterable<Intent> {
+    return this.#byRevision.values();
+  }
+
+  /** The sum of {@link leasedKeyBytes} over the leased keys that the intents write. */
+  get reservedBytes(): number {
+    return this.#reservedBytes;
+  }
+
+  get unflushedBytes(): number {
+    return this.#records.unflushedBytes;
+  }
+
+  reservedKeysOf(lease: number): number {
+    return this.#reservedKeysByLease.get(lease) ?? 0;
+  }
+
+  /** The revision of the oldest intent that conflicts with these locks; Infinity if none does. */
+  blockerOf(wanted: Locks): Version {
+    return this.#locks.blockerOf(wanted);
+  }
+
+  add(intent: Intent): void {
+    this.#records.create(numberToName(intent.revision), intent);
+    this.#index(intent);
+  }
+
+  /** Returns undefined if there is no such intent. */
+  remove(revision: Version): Intent | undefined {
+    const intent = this.#byRevision.get(revision);
+    if (intent === undefined) return undefined;
+    this.#records.remove(numberToName(revision));
+    this.#byRevision.delete(revision);
+    this.#locks.remove(revision, intent);
+    this.#locks.remove(revision, { shared: [], exclusive: intent.overdue });
+    this.#account(intent, -1);
+    return intent;
+  }
+
+  /**
+   * Makes the expiry of a key or lease wait for the oldest intent that has locked it; returns false if none has. The lock becomes
+   * exclusive, so that a chain of overlapping readers cannot put the expiry off.
+   */
+  deferExpiry(name: string): boolean {
+    const lock = { shared: [], exclusive: [name] };
+    const holder = this.#byRevision.get(this.blockerOf(lock));
+    if (holder === undefined) return false;
+    if (holder.overdue.includes(name)) return true;
+    const intent = { ...holder, overdue: [...holder.overdue, name] };
+    this.#byRevision.set(intent.revision, intent);
+    this.#records.set(numberToName(intent.revision), intent);
+    this.#locks.add(intent.revision, lock);
+    return true;
+  }
+
+  startFlush(): Flush {
+    return this.#records.startFlush();
+  }
+
+  #index(intent: Intent): void {
+    this.#byRevision.set(intent.revision, intent);
+    this.#locks.add(intent.revision, intent);
+    this.#locks.add(intent.revision, { shared: [], exclusive: intent.overdue });
+    this.#account(intent, 1);
+  }
+
+  #account({ shared, exclusive, writes }: Intent, sign: 1 | -1): void {
+    for (const names of [shared, exclusive]) for (const name of names) this.#bytes += sign * (LOCK_BYTES + name.length);
+    for (const { key, record } of writes) {
+      this.#bytes += sign * (key.length + (record?.value.length ?? 0));
+      if (record?.lease === undefined) continue;
+      const keys = this.reservedKeysOf(record.lease) + sign;
+      if (keys === 0) this.#reservedKeysByLease.delete(record.lease);
+      else this.#reservedKeysByLease.set(record.lease, keys);
+      this.#reservedBytes += sign * leasedKeyBytes(key.length);
+    }
+  }
+}

@@ -1,0 +1,118 @@
+/**
+ * What the commands of two-phase commit do to a group's state. `execute` has checked that no intent is in their way. Stateless.
+ * docs/internals/two-phase-commit.md describes the protocol.
+ */
+import type { Version } from '@kvorum/common';
+import { NO_KEY } from '@kvorum/common';
+import type {
+  DecideCommand,
+  FinishCommand,
+  ForgetCommand,
+  PrepareCommand,
+  ResolveCommand,
+  Settled,
+} from '@kvorum/common/internal';
+import { commit, outcomeOf, prepare } from '../key-value/transaction.ts';
+import type { ApplyContext, Execution } from '../state-machine.ts';
+import { KEY_WORK_BYTES } from '../state-machine.ts';
+import type { Tables } from '../tables.ts';
+import { CONFLICT, locksOfSteps } from './conflicts.ts';
+import type { Intent, Write } from './intent-record.ts';
+import { lockedBy } from './lock-set.ts';
+import { mergeOutcomes } from './merge-outcomes.ts';
+
+const DONE: Settled = { type: 'settled', commit: [], abort: [] };
+
+/** A share that is rejected or fails keeps shared locks, so that what it has seen still holds when home decides. */
+export function prepareShare(
+  tables: Tables,
+  command: PrepareCommand,
+  revision: Version,
+  context: ApplyContext,
+): Execution {
+  const { group, keys, leases, intents } = tables;
+  if (intents.isFull)
+    return {
+      type: 'not-executed',
+      code: 'busy',
+      message: `group ${group} has too many open transactions; retry later`,
+    };
+  const prepared = prepare(keys, leases, command, revision, context);
+  const locks = locksOfSteps(tables, command);
+  const isDraft = prepared.type === 'draft';
+  const writes = isDraft ? prepared.writes.map((write) => withoutTouchedValue(write, revision)) : [];
+  const shared = isDraft ? locks.shared : [...locks.shared, ...locks.exclusive];
+  const exclusive = isDraft ? locks.exclusive : [];
+  const { home, base } = command;
+  intents.add({ revision, home, base, logMs: context.logMs, shared, exclusive, writes, overdue: [] });
+  keys.announce(writes, revision);
+  return { type: 'verdict', outcome: outcomeOf(prepared), intents: [{ group, revision }] };
+}
+
+/** The serialization point of the transaction. */
+export function decide(
+  { keys, leases, decisions }: Tables,
+  command: DecideCommand,
+  revision: Version,
+  context: ApplyContext,
+): Execution {
+  const { base, others, owners } = command;
+  if (base < decisions.watermark) return { type: 'not-executed', ...CONFLICT };
+  const prepared = prepare(keys, leases, command, revision, context);
+  const outcome = mergeOutcomes([outcomeOf(prepared), others.outcome], owners, revision);
+  if (outcome.type === 'committed' && prepared.type === 'draft') {
+    commit(keys, prepared);
+    for (const intent of others.intents) decisions.commit(intent, revision);
+  }
+  return { type: 'verdict', outcome, intents: others.intents };
+}
+
+export function finish(tables: Tables, command: FinishCommand, context: ApplyContext): Settled {
+  for (const revision of command.commit) finishIntent(tables, revision, true, context);
+  for (const revision of command.abort) finishIntent(tables, revision, false, context);
+  return DONE;
+}
+
+export function resolve({ decisions }: Tables, { group, intents }: ResolveCommand, revision: Version): Settled {
+  const fates = { commit: new Array<Version>(), abort: new Array<Version>() };
+  for (const intent of intents) {
+    const isCommitted = decisions.isCommitted({ group, revision: intent.revision });
+    // Whatever a peer claims, the attempts that begin from now on must be able to commit.
+    if (!isCommitted) decisions.raiseWatermark(Math.min(intent.base + 1, revision));
+    fates[isCommitted ? 'commit' : 'abort'].push(intent.revision);
+  }
+  return { type: 'settled', ...fates };
+}
+
+export function forget({ decisions }: Tables, { group, revisions }: ForgetCommand): Settled {
+  for (const revision of revisions) decisions.forget({ group, revision });
+  return DONE;
+}
+
+function withoutTouchedValue(write: Write, revision: Version): Write {
+  const { key, record } = write;
+  return record === undefined || record.version === revision ? write : { key, record: { ...record, value: NO_KEY } };
+}
+
+function finishIntent(tables: Tables, revision: Version, isCommitted: boolean, context: ApplyContext): void {
+  const { keys, leases, intents } = tables;
+  const intent = intents.remove(revision);
+  if (intent === undefined) return;
+  if (isCommitted) applyWrites(tables, intent, context);
+  keys.changes.finished(revision, isCommitted);
+  for (const locked of intent.overdue.map(lockedBy)) {
+    if (typeof locked === 'number') leases.resumeExpiry(locked, context);
+    else keys.resumeExpiry(locked, context);
+  }
+}
+
+/** Only a recovery can have removed a key or ended a lease that the intent had locked. */
+function applyWrites({ keys, leases }: Tables, { revision, writes }: Intent, context: ApplyContext): void {
+  for (const { key, record } of writes) {
+    const isGone = record === undefined || (record.lease !== undefined && leases.get(record.lease) === undefined);
+    const found = isGone || record.version !== revision ? keys.get(key) : record;
+    if (found === undefined) continue;
+    keys.writeAnnounced(key, isGone ? undefined : { ...record, value: found.value });
+    context.workBytes += KEY_WORK_BYTES + found.value.length;
+  }
+}

@@ -1,0 +1,16 @@
+/** The tables of a group with a log, as commands and queries see them. */
+import type { GroupId } from '@kvorum/common';
+import type { ResultTable } from './idempotency/result-table.ts';
+import type { DecisionTable } from './intents/decision-table.ts';
+import type { IntentTable } from './intents/intent-table.ts';
+import type { Keyspace } from './key-value/keyspace.ts';
+import type { LeaseTable } from './leases/lease-table.ts';
+
+export interface Tables {
+  readonly group: GroupId;
+  readonly keys: Keyspace;
+  readonly leases: LeaseTable;
+  readonly results: ResultTable;
+  readonly intents: IntentTable;
+  readonly decisions: DecisionTable;
+}

@@ -1,0 +1,203 @@
+/**
+ * Takes one transaction across groups through two-phase commit, at the leader of its home. docs/internals/two-phase-commit.md describes the
+ * protocol.
+ *
+ * 1. The first attempt prepares all other shares at once, and no prepare waits.
+ * 2. After a conflict, an attempt prepares all shares, home's too, in the order of their groups, and each prepare waits for its locks.
+ * 3. `decide` goes only to this node's replica, and only in the term in which the transaction arrived.
+ * 4. An intent is dropped only if `decide` was never proposed, or was applied and did not commit that intent. If its outcome is unknown,
+ *    the participants resolve their intents themselves.
+ * 5. Before a refusal, the session and the idempotency key are looked up through the log: an earlier request may have committed.
+ *
+ * State: the base and the votes of the current attempt. It is volatile, and safety does not depend on it.
+ */
+import type { Counter, ExecuteRequest, GroupReply, Idempotency, Problem, Version } from '@kvorum/common';
+import { encodeCommands, withIdempotency } from '@kvorum/common';
+import type { DecideCommand, DistributedCommand, IntentId, Verdict } from '@kvorum/common/internal';
+import { extended } from '../extended.ts';
+import { mark } from '../marks.ts';
+import type { GroupReplica, Waiter } from '../replication/group-replica.ts';
+import { nodeRequest, soleOutcome } from '../replication/sole-command.ts';
+import { notLeader, refusal } from '../replies.ts';
+import { mergeOutcomes } from '../state/intents/merge-outcomes.ts';
+import type { Finisher } from './finisher.ts';
+import type { Share, Shares } from './shares.ts';
+import { divide, homeOrOthers, withoutHome } from './shares.ts';
+import type { TransactionHost } from './transaction-host.ts';
+
+/** A client's request, decoded. */
+export interface Transaction {
+  readonly request: ExecuteRequest;
+  readonly sequence: number;
+  readonly command: DistributedCommand;
+  readonly idempotency: Idempotency | undefined;
+}
+
+export interface CoordinationParts {
+  readonly host: TransactionHost;
+  readonly finisher: Finisher;
+  readonly attempts: Readonly<Record<'decided' | 'conflict' | 'aborted' | 'unknown', Counter>>;
+}
+
+/** An ordered attempt fails only if the watermark overtakes it, or an expiry does. */
+const ATTEMPTS_MAX = 3;
+
+export class Coordination {
+  /** Of the current attempt. */
+  base: Version = 0;
+  readonly #parts: CoordinationParts;
+  readonly #transaction: Transaction;
+  readonly #shares: Shares;
+  readonly #home: GroupReplica;
+  readonly #term: number;
+  readonly #done: (reply: GroupReply) => void;
+  #attempts = 0;
+  /** By the number of the share. */
+  #votes: (Verdict | undefined)[] = [];
+
+  constructor(parts: CoordinationParts, home: GroupReplica, transaction: Transaction, done: Waiter['reply']) {
+    this.#parts = parts;
+    this.#transaction = transaction;
+    this.#shares = divide(parts.host.layout(), home.group, transaction.command);
+    this.#home = home;
+    this.#term = home.term.number;
+    this.#done = done;
+  }
+
+  attempt(): void {
+    this.#attempts += 1;
+    this.base = this.#home.applied?.revision ?? 0;
+    this.#votes = [];
+    const { shares } = this.#shares;
+    if (this.#attempts === 1) this.#prepareAtOnce(shares.slice(1));
+    else this.#prepareInOrder(shares.toSorted((a, b) => a.group - b.group));
+  }
+
+  /** Rule 1. */
+  #prepareAtOnce(shares: readonly Share[]): void {
+    if (shares.length === 0) return this.#decide();
+    let left = shares.length;
+    let worst: Problem | undefined;
+    for (const share of shares) {
+      this.#prepare(share, false, (problem) => {
+        if (worst === undefined || worst.code === 'conflict') worst = problem ?? worst;
+        left -= 1;
+        if (left > 0) return;
+        if (worst === undefined) this.#decide();
+        else this.#abort(worst);
+      });
+    }
+  }
+
+  /** Rule 2. */
+  #prepareInOrder([share, ...rest]: readonly Share[]): void {
+    if (share === undefined) return this.#decide();
+    this.#prepare(share, true, (problem) =>
+      problem === undefined ? this.#prepareInOrder(rest) : this.#abort(problem),
+    );
+  }
+
+  /** A prepare is never sent again. If its reply is lost, the participant resolves the intent. */
+  #prepare(share: Share, waits: boolean, done: (problem?: Problem) => void): void {
+    const { group, checks, operations } = share;
+    const { after, principal } = this.#transaction.request;
+    const { key } = this.#transaction.command;
+    const home = this.#home.group;
+    const command = { type: 'prepare', key, home, base: this.base, waits, checks, operations } as const;
+    const request = nodeRequest(group, command, after);
+    this.#parts.host.sendToLeader(principal === undefined ? request : extended(request, { principal }), {
+      reply: (reply) => {
+        const vote = soleOutcome(reply);
+        if (vote.type !== 'verdict') return done(problemOfVote(share, vote.type === 'refused' ? vote : undefined));
+        this.#votes[this.#shares.shares.indexOf(share)] = vote;
+        done();
+      },
+    });
+  }
+
+  #decide(): void {
+    const { finisher, attempts } = this.#parts;
+    const { shares, owners } = this.#shares;
+    const [own, ...votes] = this.#votes as [Verdict | undefined, ...Verdict[]];
+    const intents = votes.flatMap((vote) => vote.intents);
+    const outcome = mergeOutcomes(
+      votes.map((vote) => vote.outcome),
+      withoutHome(owners),
+      0,
+    );
+    // Home's intent has only kept its place. It is dropped right before `decide`, which evaluates the share again.
+    if (own !== undefined) finisher.abortAtOnce(own.intents[0] as IntentId);
+    this.#votes[0] = undefined;
+    const command: DecideCommand = {
+      type: 'decide',
+      key: this.#transaction.command.key,
+      base: this.base,
+      others: { type: 'verdict', outcome, intents },
+      owners: homeOrOthers(owners),
+      checks: shares[0].checks,
+      operations: shares[0].operations,
+    };
+    const after = Math.max(this.#transaction.request.after, ...intents.map(({ revision }) => revision));
+    this.#submit(command, after, (reply) => {
+      const result = soleOutcome(reply);
+      if (result.type === 'refused' && result.code === 'conflict') return this.#abort(result);
+      const isUnknown = result.type === 'refused' && result.code === 'outcome-unknown';
+      attempts[isUnknown ? 'unknown' : result.type === 'refused' ? 'aborted' : 'decided'].add(1);
+      // Rule 4. The verdict may be the stored one of an earlier request.
+      const verdict = result.type === 'verdict' ? result : undefined;
+      if (!isUnknown) for (const intent of intents) this.#finish(intent, verdict);
+      this.#done(reply);
+    });
+  }
+
+  #finish(intent: IntentId, verdict: Verdict | undefined): void {
+    const { finisher } = this.#parts;
+    const isListed = verdict?.intents.some(
+      ({ group, revision }) => group === intent.group && revision === intent.revision,
+    );
+    if (isListed === true && verdict?.outcome.type === 'committed')
+      finisher.commit(this.#home.group, { ...intent, decidedAt: verdict.outcome.version });
+    else finisher.abort(intent);
+  }
+
+  #abort(problem: Problem): void {
+    const { finisher, attempts } = this.#parts;
+    const isConflict = problem.code === 'conflict';
+    mark(isConflict ? 'transaction-conflict' : 'transaction-aborted');
+    attempts[isConflict ? 'conflict' : 'aborted'].add(1);
+    for (const vote of this.#votes) if (vote !== undefined) finisher.abort(vote.intents[0] as IntentId);
+    if (isConflict && this.#attempts < ATTEMPTS_MAX) this.attempt();
+    else this.#refuse(refusal(isConflict ? 'busy' : problem.code, problem.message));
+  }
+
+  /** Rule 5. A state machine never executes `distributed`, so only a stored result can come back. */
+  #refuse(refused: GroupReply): void {
+    const probe = { ...this.#transaction.command, checks: [], operations: [] };
+    this.#submit(probe, 0, (reply) => {
+      const result = soleOutcome(reply);
+      if (result.type !== 'refused') this.#done(reply);
+      else if (result.code === 'outcome-unknown') this.#done(refusal('unavailable', result.message));
+      else this.#done(result.code === 'conflict' ? refused : reply);
+    });
+  }
+
+  /** Submits a command in the place that the transaction has in its session. Rule 3. */
+  #submit(command: DecideCommand | DistributedCommand, after: Version, reply: Waiter['reply']): void {
+    const { host } = this.#parts;
+    const home = this.#home;
+    if (host.replicas.get(home.group) !== home || home.term.number !== this.#term)
+      return reply(notLeader(home.group, home.leader));
+    const { request, sequence, idempotency } = this.#transaction;
+    const commands = encodeCommands([{ sequence, command: withIdempotency(command, idempotency) }]);
+    host.admit(home, { ...request, after, commands }, { reply });
+  }
+}
+
+/** What the client is told about a share without a vote. Whatever became of the prepare, the transaction was not applied. */
+function problemOfVote({ group }: Share, refused: Problem | undefined): Problem {
+  if (refused !== undefined && ['conflict', 'busy', 'too-large'].includes(refused.code)) return refused;
+  return {
+    code: 'unavailable',
+    message: `group ${group} did not vote on the transaction: ${refused?.message ?? 'no verdict'}`,
+  };
+}

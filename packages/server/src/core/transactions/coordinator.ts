@@ -1,0 +1,99 @@
+/**
+ * The transactions across groups that this node coordinates. It stands between the router and the replicas, and passes all other requests
+ * through.
+ *
+ * State: the running transactions, by their place in a session. Invariants: a client's retry joins its running transaction; an intent of
+ * a running attempt is not resolved, so a slow transaction is not aborted as long as its coordinator lives.
+ */
+import type { Counter, ExecuteRequest, GroupReply, GroupRequest, Metrics } from '@kvorum/common';
+import { unwrapped } from '@kvorum/common';
+import type { ResolveCommand } from '@kvorum/common/internal';
+import type { GroupReplica, Waiter } from '../replication/group-replica.ts';
+import { nodeRequest, soleCommand } from '../replication/sole-command.ts';
+import { refusal } from '../replies.ts';
+import type { CoordinationParts, Transaction } from './coordination.ts';
+import { Coordination } from './coordination.ts';
+import { Finisher } from './finisher.ts';
+import type { TransactionHost } from './transaction-host.ts';
+
+interface Running {
+  readonly home: GroupReplica;
+  readonly coordination: Coordination;
+  readonly waiters: Waiter[];
+}
+
+const STOPPED = refusal('unavailable', 'this node is closing its replicas');
+
+export class Coordinator {
+  readonly #node: TransactionHost;
+  readonly #parts: CoordinationParts;
+  readonly #running = new Map<string, Running>();
+  #isStopped = false;
+
+  constructor(node: TransactionHost, metrics: Metrics) {
+    const host: TransactionHost = {
+      ...node,
+      sendToLeader: (request, waiter) => (this.#isStopped ? waiter.reply(STOPPED) : node.sendToLeader(request, waiter)),
+      admit: (replica, request, waiter) =>
+        this.#isStopped ? waiter.reply(STOPPED) : node.admit(replica, request, waiter),
+    };
+    const count = (outcome: keyof CoordinationParts['attempts']): Counter =>
+      metrics.counter('transaction_attempts_total', { outcome });
+    const attempts = {
+      decided: count('decided'),
+      conflict: count('conflict'),
+      aborted: count('aborted'),
+      unknown: count('unknown'),
+    };
+    this.#node = node;
+    this.#parts = { host, finisher: new Finisher(host), attempts };
+  }
+
+  /** Takes a request for a group that this node leads. */
+  admit(replica: GroupReplica, request: GroupRequest, waiter: Waiter): void {
+    const cursor = request.type === 'execute' ? soleCommand(request) : undefined;
+    if (cursor?.type === 'distributed' || cursor?.type === 'idempotent' || cursor?.type === 'resolve') {
+      const decoded = cursor.decode();
+      const command = unwrapped(decoded);
+      if (command.type === 'resolve') return this.#resolve(replica, command, waiter);
+      if (command.type === 'distributed') {
+        const idempotency = decoded.type === 'idempotent' ? decoded.idempotency : undefined;
+        const { sequence } = cursor;
+        return this.#start(replica, { request: request as ExecuteRequest, sequence, command, idempotency }, waiter);
+      }
+    }
+    this.#node.admit(replica, request, waiter);
+  }
+
+  onHeartbeatRound(): void {
+    this.#parts.finisher.onHeartbeatRound();
+  }
+
+  /** The running transactions send nothing more. Each ends when its requests in flight are answered. */
+  stop(): void {
+    this.#isStopped = true;
+  }
+
+  #start(home: GroupReplica, transaction: Transaction, waiter: Waiter): void {
+    const { group, principal = 0, session } = transaction.request;
+    const name = `${group} ${principal} ${session} ${transaction.sequence}`;
+    const running = this.#running.get(name);
+    if (running !== undefined) return void running.waiters.push(waiter);
+    const waiters = [waiter];
+    const done = (reply: GroupReply): void => {
+      this.#running.delete(name);
+      for (const each of waiters) each.reply(reply);
+    };
+    const coordination = new Coordination(this.#parts, home, transaction, done);
+    this.#running.set(name, { home, coordination, waiters });
+    coordination.attempt();
+  }
+
+  #resolve(home: GroupReplica, command: ResolveCommand, waiter: Waiter): void {
+    const running = [...this.#running.values()].filter((each) => each.home === home);
+    const bases = new Set(running.map(({ coordination }) => coordination.base));
+    const intents = command.intents.filter(({ base }) => !bases.has(base));
+    if (intents.length === 0) waiter.reply(refusal('busy', 'the transactions are still running'));
+    else this.#parts.host.admit(home, nodeRequest(home.group, { ...command, intents }), waiter);
+  }
+}

@@ -1,0 +1,152 @@
+/**
+ * The second phase of two-phase commit: tells groups the fate of their intents, and cleans up after coordinators that could not.
+ *
+ * 1. The fates that become known in one turn go to each group in one `finish`.
+ * 2. Home deletes a commit record with `forget` after the participant has applied the intent, once per heartbeat round.
+ * 3. Home's leader repeats the `finish` of a stale commit record.
+ * 4. A participant's leader asks home to `resolve` a stale intent, and finishes it accordingly. So an abort is never repeated.
+ *
+ * State: the fates to send, the commit records to forget, and the requests of rules 3 and 4 in flight. All of it is volatile.
+ */
+import type { GroupId, GroupReply, Version } from '@kvorum/common';
+import { NO_KEY } from '@kvorum/common';
+import type { Fates, IntentId, TwoPhaseCommand } from '@kvorum/common/internal';
+import { INTENTS_PER_GROUP_MAX } from '@kvorum/common/internal';
+import { mark } from '../marks.ts';
+import type { GroupReplica } from '../replication/group-replica.ts';
+import { nodeRequest, soleOutcome } from '../replication/sole-command.ts';
+import type { CommitRecord } from '../state/intents/decision-table.ts';
+import type { TransactionHost } from './transaction-host.ts';
+
+type HomeRecord = CommitRecord & { readonly home: GroupId };
+
+export class Finisher {
+  readonly #host: TransactionHost;
+  #commits: HomeRecord[] = [];
+  #aborts: IntentId[] = [];
+  #applied: HomeRecord[] = [];
+  readonly #inFlight = new Set<string>();
+
+  constructor(host: TransactionHost) {
+    this.#host = host;
+  }
+
+  commit(home: GroupId, { group, revision, decidedAt }: CommitRecord): void {
+    this.#scheduleFlush();
+    this.#commits.push({ home, group, revision, decidedAt });
+  }
+
+  abort(intent: IntentId): void {
+    this.#scheduleFlush();
+    this.#aborts.push(intent);
+  }
+
+  /** Drops the intent before whatever this node sends to its group next. */
+  abortAtOnce({ group, revision }: IntentId): void {
+    this.#finish(group, { commit: [], abort: [revision] }, 0);
+  }
+
+  onHeartbeatRound(): void {
+    this.#forget();
+    for (const replica of this.#host.replicas.values()) {
+      if (replica.staleUpTo === 0 || !replica.serves) continue;
+      this.#repeatCommits(replica);
+      this.#resolveIntents(replica);
+    }
+  }
+
+  #scheduleFlush(): void {
+    if (this.#commits.length + this.#aborts.length === 0) this.#host.clock.defer(() => this.#flush());
+  }
+
+  /** Rule 1. */
+  #flush(): void {
+    const fates: (HomeRecord | IntentId)[] = [...this.#commits, ...this.#aborts];
+    this.#commits = [];
+    this.#aborts = [];
+    for (const batch of batchesOf(fates, ({ group }) => group)) {
+      const commits = batch.filter((fate) => 'home' in fate);
+      const aborts = batch.filter((fate) => !('home' in fate));
+      this.#finishAll(batch[0].group, commits, aborts);
+    }
+  }
+
+  #finishAll(group: GroupId, commits: readonly HomeRecord[], aborts: readonly IntentId[], done?: () => void): void {
+    const after = Math.max(0, ...commits.map(({ decidedAt }) => decidedAt));
+    this.#finish(group, { commit: revisionsOf(commits), abort: revisionsOf(aborts) }, after, (reply) => {
+      if (soleOutcome(reply).type === 'settled') this.#applied.push(...commits);
+      done?.();
+    });
+  }
+
+  /** `after` is the latest decision, so that later writes of the group have higher revisions than all of the transaction. */
+  #finish(group: GroupId, { commit, abort }: Fates, after: Version, done?: (reply: GroupReply) => void): void {
+    this.#send(group, { type: 'finish', key: NO_KEY, commit, abort }, after, done);
+  }
+
+  /** Rule 2. */
+  #forget(): void {
+    const applied = this.#applied;
+    this.#applied = [];
+    for (const batch of batchesOf(applied, ({ home, group }) => `${home} ${group}`)) {
+      const [{ home, group }] = batch;
+      this.#send(home, { type: 'forget', key: NO_KEY, group, revisions: revisionsOf(batch) }, 0);
+    }
+  }
+
+  /** Rule 3. */
+  #repeatCommits({ group: home, applied, staleUpTo }: GroupReplica): void {
+    const stale = [...(applied?.tables?.decisions.commits ?? [])].filter(({ decidedAt }) => decidedAt <= staleUpTo);
+    for (const batch of batchesOf(stale, ({ group }) => group)) {
+      const [{ group }] = batch;
+      this.#unlessInFlight(`finish ${home} ${group}`, (done) => {
+        mark('finish-repeated');
+        const commits = batch.map((record) => ({ ...record, home }));
+        this.#finishAll(group, commits, [], done);
+      });
+    }
+  }
+
+  /** Rule 4. */
+  #resolveIntents({ group, applied, staleUpTo }: GroupReplica): void {
+    const stale = [...(applied?.tables?.intents.all ?? [])].filter(({ revision }) => revision <= staleUpTo);
+    for (const intents of batchesOf(stale, ({ home }) => home)) {
+      const [{ home }] = intents;
+      this.#unlessInFlight(`resolve ${home} ${group}`, (done) => {
+        this.#send(home, { type: 'resolve', key: NO_KEY, group, intents }, 0, (reply) => {
+          const fates = soleOutcome(reply);
+          if (fates.type !== 'settled' || reply.type !== 'results') return done();
+          mark('intent-resolved');
+          this.#finish(group, fates, reply.served.revision, done);
+        });
+      });
+    }
+  }
+
+  #unlessInFlight(name: string, start: (done: () => void) => void): void {
+    if (this.#inFlight.has(name)) return;
+    this.#inFlight.add(name);
+    start(() => this.#inFlight.delete(name));
+  }
+
+  #send(group: GroupId, command: TwoPhaseCommand, after: Version, done?: (reply: GroupReply) => void): void {
+    this.#host.sendToLeader(nodeRequest(group, command, after), { reply: (reply) => done?.(reply) });
+  }
+}
+
+function revisionsOf(intents: readonly IntentId[]): Version[] {
+  return intents.map(({ revision }) => revision);
+}
+
+/** Groups the items by key, in lists that fit into one command. */
+function batchesOf<Item>(items: readonly Item[], keyOf: (item: Item) => unknown): [Item, ...Item[]][] {
+  const batches: [Item, ...Item[]][] = [];
+  const open = new Map<unknown, Item[]>();
+  for (const item of items) {
+    const key = keyOf(item);
+    const batch = open.get(key);
+    if (batch !== undefined && batch.length < INTENTS_PER_GROUP_MAX) batch.push(item);
+    else open.set(key, batches[batches.push([item]) - 1] as Item[]);
+  }
+  return batches;
+}

@@ -1,0 +1,45 @@
+/** Divides a transaction among the groups of its keys. Stateless. */
+import type { GroupId, Layout, TransactionCheck, TransactionOperation } from '@kvorum/common';
+import { groupOfKey } from '@kvorum/common';
+import type { Owners, Steps } from '@kvorum/common/internal';
+
+/** The checks and operations of one group, in their order. */
+export interface Share {
+  readonly group: GroupId;
+  readonly checks: TransactionCheck[];
+  readonly operations: TransactionOperation[];
+}
+
+export interface Shares {
+  /** Home's comes first. */
+  readonly shares: readonly [Share, ...Share[]];
+  readonly owners: Owners;
+}
+
+export function divide(layout: Layout, home: GroupId, { checks, operations }: Steps): Shares {
+  const shares: [Share, ...Share[]] = [{ group: home, checks: [], operations: [] }];
+  const ownerOf = (key: Uint8Array, add: (share: Share) => void): number => {
+    const group = groupOfKey(layout, key);
+    let owner = shares.findIndex((share) => share.group === group);
+    if (owner === -1) owner = shares.push({ group, checks: [], operations: [] }) - 1;
+    add(shares[owner] as Share);
+    return owner;
+  };
+  const owners = {
+    checks: checks.map((check) => ownerOf(check.key, (share) => share.checks.push(check))),
+    operations: operations.map((operation) => ownerOf(operation.key, (share) => share.operations.push(operation))),
+  };
+  return { shares, owners };
+}
+
+/** The owners of the steps that are not home's, numbered as if home had no share. */
+export function withoutHome({ checks, operations }: Owners): Owners {
+  const renumber = (owners: readonly number[]): number[] =>
+    owners.filter((owner) => owner > 0).map((owner) => owner - 1);
+  return { checks: renumber(checks), operations: renumber(operations) };
+}
+
+/** The owners if all shares but home's were one. */
+export function homeOrOthers({ checks, operations }: Owners): Owners {
+  return { checks: checks.map(Math.sign), operations: operations.map(Math.sign) };
+}

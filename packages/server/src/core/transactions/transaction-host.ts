@@ -1,0 +1,13 @@
+/** The interface through which two-phase commit sees its node. */
+import type { Clock, GroupId, GroupRequest, Layout } from '@kvorum/common';
+import type { GroupReplica, Waiter } from '../replication/group-replica.ts';
+
+export interface TransactionHost {
+  readonly clock: Pick<Clock, 'defer'>;
+  readonly replicas: ReadonlyMap<GroupId, GroupReplica>;
+  layout(): Layout;
+  /** Sends the request to its group's leader, on whichever node. */
+  sendToLeader(request: GroupRequest, waiter: Waiter): void;
+  /** Hands the request to this node's replica, and never forwards it. */
+  admit(replica: GroupReplica, request: GroupRequest, waiter: Waiter): void;
+}
