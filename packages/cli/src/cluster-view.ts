@@ -5,7 +5,8 @@
 import type { GroupId, Layout, NodeId } from '@kvorum/common';
 import type { Client, GroupState, GroupView, NodeAnswer } from '@kvorum/client';
 import { viewGroups } from '@kvorum/client';
-import { surveyMembers } from '@kvorum/client/internal';
+import type { TransactionView } from '@kvorum/client/internal';
+import { stuckIntentText, surveyMembers, viewTransactions } from '@kvorum/client/internal';
 import { diskWarnings } from './cluster/disk-warnings.ts';
 import { viewRisks } from './cluster/risks.ts';
 import type { VersionView } from './version-view.ts';
@@ -25,7 +26,8 @@ export interface ClusterView {
   readonly versions: VersionView;
   readonly nodes: readonly NodeView[];
   readonly groups: readonly GroupView[];
-  /** Low disk space, and the failures that the cluster would not survive or heal. */
+  readonly transactions: TransactionView;
+  /** Low disk space, a stuck intent, and the failures that the cluster would not survive or heal. */
   readonly warnings: readonly string[];
 }
 
@@ -48,13 +50,20 @@ export async function viewCluster(client: Client, layout: Layout, options: AskOp
     layout,
     answers.flatMap(({ status }) => status ?? []),
   );
+  const transactions = viewTransactions(answers, groups);
+  const stuck = stuckIntentText(transactions, groups);
   return {
     clusterId: layout.clusterId,
     epoch: layout.epoch,
     versions,
     nodes,
     groups,
-    warnings: [...diskWarnings(answers, groups), ...viewRisks(layout, answers, groups)],
+    transactions,
+    warnings: [
+      ...diskWarnings(answers, groups),
+      ...(stuck === undefined ? [] : [stuck]),
+      ...viewRisks(layout, answers, groups),
+    ],
   };
 }
 

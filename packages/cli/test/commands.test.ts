@@ -318,6 +318,12 @@ describe('--json', () => {
       groups: { withLeader: 3, total: 3 },
       troubles: [],
       warnings: [],
+      transactions: {
+        attempts: { decided: 0, conflict: 0, aborted: 0, unknown: 0 },
+        intents: 0,
+        commitRecords: 0,
+        oldestIntent: null,
+      },
     });
     expect(await json(client, ['where', 'a'])).toMatchObject({ hash: '3c2569b2', group: 1, leader: 1 });
     expect(await json(client, ['nodes'])).toMatchObject({ nodes: [{ id: 1, leads: [0, 1, 2] }, { id: 2 }, { id: 3 }] });

@@ -1,2 +1,4 @@
 /** For Kvorum's own packages. These names may change in any release. */
 export { surveyMembers } from './api/cluster/survey.ts';
+export type { TransactionView } from './api/cluster/transaction-view.ts';
+export { stuckIntentText, viewTransactions } from './api/cluster/transaction-view.ts';

@@ -51,6 +51,7 @@ export type {
   ReplicaFigures,
   RestoreStatus,
   StatusEvent,
+  TransactionAttempts,
   Unchecked,
   Vitals,
 } from './status.ts';

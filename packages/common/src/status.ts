@@ -58,6 +58,8 @@ export type NodeStatus = {
   readonly removed?: readonly OutsiderStatus[];
   /** During a change: the time since this member last got a layout or a part of a snapshot. Absent before 0.3.0. */
   readonly changeIdleMs?: number | undefined;
+  /** Absent before 0.3.0. */
+  readonly transactionAttempts?: TransactionAttempts;
   readonly vitals?: Vitals;
   readonly events?: readonly (StatusEvent & { readonly ageMs: number })[];
 };
@@ -115,6 +117,14 @@ export type ReplicaFigures = {
   /** The revision of the applied state. */
   readonly revision?: number;
   readonly sessions?: number;
+  /** The prepared shares of transactions across partitions that wait for their outcome. Absent if there are none. */
+  readonly intents?: number;
+  /** The age of the oldest intent, in log time. */
+  readonly oldestIntentAgeMs?: number;
+  /** The group that decides the outcome of the oldest intent. */
+  readonly oldestIntentHome?: GroupId;
+  /** The intents of other groups that this group has committed as their home, and still has to clean up. Absent if there are none. */
+  readonly commitRecords?: number;
   /** True if the replica may have lost durable state and does not vote until it has caught up; absent otherwise. */
   readonly learner?: boolean;
 };
@@ -133,6 +143,18 @@ export interface RestoreStatus {
   readonly restored: number;
   /** False if too many keys have been deleted since the restore began. */
   readonly resumable: boolean;
+}
+
+/** The attempts of transactions across partitions that a node has coordinated since its start, by outcome. */
+export interface TransactionAttempts {
+  /** The transaction got its result, which may be a failed check. */
+  readonly decided: number;
+  /** The attempt met another transaction, and was repeated. */
+  readonly conflict: number;
+  /** Nothing was applied, for example because a partition had no quorum. */
+  readonly aborted: number;
+  /** The coordinator lost its leadership or its quorum before it learned the result. */
+  readonly unknown: number;
 }
 
 /** Counts are cumulative since `startedAtMs`, which changes when the node restarts. */

@@ -46,6 +46,13 @@ export function clusterHealth(nodes: readonly NodeView[], groups: readonly Group
   return { level: 'healthy', sentence: sentenceOf(`${up} and ${serving}${moving}`) };
 }
 
+/** An intent locks keys of a group that may itself be available, so it gets a sentence of its own. */
+export function withStuckIntent(health: Health, stuck: string | undefined): Health {
+  if (stuck === undefined) return health;
+  const level = health.level === 'healthy' ? 'degraded' : health.level;
+  return { level, sentence: `${health.sentence} ${sentenceOf(stuck)}` };
+}
+
 function faultsOf(nodes: readonly NodeView[]): string[] {
   const fault = (has: (node: NodeView) => boolean, ofOne: string, ofMany: string): string[] => {
     const names = nodes.filter(has).map(({ id }) => nodeName(id));

@@ -4,10 +4,11 @@
  */
 import type { GroupView as GroupDetails, NodeStatus } from '@kvorum/client';
 import { viewGroups } from '@kvorum/client';
+import { stuckIntentText, viewTransactions } from '@kvorum/client/internal';
 import type { Layout, NodeLayout } from '@kvorum/common';
 import { clusterVersionOf, formatAddress } from '@kvorum/common';
 import { vitalsOf } from './activity.ts';
-import { clusterHealth, formingHealth } from './health.ts';
+import { clusterHealth, formingHealth, withStuckIntent } from './health.ts';
 import type { TimedAnswer } from './node-poller.ts';
 import type { ClusterEvent, ClusterView, NodeReport, NodeView } from './view/cluster-view.ts';
 
@@ -42,7 +43,10 @@ export function summarize({ own, layout, answers, events, nowMs }: Observation):
     return { id, members, leader, state, ballot, decidedIndex, move: layout.groups[id]?.move };
   });
   const { clusterId, epoch } = layout;
-  const health = clusterHealth(nodes, groups);
+  const health = withStuckIntent(
+    clusterHealth(nodes, groups),
+    stuckIntentText(viewTransactions(answers, details), details),
+  );
   return { ...base, clusterId, epoch, clusterVersion: clusterVersionOf(layout), health, nodes, groups };
 }
 

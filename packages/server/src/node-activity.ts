@@ -1,7 +1,7 @@
 /**
- * The `vitals` and `events` of a node's status, from which the dashboard draws its charts and its timeline.
+ * The counters and `events` of a node's status, from which the dashboard draws its charts and its timeline.
  *
- * State: the latest elections that this node won, and the latest moves that it saw complete. The vitals are read from the
+ * State: the latest elections that this node won, and the latest moves that it saw complete. The counters are read from the
  * metrics on demand, so they add nothing to the request path.
  */
 import type { Clock, GroupId, Layout, MetricsRegistry, RequestOperation } from '@kvorum/common';
@@ -48,11 +48,18 @@ export class NodeActivity implements NodeObserver {
     }
   }
 
-  status(): Pick<NodeStatus, 'vitals' | 'events'> {
+  status(): Pick<NodeStatus, 'transactionAttempts' | 'vitals' | 'events'> {
     const nowMs = this.#clock.monotonicMs();
     const requests = (operations: readonly RequestOperation[]): number[] =>
       bucketCounts(operations.map((operation) => this.#servedBuckets(operation)));
+    const attempts = (outcome: string): number => this.#metrics.value('transaction_attempts_total', { outcome }) ?? 0;
     return {
+      transactionAttempts: {
+        decided: attempts('decided'),
+        conflict: attempts('conflict'),
+        aborted: attempts('aborted'),
+        unknown: attempts('unknown'),
+      },
       vitals: {
         startedAtMs: this.#startedAtMs,
         ...this.#disk,

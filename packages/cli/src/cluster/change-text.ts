@@ -69,6 +69,9 @@ export function recoveryLines({ clusterId, lost, groups, spares = [] }: Recovery
     ...alignColumns([['GROUP', 'MEMBERS', 'RESTARTS ON', 'MAY BE LOST'], ...rows]),
     '',
     'All leases and locks end, and all watches are reset.',
+    ...(groups.some(({ group }) => group !== METADATA_GROUP)
+      ? ['Recent transactions across partitions may be torn: applied in some groups and lost in others.']
+      : []),
     'Acknowledged writes may be lost, and this cannot be undone. If a node can be started again, start it instead.',
     'Make sure that the lost nodes are stopped: if they are only cut off, they keep serving their own clients.',
     '',

@@ -1,6 +1,7 @@
 /**
  * The summary of a cluster's health, which `kvorum client status` and `kvorum cluster status` share.
  */
+import type { TransactionView } from '@kvorum/client/internal';
 import type { KvorumError } from '@kvorum/common';
 import { formatAddress, METADATA_GROUP } from '@kvorum/common';
 import type { ClusterView } from '../cluster-view.ts';
@@ -11,6 +12,7 @@ import { restoreRows, viewRestore } from '../restore-view.ts';
 import type { Paint } from '../style.ts';
 import { alignColumns } from '../table.ts';
 import { versionRows } from '../version-view.ts';
+import { counted } from './change-text.ts';
 
 /** Of a cluster that is still being formed there is no layout, but its nodes answer. Undefined once there is a layout. */
 export async function reportForming({ client, signal: outer, timeoutMs }: Caller): Promise<Report | undefined> {
@@ -45,7 +47,7 @@ async function firstForming({ client, ...call }: Caller): Promise<Report | undef
 }
 
 export function reportStatus(view: ClusterView, paint: Paint, moreRows: readonly string[][] = []) {
-  const { clusterId, epoch, versions, nodes, groups, warnings } = view;
+  const { clusterId, epoch, versions, nodes, groups, transactions, warnings } = view;
   const up = nodes.filter((node) => node.status !== undefined).length;
   const led = countLed(groups);
   const restore = viewRestore(groups);
@@ -60,6 +62,7 @@ export function reportStatus(view: ClusterView, paint: Paint, moreRows: readonly
     ['groups', judge(led === groups.length, `${led} of ${groups.length} ${serving}`)],
     ...versionRows(versions),
     ...(restore === undefined ? [] : restoreRows(restore)),
+    ...transactionRows(transactions),
     ...moreRows,
     ...warnings.map((warning) => ['warning', paint('yellow', warning)]),
   ]);
@@ -74,6 +77,22 @@ export function reportStatus(view: ClusterView, paint: Paint, moreRows: readonly
     warnings,
     ...versions,
     restore,
+    transactions,
   };
   return { json, lines: [...facts, ...troubles.map((trouble) => paint('red', trouble))] };
+}
+
+/** A cluster that has run no transaction across partitions gets no rows. */
+function transactionRows({ attempts, intents, commitRecords, oldestIntent }: TransactionView): string[][] {
+  const { decided, conflict, aborted, unknown } = attempts;
+  if (decided + conflict + aborted + unknown + intents + commitRecords === 0) return [];
+  const outcomes = `${decided} decided, ${counted(conflict, 'conflict')}, ${aborted} aborted, ${unknown} unknown`;
+  const oldest =
+    oldestIntent === null
+      ? ''
+      : `; the oldest is ${oldestIntent.ageMs} ms old, in group ${oldestIntent.group}, with home group ${oldestIntent.home}`;
+  return [
+    ['txns', `across partitions: ${outcomes}`],
+    ['intents', `${intents} open, ${counted(commitRecords, 'commit record')}${oldest}`],
+  ];
 }

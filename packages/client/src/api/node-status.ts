@@ -9,6 +9,7 @@ import type {
   OutsiderStatus,
   PeerStatus,
   RestoreStatus,
+  TransactionAttempts,
   Unchecked,
 } from '@kvorum/common/internal';
 import { fieldsOf, statusFieldsOf } from '@kvorum/common/internal';
@@ -24,7 +25,8 @@ export interface GroupStatus
     Pick<ReportedGroup, 'group' | 'members' | 'leader' | 'leading'>,
     Required<Pick<ReportedGroup, 'ballot' | 'decidedIndex' | 'appliedIndex'>>,
     IfReported<ReportedGroup, 'learner' | 'revision' | 'logLength' | 'copiedBytes' | 'restore'>,
-    IfReported<ReportedGroup, 'configuration' | 'voters' | 'acceptedBallot'> {}
+    IfReported<ReportedGroup, 'configuration' | 'voters' | 'acceptedBallot'>,
+    IfReported<ReportedGroup, 'intents' | 'oldestIntentAgeMs' | 'oldestIntentHome' | 'commitRecords'> {}
 
 /** The status of one node, returned by `inspect`. `diskFull` and `diskLow` are absent unless they are true. */
 export interface NodeStatus
@@ -32,7 +34,7 @@ export interface NodeStatus
     Pick<Reported, 'node' | 'clusterId' | 'address' | 'epoch' | 'present' | 'wanted' | 'diskStalled'>,
     Pick<Reported, 'release' | 'clusterVersion' | 'clusterVersionMax'>,
     IfReported<Reported, 'diskFull' | 'diskLow' | 'joinProblem' | 'security'>,
-    IfReported<Reported, 'spares' | 'removed' | 'changeIdleMs'> {
+    IfReported<Reported, 'spares' | 'removed' | 'changeIdleMs' | 'transactionAttempts'> {
   /** `forming`, `spare`, `member`, `removed` or `stopping`. */
   readonly state: string;
   /** The peers that this node suspects to be down. */
@@ -72,6 +74,7 @@ export function parseNodeStatus(json: string): NodeStatus | undefined {
     ...(Array.isArray(parsed.removed) && { removed: records<OutsiderStatus>(parsed.removed).map(outsider) }),
     ...numbersAt(parsed, ['changeIdleMs']),
     ...(isRecord(parsed.security) && { security: securityStatus(parsed.security) }),
+    ...(isRecord(parsed.transactionAttempts) && { transactionAttempts: attempts(parsed.transactionAttempts) }),
     groups: records<ReportedGroup>(parsed.groups).map((group) => ({
       group: number(group.group),
       members: Array.isArray(group.members) ? group.members.map(number) : [],
@@ -82,6 +85,7 @@ export function parseNodeStatus(json: string): NodeStatus | undefined {
       appliedIndex: number(group.appliedIndex),
       ...(group.learner === true && { learner: true }),
       ...numbersAt(group, ['configuration', 'revision', 'logLength', 'copiedBytes']),
+      ...numbersAt(group, ['intents', 'oldestIntentAgeMs', 'oldestIntentHome', 'commitRecords']),
       ...(Array.isArray(group.voters) && { voters: group.voters.map(number) }),
       ...(Array.isArray(group.acceptedBallot) && { acceptedBallot: group.acceptedBallot.map(number) }),
       ...(isRecord(group.restore) && { restore: restoreStatus(group.restore) }),
@@ -102,6 +106,10 @@ function securityStatus(security: Unchecked<SecurityStatus>): SecurityStatus {
     tokenTableVersion: number(security.tokenTableVersion),
     ...numbersAt(security, ['tokenTableAgeMs']),
   };
+}
+
+function attempts({ decided, conflict, aborted, unknown }: Unchecked<TransactionAttempts>): TransactionAttempts {
+  return { decided: number(decided), conflict: number(conflict), aborted: number(aborted), unknown: number(unknown) };
 }
 
 function restoreStatus(restore: Unchecked<RestoreStatus>): RestoreStatus {

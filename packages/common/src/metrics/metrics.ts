@@ -187,6 +187,24 @@ export const metricFamilies = {
     help: 'Attempts of transactions across partitions that this node coordinated. An attempt that ends in a conflict is repeated.',
     labels: { outcome: ['decided', 'conflict', 'aborted', 'unknown'] },
   },
+  intents: {
+    kind: 'gauge',
+    unit: 'none',
+    help: 'Prepared shares of transactions across partitions that wait for their outcome, across all replicas on this node.',
+    labels: {},
+  },
+  oldest_intent_age_seconds: {
+    kind: 'gauge',
+    unit: 'seconds',
+    help: 'Age of the oldest intent on this node, with its group and the home group that decides its outcome. Without intents it is 0, and both labels are "none".',
+    labels: { group: OPEN, home: OPEN },
+  },
+  commit_records: {
+    kind: 'gauge',
+    unit: 'none',
+    help: 'Committed intents that their home has not yet seen applied, across all replicas on this node.',
+    labels: {},
+  },
   timers: { kind: 'gauge', unit: 'none', help: 'Pending TTLs of keys, across all replicas on this node.', labels: {} },
   leases: {
     kind: 'gauge',

@@ -6,6 +6,7 @@
  * restart, so that what is added up over time is right whoever was among the hottest when.
  */
 import type { Counter, Gauge, GroupId, LogFields, Metrics, NodeId } from '@kvorum/common';
+import type { ReplicaFigures } from '@kvorum/common/internal';
 import type { GroupReplica } from './replication/group-replica.ts';
 
 const sum = (one: number, other: number): number => one + other;
@@ -30,6 +31,8 @@ const totals = [
   ['timers', 'timers'],
   ['leases', 'leases'],
   ['lock_claims', 'lockClaims'],
+  ['intents', 'intents'],
+  ['commit_records', 'commitRecords'],
 ] as const;
 
 interface Figures {
@@ -51,6 +54,7 @@ export class GroupMeasures {
   #heats = new Map<GroupId, number>();
   /** By the label `group`. */
   readonly #series = new Map<string, GroupSeries>();
+  #oldestIntentLabels = { group: 'none', home: 'none' };
 
   /** So many groups have series of their own; of more, the hottest quarter of that many. */
   constructor(metrics: Metrics, groupsMax: number) {
@@ -62,7 +66,7 @@ export class GroupMeasures {
   /** Takes down how the groups are now. */
   collect(replicas: Iterable<GroupReplica>, self: NodeId, suspects: (node: NodeId) => boolean): void {
     const hosted = [...replicas].map((replica) => {
-      const said = replica.describe();
+      const said = replica.describe() as ReplicaFigures & LogFields;
       return { group: replica.group, said, figures: figuresOf(replica, said, self, suspects) };
     });
     this.#heats = new Map(
@@ -83,6 +87,18 @@ export class GroupMeasures {
     }
     for (const { gauge, field } of this.#totals)
       gauge.set(hosted.reduce((total, { said }) => total + Number(said[field] ?? 0), 0));
+    this.#collectOldestIntent(hosted);
+  }
+
+  /** The gauge has one series at a time, whose labels name the intent. */
+  #collectOldestIntent(hosted: readonly { readonly group: GroupId; readonly said: ReplicaFigures }[]): void {
+    const [oldest] = hosted
+      .filter(({ said }) => said.intents !== undefined)
+      .sort((a, b) => (b.said.oldestIntentAgeMs ?? 0) - (a.said.oldestIntentAgeMs ?? 0));
+    const { oldestIntentHome = 'none', oldestIntentAgeMs = 0 } = oldest?.said ?? {};
+    this.#metrics.forget('oldest_intent_age_seconds', this.#oldestIntentLabels);
+    this.#oldestIntentLabels = { group: String(oldest?.group ?? 'none'), home: String(oldestIntentHome) };
+    this.#metrics.gauge('oldest_intent_age_seconds', this.#oldestIntentLabels).set(oldestIntentAgeMs / 1000);
   }
 
   /** The groups that have series of their own. */

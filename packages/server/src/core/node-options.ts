@@ -33,7 +33,7 @@ export interface NodeObserver {
   /** This node has become the leader of the group. */
   onElected(group: GroupId, ballot: number, reason: string): void;
   onLayout(former: Layout, layout: Layout): void;
-  status(): Pick<NodeStatus, 'vitals' | 'events'>;
+  status(): Pick<NodeStatus, 'transactionAttempts' | 'vitals' | 'events'>;
 }
 
 export interface NodeOptions extends FormationOptions {

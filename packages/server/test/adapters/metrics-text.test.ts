@@ -26,7 +26,10 @@ function filled(): MetricsRegistry {
   metrics.counter('admin_actions_total').add(1);
   metrics.gauge('token_table_age_seconds').set(0.5);
   metrics.counter('expirations_total', { kind: 'lease' }).add(1);
-  for (const name of ['timers', 'leases', 'lock_claims'] as const) metrics.gauge(name).set(1);
+  for (const name of ['timers', 'leases', 'lock_claims', 'intents', 'commit_records'] as const)
+    metrics.gauge(name).set(1);
+  metrics.gauge('oldest_intent_age_seconds', { group: '1', home: '2' }).set(0.5);
+  metrics.counter('transaction_attempts_total', { outcome: 'decided' }).add(1);
   metrics.gauge('pending_commands').set(2);
   metrics.gauge('client_connections').set(3);
   for (const peer of ['n2', 'n3']) {

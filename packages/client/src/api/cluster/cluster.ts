@@ -153,7 +153,8 @@ export interface ClusterChanges {
   planRecovery(options?: ClusterOptions): Promise<RecoveryPlan>;
   /**
    * Restarts the groups that have permanently lost their quorum from the survivors' data, and waits until they are replicated
-   * again. Acknowledged writes may be lost. In all groups, leases and locks end and watches are reset.
+   * again. Acknowledged writes may be lost, and a transaction across partitions may be left applied in part. In all groups, leases and
+   * locks end and watches are reset.
    *
    * @param plan - The result of {@link planRecovery}, as confirmation.
    * @throws `bad-request` if other nodes or groups are lost by now than the plan says.

@@ -226,7 +226,22 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
       sessions: this.#state.sessions.size,
       pendingBytes: this.#proposals.pendingBytes,
       ...this.#state.machine.describe?.(),
+      ...this.#describeTransactions(),
       ...(this.#isLearner && { learner: true }),
+    };
+  }
+
+  #describeTransactions(): LogFields {
+    if (this.tables === undefined) return {};
+    const { intents, decisions } = this.tables;
+    const [oldest] = intents.all;
+    return {
+      ...(oldest && {
+        intents: intents.size,
+        oldestIntentAgeMs: Math.max(0, this.#now.logMsAt(this.#seat.clock.monotonicMs()) - oldest.logMs),
+        oldestIntentHome: oldest.home,
+      }),
+      ...(decisions.size > 0 && { commitRecords: decisions.size }),
     };
   }
 

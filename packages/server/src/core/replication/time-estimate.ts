@@ -19,4 +19,9 @@ export class TimeEstimate implements LogTime {
     this.logMs = applied.logMs + sinceMs;
     this.leaseMs = applied.leaseMs + sinceMs;
   }
+
+  /** The estimate between two steps of the replica, which are rare in an idle group. */
+  logMsAt(nowMs: number): number {
+    return (this.#applied?.logMs ?? 0) + Math.max(0, Math.floor(nowMs - this.#advancedAtMs));
+  }
 }
