@@ -1,10 +1,17 @@
 /**
  * The interface through which a group's state reports its changes to watches. A replica finds its sink in `ReplicaSeat.changes`.
  *
- * Invariants: only applied changes are reported, in the order of their revisions, and all changes of a revision within one step of
- * the replica. The sink may keep the arrays that it is given, so their bytes must never change.
+ * Invariants: only applied and prepared changes are reported, in the order of their revisions, and all changes of a revision within one
+ * step of the replica. The sink may keep the arrays that it is given, so their bytes must never change.
  */
 import type { FloorReason, Version } from '@kvorum/common';
+
+/** @internal */
+export interface PreparedChange {
+  readonly key: Uint8Array;
+  /** Undefined for a delete. */
+  readonly value: Uint8Array | undefined;
+}
 
 /** @internal */
 export interface ChangeSink {
@@ -26,8 +33,8 @@ export interface ChangeSink {
   granted(name: Uint8Array, revision: Version, token: Version, value: Uint8Array): void;
   /** The claim has ended, whether it held the lock or waited for it. */
   released(name: Uint8Array, revision: Version, token: Version): void;
-  /** An intent will make these changes at `revision` if it commits. They are not reported again. An undefined value is a delete. */
-  prepared(revision: Version, changes: readonly { key: Uint8Array; value: Uint8Array | undefined }[]): void;
+  /** An intent will make these changes at `revision` if it commits. They are not reported again. */
+  prepared(revision: Version, changes: readonly PreparedChange[]): void;
   /** The fate of the intent at `revision`. It may have been prepared before the last reset. */
   finished(revision: Version, isCommitted: boolean): void;
   /** The state jumped to `revision`, and the changes so far do not lead there. Only changes above it will be delivered. */

@@ -1,6 +1,7 @@
 /**
  * The recent changes of one replica, in memory and in the order in which they were applied. A put is kept as a reference into its log
- * entry, which costs neither a copy nor an allocation; other changes are copied.
+ * entry, which costs neither a copy nor an allocation; other changes are copied. The changes of an intent take their place when it is
+ * prepared. They are pending until its finish, and an abort makes them void.
  *
  * State: the records at positions [start, end), and the buffers that they keep alive. Invariants: the ring has every applied change
  * above `floor`; a position is never reused; `bytes` includes the whole of each buffer that a record refers to.
@@ -9,7 +10,7 @@ import type { FloorReason, Version, WatchTarget, Writer } from '@kvorum/common';
 import { Arena, changeKinds } from '@kvorum/common';
 import { BufferRuns } from '../storage/buffer-runs.ts';
 import { compareKey, countBefore } from '../storage/key-order.ts';
-import type { ChangeSink } from '../state/change-sink.ts';
+import type { ChangeSink, PreparedChange } from '../state/change-sink.ts';
 
 /** The numbers of a record. */
 const REVISION = 0;
@@ -26,6 +27,10 @@ const DELETE = changeKinds.indexOf('delete');
 const EXPIRED = changeKinds.indexOf('expired');
 const GRANTED = changeKinds.indexOf('granted');
 const RELEASED = changeKinds.indexOf('released');
+/** A flag that is added to a kind. */
+const PENDING = 0x10;
+/** The kind of a change that was aborted. It matches no target. */
+const VOID = 0x20;
 
 /** The memory of a record, and of the array object that a run of records shares. */
 const RECORD_BYTES = 8 * (FIELDS + 1);
@@ -55,10 +60,6 @@ export class ChangeRing implements ChangeSink {
   #copies = new Arena();
   #floor: Version = 0;
   #floorReason: FloorReason = 'restarted';
-
-  prepared(): void {}
-
-  finished(): void {}
 
   constructor(onReset: () => void) {
     this.#onReset = onReset;
@@ -109,6 +110,19 @@ export class ChangeRing implements ChangeSink {
     this.#copy(RELEASED, revision, name, NOTHING, token);
   }
 
+  prepared(revision: Version, changes: readonly PreparedChange[]): void {
+    for (const { key, value } of changes)
+      this.#copy((value === undefined ? DELETE : PUT) | PENDING, revision, key, value ?? NOTHING, 0);
+  }
+
+  finished(revision: Version, isCommitted: boolean): void {
+    const end = this.positionAfter(revision);
+    for (let position = this.positionAfter(revision - 1); position < end; position += 1) {
+      const slot = this.#slotOf(position);
+      this.#numbers[slot * FIELDS + KIND] = isCommitted ? this.#field(slot, KIND) & ~PENDING : VOID;
+    }
+  }
+
   reset(revision: Version, reason: FloorReason): void {
     this.trim(0);
     this.#floor = revision;
@@ -139,6 +153,15 @@ export class ChangeRing implements ChangeSink {
     return this.#field(this.#slotOf(position), REVISION);
   }
 
+  isPendingAt(position: number): boolean {
+    return (this.#field(this.#slotOf(position), KIND) & PENDING) !== 0;
+  }
+
+  /** Whether the changes of this prepared revision are still in the ring, and still pending. */
+  isPending(revision: Version): boolean {
+    return revision > this.#floor && this.isPendingAt(this.positionAfter(revision - 1));
+  }
+
   visit(position: number, visitor: KeyVisitor): void {
     const slot = this.#slotOf(position);
     const source = this.#sources[slot] as Uint8Array;
@@ -151,7 +174,7 @@ export class ChangeRing implements ChangeSink {
 
   matches(position: number, target: WatchTarget): boolean {
     const slot = this.#slotOf(position);
-    if (this.#isClaim(slot) !== (target.type === 'lock')) return false;
+    if (this.#field(slot, KIND) === VOID || this.#isClaim(slot) !== (target.type === 'lock')) return false;
     switch (target.type) {
       case 'key':
         return this.#compare(target.key, slot) === 0;

@@ -3,7 +3,7 @@
  * the revisions that matched lately, so that reading a sparse target skips the rest of the ring.
  *
  * State: those revisions, and the readers that have read all of them. Invariant: `#matches` has, in order, each revision in
- * (`#knownAbove`, the group's `matchedThrough`] that changed the target.
+ * (`#knownAbove`, the group's `matchedThrough`] that changed the target, or was prepared to.
  */
 import type { Arena, Version, WatchTarget } from '@kvorum/common';
 import { Writer } from '@kvorum/common';
@@ -34,6 +34,8 @@ export interface Batch {
   readonly changes: Uint8Array;
   readonly count: number;
   readonly cost: number;
+  /** True if revision `to + 1` has a pending change of the target. */
+  readonly isHeld: boolean;
 }
 
 export class Feed {
@@ -89,8 +91,8 @@ export class Feed {
   }
 
   /**
-   * Reads whole revisions above `from`, up to the one that reaches `bytesMax`. Returns undefined if the ring may have lost a change
-   * of the target.
+   * Reads whole revisions above `from`, up to the one that reaches `bytesMax`, and stops before a pending change of the target.
+   * Returns undefined if the ring may have lost a change of the target.
    */
   read(from: Version, bytesMax: number, arena: Arena): Batch | undefined {
     const { ring } = this.#source;
@@ -100,19 +102,22 @@ export class Feed {
     let position = ring.positionAfter(to);
     let seen = 0;
     let count = 0;
-    while (to < this.lastMatch && writer.length < bytesMax && seen < CHANGES_PER_BATCH_MAX) {
+    let isHeld = false;
+    while (!isHeld && to < this.lastMatch && writer.length < bytesMax && seen < CHANGES_PER_BATCH_MAX) {
       if (position < ring.end && ring.revisionAt(position) <= to) position = ring.positionAfter(to);
       const revision = position < ring.end ? ring.revisionAt(position) : this.lastMatch;
       for (; position < ring.end && ring.revisionAt(position) === revision; position += 1) {
         seen += 1;
         if (!ring.matches(position, this.target)) continue;
+        isHeld = ring.isPendingAt(position);
+        if (isHeld) break;
         ring.write(position, writer);
         count += 1;
       }
-      to = this.#skip(revision);
+      to = isHeld ? revision - 1 : this.#skip(revision);
     }
     const cost = seen * CHANGE_COST + writer.length;
-    return { from, to, changes: writer.finish(arena), count, cost };
+    return { from, to, changes: writer.finish(arena), count, cost, isHeld };
   }
 
   /** The highest revision such that the target is known to be unchanged from this one up to it. */

@@ -2,8 +2,8 @@
  * The feeds of one group. Looks up each new change of the ring once, and tells the feeds whose targets it matches, so a watch on a
  * quiet target costs a write nothing.
  *
- * State: the feeds by target, and the position of the next change to look up. Invariant: while there are feeds, each has been told of
- * its matches up to `matchedThrough`, or of a gap.
+ * State: the feeds by target, the position of the next change to look up, and the readers that wait for an intent. Invariant: while
+ * there are feeds, each has been told of its matches up to `matchedThrough`, or of a gap.
  */
 import type { KeyRange, Version, WatchTarget } from '@kvorum/common';
 import { bytesToMapKey } from '@kvorum/common';
@@ -21,6 +21,8 @@ export class GroupFeeds implements FeedSource, KeyVisitor {
   readonly #applied: { readonly revision: Version };
   readonly #feeds = new Map<string, Feed>();
   readonly #ranges = new RangeTree<Feed>();
+  /** By the revision of the intent. */
+  readonly #held = new Map<Version, Set<FeedReader>>();
   #position = 0;
   #matchedThrough: Version = 0;
   /** Of the change that is being looked up. */
@@ -62,9 +64,15 @@ export class GroupFeeds implements FeedSource, KeyVisitor {
 
   leave(feed: Feed, reader: FeedReader): void {
     feed.leave(reader);
+    for (const readers of this.#held.values()) readers.delete(reader);
     if (feed.hasReaders) return;
     this.#feeds.delete(nameOf(feed.target));
     if (feed.target.type !== 'lock') this.#ranges.delete(rangeOf(feed.target));
+  }
+
+  /** The reader has read everything before this pending revision, and is to be woken when the revision is no longer pending. */
+  hold(reader: FeedReader, revision: Version): void {
+    this.#held.set(revision, (this.#held.get(revision) ?? new Set()).add(reader));
   }
 
   /** Looks up new changes until that has cost `costMax`. Returns the cost. */
@@ -72,6 +80,7 @@ export class GroupFeeds implements FeedSource, KeyVisitor {
     if (!this.isBehind) return 0;
     const { ring } = this;
     this.#cost = 0;
+    this.#releaseHeld();
     if (ring.floor > this.#matchedThrough) {
       for (const feed of this.#feeds.values()) feed.onGap();
       this.#position = ring.positionAfter(ring.floor);
@@ -94,13 +103,22 @@ export class GroupFeeds implements FeedSource, KeyVisitor {
     this.#feeds.get(nameOf({ type: 'lock', name, token: undefined }))?.onMatch(revision);
   }
 
+  /** A finish takes a revision, so `match` runs after each one. */
+  #releaseHeld(): void {
+    for (const [revision, readers] of this.#held) {
+      if (this.ring.isPending(revision)) continue;
+      this.#held.delete(revision);
+      for (const reader of readers) reader.wake(revision - 1);
+    }
+  }
+
   readonly #onMatch = (feed: Feed): void => {
     this.#cost += CHANGE_COST;
     feed.onMatch(this.#revision);
   };
 }
 
-function rangeOf(target: KeyTarget): KeyRange {
+export function rangeOf(target: KeyTarget): KeyRange {
   return target.type === 'key' ? { start: target.key, end: keyAfter(target.key) } : target;
 }
 

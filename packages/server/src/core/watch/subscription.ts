@@ -1,8 +1,8 @@
 /**
  * One group of one watch: a cursor into a feed. It holds no changes, so a watcher that reads nothing costs only this object.
  *
- * State: `#sent`, the `to` of its last part, and `#scanned`, up to which nothing is left to send. Invariant: it either rests at its
- * feed, or its owner knows that it is due.
+ * State: `#sent`, the `to` of its last part, and `#scanned`, up to which nothing is left to send. Invariant: it rests at its feed,
+ * or an intent holds it, or its owner knows that it is due.
  */
 import type { Arena, GroupId, Version, WatchEnd, WatchProgress, WatchTarget } from '@kvorum/common';
 import { isCaughtUp } from '@kvorum/common/internal';
@@ -37,6 +37,7 @@ export class Subscription implements FeedReader {
   readonly #onDue: (subscription: Subscription) => void;
   #sent: Version;
   #scanned: Version;
+  #isHeld = false;
   #hasSent = false;
   #wasCaughtUp = false;
 
@@ -53,21 +54,23 @@ export class Subscription implements FeedReader {
     return this.#group.id;
   }
 
-  get isBehind(): boolean {
-    return this.#scanned < this.#feed.lastMatch;
+  /** True if `read` can make progress. */
+  get isDue(): boolean {
+    return this.#isBehind && !this.#isHeld;
   }
 
   /** True if the client knows that it is caught up, and it still is. */
   get isIdle(): boolean {
-    return this.#wasCaughtUp && !this.isBehind;
+    return this.#wasCaughtUp && !this.#isBehind;
   }
 
   wake(quietThrough: Version): void {
     this.#scanned = Math.max(this.#scanned, quietThrough);
+    this.#isHeld = false;
     this.#onDue(this);
   }
 
-  /** The next changes, undefined if there is nothing to report yet, or the end. It rests unless it is still behind. */
+  /** The next changes, undefined if there is nothing to report yet, or the end. Unless it is still due, it waits to be woken. */
   read(turn: Turn, bytesMax: number): WatchProgress | WatchEnd | undefined {
     const batch = this.#batch(turn, bytesMax);
     if (batch === undefined) {
@@ -75,7 +78,9 @@ export class Subscription implements FeedReader {
       return { type: 'compacted', floor, reason: floorReason };
     }
     this.#scanned = batch.to;
-    if (!this.isBehind) this.#feed.rest(this);
+    this.#isHeld = batch.isHeld;
+    if (batch.isHeld) this.#group.feeds.hold(this, batch.to + 1);
+    else if (!this.#isBehind) this.#feed.rest(this);
     turn.sentChanges += batch.count;
     return batch.count > 0 || !this.#hasSent ? this.#part(turn, batch.changes) : undefined;
   }
@@ -83,12 +88,16 @@ export class Subscription implements FeedReader {
   /** Undefined before the first part, which tells the client that this member can serve its cursor. */
   progress(turn: Turn): WatchProgress | undefined {
     if (!this.#hasSent) return undefined;
-    if (!this.isBehind) this.#scanned = Math.max(this.#scanned, this.#group.feeds.matchedThrough);
+    if (!this.#isBehind) this.#scanned = Math.max(this.#scanned, this.#group.feeds.matchedThrough);
     return this.#part(turn, NO_CHANGES);
   }
 
   close(): void {
     this.#group.feeds.leave(this.#feed, this);
+  }
+
+  get #isBehind(): boolean {
+    return this.#scanned < this.#feed.lastMatch;
   }
 
   #batch(turn: Turn, bytesMax: number): Batch | undefined {

@@ -37,6 +37,7 @@ import { SendQueue } from './send-queue.ts';
 import type { Turn } from './subscription.ts';
 import type { WatchLink, WatchOwner } from './watch.ts';
 import { Watch } from './watch.ts';
+import type { WatchedState } from './watched-group.ts';
 import { WatchedGroup } from './watched-group.ts';
 
 /** A connection does not report when it drains, so congested ones are polled: soon at first, then less often. */
@@ -87,7 +88,7 @@ export class WatchHub implements WatchOwner {
   }
 
   /** Has `create` open the group's replica with a sink for its changes. A replica without applied state cannot be watched. */
-  openGroup<Replica extends { readonly applied: { readonly revision: Version } | undefined }>(
+  openGroup<Replica extends { readonly applied: WatchedState | undefined }>(
     id: GroupId,
     create: (changes: ChangeSink) => Replica,
   ): Replica {

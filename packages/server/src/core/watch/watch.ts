@@ -109,7 +109,7 @@ export class Watch {
       turnsLeft -= 1;
       this.#due.delete(subscription);
       const read = subscription.read(turn, bytesLeft);
-      if (subscription.isBehind) this.#due.add(subscription);
+      if (subscription.isDue) this.#due.add(subscription);
       if (read?.type === 'progress') {
         parts.push(read);
         bytesLeft -= read.changes.length;

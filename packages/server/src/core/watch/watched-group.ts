@@ -2,18 +2,26 @@
  * One replica as watches see it. Decides where each watch starts: a cursor that the member has applied is served at once, and any
  * other start waits for the leader's revision and for the member to reach it.
  *
- * State: the group's watches, and those that wait to start. Invariant: a start is judged only by a query that was sent after its
- * request had arrived.
+ * State: the group's watches, and those that wait to start. Invariants: a start is judged only by a query that was sent after its
+ * request had arrived; no subscription starts at or above an open intent that writes its target.
  */
-import type { GroupId, Version, WatchEnd } from '@kvorum/common';
+import type { GroupId, Version, WatchEnd, WatchTarget } from '@kvorum/common';
 import { WATCH_PROGRESS_MS } from '@kvorum/common';
 import type { Instant } from '../instant.ts';
+import type { IntentTable } from '../state/intents/intent-table.ts';
+import { rangeLock } from '../state/intents/lock-set.ts';
 import type { ChangeRing } from './change-ring.ts';
 import type { RevisionQuery } from './confirmations.ts';
 import { Confirmations } from './confirmations.ts';
-import { GroupFeeds } from './group-feeds.ts';
+import { GroupFeeds, rangeOf } from './group-feeds.ts';
 import type { SubscribedGroup } from './subscription.ts';
 import type { Watch } from './watch.ts';
+
+/** What watches need of a replica's applied state. */
+export interface WatchedState {
+  readonly revision: Version;
+  readonly tables?: { readonly intents: Pick<IntentTable, 'blockerOf'> } | undefined;
+}
 
 interface Start {
   from: Version | undefined;
@@ -26,12 +34,12 @@ export class WatchedGroup implements SubscribedGroup {
   readonly id: GroupId;
   readonly feeds: GroupFeeds;
   readonly confirmations: Confirmations;
-  readonly #applied: { readonly revision: Version };
+  readonly #applied: WatchedState;
   readonly #watches = new Set<Watch>();
   readonly #starts = new Map<Watch, Start>();
   #needsQuery = false;
 
-  constructor(id: GroupId, ring: ChangeRing, applied: { readonly revision: Version }, query: RevisionQuery) {
+  constructor(id: GroupId, ring: ChangeRing, applied: WatchedState, query: RevisionQuery) {
     this.id = id;
     this.feeds = new GroupFeeds(ring, applied);
     this.confirmations = new Confirmations(query);
@@ -49,7 +57,7 @@ export class WatchedGroup implements SubscribedGroup {
   add(watch: Watch, from: Version | undefined, now: Instant, waitMsMax: number): void {
     const { revision } = this.#applied;
     this.#watches.add(watch);
-    if (from !== undefined && from <= revision) {
+    if (from !== undefined && this.#canStart(watch.target, from)) {
       this.#needsQuery ||= (this.confirmations.ageMsOf(revision, now) ?? Infinity) > WATCH_PROGRESS_MS;
       watch.subscribe(this, from);
     } else {
@@ -77,7 +85,7 @@ export class WatchedGroup implements SubscribedGroup {
       start.from ??= confirmed;
       if (confirmed !== undefined && confirmed < (start.from ?? 0)) {
         watch.end(this.id, { type: 'future', revision: confirmed });
-      } else if (start.from !== undefined && start.from <= this.#applied.revision) {
+      } else if (start.from !== undefined && this.#canStart(watch.target, start.from)) {
         this.#starts.delete(watch);
         watch.subscribe(this, start.from);
       } else if (now.monotonicMs >= start.deadlineMs) watch.end(this.id, { type: 'unavailable' });
@@ -86,5 +94,15 @@ export class WatchedGroup implements SubscribedGroup {
 
   endAll(end: WatchEnd): void {
     for (const watch of this.#watches) watch.end(this.id, end);
+  }
+
+  /**
+   * Like a read, a start waits for the intents on its target: one at or below `from` could commit later, and would never be delivered.
+   * The state knows them all, while the ring lacks those from before its floor.
+   */
+  #canStart(target: WatchTarget, from: Version): boolean {
+    const { revision, tables } = this.#applied;
+    if (from > revision) return false;
+    return target.type === 'lock' || from < (tables?.intents.blockerOf(rangeLock(rangeOf(target), false)) ?? Infinity);
   }
 }
