@@ -3,8 +3,10 @@
  * quorum has synced it. The stores take alternating turns; a figure is the median of the turns, and a ratio is taken within each turn.
  */
 import { Argument } from 'commander';
+import { backup } from './coordination/backup.js';
 import { expiry } from './coordination/expiry.js';
 import { leases } from './coordination/leases.js';
+import { transfers } from './coordination/transfers.js';
 import { Driver } from './lib/driver.js';
 import { benchmark, positiveInteger } from './lib/flags.js';
 import { withoutFailures } from './lib/load.js';
@@ -15,13 +17,15 @@ import * as kvorum from './stores/kvorum.js';
 
 const comparisons = { watch, latency, lock, transaction };
 /** These run on Kvorum alone, and in this order, because `leases` kills a server. */
-const others = { expiry, leases };
+const others = { transfers, backup, expiry, leases };
 const PARTS = `
 Parts:
   watch        events/s to many watchers of one prefix
   latency      time from a put to its event, with one watcher and with many
   lock         handovers/s of one mutex
-  transaction  two-key transactions against puts
+  transaction  two-key transactions against puts, within one partition and on random keys
+  transfers    transfers among a few hot accounts in several partitions
+  backup       how long a backup pauses writers
   expiry       elections, lateness and put latency while keys expire together
   leases       leases that are lost when a leader is killed`;
 
@@ -35,8 +39,11 @@ const command = benchmark('coordination', 'Measures watches, locks, transactions
   .option('--clients <n>', 'clients over which the watchers are spread', positiveInteger, 10)
   .option('--puts <n>', 'puts of a turn in watch', positiveInteger, 500)
   .option('--rate <n>', 'puts/s in latency with many watchers; one gets ten times as many', positiveInteger, 50)
-  .option('--outstanding <n>', 'writes in flight in watch and transaction', positiveInteger, 100)
+  .option('--outstanding <n>', 'writes in flight in watch, transaction and transfers', positiveInteger, 100)
   .option('--contenders <n>', 'contenders for the mutex, each with a client of its own', positiveInteger, 5)
+  .option('--accounts <n>', 'accounts in transfers', positiveInteger, 10)
+  .option('--transfers <n>', 'transfers of each kind', positiveInteger, 5000)
+  .option('--backups <n>', 'backups beside the writers', positiveInteger, 10)
   .option('--keys <n>', 'keys that expire together', positiveInteger, 100_000)
   .option('--leases <n>', 'leases, each with one key', positiveInteger, 10_000)
   .option('--lease-ttl-ms <ms>', 'TTL of these leases', positiveInteger, 10_000)
@@ -90,11 +97,14 @@ async function lock({ contenders }) {
 }
 
 async function transaction({ outstanding }) {
-  const loads = ['put', 'transaction'].map((operation) => ({ operation, outstanding }));
-  const [puts, transactions] = await measure(...loads);
-  report(`Transactions/s: two puts each, ${outstanding} in flight`, transactions);
-  const shares = transactions.map((turns, side) => ratios(turns, puts[side]).map((share) => ({ share })));
-  report('The same, as a share of the rate of single puts', shares, 'share');
+  const loads = ['transaction', 'spanning'].map((operation) => ({ operation, outstanding }));
+  const [tagged, spanning] = await measure(...loads);
+  report(`Transactions/s: two puts with one tag, ${outstanding} in flight`, tagged);
+  report(`Transactions/s: two puts on random keys, ${outstanding} in flight`, spanning);
+  const [puts, single] = await measure(...['put', 'spanning'].map((operation) => ({ operation, outstanding: 1 })));
+  report('One such transaction at a time, p50 ms', single, 'medianMs');
+  const multiples = single.map((turns, side) => ratios(turns, puts[side], 'medianMs').map((times) => ({ times })));
+  report("The same, as a multiple of a put's latency", multiples, 'times');
 }
 
 /** Every load of every driver runs in each turn. Returns, for each load, the turns of each driver. */

@@ -23,6 +23,7 @@ const operations = {
   mixed: (client, key, value) => (Math.random() < READ_SHARE ? client.get(key) : client.put(key, value)),
   cas: (client, key, value) => client.cas(key, { expected: value }, value),
   transaction: (client, key, value) => client.atomic().put(`{${key}}/a`, value).put(`{${key}}/b`, value).commit(),
+  spanning: (client, key, value, nextKey) => client.atomic().put(key, value).put(nextKey(), value).commit(),
   async scan(client, from) {
     for await (const entry of client.scan({ from, limit: SCAN_KEYS })) void entry;
   },
@@ -44,7 +45,7 @@ async function run(clients, { operation: name, from, keys, zipf, valueBytes, out
   const operation = operations[name];
   // With `zipf`, the n-th key is chosen 1/n times as often as the first.
   const key = zipf ? () => keyOf(Math.floor(keys ** Math.random()) - 1) : () => randomKey(keys);
-  const call = (number) => operation(clients[number % clients.length], key(), value);
+  const call = (number) => operation(clients[number % clients.length], key(), value, key);
   if (rate !== undefined) return openLoop(rate, during(ms), call);
   // Fewer callers than clients use the clients in turn, so that every connection is used.
   let next = 0;
