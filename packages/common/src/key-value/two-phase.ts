@@ -15,7 +15,7 @@ import type { CommandDefinitions, ResultDefinition, ResultDefinitions } from './
 import { countProblem, keylessProblem } from './definitions.ts';
 import type { Failed } from './failure.ts';
 import { failedResult } from './failure.ts';
-import { readKind } from './fields.ts';
+import { readKind, readOptionalUint, writeOptionalUint } from './fields.ts';
 import type { Version } from './records.ts';
 import type { Committed, Rejected, Steps } from './transactions.ts';
 import { groupsOfSteps, readSteps, skipSteps, stepsDefinition, transactionResults } from './transactions.ts';
@@ -46,8 +46,8 @@ export interface PrepareCommand extends Steps {
   readonly home: GroupId;
   /** The revision that home had applied when the attempt began. */
   readonly base: Version;
-  /** Whether the leader may queue it behind conflicting intents. */
-  readonly waits: boolean;
+  /** The age of the transaction, which gives its place among those that wait for locks. Undefined if it must not wait. */
+  readonly ageMs: number | undefined;
 }
 
 /** Evaluates home's share and decides the transaction. It takes the place of the `distributed` command in the client's session. @internal */
@@ -131,17 +131,19 @@ export const twoPhaseCommands: CommandDefinitions<TwoPhaseCommand> = {
     ...stepsDefinition,
     ...internal,
     tag: 17,
-    write: (writer, command) =>
-      stepsDefinition.write(writer.uint(command.home).uint(command.base).bool(command.waits), command),
+    write: (writer, command) => {
+      writeOptionalUint(writer.uint(command.home).uint(command.base), command.ageMs);
+      stepsDefinition.write(writer, command);
+    },
     read: (reader, key) => {
-      const [home, base, waits] = [readGroup(reader), reader.uint(), reader.bool()];
+      const [home, base, ageMs] = [readGroup(reader), reader.uint(), readOptionalUint(reader)];
       const { checks, operations } = readSteps(reader);
-      return { type: 'prepare', key, home, base, waits, checks, operations };
+      return { type: 'prepare', key, home, base, ageMs, checks, operations };
     },
     skip: (reader) => {
       readGroup(reader);
       reader.uint();
-      reader.bool();
+      readOptionalUint(reader);
       return skipSteps(reader);
     },
   },

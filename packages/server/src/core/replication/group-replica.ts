@@ -55,10 +55,7 @@ export class GroupReplica extends DeprecatedGroupView {
   readonly protocol: ReplicationProtocol;
   readonly #replica: Replica;
   readonly #host: ReplicaHost;
-  readonly #intentWaits = new IntentWaits({
-    applied: () => this.applied,
-    run: (request, waiter) => this.#start({ request, waiter, isRerun: true }),
-  });
+  readonly #intentWaits: IntentWaits;
   #operations = 0;
   /** As of its last turn, for all peers that ask before the next. */
   #heartbeat: Uint8Array | undefined;
@@ -76,6 +73,11 @@ export class GroupReplica extends DeprecatedGroupView {
     this.hosts = seat.members;
     this.protocol = protocol;
     this.#host = host;
+    this.#intentWaits = new IntentWaits({
+      monotonicMs: () => seat.clock.monotonicMs(),
+      applied: () => this.applied,
+      run: (request, waiter) => this.#start({ request, waiter, isRerun: true }),
+    });
     this.#replica = protocol.open(
       extended(seat, {
         awaited: (ticket: number) => this.#awaited(ticket),

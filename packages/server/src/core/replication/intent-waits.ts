@@ -3,12 +3,13 @@
  * effect, and it is simply run again.
  *
  * 1. A request runs again once no intent conflicts with it.
- * 2. Until it is answered it reserves its locks against prepares, so that a stream of transactions starves nobody. Prepares go in their
- *    order of arrival, after all other requests. A prepare that must not wait is refused instead.
+ * 2. Until it is answered it reserves its locks against prepares, so that a stream of transactions starves nobody. Prepares go after
+ *    all other requests, the oldest transaction first, so one that holds locks elsewhere does not start over in each queue. A prepare that
+ *    must not wait is refused instead.
  * 3. A request that is blocked by a stale intent reserves nothing: a home without a quorum must not stop transactions on other keys.
  * 4. After `WAIT_ROUNDS_MAX` a request runs a last time, and gets whatever reply that has.
  *
- * State: the waits in their order of arrival, their reservations, and the revisions of the last heartbeat rounds.
+ * State: the waits in the order of rule 2, their reservations, and the revisions of the last heartbeat rounds.
  */
 import type { GroupReply, GroupRequest, Version } from '@kvorum/common';
 import type { PrepareCommand } from '@kvorum/common/internal';
@@ -25,13 +26,19 @@ import type { Waiter } from './waiter.ts';
 interface Wait {
   readonly request: GroupRequest;
   readonly waiter: Waiter;
+  readonly prepare: PrepareCommand | undefined;
+  /** When the transaction of a prepare began, by this node's clock. -Infinity for any other request. */
+  readonly beganMs: number;
   /** For each blocked command, or for the read. */
   wanted: readonly Locks[];
+  /** The oldest conflicting intent, as last seen. */
+  blocker: Version;
   isRunning: boolean;
   roundsLeft: number;
 }
 
 export interface IntentWaitsHost {
+  monotonicMs(): number;
   applied(): AppliedState | undefined;
   /** Hands the request to the replica. If it is blocked again, `waiter` gets that reply. */
   run(request: GroupRequest, waiter: Waiter): void;
@@ -45,7 +52,7 @@ const WAITS_MAX = 4096;
 
 export class IntentWaits {
   readonly #host: IntentWaitsHost;
-  readonly #waits = new Set<Wait>();
+  #waits: Wait[] = [];
   #reserved = new Reservations();
   readonly #revisions: Version[] = [];
 
@@ -60,13 +67,14 @@ export class IntentWaits {
 
   /** Rule 2. Returns false if the new request may run now. */
   holdBack(request: GroupRequest, waiter: Waiter): boolean {
-    if (this.#waits.size === 0) return false;
+    if (this.#waits.length === 0) return false;
     const tables = this.#host.applied()?.tables;
     const prepare = prepareIn(request);
     if (tables === undefined || prepare === undefined) return false;
     const wanted = locksOfSteps(tables, prepare);
     if (!this.#reserved.conflictsWith(wanted)) return false;
-    if (!prepare.waits || !this.#add(request, waiter, [wanted])) waiter.reply(refusal(CONFLICT.code, CONFLICT.message));
+    if (prepare.ageMs === undefined || !this.#add(request, waiter, [wanted]))
+      waiter.reply(refusal(CONFLICT.code, CONFLICT.message));
     return true;
   }
 
@@ -79,19 +87,23 @@ export class IntentWaits {
 
   /** Runs the requests that no longer have to wait. */
   release(): void {
-    if (this.#waits.size === 0) return;
-    const intents = this.#host.applied()?.tables?.intents;
-    if (intents === undefined) return;
+    if (this.#waits.length === 0) return;
+    const tables = this.#host.applied()?.tables;
+    if (tables === undefined) return;
+    const blockerOf = ({ wanted }: Wait): Version =>
+      Math.min(...wanted.map((locks) => tables.intents.blockerOf(locks)));
     this.#reserved = new Reservations();
-    const waits = [...this.#waits];
-    for (const wait of [...waits.filter((each) => !isPrepare(each)), ...waits.filter(isPrepare)]) {
-      const { request, wanted } = wait;
-      const blocker = Math.min(...wanted.map((locks) => intents.blockerOf(locks)));
+    for (const wait of this.#waits) {
+      const { request, prepare } = wait;
+      // The intent that has finished may have made the checks fail, or pass.
+      if (prepare !== undefined && blockerOf(wait) !== wait.blocker) wait.wanted = [locksOfSteps(tables, prepare)];
+      const { wanted } = wait;
+      const blocker = (wait.blocker = blockerOf(wait));
       const isStale = blocker <= this.staleUpTo;
       // The other gets of a batch must not wait with the blocked one.
       if (isStale && isBatchOfGets(request)) wait.roundsLeft = 0;
       const isFree =
-        blocker === Infinity && !(isPrepare(wait) && this.#reserved.conflictsWith(wanted[0] as NamedLocks));
+        blocker === Infinity && !(prepare !== undefined && this.#reserved.conflictsWith(wanted[0] as NamedLocks));
       if (!wait.isRunning && (isFree || wait.roundsLeft <= 0)) this.#run(wait);
       if (!isStale) for (const locks of wanted) this.#reserved.add(locks);
     }
@@ -108,14 +120,26 @@ export class IntentWaits {
   /** Refuses the requests that are not running. The replica answers the others. */
   close(message: string): void {
     for (const { isRunning, waiter } of this.#waits) if (!isRunning) waiter.reply(refusal('unavailable', message));
-    this.#waits.clear();
+    this.#waits = [];
   }
 
   /** Returns false if the queue is full. */
   #add(request: GroupRequest, waiter: Waiter, wanted: readonly Locks[]): boolean {
-    if (this.#waits.size >= WAITS_MAX) return false;
+    if (this.#waits.length >= WAITS_MAX) return false;
     mark('waited-for-intent');
-    this.#waits.add({ request, waiter, wanted, isRunning: false, roundsLeft: WAIT_ROUNDS_MAX });
+    const prepare = prepareIn(request);
+    const beganMs = this.#host.monotonicMs() - (prepare?.ageMs ?? Infinity);
+    const wait = {
+      request,
+      waiter,
+      prepare,
+      beganMs,
+      wanted,
+      blocker: 0,
+      isRunning: false,
+      roundsLeft: WAIT_ROUNDS_MAX,
+    };
+    this.#waits.splice(this.#waits.findLastIndex((each) => each.beganMs <= beganMs) + 1, 0, wait);
     return true;
   }
 
@@ -128,7 +152,7 @@ export class IntentWaits {
       wait.isRunning = false;
       if (wanted !== undefined && !isLast) wait.wanted = wanted;
       else {
-        this.#waits.delete(wait);
+        this.#waits = this.#waits.filter((each) => each !== wait);
         waiter.reply(wanted === undefined ? answer : forClient(request, answer));
       }
     };
@@ -171,11 +195,6 @@ function forClient(request: GroupRequest, blocked: GroupReply): GroupReply {
 
 function isBatchOfGets(request: GroupRequest): boolean {
   return 'query' in request && request.query.type === 'gets';
-}
-
-/** No other command of a node itself can be blocked. */
-function isPrepare({ request }: Wait): boolean {
-  return request.type === 'execute' && request.session === 0;
 }
 
 function prepareIn(request: GroupRequest): PrepareCommand | undefined {

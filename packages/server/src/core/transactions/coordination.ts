@@ -50,6 +50,7 @@ export class Coordination {
   readonly #shares: Shares;
   readonly #home: GroupReplica;
   readonly #term: number;
+  readonly #arrivedMs: number;
   readonly #done: (reply: GroupReply) => void;
   #attempts = 0;
   /** By the number of the share. */
@@ -61,6 +62,7 @@ export class Coordination {
     this.#shares = divide(parts.host.layout(), home.group, transaction.command);
     this.#home = home;
     this.#term = home.term.number;
+    this.#arrivedMs = parts.host.clock.monotonicMs();
     this.#done = done;
   }
 
@@ -79,7 +81,7 @@ export class Coordination {
     let left = shares.length;
     let worst: Problem | undefined;
     for (const share of shares) {
-      this.#prepare(share, false, (problem) => {
+      this.#prepare(share, undefined, (problem) => {
         if (worst === undefined || worst.code === 'conflict') worst = problem ?? worst;
         left -= 1;
         if (left > 0) return;
@@ -92,18 +94,19 @@ export class Coordination {
   /** Rule 2. */
   #prepareInOrder([share, ...rest]: readonly Share[]): void {
     if (share === undefined) return this.#decide();
-    this.#prepare(share, true, (problem) =>
+    const ageMs = Math.floor(this.#parts.host.clock.monotonicMs() - this.#arrivedMs);
+    this.#prepare(share, ageMs, (problem) =>
       problem === undefined ? this.#prepareInOrder(rest) : this.#abort(problem),
     );
   }
 
   /** A prepare is never sent again. If its reply is lost, the participant resolves the intent. */
-  #prepare(share: Share, waits: boolean, done: (problem?: Problem) => void): void {
+  #prepare(share: Share, ageMs: number | undefined, done: (problem?: Problem) => void): void {
     const { group, checks, operations } = share;
     const { after, principal } = this.#transaction.request;
     const { key } = this.#transaction.command;
     const home = this.#home.group;
-    const command = { type: 'prepare', key, home, base: this.base, waits, checks, operations } as const;
+    const command = { type: 'prepare', key, home, base: this.base, ageMs, checks, operations } as const;
     const request = nodeRequest(group, command, after);
     this.#parts.host.sendToLeader(principal === undefined ? request : extended(request, { principal }), {
       reply: (reply) => {

@@ -3,7 +3,7 @@ import type { Clock, GroupId, GroupRequest, Layout } from '@kvorum/common';
 import type { GroupReplica, Waiter } from '../replication/group-replica.ts';
 
 export interface TransactionHost {
-  readonly clock: Pick<Clock, 'defer'>;
+  readonly clock: Pick<Clock, 'defer' | 'monotonicMs'>;
   readonly replicas: ReadonlyMap<GroupId, GroupReplica>;
   layout(): Layout;
   /** Sends the request to its group's leader, on whichever node. */

@@ -6,6 +6,7 @@
 import type { Command, GetBlock, Problem, Query, ReadReply } from '@kvorum/common';
 import { bytesToMapKey, GetCursor } from '@kvorum/common';
 import type { Steps } from '@kvorum/common/internal';
+import { failsChecks } from '../key-value/transaction.ts';
 import { hasLostPart } from '../leases/lease-commands.ts';
 import type { Tables } from '../tables.ts';
 import type { Locks, NamedLocks } from './lock-set.ts';
@@ -25,7 +26,7 @@ export const CONFLICT: Problem = { code: 'conflict', message: 'the transaction c
 export function conflictOfCommand(tables: Tables, command: Command): Blocked | Problem | undefined {
   const blocked = blockedBy(tables, locksOfCommand(tables, command));
   // These hold locks in other groups, taken in no particular order, so waiting could deadlock.
-  const mustNotWait = command.type === 'decide' || (command.type === 'prepare' && !command.waits);
+  const mustNotWait = command.type === 'decide' || (command.type === 'prepare' && command.ageMs === undefined);
   return blocked !== undefined && mustNotWait ? CONFLICT : blocked;
 }
 
@@ -34,7 +35,8 @@ export function conflictOfRead(tables: Tables, query: Query | GetBlock, reply: R
   return blockedBy(tables, locksOfRead(query, reply));
 }
 
-export function locksOfSteps({ keys, leases }: Tables, { checks, operations }: Steps): NamedLocks {
+/** Steps whose checks fail lock only what those read. So the losers of a race on one key do not wait for each other. */
+export function locksOfSteps({ keys, leases }: Tables, steps: Steps): NamedLocks {
   const shared: string[] = [];
   const exclusive: string[] = [];
   const lockLease = (lease: number | undefined): unknown => lease !== undefined && shared.push(leaseLock(lease));
@@ -42,11 +44,11 @@ export function locksOfSteps({ keys, leases }: Tables, { checks, operations }: S
     names.push(keyLock(key));
     if (keys.leased.bytes > 0) lockLease(keys.leased.leaseOf(bytesToMapKey(key)));
   };
-  for (const check of checks) {
+  for (const check of steps.checks) {
     if (check.type === 'lock') lockLease(leases.locks.claimOf(bytesToMapKey(check.key), check.token)?.lease);
     else lockKey(check.key, shared);
   }
-  for (const operation of operations) {
+  for (const operation of failsChecks(keys, leases, steps) ? NONE : steps.operations) {
     lockKey(operation.key, operation.type === 'get' ? shared : exclusive);
     if ('expiry' in operation && operation.expiry.type === 'lease') lockLease(operation.expiry.lease);
   }

@@ -44,6 +44,7 @@ export interface Draft {
 }
 
 type Failed = { readonly type: 'failed'; readonly code: FailureCode };
+type Context = Pick<ApplyContext, 'principal' | 'logMs'>;
 type KeyCheck = Exclude<TransactionCheck, { type: 'lock' }>;
 
 export function prepare(
@@ -57,6 +58,13 @@ export function prepare(
   const outcome = transaction.check(checks) ?? transaction.execute(operations);
   context.workBytes += transaction.readBytes;
   return typeof outcome === 'string' ? { type: 'failed', code: outcome } : outcome;
+}
+
+/** Whether step 1 or 2 would end the transaction now, so that its operations do not matter. */
+export function failsChecks(keys: Keyspace, leases: LeaseTable, { checks }: Steps): boolean {
+  if (checks.length === 0) return false;
+  const outcome = new Transaction(keys, leases, 0, { principal: 0, logMs: 0 }).check(checks);
+  return outcome !== undefined;
 }
 
 export function commit(keys: Keyspace, { version, writes, restoredKeys, results }: Draft): Committed {
@@ -82,13 +90,13 @@ class Transaction {
   readonly #keys: Keyspace;
   readonly #leases: LeaseTable;
   readonly #version: Version;
-  readonly #context: ApplyContext;
+  readonly #context: Context;
   readonly #writes = new Map<string, Write>();
   #replyBytes = 0;
   #restoredKeys = 0;
   #namesLease = false;
 
-  constructor(keys: Keyspace, leases: LeaseTable, version: Version, context: ApplyContext) {
+  constructor(keys: Keyspace, leases: LeaseTable, version: Version, context: Context) {
     this.#keys = keys;
     this.#leases = leases;
     this.#version = version;
