@@ -6,6 +6,7 @@ import { Argument } from 'commander';
 import { backup } from './coordination/backup.js';
 import { expiry } from './coordination/expiry.js';
 import { leases } from './coordination/leases.js';
+import { spanning } from './coordination/spanning.js';
 import { transfers } from './coordination/transfers.js';
 import { Driver } from './lib/driver.js';
 import { benchmark, positiveInteger } from './lib/flags.js';
@@ -15,15 +16,20 @@ import { show, showSpread, table } from './lib/table.js';
 import * as etcd from './stores/etcd.js';
 import * as kvorum from './stores/kvorum.js';
 
+const COMMON = { keys: 100_000, valueBytes: 100 };
+/** The JIT compiler is busy for about this long with code that is new to it. */
+const WARM_UP_MS = 10_000;
+
 const comparisons = { watch, latency, lock, transaction };
 /** These run on Kvorum alone, and in this order, because `leases` kills a server. */
-const others = { transfers, backup, expiry, leases };
+const others = { spanning, transfers, backup, expiry, leases };
 const PARTS = `
 Parts:
   watch        events/s to many watchers of one prefix
   latency      time from a put to its event, with one watcher and with many
   lock         handovers/s of one mutex
-  transaction  two-key transactions against puts, within one partition and on random keys
+  transaction  two-key transactions/s, within one partition and on random keys
+  spanning     latency of one transaction over two partitions, against a put
   transfers    transfers among a few hot accounts in several partitions
   backup       how long a backup pauses writers
   expiry       elections, lateness and put latency while keys expire together
@@ -98,21 +104,17 @@ async function lock({ contenders }) {
 
 async function transaction({ outstanding }) {
   const loads = ['transaction', 'spanning'].map((operation) => ({ operation, outstanding }));
+  for (const driver of drivers) await driver.run({ ...COMMON, ...loads[1], ms: WARM_UP_MS });
   const [tagged, spanning] = await measure(...loads);
   report(`Transactions/s: two puts with one tag, ${outstanding} in flight`, tagged);
   report(`Transactions/s: two puts on random keys, ${outstanding} in flight`, spanning);
-  const [puts, single] = await measure(...['put', 'spanning'].map((operation) => ({ operation, outstanding: 1 })));
-  report('One such transaction at a time, p50 ms', single, 'medianMs');
-  const multiples = single.map((turns, side) => ratios(turns, puts[side], 'medianMs').map((times) => ({ times })));
-  report("The same, as a multiple of a put's latency", multiples, 'times');
 }
 
 /** Every load of every driver runs in each turn. Returns, for each load, the turns of each driver. */
 async function measure(...loads) {
   for (const { store } of drivers) await store.tidy?.();
-  const common = { keys: 100_000, valueBytes: 100, ms: flags.turnMs };
   const sides = drivers.flatMap((driver) => loads.map((load) => ({ driver, load })));
-  const run = ({ driver, load }) => driver.measure({ ...common, ...load }).then(withoutFailures);
+  const run = ({ driver, load }) => driver.measure({ ...COMMON, ms: flags.turnMs, ...load }).then(withoutFailures);
   await alternate(sides, 1, run);
   const results = await alternate(sides, flags.turns, run);
   return loads.map((load) => results.filter((_, index) => sides[index].load === load));
