@@ -447,6 +447,28 @@ tests:
               runbook_url: docs/operations/monitoring.md#kvorumsessionsevicted
       - { alertname: KvorumSessionsEvicted, eval_time: 15m, exp_alerts: [] }
 
+  # The intent of a1 ends after 2 minutes. b1 is cut off from its group.
+  - interval: 1m
+    input_series:
+      - series: kvorum_oldest_intent_age_seconds{job="kvorum-a",instance="a1",group="3",home="7"}
+        values: 1 61 121 stale
+      - series: kvorum_group_has_leader{job="kvorum-a",instance="a1",group="3"}
+        values: 1x4
+      - series: kvorum_oldest_intent_age_seconds{job="kvorum-b",instance="b1",group="3",home="7"}
+        values: 1+60x4
+      - series: kvorum_group_has_leader{job="kvorum-b",instance="b1",group="3"}
+        values: 0x4
+    alert_rule_test:
+      - { alertname: KvorumIntentStuck, eval_time: 0m, exp_alerts: [] }
+      - alertname: KvorumIntentStuck
+        eval_time: 1m
+        exp_alerts:
+          - exp_labels: { severity: critical, job: kvorum-a, group: '3', home: '7' }
+            exp_annotations:
+              summary: Keys of group 3 of kvorum-a are locked until group 7 decides a transaction.
+              runbook_url: docs/operations/monitoring.md#kvorumintentstuck
+      - { alertname: KvorumIntentStuck, eval_time: 4m, exp_alerts: [] }
+
   # The node certificate has 30 days and 90 seconds left at the start, and is renewed after 4 minutes.
   - interval: 1m
     input_series:

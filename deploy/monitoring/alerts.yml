@@ -185,6 +185,19 @@ groups:
           summary: 'More than 0.1% of the writes to {{ $labels.job }} have an unknown outcome.'
           runbook_url: docs/operations/monitoring.md#kvorumunknownoutcomes
 
+      # A node that is cut off keeps intents that the others have finished, so only replicas with a leader count. A folded group has
+      # no series of kvorum_group_has_leader.
+      - alert: KvorumIntentStuck
+        expr: |
+          max by (job, group, home) (
+            kvorum_oldest_intent_age_seconds unless on (job, instance, group) kvorum_group_has_leader == 0
+          ) > 30
+        labels:
+          severity: critical
+        annotations:
+          summary: 'Keys of group {{ $labels.group }} of {{ $labels.job }} are locked until group {{ $labels.home }} decides a transaction.'
+          runbook_url: docs/operations/monitoring.md#kvorumintentstuck
+
       - alert: KvorumSessionsEvicted
         expr: max by (job) (increase(kvorum_sessions_evicted_total[10m])) > 0
         labels:

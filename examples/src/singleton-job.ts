@@ -30,8 +30,8 @@ while (!stop.signal.aborted) {
 
 async function work(leadership: HeldLock): Promise<void> {
   while (!stop.signal.aborted) {
-    // The key has the election's name as its tag, so the write can be guarded. A former leader's write fails with lock-lost.
-    const step = await client.add('{billing}/step', 1, { guard: leadership });
+    // The guard makes a former leader's write fail with lock-lost.
+    const step = await client.add('billing/step', 1, { guard: leadership });
     console.log(`${name} runs step ${step.value}`);
     await sleep(500);
   }
