@@ -24,7 +24,7 @@ import { Routes } from './routes.ts';
 import { Stopwatch } from './stopwatch.ts';
 import { Streams } from './streams.ts';
 import type { Block, Call, Done, Operation, Task } from './task.ts';
-import { groupOf, isUnderWay, mayBeApplied, openOf, operationOf } from './task.ts';
+import { groupOf, groupsOf, isUnderWay, mayBeApplied, openOf, operationOf } from './task.ts';
 import { failure, QUEUE_FULL, Tasks } from './tasks.ts';
 import { TokenCheck } from './token-check.ts';
 import { routedHost } from './watch/routed-host.ts';
@@ -299,17 +299,20 @@ export class ClientCore {
     const channel = this.#channels.of(task.group);
     if (!this.#tasks.isLetIn(task, channel)) return;
     if (isQuery(operationOf(task))) this.#reads.attempt(task, channel);
-    else if (this.watches.gate.isOpen || !this.#waitsForWatch(task)) this.#writes.attempt(task, channel);
+    else if (this.watches.gate.isOpen || !this.#waitsForWatch(task, layout)) this.#writes.attempt(task, channel);
   }
 
   /** See watch/write-gate.ts. A renewal causes no event, and must not be late. */
-  #waitsForWatch(task: Task): boolean {
+  #waitsForWatch(task: Task, layout: Layout): boolean {
     if (task.calls.every(({ operation }) => definitionOf(operation.type).hasPriority === true)) return false;
-    const stopWaiting = this.watches.gate.wait(task.group, task.startMs, () => this.#attempt(task));
-    if (stopWaiting === undefined) return false;
-    task.stopWaiting = stopWaiting;
-    task.lastError = `no member of group ${task.group} has accepted this client's new watch`;
-    return true;
+    for (const group of groupsOf(task, layout)) {
+      const stopWaiting = this.watches.gate.wait(group, task.startMs, () => this.#attempt(task));
+      if (stopWaiting === undefined) continue;
+      task.stopWaiting = stopWaiting;
+      task.lastError = `no member of group ${group} has accepted this client's new watch`;
+      return true;
+    }
+    return false;
   }
 
   #requireVerifiedToken(task: Task): boolean {

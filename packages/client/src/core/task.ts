@@ -15,7 +15,8 @@ import type {
   Served,
   Version,
 } from '@kvorum/common';
-import { groupOfKey, isQuery, routingKey } from '@kvorum/common';
+import { groupOfKey, isQuery, routingKey, unwrapped } from '@kvorum/common';
+import { groupsOfSteps } from '@kvorum/common/internal';
 import type { Fallback, Freshness } from './levels.ts';
 import type { Answer, NodeLink, PendingRequest } from './node-link.ts';
 import type { Window } from './window.ts';
@@ -155,6 +156,12 @@ export function operationOf({ calls }: Task): Operation {
 export function groupOf(task: Task, layout: Layout): GroupId {
   const key = routingKey(operationOf(task));
   return key === undefined ? task.group : groupOfKey(layout, key);
+}
+
+/** The groups that a routed task involves. Only a transaction across groups has several, and it is alone in its task. */
+export function groupsOf(task: Task, layout: Layout): Iterable<GroupId> {
+  const command = unwrapped(operationOf(task));
+  return command.type === 'distributed' ? groupsOfSteps(layout, command) : [task.group];
 }
 
 /** Whether a copy of it may have been executed, or may yet be: the attempt under way may have reached its node. */

@@ -68,6 +68,25 @@ describe('on a healthy cluster', () => {
     expect(await shown(resumed, 2)).toEqual(['{tx}b=2', '{tx}c=3']);
   });
 
+  it('a watch gets all changes of a transaction across partitions, and none of a rejected one', async () => {
+    const { client } = cluster;
+    const keys = Array.from({ length: 16 }, (_, at) => `spread/${at}`);
+    const putAll = (value: string) => keys.reduce((builder, key) => builder.put(key, value), client.atomic());
+    await putAll('before').commit();
+    await using watch = client.watch({ prefix: 'spread/' });
+    expect(await putAll('rejected').check('spread/0', { version: 0 }).commit()).toMatchObject({ applied: false });
+    await putAll('after').commit();
+    const events = (await take(watch, keys.length)).filter((event) => event.type === 'put');
+    expect(events.map(show).sort()).toEqual(keys.map((key) => `${key}=after`).sort());
+    expect(
+      events
+        .filter(({ hasMore }) => !hasMore)
+        .map(({ group }) => group)
+        .sort(),
+    ).toEqual([1, 2, 3, 4]);
+    for (const { key, version } of events) expect(await client.get(key)).toMatchObject({ version });
+  });
+
   it('a state of many pages resumes in its middle', async () => {
     const { client } = cluster;
     const keys = Array.from({ length: 200 }, (_, at) => `state/${at}`);

@@ -1,5 +1,5 @@
 import { decodeUtf8, KvorumError } from '@kvorum/common';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import type { Denial } from '../../src/core/denial.ts';
 import type { Cursor, Watcher, WatchItem, WatchSpec } from '../../src/core/index.ts';
 import { Watches } from '../../src/core/watch/watches.ts';
@@ -154,6 +154,19 @@ describe('a watcher', () => {
     expect(released).toEqual([]);
     rig.servers.run(50);
     expect([released, rig.watches.gate.isOpen]).toEqual([['first', 'second'], true]);
+  });
+
+  it('lets writes pass while no member starts it, and delivers them later', () => {
+    const rig = new Rig();
+    const read = vi.spyOn(rig.servers, 'read');
+    rig.servers.choose = () => [];
+    rig.watches.gate.wait(1, 0, () => rig.servers.group(1).commit({ a: '1' }));
+    rig.servers.run(1000);
+    expect([rig.servers.group(1).log.length, rig.isReady]).toEqual([1, false]);
+    // A read of any key would wait for the intent that keeps the members from starting.
+    expect(read.mock.calls.map(([, { key, end }]) => [key, end])).toEqual([[new Uint8Array(0), new Uint8Array(0)]]);
+    rig.servers.choose = (streams) => streams;
+    expect(rig.after(1000)).toEqual(['a']);
   });
 
   it('resets when it resumes from a cursor that lacks a starting point', () => {

@@ -1,12 +1,11 @@
 /**
- * Finds a starting point for the subscriptions that wait for their turn, when writes wait for them at the write gate. One linearizable
- * read serves all that were created before it: its revision covers every earlier write, and none that the gate holds.
+ * Finds a starting point for the subscriptions that are queued or slow to start, when writes wait for them at the write gate. One
+ * linearizable read serves all that were created before it: its revision covers every earlier write, and none that the gate holds.
  *
  * State: the read in flight of each group.
  */
 import type { GroupId } from '@kvorum/common';
 import { KvorumError } from '@kvorum/common';
-import { keyAfter } from './key-selection.ts';
 import type { Subscription } from './subscription.ts';
 import type { WatchHost } from './watch-host.ts';
 
@@ -25,9 +24,9 @@ export class StartingPoints {
     const waiting = [...subscriptions].filter((each) => each.awaitsStart(group)).reverse();
     const target = waiting[this.#host.random.nextUint32() % waiting.length]?.target;
     if (target === undefined || target.type === 'lock') return;
-    // A token that may watch a key may also read it.
+    // A token that may watch a key may also read there. The range is empty, so that no intent delays the read.
     const key = target.type === 'key' ? target.key : target.start;
-    const query = { type: 'scan', key, end: keyAfter(key), reverse: false, detail: 'keys', keysMax: 1 } as const;
+    const query = { type: 'scan', key, end: key, reverse: false, detail: 'keys', keysMax: 1 } as const;
     this.#reading.add(group);
     this.#host.read(group, query, (page) => {
       this.#reading.delete(group);

@@ -67,6 +67,8 @@ interface Stream {
 const NO_CHANGES: readonly Change[] = [];
 /** A stream waits this many times longer for a member that is serving its group to other streams. */
 const BUSY_MEMBER_PATIENCE = 20;
+/** A start that takes longer may be waiting for an intent, which must not hold up the client's writes to other keys. */
+const SLOW_START_MS = 500;
 
 export class Subscription {
   readonly target: WatchTarget;
@@ -123,15 +125,19 @@ export class Subscription {
     if (other.#stale.size > 0) this.markStale();
   }
 
-  /** True if the group has never had a starting point, and waits for its turn to ask for one. */
+  /** True if the group has never had a starting point, and waits for its turn to ask for one, or has asked in vain for a while. */
   awaitsStart(group: GroupId): boolean {
-    return this.#queued.some((each) => each.group === group && each.revision === undefined && !each.isAccepted);
+    const followed = this.#groups.find((each) => each.group === group);
+    if (followed === undefined || followed.revision !== undefined || followed.isAccepted || this.#isClosed)
+      return false;
+    if (this.#queued.includes(followed)) return true;
+    return this.#host.clock.monotonicMs() - followed.freshMs >= SLOW_START_MS;
   }
 
   /** Gives such a group a revision that its leader has confirmed since the subscription was created. */
   startAt(group: GroupId, revision: Version): void {
     if (!this.awaitsStart(group)) return;
-    this.#queued.find((each) => each.group === group)?.startAt(revision);
+    this.#groups.find((each) => each.group === group)?.startAt(revision);
     this.#listener.onStart?.(group, revision);
   }
 

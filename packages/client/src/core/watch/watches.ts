@@ -131,8 +131,7 @@ export class Watches {
     const nowMs = this.#host.clock.monotonicMs();
     for (const [watcher, startMs] of this.#awaitingLayout)
       if (nowMs - startMs >= this.#host.timings.watchStaleMs) watcher.onStale([], Math.round(nowMs - startMs));
-    if (this.#traffic.openings.hasBacklog)
-      for (const group of this.gate.blockedGroups) this.#startingPoints.find(group, this.#subscriptions.keys());
+    for (const group of this.gate.blockedGroups) this.#startingPoints.find(group, this.#subscriptions.keys());
     this.#skippedChecks += 1;
     if (this.#skippedChecks * SUBSCRIPTIONS_PER_CHECK < this.#subscriptions.size) return;
     this.#skippedChecks = 0;
