@@ -1,11 +1,23 @@
 /** Watches on whole nodes in memory: elections, restarts, snapshots, moves and tokens. */
-import type { Command, Credential } from '@kvorum/common';
+import type { Command, Credential, TransactionOperation, Version } from '@kvorum/common';
 import { NO_KEY, settingsWith } from '@kvorum/common';
 import { describe, expect, it } from 'vitest';
-import { ANONYMOUS, Caller, create, execute, formSecured, manage, revoke, token } from '../access/secured-cluster.ts';
+import type { GroupReplica } from '../../../src/core/replication/group-replica.ts';
+import { nodeRequest, soleOutcome } from '../../../src/core/replication/sole-command.ts';
+import {
+  ANONYMOUS,
+  Caller,
+  create,
+  execute,
+  formSecured,
+  manage,
+  restart,
+  revoke,
+  token,
+} from '../access/secured-cluster.ts';
 import { at, MemoryCluster } from '../changes/memory-cluster.ts';
-import { atomic, step } from '../state/coordination/rig.ts';
-import { b, createMachine, put } from '../values.ts';
+import { atomic, step, ttl } from '../state/coordination/rig.ts';
+import { b, createMachine, put, text } from '../values.ts';
 import type { Stream } from './wire-client.ts';
 import { prefix, WireClient } from './wire-client.ts';
 
@@ -134,5 +146,71 @@ describe('a watch', () => {
     expect(client.closedWith).toContain('revoked');
     write(cluster, 1, put('app/b', ''), token('admin'));
     expect([inside?.keys, outside?.refusal?.code]).toEqual([['app/a'], 'forbidden']);
+  });
+});
+
+describe('an intent', () => {
+  /** Executes a command of two-phase commit, which no client may send, and returns the revision of the intent that it has stored. */
+  function submit(cluster: MemoryCluster, leader: number, command: Command): Version {
+    let revision = 0;
+    (cluster.server(leader).node.group(1) as GroupReplica).submit(nodeRequest(1, command), {
+      reply: (reply) => {
+        const outcome = soleOutcome(reply);
+        if (outcome.type === 'verdict') revision = outcome.intents[0]?.revision ?? 0;
+      },
+    });
+    cluster.run(100);
+    return revision;
+  }
+
+  /** Its home does not exist, so only the test finishes it. */
+  function prepare(...operations: TransactionOperation[]): Command {
+    return {
+      type: 'prepare',
+      key: operations[0]?.key ?? NO_KEY,
+      checks: [],
+      operations,
+      home: 2,
+      base: 0,
+      waits: false,
+    };
+  }
+
+  const commit = (revision: Version): Command => ({ type: 'finish', key: NO_KEY, commit: [revision], abort: [] });
+
+  it('has the events of a transaction in one group, at its own revision, and at any member', () => {
+    const { cluster, leader, follower } = form();
+    write(cluster, leader, atomic(['deleted', 'touched'].map((name) => step.put(name, ''))));
+    const first = watch(cluster, leader);
+    const steps = [step.put('a', '1'), step.put('a', '2'), step.delete('deleted'), step.delete('absent')];
+    const revision = submit(cluster, leader, prepare(...steps, step.touch('touched', ttl(60_000)), step.get('read')));
+    write(cluster, leader, put('later', ''));
+    cluster.run(1000);
+    const resumed = watch(cluster, follower, first.of().cursor);
+    expect([first.keys, resumed.keys]).toEqual([[], []]);
+
+    submit(cluster, leader, commit(revision));
+    for (const { changes } of [first.of(), resumed.of()]) {
+      expect(changes.map(({ type, key }) => `${type} ${text(key)}`)).toEqual(['put a', 'delete deleted', 'put later']);
+      expect(changes.slice(0, 2)).toMatchObject([{ revision, value: b('2') }, { revision }]);
+    }
+  });
+
+  it.each(['restart', 'snapshot'])('delays a start at a member that has it from a %s', (source) => {
+    const { cluster, leader, follower } = form({ retainedEntriesMax: 0 });
+    if (source === 'snapshot') cluster.isolate(follower);
+    const revision = submit(cluster, leader, prepare(step.put('a', '')));
+    cluster.run(2000);
+    if (source === 'snapshot') cluster.isolate(follower, false);
+    else restart(cluster, follower);
+    cluster.run(1000);
+    expect(watch(cluster, follower, revision - 1).of().end?.type).toBe('compacted');
+
+    const stream = connect(cluster, follower).watch(prefix(''), { 1: undefined });
+    cluster.run(300);
+    expect(stream.of().start).toBeUndefined();
+    submit(cluster, leader, commit(revision));
+    write(cluster, leader, put('b', ''));
+    expect(stream.keys).toEqual(['b']);
   });
 });

@@ -5,14 +5,15 @@ import { ManualClock } from '@kvorum/testing';
 import type { ClientLink } from '../../../src/core/requests/gateway.ts';
 import { Gateway } from '../../../src/core/requests/gateway.ts';
 import { RequestMetrics } from '../../../src/core/requests/request-metrics.ts';
-import type { ChangeSink } from '../../../src/core/state/change-sink.ts';
+import type { ChangeSink, PreparedChange } from '../../../src/core/state/change-sink.ts';
+import { keyLock, LockSet } from '../../../src/core/state/intents/lock-set.ts';
 import { WatchHub } from '../../../src/core/watch/watch-hub.ts';
 import { b, layoutOf, ScriptedProtocol } from '../values.ts';
 import { WireClient } from './wire-client.ts';
 
 export interface FakeReplica {
   readonly sink: ChangeSink;
-  readonly applied: { revision: Version };
+  readonly applied: { revision: Version; readonly tables: { readonly intents: LockSet } };
   /** What the leader confirms, if it is not the applied revision. */
   leader: Version | 'unreachable' | undefined;
 }
@@ -79,7 +80,11 @@ export class HubRig {
   }
 
   open(group: GroupId, revision: Version): void {
-    const create = (sink: ChangeSink): FakeReplica => ({ sink, applied: { revision }, leader: undefined });
+    const create = (sink: ChangeSink): FakeReplica => ({
+      sink,
+      applied: { revision, tables: { intents: new LockSet() } },
+      leader: undefined,
+    });
     this.#replicas.set(group, this.hub.openGroup(group, create));
   }
 
@@ -112,6 +117,21 @@ export class HubRig {
     const revision = applied.revision + 1;
     report(sink, { type: 'put', revision, key: b(key), value: new Uint8Array(valueBytes) });
     this.advanceTo(revision, group);
+  }
+
+  /** Applies a prepare in the current turn, and returns the function that applies its finish. */
+  prepare(changes: readonly PreparedChange[], group: GroupId = 1): (isCommitted: boolean) => void {
+    const { sink, applied } = this.replica(group);
+    const revision = applied.revision + 1;
+    const locks = { shared: [], exclusive: changes.map(({ key }) => keyLock(key)) };
+    applied.tables.intents.add(revision, locks);
+    sink.prepared(revision, changes);
+    this.advanceTo(revision, group);
+    return (isCommitted) => {
+      applied.tables.intents.remove(revision, locks);
+      sink.finished(revision, isCommitted);
+      this.advanceTo(applied.revision + 1, group);
+    };
   }
 
   /** Like the node's loop, it ignores a request for a turn while a turn is running. */

@@ -113,13 +113,15 @@ describe('a range tree', () => {
   });
 });
 
-/** Writes, watches, credits, stalls and resets in random order, under limits so small that every path is taken. */
+/** Writes, intents, watches, credits, stalls and resets in random order, under limits so small that every path is taken. */
 class Run {
   readonly rig: HubRig;
   readonly logs = new Map<GroupId, Change[]>([1, 2].map((group) => [group, []]));
   /** The revisions that each group jumped to. */
   readonly resets = new Map<GroupId, number[]>([1, 2].map((group) => [group, []]));
   readonly watches: { client: WireClient; stream: Stream; isCancelled: boolean }[] = [];
+  /** The finish of each open intent. */
+  readonly #intents: (() => void)[] = [];
   readonly #noise: Noise;
   readonly #clients: readonly WireClient[];
 
@@ -142,7 +144,9 @@ class Run {
     const client = pick(noise, this.#clients);
     const watch = this.watches[noise.below(this.watches.length + 1)];
     const dice = noise.below(100);
-    if (dice < 35) this.#write(group, noise.below(30) === 0 ? 600 : 1 + noise.below(5));
+    if (dice < 8) this.#prepare(group);
+    else if (dice < 16) this.#intents.splice(noise.below(this.#intents.length + 1), 1)[0]?.();
+    else if (dice < 35) this.#write(group, noise.below(30) === 0 ? 600 : 1 + noise.below(5));
     else if (dice < 50) this.#watch(client);
     else if (dice < 65) watch?.client.grant(watch.stream, 1 + noise.below(2000));
     else if (dice < 68) client.isStalled = true;
@@ -155,6 +159,7 @@ class Run {
   }
 
   finish(): void {
+    for (const finish of this.#intents) finish();
     for (const client of this.#clients) client.drain();
     for (const { client, stream } of this.watches) client.grant(stream);
     this.rig.clock.advance(1100);
@@ -173,6 +178,20 @@ class Run {
       }
     }
     this.rig.advanceTo(revision, group);
+  }
+
+  #prepare(group: GroupId): void {
+    const noise = this.#noise;
+    const revision = this.rig.replica(group).applied.revision + 1;
+    const changes = Array.from({ length: noise.below(4) }, () => ({
+      key: anyKey(noise),
+      value: pick(noise, [undefined, noise.bytes(3)]),
+    }));
+    const finish = this.rig.prepare(changes, group);
+    const isCommitted = noise.below(2) === 0;
+    this.#intents.push(() => finish(isCommitted));
+    for (const { key, value } of isCommitted ? changes : [])
+      this.logs.get(group)?.push(value ? { type: 'put', revision, key, value } : { type: 'delete', revision, key });
   }
 
   #reset(group: GroupId): void {
@@ -211,7 +230,9 @@ describe('a watch hub', () => {
           expect(hex(encodeChanges(changes)), `seed ${seed}`).toBe(hex(encodeChanges(expected ?? [])));
           expect(run.resets.get(group)?.filter(isCovered), `seed ${seed}`).toEqual([]);
           seen.changes += changes.length;
-          if (end !== undefined) {
+          // An intent can delay a start until it times out.
+          if (end?.type === 'unavailable') expect(start, `seed ${seed}`).toBeUndefined();
+          else if (end !== undefined) {
             expect(end.type === 'compacted' && end.floor > cursor, `seed ${seed}`).toBe(true);
             seen.compacted += 1;
           } else if (!isCancelled) {
