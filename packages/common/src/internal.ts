@@ -36,7 +36,7 @@ export type {
   TwoPhaseCommand,
   Verdict,
 } from './key-value/two-phase.ts';
-export { valueBytesOf } from './key-value/two-phase.ts';
+export { readDataGroup, valueBytesOf } from './key-value/two-phase.ts';
 export { newcomersOf } from './layout/layout.ts';
 export { dataGroups, rangeOf } from './layout/partitions.ts';
 export { INTENT_BYTES_PER_GROUP_MAX, INTENTS_PER_GROUP_MAX, LOCK_LABEL_BYTES_MAX } from './limits.ts';

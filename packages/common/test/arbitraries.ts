@@ -94,13 +94,44 @@ const stepResult = fc.oneof(
 const part = fc.record({ group, grantedAt: uint });
 const leaseStatus = { lease: uint, ttlMs: uint, remainingMs: uint, grantedAt: uint, parts: few(part), keyCount: uint };
 
+const failureCode = fc.constantFrom<FailureCode>(
+  'not-a-number',
+  'out-of-range',
+  'lease-expired',
+  'forbidden',
+  'lock-lost',
+  'too-large',
+  'limit-exceeded',
+  'permits-mismatch',
+  'idempotency-conflict',
+);
+const outcomes = [
+  tagged('failed', { code: failureCode }),
+  tagged('committed', { version: uint, results: few(stepResult) }),
+  tagged('rejected', { failed: few(fc.record({ index: fc.nat(999), version: uint, value: expected })) }),
+] as const;
+const dataGroup = fc.integer({ min: 1, max: PARTITIONS_MAX });
+const steps = { key: bytes, checks: few(check), operations: few(step) };
+const fates = { commit: few(uint), abort: few(uint) };
+const verdict = tagged('verdict', {
+  outcome: fc.oneof(...outcomes),
+  intents: few(fc.record({ group: dataGroup, revision: uint })),
+});
+const owners = fc.record({ checks: few(fc.nat(1)), operations: few(fc.nat(1)) });
+
 const plainCommand: fc.Arbitrary<Command> = fc.oneof(
   fc.record({ type: fc.constant('put' as const), key: bytes, value: bytes }),
   fc.record({ type: fc.constant('cas' as const), key: bytes, expected, next: bytes }),
   fc.record({ type: fc.constant('cas-version' as const), key: bytes, expectedVersion: uint, next: bytes }),
   fc.record({ type: fc.constant('delete' as const), key: bytes }),
   fc.record({ type: fc.constant('add' as const), key: bytes, delta: int64 }),
-  { arbitrary: tagged('atomic', { key: bytes, checks: few(check), operations: few(step) }), weight: 3 },
+  { arbitrary: tagged('atomic', steps), weight: 3 },
+  tagged('distributed', steps),
+  tagged('prepare', { ...steps, home: dataGroup, base: uint, ageMs: optional(fc.nat()) }),
+  tagged('decide', { ...steps, base: uint, others: verdict, owners }),
+  tagged('finish', { key: bytes, ...fates }),
+  tagged('resolve', { key: bytes, group: dataGroup, intents: few(fc.record({ revision: uint, base: uint })) }),
+  tagged('forget', { key: bytes, group: dataGroup, revisions: few(uint) }),
   tagged('delete-range', { key: bytes, end: expected }),
   tagged('lease-grant', { key: bytes, lease: uint, ttlMs: uint, remainingMs: uint }),
   tagged('lease-link', { key: bytes, lease: uint, part: optional(part) }),
@@ -123,7 +154,7 @@ const plainCommand: fc.Arbitrary<Command> = fc.oneof(
 
 const digest = fc.uint8Array({ minLength: 16, maxLength: 16 });
 const isWrappable = (each: Command): each is WrappedCommand =>
-  isBasicType(each.type) || ['atomic', 'lease-grant', 'lock'].includes(each.type);
+  isBasicType(each.type) || ['atomic', 'distributed', 'decide', 'lease-grant', 'lock'].includes(each.type);
 const idempotentCommand = fc
   .tuple(plainCommand.filter(isWrappable), fc.record({ key: digest, fingerprint: digest }))
   .map(([wrapped, idempotency]) => withIdempotency(wrapped, idempotency));
@@ -135,22 +166,9 @@ export const commandResult: fc.Arbitrary<CommandResult> = fc.oneof(
   fc.record({ type: fc.constant('mismatch' as const), version: uint, value: expected }),
   fc.record({ type: fc.constant('deleted' as const), version: uint, existed: fc.boolean() }),
   fc.record({ type: fc.constant('added' as const), version: uint, value: int64 }),
-  fc.record({
-    type: fc.constant('failed' as const),
-    code: fc.constantFrom<FailureCode>(
-      'not-a-number',
-      'out-of-range',
-      'lease-expired',
-      'forbidden',
-      'lock-lost',
-      'too-large',
-      'limit-exceeded',
-      'permits-mismatch',
-      'idempotency-conflict',
-    ),
-  }),
-  tagged('committed', { version: uint, results: few(stepResult) }),
-  tagged('rejected', { failed: few(fc.record({ index: fc.nat(999), version: uint, value: expected })) }),
+  ...outcomes,
+  verdict,
+  tagged('settled', fates),
   tagged('range-deleted', { count: uint, next: expected }),
   tagged('lease', leaseStatus),
   tagged('renewed', { leases: few(optional(fc.record({ grantedAt: uint, parts: few(part) }))) }),

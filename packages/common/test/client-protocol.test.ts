@@ -37,6 +37,8 @@ class Kinds {
     if (typeof value !== 'object' || value === null || ArrayBuffer.isView(value)) return;
     const { type } = value as { type?: string };
     if (type !== undefined) this.seen.add(type);
+    // The results inside it are among the kinds of replies.
+    if (type === 'decide') return;
     if (type === 'execute') this.note(decodeCommands((value as ExecuteRequest).commands));
     for (const inner of Object.values(value)) this.note(inner);
   }
@@ -58,6 +60,7 @@ describe('requests', () => {
       'execute local-read open-session read revision get gets scan ttl lock-state lock-list',
       'add cas cas-version delete put atomic delete-range lock fence lease-grant lease-link lease-list lease-renew lease-revoke lease-break',
       'version exists value touch none keep initial-ttl lease idempotent',
+      'distributed prepare decide finish resolve forget',
     ];
     expect(kinds.seen).toEqual(new Set(expected.join(' ').split(' ')));
   });
@@ -162,7 +165,7 @@ describe('replies', () => {
     const expected = [
       'access token-table token-set token-merge session results value values refused layout status checked-in revision page ttl lock-state lock-list',
       'forming member spare elsewhere rejected not-yet',
-      'written mismatch deleted added failed acquired committed touched range-deleted lease renewed revoked leases claim fenced',
+      'written mismatch deleted added failed acquired committed touched range-deleted lease renewed revoked leases claim fenced verdict settled',
     ];
     expect(kinds.seen).toEqual(new Set(expected.join(' ').split(' ')));
   });

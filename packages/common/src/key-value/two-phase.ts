@@ -3,7 +3,9 @@
  * docs/internals/two-phase-commit.md describes the protocol.
  */
 import type { Reader, Writer } from '../codec.ts';
+import { DecodeError } from '../codec.ts';
 import type { GroupId } from '../ids.ts';
+import { METADATA_GROUP } from '../ids.ts';
 import {
   INTENTS_PER_GROUP_MAX,
   PARTITIONS_MAX,
@@ -12,7 +14,7 @@ import {
   TRANSACTION_PARTITIONS_MAX,
 } from '../limits.ts';
 import type { CommandDefinitions, ResultDefinition, ResultDefinitions } from './definitions.ts';
-import { countProblem, keylessProblem } from './definitions.ts';
+import { badRequest, countProblem, keylessProblem } from './definitions.ts';
 import type { Failed } from './failure.ts';
 import { failedResult } from './failure.ts';
 import { readKind, readOptionalUint, writeOptionalUint } from './fields.ts';
@@ -136,16 +138,19 @@ export const twoPhaseCommands: CommandDefinitions<TwoPhaseCommand> = {
       stepsDefinition.write(writer, command);
     },
     read: (reader, key) => {
-      const [home, base, ageMs] = [readGroup(reader), reader.uint(), readOptionalUint(reader)];
+      const [home, base, ageMs] = [readDataGroup(reader), reader.uint(), readOptionalUint(reader)];
       const { checks, operations } = readSteps(reader);
       return { type: 'prepare', key, home, base, ageMs, checks, operations };
     },
     skip: (reader) => {
-      readGroup(reader);
+      readDataGroup(reader);
       reader.uint();
       readOptionalUint(reader);
       return skipSteps(reader);
     },
+    // Nobody could resolve its intent.
+    targetProblem: ({ home }, { layout }) =>
+      home < layout.groups.length ? undefined : badRequest(`there is no group ${home}`),
   },
   decide: {
     ...stepsDefinition,
@@ -186,7 +191,7 @@ export const twoPhaseCommands: CommandDefinitions<TwoPhaseCommand> = {
     read: (reader, key) => ({
       type: 'resolve',
       key,
-      group: readGroup(reader),
+      group: readDataGroup(reader),
       intents: reader.list(INTENTS_PER_GROUP_MAX, (r) => ({ revision: r.uint(), base: r.uint() })),
     }),
     payloadBytes: ({ intents }) => ITEM_BYTES * intents.length,
@@ -195,7 +200,7 @@ export const twoPhaseCommands: CommandDefinitions<TwoPhaseCommand> = {
     ...cleanup,
     tag: 21,
     write: (writer, { group, revisions }) => void writer.uint(group).list(revisions, writeUint),
-    read: (reader, key) => ({ type: 'forget', key, group: readGroup(reader), revisions: readRevisions(reader) }),
+    read: (reader, key) => ({ type: 'forget', key, group: readDataGroup(reader), revisions: readRevisions(reader) }),
     payloadBytes: ({ revisions }) => ITEM_BYTES * revisions.length,
   },
 };
@@ -216,7 +221,7 @@ export const twoPhaseResults: ResultDefinitions<Verdict | Settled> = {
     read: (reader) => ({
       type: 'verdict',
       outcome: outcomes[readKind(reader, outcomeTypes)].read(reader),
-      intents: reader.list(TRANSACTION_PARTITIONS_MAX, (r) => ({ group: readGroup(r), revision: r.uint() })),
+      intents: reader.list(TRANSACTION_PARTITIONS_MAX, (r) => ({ group: readDataGroup(r), revision: r.uint() })),
     }),
     outcome: ({ outcome }) => outcomes[outcome.type].outcome?.(outcome) ?? 'ok',
   },
@@ -248,6 +253,9 @@ function readRevisions(reader: Reader): Version[] {
   return reader.list(INTENTS_PER_GROUP_MAX, (r) => r.uint());
 }
 
-function readGroup(reader: Reader): GroupId {
-  return reader.uint(PARTITIONS_MAX);
+/** Nodes send commands to the groups that intents and commit records name, and the metadata group's log must get none of them. @internal */
+export function readDataGroup(reader: Reader): GroupId {
+  const group = reader.uint(PARTITIONS_MAX);
+  if (group === METADATA_GROUP) throw new DecodeError('the metadata group takes part in no transaction');
+  return group;
 }

@@ -115,6 +115,8 @@ function command(target: Target): Command {
   }
   // Few ids, so that commands meet each other's leases.
   const lease = drawLeaseId({ nextUint32: () => mutator.pick([1, 2]) }, Math.max(1, target.group));
+  const group = 1 + (target.group % (target.layout.groups.length - 1));
+  const revision = Math.max(1, target.node.group(target.group)?.applied?.revision ?? 0);
   return oneOf<Command>(target, {
     put: () => ({ key, value }),
     cas: () => ({ key, expected: value, next: value }),
@@ -122,6 +124,26 @@ function command(target: Target): Command {
     delete: () => ({ key }),
     add: () => ({ key, delta: 1n }),
     atomic: () => transaction(target, key, lease),
+    distributed: () => ({ ...transaction(target, keyOf({ ...target, group }), lease), key }),
+    prepare: () => ({
+      ...transaction(target, key, lease),
+      home: group,
+      base: revision,
+      ageMs: mutator.pick([undefined, 1]),
+    }),
+    decide: () => ({
+      ...transaction(target, key, lease),
+      base: revision,
+      others: {
+        type: 'verdict',
+        outcome: { type: 'committed', version: 0, results: [{ type: 'written', version: revision }] },
+        intents: [{ group, revision }],
+      },
+      owners: { checks: [0], operations: [0, 1, 0] },
+    }),
+    finish: () => ({ key: NO_KEY, commit: [revision], abort: [revision - 1] }),
+    resolve: () => ({ key: NO_KEY, group, intents: [{ revision, base: revision }] }),
+    forget: () => ({ key: NO_KEY, group, revisions: [revision] }),
     'delete-range': () => ({ key, end: undefined }),
     'lease-grant': () => ({ key: NO_KEY, lease, ttlMs: 1000, remainingMs: 500 }),
     'lease-link': () => ({
@@ -336,6 +358,7 @@ export function peerMessage(target: Target, from: NodeId, incarnation: number): 
   const heartbeat = { ballot, leaderBallot: ballot, happy: true, leadingDecidedIndex: decidedIndex };
   const table = { ...NO_TABLE, version: sequence, tokens: [initialAdmin(hashOf(0), 1)] };
   const metadataChange = mutator.pick([layoutChange(nextLayout(target), layout), tableChange(table, 0)]);
+  const ownRequest = { type: 'execute', group, ...execution(target), session: 0 } as const;
   const transfer = { group, transfer: sequence, part: 0 };
   return oneOf<PeerMessage>(target, {
     replica,
@@ -353,7 +376,7 @@ export function peerMessage(target: Target, from: NodeId, incarnation: number): 
       id: sequence,
       incarnation,
       hops: 0,
-      request: group === 0 ? metadataChange : groupRequest(target),
+      request: group === 0 ? metadataChange : mutator.pick([groupRequest(target), ownRequest]),
     }),
     forwarded: () => ({ id: 1, reply: { type: 'revision', served: { node: from, ballot: 1, revision: 1 } } }),
     'layout-request': () => ({}),

@@ -238,8 +238,10 @@ export class ReplicaSet {
   }
 
   #close(group: GroupId): void {
-    this.#replicas.get(group)?.close();
+    const replica = this.#replicas.get(group);
+    // Whoever gets a refusal may submit again at once, and must not find the replica.
     this.#replicas.delete(group);
+    replica?.close();
     this.#assigned.delete(group);
     this.#closed.add(group);
     this.#host.onClosed(group);

@@ -42,6 +42,9 @@ import type { RouterHost } from './router-host.ts';
 
 const NOT_RAISED = refusal('unavailable', 'this node does not know yet that the cluster version has been raised');
 
+/** The commands of two-phase commit that travel between nodes. A `decide` never leaves its coordinator. */
+const BETWEEN_NODES: ReadonlySet<OperationType> = new Set(['prepare', 'finish', 'resolve', 'forget']);
+
 export class RequestValidator {
   readonly #host: RouterHost;
 
@@ -65,15 +68,14 @@ export class RequestValidator {
     return request.type === 'local-read' ? (problem ?? this.#checkLevel(request, layout)) : problem;
   }
 
-  /** Like `check`, for a request that a peer has forwarded. A node's own commands were built from validated ones. */
+  /** Like `check`, for a request that a peer has forwarded. Followers would reject an invalid command in this node's log. */
   checkForwarded(request: GroupRequest): GroupReply | undefined {
-    const type = request.type === 'execute' && request.session === 0 ? soleCommand(request)?.type : undefined;
+    const { group } = request;
     const layout = this.#host.layout();
-    if (type === undefined || definitionOf(type).isInternal !== true || layout === undefined)
+    const command = request.type === 'execute' && request.session === 0 ? soleCommand(request)?.decode() : undefined;
+    if (command === undefined || !BETWEEN_NODES.has(command.type) || layout === undefined || group === METADATA_GROUP)
       return this.check(request);
-    if (request.group === METADATA_GROUP) return refusal('bad-request', 'group 0 holds the layout, not keys');
-    if (clusterVersionOf(layout) < definitionOf(type).clusterVersion) return NOT_RAISED;
-    return this.#checkSupported(request.group, layout, type);
+    return clusterVersionOf(layout) < 3 ? NOT_RAISED : this.#checkOperation(command, group, layout);
   }
 
   /** One invalid command refuses the batch. The client can resend the others without it. */

@@ -28,6 +28,8 @@ export function hasRevocation(commands: CommandBlock): boolean {
 
 /** Whether each growing command of the request has been executed, or is in `unapplied`: by its session, or by its idempotency key. */
 export function isRepeat(request: ExecuteRequest, state: GroupState, unapplied: readonly Entry[]): boolean {
+  // The node's own session remembers nothing.
+  if (request.session === 0) return false;
   const pending = new Set<string>();
   for (const { kind, payload } of unapplied) {
     for (const logged of kind === 'command' ? decodeBatch(payload).commands : []) {

@@ -4,16 +4,24 @@
  *
  * 1. The first attempt prepares all other shares at once, and no prepare waits.
  * 2. After a conflict, an attempt prepares all shares, home's too, in the order of their groups, and each prepare waits for its locks.
- * 3. `decide` goes only to this node's replica, and only in the term in which the transaction arrived.
+ * 3. `decide` goes only to this node's replica. A forwarded copy could be executed after another one was refused.
  * 4. An intent is dropped only if `decide` was never proposed, or was applied and did not commit that intent. If its outcome is unknown,
  *    the participants resolve their intents themselves.
  * 5. Before a refusal, the session and the idempotency key are looked up through the log: an earlier request may have committed.
  *
  * State: the base and the votes of the current attempt. It is volatile, and safety does not depend on it.
  */
-import type { Counter, ExecuteRequest, GroupReply, Idempotency, Problem, Version } from '@kvorum/common';
+import type {
+  CommandOutcome,
+  Counter,
+  ExecuteRequest,
+  GroupReply,
+  Idempotency,
+  Problem,
+  Version,
+} from '@kvorum/common';
 import { encodeCommands, withIdempotency } from '@kvorum/common';
-import type { DecideCommand, DistributedCommand, IntentId, Verdict } from '@kvorum/common/internal';
+import type { DecideCommand, DistributedCommand, IntentId, TransactionOutcome, Verdict } from '@kvorum/common/internal';
 import { extended } from '../extended.ts';
 import { mark } from '../marks.ts';
 import type { GroupReplica, Waiter } from '../replication/group-replica.ts';
@@ -39,6 +47,11 @@ export interface CoordinationParts {
   readonly attempts: Readonly<Record<'decided' | 'conflict' | 'aborted' | 'unknown', Counter>>;
 }
 
+interface Vote {
+  readonly outcome: TransactionOutcome;
+  readonly intent: IntentId;
+}
+
 /** An ordered attempt fails only if the watermark overtakes it, or an expiry does. */
 const ATTEMPTS_MAX = 3;
 
@@ -49,19 +62,16 @@ export class Coordination {
   readonly #transaction: Transaction;
   readonly #shares: Shares;
   readonly #home: GroupReplica;
-  readonly #term: number;
   readonly #arrivedMs: number;
   readonly #done: (reply: GroupReply) => void;
   #attempts = 0;
-  /** By the number of the share. */
-  #votes: (Verdict | undefined)[] = [];
+  readonly #votes = new Map<Share, Vote>();
 
   constructor(parts: CoordinationParts, home: GroupReplica, transaction: Transaction, done: Waiter['reply']) {
     this.#parts = parts;
     this.#transaction = transaction;
     this.#shares = divide(parts.host.layout(), home.group, transaction.command);
     this.#home = home;
-    this.#term = home.term.number;
     this.#arrivedMs = parts.host.clock.monotonicMs();
     this.#done = done;
   }
@@ -69,7 +79,7 @@ export class Coordination {
   attempt(): void {
     this.#attempts += 1;
     this.base = this.#home.applied?.revision ?? 0;
-    this.#votes = [];
+    this.#votes.clear();
     const { shares } = this.#shares;
     if (this.#attempts === 1) this.#prepareAtOnce(shares.slice(1));
     else this.#prepareInOrder(shares.toSorted((a, b) => a.group - b.group));
@@ -110,9 +120,9 @@ export class Coordination {
     const request = nodeRequest(group, command, after);
     this.#parts.host.sendToLeader(principal === undefined ? request : extended(request, { principal }), {
       reply: (reply) => {
-        const vote = soleOutcome(reply);
-        if (vote.type !== 'verdict') return done(problemOfVote(share, vote.type === 'refused' ? vote : undefined));
-        this.#votes[this.#shares.shares.indexOf(share)] = vote;
+        const vote = voteIn(soleOutcome(reply), share);
+        if ('code' in vote) return done(vote);
+        this.#votes.set(share, vote);
         done();
       },
     });
@@ -120,25 +130,27 @@ export class Coordination {
 
   #decide(): void {
     const { finisher, attempts } = this.#parts;
-    const { shares, owners } = this.#shares;
-    const [own, ...votes] = this.#votes as [Verdict | undefined, ...Verdict[]];
-    const intents = votes.flatMap((vote) => vote.intents);
+    const { owners } = this.#shares;
+    const [own, ...others] = this.#shares.shares;
+    const votes = others.map((share) => this.#votes.get(share) as Vote);
+    const intents = votes.map(({ intent }) => intent);
     const outcome = mergeOutcomes(
       votes.map((vote) => vote.outcome),
       withoutHome(owners),
       0,
     );
     // Home's intent has only kept its place. It is dropped right before `decide`, which evaluates the share again.
-    if (own !== undefined) finisher.abortAtOnce(own.intents[0] as IntentId);
-    this.#votes[0] = undefined;
+    const placeholder = this.#votes.get(own)?.intent;
+    if (placeholder !== undefined) finisher.abortAtOnce(placeholder);
+    this.#votes.delete(own);
     const command: DecideCommand = {
       type: 'decide',
       key: this.#transaction.command.key,
       base: this.base,
       others: { type: 'verdict', outcome, intents },
       owners: homeOrOthers(owners),
-      checks: shares[0].checks,
-      operations: shares[0].operations,
+      checks: own.checks,
+      operations: own.operations,
     };
     const after = Math.max(this.#transaction.request.after, ...intents.map(({ revision }) => revision));
     this.#submit(command, after, (reply) => {
@@ -168,7 +180,7 @@ export class Coordination {
     const isConflict = problem.code === 'conflict';
     mark(isConflict ? 'transaction-conflict' : 'transaction-aborted');
     attempts[isConflict ? 'conflict' : 'aborted'].add(1);
-    for (const vote of this.#votes) if (vote !== undefined) finisher.abort(vote.intents[0] as IntentId);
+    for (const { intent } of this.#votes.values()) finisher.abort(intent);
     if (isConflict && this.#attempts < ATTEMPTS_MAX) this.attempt();
     else this.#refuse(refusal(isConflict ? 'busy' : problem.code, problem.message));
   }
@@ -188,19 +200,18 @@ export class Coordination {
   #submit(command: DecideCommand | DistributedCommand, after: Version, reply: Waiter['reply']): void {
     const { host } = this.#parts;
     const home = this.#home;
-    if (host.replicas.get(home.group) !== home || home.term.number !== this.#term)
-      return reply(notLeader(home.group, home.leader));
+    if (host.replicas.get(home.group) !== home) return reply(notLeader(home.group, 0));
     const { request, sequence, idempotency } = this.#transaction;
     const commands = encodeCommands([{ sequence, command: withIdempotency(command, idempotency) }]);
     host.admit(home, { ...request, after, commands }, { reply });
   }
 }
 
-/** What the client is told about a share without a vote. Whatever became of the prepare, the transaction was not applied. */
-function problemOfVote({ group }: Share, refused: Problem | undefined): Problem {
-  if (refused !== undefined && ['conflict', 'busy', 'too-large'].includes(refused.code)) return refused;
-  return {
-    code: 'unavailable',
-    message: `group ${group} did not vote on the transaction: ${refused?.message ?? 'no verdict'}`,
-  };
+/** The share's vote, or what the client is told without one. Whatever became of the prepare, the transaction was not applied. */
+function voteIn(result: CommandOutcome, { group }: Share): Vote | Problem {
+  if (result.type === 'verdict' && result.intents[0]?.group === group)
+    return { outcome: result.outcome, intent: result.intents[0] };
+  if (result.type === 'refused' && ['conflict', 'busy', 'too-large'].includes(result.code)) return result;
+  const reason = result.type === 'refused' ? result.message : 'its reply is malformed';
+  return { code: 'unavailable', message: `group ${group} did not vote on the transaction: ${reason}` };
 }

@@ -19,12 +19,13 @@ import type { CommitRecord } from '../state/intents/decision-table.ts';
 import type { TransactionHost } from './transaction-host.ts';
 
 type HomeRecord = CommitRecord & { readonly home: GroupId };
+/** An intent without a commit record is dropped. */
+type Fate = HomeRecord | IntentId;
 
 export class Finisher {
   readonly #host: TransactionHost;
-  #commits: HomeRecord[] = [];
-  #aborts: IntentId[] = [];
-  #applied: HomeRecord[] = [];
+  readonly #fates: Fate[] = [];
+  readonly #applied: HomeRecord[] = [];
   readonly #inFlight = new Set<string>();
 
   constructor(host: TransactionHost) {
@@ -32,13 +33,11 @@ export class Finisher {
   }
 
   commit(home: GroupId, { group, revision, decidedAt }: CommitRecord): void {
-    this.#scheduleFlush();
-    this.#commits.push({ home, group, revision, decidedAt });
+    this.#queue({ home, group, revision, decidedAt });
   }
 
   abort(intent: IntentId): void {
-    this.#scheduleFlush();
-    this.#aborts.push(intent);
+    this.#queue(intent);
   }
 
   /** Drops the intent before whatever this node sends to its group next. */
@@ -55,23 +54,18 @@ export class Finisher {
     }
   }
 
-  #scheduleFlush(): void {
-    if (this.#commits.length + this.#aborts.length === 0) this.#host.clock.defer(() => this.#flush());
-  }
-
   /** Rule 1. */
-  #flush(): void {
-    const fates: (HomeRecord | IntentId)[] = [...this.#commits, ...this.#aborts];
-    this.#commits = [];
-    this.#aborts = [];
-    for (const batch of batchesOf(fates, ({ group }) => group)) {
-      const commits = batch.filter((fate) => 'home' in fate);
-      const aborts = batch.filter((fate) => !('home' in fate));
-      this.#finishAll(batch[0].group, commits, aborts);
-    }
+  #queue(fate: Fate): void {
+    if (this.#fates.push(fate) > 1) return;
+    this.#host.clock.defer(() => {
+      for (const batch of batchesOf(this.#fates.splice(0), ({ group }) => group))
+        this.#finishAll(batch[0].group, batch);
+    });
   }
 
-  #finishAll(group: GroupId, commits: readonly HomeRecord[], aborts: readonly IntentId[], done?: () => void): void {
+  #finishAll(group: GroupId, fates: readonly Fate[], done?: () => void): void {
+    const commits = fates.filter((fate) => 'home' in fate);
+    const aborts = fates.filter((fate) => !('home' in fate));
     const after = Math.max(0, ...commits.map(({ decidedAt }) => decidedAt));
     this.#finish(group, { commit: revisionsOf(commits), abort: revisionsOf(aborts) }, after, (reply) => {
       if (soleOutcome(reply).type === 'settled') this.#applied.push(...commits);
@@ -86,9 +80,7 @@ export class Finisher {
 
   /** Rule 2. */
   #forget(): void {
-    const applied = this.#applied;
-    this.#applied = [];
-    for (const batch of batchesOf(applied, ({ home, group }) => `${home} ${group}`)) {
+    for (const batch of batchesOf(this.#applied.splice(0), ({ home, group }) => `${home} ${group}`)) {
       const [{ home, group }] = batch;
       this.#send(home, { type: 'forget', key: NO_KEY, group, revisions: revisionsOf(batch) }, 0);
     }
@@ -102,7 +94,7 @@ export class Finisher {
       this.#unlessInFlight(`finish ${home} ${group}`, (done) => {
         mark('finish-repeated');
         const commits = batch.map((record) => ({ ...record, home }));
-        this.#finishAll(group, commits, [], done);
+        this.#finishAll(group, commits, done);
       });
     }
   }
@@ -146,7 +138,11 @@ function batchesOf<Item>(items: readonly Item[], keyOf: (item: Item) => unknown)
     const key = keyOf(item);
     const batch = open.get(key);
     if (batch !== undefined && batch.length < INTENTS_PER_GROUP_MAX) batch.push(item);
-    else open.set(key, batches[batches.push([item]) - 1] as Item[]);
+    else {
+      const next: [Item, ...Item[]] = [item];
+      batches.push(next);
+      open.set(key, next);
+    }
   }
   return batches;
 }

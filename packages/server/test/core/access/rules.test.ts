@@ -13,6 +13,7 @@ import type {
   WrappedCommand,
 } from '@kvorum/common';
 import { allOperationTypes, ANY_PAGE, encodeGets, keysWith, NO_EXPIRY, NO_KEY, withIdempotency } from '@kvorum/common';
+import type { TwoPhaseCommand } from '@kvorum/common/internal';
 import { definitionOf } from '@kvorum/common/internal';
 import fc from 'fast-check';
 import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
@@ -60,7 +61,7 @@ const allowedKey = b('app/a');
 const digest = new Uint8Array(16);
 const once = (command: WrappedCommand): Command => withIdempotency(command, { key: digest, fingerprint: digest });
 
-type GroupWide = 'delete-range' | 'fence' | LeaseCommand['type'];
+type GroupWide = 'delete-range' | 'fence' | LeaseCommand['type'] | Exclude<TwoPhaseCommand['type'], 'distributed'>;
 
 const commands: Record<Exclude<Command['type'], GroupWide>, (key: string) => Command> = {
   put: (key) => put(key, '1'),
@@ -69,6 +70,7 @@ const commands: Record<Exclude<Command['type'], GroupWide>, (key: string) => Com
   delete: remove,
   add: (key) => add(key, 1n),
   atomic: (key) => ({ type: 'atomic', key: b(key), checks: [], operations: [] }),
+  distributed: (key) => ({ type: 'distributed', key: b(key), checks: [], operations: [] }),
   lock: (key) => ({ type: 'lock', key: b(key), lease: LEASE, ttlMs: 1000, permits: 1, value, waits: true }),
   idempotent: (key) => once({ type: 'put', key: b(key), value }),
 };
@@ -89,30 +91,47 @@ const operations: Record<TransactionOperation['type'], (key: Uint8Array) => Tran
 };
 
 /** The key in question comes last, behind allowed ones. */
-const transactions = ['etcd', 'app.'].flatMap((key): Row[] => {
+const transactions = (['atomic', 'distributed'] as const).flatMap((kind) =>
+  ['etcd', 'app.'].flatMap((key) => transactionRows(kind, key)),
+);
+
+function transactionRows(kind: 'atomic' | 'distributed', key: string): Row[] {
   const allowed = INSIDE.includes(key) ? WRITERS : ALL_WRITERS;
   const start = {
-    type: 'atomic',
+    type: kind,
     key: allowedKey,
     checks: [checks.exists(allowedKey)],
     operations: [operations.get(allowedKey)],
   } as const;
   return [
-    [`idempotent step "${key}"`, execute(1, [once({ ...start, operations: [operations.get(b(key))] })]), allowed],
+    [
+      `${kind} idempotent step "${key}"`,
+      execute(1, [once({ ...start, operations: [operations.get(b(key))] })]),
+      allowed,
+    ],
     ...Object.entries(checks).map(([type, check]): Row => [
-      `check ${type} "${key}"`,
+      `${kind} check ${type} "${key}"`,
       execute(1, [{ ...start, checks: [...start.checks, check(b(key))] }]),
       allowed,
     ]),
     ...Object.entries(operations).map(([type, step]): Row => [
-      `step ${type} "${key}"`,
+      `${kind} step ${type} "${key}"`,
       execute(1, [{ ...start, operations: [...start.operations, step(b(key))] }]),
       allowed,
     ]),
   ];
-});
+}
+
+const share = { key: allowedKey, base: 0, checks: [], operations: [] };
+const others = { type: 'verdict', outcome: { type: 'committed', version: 0, results: [] }, intents: [] } as const;
 
 const groupWide: Record<GroupWide, (readonly [Command, readonly string[]])[]> = {
+  // Validation then refuses these five from every client.
+  prepare: [[{ type: 'prepare', ...share, home: 1, ageMs: 0 }, ALL_WRITERS]],
+  decide: [[{ type: 'decide', ...share, others, owners: { checks: [], operations: [] } }, ALL_WRITERS]],
+  finish: [[{ type: 'finish', key: NO_KEY, commit: [], abort: [] }, ALL_WRITERS]],
+  resolve: [[{ type: 'resolve', key: NO_KEY, group: 1, intents: [] }, ALL_WRITERS]],
+  forget: [[{ type: 'forget', key: NO_KEY, group: 1, revisions: [] }, ALL_WRITERS]],
   'delete-range': [
     [{ type: 'delete-range', key: b('app/'), end: b('app0') }, WRITERS],
     [{ type: 'delete-range', key: b('app/'), end: b('app0\0') }, ALL_WRITERS],

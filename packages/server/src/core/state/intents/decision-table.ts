@@ -5,8 +5,8 @@
  * base is below the watermark never commits from now on, so an abort needs no record.
  */
 import type { Version } from '@kvorum/common';
-import { PARTITIONS_MAX } from '@kvorum/common';
 import type { IntentId } from '@kvorum/common/internal';
+import { readDataGroup } from '@kvorum/common/internal';
 import type { Flush } from '../../storage/record-span.ts';
 import type { GroupStorage, RecordKind } from '../side-records.ts';
 import {
@@ -30,7 +30,7 @@ const commitRecords: RecordKind<CommitRecord> = {
   prefix: [SIDE_RECORD, sideKinds.commit],
   what: (group) => `a commit record of group ${group}`,
   write: (writer, { group, revision, decidedAt }) => void writer.uint(group).uint(revision).uint(decidedAt),
-  read: (reader) => ({ group: reader.uint(PARTITIONS_MAX), revision: reader.uint(), decidedAt: reader.uint() }),
+  read: (reader) => ({ group: readDataGroup(reader), revision: reader.uint(), decidedAt: reader.uint() }),
 };
 
 const watermarkRecord: RecordKind<Version> = {

@@ -5,10 +5,10 @@ import {
   copyBytes,
   FRAME_BYTES_MAX,
   mapKeyToBytes,
-  PARTITIONS_MAX,
   TRANSACTION_CHECKS_MAX,
   TRANSACTION_OPERATIONS_MAX,
 } from '@kvorum/common';
+import { readDataGroup } from '@kvorum/common/internal';
 import type { KeyRecord } from '../key-value/key-record.ts';
 import type { RecordKind } from '../side-records.ts';
 import { SIDE_RECORD, sideKinds } from '../side-records.ts';
@@ -48,7 +48,7 @@ export const intentRecords: RecordKind<Intent> = {
   },
   read: (reader) => ({
     revision: reader.uint(),
-    home: reader.uint(PARTITIONS_MAX),
+    home: readDataGroup(reader),
     base: reader.uint(),
     logMs: reader.uint(),
     shared: readNames(reader),

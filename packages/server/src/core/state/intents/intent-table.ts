@@ -5,6 +5,7 @@
  * that an intent has locked, except a recovery; the leased keys of an intent count against the limits from its `prepare` on.
  */
 import type { Version } from '@kvorum/common';
+import { bytesToMapKey } from '@kvorum/common';
 import { INTENT_BYTES_PER_GROUP_MAX, INTENTS_PER_GROUP_MAX } from '@kvorum/common/internal';
 import type { Flush } from '../../storage/record-span.ts';
 import { leasedKeyBytes } from '../leases/leased-keys.ts';
@@ -24,7 +25,7 @@ export class IntentTable implements Table {
   /** In the order of their revisions. */
   readonly #byRevision = new Map<Version, Intent>();
   readonly #locks = new LockSet();
-  readonly #reservedKeysByLease = new Map<number, number>();
+  readonly #namesByLease = new Map<number, Set<string>>();
   #reservedBytes = 0;
   #bytes = 0;
 
@@ -56,8 +57,9 @@ export class IntentTable implements Table {
     return this.#records.unflushedBytes;
   }
 
-  reservedKeysOf(lease: number): number {
-    return this.#reservedKeysByLease.get(lease) ?? 0;
+  /** The names of the keys that the intents write with this lease. Some may have it already. */
+  namesOf(lease: number): Iterable<string> {
+    return this.#namesByLease.get(lease) ?? [];
   }
 
   /** The revision of the oldest intent that conflicts with these locks; Infinity if none does. */
@@ -114,9 +116,10 @@ export class IntentTable implements Table {
     for (const { key, record } of writes) {
       this.#bytes += sign * (key.length + (record?.value.length ?? 0));
       if (record?.lease === undefined) continue;
-      const keys = this.reservedKeysOf(record.lease) + sign;
-      if (keys === 0) this.#reservedKeysByLease.delete(record.lease);
-      else this.#reservedKeysByLease.set(record.lease, keys);
+      const names = this.#namesByLease.get(record.lease) ?? new Set();
+      names[sign === 1 ? 'add' : 'delete'](bytesToMapKey(key));
+      if (names.size === 0) this.#namesByLease.delete(record.lease);
+      else this.#namesByLease.set(record.lease, names);
       this.#reservedBytes += sign * leasedKeyBytes(key.length);
     }
   }

@@ -107,7 +107,7 @@ export class LeaseTable implements Table {
     let bytes = 0;
     const count = (lease: number | undefined, name: string, sign: number): void => {
       if (lease === undefined) return;
-      counts.set(lease, (counts.get(lease) ?? leased.countOf(lease) + this.#intents.reservedKeysOf(lease)) + sign);
+      counts.set(lease, (counts.get(lease) ?? this.#promisedKeysOf(lease)) + sign);
       bytes += sign * leasedKeyBytes(name.length);
     };
     for (const [name, { record }] of writes) {
@@ -193,6 +193,14 @@ export class LeaseTable implements Table {
 
   startFlush(): Flush {
     return this.#records.startFlush();
+  }
+
+  /** The lease's keys, and those that intents may add. */
+  #promisedKeysOf(lease: number): number {
+    const { leased } = this.#keys;
+    let keys = leased.countOf(lease);
+    for (const name of this.#intents.namesOf(lease)) if (leased.leaseOf(name) !== lease) keys += 1;
+    return keys;
   }
 
   #index(lease: Lease): void {
