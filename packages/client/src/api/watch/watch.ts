@@ -34,11 +34,11 @@ export interface WatchKeyEvent extends WatchPoint {
   readonly keyText: string;
   /** The key's version after the change; for a removal, the revision of the removal. */
   readonly version: Version;
-  /** The position of the change in its partition. The changes of one transaction share a revision. */
+  /** The position of the change in its partition. A transaction has one revision in each partition. */
   readonly revision: Version;
   /** The partition of the key. Revisions of different partitions are not comparable. */
   readonly group: GroupId;
-  /** True if the next event is another change of the same transaction. */
+  /** True if the next event is another change of the same transaction in the same partition. */
   readonly hasMore: boolean;
 }
 
@@ -107,7 +107,7 @@ export interface Watch<Event = WatchEvent> extends AsyncIterableIterator<Event>,
   readonly cursor: string | undefined;
   /**
    * Iterates over the same events in arrays, which is several times faster. A batch has the events that have arrived: at
-   * least one, and at most 256 unless it needs more to complete a transaction. Leaving the loop ends the watch.
+   * least one, and at most 256 unless it needs more to complete a revision. Leaving the loop ends the watch.
    *
    * In a batch, `key`, `keyText`, `value`, `text` and `cursor` are inherited getters, which a spread and `structuredClone`
    * omit. Watches of the same keys may share an event object, so each access to `key` or `value` may return a new copy.
@@ -151,7 +151,10 @@ export interface MirrorOptions {
   readonly timeoutMs?: number | undefined;
 }
 
-/** A local copy of the keys under a prefix. It never shows part of a transaction or part of a reload. */
+/**
+ * A local copy of the keys under a prefix. It never shows part of a reload, or part of a transaction's changes in one
+ * partition. It can show a transaction in one partition before it does in another.
+ */
 export interface Mirror<Entry = MirrorEntry> extends AsyncDisposable {
   /** Returns the entry of a key, given in full, or `undefined` if the key is absent. */
   get(key: string | Uint8Array): Entry | undefined;
@@ -162,7 +165,7 @@ export interface Mirror<Entry = MirrorEntry> extends AsyncDisposable {
   /** True while the copy may be out of date: during an outage or a reload, and once the mirror has ended. */
   readonly isStale: boolean;
   /**
-   * Calls `listener` for each change, after the whole transaction or reload has been applied. An exception of the
+   * Calls `listener` for each change, after its whole revision or reload has been applied. An exception of the
    * listener is an uncaught exception.
    *
    * @returns A function that removes the listener.
