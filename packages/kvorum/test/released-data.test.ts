@@ -146,6 +146,31 @@ it.concurrent('repeats the responses that the fixture holds for idempotency keys
   expect(await served(at('.'), { prepare })).toEqual(expected);
 });
 
+it.concurrent('finishes the transactions that the fixture has left open', async ({ at }) => {
+  const expected = unpack('format-6-intents', at('.'));
+  for (const node of ['n1', 'n2', 'n3']) {
+    const { stdout } = await promisify(execFile)(process.execPath, [PROGRAM, 'server', 'inspect', '--json', at(node)]);
+    expect(JSON.parse(stdout)).toMatchObject({ format: 6, damage: [] });
+  }
+  const prepare = async (client: Client): Promise<void> => {
+    const unfinished = async () => {
+      const { nodes } = await client.ready();
+      const statuses = await Promise.all(nodes.map(({ address }) => client.inspect(address)));
+      return statuses.flatMap(({ groups }) => groups).filter((group) => group.intents ?? group.commitRecords);
+    };
+    // It waits for every intent.
+    await client.count();
+    await expect.poll(unfinished, { timeout: 30_000 }).toEqual([]);
+    expect(await client.verify()).toMatchObject({ keys: 6, differing: 0 });
+    // The watermark holds up no new transaction.
+    const keys = Object.keys(expected).map((key) => Buffer.from(key, 'hex'));
+    expect(await keys.reduce((atomic, key) => atomic.get(key), client.atomic()).commit()).toMatchObject({
+      applied: true,
+    });
+  };
+  expect(await served(at('.'), { prepare })).toEqual(expected);
+});
+
 describe.concurrent('the data of release bef07cfe', () => {
   const TTL_KEYS = ['ttl/1', 'ttl/2', '{t}/ttl'];
 
