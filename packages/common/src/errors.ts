@@ -47,7 +47,7 @@ export type ErrorCode =
   | 'forbidden'
   /** The keys and lock names of a transaction do not share a `{tag}`. */
   | 'cross-partition'
-  /** Concurrent writes invalidated every attempt of a transaction. */
+  /** Concurrent writes invalidated every attempt of a transaction or of a snapshot. */
   | 'conflict'
   /** The lease has expired, was revoked or never existed. */
   | 'lease-expired'
@@ -62,7 +62,9 @@ export type ErrorCode =
   /** A watch cursor is malformed, belongs to another cluster, or is ahead of this cluster. */
   | 'bad-cursor'
   /** The `Idempotency-Key` of an HTTP request was used for a different request in the last ten minutes. */
-  | 'idempotency-conflict';
+  | 'idempotency-conflict'
+  /** A snapshot was not read for a minute, reached its maximum lifetime, or lost a node that held it. Start the read again. */
+  | 'snapshot-expired';
 
 interface CodeFacts {
   readonly retryable: boolean;
@@ -98,6 +100,7 @@ const facts: Record<ErrorCode, CodeFacts> = {
   'invalid-value': { retryable: false, outcome: 'not-applied' },
   'bad-cursor': { retryable: false, outcome: 'not-applied' },
   'idempotency-conflict': { retryable: false, outcome: 'not-applied' },
+  'snapshot-expired': { retryable: true, outcome: 'not-applied' },
 };
 
 /** In wire order: a code's place is its number in a frame, so new codes go to the end. */

@@ -160,6 +160,8 @@ export const defaultLimits = {
   exportsMax: 16,
   /** Size of one page of such a stream. */
   exportPageBytes: 64 * 1024,
+  /** Open snapshots of the cluster; those that began together count as one. Each keeps old tables on disk and unflushed data in memory. */
+  clusterSnapshotsMax: 32,
   /** Watches of one client connection. Further ones are refused as `limit-exceeded`. */
   watchesPerConnectionMax: 10_000,
   /** Watches of one node. Further ones are refused as `busy`. */

@@ -61,8 +61,12 @@ export const defaultTimings = {
   snapshotRepeatRounds: 5,
   /** A snapshot transfer without progress is abandoned after this many rounds. */
   snapshotIdleRoundsMax: 50,
-  /** An export that its client does not read ends after this many rounds. */
+  /** An export or a snapshot of the cluster that its client does not read ends after this many rounds. */
   exportIdleRoundsMax: 600,
+  /** A snapshot of the cluster pauses a leader's writes for at most this long, also if its coordinator fails. */
+  snapshotPauseMsMax: 80,
+  /** A snapshot of the cluster expires after this time, even if it is still being read. */
+  snapshotLifetimeMsMax: 6 * 60 * 60 * 1000,
   /** How long a watch waits for a member to confirm and reach its starting revision, before it must try another member. */
   watchStartMsMax: 1000,
   /** An idle group flushes after this time. It exceeds an election, so that leaderless groups do not flush when their new leader needs the disk. */

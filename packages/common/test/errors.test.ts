@@ -32,6 +32,7 @@ const table: readonly (readonly [ErrorCode, retryable: boolean, Outcome])[] = [
   ['invalid-value', false, 'not-applied'],
   ['bad-cursor', false, 'not-applied'],
   ['idempotency-conflict', false, 'not-applied'],
+  ['snapshot-expired', true, 'not-applied'],
 ];
 
 describe('errors', () => {

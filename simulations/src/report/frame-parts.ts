@@ -89,6 +89,8 @@ function peerPart(message: Exclude<PeerMessage, { type: 'commits' }>, { from, to
       return part('heartbeat', NO_GROUP, 'silence request');
     case 'silence-reply':
       return part('heartbeat', NO_GROUP, 'silence reply');
+    case 'pin':
+      return part('snapshot', NO_GROUP, `cluster snapshot: ${message.body.step}`);
     case 'snapshot-request':
       return part('snapshot', message.group, `snapshot request, part ${message.part}`);
     case 'snapshot-retain':

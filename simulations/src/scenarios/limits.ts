@@ -78,6 +78,7 @@ function smallestLimits(random: RandomStream): Limits {
     sessionWindowMax: random.int(1, 6),
     forwardHopsMax: random.int(1, 2),
     exportsMax: 1,
+    clusterSnapshotsMax: 1,
     exportPageBytes: 1,
     flushBytes: random.int(1, 1000),
     measuredGroupsMax: random.int(1, 4),

@@ -397,6 +397,14 @@ export class Disk {
       snapshot: (group, range, reverse) => {
         return new Snapshot(this.#states.get(group) ?? new Map<string, Uint8Array>(), range, reverse);
       },
+      pin: (group) => {
+        const state = new Map(this.#states.get(group));
+        return {
+          get: (_, key) => state.get(bytesToMapKey(key)),
+          snapshot: (_, range, reverse) => new Snapshot(state, range, reverse),
+          close: () => state.clear(),
+        };
+      },
       install: (group) => this.#install(group, queue),
       commit: (mutations, done) => {
         const write = (torn: boolean): void => {

@@ -1,13 +1,14 @@
 /**
  * Streams a snapshot of a group, at the pace of its consumer. Backup and verify share it and its retry policy.
  */
-import type { Clock, GroupId, NodeId, Version } from '@kvorum/common';
-import { KvorumError } from '@kvorum/common';
+import type { Clock, GroupId, NodeId, ScanQuery, Version } from '@kvorum/common';
+import { KvorumError, NO_KEY, PAGE_KEYS_MAX } from '@kvorum/common';
 import type { ClientCore, ClientTimings } from '../core/index.ts';
 import type { RetryPolicy } from '../core/procedures/retry.ts';
+import type { ClusterSnapshot } from '../core/procedures/snapshot.ts';
 import { setDeadline } from '../core/procedures/steps.ts';
 import type { BackupEntry, Block } from './backup-file.ts';
-import { cancelled, onAbort } from './bridge.ts';
+import { cancelled, onAbort, toPromise } from './bridge.ts';
 import { timeSlice } from './time-slices.ts';
 
 export interface ExportSettings {
@@ -25,6 +26,41 @@ type Part =
 export function exportRetries({ timings }: ExportSettings): RetryPolicy {
   const { backupPauseMsMin: pauseMsMin, backupPauseMsMax: pauseMsMax, backupAttemptsMax } = timings;
   return { pauseMsMin, pauseMsMax, mayRetry: ({ retryable }, attempt) => retryable && attempt < backupAttemptsMax };
+}
+
+/** Yields the group's entries in a snapshot of the cluster, in key order. The next page is read while the consumer takes this one. */
+export async function* exportSnapshotGroup(
+  snapshot: ClusterSnapshot,
+  group: GroupId,
+  { timeoutMs, signal }: Pick<ExportSettings, 'timeoutMs' | 'signal'>,
+): AsyncGenerator<Part, void, undefined> {
+  const pageFrom = (key: Uint8Array) => {
+    const query: ScanQuery = {
+      type: 'scan',
+      key,
+      end: undefined,
+      reverse: false,
+      detail: 'values',
+      keysMax: PAGE_KEYS_MAX,
+    };
+    const page = toPromise(snapshot.page(group, query), signal, undefined, timeoutMs);
+    // The consumer may never ask for it.
+    page.catch(() => undefined);
+    return page;
+  };
+  let keys = 0;
+  for (let reading = pageFrom(NO_KEY); ;) {
+    const {
+      entries,
+      next,
+      served: { revision },
+    } = await reading;
+    if (next !== undefined) reading = pageFrom(next);
+    keys += entries.length;
+    await timeSlice();
+    yield { type: 'entries', entries: entries as readonly BackupEntry[], revision };
+    if (next === undefined) return yield { type: 'group-end', revision, keys };
+  }
 }
 
 /** Yields the group's entries in key order, from `member` or else from any member. Throws a retryable error if that member is lost. */

@@ -41,6 +41,8 @@ function isBatched(operation: Operation): boolean {
 
 export class ClientCore {
   readonly watches: Watches;
+  /** @internal */
+  readonly streams: Streams;
   readonly #ports: ClientPorts;
   readonly #backlog: Backlog;
   readonly #batcher: Batcher;
@@ -50,7 +52,6 @@ export class ClientCore {
   readonly #tokenCheck: TokenCheck;
   readonly #reads: ReadPath;
   readonly #writes: WritePath;
-  readonly #streams: Streams;
   readonly #deadlines: Deadlines;
   /** Restarted by every task and every poll of the layout. */
   readonly #inactivity: Stopwatch;
@@ -97,7 +98,7 @@ export class ClientCore {
     this.#tokenCheck = new TokenCheck(ports, routes, after, () => tasks.size > 0);
     this.#reads = new ReadPath(context, hedges);
     this.#writes = new WritePath(context);
-    this.#streams = new Streams(ports, routes, channels);
+    this.streams = new Streams(ports, routes, channels);
     this.watches = new Watches(routedHost(ports, routes, channels, this), () => routes.denial);
     this.#deadlines = new Deadlines(context, hedges);
   }
@@ -179,7 +180,7 @@ export class ClientCore {
     done: (answer: Answer) => void,
     member?: NodeId,
   ): ReplyStream {
-    return this.#streams.export(group, credit, onPage, done, member);
+    return this.streams.export(group, credit, onPage, done, member);
   }
 
   /** Sends a request to one node, without retries. `done` receives the reply or the error. */
@@ -231,7 +232,7 @@ export class ClientCore {
 
   close(): void {
     this.#closed = true;
-    this.#streams.close();
+    this.streams.close();
     this.#batcher.release();
     for (const task of this.#tasks.values()) this.#tasks.fail(task, 'closed', 'the client was closed');
     this.watches.close();

@@ -99,7 +99,12 @@ export interface ReplyStream {
 /** Requests are encoded up to here before a frame is cut. */
 const FRAME_BYTES_TARGET = 1024 * 1024;
 
-const NEEDS_TOKEN: ReadonlySet<RequestBody['type'] | undefined> = new Set(['group', 'export', 'watch'] as const);
+const NEEDS_TOKEN: ReadonlySet<RequestBody['type'] | undefined> = new Set([
+  'group',
+  'export',
+  'snapshot',
+  'watch',
+] as const);
 
 /** Of the frames that leave. */
 const arena = new Arena();

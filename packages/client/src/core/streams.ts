@@ -1,10 +1,10 @@
 /**
- * Opens credit-based reply streams. The only kind is the export of a group, which backup and verify read.
+ * Opens credit-based reply streams. One kind is the export of a group, and the other keeps a snapshot of the cluster open.
  *
  * State: for each group, the link of its last unfinished export. Invariants: a stream reads from one member; after an export has failed,
- * the next one prefers another member; a completed export counts as a read of its revision.
+ * the next one prefers another member; a completed export, and each read of a snapshot, counts as a read of its revision.
  */
-import type { ErrorCode, GroupId, NodeId } from '@kvorum/common';
+import type { CancelTimer, ErrorCode, GroupId, GroupRequest, NodeId, Version } from '@kvorum/common';
 import { KvorumError } from '@kvorum/common';
 import type { Channels } from './channels.ts';
 import type { GroupChannel } from './group-channel.ts';
@@ -13,15 +13,28 @@ import type { ClientPorts, Routes, Target } from './routes.ts';
 
 const ENDED_STREAM: ReplyStream = { grant: () => undefined, cancel: () => undefined };
 
+export interface SnapshotStream extends ReplyStream {
+  /** Sends a read over the stream's connection. Returns the function that cancels it. */
+  read(request: GroupRequest, done: (answer: Answer) => void): () => void;
+  /** Until it is cancelled, closes the connection if the node falls silent. */
+  watchConnection(): CancelTimer;
+}
+
+/** Covers the one reply that is pushed. */
+const SNAPSHOT_CREDIT_BYTES = 64;
+/** Clients prefer one coordinator, the first member of this group, so that their snapshots share barriers. */
+const COORDINATING_GROUP = 1;
+
 export class Streams {
-  readonly #ports: ClientPorts;
+  readonly ports: ClientPorts;
   readonly #routes: Routes;
   readonly #channels: Channels;
   readonly #unfinishedExports = new Map<GroupId, NodeLink>();
+  #failedCoordinators = 0;
   #closed = false;
 
   constructor(ports: ClientPorts, routes: Routes, channels: Channels) {
-    this.#ports = ports;
+    this.ports = ports;
     this.#routes = routes;
     this.#channels = channels;
   }
@@ -33,15 +46,11 @@ export class Streams {
     done: (answer: Answer) => void,
     member?: NodeId,
   ): ReplyStream {
-    const refuse = (code: ErrorCode, message: string): ReplyStream => {
-      done({ type: 'reply', body: { type: 'refused', code, message, leader: 0, epoch: 0 } });
+    const refused = this.#refusal();
+    if (refused !== undefined) {
+      done(refused);
       return ENDED_STREAM;
-    };
-    if (this.#closed) return refuse('closed', 'the client is closed');
-    const { denial } = this.#routes;
-    const { clock, timings } = this.#ports;
-    if (denial !== undefined && clock.monotonicMs() - denial.sinceMs < timings.probeAfterMs)
-      return refuse('unauthenticated', denial.message);
+    }
     const channel = this.#channels.of(group);
     const target = member === undefined ? this.#chooseMember(channel) : this.#routes.reader(member);
     if (target instanceof KvorumError) {
@@ -52,14 +61,46 @@ export class Streams {
     return target.link.openStream({ type: 'export', group }, credit, onPage, (answer) => {
       if (answer.type === 'reply' && answer.body.type === 'revision') {
         this.#unfinishedExports.delete(group);
-        channel.noteRevision(answer.body.served.revision);
-        this.#channels.advanceTo(channel.seen);
+        this.#noteRead(channel, answer.body.served.revision);
       }
-      // One node's word is not final: see denial.ts.
-      if (answer.type === 'reply' && answer.body.type === 'refused' && answer.body.code === 'unauthenticated')
-        done({ type: 'lost', sent: true, reason: answer.body.message });
-      else done(answer);
+      done(withoutDenial(answer));
     });
+  }
+
+  /** Asks one node for a snapshot of the cluster. `done` gets the end of the stream. Returns undefined if it has got that already. */
+  snapshot(onOpen: (id: number) => void, done: (answer: Answer) => void): SnapshotStream | undefined {
+    const refused = this.#refusal();
+    if (refused !== undefined) return void done(refused);
+    const target = this.#routes.target({ group: COORDINATING_GROUP, leader: 0, rotation: this.#failedCoordinators });
+    if (target instanceof KvorumError) return void done({ type: 'lost', sent: false, reason: target.message });
+    const { link, node } = target;
+    const onPushed: OnPushed = (body) => body.type === 'snapshot' && onOpen(body.id);
+    const stream = link.openStream({ type: 'snapshot' }, SNAPSHOT_CREDIT_BYTES, onPushed, (answer) => {
+      // The node may be cut off from the others.
+      if (answer.type === 'reply' && answer.body.type === 'refused' && answer.body.code === 'unavailable')
+        this.#failedCoordinators += 1;
+      done(this.#closed ? refusal('closed', 'the client is closed') : withoutDenial(answer));
+    });
+    return {
+      ...stream,
+      read: (request, onAnswer) => {
+        const pending = link.request({ type: 'group', forward: true, request }, (answer) => {
+          if (answer.type === 'reply' && 'served' in answer.body)
+            this.#noteRead(this.#channels.of(request.group), answer.body.served.revision);
+          onAnswer(answer);
+        });
+        return () => pending.cancel();
+      },
+      watchConnection: () => {
+        const { clock, timings } = this.ports;
+        const check = (): void => {
+          this.#routes.checkConnection(node);
+          cancel = clock.setTimer(link.patienceMs, check);
+        };
+        let cancel = clock.setTimer(timings.sweepMs, check);
+        return () => cancel();
+      },
+    };
   }
 
   /** Refuses new streams. Open streams end with their links. */
@@ -67,9 +108,32 @@ export class Streams {
     this.#closed = true;
   }
 
+  #refusal(): Answer | undefined {
+    if (this.#closed) return refusal('closed', 'the client is closed');
+    const { denial } = this.#routes;
+    const { clock, timings } = this.ports;
+    const isDenied = denial !== undefined && clock.monotonicMs() - denial.sinceMs < timings.probeAfterMs;
+    return isDenied ? refusal('unauthenticated', denial.message) : undefined;
+  }
+
+  #noteRead(channel: GroupChannel, revision: Version): void {
+    channel.noteRevision(revision);
+    this.#channels.advanceTo(channel.seen);
+  }
+
   #chooseMember(channel: GroupChannel): Target | KvorumError {
     const previous = this.#unfinishedExports.get(channel.group);
     const other = previous && this.#routes.otherReaderOf(channel, previous);
-    return other ?? this.#routes.readerOf(channel, this.#ports.clock.monotonicMs());
+    return other ?? this.#routes.readerOf(channel, this.ports.clock.monotonicMs());
   }
+}
+
+function refusal(code: ErrorCode, message: string): Answer {
+  return { type: 'reply', body: { type: 'refused', code, message, leader: 0, epoch: 0 } };
+}
+
+/** One node's word is not final: see denial.ts. */
+function withoutDenial(answer: Answer): Answer {
+  const isDenial = answer.type === 'reply' && answer.body.type === 'refused' && answer.body.code === 'unauthenticated';
+  return isDenial ? { type: 'lost', sent: true, reason: answer.body.message } : answer;
 }

@@ -35,8 +35,8 @@ export type GroupRequest =
   /** Opens a session through the log; the reply carries the session id. */
   | { readonly type: 'open-session'; readonly group: GroupId; readonly principal?: number }
   | ExecuteRequest
-  /** A linearizable read, served by the node that accepts the group's commands. */
-  | { readonly type: 'read'; readonly group: GroupId; readonly query: Query | GetBlock }
+  /** A linearizable read, served by the node that accepts the group's commands, or a get or scan of an open `snapshot`. */
+  | { readonly type: 'read'; readonly group: GroupId; readonly query: Query | GetBlock; readonly snapshot?: number }
   /** A read that any member serves from its applied state, once that state is fresh enough. */
   | LocalRead
   /**
@@ -110,6 +110,8 @@ export type RequestBody =
   | { readonly type: 'group'; readonly forward: boolean; readonly request: GroupRequest }
   /** Streams a snapshot of a group's keys and values as pages. The last reply has the type `revision`. */
   | { readonly type: 'export'; readonly group: GroupId }
+  /** Opens a snapshot of the whole cluster. The node pushes its id, and it stays open on this connection until the stream ends. */
+  | { readonly type: 'snapshot' }
   /** Raises the cluster version to the highest that the node supports. The reply is the layout once that is done, and a refusal until then. */
   | { readonly type: 'finalize' }
   /** Starts a change of the cluster. The reply is the layout with the change's moves; with `dryRun`, that layout is not proposed. */
@@ -212,6 +214,7 @@ export type ReplyBody =
   /** `layout` is undefined until the cluster is bootstrapped. */
   | { readonly type: 'layout'; readonly layout: Layout | undefined }
   | { readonly type: 'status'; readonly json: string }
+  | { readonly type: 'snapshot'; readonly id: number }
   | {
       readonly type: 'checked-in';
       readonly clusterId: string;

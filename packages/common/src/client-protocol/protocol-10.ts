@@ -1,5 +1,5 @@
 /**
- * The dialect of client protocol 10, spoken by release b16603c. It lacks the requests `finalize`, `change`, `access` and `watch`, the
+ * The dialect of client protocol 10, spoken by release b16603c. It lacks the requests `finalize`, `change`, `access`, `watch` and `snapshot`, the
  * extended join request and all but the basic operations. It knows only layout format 1, and no expiring keys.
  */
 import { CommandCursor } from '../key-value/command-block.ts';
@@ -10,7 +10,7 @@ import type { Layout } from '../layout/layout.ts';
 import type { GroupRequest, ReplyBody, RequestBody } from './client-protocol.ts';
 import { isExtendedJoin } from './join-protocol.ts';
 
-const NEWER_REQUESTS: ReadonlySet<RequestBody['type']> = new Set(['finalize', 'change', 'access', 'watch']);
+const NEWER_REQUESTS: ReadonlySet<RequestBody['type']> = new Set(['finalize', 'change', 'access', 'watch', 'snapshot']);
 
 export const protocol10 = {
   supports: (request: RequestBody): boolean => {

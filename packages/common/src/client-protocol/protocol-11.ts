@@ -1,6 +1,6 @@
 /**
  * The dialect of client protocol 11, spoken by release 0.2. It knows the layout formats up to 3 and the operations of cluster version 2,
- * and cannot back up or restore tokens.
+ * has no cluster snapshots, and cannot back up or restore tokens.
  */
 import { CommandCursor } from '../key-value/command-block.ts';
 import type { Command } from '../key-value/commands.ts';
@@ -14,6 +14,7 @@ export const protocol11 = {
 
   supports: (body: RequestBody): boolean => {
     if (body.type === 'group') return featureAfterProtocol11(body.request) === undefined;
+    if (body.type === 'snapshot') return false;
     return body.type !== 'access' || !['backup', 'restore'].includes(body.request.type);
   },
 

@@ -47,6 +47,7 @@ const replyKinds = [
   'token-set',
   'token-merge',
   'lock-list',
+  'snapshot',
 ] as const;
 
 export function encodeReplies(replies: readonly Reply[]): Uint8Array {
@@ -65,6 +66,9 @@ export function writeReply(writer: Writer, reply: Reply): void {
       return;
     case 'status':
       writer.u8(replyKinds.indexOf(body.type)).text(body.json);
+      return;
+    case 'snapshot':
+      writer.u8(replyKinds.indexOf(body.type)).uint(body.id);
       return;
     case 'checked-in':
       writeJoinReply(writer.u8(replyKinds.indexOf(body.type)), body);
@@ -140,6 +144,7 @@ export function readGroupReply(reader: Reader): GroupReply {
   switch (body.type) {
     case 'layout':
     case 'status':
+    case 'snapshot':
     case 'checked-in':
     case 'access':
     case 'token-table':
@@ -183,6 +188,8 @@ function readReplyBody(reader: Reader): ReplyBody {
       return { type, layout: reader.bool() ? readLayout(reader) : undefined };
     case 'status':
       return { type, json: reader.text(FRAME_BYTES_MAX) };
+    case 'snapshot':
+      return { type, id: reader.uint() };
     case 'checked-in':
       return readJoinReply(reader);
     case 'access':

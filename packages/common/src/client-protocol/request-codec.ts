@@ -30,8 +30,9 @@ const requestKinds = [
   'extended-check-in',
   'access',
   'watch',
+  'snapshot',
 ] as const;
-const groupRequestKinds = ['open-session', 'execute', 'read', 'local-read', 'revision'] as const;
+const groupRequestKinds = ['open-session', 'execute', 'read', 'local-read', 'revision', 'snapshot-read'] as const;
 
 export function encodeRequests(requests: readonly Request[], arena?: Arena): Uint8Array {
   const writer = new Writer();
@@ -69,6 +70,7 @@ function writeRequestBody(writer: Writer, body: RequestBody): void {
     case 'layout':
     case 'status':
     case 'finalize':
+    case 'snapshot':
       return;
     case 'group':
       writer.bool(body.forward);
@@ -104,6 +106,7 @@ function readRequestBody(reader: Reader): RequestBody {
     case 'layout':
     case 'status':
     case 'finalize':
+    case 'snapshot':
       return { type };
     case 'group':
       return { type, forward: reader.bool(), request: readGroupRequest(reader) };
@@ -127,7 +130,9 @@ function readRequestBody(reader: Reader): RequestBody {
 }
 
 export function writeGroupRequest(writer: Writer, request: GroupRequest): void {
-  writer.u8(groupRequestKinds.indexOf(request.type)).uint(request.group);
+  const snapshot = request.type === 'read' ? request.snapshot : undefined;
+  writer.u8(groupRequestKinds.indexOf(snapshot === undefined ? request.type : 'snapshot-read')).uint(request.group);
+  if (snapshot !== undefined) writer.uint(snapshot);
   switch (request.type) {
     case 'open-session':
       return;
@@ -170,6 +175,8 @@ export function readGroupRequest(reader: Reader): GroupRequest {
       };
     case 'read':
       return { type, group, query: readQueries(reader) };
+    case 'snapshot-read':
+      return { type: 'read', group, snapshot: reader.uint(), query: readQueries(reader) };
     case 'local-read': {
       const floor = readOptionalUint(reader);
       const ageMsMax = readOptionalUint(reader, AGE_MS_MAX);

@@ -40,9 +40,9 @@ export interface PageEntry {
   readonly key: Uint8Array;
   readonly version: Version;
   readonly value: Uint8Array | undefined;
-  /** Only in an export: the key's remaining TTL. 0 if the key is due, but has not been removed yet. */
+  /** Only in an export or a snapshot: the key's remaining TTL. 0 if the key is due, but has not been removed yet. */
   readonly expiresInMs?: number | undefined;
-  /** Only in an export: the id of the key's lease. */
+  /** Only in an export or a snapshot: the id of the key's lease. */
   readonly lease?: number | undefined;
 }
 

@@ -468,6 +468,12 @@ export const metricFamilies = {
     help: 'Duration of a checkpoint, which writes applied data to the state on disk.',
     labels: {},
   },
+  snapshot_pause_seconds: {
+    kind: 'histogram',
+    unit: 'seconds',
+    help: 'Time for which the leaders on this node held back writes for a snapshot of the cluster.',
+    labels: {},
+  },
   log_commit_bytes: { kind: 'histogram', unit: 'bytes', help: 'Size of a WAL write.', labels: {} },
   log_segments: { kind: 'gauge', unit: 'none', help: 'Number of WAL segment files.', labels: {} },
   log_retained_bytes: {

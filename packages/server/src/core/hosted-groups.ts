@@ -34,18 +34,23 @@ import { DiskGuard } from './requests/disk-guard.ts';
 import { Exports } from './requests/exports.ts';
 import { PeerReadBudgets } from './requests/peer-read-budgets.ts';
 import { Router } from './requests/router.ts';
+import { ClusterSnapshots } from './snapshots/cluster-snapshots.ts';
 import { fitToVolume } from './storage/fit-to-volume.ts';
 import { Coordinator } from './transactions/coordinator.ts';
 import { WatchHub } from './watch/watch-hub.ts';
 
 /** Each incarnation numbers its snapshot transfers and its disk shortages within its own range of this size. */
 const TRANSFERS_PER_INCARNATION = 2 ** 20;
+/** And its barriers, pins and cluster snapshots within one of this size. */
+const SNAPSHOT_IDS_PER_INCARNATION = 2 ** 28;
 
 export class HostedGroups implements Member {
   readonly self: NodeId;
   readonly router: Router;
   readonly exports: Exports;
   readonly watches: WatchHub;
+  /** @internal */
+  readonly snapshots: ClusterSnapshots;
   /** @internal */
   readonly fitness: NodeFitness;
   readonly #ports: HostPorts;
@@ -154,6 +159,7 @@ export class HostedGroups implements Member {
       isLayoutChange: (request) => isLayoutChange(request, layout().clusterId),
       mayUseTokenTable: (peer, request) => options.access?.mayUseTable(peer, request) === true,
       admit: (replica, request, waiter) => this.#transactions.admit(replica, request, waiter),
+      readPin: (from, request, waiter) => this.snapshots.pins.read(from, request, waiter),
       readBudgetOf: (peer) => this.#readBudgets.of(peer),
       onForward: (reason, to) => {
         measures.forwards[reason].add(1);
@@ -217,6 +223,27 @@ export class HostedGroups implements Member {
       },
       settings,
     );
+    let lastSnapshotId = incarnation * SNAPSHOT_IDS_PER_INCARNATION;
+    this.snapshots = new ClusterSnapshots(
+      {
+        self,
+        clock,
+        settings,
+        replicas,
+        layout,
+        nextId: () => (lastSnapshotId += 1),
+        send: (to, body) =>
+          to === self ? clock.defer(() => this.snapshots.onMessage(self, body)) : send(to, { type: 'pin', body }),
+        sendToLeader: (request, waiter) => this.router.submitInternal(request, waiter),
+        readPin: (node, request, waiter) => {
+          if (node === self) return this.snapshots.pins.read(self, request, waiter);
+          heartbeats.need(node);
+          this.router.forwardTo(node, request, waiter);
+        },
+      },
+      stateStorage,
+      measures.metrics,
+    );
 
     this.watches = new WatchHub({
       self,
@@ -238,6 +265,7 @@ export class HostedGroups implements Member {
       router: this.router,
       diskGuard: this.#diskGuard,
       rebuildGuard: this.#rebuildGuard,
+      snapshots: this.snapshots,
       sender: this.#sender,
       receiver: this.#receiver,
       send,
@@ -329,6 +357,7 @@ export class HostedGroups implements Member {
     this.#sender.close();
     this.#receiver.close();
     this.exports.close();
+    this.snapshots.stop();
     this.#transactions.stop();
     this.watches.stop();
   }
@@ -490,6 +519,7 @@ export class HostedGroups implements Member {
     this.#sender.onHeartbeatRound();
     this.#receiver.onHeartbeatRound();
     this.exports.onHeartbeatRound();
+    this.snapshots.onHeartbeatRound();
     this.#learning.onHeartbeatRound();
     this.#establish();
     this.#options.control?.onHeartbeatRound();
@@ -508,6 +538,8 @@ export class HostedGroups implements Member {
       case 'applied':
         this.#flusher.onApplied(group);
         this.watches.onApplied(group);
+        this.exports.onApplied(group);
+        this.snapshots.pins.onApplied(group);
         if (group === METADATA_GROUP) this.#layouts.onMetadataApplied();
         return;
       case 'leading':

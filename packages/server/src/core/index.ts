@@ -65,6 +65,7 @@ export type {
   LogWrite,
   NodeRecord,
   NodeRecords,
+  PinnedState,
   ReplicatedLogStorage,
   StateInstall,
   StateMutation,

@@ -18,6 +18,7 @@ import type { SnapshotReceiver } from './replication/snapshot-receiver.ts';
 import type { SnapshotSender } from './replication/snapshot-sender.ts';
 import type { DiskGuard } from './requests/disk-guard.ts';
 import type { Router } from './requests/router.ts';
+import type { ClusterSnapshots } from './snapshots/cluster-snapshots.ts';
 
 type DispatchPorts = Pick<HostPorts, 'logger' | 'logStorage'>;
 type DispatchOptions = Pick<HostOptions, 'measures' | 'peerCommits' | 'onForgotten' | 'control'>;
@@ -30,6 +31,7 @@ export interface PeerHandlers {
   readonly router: Router;
   readonly diskGuard: DiskGuard;
   readonly rebuildGuard: RebuildGuard;
+  readonly snapshots: ClusterSnapshots;
   readonly sender: SnapshotSender;
   readonly receiver: SnapshotReceiver;
   send(to: NodeId, message: PeerMessage): void;
@@ -109,6 +111,9 @@ export class PeerDispatcher {
         return;
       case 'forwarded':
         router.onForwarded(from, message);
+        return;
+      case 'pin':
+        this.#handlers.snapshots.onMessage(from, message.body);
         return;
       case 'layout-request':
         this.#handlers.send(from, { type: 'layout', layout: layouts.current });

@@ -23,6 +23,8 @@ import {
   writeLayout,
 } from '@kvorum/common';
 import { extended } from './extended.ts';
+import type { PinMessage } from './snapshots/pin-protocol.ts';
+import { readPinMessage, writePinMessage } from './snapshots/pin-protocol.ts';
 import type { StateRecord } from './storage/storage-ports.ts';
 
 /** What a member says of itself about one group, in the encoding of the group's protocol. */
@@ -55,6 +57,8 @@ export type ControlMessage =
 
 export type PeerMessage =
   | ControlMessage
+  /** A step of a cluster snapshot. It needs cluster version 3. */
+  | { readonly type: 'pin'; readonly body: PinMessage }
   /** How much more the sender's disk can take. To the peers of its groups, each round while that is little. It needs cluster version 3. */
   | {
       readonly type: 'disk-space';
@@ -170,6 +174,7 @@ const kinds = [
   'disk-space',
   'size-request',
   'size-reply',
+  'pin',
 ] as const;
 
 /** How often a node can be started, far beyond any that is. */
@@ -219,6 +224,9 @@ export function writePeerMessage(writer: Writer, message: PeerMessage): void {
       return;
     case 'disk-space':
       writer.bool(message.isLow).bool(message.isBacklogged).uint(message.spareBytes);
+      return;
+    case 'pin':
+      writePinMessage(writer, message.body);
       return;
     case 'size-request':
       writer.uint(message.shortage);
@@ -295,6 +303,8 @@ function readPeerMessage(reader: Reader, before: readonly GroupHeartbeat[]): Pee
       return { type, group: reader.uint(PARTITIONS_MAX), body: reader.sized() };
     case 'forward':
       return readForward(reader);
+    case 'pin':
+      return { type, body: readPinMessage(reader) };
     case 'forward-as': {
       const principal = reader.uint();
       const forward = readForward(reader);

@@ -49,11 +49,18 @@ export class RequestDispatcher {
       case 'group':
         if (groups === undefined) responder.reply(NOT_A_MEMBER);
         else if (!groups.isNamed) responder.reply(wrongGroup(groups.layout, REMOVED));
-        else groups.router.submit(withPrincipal(body.request, link.principal, groups.layout), body.forward, responder);
+        else if (body.request.type === 'read' && body.request.snapshot !== undefined) {
+          const invalid = groups.router.check(body.request);
+          if (invalid === undefined) groups.snapshots.read(body.request, responder, link);
+          else responder.reply(invalid);
+        } else
+          groups.router.submit(withPrincipal(body.request, link.principal, groups.layout), body.forward, responder);
         return;
       case 'export':
+      case 'snapshot':
         if (groups === undefined) responder.reply(NOT_A_MEMBER);
         else if (!groups.isNamed) responder.reply(wrongGroup(groups.layout, REMOVED));
+        else if (body.type === 'snapshot') groups.snapshots.open(responder, link);
         else groups.exports.start(body.group, responder);
         return;
       case 'watch':

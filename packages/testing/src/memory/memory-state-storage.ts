@@ -3,7 +3,14 @@
  */
 import type { GroupId, KeyRange } from '@kvorum/common';
 import { bytesToMapKey, copyBytes, mapKeyToBytes } from '@kvorum/common';
-import type { AppliedStateStorage, StateInstall, StateMutation, StateRecord, StateSnapshot } from '@kvorum/server/core';
+import type {
+  AppliedStateStorage,
+  PinnedState,
+  StateInstall,
+  StateMutation,
+  StateRecord,
+  StateSnapshot,
+} from '@kvorum/server/core';
 import { Commits } from './commits.ts';
 
 export class MemoryStateStorage implements AppliedStateStorage {
@@ -39,6 +46,14 @@ export class MemoryStateStorage implements AppliedStateStorage {
         this.openViews -= 1;
       },
     };
+  }
+
+  /** @internal */
+  pin(group: GroupId): PinnedState {
+    const copy = new MemoryStateStorage();
+    copy.#states.set(group, new Map(this.#states.get(group)));
+    this.openViews += 1;
+    return { get: copy.get.bind(copy), snapshot: copy.snapshot.bind(copy), close: () => void (this.openViews -= 1) };
   }
 
   install(group: GroupId): StateInstall {

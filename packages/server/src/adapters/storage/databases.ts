@@ -11,6 +11,7 @@ import type {
   LogWrite,
   NodeRecord,
   NodeRecords,
+  PinnedState,
   StateInstall,
   StateMutation,
   StateRecord,
@@ -335,14 +336,16 @@ class TreeStateStorage implements OwnState, StateUpkeep {
   }
 
   snapshot(group: GroupId, range: KeyRange = allKeys, reverse = false): StateSnapshot {
-    const prefix = dataKey(group, this.#generation(group).current, empty);
-    const start = dataKey(group, this.#generation(group).current, range.start);
-    const end = range.end && dataKey(group, this.#generation(group).current, range.end);
-    const snapshot = this.#database.tree.snapshot({ start, end: end ?? keysWith(prefix).end }, reverse);
+    return snapshotOf(this.#database.tree, group, this.#generation(group).current, range, reverse);
+  }
+
+  pin(group: GroupId): PinnedState {
+    const tree = this.#database.tree.pin();
+    const { current } = this.#generation(group);
     return {
-      next: (maxBytes, budget) =>
-        snapshot.next(maxBytes, budget).map(({ key, value }) => ({ key: key.subarray(prefix.length), value })),
-      close: () => snapshot.close(),
+      get: (_, key) => tree.get(dataKey(group, current, key)),
+      snapshot: (_, range = allKeys, reverse = false) => snapshotOf(tree, group, current, range, reverse),
+      close: () => tree.close(),
     };
   }
 
@@ -393,6 +396,24 @@ class TreeStateStorage implements OwnState, StateUpkeep {
 }
 
 const empty = new Uint8Array();
+
+function snapshotOf(
+  tree: Pick<LsmTree, 'snapshot'>,
+  group: GroupId,
+  generation: number,
+  range: KeyRange,
+  reverse: boolean,
+): StateSnapshot {
+  const prefix = dataKey(group, generation, empty);
+  const start = dataKey(group, generation, range.start);
+  const end = range.end && dataKey(group, generation, range.end);
+  const snapshot = tree.snapshot({ start, end: end ?? keysWith(prefix).end }, reverse);
+  return {
+    next: (maxBytes, budget) =>
+      snapshot.next(maxBytes, budget).map(({ key, value }) => ({ key: key.subarray(prefix.length), value })),
+    close: () => snapshot.close(),
+  };
+}
 
 function isOfFormerGeneration({ bytes, start }: RecordSpan, generations: Generations): boolean {
   if (bytes[start] !== DATA) return false;

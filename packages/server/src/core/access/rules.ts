@@ -76,6 +76,8 @@ const requestRules: Rules<RequestBody> = {
     isWithin: ({ request }, prefixes) => ruleOf(groupRules, request).isWithin(request, prefixes),
   },
   export: { rank: () => 'reader', isWithin: () => false },
+  // Each read of the snapshot is authorized by itself.
+  snapshot: keyless('reader'),
   watch: {
     rank: () => 'reader',
     isWithin: ({ target }, prefixes) => {

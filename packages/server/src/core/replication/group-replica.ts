@@ -145,6 +145,12 @@ export class GroupReplica extends DeprecatedGroupView {
     this.#host.wake(this.group);
   }
 
+  /** Holds back the entries that this replica would propose, or lets them go. @internal */
+  pauseProposals(isPaused: boolean): void {
+    this.#replica.isPaused = isPaused;
+    if (!isPaused) this.#host.wake(this.group);
+  }
+
   /** How much was asked of this replica since this was last called. */
   takeOperations(): number {
     const operations = this.#operations;

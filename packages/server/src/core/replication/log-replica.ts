@@ -94,6 +94,8 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
     logLength: () => this.#log.logLength,
     needsPause: () => this.#seat.shouldPaceExpiry?.() === true,
   });
+  /** @internal */
+  isPaused = false;
   readonly #seat: ReplicaSeat;
   readonly #limits: Limits;
   readonly #protocol: LogProtocol<T>;
@@ -329,6 +331,11 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
     return this.#state.applied.revision;
   }
 
+  /** @internal */
+  get index(): number {
+    return this.#state.applied.index;
+  }
+
   get logMs(): number {
     return this.#now.logMs;
   }
@@ -424,7 +431,7 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
     if (this.#reads.hasQueued) this.#inputs.push({ type: 'read', ticket: this.#reads.closeBatch() });
     // A replica that becomes leader in this step may adopt entries that have told the same time already.
     const passed = this.#log.leading ? this.#clock.peek(nowMs) : noTime;
-    const { hasQueued } = this.#proposals;
+    const hasQueued = this.#hasProposals;
     if (!hasQueued && this.#tickInMs(nowMs) > 0) return;
     const tombstoneLimit = this.#tombstoneLimit(passed, nowMs);
     const proposals = hasQueued
@@ -433,6 +440,10 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
     for (const { ticket, payload } of proposals) {
       this.#inputs.push({ type: 'propose', ticket, entry: { kind: 'command', payload } });
     }
+  }
+
+  get #hasProposals(): boolean {
+    return this.#proposals.hasQueued && !this.isPaused;
   }
 
   #tombstoneLimit(passed: Elapsed, nowMs: number): number | undefined {
@@ -446,7 +457,7 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
   #tickInMs(nowMs: number): number {
     const { machine, applied, isBeingReplaced } = this.#state;
     const mayTick = this.serves && this.#log.hasQuorum && !this.#isParking && !isBeingReplaced;
-    if (!mayTick || applied.index < this.#log.logLength) return Infinity;
+    if (!mayTick || this.isPaused || applied.index < this.#log.logLength) return Infinity;
     if (this.#clock.isUnshared && this.#hasDeadlines) return 0;
     return tickInMs(machine, applied, this.#clock.peek(nowMs), this.#isExpiryPaused);
   }
@@ -668,7 +679,7 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
     // Most steps have neither, and a new list in this long-lived object is work for the garbage collector.
     const outcomes = this.#outcomes.length === 0 ? none : this.#outcomes.splice(0);
     const events = this.#events.length === 0 ? none : this.#events.splice(0);
-    const canPropose = !this.#isParking && (this.#proposals.hasQueued || this.#reads.hasQueued);
+    const canPropose = !this.#isParking && (this.#hasProposals || this.#reads.hasQueued);
     const isAtSeal = this.#log.reconfiguration?.onApplied(this.#state.applied.index) === true;
     const again = canPropose || isAtSeal || this.#applier.isBehind || this.#reads.isBehind;
     const persist = effects.persist && { write: this.#logWrite(effects.persist), receipt: effects.persist.receipt };

@@ -247,6 +247,8 @@ export interface Replica {
   canSkip?(round: Extract<ReplicaInput, { type: 'heartbeat-round' }>, nowMs: number, hasInputs?: boolean): boolean;
   /** Undefined unless the round's answers show how far the leader is. Default: undefined. @internal */
   position?(answers: ReadonlyMap<NodeId, Uint8Array>): LogPosition | undefined;
+  /** While it is set, the replica queues writes and proposes no entry, not even a tick. Reads go on. @internal */
+  isPaused?: boolean;
   /** Takes the group's entry in a layout that is on disk. Omit it if the protocol's members are fixed. */
   assign?(layout: GroupLayout): void;
   /** False for a newcomer, a removed replica, and one that has missed the end of its configuration. Default: true. */
@@ -273,6 +275,8 @@ export interface Replica {
 export interface AppliedState {
   /** What was applied here so far, which others may be ahead of. */
   readonly revision: Version;
+  /** The number of log entries that were applied. @internal */
+  readonly index?: number;
   /** The replica's estimate of the present log time, in which the deadlines of keys count. @internal */
   readonly logMs?: number;
   query(query: Query): Answer;

@@ -1,7 +1,7 @@
 /**
  * Everything that a group holds, for backups: pages of keys with their values, all as they were at one revision, while others go on
  * writing. They come from a view of the storage, so whatever was applied is flushed first, and before that this member catches up
- * with all that was acknowledged.
+ * with all that was acknowledged. An intent may belong to an acknowledged transaction, so the export also waits for those of that moment.
  *
  * State: the exports under way. Invariant: a view is closed when its client has everything, has gone, or has not read for too long: what a
  * view sees takes room on the disk for as long as it is open.
@@ -12,6 +12,7 @@ import { refusal } from '../replies.ts';
 import type { Waiter } from '../replication/group-replica.ts';
 import type { AppliedState } from '../replication/replication-protocol.ts';
 import { storedApplied } from '../state/group-state.ts';
+import { withLifetime } from '../state/key-value/key-record.ts';
 import { MACHINE_RECORD } from '../state/state-machine.ts';
 import { SkipBudget } from '../storage/skip-budget.ts';
 import type { AppliedStateStorage, StateRecord, StateSnapshot } from '../storage/storage-ports.ts';
@@ -38,6 +39,17 @@ interface Export {
   idleRounds: number;
 }
 
+/** An export that waits for the intents up to `served.revision`. */
+interface Blocked {
+  readonly group: GroupId;
+  readonly served: Served;
+  readonly responder: Responder;
+  roundsLeft: number;
+}
+
+/** Enough for the intents of a failed coordinator to be resolved. */
+const BLOCKED_ROUNDS_MAX = 10;
+
 const NO_SPACE = 'the disk of this node has no space for the flush that a backup needs; free some disk space';
 const CLOSED = refusal('unavailable', 'this node closed its replicas during the export; retry later');
 
@@ -49,6 +61,7 @@ export class Exports {
   /** Those that were asked for and have no view yet, too. */
   #count = 0;
   readonly #open = new Set<Export>();
+  readonly #blocked = new Set<Blocked>();
   /** The exports that wait for a flush. */
   readonly #flushing = new Set<Responder>();
 
@@ -74,14 +87,9 @@ export class Exports {
     }
     this.#count += 1;
     const reply = (answer: GroupReply): void => {
-      if (answer.type !== 'page') this.#refuse(responder, answer);
-      else if (this.#host.isDiskFull?.() === true) this.#refuse(responder, refusal('unavailable', NO_SPACE));
-      else {
-        this.#flushing.add(responder);
-        this.#host.flush(() => {
-          if (this.#flushing.delete(responder)) this.#begin(group, answer.served, responder);
-        });
-      }
+      if (answer.type !== 'page') return this.#refuse(responder, answer);
+      this.#blocked.add({ group, served: answer.served, responder, roundsLeft: BLOCKED_ROUNDS_MAX });
+      this.onApplied(group);
     };
     // Any page will do: what counts is that this member has applied everything that was acknowledged.
     const latest = {
@@ -93,6 +101,25 @@ export class Exports {
       after: undefined,
     } as const;
     this.#host.read(latest, { reply });
+  }
+
+  /** Lets the exports go on whose intents have finished. @internal */
+  onApplied(group: GroupId): void {
+    if (this.#blocked.size === 0) return;
+    const oldest = [...(this.#host.applied(group)?.tables?.intents.all ?? [])].find(({ writes }) => writes.length > 0);
+    for (const one of this.#blocked) {
+      if (one.group !== group || (oldest !== undefined && oldest.revision <= one.served.revision)) continue;
+      this.#blocked.delete(one);
+      this.#flush(one);
+    }
+  }
+
+  #flush({ group, served, responder }: Blocked): void {
+    if (this.#host.isDiskFull?.() === true) return this.#refuse(responder, refusal('unavailable', NO_SPACE));
+    this.#flushing.add(responder);
+    this.#host.flush(() => {
+      if (this.#flushing.delete(responder)) this.#begin(group, served, responder);
+    });
   }
 
   #refuse(responder: Responder, why: GroupReply): void {
@@ -109,7 +136,10 @@ export class Exports {
     const view = this.#storage.snapshot(group, keysWith(Uint8Array.of(MACHINE_RECORD)));
     const { revision } = storedApplied(group, this.#storage);
     const { logMs = 0 } = applied;
-    const entryOf = (record: StateRecord): PageEntry => withRemainingTtl(applied.entryOf(record), logMs);
+    const entryOf = (record: StateRecord): PageEntry => {
+      const entry = applied.entryOf(record);
+      return entry.deadlineMs === undefined ? entry : withLifetime(entry, { deadlineMs: entry.deadlineMs }, logMs);
+    };
     const one: Export = {
       group,
       served: { node, ballot, revision },
@@ -154,6 +184,13 @@ export class Exports {
   }
 
   onHeartbeatRound(): void {
+    for (const one of this.#blocked) {
+      one.roundsLeft -= 1;
+      if (one.roundsLeft > 0) continue;
+      this.#blocked.delete(one);
+      const message = `group ${one.group} waits for the outcome of a transaction across partitions; retry later`;
+      this.#refuse(one.responder, refusal('unavailable', message));
+    }
     for (const one of this.#open) {
       one.idleRounds += 1;
       if (one.idleRounds <= this.#settings.timings.exportIdleRoundsMax) continue;
@@ -168,16 +205,11 @@ export class Exports {
   close(): void {
     for (const responder of this.#flushing) this.#refuse(responder, CLOSED);
     this.#flushing.clear();
+    for (const { responder } of this.#blocked) this.#refuse(responder, CLOSED);
+    this.#blocked.clear();
     for (const one of this.#open) {
       this.#end(one);
       one.responder.reply(CLOSED);
     }
   }
-}
-
-/** A key that is due but not removed yet is exported too: only then do members at the same revision export the same keys. */
-function withRemainingTtl(entry: ReturnType<AppliedState['entryOf']>, logMs: number): PageEntry {
-  const { key, version, value, deadlineMs } = entry;
-  if (deadlineMs === undefined) return entry;
-  return { key, version, value, expiresInMs: Math.max(0, Math.ceil(deadlineMs - logMs)) };
 }

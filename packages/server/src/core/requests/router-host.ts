@@ -33,6 +33,8 @@ export interface RouterHost {
   readBudgetOf?(peer: NodeId): ReadBudget;
   /** Hands a request to this node's replica, unless it is a transaction across groups or lacks disk space. Default: always. */
   admit?(replica: GroupReplica, request: GroupRequest, waiter: Waiter): void;
+  /** Serves a read of a pin that this node holds for the coordinator `from`. @internal */
+  readPin?(from: NodeId, request: Extract<GroupRequest, { type: 'read' }>, waiter: Waiter): void;
   /** For metrics, and so that the failure detector monitors the target. */
   onForward?(reason: ElsewhereReason, to: NodeId): void;
   onRedirect?(reason: ElsewhereReason): void;

@@ -4,7 +4,7 @@
  *
  * State: none of its own; see `Forwarder` and `FollowerReads`. Invariant: each request is answered once, and never dropped silently.
  */
-import type { GroupRequest, NodeId } from '@kvorum/common';
+import type { GroupReply, GroupRequest, NodeId } from '@kvorum/common';
 import { clusterVersionOf } from '@kvorum/common';
 import { isLayoutRead } from '../layout/replicated-layout.ts';
 import type { PeerMessage } from '../peer-protocol.ts';
@@ -43,6 +43,16 @@ export class Router {
     this.#route(request, 0, waiter);
   }
 
+  /** Returns the refusal of an invalid request. @internal */
+  check(request: GroupRequest): GroupReply | undefined {
+    return this.#validator.check(request);
+  }
+
+  /** Forwards a request to this very peer, whoever leads the group. @internal */
+  forwardTo(node: NodeId, request: GroupRequest, waiter: Waiter): void {
+    this.#forwarder.forward(node, request, 0, waiter);
+  }
+
   /** Serves a request that a peer forwarded. */
   onForward(from: NodeId, message: Extract<PeerMessage, { type: 'forward' }>): void {
     const waiter = this.#forwarder.accept(from, message);
@@ -52,6 +62,7 @@ export class Router {
       this.#host.isLayoutChange(request) || isLayoutRead(request) || this.#mayUseTokenTable(from, request);
     const refused = isMetadata ? undefined : this.#validator.checkForwarded(request);
     if (refused !== undefined) waiter.reply(refused);
+    else if (request.type === 'read' && request.snapshot !== undefined) this.#host.readPin?.(from, request, waiter);
     else this.#route(request, hops, waiter);
   }
 

@@ -79,6 +79,11 @@ export interface StateSnapshot {
   close(): void;
 }
 
+/** Reads one group as it was when it was pinned, whatever is committed or installed later. @internal */
+export interface PinnedState extends Pick<AppliedStateStorage, 'get' | 'snapshot'> {
+  close(): void;
+}
+
 /** A group's state that is being replaced; the old one is in force until `finish` is done. */
 export interface StateInstall {
   add(records: readonly StateRecord[], done: () => void): void;
@@ -91,6 +96,8 @@ export interface AppliedStateStorage {
   get(group: GroupId, key: Uint8Array): Uint8Array | undefined;
   /** Of all records, or of those in a range, backwards too: records outside the range cost nothing. */
   snapshot(group: GroupId, range?: KeyRange, reverse?: boolean): StateSnapshot;
+  /** Writes nothing. A storage without it offers no snapshots of the cluster. @internal */
+  pin?(group: GroupId): PinnedState;
   install(group: GroupId): StateInstall;
   /** `done` is called once everything is on disk. Reads see the batch then, not before. */
   commit(mutations: readonly StateMutation[], done: () => void): void;

@@ -11,6 +11,7 @@ export const RESTORE_MARKER: Feature = { clusterVersion: 2, displayName: 'a resu
 export const TOKENS: Feature = { clusterVersion: 2, displayName: 'token management' };
 /** After a rollback, no client of that release could read a backup with tokens. */
 export const TOKEN_BACKUP: Feature = { clusterVersion: 3, displayName: 'a backup or restore of tokens' };
+export const CLUSTER_SNAPSHOT: Feature = { clusterVersion: 3, displayName: 'a snapshot of the cluster' };
 export const WATCH: Feature = { clusterVersion: 2, displayName: 'watch' };
 
 /** Returns the refusal of a feature that the cluster does not support yet. */

@@ -153,8 +153,12 @@ export class LsmTree {
 
   /** Throws CorruptRecord. */
   get(key: Uint8Array): Uint8Array | undefined {
+    return LsmTree.#get(this.#all, key);
+  }
+
+  static #get(all: readonly SortedTable[], key: Uint8Array): Uint8Array | undefined {
     const hash = fnv1a(key);
-    for (const table of this.#all) {
+    for (const table of all) {
       const found = table.find(key, hash);
       if (found !== undefined) return found === REMOVED ? undefined : found;
     }
@@ -163,10 +167,29 @@ export class LsmTree {
 
   /** Whatever is written meanwhile, it has what there is now. */
   snapshot(range: KeyRange, reverse: boolean): StateSnapshot {
-    const tables = this.#tables;
+    return LsmTree.#snapshot(this.#all, this.#tables, range, reverse);
+  }
+
+  /** Like `snapshot`, for any number of reads. */
+  pin(): Pick<LsmTree, 'get' | 'snapshot'> & { close(): void } {
+    const [all, tables] = [this.#all, this.#tables];
+    for (const table of tables) table.retain();
+    return {
+      get: (key) => LsmTree.#get(all, key),
+      snapshot: (range, reverse) => LsmTree.#snapshot(all, tables, range, reverse),
+      close: () => tables.forEach((table) => table.release()),
+    };
+  }
+
+  static #snapshot(
+    all: readonly SortedTable[],
+    tables: readonly DiskTable[],
+    range: KeyRange,
+    reverse: boolean,
+  ): StateSnapshot {
     let budget: Parameters<StateSnapshot['next']>[1];
     const records = merged(
-      this.#all.map((table) => table.inOrder(range, reverse)),
+      all.map((table) => table.inOrder(range, reverse)),
       reverse,
       ({ start, end }) => budget?.charge(end - start),
     );

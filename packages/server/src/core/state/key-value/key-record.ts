@@ -2,7 +2,7 @@
  * The stored record of a key: flags that tell what it has, its version, a deadline in log time and the lease it hangs on, and
  * its value.
  */
-import type { Reader, Version, Writer } from '@kvorum/common';
+import type { PageEntry, Reader, Version, Writer } from '@kvorum/common';
 import { DecodeError } from '@kvorum/common';
 import { beginUnsealed, readSealed } from '../../storage/sealed-record.ts';
 
@@ -30,6 +30,13 @@ export function beginKeyRecord(writer: Writer, { version, deadlineMs, lease }: O
   writer.u8((deadlineMs === undefined ? 0 : HAS_DEADLINE) | (lease === undefined ? 0 : HAS_LEASE)).uint(version);
   if (deadlineMs !== undefined) writer.uint(deadlineMs);
   if (lease !== undefined) writer.uint(lease);
+}
+
+/** A key that is due but not removed yet has no time left. It is kept, so that members at the same revision export the same keys. */
+export function withLifetime(entry: PageEntry, { deadlineMs, lease }: Lifetime = {}, logMs: number): PageEntry {
+  const { key, version, value } = entry;
+  if (deadlineMs !== undefined) return { key, version, value, expiresInMs: Math.max(0, Math.ceil(deadlineMs - logMs)) };
+  return lease === undefined ? entry : { key, version, value, lease };
 }
 
 /** Throws CorruptRecord or UnknownFormat. */

@@ -44,7 +44,7 @@ export class KeyTable implements Table {
       const change = this.#changeOf(key);
       return change === undefined ? this.#cached(key) : change.found;
     },
-    inOrder: (range, reverse, onPause) => this.#scan(range, reverse, onPause),
+    inOrder: (range, reverse, onPause) => this.scan(range, reverse, onPause),
   };
 
   constructor({ group, storage }: GroupStorage, cache: RecordCache) {
@@ -64,7 +64,15 @@ export class KeyTable implements Table {
 
   /** The live keys of the range. Unlike a scan it never pauses, so the result does not depend on what is flushed or compacted. */
   inOrder(range: KeyRange): Iterable<{ readonly key: Uint8Array } & Versioned> {
-    return this.#scan(range, false);
+    return this.scan(range, false);
+  }
+
+  /** A table with the keys that this one has now. `storage` must hold what the storage of this one holds now. */
+  copyOver(storage: GroupStorage['storage']): KeyTable {
+    const copy = new KeyTable({ group: this.#group, storage }, this.#cache);
+    copy.#overlay = this.#overlay.copy();
+    copy.#flushing = this.#flushing;
+    return copy;
   }
 
   #changeOf(key: Uint8Array): ReturnType<Overlay['get']> {
@@ -86,11 +94,11 @@ export class KeyTable implements Table {
   }
 
   /** The live keys of the range, until the budget for tombstones and shadowed values is spent. */
-  *#scan(
+  *scan(
     asked: KeyRange,
     reverse: boolean,
     onPause?: (next: Uint8Array) => void,
-  ): Iterable<{ readonly key: Uint8Array } & Versioned> {
+  ): Iterable<{ readonly key: Uint8Array } & KeyRecord> {
     const range = this.#emptyRanges.narrow(asked, reverse);
     if (range === undefined) return;
     const budget = new SkipBudget();
@@ -105,7 +113,7 @@ export class KeyTable implements Table {
         if (!hasFound && tombstones >= EMPTY_RANGE_TOMBSTONES_MIN)
           this.#emptyRanges.add(upTo(range, reverse ? keyAfter(key) : key, reverse), reverse);
         hasFound = true;
-        yield { key, version: found.version, value: found.value };
+        yield { key, ...found };
       }
       if (budget.isSpent && onPause !== undefined) {
         const next = reverse ? key : keyAfter(key);

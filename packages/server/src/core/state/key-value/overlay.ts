@@ -41,20 +41,20 @@ const NO_VALUE = new Uint8Array();
 
 export class Overlay {
   readonly #keys = new Writer(new Uint8Array(KEY_BYTES_MIN));
-  readonly #pieces: Uint8Array[] = [];
+  #pieces: Uint8Array[] = [];
   readonly #runs = new BufferRuns();
   /** By number: the latest of each key in the table, in the order in which the keys were first changed; behind them those that were appended since. */
   #changes = new Int32Array((SLOTS_MIN / 2) * FIELDS);
   #versions = new Float64Array(SLOTS_MIN / 2);
   /** Of the changes that have one, by number. */
-  readonly #lifetimes = new Map<number, Lifetime>();
+  #lifetimes = new Map<number, Lifetime>();
   #count = 0;
   #appended = 0;
   /** One more than the number of a change; 0: free, as half of them are at least. */
   #slots = new Int32Array(SLOTS_MIN);
   #seed = 0;
   /** The first changes, in the order of their keys. */
-  readonly #inOrder: number[] = [];
+  #inOrder: number[] = [];
 
   /** What the key has now; undefined: it was not changed. */
   get(key: Uint8Array): { readonly found: KeyRecord | undefined } | undefined {
@@ -62,6 +62,22 @@ export class Overlay {
     if (this.#count === 0) return undefined;
     const taken = this.#slots[this.#slotOf(key, 0, key.length, this.#hashOf(key, 0, key.length))] as number;
     return taken === 0 ? undefined : { found: this.#found(taken - 1) };
+  }
+
+  /** The copy shares only the values, which never change. */
+  copy(): Overlay {
+    const copy = new Overlay();
+    copy.#keys.raw(this.#keys.written);
+    copy.#pieces = this.#pieces.slice();
+    copy.#changes = this.#changes.slice();
+    copy.#versions = this.#versions.slice();
+    copy.#lifetimes = new Map(this.#lifetimes);
+    copy.#count = this.#count;
+    copy.#appended = this.#appended;
+    copy.#slots = this.#slots.slice();
+    copy.#seed = this.#seed;
+    copy.#inOrder = this.#inOrder.slice();
+    return copy;
   }
 
   remove(key: Uint8Array): void {

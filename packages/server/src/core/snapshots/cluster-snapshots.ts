@@ -1,0 +1,160 @@
+/**
+ * The cluster snapshots of this node's clients. A snapshot is a stream that stays open while the client reads, and this node forwards
+ * each read to the pin of its group.
+ *
+ * State: the requests that wait, the barrier in flight, and the open snapshots. Invariants: a request gets a barrier that began after
+ * it arrived, and shares it with all that waited; the pins of a barrier are dropped when its last client has gone, is idle, or has read for too long.
+ */
+import type { CancelTimer, Metrics, NodeId } from '@kvorum/common';
+import { clusterVersionOf, METADATA_PROTOCOL, nodeName } from '@kvorum/common';
+import type { Waiter } from '../replication/group-replica.ts';
+import type { Refused } from '../replies.ts';
+import { refusal } from '../replies.ts';
+import type { ClientLink, Responder } from '../requests/gateway.ts';
+import type { AppliedStateStorage } from '../storage/storage-ports.ts';
+import { CLUSTER_SNAPSHOT, gate } from '../versions/feature-gate.ts';
+import { Barrier } from './barrier.ts';
+import type { PinMessage } from './pin-protocol.ts';
+import { Pins } from './pins.ts';
+import type { SnapshotHost, SnapshotRead } from './snapshot-host.ts';
+import { expired, RENEWAL_ROUNDS, REST_FACTOR } from './snapshot-host.ts';
+
+interface Client {
+  readonly link: ClientLink;
+  readonly responder: Responder;
+}
+
+interface Snapshot extends Client {
+  readonly id: number;
+  readonly barrier: Barrier;
+  readonly endsAtMs: number;
+  /** A client that is busy with what it has read shows by granting credit that it is still there. */
+  credit: number;
+  idleRounds: number;
+}
+
+export class ClusterSnapshots {
+  /** @internal */
+  readonly pins: Pins;
+  readonly #host: SnapshotHost;
+  #waiting: Client[] = [];
+  #running: { readonly barrier: Barrier; readonly clients: readonly Client[] } | undefined;
+  /** Set while the leaders rest from the last barrier. */
+  #cancelRest: CancelTimer | undefined;
+  readonly #open = new Map<number, Snapshot>();
+  /** The number of open snapshots that read the pins of each barrier. */
+  readonly #readers = new Map<Barrier, number>();
+  #rounds = 0;
+  #isStopped = false;
+
+  constructor(host: SnapshotHost, storage: AppliedStateStorage, metrics: Metrics) {
+    this.#host = host;
+    this.pins = new Pins(host, storage, metrics);
+  }
+
+  /** Pushes the snapshot's id, or replies with the reason why there is none. */
+  open(responder: Responder, link: ClientLink): void {
+    const layout = this.#host.layout();
+    const other = layout.groups.find(({ protocol }) => protocol !== METADATA_PROTOCOL);
+    if (responder.credit === 0)
+      return responder.reply(refusal('bad-request', 'a snapshot is a stream and needs initial credit'));
+    if (other !== undefined) {
+      const message = `a snapshot of the cluster needs ${METADATA_PROTOCOL}, but group ${other.id} runs ${other.protocol}`;
+      return responder.reply(refusal('unsupported', message));
+    }
+    const refused = gate(CLUSTER_SNAPSHOT, clusterVersionOf(layout));
+    if (refused !== undefined) return responder.reply(refused);
+    this.#waiting.push({ responder, link });
+    this.#startBarrier();
+  }
+
+  /** The request is valid and authorized. */
+  read(request: SnapshotRead, waiter: Waiter, link: ClientLink): void {
+    const snapshot = this.#open.get(request.snapshot ?? 0);
+    if (snapshot?.link !== link) return waiter.reply(expired('it is not open on this connection'));
+    const node = snapshot.barrier.leaders.get(request.group) ?? 0;
+    if (!this.#host.layout().nodes.some(({ id }) => id === node))
+      return waiter.reply(expired(`${nodeName(node)} has left the cluster`));
+    snapshot.idleRounds = 0;
+    this.#host.readPin(node, { ...request, snapshot: snapshot.barrier.pins.get(node) ?? 0 }, waiter);
+  }
+
+  onMessage(from: NodeId, message: PinMessage): void {
+    if (this.#isStopped) return;
+    if (message.step !== 'pinned' && message.step !== 'confirmed' && message.step !== 'refused')
+      this.pins.onRequest(from, message);
+    else if (message.barrier === this.#running?.barrier.id) this.#running.barrier.onReply(from, message);
+    else if (message.step === 'pinned' && ![...this.#readers.keys()].some(({ pins }) => pins.get(from) === message.pin))
+      this.#host.send(from, { step: 'drop', pin: message.pin });
+  }
+
+  onHeartbeatRound(): void {
+    const { clock, settings } = this.#host;
+    this.pins.onHeartbeatRound();
+    this.#running?.barrier.onHeartbeatRound();
+    for (const snapshot of this.#open.values()) {
+      const { credit } = snapshot.responder;
+      snapshot.idleRounds = credit === snapshot.credit ? snapshot.idleRounds + 1 : 0;
+      snapshot.credit = credit;
+      if (snapshot.idleRounds > settings.timings.exportIdleRoundsMax)
+        this.#close(snapshot, 'the client stopped reading');
+      else if (clock.monotonicMs() >= snapshot.endsAtMs) this.#close(snapshot, 'it has reached its maximum lifetime');
+    }
+    this.#rounds += 1;
+    if (this.#rounds % RENEWAL_ROUNDS === 0) for (const barrier of this.#readers.keys()) barrier.tellPins('renew');
+  }
+
+  /** Tells the clients, whose connections may outlive the replicas. The pins on other nodes time out. */
+  stop(): void {
+    this.#isStopped = true;
+    this.#cancelRest?.();
+    this.#running?.barrier.stop();
+    this.pins.stop();
+    const why = `${nodeName(this.#host.self)} closed its replicas`;
+    for (const { responder } of [...this.#waiting, ...(this.#running?.clients ?? [])])
+      responder.reply(refusal('unavailable', why));
+    for (const { responder } of this.#open.values()) responder.reply(expired(why));
+    this.#open.clear();
+  }
+
+  #startBarrier(): void {
+    if (this.#running !== undefined || this.#cancelRest !== undefined) return;
+    const clients = this.#waiting.filter(({ responder }) => !responder.isAbandoned());
+    this.#waiting = [];
+    if (clients.length === 0) return;
+    const barrier: Barrier = new Barrier(this.#host, (refused) => this.#onBarrierEnd(barrier, clients, refused));
+    this.#running = { barrier, clients };
+    barrier.start();
+  }
+
+  #onBarrierEnd(barrier: Barrier, clients: readonly Client[], refused: Refused | undefined): void {
+    this.#running = undefined;
+    this.#cancelRest = this.#host.clock.setTimer(Math.ceil(REST_FACTOR * barrier.pauseMs), () => {
+      this.#cancelRest = undefined;
+      this.#startBarrier();
+    });
+    if (refused !== undefined) return clients.forEach(({ responder }) => responder.reply(refused));
+    this.#readers.set(barrier, clients.length);
+    const endsAtMs = this.#host.clock.monotonicMs() + this.#host.settings.timings.snapshotLifetimeMsMax;
+    for (const client of clients) {
+      const { responder } = client;
+      const snapshot = { ...client, id: this.#host.nextId(), barrier, endsAtMs, credit: 0, idleRounds: 0 };
+      const closeIfAbandoned = (): void => {
+        if (responder.isAbandoned()) this.#close(snapshot, 'the client has released it');
+      };
+      this.#open.set(snapshot.id, snapshot);
+      responder.push({ type: 'snapshot', id: snapshot.id });
+      responder.onCredit(closeIfAbandoned);
+      closeIfAbandoned();
+    }
+  }
+
+  #close({ id, barrier, responder }: Snapshot, why: string): void {
+    if (!this.#open.delete(id)) return;
+    responder.reply(expired(why));
+    const readers = (this.#readers.get(barrier) ?? 0) - 1;
+    if (readers > 0) return void this.#readers.set(barrier, readers);
+    this.#readers.delete(barrier);
+    barrier.tellPins('drop');
+  }
+}

@@ -1,0 +1,181 @@
+/**
+ * The leaders' side of a cluster snapshot. A pin holds the state of the groups that this node led during one barrier.
+ *
+ * 1. On `pause`, each leader stops proposing. Once it has applied its whole log, its state is pinned.
+ * 2. `confirm` is sent after all groups of the cluster were pinned. The pin is void if a log has grown by then.
+ * 3. The leaders then resume, and each confirms with a quorum that its ballot still holds. So no other leader had decided anything
+ *    when `confirm` was sent.
+ *
+ * No rule depends on a clock: a pause that times out only lets a log grow. Invariants: only a confirmed pin is read; a pin that is not
+ * renewed is dropped.
+ */
+import type { ErrorCode, GroupId, GroupReply, Metrics, NodeId } from '@kvorum/common';
+import { nodeName } from '@kvorum/common';
+import { mark } from '../marks.ts';
+import { OVER_BUDGET } from '../read-budget.ts';
+import type { GroupReplica, Waiter } from '../replication/group-replica.ts';
+import type { AppliedStateStorage } from '../storage/storage-ports.ts';
+import type { PinnedCommit, PinRequest } from './pin-protocol.ts';
+import { PinnedGroup } from './pinned-group.ts';
+import type { SnapshotHost, SnapshotRead } from './snapshot-host.ts';
+import { expired, RENEWAL_ROUNDS } from './snapshot-host.ts';
+import { WritePause } from './write-pause.ts';
+
+interface Part {
+  readonly replica: GroupReplica;
+  readonly logLength: number | undefined;
+  readonly ballot: number;
+  /** Tells the configurations of a group apart, each of which has ballots of its own. */
+  readonly startIndex: number | undefined;
+  view?: PinnedGroup | undefined;
+}
+
+interface Pin {
+  readonly id: number;
+  readonly coordinator: NodeId;
+  readonly barrier: number;
+  readonly parts: ReadonlyMap<GroupId, Part>;
+  phase: 'draining' | 'pinned' | 'confirming' | 'confirmed';
+  idleRounds: number;
+}
+
+const IDLE_ROUNDS_MAX = 10 * RENEWAL_ROUNDS;
+
+export class Pins {
+  readonly #host: SnapshotHost;
+  readonly #storage: AppliedStateStorage;
+  readonly #pause: WritePause;
+  readonly #pins = new Map<number, Pin>();
+  readonly #draining = new Set<Pin>();
+
+  constructor(host: SnapshotHost, storage: AppliedStateStorage, metrics: Metrics) {
+    this.#host = host;
+    this.#storage = storage;
+    this.#pause = new WritePause(host, metrics.histogram('snapshot_pause_seconds'), () => {
+      for (const pin of this.#draining) this.#refuse(pin, 'conflict', 'did not commit its pending writes in time');
+    });
+  }
+
+  onRequest(from: NodeId, request: PinRequest): void {
+    if (request.step === 'pause') return this.#begin(from, request.barrier, request.groups);
+    const pin = this.#pins.get(request.pin);
+    if (pin?.coordinator !== from) return;
+    pin.idleRounds = 0;
+    if (request.step === 'drop') this.#drop(pin);
+    else if (request.step === 'confirm' && pin.phase === 'pinned') this.#confirm(pin, request.commits);
+  }
+
+  onApplied(group: GroupId): void {
+    if (this.#draining.size === 0) return;
+    for (const pin of this.#draining) if (pin.parts.has(group)) this.#pinIfDrained(pin, [group]);
+  }
+
+  read(from: NodeId, { snapshot = 0, group, query }: SnapshotRead, waiter: Waiter): void {
+    const pin = this.#pins.get(snapshot);
+    const view = pin?.parts.get(group)?.view;
+    if (pin?.coordinator !== from || pin.phase !== 'confirmed' || view === undefined)
+      return waiter.reply(
+        expired(`${nodeName(this.#host.self)} has restarted, or has lost contact with its coordinator`),
+      );
+    pin.idleRounds = 0;
+    waiter.reply(waiter.budget?.hasRoom() === false ? OVER_BUDGET : view.read(query));
+  }
+
+  onHeartbeatRound(): void {
+    for (const pin of this.#pins.values()) {
+      pin.idleRounds += 1;
+      if (pin.idleRounds > IDLE_ROUNDS_MAX) this.#drop(pin);
+    }
+  }
+
+  stop(): void {
+    this.#pause.stop();
+    for (const pin of this.#pins.values()) this.#drop(pin);
+  }
+
+  /** Rule 1. */
+  #begin(coordinator: NodeId, barrier: number, groups: readonly GroupId[]): void {
+    const parts = new Map<GroupId, Part>();
+    const pin: Pin = { id: this.#host.nextId(), coordinator, barrier, parts, phase: 'draining', idleRounds: 0 };
+    const { clusterSnapshotsMax } = this.#host.settings.limits;
+    if (this.#storage.pin === undefined) return this.#refuse(pin, 'unsupported', 'has a storage without snapshots');
+    if (this.#pins.size >= clusterSnapshotsMax)
+      return this.#refuse(pin, 'busy', `has reached its limit of ${clusterSnapshotsMax} open snapshots; retry later`);
+    for (const group of groups) {
+      const replica = this.#host.replicas.get(group);
+      if (replica?.serves !== true) return this.#refuse(pin, 'unavailable', `no longer leads group ${group}`);
+      const { log, term } = replica;
+      parts.set(group, { replica, logLength: log?.logLength, ballot: term.number, startIndex: startIndexOf(replica) });
+    }
+    const replicas = [...parts.values()].map(({ replica }) => replica);
+    if (!this.#pause.enter(pin.id, replicas))
+      return this.#refuse(pin, 'busy', 'has just paused its writers for another snapshot; retry later');
+    this.#pins.set(pin.id, pin);
+    this.#draining.add(pin);
+    this.#pinIfDrained(pin, groups);
+  }
+
+  #pinIfDrained(pin: Pin, groups: readonly GroupId[]): void {
+    for (const group of groups) {
+      const part = pin.parts.get(group) as Part;
+      part.view ??= this.#viewOf(part);
+    }
+    const parts = [...pin.parts.values()];
+    if (parts.some(({ view }) => view === undefined)) return;
+    pin.phase = 'pinned';
+    this.#draining.delete(pin);
+    const commits = parts.flatMap(({ view }) => view?.commits ?? []);
+    this.#host.send(pin.coordinator, { step: 'pinned', barrier: pin.barrier, pin: pin.id, commits });
+  }
+
+  /** Undefined until the replica has applied exactly the log that it had when it paused. */
+  #viewOf({ replica: { group, applied }, logLength, ballot }: Part): PinnedGroup | undefined {
+    if (applied?.tables === undefined || applied.isBeingReplaced || applied.index !== logLength) return undefined;
+    const stored = this.#storage.pin?.(group);
+    const served = { node: this.#host.self, ballot, revision: applied.revision };
+    return stored && new PinnedGroup(applied.tables, stored, served, applied.logMs ?? 0);
+  }
+
+  /** Rules 2 and 3. */
+  #confirm(pin: Pin, commits: readonly PinnedCommit[]): void {
+    const parts = [...pin.parts.values()];
+    if (parts.some(({ replica }) => this.#host.replicas.get(replica.group) !== replica))
+      return this.#refuse(pin, 'unavailable', 'no longer hosts one of its groups');
+    if (parts.some(({ replica, logLength }) => replica.log?.logLength !== logLength))
+      return this.#refuse(pin, 'conflict', 'had to resume its writes before all leaders had paused');
+    pin.phase = 'confirming';
+    this.#pause.leave(pin.id);
+    let unconfirmed = parts.length;
+    for (const { replica, ballot, startIndex, view } of parts) {
+      const reply = (answer: GroupReply): void => {
+        if (!this.#pins.has(pin.id)) return;
+        if (answer.type !== 'revision' || answer.served.ballot !== ballot || startIndexOf(replica) !== startIndex)
+          return this.#refuse(pin, 'unavailable', `could not confirm that it leads group ${replica.group}`);
+        view?.resolveIntents(commits);
+        unconfirmed -= 1;
+        if (unconfirmed > 0) return;
+        pin.phase = 'confirmed';
+        this.#host.send(pin.coordinator, { step: 'confirmed', barrier: pin.barrier, pin: pin.id });
+      };
+      replica.submit({ type: 'revision', group: replica.group, atLeast: 0 }, { reply });
+    }
+  }
+
+  #refuse(pin: Pin, code: ErrorCode, what: string): void {
+    mark('pin-refused');
+    this.#drop(pin);
+    const message = `no snapshot was taken: ${nodeName(this.#host.self)} ${what}`;
+    this.#host.send(pin.coordinator, { step: 'refused', barrier: pin.barrier, pin: pin.id, code, message });
+  }
+
+  #drop(pin: Pin): void {
+    this.#pause.leave(pin.id);
+    this.#pins.delete(pin.id);
+    this.#draining.delete(pin);
+    for (const { view } of pin.parts.values()) view?.close();
+  }
+}
+
+function startIndexOf({ log }: GroupReplica): number | undefined {
+  return log?.configuration?.startIndex;
+}

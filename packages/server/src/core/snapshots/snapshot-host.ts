@@ -1,0 +1,33 @@
+/** What the parts of cluster snapshots need from their node, and the rules that both sides share. */
+import type { Clock, GroupId, GroupRequest, Layout, NodeId, Settings } from '@kvorum/common';
+import type { GroupReplica, Waiter } from '../replication/group-replica.ts';
+import type { Refused } from '../replies.ts';
+import { refusal } from '../replies.ts';
+import type { PinMessage } from './pin-protocol.ts';
+
+export type SnapshotRead = Extract<GroupRequest, { type: 'read' }>;
+
+export interface SnapshotHost {
+  readonly self: NodeId;
+  readonly clock: Clock;
+  readonly settings: Settings;
+  readonly replicas: ReadonlyMap<GroupId, GroupReplica>;
+  layout(): Layout;
+  /** Returns a number that this node has never used, not even before a restart. */
+  nextId(): number;
+  /** Also to this node, which gets the message in a later turn. */
+  send(to: NodeId, message: PinMessage): void;
+  sendToLeader(request: GroupRequest, waiter: Waiter): void;
+  /** Has the node serve the read from the pin that `request.snapshot` names. */
+  readPin(node: NodeId, request: SnapshotRead, waiter: Waiter): void;
+}
+
+/** A pause is followed by a rest of this many times its length, so writers have four fifths of the time at least. */
+export const REST_FACTOR = 4;
+
+/** A coordinator renews its pins at this interval, and a pin lasts for several intervals. */
+export const RENEWAL_ROUNDS = 10;
+
+export function expired(why: string): Refused {
+  return refusal('snapshot-expired', `the snapshot has expired because ${why}; start the read again`);
+}
