@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { diskWarnings } from '../src/cluster/disk-warnings.ts';
+import { reportStatus } from '../src/cluster/status-report.ts';
 import { viewCluster } from '../src/cluster-view.ts';
 import { runCommands } from '../src/index.ts';
 import { useCluster } from './cluster-session.ts';
@@ -43,6 +44,30 @@ test('of two that say they lead, the higher ballot does', async () => {
     3: { leader: 2, ballot: 5, suspects: [1] },
   };
   expect((await view(answers)).groups[1]).toMatchObject({ leader: 2, ballot: 5, state: 'ok' });
+});
+
+test('the status sums up transactions, and names the home that holds up the oldest intent', async () => {
+  const fields = { transactionAttempts: { decided: 5, conflict: 2, aborted: 1, unknown: 0 } };
+  const groupFields = {
+    1: { intents: 2, oldestIntentAgeMs: 42_500, oldestIntentHome: 2 },
+    2: { leading: false, leader: 0, commitRecords: 1, intents: 1, oldestIntentAgeMs: 900, oldestIntentHome: 1 },
+  };
+  const lagging = { 1: { appliedIndex: 3, intents: 9, oldestIntentAgeMs: 99_000, oldestIntentHome: 2 } };
+  const answers = { 1: { groupFields: { ...groupFields, ...lagging } }, 2: { leading: true, fields, groupFields } };
+  const { json, lines } = reportStatus(await view({ ...answers, 3: { fields, groupFields } }), (_, text) => text);
+  expect(json.transactions).toEqual({
+    attempts: { decided: 10, conflict: 4, aborted: 2, unknown: 0 },
+    intents: 3,
+    commitRecords: 1,
+    oldestIntent: { group: 1, home: 2, ageMs: 42_500 },
+  });
+  expect(lines).toEqual(
+    expect.arrayContaining([
+      'txns      across partitions: 10 decided, 4 conflicts, 2 aborted, 0 unknown',
+      'intents   3 open, 1 commit record; the oldest is 42500 ms old, in group 1, with home group 2',
+      'warning   a transaction has locked keys of group 1 for 42 s: its home, group 2, is unavailable',
+    ]),
+  );
 });
 
 test('a leader without a majority', async () => {

@@ -21,6 +21,9 @@ export interface Facts {
   readonly ballot?: number;
   readonly suspects?: readonly number[];
   readonly learner?: boolean;
+  /** Further fields of the status, and of its groups by id. */
+  readonly fields?: object;
+  readonly groupFields?: Readonly<Record<number, object>>;
   /** For a stranger at the address of the node. */
   readonly node?: number;
   readonly clusterId?: string;
@@ -56,7 +59,10 @@ function statusOf(id: number, facts: Facts): NodeStatus {
     decidedIndex: 10 + group.id,
     appliedIndex: 10 + group.id,
     learner,
+    ...facts.groupFields?.[group.id],
   }));
   const nodes = layout.nodes.map((node) => ({ id: node.id, suspected: suspects.includes(node.id) }));
-  return parseNodeStatus(JSON.stringify({ node, clusterId, state: 'member', epoch: 1, nodes, groups })) as NodeStatus;
+  return parseNodeStatus(
+    JSON.stringify({ node, clusterId, state: 'member', epoch: 1, nodes, groups, ...facts.fields }),
+  ) as NodeStatus;
 }

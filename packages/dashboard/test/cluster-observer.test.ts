@@ -89,6 +89,19 @@ describe('health', () => {
     );
   });
 
+  test('an intent is a fault once it is stuck', async () => {
+    const rig = new Rig();
+    const report = (oldestIntentAgeMs: number): void => {
+      for (const node of [1, 2, 3]) rig.groupFields.set(node, { intents: 1, oldestIntentAgeMs, oldestIntentHome: 2 });
+    };
+    report(4999);
+    expect((await rig.view()).health.level).toBe('healthy');
+    report(5000);
+    const { level, sentence } = (await rig.view()).health;
+    expect(level).toBe('degraded');
+    expect(sentence).toMatch(/available\. A transaction has locked keys .* for 5 s: it waits for its home, group 2\.$/);
+  });
+
   test('an election is not a lost quorum', async () => {
     const rig = new Rig();
     rig.groupFields.set(2, { leading: false });

@@ -97,7 +97,7 @@ it('recovers from a lost majority, and gives the lost nodes no vote when they re
     return (await survivor.server.status()).nodes?.filter(({ suspected }) => suspected).length === 2;
   });
   const unconfirmed = await survivor.kvorum('cluster', 'recover', '--yes');
-  expect(unconfirmed.output).toMatch(/MAY BE LOST[^]*not confirmed/);
+  expect(unconfirmed.output).toMatch(/MAY BE LOST[^]*transactions across partitions may be torn[^]*not confirmed/);
   expect(unconfirmed.status).toBe(1);
   expect((await survivor.layout()).nodes).toHaveLength(3);
   const recovered = await recover();
