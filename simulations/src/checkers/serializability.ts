@@ -1,107 +1,107 @@
 /**
- * Strict serializability of transactions, from the clients' history alone. Written values are unique, so a read names its writer, and
- * versions order the writes of each key. The history is strictly serializable if the graph of write-write, write-read, read-write and
- * real-time dependencies has no cycle (Adya, "Weak Consistency", 1999).
+ * Strict serializability of the clients' history. The decided changes give the order of each key's writes, and settle unknown outcomes.
  *
- * A transaction with an unknown outcome counts as committed if one of its values was read, and is left out otherwise.
+ * 1. The writes of a transaction were made all or none, at most once, and as its client was told.
+ * 2. The graph of write-write, write-read, read-write and real-time dependencies has no cycle (Adya, "Weak Consistency", 1999).
+ *
+ * A change that no transaction of the history names, such as a delete or an expiry, is a transaction of its own.
  */
 import { Complaints } from './complaints.ts';
 import { Precedence } from './precedence.ts';
+import type { Transaction, TransactionRead } from './transaction-history.ts';
+import type { DecidedChange } from './watch-events.ts';
 
-/** An absent key has version 0 and no value. The keys of a history are never deleted. */
-export interface TransactionRead {
-  readonly key: string;
-  readonly value: string | undefined;
-  readonly version: number;
-}
+type Span = Pick<Transaction, 'name' | 'invokedMs' | 'returnedMs'>;
+/** A number is a moment at which a transaction returned. */
+type Order = Precedence<Span | number>;
 
-export interface Transaction {
-  readonly name: string;
-  /** Places in the order of all invocations and returns. `returned` is Infinity if the outcome is unknown. */
-  readonly invoked: number;
-  readonly returned: number;
-  /** What it saw before its own writes, including the versions that its checks required. */
-  readonly reads: readonly TransactionRead[];
-  /** At most one for each key. */
-  readonly writes: readonly { readonly key: string; readonly value: string }[];
-  /** The version of its writes. With `not-applied` only the reads took place. */
-  readonly outcome: number | 'not-applied' | 'unknown';
-}
-
-export function serializabilityComplaints(history: readonly Transaction[]): string[] {
+/** `changes` are in the order of revisions within each key. */
+export function serializabilityComplaints(
+  history: readonly Transaction[],
+  changes: readonly DecidedChange[],
+): string[] {
   const complaints = new Complaints();
-  const versions = commitVersions(history, complaints);
+  const changesByKey = new Map<string, DecidedChange[]>();
+  for (const { key } of history.flatMap(({ reads, writes }) => [...reads, ...writes])) changesByKey.set(key, []);
+  for (const change of changes) changesByKey.get(change.key)?.push(change);
+  const writers = writersOf(history, changesByKey, complaints);
+  const spans = new Set([...writers.values(), ...history.filter(({ outcome }) => outcome !== 'unknown')]);
+
+  const order: Order = new Precedence();
+  const writerOf = (change: DecidedChange | undefined): Span | undefined => change && writers.get(change);
+  for (const ofKey of changesByKey.values())
+    for (const [place, change] of ofKey.entries()) order.add(writerOf(ofKey[place - 1]), writerOf(change));
+  for (const reader of history.filter((transaction) => spans.has(transaction))) {
+    for (const read of reader.reads) {
+      const ofKey = changesByKey.get(read.key) ?? [];
+      const places = placesOf(read, reader, ofKey);
+      if (places.length === 0) complaints.add(() => `not serializable: ${reader.name} ${impossible(read)}`);
+      order.add(writerOf(ofKey[Math.min(...places)]), reader);
+      order.add(reader, writerOf(ofKey[Math.max(...places) + 1]));
+    }
+  }
   if (complaints.count > 0) return complaints.list();
-  const effective = history.filter((transaction) => transaction.outcome !== 'unknown' || versions.has(transaction));
-  const order = new Precedence<Transaction | number>();
-  addDataDependencies(order, effective, versions);
-  addRealTime(order, effective);
+  addRealTime(order, [...spans]);
   const names = order.cycle()?.flatMap((node) => (typeof node === 'number' ? [] : [node.name]));
   return names === undefined ? [] : [`not serializable: each of ${names.join(', ')} must precede the next`];
 }
 
-/** The version of each transaction that committed. Complains of reads that no such transaction explains. */
-function commitVersions(history: readonly Transaction[], complaints: Complaints): Map<Transaction, number> {
-  const versions = new Map<Transaction, number>();
-  const writers = new Map<string, Transaction>();
-  for (const transaction of history) {
-    if (typeof transaction.outcome === 'number') versions.set(transaction, transaction.outcome);
-    for (const { key, value } of transaction.writes) writers.set(`${key}=${value}`, transaction);
-  }
-  for (const reader of history) {
-    for (const { key, value, version } of reader.reads) {
-      if (value === undefined && version === 0) continue;
-      const writer = writers.get(`${key}=${value}`);
-      if (writer?.outcome === 'unknown' && !versions.has(writer)) versions.set(writer, version);
-      if (writer !== undefined && versions.get(writer) === version) continue;
-      complaints.add(
-        () => `not serializable: ${reader.name} read ${key}=${value} at version ${version}, which nobody committed`,
-      );
-    }
-  }
-  return versions;
-}
-
-function addDataDependencies(
-  order: Precedence<Transaction | number>,
+/** Rule 1. Returns who made each change. */
+function writersOf(
   history: readonly Transaction[],
-  versions: ReadonlyMap<Transaction, number>,
-): void {
-  const writesByKey = new Map<string, { readonly writer: Transaction; readonly version: number }[]>();
-  for (const [writer, version] of [...versions].sort(([, a], [, b]) => a - b)) {
-    for (const { key } of writer.writes) {
-      const writes = writesByKey.get(key) ?? [];
-      const last = writes.at(-1);
-      order.add(last?.writer, writer);
-      // Two writes with one version: neither can be the later one.
-      if (last?.version === version) order.add(writer, last.writer);
-      writes.push({ writer, version });
-      writesByKey.set(key, writes);
-    }
+  changesByKey: ReadonlyMap<string, readonly DecidedChange[]>,
+  complaints: Complaints,
+): Map<DecidedChange, Span> {
+  const writers = new Map<DecidedChange, Span>();
+  for (const change of [...changesByKey.values()].flat()) {
+    const { type, key, revision, at } = change;
+    const name = `the ${type} of ${key} at revision ${revision}`;
+    writers.set(change, { name, invokedMs: at.proposedMs, returnedMs: at.decidedMs });
   }
-  for (const reader of history) {
-    for (const { key, version } of reader.reads) {
-      const writes = writesByKey.get(key) ?? [];
-      const seen = writes.findIndex((write) => write.version === version);
-      order.add(writes[seen]?.writer, reader);
-      order.add(reader, writes[seen + 1]?.writer);
+  for (const transaction of history) {
+    const { name, writes, outcome } = transaction;
+    const made = writes.map(({ key, value }) => changesByKey.get(key)?.filter((each) => each.value === value) ?? []);
+    const times = (outcome === 'unknown' ? made.flat().length > 0 : outcome === 'committed') ? 1 : 0;
+    for (const [place, { key, value, version }] of writes.entries()) {
+      const revisions = (made[place] ?? []).map(({ revision }) => revision);
+      if (revisions.length === times && (version === undefined || version === revisions[0])) continue;
+      const told = `${outcome}${version === undefined ? '' : ` at version ${version}`}`;
+      complaints.add(() => `not atomic: ${name} was ${told}, and wrote ${key}=${value} at [${revisions.join(', ')}]`);
     }
+    for (const change of made.flat()) writers.set(change, transaction);
   }
+  return writers;
 }
 
-/** A chain of the moments at which transactions returned keeps the number of edges linear. */
-function addRealTime(order: Precedence<Transaction | number>, history: readonly Transaction[]): void {
-  const events = history
-    .flatMap((transaction) => [transaction.invoked, transaction.returned].map((place) => ({ place, transaction })))
-    .filter(({ place }) => place < Infinity)
-    .sort((a, b) => a.place - b.place);
+/**
+ * The changes whose result the read can have seen, by their place; -1 is the start. A value has one. An absent key can stem from any
+ * removal that was current while the reader ran.
+ */
+function placesOf({ value, version }: TransactionRead, reader: Span, changes: readonly DecidedChange[]): number[] {
+  return [-1, ...changes.keys()].filter((place) => {
+    const change = changes[place];
+    if (value !== undefined) return change?.value === value && change.revision === version;
+    const [fromMs, toMs] = [change?.at.proposedMs ?? 0, changes[place + 1]?.at.decidedMs ?? Infinity];
+    return change?.value === undefined && fromMs <= reader.returnedMs && reader.invokedMs <= toMs;
+  });
+}
+
+function impossible({ key, value, version }: TransactionRead): string {
+  if (value === undefined) return `found no ${key}, which existed all the time`;
+  return `read ${key}=${value} at version ${version}, which nobody committed`;
+}
+
+/** A chain of the moments at which transactions returned keeps the number of edges linear. Simultaneous events are not ordered. */
+function addRealTime(order: Order, spans: readonly Span[]): void {
+  const events = [
+    ...spans.map((span) => ({ span, atMs: span.invokedMs, isReturn: false })),
+    ...spans.map((span) => ({ span, atMs: span.returnedMs, isReturn: true })).filter(({ atMs }) => atMs < Infinity),
+  ].sort((a, b) => a.atMs - b.atMs);
   let lastReturn: number | undefined;
-  for (const { place, transaction } of events) {
-    if (place === transaction.invoked) order.add(lastReturn, transaction);
-    else {
-      order.add(lastReturn, place);
-      order.add(transaction, place);
-      lastReturn = place;
-    }
+  for (const { span, atMs, isReturn } of events) {
+    order.add(lastReturn, isReturn ? atMs : span);
+    if (!isReturn) continue;
+    order.add(span, atMs);
+    lastReturn = atMs;
   }
 }

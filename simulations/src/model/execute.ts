@@ -2,11 +2,28 @@
  * What each command does to the model. Simulated loads keep the model simple: keys and values are ASCII, only counters are added to, and
  * a transaction writes each key at most once.
  */
-import type { AtomicCommand, Command, LockCommand, TransactionCheck, TransactionOperation } from '@kvorum/common';
+import type { Command, LockCommand, TransactionOperation } from '@kvorum/common';
 import { decodeUtf8, KEEP_EXPIRY, NO_EXPIRY } from '@kvorum/common';
+import type { Steps } from '@kvorum/common/internal';
+import { passes } from './checks.ts';
 import type { GroupModel } from './group-model.ts';
+import { isBlocked, locksOf } from './locks.ts';
 
-export function execute(model: GroupModel, command: Command): void {
+/** Returns false if the command was not executed, so that it may be sent again. */
+export function execute(model: GroupModel, command: Command): boolean {
+  if (command.type === 'idempotent') {
+    const name = decodeUtf8(command.idempotency.key);
+    const hasResult = model.idempotencyKeys.has(name) || execute(model, command.command);
+    if (hasResult) model.idempotencyKeys.add(name);
+    return hasResult;
+  }
+  if (command.type === 'distributed' || isBlocked(model, command)) return false;
+  if (command.type === 'decide' && command.base < model.intents.watermark) return false;
+  apply(model, command);
+  return true;
+}
+
+function apply(model: GroupModel, command: Exclude<Command, { type: 'idempotent' | 'distributed' }>): void {
   const { key } = command;
   const found = model.values.get(decodeUtf8(key));
   const put = (value: Uint8Array): void => operate(model, { type: 'put', key, value, expiry: NO_EXPIRY });
@@ -24,7 +41,27 @@ export function execute(model: GroupModel, command: Command): void {
     case 'add':
       return operate(model, { ...command, expiry: KEEP_EXPIRY });
     case 'atomic':
-      return transact(model, command);
+      if (succeeds(model, command)) operateAll(model, command);
+      return;
+    case 'prepare': {
+      const { shared, exclusive } = locksOf(model, command);
+      if (succeeds(model, command)) return model.prepare({ shared, exclusive }, () => operateAll(model, command));
+      return model.prepare({ shared: [...shared, ...exclusive], exclusive: [] }, () => undefined);
+    }
+    case 'decide':
+      if (command.others.outcome.type !== 'committed' || !succeeds(model, command)) return;
+      operateAll(model, command);
+      return model.intents.commit(command.others.intents);
+    case 'finish':
+      for (const revision of command.commit) model.finish(revision, 'applied');
+      for (const revision of command.abort) model.finish(revision, 'dropped');
+      return;
+    case 'resolve':
+      for (const { revision, base } of command.intents) model.intents.resolve({ group: command.group, revision }, base);
+      return;
+    case 'forget':
+      for (const revision of command.revisions) model.intents.forget({ group: command.group, revision });
+      return;
     case 'delete-range':
       return deleteRange(model, decodeUtf8(key), command.end && decodeUtf8(command.end));
     case 'lease-grant':
@@ -50,36 +87,30 @@ export function execute(model: GroupModel, command: Command): void {
       return;
     case 'lock':
       return claim(model, command);
-    case 'idempotent': {
-      const name = decodeUtf8(command.idempotency.key);
-      if (!model.idempotencyKeys.has(name)) execute(model, command.command);
-      return void model.idempotencyKeys.add(name);
-    }
     case 'fence':
       throw new Error('the model has no fence');
   }
 }
 
-function transact(model: GroupModel, { checks, operations }: AtomicCommand): void {
+function succeeds(model: GroupModel, { checks, operations }: Steps): boolean {
   const lacksLease = (step: TransactionOperation): boolean =>
     'expiry' in step && step.expiry.type === 'lease' && !model.parts.has(step.expiry.lease);
-  if (operations.some(lacksLease) || !checks.every((check) => passes(model, check))) return;
-  for (const operation of operations) operate(model, operation);
+  const isOutOfRange = (step: TransactionOperation): boolean => {
+    if (step.type !== 'add') return false;
+    const sum = sumAfter(model, step);
+    return sum < (step.min ?? sum) || sum > (step.max ?? sum);
+  };
+  return (
+    checks.every((check) => passes(model, check)) && !operations.some(lacksLease) && !operations.some(isOutOfRange)
+  );
 }
 
-function passes(model: GroupModel, check: TransactionCheck): boolean {
-  const key = decodeUtf8(check.key);
-  const found = model.values.get(key);
-  switch (check.type) {
-    case 'version':
-      return (found?.version ?? 0) === check.version;
-    case 'exists':
-      return found !== undefined;
-    case 'value':
-      return found?.value === decodeUtf8(check.value);
-    case 'lock':
-      return model.queueOf(key).some(({ token, permits }, place) => token === check.token && place < permits);
-  }
+function sumAfter(model: GroupModel, { key, delta }: Extract<TransactionOperation, { type: 'add' }>): bigint {
+  return BigInt(model.values.get(decodeUtf8(key))?.value ?? 0) + delta;
+}
+
+function operateAll(model: GroupModel, { operations }: Steps): void {
+  for (const operation of operations) operate(model, operation);
 }
 
 function operate(model: GroupModel, operation: TransactionOperation): void {
@@ -88,7 +119,7 @@ function operate(model: GroupModel, operation: TransactionOperation): void {
   if (operation.type === 'delete') return model.remove(key, 'delete');
   const isNew = !model.values.has(key);
   if (operation.type === 'put') model.put(key, decodeUtf8(operation.value));
-  if (operation.type === 'add') model.put(key, `${BigInt(model.values.get(key)?.value ?? 0) + operation.delta}`);
+  if (operation.type === 'add') model.put(key, `${sumAfter(model, operation)}`);
   const { expiry } = operation;
   if (expiry.type === 'keep' || !model.values.has(key)) return;
   if (expiry.type !== 'initial-ttl') model.setLifetime(key, expiry);

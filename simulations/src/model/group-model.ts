@@ -2,12 +2,14 @@
  * The state of a group in plain maps, and a record of everything that happened to it. It shares no code with the server's state machine.
  * It has no limits on sizes and counts, because simulated loads stay below them.
  *
- * Invariant: `changes` is in the order of revisions, with at most one change per key and revision.
+ * Invariant: there is at most one change per key and revision.
  */
 import type { GroupId, LeaseId, Version } from '@kvorum/common';
 import { formatLeaseId } from '@kvorum/common';
 import type { Elapsed } from '@kvorum/server/core';
 import type { Claim, Countdown, DecidedChange, LogMoment } from '../checkers/index.ts';
+import type { Locks, Resource } from './intents.ts';
+import { Intents } from './intents.ts';
 
 type Mutable<T> = { -readonly [Field in keyof T]: T[Field] };
 
@@ -51,10 +53,11 @@ export class GroupModel {
   readonly parts = new Map<LeaseId, Part>();
   /** They never expire here: a load repeats a request at once. */
   readonly idempotencyKeys = new Set<string>();
-  readonly changes: DecidedChange[] = [];
+  readonly intents = new Intents();
   readonly countdowns: Countdown[] = [];
   readonly claims: ModelClaim[] = [];
   readonly leaseEnds: LeaseEnd[] = [];
+  readonly #changes: DecidedChange[] = [];
   readonly #keyTimers = new Map<string, Timer>();
   readonly #leaseTimers = new Map<LeaseId, Timer>();
   readonly #leaseOfKey = new Map<string, LeaseId>();
@@ -62,6 +65,11 @@ export class GroupModel {
   #logMs = 0;
   #leaseMs = 0;
   #at: LogMoment = { proposedMs: 0, decidedMs: 0 };
+
+  /** In the order of revisions. An intent's changes have the revision of its prepare. */
+  get changes(): readonly DecidedChange[] {
+    return this.#changes.toSorted((a, b) => a.revision - b.revision);
+  }
 
   nextRevision(after = 0): Version {
     this.#revision = Math.max(this.#revision, after) + 1;
@@ -73,16 +81,38 @@ export class GroupModel {
     this.#at = at;
     this.#logMs += elapsedMs;
     this.#leaseMs += elapsedMs - outageMs;
-    for (const [lease, { countdown }] of due(this.#leaseTimers, this.#leaseMs)) {
-      countdown.hasExpired = true;
-      this.nextRevision();
-      this.endLease(lease, 'expired');
-    }
-    for (const [key, { countdown }] of due(this.#keyTimers, this.#logMs)) {
-      countdown.hasExpired = true;
-      this.nextRevision();
-      this.remove(key, 'expired');
-    }
+    for (const [lease] of due(this.#leaseTimers, this.#leaseMs)) this.#expireIfDue(lease);
+    for (const [key] of due(this.#keyTimers, this.#logMs)) this.#expireIfDue(key);
+  }
+
+  /** The countdown ends now, even if the expiry has to wait for an intent. */
+  #expireIfDue(resource: Resource): void {
+    const isKey = typeof resource === 'string';
+    const timer = isKey ? this.#keyTimers.get(resource) : this.#leaseTimers.get(resource);
+    if (timer === undefined || timer.deadlineMs > (isKey ? this.#logMs : this.#leaseMs)) return;
+    timer.countdown.hasExpired = true;
+    timer.countdown.ended ??= this.#at;
+    if (this.intents.deferExpiry(resource)) return;
+    this.nextRevision();
+    if (isKey) this.remove(resource, 'expired');
+    else this.endLease(resource, 'expired');
+  }
+
+  // ---- intents ----
+
+  /** If the intent commits, `write` runs at the revision and the log time of this prepare. */
+  prepare(locks: Locks, write: () => void): void {
+    const [revision, logMs, { proposedMs }] = [this.#revision, this.#logMs, this.#at];
+    this.intents.add(revision, locks, () => {
+      const now = [this.#revision, this.#logMs, this.#at] as const;
+      [this.#revision, this.#logMs, this.#at] = [revision, logMs, { proposedMs, decidedMs: this.#at.decidedMs }];
+      write();
+      [this.#revision, this.#logMs, this.#at] = now;
+    });
+  }
+
+  finish(revision: Version, fate: 'applied' | 'dropped'): void {
+    for (const overdue of this.intents.finish(revision, fate)) this.#expireIfDue(overdue);
   }
 
   // ---- keys ----
@@ -90,13 +120,17 @@ export class GroupModel {
   /** The key keeps its lifetime. */
   put(key: string, value: string): void {
     this.values.set(key, { value, version: this.#revision });
-    this.changes.push({ type: 'put', key, value, revision: this.#revision, at: this.#at });
+    this.#changes.push({ type: 'put', key, value, revision: this.#revision, at: this.#at });
   }
 
   remove(key: string, type: 'delete' | 'expired'): void {
     if (!this.values.delete(key)) return;
     this.setLifetime(key, { type: 'none' });
-    this.changes.push({ type, key, value: undefined, revision: this.#revision, at: this.#at });
+    this.#changes.push({ type, key, value: undefined, revision: this.#revision, at: this.#at });
+  }
+
+  leaseOf(key: string): LeaseId | undefined {
+    return this.#leaseOfKey.get(key);
   }
 
   setLifetime(key: string, lifetime: Lifetime): void {
@@ -144,7 +178,7 @@ export class GroupModel {
 
   #stop<Id>(timers: Map<Id, Timer>, id: Id): void {
     const timer = timers.get(id);
-    if (timer !== undefined) timer.countdown.ended = this.#at;
+    if (timer !== undefined) timer.countdown.ended ??= this.#at;
     timers.delete(id);
   }
 }

@@ -28,9 +28,7 @@ export function replay(entries: readonly DecidedEntry[], { sessionWindowMax }: L
     if (session === undefined) return false;
     session.floor = Math.max(session.floor, floor);
     const isInWindow = sequence >= session.floor && sequence < session.floor + sessionWindowMax;
-    if (!isInWindow || session.executed.has(sequence)) return false;
-    session.executed.add(sequence);
-    return true;
+    return isInWindow && !session.executed.has(sequence);
   }
 
   function apply(logged: LoggedCommand): void {
@@ -46,7 +44,10 @@ export function replay(entries: readonly DecidedEntry[], { sessionWindowMax }: L
       case 'execute':
         for (const { sequence, command } of decodeCommands(logged.commands)) {
           model.nextRevision(logged.after);
-          if (admits(sessions.get(logged.session), sequence, logged.floor)) execute(model, command);
+          const session = sessions.get(logged.session);
+          // Session 0 is that of the nodes, and deduplicates nothing.
+          if (logged.session !== 0 && !admits(session, sequence, logged.floor)) continue;
+          if (execute(model, command)) session?.executed.add(sequence);
         }
     }
   }

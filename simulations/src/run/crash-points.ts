@@ -25,7 +25,7 @@ export interface CrashPoint {
 }
 
 /** A small run. Its crash points are those between `arm` and the healing. */
-export interface Story extends Pick<Scenario, 'summary' | 'nodes' | 'spares' | 'timings'> {
+export interface Story extends Pick<Scenario, 'summary' | 'nodes' | 'spares' | 'partitions' | 'timings'> {
   run(run: Run, arm: () => void): void;
 }
 
@@ -71,9 +71,9 @@ type Strike = (point: () => CrashPoint) => boolean;
 
 function scenarioOf(story: Story, strikes: Strike, keeps = true): Scenario {
   return {
+    partitions: 1,
     ...story,
     name: 'crash-points',
-    partitions: 1,
     seconds: 1,
     limits: () => ({
       flushBytes: 1,

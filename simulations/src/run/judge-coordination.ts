@@ -1,10 +1,11 @@
 /** Replays the decided logs through the model, and has the checkers compare the applications' histories with it. */
 import type { LeaseId } from '@kvorum/common';
 import { formatLeaseId, homeOfLease } from '@kvorum/common';
-import type { CalmPeriod, LogMoment } from '../checkers/index.ts';
+import type { CalmPeriod, LogMoment, Transaction } from '../checkers/index.ts';
 import {
   expiryComplaints,
   fencingComplaints,
+  intentComplaints,
   latenessMs,
   serializabilityComplaints,
   tenureComplaints,
@@ -14,6 +15,7 @@ import type { GroupModel } from '../model/group-model.ts';
 import { replay } from '../model/replay.ts';
 import type { CoordinationLoad } from '../workload/coordination/coordination-load.ts';
 import type { WatchLoad } from '../workload/coordination/watch-load.ts';
+import type { World } from '../world/world.ts';
 import type { LogRecorder } from './log-recorder.ts';
 import type { Run } from './run.ts';
 
@@ -25,8 +27,7 @@ export function judgeCoordination(
   logs: LogRecorder,
   calm: readonly CalmPeriod[],
 ): void {
-  const groups = Array.from({ length: run.world.options.partitions }, (_, place) => place + 1);
-  const models: Models = new Map(groups.map((group) => [group, replay(logs.entriesOf(group), run.limits)]));
+  const models = modelsOf(run, logs);
   const countdowns = [...models.values()].flatMap((model) => model.countdowns);
   const claims = [...models.values()].flatMap((model) => model.claims);
   const tenures = [...load.leases.holdings, ...load.lock.holdings].map(({ app, lease }) => ({
@@ -36,7 +37,8 @@ export function judgeCoordination(
   }));
   const complaints = [
     ...load.applications.complaints.list(),
-    ...serializabilityComplaints(load.transactions.history),
+    ...transactionComplaints(load.transactions.history, models),
+    ...(hasOpenTransactions(run.world) ? ['left behind: a replica reports an intent or a commit record'] : []),
     ...fencingComplaints(load.lock, claims),
     ...tenureComplaints(tenures),
     ...expiryComplaints(countdowns, calm),
@@ -48,8 +50,31 @@ export function judgeCoordination(
     if (countdown.hasExpired) run.count(countdown.name.startsWith('key') ? 'keys expired' : 'leases expired');
     run.longest('lateness of an expiry ms', latenessMs(countdown, calm));
   }
-  const moves = groups.flatMap((group) => logs.entriesOf(group)).filter(({ payload }) => payload === undefined);
+  const moves = [...models.keys()].flatMap((group) => logs.entriesOf(group)).filter(({ payload }) => !payload);
   run.count('groups moved', moves.length);
+  for (const { intents } of models.values()) {
+    for (const fate of intents.fates.values()) run.count(`intents ${fate}`);
+    if (intents.deferredExpiries > 0) run.count('expiries deferred', intents.deferredExpiries);
+  }
+}
+
+/** By group. */
+export function modelsOf(run: Run, logs: LogRecorder): Models {
+  const groups = Array.from({ length: run.world.options.partitions }, (_, place) => place + 1);
+  return new Map(groups.map((group) => [group, replay(logs.entriesOf(group), run.limits)]));
+}
+
+/** The cluster must have been idle for a while. */
+export function transactionComplaints(history: readonly Transaction[], models: Models): string[] {
+  const changes = [...models.values()].flatMap((model) => model.changes);
+  const intents = new Map([...models].map(([group, model]) => [group, model.intents]));
+  return [...serializabilityComplaints(history, changes), ...intentComplaints(intents)];
+}
+
+/** Whether a replica reports an intent or a commit record. */
+export function hasOpenTransactions(world: World): boolean {
+  const groups = world.up.flatMap((process) => world.node(process)?.report().groups ?? []);
+  return groups.some((group) => 'intents' in group || 'commitRecords' in group);
 }
 
 function complaintsOf(watcher: WatchLoad, models: Models): string[] {

@@ -1,6 +1,9 @@
 /**
  * Transactions, watches, TTLs, leases and locks amid all faults and membership changes. Rounds of faults alternate with calm periods, in
  * which expiry must be punctual. At the end nothing is written any more: every deadline must pass, and every watcher catch up.
+ *
+ * In `chaos-coordination` the keys of each transaction share a tag. In `chaos-transactions` they are in any groups, and a burst of
+ * transactions comes right before each fault.
  */
 import type { Limits } from '@kvorum/common';
 import { METADATA_PROTOCOL } from '@kvorum/common';
@@ -10,11 +13,14 @@ import { LogRecorder } from '../run/log-recorder.ts';
 import type { Run, Scenario } from '../run/run.ts';
 import { CoordinationLoad } from '../workload/coordination/coordination-load.ts';
 import { TTL_MS_MAX } from '../workload/coordination/ttl-load.ts';
+import type { LevelLoadOptions } from '../workload/level-load.ts';
+import { LevelLoad } from '../workload/level-load.ts';
 import type { RandomStream } from '../world/random-stream.ts';
 import { elastic } from './changes.ts';
 import type { Strike } from './chaos.ts';
 import { BURST_OPERATIONS, driftClocks, endSomeFaults, inflict, passingStrikes, shrunkLimits } from './chaos.ts';
 import { loseData, randomChange } from './chaos-elastic.ts';
+import { everyLevel, judgeLevels } from './levels.ts';
 
 const RECOVERY_MS_MAX = 5000;
 /** Every contender that waits gets its lock within this time. */
@@ -23,6 +29,15 @@ const IDLE_MS_MAX = 30_000;
 const CATCH_UP_MS = 1500;
 /** Every run has these, because the features depend on time and on rings in memory. */
 const constantStrikes: readonly Strike[] = ['crash', 'crash-all', 'pause', 'clock-jump', 'client-pause'];
+
+const transactionsAtLevels: LevelLoadOptions = {
+  ...everyLevel,
+  clients: 3,
+  keys: 4,
+  pauseMsMax: 300,
+  deletes: 0,
+  transactions: 0.8,
+};
 
 export const chaosCoordination: Scenario = {
   name: 'chaos-coordination',
@@ -34,38 +49,51 @@ export const chaosCoordination: Scenario = {
   unsuited: ({ traits }) => (traits.order === 'log' ? undefined : 'it has no log'),
   limits: coordinationLimits,
   shape: (random) => ({ nodes: 3, spares: random.pick([0, 2]), replication: 3, partitions: random.int(1, 3) }),
-  run(run) {
-    const { world, random } = run;
-    const logs = new LogRecorder(world);
-    driftClocks(run);
-    run.form();
-    run.startLoad({ clients: 2, pauseMs: [0, 1000] });
-    const load = new CoordinationLoad(world, (name) => run.count(name));
-    const inflictSome = faultsOf(run, load);
-
-    const calm: CalmPeriod[] = [];
-    const endMs = world.nowMs + run.durationMs;
-    while (world.nowMs < endMs) {
-      const fromMs = world.nowMs;
-      world.runFor(random.int(200, 2500));
-      calm.push({ fromMs, toMs: world.nowMs });
-      for (let rounds = random.int(1, 4); rounds > 0; rounds -= 1) inflictSome();
-      run.nemesis.heal();
-      run.requireProgress(RECOVERY_MS_MAX, 'between faults');
-    }
-
-    run.heal();
-    const fromMs = world.nowMs;
-    run.load.burst(BURST_OPERATIONS);
-    run.load.stop();
-    load.applications.isStopping = true;
-    const isIdle = world.runUntil(() => load.applications.areIdle, IDLE_MS_MAX, 50);
-    run.require(isIdle, `no progress of an application within ${IDLE_MS_MAX} ms`);
-    world.runFor(TTL_MS_MAX + CATCH_UP_MS);
-    judgeCoordination(run, load, logs, [...calm, { fromMs, toMs: world.nowMs }]);
-    run.finish({ okShareMin: 0.2, faultyShareMin: 0.05, okRateMin: 0.35 });
-  },
+  run: (run) => coordinate(run, false),
 };
+
+export const chaosTransactions: Scenario = {
+  ...chaosCoordination,
+  name: 'chaos-transactions',
+  summary: 'transactions, guards and snapshots across groups amid all faults and membership changes',
+  seconds: 5,
+  shape: (random) => ({ nodes: 3, spares: random.pick([0, 2]), replication: 3, partitions: random.pick([2, 3, 3, 4]) }),
+  run: (run) => coordinate(run, true),
+};
+
+function coordinate(run: Run, spansGroups: boolean): void {
+  const { world, random } = run;
+  const logs = new LogRecorder(world);
+  driftClocks(run);
+  run.form();
+  run.startLoad({ clients: 2, pauseMs: [0, 1000] });
+  const load = new CoordinationLoad(world, spansGroups, (name) => run.count(name));
+  const levels = spansGroups ? new LevelLoad(world, transactionsAtLevels) : undefined;
+  const inflictSome = faultsOf(run, load);
+
+  const calm: CalmPeriod[] = [];
+  const endMs = world.nowMs + run.durationMs;
+  while (world.nowMs < endMs) {
+    const fromMs = world.nowMs;
+    world.runFor(random.int(200, spansGroups ? 1000 : 2500));
+    calm.push({ fromMs, toMs: world.nowMs });
+    for (let rounds = random.int(1, 4); rounds > 0; rounds -= 1) inflictSome();
+    run.nemesis.heal();
+    run.requireProgress(RECOVERY_MS_MAX, 'between faults');
+  }
+
+  run.heal();
+  const fromMs = world.nowMs;
+  run.load.burst(BURST_OPERATIONS);
+  run.load.stop();
+  load.applications.isStopping = true;
+  if (levels !== undefined) judgeLevels(run, levels);
+  const isIdle = world.runUntil(() => load.applications.areIdle, IDLE_MS_MAX, 50);
+  run.require(isIdle, `no progress of an application within ${IDLE_MS_MAX} ms`);
+  world.runFor(TTL_MS_MAX + CATCH_UP_MS);
+  judgeCoordination(run, load, logs, [...calm, { fromMs, toMs: world.nowMs }]);
+  run.finish({ okShareMin: 0.2, faultyShareMin: 0.05, okRateMin: 0.35 });
+}
 
 /** Returns a function that inflicts a few faults of this seed's mix, and lets them act. */
 function faultsOf(run: Run, load: CoordinationLoad): () => void {
@@ -78,6 +106,10 @@ function faultsOf(run: Run, load: CoordinationLoad): () => void {
     if (moves && random.chance(0.6)) run.operator.request(randomChange(run, [3, 5]));
     for (let faults = random.int(1, 3); faults > 0; faults -= 1) {
       world.runFor(random.int(0, random.pick([20, 200, 600])));
+      if (load.applications.spansGroups) {
+        load.burst(random.int(1, 6));
+        world.runFor(random.int(1, random.pick([5, 15, 50])));
+      }
       const holder = load.lock.holdings.at(-1)?.app;
       if (holder !== undefined && random.chance(0.15)) nemesis.pauseClient(holder.process, random.int(1000, 4000));
       else if (moves && random.chance(0.1)) victim = loseData(run, victim);

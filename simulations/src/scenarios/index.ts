@@ -2,7 +2,7 @@ import type { Scenario } from '../run/run.ts';
 import { aimed } from './aimed.ts';
 import { busyMachine, distantNodes, formation, littleUnflushed, manyNodes, steadyLoad } from './calm.ts';
 import { chaos, chaosLearners } from './chaos.ts';
-import { chaosCoordination } from './chaos-coordination.ts';
+import { chaosCoordination, chaosTransactions } from './chaos-coordination.ts';
 import { chaosElastic } from './chaos-elastic.ts';
 import {
   followerCrash,
@@ -82,6 +82,7 @@ export const scenarios: readonly Scenario[] = [
   chaosLearners,
   chaosElastic,
   chaosCoordination,
+  chaosTransactions,
   ...elasticity,
   removedLeader,
   ...recoveries,

@@ -2,13 +2,14 @@
  * Clients that write a few keys and read them at every consistency level, next to the usual load. Each is a process of its own, and
  * so has a session of its own.
  */
-import type { Page, PageEntry, Query, ScanQuery } from '@kvorum/common';
-import { decodeUtf8, encodeUtf8, groupOfKey } from '@kvorum/common';
+import type { Page, PageEntry, Query, ScanQuery, TransactionOperation } from '@kvorum/common';
+import { decodeUtf8, encodeUtf8, groupOfKey, NO_EXPIRY } from '@kvorum/common';
 import type { Freshness, Operation, OperationResult } from '@kvorum/client/core';
 import type { LevelRead, LevelWrite } from '../checkers/index.ts';
 import type { SimulatedClient } from '../world/clients.ts';
 import type { RandomStream } from '../world/random-stream.ts';
 import type { World } from '../world/world.ts';
+import { atomic } from './coordination/application.ts';
 
 /** `linearizable:any`: a linearizable read that any member answers. */
 export type AskedLevel = LevelRead['level'] | 'linearizable:any';
@@ -22,6 +23,8 @@ export interface LevelLoadOptions {
   readonly users?: number;
   /** The share of writes that delete their key. */
   readonly deletes?: number;
+  /** The share of writes that put two keys in one transaction; default: none. It requires `deletes: 0`. */
+  readonly transactions?: number;
   /** After so many calls a client is replaced by another one, which has seen nothing; default: never. */
   readonly callsPerClient?: number;
   /** The longest pause of a client between two operations, milliseconds. */
@@ -91,8 +94,32 @@ export class LevelLoad {
       );
     };
     const key = `level-${this.#random.int(1, this.#options.keys)}`;
-    if ((id - 1) % clients < writers && this.#random.chance(0.3)) this.#write(client, id, key, next);
-    else this.#read(client, id, key, next);
+    const { transactions } = this.#options;
+    if ((id - 1) % clients >= writers || !this.#random.chance(0.3)) this.#read(client, id, key, next);
+    else if (transactions !== undefined && this.#random.chance(transactions)) this.#transact(client, id, next);
+    else this.#write(client, id, key, next);
+  }
+
+  /** The checkers take it for two writes, one after the other. */
+  #transact(client: SimulatedClient, id: number, next: () => void): void {
+    const names = this.#random.shuffle(this.#names).slice(0, 2);
+    const value = `v${(this.#nextValue += 1)}`;
+    const puts = names.map((name): TransactionOperation => {
+      return { type: 'put', key: encodeUtf8(name), value: encodeUtf8(value), expiry: NO_EXPIRY };
+    });
+    const invokedMs = this.#nowMs;
+    client.core.submit(atomic([], puts), TIMEOUT_MS, (outcome) => {
+      if (outcome instanceof Error && outcome.outcome !== 'unknown') return next();
+      const results = 'result' in outcome && outcome.result.type === 'committed' ? outcome.result.results : [];
+      for (const [place, key] of names.entries()) {
+        const result = results[place];
+        const version = result?.type === 'written' ? result.version : undefined;
+        const returnedMs = version === undefined ? Infinity : this.#nowMs;
+        const group = groupOf(client, encodeUtf8(key));
+        this.calls.push({ kind: 'write', client: id, group, key, invokedMs, returnedMs, version, value });
+      }
+      next();
+    });
   }
 
   #write(client: SimulatedClient, id: number, keyText: string, next: () => void): void {
@@ -142,7 +169,11 @@ export class LevelLoad {
         for (const each of keys) {
           const found = foundIn(outcome, each);
           const value = found?.value && decodeUtf8(found.value);
-          this.calls.push({ ...call, key: each, returnedMs: this.#nowMs, version: found?.version ?? 0, value });
+          const version = found?.version ?? 0;
+          // An eventual read does not wait for an intent, so it may lack a write below its revision.
+          const passesIntents = level === 'eventual' && this.#options.transactions !== undefined;
+          const read = { ...call, key: each, returnedMs: this.#nowMs, version, value };
+          this.calls.push(passesIntents ? { ...read, revision: version } : read);
         }
       }
       next();

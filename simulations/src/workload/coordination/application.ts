@@ -2,10 +2,12 @@
  * One incarnation of a client process that uses the coordination features, with the production engines. All its timers run on the process's
  * clock, so a pause delays them and a crash ends them.
  */
-import type { AtomicCommand, GroupId, KvorumError } from '@kvorum/common';
+import type { AtomicCommand, GroupId, KvorumError, Versioned } from '@kvorum/common';
+import { decodeUtf8 } from '@kvorum/common';
 import type { ClientCore, Operation, OperationResult } from '@kvorum/client/core';
 import { LeaseEngine } from '@kvorum/client/core';
 import { Requests } from '@kvorum/client/core/internal';
+import type { TransactionRead } from '../../checkers/index.ts';
 import type { SimulatedClient } from '../../world/clients.ts';
 import type { ProcessId } from '../../world/network.ts';
 import { processName } from '../../world/process-name.ts';
@@ -18,12 +20,20 @@ export interface ApplicationHost {
   readonly random: RandomStream;
   readonly timeoutMs: number;
   readonly pauseMsMax: number;
+  /** Whether transactions and guards name keys of any groups. Otherwise the keys of each share a tag. */
+  readonly spansGroups: boolean;
   readonly isStopping: boolean;
   /** A value that nobody has written yet. */
   freshValue(): string;
   count(name: string): void;
   complain(complaint: string): void;
 }
+
+const BURST_MS = 3;
+
+export type Reply = OperationResult | KvorumError;
+
+type Step = (done: () => void) => void;
 
 export class Application {
   readonly host: ApplicationHost;
@@ -32,6 +42,7 @@ export class Application {
   readonly leases: LeaseEngine;
   readonly requests: Requests;
   readonly #client: SimulatedClient;
+  readonly #steps = new Set<Step>();
   #stepsInFlight = 0;
 
   constructor(host: ApplicationHost, client: SimulatedClient) {
@@ -67,18 +78,28 @@ export class Application {
   }
 
   /** Runs one step after another, with pauses, until the load stops. */
-  repeat(step: (done: () => void) => void): void {
-    this.after(this.host.random.int(0, this.host.pauseMsMax), () => {
+  repeat(step: Step): void {
+    this.#steps.add(step);
+    this.#start(step, this.host.pauseMsMax, () => this.repeat(step));
+  }
+
+  /** Runs some of the repeated steps once more, all at nearly the same time. */
+  burst(steps: number): void {
+    for (let left = steps; left > 0; left -= 1) this.#start(this.host.random.pick([...this.#steps]), BURST_MS);
+  }
+
+  #start(step: Step, pauseMsMax: number, done?: () => void): void {
+    this.after(this.host.random.int(0, pauseMsMax), () => {
       if (this.host.isStopping) return;
       this.#stepsInFlight += 1;
       step(() => {
         this.#stepsInFlight -= 1;
-        this.repeat(step);
+        done?.();
       });
     });
   }
 
-  submit(operation: Operation, done: (reply: OperationResult | KvorumError) => void, group?: GroupId): void {
+  submit(operation: Operation, done: (reply: Reply) => void, group?: GroupId): void {
     this.core.submit(operation, this.host.timeoutMs, done, undefined, group);
   }
 }
@@ -87,4 +108,8 @@ export function atomic(checks: AtomicCommand['checks'], operations: AtomicComman
   const first = checks[0] ?? operations[0];
   if (first === undefined) throw new RangeError('a transaction names no key');
   return { type: 'atomic', key: first.key, checks, operations };
+}
+
+export function readOf(key: Uint8Array, found: Versioned | undefined): TransactionRead {
+  return { key: decodeUtf8(key), value: found && decodeUtf8(found.value), version: found?.version ?? 0 };
 }

@@ -16,11 +16,19 @@ export interface Program {
   run(app: Application): void;
 }
 
+interface ApplicationOptions {
+  readonly timings: ClientTimings;
+  readonly spansGroups: boolean;
+  /** Default: by the seed. */
+  readonly timeoutMs?: number;
+}
+
 export class Applications implements ApplicationHost {
   readonly world: World;
   readonly random: RandomStream;
   readonly timeoutMs: number;
   readonly pauseMsMax: number;
+  readonly spansGroups: boolean;
   readonly count: (name: string) => void;
   readonly complaints = new Complaints();
   isStopping = false;
@@ -29,11 +37,12 @@ export class Applications implements ApplicationHost {
   readonly #running = new Map<ProcessId, Application>();
   #values = 0;
 
-  constructor(world: World, timings: ClientTimings, count: (name: string) => void) {
+  constructor(world: World, { timings, spansGroups, timeoutMs }: ApplicationOptions, count: (name: string) => void) {
     this.world = world;
     this.random = world.random.stream('workload steps');
-    this.timeoutMs = this.random.pick([300, 1000, 5000]);
+    this.timeoutMs = timeoutMs ?? this.random.pick([300, 1000, 5000]);
     this.pauseMsMax = this.random.pick([400, 1000, 2000]);
+    this.spansGroups = spansGroups;
     this.count = count;
     this.#timings = timings;
   }
@@ -52,6 +61,11 @@ export class Applications implements ApplicationHost {
     this.#programs.set(client.process, program);
     this.#run(client);
     return client.process;
+  }
+
+  /** Undefined while the process is down. */
+  running(process: ProcessId): Application | undefined {
+    return this.#running.get(process);
   }
 
   crash(process: ProcessId, downMs: number): void {

@@ -1,7 +1,9 @@
 /** The applications of a coordination scenario: which programs run, in how many processes, and with which buffers. */
 import { defaultClientTimings } from '@kvorum/client/core';
+import type { ProcessId } from '../../world/network.ts';
 import type { World } from '../../world/world.ts';
 import { Applications } from './applications.ts';
+import { bankLoad, onCallLoad } from './invariant-loads.ts';
 import { LeaseLoad } from './lease-load.ts';
 import { LockLoad } from './lock-load.ts';
 import { onResumption } from './resumptions.ts';
@@ -27,11 +29,12 @@ export class CoordinationLoad {
   readonly leases = new LeaseLoad();
   readonly lock: LockLoad;
   readonly watchers: readonly WatchLoad[];
+  readonly #writers: ProcessId[] = [];
 
-  constructor(world: World, count: (name: string) => void) {
+  constructor(world: World, spansGroups: boolean, count: (name: string) => void) {
     const random = world.random.stream('workload shape');
     const timings = { ...defaultClientTimings, ...(random.chance(0.5) && smallBuffers) };
-    this.applications = new Applications(world, timings, count);
+    this.applications = new Applications(world, { timings, spansGroups }, count);
     const [one, other] = random.shuffle(selections) as [Selection, Selection];
     // Watchers of the same keys in one client share a subscription.
     const watchersByClient = [[everything], [one, one], [other]].map((ofClient) =>
@@ -39,13 +42,23 @@ export class CoordinationLoad {
     );
     this.watchers = watchersByClient.flat();
     this.lock = new LockLoad('job', random.pick([1, 1, 2]));
-    const writers = [this.transactions, ttlLoad, this.leases];
+    const writers = [
+      this.transactions,
+      ttlLoad,
+      this.leases,
+      ...(spansGroups ? [this.transactions, bankLoad, onCallLoad] : []),
+    ];
     for (let twice = 0; twice < 2; twice += 1)
-      this.applications.start({ run: (app) => writers.forEach((program) => program.run(app)) });
+      this.#writers.push(this.applications.start({ run: (app) => writers.forEach((program) => program.run(app)) }));
     for (let contenders = this.lock.permits + 2; contenders > 0; contenders -= 1) this.applications.start(this.lock);
     for (const watchers of watchersByClient) {
       const client = this.applications.start({ run: (app) => watchers.forEach((watcher) => watcher.run(app)) });
       onResumption(world.network, client, () => count('watches resumed at another member'));
     }
+  }
+
+  /** Each writer starts this many steps at once, so that transactions conflict, and faults meet them in flight. */
+  burst(steps: number): void {
+    for (const process of this.#writers) this.applications.running(process)?.burst(steps);
   }
 }

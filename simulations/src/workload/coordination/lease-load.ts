@@ -3,6 +3,7 @@
  *
  * State: every lease that a client has held.
  */
+import type { TransactionOperation } from '@kvorum/common';
 import { encodeUtf8, groupOfKey } from '@kvorum/common';
 import type { KeptLease } from '@kvorum/client/core';
 import type { Application } from './application.ts';
@@ -39,13 +40,20 @@ export class LeaseLoad implements Program {
 
 /** Goes on after the lease has ended, as a careless application would. */
 function putKeys(app: Application, lease: KeptLease, count: number, done: () => void): void {
-  const { host, core } = app;
-  if (count === 0 || core.layout === undefined) return done();
+  const { host } = app;
+  const { layout } = app.core;
+  if (count === 0 || layout === undefined) return done();
   const next = (): void => app.after(host.random.int(0, 500), () => putKeys(app, lease, count - 1, done));
-  const key = encodeUtf8(`lease/${host.random.int(1, KEYS)}`);
-  app.leases.attach(lease.id, groupOfKey(core.layout, key))(host.timeoutMs, (error) => {
-    if (error instanceof Error) return next();
-    const value = encodeUtf8(host.freshValue());
-    app.submit(atomic([], [{ type: 'put', key, value, expiry: { type: 'lease', lease: lease.id } }]), next);
-  });
+  const first = host.random.int(1, KEYS);
+  const keys = (host.spansGroups ? [first, (first % KEYS) + 1] : [first]).map((place) => encodeUtf8(`lease/${place}`));
+  const attach = ([key, ...rest]: readonly Uint8Array[]): void => {
+    if (key === undefined) return app.submit(atomic([], keys.map(putOf)), next);
+    app.leases.attach(lease.id, groupOfKey(layout, key))(host.timeoutMs, (error) =>
+      error instanceof Error ? next() : attach(rest),
+    );
+  };
+  const putOf = (key: Uint8Array): TransactionOperation => {
+    return { type: 'put', key, value: encodeUtf8(host.freshValue()), expiry: { type: 'lease', lease: lease.id } };
+  };
+  attach(keys);
 }

@@ -58,7 +58,7 @@ export class LockLoad implements Program, LockHistory {
   #write(app: Application, token: number, count: number, done: () => void): void {
     if (count === 0) return done();
     const { host } = app;
-    const key = encodeUtf8(`guarded/{${this.name}}`);
+    const key = encodeUtf8(host.spansGroups ? `guarded/${host.random.int(1, 3)}` : `guarded/{${this.name}}`);
     const put: TransactionOperation = { type: 'put', key, value: encodeUtf8(host.freshValue()), expiry: NO_EXPIRY };
     app.after(host.random.int(0, WRITE_PAUSE_MS_MAX), () => {
       app.submit(atomic([{ type: 'lock', key: encodeUtf8(this.name), token }], [put]), (reply) => {

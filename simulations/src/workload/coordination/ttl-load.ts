@@ -2,18 +2,12 @@
  * Writes a few keys with TTLs, and changes, keeps, removes and overwrites those TTLs. It keeps no history: the decided log has the
  * commands, and watchers see their effects. Some transactions are sent twice, with an idempotency key.
  */
-import type { AtomicCommand, Expiry, TransactionCheck, TransactionOperation } from '@kvorum/common';
-import {
-  encodeUtf8,
-  IDEMPOTENCY_DIGEST_BYTES,
-  KEEP_EXPIRY,
-  keysWith,
-  NO_EXPIRY,
-  withIdempotency,
-} from '@kvorum/common';
+import type { Expiry, TransactionCheck, TransactionOperation } from '@kvorum/common';
+import { encodeUtf8, KEEP_EXPIRY, keysWith, NO_EXPIRY } from '@kvorum/common';
 import type { Application } from './application.ts';
 import { atomic } from './application.ts';
 import type { Program } from './applications.ts';
+import { submitTwice } from './submit-twice.ts';
 
 export const TTL_MS_MAX = 3000;
 const TAGS = ['a', 'b', 'c'];
@@ -32,26 +26,13 @@ export const ttlLoad: Program = {
       if (random.chance(0.1)) return app.submit({ type: 'put', key, value: encodeUtf8(app.host.freshValue()) }, done);
       const names = random.shuffle(NAMES).slice(0, random.int(1, 3));
       const checks: TransactionCheck[] = random.chance(0.1) ? [{ type: 'exists', key }] : [];
-      const operations = names.map((name) => randomOperation(app, prefix + name));
+      const prefixOfStep = (): string => (app.host.spansGroups ? `ttl/{${random.pick(TAGS)}}` : prefix);
+      const operations = names.map((name) => randomOperation(app, prefixOfStep() + name));
       if (names[0] === 'count') submitTwice(app, atomic(checks, operations), done);
       else app.submit(atomic(checks, operations), done);
     });
   },
 };
-
-/** The second request has a sequence number of its own, so only the key keeps it from executing. */
-function submitTwice(app: Application, transaction: AtomicCommand, done: () => void): void {
-  const key = encodeUtf8(app.host.freshValue().padEnd(IDEMPOTENCY_DIGEST_BYTES));
-  const command = withIdempotency(transaction, { key, fingerprint: key });
-  app.submit(command, (first) =>
-    app.submit(command, (second) => {
-      const [a, b] = [first, second].map((reply) => ('result' in reply ? reply.result.version : undefined));
-      if (a !== undefined && b !== undefined && a !== b)
-        app.host.complain(`${app.name} got the versions ${a} and ${b} for one idempotency key`);
-      done();
-    }),
-  );
-}
 
 function randomOperation({ host }: Application, name: string): TransactionOperation {
   const { random } = host;

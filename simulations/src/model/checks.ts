@@ -1,0 +1,19 @@
+/** The checks of a transaction. */
+import type { TransactionCheck } from '@kvorum/common';
+import { decodeUtf8 } from '@kvorum/common';
+import type { GroupModel } from './group-model.ts';
+
+export function passes(model: GroupModel, check: TransactionCheck): boolean {
+  const key = decodeUtf8(check.key);
+  const found = model.values.get(key);
+  switch (check.type) {
+    case 'version':
+      return (found?.version ?? 0) === check.version;
+    case 'exists':
+      return found !== undefined;
+    case 'value':
+      return found?.value === decodeUtf8(check.value);
+    case 'lock':
+      return model.queueOf(key).some(({ token, permits }, place) => token === check.token && place < permits);
+  }
+}

@@ -1,0 +1,86 @@
+/**
+ * A group's part in two-phase commit: its intents as a participant, and its decisions as a home.
+ *
+ * State: the open intents with their locks, the commit records and the watermark. For the checker, also every fate and every commit.
+ */
+import type { LeaseId, Version } from '@kvorum/common';
+import type { IntentId } from '@kvorum/common/internal';
+import type { GroupIntents, IntentFate } from '../checkers/index.ts';
+
+/** A key or a lease. */
+export type Resource = string | LeaseId;
+
+export interface Locks {
+  readonly shared: readonly Resource[];
+  readonly exclusive: readonly Resource[];
+}
+
+interface Intent extends Locks {
+  readonly write: () => void;
+  /** The expiries that wait for it. They count as exclusive locks. */
+  readonly overdue: Set<Resource>;
+}
+
+export class Intents implements GroupIntents {
+  readonly fates = new Map<Version, IntentFate>();
+  readonly commits: IntentId[] = [];
+  records: IntentId[] = [];
+  watermark: Version = 0;
+  deferredExpiries = 0;
+  /** The oldest first. */
+  readonly #open = new Map<Version, Intent>();
+
+  /** Everything that an open intent has locked. */
+  get locked(): Resource[] {
+    return [...this.#open.values()].flatMap(({ shared, exclusive }) => [...shared, ...exclusive]);
+  }
+
+  /** The oldest intent that conflicts with the locks. */
+  blockerOf(wanted: Locks): Intent | undefined {
+    return [...this.#open.values()].find(
+      ({ shared, exclusive, overdue }) =>
+        wanted.exclusive.some((resource) => shared.includes(resource)) ||
+        [...wanted.shared, ...wanted.exclusive].some(
+          (resource) => exclusive.includes(resource) || overdue.has(resource),
+        ),
+    );
+  }
+
+  add(revision: Version, locks: Locks, write: () => void): void {
+    this.#open.set(revision, { ...locks, write, overdue: new Set() });
+    this.fates.set(revision, 'open');
+  }
+
+  /** Returns the expiries that have waited for the intent. */
+  finish(revision: Version, fate: IntentFate): Iterable<Resource> {
+    const intent = this.#open.get(revision);
+    if (intent === undefined) return [];
+    this.#open.delete(revision);
+    this.fates.set(revision, fate);
+    if (fate === 'applied') intent.write();
+    this.deferredExpiries += intent.overdue.size;
+    return intent.overdue;
+  }
+
+  /** Returns false if no intent has locked the resource. */
+  deferExpiry(resource: Resource): boolean {
+    return this.blockerOf({ shared: [], exclusive: [resource] })?.overdue.add(resource) !== undefined;
+  }
+
+  commit(intents: readonly IntentId[]): void {
+    this.commits.push(...intents);
+    this.records.push(...intents);
+  }
+
+  resolve(intent: IntentId, base: Version): void {
+    if (!this.records.some((record) => isSame(record, intent))) this.watermark = Math.max(this.watermark, base + 1);
+  }
+
+  forget(intent: IntentId): void {
+    this.records = this.records.filter((record) => !isSame(record, intent));
+  }
+}
+
+function isSame(a: IntentId, b: IntentId): boolean {
+  return a.group === b.group && a.revision === b.revision;
+}

@@ -1,0 +1,64 @@
+/** The runs whose crash points cover whole transactions over three groups: from the request to the deletion of the commit records. */
+import { defaultClientTimings } from '@kvorum/client/core';
+import type { Layout } from '@kvorum/common';
+import { encodeUtf8, groupOfKey } from '@kvorum/common';
+import type { Story } from '../run/crash-points.ts';
+import { hasOpenTransactions, modelsOf, transactionComplaints } from '../run/judge-coordination.ts';
+import { LogRecorder } from '../run/log-recorder.ts';
+import type { Application } from '../workload/coordination/application.ts';
+import { Applications } from '../workload/coordination/applications.ts';
+import { TransactionLoad } from '../workload/coordination/transaction-load.ts';
+
+const GROUPS = [1, 2, 3];
+const CLEANUP_MS_MAX = 5000;
+
+/** Each transaction reads and writes a key in each group, and has another home. With two, one of them takes the path of conflicts. */
+export function wholeTransactions(count: 1 | 2): Story {
+  return {
+    summary: 'transactions over three groups, with a leader on each node',
+    nodes: 3,
+    partitions: GROUPS.length,
+    run(run, arm) {
+      const { world } = run;
+      const logs = new LogRecorder(world);
+      run.form();
+      run.awaitLeadersAtHome();
+      const keys = GROUPS.map((group) => keyIn(run.roster.layout, group));
+      const load = new TransactionLoad();
+      const options = { timings: defaultClientTimings, spansGroups: true, timeoutMs: CLEANUP_MS_MAX };
+      const applications = new Applications(world, options, (name) => run.count(name));
+      const app = applications.running(applications.start({ run: () => undefined })) as Application;
+      const transactAll = (when: string): void => {
+        let left: number = count;
+        for (const order of [keys, keys.toReversed()].slice(0, count))
+          load.commit(app, [], order, order, () => (left -= 1));
+        const isOver = (): boolean => left === 0 && !hasOpenTransactions(world);
+        run.require(world.runUntil(isOver, 2 * CLEANUP_MS_MAX, 5), `no progress of the transactions ${when}`);
+      };
+
+      // The first round opens the sessions, and the last one reads what the crash has left.
+      transactAll('before the crash');
+      arm();
+      transactAll('around the crash');
+      world.onPoint = undefined;
+      run.heal();
+      transactAll('after the crash');
+      run.require(
+        world.runUntil(() => run.allHealthy() && !hasOpenTransactions(world), CLEANUP_MS_MAX),
+        'no progress',
+      );
+      const complaints = [
+        ...applications.complaints.list(),
+        ...transactionComplaints(load.history, modelsOf(run, logs)),
+      ];
+      for (const complaint of complaints) run.expect(false, complaint);
+      run.expect(run.counts['transactions committed'] === 3 * count, 'a transaction did not commit');
+    },
+  };
+}
+
+function keyIn(layout: Layout, group: number): string {
+  let place = 0;
+  while (groupOfKey(layout, encodeUtf8(`txn/${place}`)) !== group) place += 1;
+  return `txn/${place}`;
+}
