@@ -53,10 +53,11 @@ test.each(['commit', 'discard', 'check a 1'])('%s needs a transaction', async (l
   expect(await run(line)).toMatchObject({ status: 1, err: expect.stringContaining('"txn" begins one') as string });
 });
 
-test('keys without a common tag are refused', async () => {
-  const ran = await run(['txn', 'put e1 x', 'put e2 x', '--json']);
-  expect(ran.status).toBe(1);
-  expect(objectsOf(ran.out)).toMatchObject([{ error: { code: 'cross-partition', outcome: 'not-applied' } }]);
+test('keys need no common tag, and mget reads them at one instant', async () => {
+  expect(await run(['txn', 'put e1 x', 'put e2 y', '--json'])).toMatchObject({ status: 0 });
+  expect(await run('level eventual\nmget e1 e2 --snapshot')).toMatchObject({ status: 0, out: 'e1\tx\ne2\ty\n' });
+  const weak = await run(['mget', 'e1', '--snapshot', '--level', 'session', '--json']);
+  expect(objectsOf(weak.out)).toMatchObject([{ error: { code: 'bad-request' } }]);
 });
 
 test('the prompt counts the steps', async () => {

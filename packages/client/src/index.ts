@@ -8,6 +8,7 @@ export type {
   ConnectOptions,
   DeleteResult,
   Expectation,
+  GetManyOptions,
   GetOptions,
   GetResult,
   KeyResult,

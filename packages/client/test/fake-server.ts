@@ -71,6 +71,8 @@ export class FakeServer {
   #version = 0;
   clusterId = 'c0ffee';
   protocol = 'sequence-paxos';
+  partitions = 1;
+  clusterVersion = 1;
 
   private constructor(http: Server, options: FakeServerOptions) {
     this.#http = http;
@@ -133,10 +135,11 @@ export class FakeServer {
     const nodes = [{ id: 1, address: this.address, instance: 'i1' }];
     return {
       clusterId: this.clusterId,
-      epoch: 1,
+      epoch: this.clusterVersion,
+      ...(this.clusterVersion > 1 && { clusterVersion: this.clusterVersion }),
       routing: 'tag',
       nodes,
-      groups: [0, 1].map((id) => ({ id, members: [1], protocol: this.protocol })),
+      groups: Array.from({ length: 1 + this.partitions }, (_, id) => ({ id, members: [1], protocol: this.protocol })),
     };
   }
 

@@ -183,6 +183,7 @@ const query = fc.oneof(
   fc.array(bytes, { minLength: 1, maxLength: 5 }).map((keys) => encodeGets(keys)),
   fc.record({ type: fc.constant('get' as const), key: bytes }),
   tagged('ttl', { key: bytes }),
+  tagged('removals', { key: bytes }),
   tagged('lock-state', { key: bytes, token: uint }),
   tagged('lock-list', { key: bytes, end: expected, locksMax: uint }),
   fc.record({
@@ -235,6 +236,7 @@ export const groupReply: fc.Arbitrary<GroupReply> = fc.oneof(
     found: optional(fc.record({ version: uint, expiresInMs: optional(uint), lease: optional(uint) })),
     served,
   }),
+  tagged('removals', { versionMax: uint, served }),
   tagged('lock-state', {
     permits: uint,
     holders: few(fc.record({ token: uint, value: bytes })),

@@ -44,7 +44,11 @@ it('sends protocol 10 only the basic operations, wherever they are in a batch', 
     expect(dialectOf(10).supports(body)).toBe(types.every((type) => known.includes(type)));
     const steps = commands.map(unwrapped).flatMap((command) => (command.type === 'atomic' ? command.operations : []));
     const hasInitialTtl = steps.some((step) => 'expiry' in step && step.expiry.type === 'initial-ttl');
-    expect(dialectOf(11).supports(body)).toBe(!types.includes('lock-list') && !hasInitialTtl);
+    const newer = ['lock-list', 'removals', 'distributed', 'prepare', 'decide', 'finish', 'resolve', 'forget'];
+    const isNewer = [...types, ...commands.map((command) => unwrapped(command).type)].some((type) =>
+      newer.includes(type),
+    );
+    expect(dialectOf(11).supports(body)).toBe(!isNewer && !hasInitialTtl);
   });
   fc.assert(property, fixed);
 });

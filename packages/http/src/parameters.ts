@@ -11,8 +11,10 @@ import * as schema from './schema.ts';
 export interface Parameter<Value> {
   readonly description: string;
   readonly schema: JsonSchema;
+  /** Whether the query may have it several times. `parse` then gets the value so far. */
+  readonly repeats?: true;
   /** Throws a 400 that names the parameter. */
-  parse(bytes: Uint8Array, name: string): Value;
+  parse(bytes: Uint8Array, name: string, earlier?: unknown): Value;
 }
 
 const decoder = new TextDecoder('utf-8', { ignoreBOM: true });
@@ -31,6 +33,15 @@ export function parsed<Value>(
 
 export function bytes(description: string): Parameter<Uint8Array> {
   return { description, schema: schema.string.json, parse: (value) => value };
+}
+
+export function repeated<Value>(item: Parameter<Value>): Parameter<Value[]> {
+  return {
+    description: item.description,
+    schema: { type: 'array', items: item.schema },
+    repeats: true,
+    parse: (value, name, earlier = []) => [...(earlier as Value[]), item.parse(value, name)],
+  };
 }
 
 export function text(description: string): Parameter<string> {
@@ -67,7 +78,7 @@ export function duration(description: string, minMs: number, maxMs: number): Par
 
 export const timeout = duration('How long the node tries, including retries. Default: 5s.', 1, 300_000);
 
-/** Refuses unknown and repeated parameters. As in a form, `+` is a space. */
+/** Refuses unknown parameters, and repeated ones that take one value. As in a form, `+` is a space. */
 export function parseQuery(
   query: string,
   known: Readonly<Record<string, Parameter<unknown>>>,
@@ -82,8 +93,9 @@ export function parseQuery(
       const names = Object.keys(known).join(', ') || 'none';
       throw badRequest(`unknown query parameter ${quote(name)}; this route takes ${names}`);
     }
-    if (name in values) throw badRequest(`the query parameter ${name} is repeated; give it once`);
-    values[name] = parameter.parse(percentDecode(pair.slice(end + 1)), name);
+    if (name in values && parameter.repeats !== true)
+      throw badRequest(`the query parameter ${name} is repeated; give it once`);
+    values[name] = parameter.parse(percentDecode(pair.slice(end + 1)), name, values[name]);
   }
   return values;
 }

@@ -5,10 +5,11 @@
  * State: the latest revision that the caller has seen of each group. Invariant: the caller's client, which other sessions share, has
  * seen at least as much as the request depends on before the request runs.
  */
-import type { ReadLevel, ServedBy } from '@kvorum/client';
+import type { Bytes, ReadLevel, ServedBy } from '@kvorum/client';
 import { catchUpWith, formatToken, parseToken } from '@kvorum/client';
-import type { GroupId, Version } from '@kvorum/common';
-import { groupOfKey, KvorumError } from '@kvorum/common';
+import { revisionSeenBy } from '@kvorum/client/internal';
+import type { GroupId, Layout, Version } from '@kvorum/common';
+import { encodeUtf8, groupOfKey, KvorumError } from '@kvorum/common';
 import { parsed } from './parameters.ts';
 import type { Call } from './route.ts';
 
@@ -69,10 +70,23 @@ export class Session {
     this.#revisions = new Map(call.query.after?.revisions);
   }
 
-  /** A result that has a version shows no more of its group than that version. */
-  note({ group, revision }: ServedBy, version = 0): this {
-    const seen = revision === 0 ? 0 : version || revision;
-    if (seen > (this.#revisions.get(group) ?? 0)) this.#revisions.set(group, seen);
+  /** `version` is that of the key in the result, if it has one. */
+  note(served: ServedBy, version = 0): this {
+    return served.revision === 0 ? this : this.#raise(served.group, revisionSeenBy(served, version));
+  }
+
+  /** Only a transaction's home is in `served`. The client has seen its revisions in the groups of the other keys. */
+  noteTransaction(served: ServedBy, keys: readonly Bytes[]): this {
+    const { layout, session } = this.#call.client;
+    const groups = keys.map((key) => groupOfKey(layout as Layout, typeof key === 'string' ? encodeUtf8(key) : key));
+    const others = groups.filter((group) => group !== served.group);
+    const seen = others.length === 0 ? undefined : parseToken(session.token() as string).revisions;
+    for (const group of others) this.#raise(group, seen?.get(group) ?? 0);
+    return this.note(served);
+  }
+
+  #raise(group: GroupId, revision: Version): this {
+    if (revision > (this.#revisions.get(group) ?? 0)) this.#revisions.set(group, revision);
     return this;
   }
 

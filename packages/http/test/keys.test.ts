@@ -259,9 +259,29 @@ it('commits a transaction all or nothing', async () => {
     failed: [{ key: '{t}a', valueBase64: '/w==', version }],
   });
   expect(await transact({ operations: json.operations })).toMatchObject(failure(409, 'out-of-range'));
-  const apart = ['x', 'y'].map((key) => ({ type: 'delete', key }));
-  expect(await transact({ operations: apart })).toMatchObject(failure(400, 'cross-partition'));
   expect(await get('%7Bt%7Dn')).toMatchObject({ text: '5' });
+});
+
+it('commits a transaction across partitions once, and puts all of them into the session', async () => {
+  const keys = Array.from({ length: 30 }, (_, n) => `${n}apart`);
+  const request = {
+    json: { operations: keys.map((key) => ({ type: 'add', key })) },
+    headers: { 'Idempotency-Key': 'apart' },
+  };
+  const [first, again] = [await api.send('POST', '/v1/txn', request), await other.send('POST', '/v1/txn', request)];
+  expect(again.json).toEqual(first.json);
+  const { results } = first.json as { results: { version: number }[] };
+  const read = await other.send(
+    'GET',
+    `/v1/mget?snapshot=true&${[...keys, 'none'].map((key) => `key=${key}`).join('&')}`,
+  );
+  const entries = results.map(({ version }, index) => ({ key: keys[index], value: '1', version }));
+  expect(read.json).toEqual({ entries: [...entries, { key: 'none', version: 0 }] });
+  for (const answer of [first, again, read]) expect(parseToken(sessionOf(answer)).revisions.size).toBe(3);
+});
+
+it.each(['', 'key=', 'key=a&snapshot=true&level=eventual', 'key=a&'.repeat(101)])('refuses mget?%s', async (query) => {
+  expect(await api.send('GET', `/v1/mget?${query}`)).toMatchObject(failure(400, 'bad-request'));
 });
 
 it('answers 504 if a write may have been applied', async () => {

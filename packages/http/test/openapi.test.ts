@@ -155,6 +155,7 @@ it('describes the responses of every route', async () => {
   await check('GET /v1/kv/a', 304, { headers: { 'If-None-Match': `"${version}"` } });
   await check('GET /v1/kv/a', 412, never);
   await check('GET /v1/kv/absent', 404);
+  await check('GET /v1/mget?key=a&key=b&key=absent&snapshot=true', 200);
   await check('GET /v1/kv', 200);
   await check('GET /v1/kv?limit=1&values=false', 200);
 

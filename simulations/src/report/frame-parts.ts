@@ -159,6 +159,7 @@ function replyText(reply: GroupReply): string {
     case 'ttl':
     case 'lock-state':
     case 'lock-list':
+    case 'removals':
       return reply.type;
     case 'revision':
       return `revision ${reply.served.revision}`;

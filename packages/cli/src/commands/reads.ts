@@ -74,15 +74,22 @@ const mget = defineCommand({
   section: sections.data,
   summary: 'print several keys with their values',
   arguments: [{ ...keyArgument, repeats: true }],
-  flags: readFlags,
+  flags: [{ name: '--snapshot', summary: 'print the values that all keys had at one instant' }, ...readFlags],
   example: 'mget city country',
   details: [
     'Each line holds a key, a tab and the value. Absent keys are named on standard error, and the exit status is 3.',
-    'The keys are read independently. For values from one point in time, use "get" in a transaction ("help txn").',
+    'Without --snapshot, the keys are read independently. A snapshot is linearizable, and takes no other --level.',
   ],
-  parse: ({ operands, flags }) => ({ keys: operands.map((word) => word.bytes), ...parseConsistency(flags) }),
+  parse: ({ operands, flags }) => ({
+    keys: operands.map((word) => word.bytes),
+    snapshot: flags.has('--snapshot'),
+    ...parseConsistency(flags),
+  }),
   async run(args, context) {
-    const values = await context.client.getMany(args.keys, await readOptions(args, context));
+    const options = await readOptions(args, context);
+    // The level of the session does not apply to a snapshot.
+    const snapshot = args.snapshot && { snapshot: true, level: args.level };
+    const values = await context.client.getMany(args.keys, { ...options, ...snapshot });
     const entries = args.keys.map((key, index) => ({ key, found: values[index] }));
     const notices = entries.flatMap(({ key, found }) => (found ? [] : [`not found: ${showBytes(key)}`]));
     return {

@@ -13,7 +13,7 @@ import type { Word } from '../words.ts';
 import { UsageError } from '../words.ts';
 import { guardFlags, parseGuardFlags } from './write-flags.ts';
 
-export const ONE_SHOT_EXAMPLE = `kvorum client txn 'check {a}/x 3' 'put {a}/x 1' 'add {a}/n'`;
+export const ONE_SHOT_EXAMPLE = `kvorum client txn 'check x 3' 'put x 1' 'add n'`;
 const ALL_OR_NONE = 'all of it or none applies, so read one of its keys before you repeat it';
 
 const txn = defineCommand({
@@ -26,12 +26,11 @@ const txn = defineCommand({
   details: [
     'After "txn", the commands check, get, put, cas, delete and add are collected, and "commit" applies all or none of',
     'them. Checks see the state before the transaction; the other steps run in order and see earlier ones.',
-    'All keys must share a tag, the text in the first {braces}, unless the cluster has one partition.',
     '',
     '  txn',
-    '  check {order:7}/state --value open',
-    '  put {order:7}/state paid',
-    '  add {order:7}/payments',
+    '  check order/7 --value open',
+    '  put order/7 paid',
+    '  add payments',
     '  commit',
     '',
     'After an error in any step, "commit" applies nothing. Neither does a script that ends before "commit".',
@@ -60,7 +59,7 @@ const check = defineCommand({
     { name: '--exists', summary: 'expect that the key exists; omit VERSION' },
     { name: '--absent', summary: 'expect that the key does not exist; omit VERSION' },
   ],
-  example: 'check {order:7}/state 3',
+  example: 'check order/7 3',
   details: ['"put" and "get KEY --json" print the version of a key.'],
   hasForms: true,
   parse: parseCheck,
@@ -76,8 +75,9 @@ const commit = defineCommand({
   summary: 'apply the transaction',
   example: 'commit',
   details: [
-    'Prints the new version, then a key, a tab and a value for each get and add. If a check fails, nothing is applied,',
-    'the current value is shown, and the exit status is 3.',
+    'Prints the new version of the first written key, then a key, a tab and a value for each get and add. Keys in other',
+    'partitions get other versions, which --json prints.',
+    'If a check fails, nothing is applied, the current value is shown, and the exit status is 3.',
   ],
   mode: 'session',
   ifUnknown: unknownOutcome('commit', ALL_OR_NONE),

@@ -16,6 +16,7 @@ import type {
   CasResult,
   DeleteResult,
   Expectation,
+  GetManyOptions,
   GetOptions,
   GetResult,
   GuardOptions,
@@ -129,11 +130,14 @@ export interface Client
    */
   get(key: Bytes, options?: GetOptions): Promise<GetResult | undefined>;
   /**
-   * Reads several keys in batched requests. Not atomic: each key is a separate `get`. Rejects if any of them fails.
+   * Reads several keys in batched requests. Rejects if any read fails. Each key is a separate `get`, unless `snapshot`
+   * asks for the values of one instant.
    *
    * @returns One result per key, in input order; `undefined` for an absent key.
+   * @throws With `snapshot`: `unsupported` under a protocol without a log; `conflict` if keys in several partitions
+   *   keep changing and the cluster cannot take a snapshot, as before `cluster finalize`.
    */
-  getMany(keys: readonly Bytes[], options?: GetOptions): Promise<(GetResult | undefined)[]>;
+  getMany(keys: readonly Bytes[], options?: GetManyOptions): Promise<(GetResult | undefined)[]>;
   /**
    * Iterates over a range of keys and their values in byte order, fetching pages on demand. A scan is not a snapshot:
    * each page is a separate read of one group, at the requested level and at the revision in `served`, so later pages

@@ -42,9 +42,9 @@ export interface ExpiryOptions {
 /** Options of a write that a lock may guard. */
 export interface GuardOptions extends CallOptions {
   /**
-   * Applies the write only while this token holds the lock; otherwise the write rejects with `lock-lost`. The key and
-   * the lock's name must share a `{tag}`, unless the cluster has one partition. `undefined`, as from a failed
-   * `tryAcquire`, is refused with `bad-request`; omit the option to write without a guard.
+   * Applies the write only while this token holds the lock; otherwise the write rejects with `lock-lost`. Any lock can
+   * guard any key. `undefined`, as from a failed `tryAcquire`, is refused with `bad-request`; omit the option to write
+   * without a guard.
    */
   readonly guard?: Guard;
   /** Executes the request once for this key; a repetition gets the first result. @internal */
@@ -70,6 +70,15 @@ export interface GetOptions extends CallOptions {
    *   after half of `timeoutMs`. `served.level` is then `eventual`.
    */
   readonly fallback?: Fallback | undefined;
+}
+
+/** Options of `getMany`. */
+export interface GetManyOptions extends GetOptions {
+  /**
+   * Returns the values that all keys had at one instant during the call, in whichever partitions they are. It needs
+   * only the right to read, and takes no other `level` than `linearizable`. Default: false.
+   */
+  readonly snapshot?: boolean | undefined;
 }
 
 /** A range of keys in byte order. The conditions combine; without any, the range covers all keys. */

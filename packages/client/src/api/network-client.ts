@@ -28,6 +28,7 @@ import type {
   CasResult,
   DeleteResult,
   Expectation,
+  GetManyOptions,
   GetOptions,
   GetResult,
   GuardOptions,
@@ -51,6 +52,7 @@ import { countKeys, scanKeys, scanValues } from './range-reads.ts';
 import type { Convert } from './results.ts';
 import { addResult, casResult, deleteResult, getResult, putResult } from './results.ts';
 import { formatToken } from './session-token.ts';
+import { getSnapshot } from './snapshot-reads.ts';
 import { statusEvents } from './status-events.ts';
 import { AtomicBuilder } from './transactions/atomic-builder.ts';
 import { runTransaction } from './transactions/run-transaction.ts';
@@ -112,11 +114,12 @@ export class NetworkClient implements Client {
     return this.#call('get', key, () => ({ type: 'get', key: keyBytes(key) }), options, getResult);
   }
 
-  getMany(keys: readonly Bytes[], options: GetOptions = {}): Promise<(GetResult | undefined)[]> {
+  getMany(keys: readonly Bytes[], options: GetManyOptions = {}): Promise<(GetResult | undefined)[]> {
     return this.#boundary.run('getMany', undefined, () => {
       warnOfUnknownOptions.getMany(options);
       const isList: boolean = Array.isArray(keys);
       if (!isList) throw new KvorumError('bad-request', 'getMany takes an array of keys');
+      if ((options?.snapshot ?? false) !== false) return getSnapshot(this.#context, keys, options);
       return Promise.all(
         keys.map((key) => this.#call('get', key, () => ({ type: 'get', key: keyBytes(key) }), options, getResult)),
       );

@@ -15,6 +15,7 @@ import type { WaitForOptions, WatchOptions } from './watch/watch.ts';
 import type {
   CallOptions,
   ExpiryOptions,
+  GetManyOptions,
   GetOptions,
   GuardOptions,
   RangeOptions,
@@ -32,6 +33,7 @@ type Names<Options> = Readonly<Record<Exclude<keyof Options, keyof typeof intern
 
 const call: Names<CallOptions> = { signal: true, timeoutMs: true, onServed: true };
 const get: Names<GetOptions> = { level: true, fallback: true, ...call };
+const getMany: Names<GetManyOptions> = { snapshot: true, ...get };
 const range: Names<RangeOptions> = { prefix: true, from: true, to: true, ...get };
 const scan: Names<ScanOptions> = { ...range, reverse: true, limit: true, cursor: true };
 const guarded: Names<GuardOptions> = { guard: true, ...call };
@@ -131,7 +133,7 @@ export const warnOfUnknownOptions = {
   createClient: checkOf('createClient', connect),
   close: checkOf('close', close),
   get: checkOf('get', get),
-  getMany: checkOf('getMany', get),
+  getMany: checkOf('getMany', getMany),
   scan: checkOf('scan', scan),
   keys: checkOf('keys', scan),
   count: checkOf('count', range),
@@ -193,6 +195,7 @@ export const refuseUnknownOptions = {
   condition: refusalOf("a transaction's check", { version: true, exists: true, absent: true, value: true }),
   getStep: refusalOf("a transaction's get", {}),
   deleteStep: refusalOf("a transaction's delete", {}),
+  bucketGetMany: refusalOf("a bucket's getMany", getMany),
   bucketGet: refusalOf("a bucket's get", get),
   bucketScan: refusalOf("a bucket's scan", scan),
   bucketKeys: refusalOf("a bucket's keys", scan),

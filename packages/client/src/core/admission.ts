@@ -6,11 +6,13 @@ import type { Layout, Problem } from '@kvorum/common';
 import {
   clusterVersionOf,
   defaultLimits,
+  hasLeader,
   operationProblem,
   operationTypes,
   tagProblem,
   unwrapped,
 } from '@kvorum/common';
+import type { Steps } from '@kvorum/common/internal';
 import { groupsOfSteps } from '@kvorum/common/internal';
 import type { Call, Operation } from './task.ts';
 
@@ -26,15 +28,22 @@ export function admissionProblem(
   );
 }
 
-/** Whether a transaction may name keys in any groups. */
+/** Whether a transaction may name keys in any groups. The protocols with a leader have a log. */
 export function hasDistributed(layout: Layout): boolean {
-  return clusterVersionOf(layout) >= 3;
+  return clusterVersionOf(layout) >= 3 && layout.groups.every(({ protocol }) => hasLeader(protocol));
 }
 
 /** Turns an admitted transaction whose keys are in several groups into a `distributed` command. */
 export function routed(operation: Operation, layout: Layout): Operation {
   const command = unwrapped(operation);
   if (command.type !== 'atomic' || groupsOfSteps(layout, command).size === 1) return operation;
-  const distributed = { ...command, type: 'distributed' } as const;
-  return operation.type === 'idempotent' ? { ...operation, command: distributed } : distributed;
+  const distributed = { ...command, type: 'distributed', key: homeKey(command) } as const;
+  return operation.type === 'idempotent' ? { ...operation, key: distributed.key, command: distributed } : distributed;
+}
+
+/** The key whose group decides the transaction. The version of the commit is then that of the first key that gets a value. */
+export function homeKey({ key, operations }: Steps): Uint8Array {
+  const written =
+    operations.find(({ type }) => type === 'put' || type === 'add') ?? operations.find(({ type }) => type !== 'get');
+  return written?.key ?? key;
 }

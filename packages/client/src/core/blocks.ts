@@ -59,7 +59,8 @@ function asksTheSame(a: Freshness | undefined, b: Freshness | undefined): boolea
   return a?.level === b?.level && a?.ageMsMax === b?.ageMsMax && a?.fallback === b?.fallback;
 }
 
-function travelsAlone({ operation }: Call): boolean {
+/** Whether the call is a transaction across groups. */
+export function travelsAlone({ operation }: Call): boolean {
   return unwrapped(operation).type === 'distributed';
 }
 

@@ -4,7 +4,7 @@
  * Invariants: a sequence is given to one command of the session and never again; the floor is the lowest sequence whose
  * command is not settled, so the group never forgets a reply that may still be asked for.
  */
-import type { GroupId, NodeId, Problem, Version } from '@kvorum/common';
+import type { GroupId, NodeId, Problem, Served, Version } from '@kvorum/common';
 import type { Stopwatch } from './stopwatch.ts';
 import type { OperationResult, Task } from './task.ts';
 import type { Window } from './window.ts';
@@ -63,11 +63,11 @@ export class GroupChannel {
     if (this.reader === node) this.reader = 0;
   }
 
-  /** Notes what an answer shows of the group's order: a key that is absent may have been deleted at any time before. */
+  /** Notes what a reply shows of the group's order. */
   noteSeen(reply: OperationResult): void {
     // Where there is no order of all commands, no member is behind another one.
     if (reply.served.revision === 0) return;
-    this.noteRevision(versionIn(reply) || reply.served.revision);
+    this.noteRevision(writtenVersionIn(reply) || revisionSeenBy(reply.served, foundVersionIn(reply)));
   }
 
   /** All up to there was seen. */
@@ -115,8 +115,25 @@ export class GroupChannel {
   }
 }
 
-/** The revision at which the reply's data last changed; 0 if the reply does not tell. A key's TTL changes without its version. */
-function versionIn(reply: OperationResult): Version {
-  if (reply.type === 'value') return reply.found?.version ?? 0;
-  return reply.type === 'result' ? (reply.result.version ?? 0) : 0;
+/**
+ * The revision that a client has seen once it has read a key of this version; 0 for an absent key, which may have been deleted just now.
+ *
+ * The version is not enough: a transaction across groups may have written the key, and is decided at a higher revision. Its finish in this
+ * group is higher still, so the revision before the served one covers the decision. The served one would make sequential reads advance two
+ * groups past each other forever.
+ *
+ * @internal
+ */
+export function revisionSeenBy({ revision }: Served, version: Version): Version {
+  return version === 0 ? revision : Math.max(version, revision - 1);
+}
+
+/** The version that a command has written; 0 if it has written none. */
+function writtenVersionIn(reply: OperationResult): Version {
+  return reply.type === 'result' && reply.result.type !== 'mismatch' ? (reply.result.version ?? 0) : 0;
+}
+
+/** 0 if the reply does not tell. A key's TTL changes without its version. */
+function foundVersionIn(reply: OperationResult): Version {
+  return reply.type === 'value' ? (reply.found?.version ?? 0) : 0;
 }

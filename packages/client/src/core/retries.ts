@@ -4,7 +4,7 @@
  * State: the tasks that wait for the same pause. Invariant: a task that may have reached a node which did not refuse it is known as `maybeApplied`.
  */
 import type { NodeId, Problem } from '@kvorum/common';
-import { formatAddress, KvorumError } from '@kvorum/common';
+import { formatAddress, isQuery, KvorumError } from '@kvorum/common';
 import type { GroupChannel } from './group-channel.ts';
 import type { Hedges } from './hedges.ts';
 import { mark } from './marks.ts';
@@ -12,6 +12,7 @@ import type { Answer } from './node-link.ts';
 import type { ClientPorts, Routes, Target } from './routes.ts';
 import { backoffMs } from './routes.ts';
 import type { Task } from './task.ts';
+import { operationOf } from './task.ts';
 import type { Tasks } from './tasks.ts';
 
 export type Refused = Problem & { readonly leader?: NodeId; readonly retryAfterMs?: number };
@@ -48,7 +49,8 @@ export class Retries {
       this.retry(task, channel, target.message);
       return undefined;
     }
-    task.attemptEndsMs = this.#ports.clock.monotonicMs() + target.link.patienceMs;
+    task.attemptStartMs = this.#ports.clock.monotonicMs();
+    task.attemptEndsMs = task.attemptStartMs + target.link.patienceMs;
     task.link = target.link;
     return target;
   }
@@ -60,6 +62,7 @@ export class Retries {
   }
 
   onRefused(task: Task, channel: GroupChannel, node: NodeId, refused: Refused): void {
+    if (this.#isLastRefusal(task, refused)) return void (task.lastError = refused.message);
     switch (refused.code) {
       case 'not-leader':
         if (task.freshness !== undefined) {
@@ -110,6 +113,17 @@ export class Retries {
       default:
         this.#tasks.fail(task, refused.code, refused.message);
     }
+  }
+
+  /**
+   * A write that waits for a lock, or for a participant's vote, is refused late. Another such attempt would be in flight at the deadline, and
+   * leave the outcome unknown. So the write is not sent again, and its deadline reports that it was not applied.
+   */
+  #isLastRefusal(task: Task, { code }: Refused): boolean {
+    if ((code !== 'busy' && code !== 'unavailable') || task.maybeApplied || isQuery(operationOf(task))) return false;
+    const { clock, timings } = this.#ports;
+    const tookMs = clock.monotonicMs() - task.attemptStartMs;
+    return tookMs >= timings.overdueMsMin && task.deadlineMs - clock.monotonicMs() < 2 * tookMs;
   }
 
   abandonAttempt(task: Task, channel: GroupChannel): void {

@@ -29,7 +29,7 @@ export type FellBack = Exclude<Fallback, 'refuse'>;
 
 export type OperationResult =
   | { readonly type: 'result'; readonly result: CommandResult; readonly served: Served; readonly fellBack?: undefined }
-  | (Extract<GroupReply, { type: 'value' | 'page' | 'ttl' | 'lock-state' | 'lock-list' }> & {
+  | (Extract<GroupReply, { type: 'value' | 'page' | 'ttl' | 'lock-state' | 'lock-list' | 'removals' }> & {
       /** Who was asked could not serve the level: the leader answered instead, or a member with what it had. */
       readonly fellBack?: FellBack | undefined;
     });
@@ -112,6 +112,8 @@ export interface Task {
   attempts: number;
   /** Attempts without a pause before them, since the last one. */
   atOnce: number;
+  /** When the latest attempt began. */
+  attemptStartMs: number;
   /** When the attempt under way is given up. */
   attemptEndsMs: number;
   attempt: PendingRequest | undefined;

@@ -73,6 +73,7 @@ export class Tasks {
       maybeApplied: false,
       attempts: 0,
       atOnce: 0,
+      attemptStartMs: now,
       attemptEndsMs: Infinity,
       attempt: undefined,
       hedge: undefined,

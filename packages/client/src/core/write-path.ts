@@ -7,6 +7,7 @@
 import type { CommandResult, GroupReply, NodeId, Problem, Served } from '@kvorum/common';
 import { failureText, nodeName, operationTypes } from '@kvorum/common';
 import { BlockRequest } from './block-request.ts';
+import { travelsAlone } from './blocks.ts';
 import type { Channels } from './channels.ts';
 import type { GroupChannel } from './group-channel.ts';
 import { mark } from './marks.ts';
@@ -95,7 +96,9 @@ export class WritePath {
   #onAnswer(task: Task, { calls }: BlockRequest, channel: GroupChannel, node: NodeId, answer: Answer): void {
     // Deliver results before clearing the attempt: a callback may cancel a later command, which must still count as sent.
     const hasResults = answer.type === 'reply' && answer.body.type === 'results';
-    if (hasResults && task.attempts === 1 && task.block !== undefined) task.block.servedOver = task.link;
+    // Two-phase commit takes longer than a write without any congestion.
+    if (hasResults && task.attempts === 1 && task.block !== undefined && !travelsAlone(calls[0] as Call))
+      task.block.servedOver = task.link;
     const refusals = hasResults ? this.#onResults(task, calls, channel, answer.body) : [];
     const [refused] = refusals;
     if (!isUnderWay(task)) return;

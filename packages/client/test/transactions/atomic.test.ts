@@ -1,5 +1,4 @@
 /** `client.atomic()` against a real cluster. */
-import { startTestCluster } from '@kvorum/testing';
 import { expect, it } from 'vitest';
 import type { Atomic } from '../../src/index.ts';
 import { outcomeOf, refusal, sharedCluster } from '../shared-cluster.ts';
@@ -50,13 +49,6 @@ it('writes nothing if a counter leaves its bounds', async () => {
   const commit = client.atomic().put('{c}/order', '').add('{c}/stock', -1, { min: 0 }).commit();
   await expect(commit).rejects.toMatchObject(refusal('out-of-range'));
   expect(await client.count({ prefix: '{c}' })).toBe(0);
-});
-
-it('needs one tag, unless the cluster has one partition', async () => {
-  const commit = client.atomic().put('left', '').put('right', '').commit();
-  await expect(commit).rejects.toMatchObject(refusal('cross-partition', /same tag/));
-  await using single = await startTestCluster({ nodes: 1, partitions: 1 });
-  expect(await single.client.atomic().put('left', '').put('right', '').commit()).toMatchObject({ applied: true });
 });
 
 it('copies its bytes, and commits once', async () => {

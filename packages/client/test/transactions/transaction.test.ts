@@ -140,9 +140,7 @@ it('checks its guard even if it only reads', async () => {
   );
 });
 
-it('refuses reads across tags, late writes and invalid arguments', async () => {
-  const across = client.transaction((tx) => Promise.all([tx.get('left'), tx.get('right')]));
-  await expect(across).rejects.toMatchObject(refusal('cross-partition'));
+it('refuses late writes and invalid arguments', async () => {
   const ended = await client.transaction((tx) => tx);
   expect(() => ended.put('k', '')).toThrow(/has ended/);
   await expect(client.transaction(undefined as never)).rejects.toMatchObject(refusal('bad-request'));

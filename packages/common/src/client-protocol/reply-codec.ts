@@ -48,6 +48,7 @@ const replyKinds = [
   'token-merge',
   'lock-list',
   'snapshot',
+  'removals',
 ] as const;
 
 export function encodeReplies(replies: readonly Reply[]): Uint8Array {

@@ -12,15 +12,17 @@ import { lockListAnswer, lockListQuery } from './lock-list.ts';
 import type { LockStateAnswer, LockStateQuery } from './locks.ts';
 import { lockStateAnswer, lockStateQuery } from './locks.ts';
 import type { OrderedRecords } from './records.ts';
+import type { RemovalsAnswer, RemovalsQuery } from './removals.ts';
+import { removalsAnswer, removalsQuery } from './removals.ts';
 import type { Page, ScanQuery } from './scan.ts';
 import { pageAnswer, pageOf, scanQuery } from './scan.ts';
 
-export type Query = GetQuery | ScanQuery | TtlQuery | LockStateQuery | LockListQuery;
+export type Query = GetQuery | ScanQuery | TtlQuery | LockStateQuery | LockListQuery | RemovalsQuery;
 
 /** The answer to a get or a scan. */
 export type BasicAnswer = ValueAnswer | ({ readonly type: 'page' } & Page);
 
-export type Answer = BasicAnswer | TtlAnswer | LockStateAnswer | LockListAnswer;
+export type Answer = BasicAnswer | TtlAnswer | LockStateAnswer | LockListAnswer | RemovalsAnswer;
 
 export const queries: { readonly [Each in Query as Each['type']]: Definition<Each> } = {
   get: getQuery,
@@ -28,6 +30,7 @@ export const queries: { readonly [Each in Query as Each['type']]: Definition<Eac
   ttl: ttlQuery,
   'lock-state': lockStateQuery,
   'lock-list': lockListQuery,
+  removals: removalsQuery,
 };
 
 const answers: { readonly [Each in Answer as Each['type']]: AnswerDefinition<Each> } = {
@@ -36,6 +39,7 @@ const answers: { readonly [Each in Answer as Each['type']]: AnswerDefinition<Eac
   ttl: ttlAnswer,
   'lock-state': lockStateAnswer,
   'lock-list': lockListAnswer,
+  removals: removalsAnswer,
 };
 
 const queriesByTag = byTag(queries);

@@ -5,6 +5,7 @@
 import { DecodeError, decodeUtf8, equalBytes } from '../codec.ts';
 import type { GroupId } from '../ids.ts';
 import type { Layout } from '../layout/layout.ts';
+import { clusterVersionOf } from '../layout/layout.ts';
 import { dataGroups, groupOfKey, routingTag } from '../layout/partitions.ts';
 import type { Command } from './commands.ts';
 import type { Problem } from './definitions.ts';
@@ -12,7 +13,7 @@ import { unwrapped } from './operations.ts';
 import type { Query } from './queries.ts';
 import { stepsDefinition } from './transactions.ts';
 
-type Partitioning = Pick<Layout, 'routing' | 'groups'>;
+type Partitioning = Pick<Layout, 'routing' | 'groups' | 'clusterVersion'>;
 
 /** Refuses an `atomic` command whose keys and lock names are not certain to share a group. @internal */
 export function tagProblem(layout: Partitioning, operation: Command | Query): Problem | undefined {
@@ -29,15 +30,16 @@ export function sharePartition({ routing, groups }: Partitioning, a: Uint8Array,
 }
 
 /** The refusal of a transaction that names both keys, although they fail {@link sharePartition}. @internal */
-export function crossPartition({ routing }: Partitioning, a: Uint8Array, b: Uint8Array): Problem {
+export function crossPartition(layout: Partitioning, a: Uint8Array, b: Uint8Array): Problem {
   const remedy =
-    routing === 'tag'
+    layout.routing === 'tag'
       ? 'Give its keys and lock names the same tag, which is the text between the first "{" and the next "}", as in "{order:7}/items" and ' +
         '"{order:7}/total". A name without a tag is its own tag, so "job" goes with "{job}/state", ' +
         'and under a key prefix "shop/job" goes with "shop/{shop/job}/state"'
       : 'This cluster routes by whole keys and ignores tags such as "{order:7}", so a transaction can name only one key. ' +
         'Restore a backup into a new cluster to use tags';
-  const cause = `a transaction must stay within one partition, but ${quoted(a)} and ${quoted(b)} may be in different ones`;
+  const until = clusterVersionOf(layout) < 3 ? 'until "kvorum cluster finalize" has completed the upgrade, ' : '';
+  const cause = `${until}a transaction must stay within one partition, but ${quoted(a)} and ${quoted(b)} may be in different ones`;
   return { code: 'cross-partition', message: `${cause}. ${remedy}` };
 }
 

@@ -89,7 +89,7 @@ export interface Layout {
 export const EPOCH_MAX = 2 ** 48;
 
 /** @internal */
-export function clusterVersionOf(layout: Layout): number {
+export function clusterVersionOf(layout: Pick<Layout, 'clusterVersion'>): number {
   return layout.clusterVersion ?? 1;
 }
 

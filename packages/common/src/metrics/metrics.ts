@@ -25,7 +25,7 @@ export interface MetricFamily {
 
 /** What a group is asked: the metric labels of the operations. An idempotency wrapper counts as its command. */
 export type RequestOperation =
-  | Exclude<OperationType, `lease-${string}` | 'idempotent' | 'lock-list' | TwoPhaseCommand['type']>
+  | Exclude<OperationType, `lease-${string}` | 'idempotent' | 'lock-list' | 'removals' | TwoPhaseCommand['type']>
   | 'lease'
   | 'open-session'
   | 'revision';

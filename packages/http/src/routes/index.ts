@@ -6,6 +6,7 @@ import { openApiRoute } from '../openapi.ts';
 import type { Route } from '../route.ts';
 import { counterRoutes } from './counters.ts';
 import { keyRoutes } from './keys.ts';
+import { mgetRoute } from './mget.ts';
 import { prefixRoutes } from './prefixes.ts';
 import { transactionRoutes } from './transactions.ts';
 import { ttlRoutes } from './ttl.ts';
@@ -16,6 +17,7 @@ import { watchRoute } from './watch.ts';
 export function apiRoutes(settings: Settings): Route[] {
   const routes = [
     ...keyRoutes,
+    mgetRoute,
     ...prefixRoutes,
     ...counterRoutes,
     ...ttlRoutes,

@@ -24,7 +24,7 @@ export const readQuery = {
 };
 
 export const writeQuery = {
-  lock: bytes('Applies the write only while `token` holds this lock. The key and the lock must share a `{tag}`.'),
+  lock: bytes('Applies the write only while `token` holds this lock. Any lock can guard any key.'),
   token: integer('The fencing token of `lock`.', 1),
   after,
   timeout,

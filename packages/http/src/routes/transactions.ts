@@ -2,7 +2,13 @@
  * Commits checks and operations all or nothing. A failed check is a result, not an error.
  */
 import type { Atomic, AtomicOperationResult, Bytes, Check, KeyState } from '@kvorum/client';
-import { KEY_TTL_MS_MAX, KEY_TTL_MS_MIN, TRANSACTION_CHECKS_MAX, TRANSACTION_OPERATIONS_MAX } from '@kvorum/common';
+import {
+  KEY_TTL_MS_MAX,
+  KEY_TTL_MS_MIN,
+  TRANSACTION_CHECKS_MAX,
+  TRANSACTION_OPERATIONS_MAX,
+  TRANSACTION_PARTITIONS_MAX,
+} from '@kvorum/common';
 import { badRequest } from '../errors.ts';
 import { bytesField, bytesFields, bytesIn } from '../json-bytes.ts';
 import { json } from '../reply.ts';
@@ -47,7 +53,10 @@ const fieldsByType = {
 const outcome = object(
   { applied: boolean },
   {
-    version: described(integer(), 'The new version of every written key.'),
+    version: described(
+      integer(),
+      'The new version of the first key of a `put` or `add`. Keys in other partitions have other versions; see `results`.',
+    ),
     results: described(
       array(object({ type }, { ...keyAndValue, version: integer(), existed: boolean })),
       'One for each operation, if the transaction was applied. An absent key has version 0.',
@@ -65,7 +74,7 @@ const transact = route({
   id: 'transact',
   summary: 'Run a transaction',
   takesIdempotencyKey: true,
-  description: 'All keys must share a `{tag}`, unless the cluster has one partition.',
+  description: `It can name any keys, in up to ${TRANSACTION_PARTITIONS_MAX} partitions.`,
   query: writeQuery,
   body: object(
     {},
@@ -84,7 +93,10 @@ const transact = route({
     const body = result.applied
       ? { applied: true, version: result.version, results: result.results.map(resultJson) }
       : { applied: false, failed: result.failed.map(stateJson) };
-    return json(body, 200, new Session(call).note(result.served).headers());
+    const keys = [...(call.body.checks ?? []), ...(call.body.operations ?? [])].map((each) =>
+      required(each, 'key', 'body'),
+    );
+    return json(body, 200, new Session(call).noteTransaction(result.served, keys).headers());
   },
 });
 

@@ -190,6 +190,7 @@ function groupRequest(target: Target): GroupRequest {
     encodeGets([key, key]),
     { ...ANY_PAGE, end: key },
     { type: 'ttl', key } as const,
+    { type: 'removals', key } as const,
     { type: 'lock-state', key, token: 1 } as const,
     { type: 'lock-list', key: NO_KEY, end: key, locksMax: 2 } as const,
   ]);

@@ -2,13 +2,14 @@
 import type { AtomicCommand, Committed, TransactionOperation } from '@kvorum/common';
 import { encodeUtf8, KvorumError } from '@kvorum/common';
 import type { Operation, OperationResult } from '@kvorum/client/core';
-import type { Action, BodyRun, KeyRead, Steps, TransactionHost } from '@kvorum/client/core/internal';
-import { perform, performAll, transact } from '@kvorum/client/core/internal';
+import type { Action, BodyRun, KeyRead, KeyReader, Steps, TransactionHost } from '@kvorum/client/core/internal';
+import { perform, readHost, transact } from '@kvorum/client/core/internal';
 import type { TransactionRead } from '../../checkers/index.ts';
 import type { Application } from './application.ts';
 import { readOf } from './application.ts';
 
-const ATTEMPTS_MAX = 4;
+/** One more than it takes a body that only reads to turn to a snapshot of the cluster. */
+const ATTEMPTS_MAX = 5;
 /** The longest pause before each read of a body, which lets others interfere. */
 const THINK_MS_MAX = 300;
 
@@ -42,10 +43,14 @@ export function runTransaction(app: Application, body: Body, done: (end: Transac
       });
       return () => undefined;
     };
-  const get = (key: Uint8Array): Action<KeyRead> =>
-    request({ type: 'get', key }, (reply) => {
-      return { key, found: reply.type === 'value' ? reply.found : undefined, revision: reply.served.revision };
-    });
+  const bounded = <Result>(steps: Steps<Result>): Steps<Result> =>
+    perform((_timeoutMs, end) =>
+      requests.run(steps, host.timeoutMs, (outcome) => {
+        hasFailedRequest ||= outcome instanceof KvorumError;
+        end(outcome);
+      }),
+    );
+  const source = readHost(app.core);
   const commit = (command: AtomicCommand): Action<boolean> =>
     request(command, (reply) => {
       if (reply.type !== 'result' || reply.result.type !== 'committed') return false;
@@ -58,17 +63,20 @@ export function runTransaction(app: Application, body: Body, done: (end: Transac
     attemptsMax: ATTEMPTS_MAX,
     leftMs: () => Infinity,
     pause: (delayMs) => requests.pause(delayMs),
-    read: (keys) => performAll(keys.map(get)),
+    isFinalized: host.spansGroups,
+    read: (keys) => bounded(source.read(keys)),
+    removals: (keys) => bounded(source.removals(keys)),
+    pin: () => bounded(source.pin()),
     commit: (command) => perform(commit(command)),
   };
-  const begin = (attempt: number): BodyRun<void> => {
+  const begin = (attempt: number, reader: KeyReader): BodyRun<void> => {
     if (attempt > 1) host.count('transactions retried');
     const reads: KeyRead[] = [];
     const writes: TransactionOperation[] = [];
     function* run(): Steps<void> {
       for (const key of body.readKeys) {
         yield* requests.pause(host.random.int(0, thinkMsMax));
-        reads.push(yield* perform(get(encodeUtf8(key))));
+        reads.push(...(yield* bounded(reader.read([encodeUtf8(key)]))));
       }
       seen = reads.map(({ key, found }) => readOf(key, found));
       const written = body.write(seen);

@@ -6,6 +6,7 @@ import type { KvorumError, Version } from '@kvorum/common';
 import type {
   CallOptions,
   DeleteResult,
+  GetManyOptions,
   GetOptions,
   GuardOptions,
   PutResult,
@@ -143,7 +144,7 @@ export interface BucketMirror<Value> extends AsyncDisposable {
 export interface Bucket<Output = unknown, Input = Output> {
   readonly name: string;
   get(key: string, options?: GetOptions): Promise<BucketResult<Output> | undefined>;
-  getMany(keys: readonly string[], options?: GetOptions): Promise<(BucketResult<Output> | undefined)[]>;
+  getMany(keys: readonly string[], options?: GetManyOptions): Promise<(BucketResult<Output> | undefined)[]>;
   put(key: string, value: Input, options?: WriteOptions): Promise<PutResult>;
   cas(
     key: string,
@@ -182,7 +183,7 @@ export interface Buckets {
   /**
    * Returns a typed view of the keys under `name/`. It sends nothing: a bucket exists only in the client.
    *
-   * @param name - With a `{tag}` in it, all keys of the bucket are in one partition, and can share a transaction.
+   * @param name - With a `{tag}` in it, all keys of the bucket are in one partition, which makes their transactions faster.
    * @throws `bad-request` for an invalid name or option.
    * @example
    * ```ts

@@ -9,6 +9,7 @@ import type {
   DeleteResult,
   Expectation,
   ExpiryOptions,
+  GetManyOptions,
   GetOptions,
   GetResult,
   GuardOptions,
@@ -58,10 +59,16 @@ export class ClientBucket<Output, Input> implements Bucket<Output, Input> {
     return this.#resultOf(key, await this.#client.get(this.#format.fullKey(key), options));
   }
 
-  async getMany(keys: readonly string[], options?: GetOptions): Promise<(BucketResult<Output> | undefined)[]> {
+  async getMany(keys: readonly string[], options?: GetManyOptions): Promise<(BucketResult<Output> | undefined)[]> {
     const isList: boolean = Array.isArray(keys);
     if (!isList) throw new KvorumError('bad-request', 'getMany takes an array of keys');
-    return Promise.all(keys.map((key) => this.get(key, options)));
+    refuseUnknownOptions.bucketGetMany(options);
+    const names = [...keys];
+    const found = await this.#client.getMany(
+      names.map((key) => this.#format.fullKey(key)),
+      options,
+    );
+    return Promise.all(names.map(async (key, index) => this.#resultOf(key, found[index])));
   }
 
   async put(key: string, value: Input, options: WriteOptions = {}): Promise<PutResult> {

@@ -2,22 +2,13 @@
  * One run of a transaction's body: its reads and its buffered writes.
  *
  * State: the first read of each key, the writes in order, and whether the body has ended. Invariants: a key is fetched once, so
- * reads are repeatable; every value that the body has received is in `reads`; below cluster version 3 all keys share a
- * partition.
+ * reads are repeatable; every value that the body has received is in `reads`.
  */
-import type { Layout, TransactionCheck, TransactionOperation } from '@kvorum/common';
-import {
-  bytesToMapKey,
-  crossPartition,
-  encodeUtf8,
-  failureText,
-  KvorumError,
-  parseCounter,
-  sharePartition,
-} from '@kvorum/common';
-import { hasDistributed } from '../../core/admission.ts';
+import type { TransactionCheck, TransactionOperation } from '@kvorum/common';
+import { bytesToMapKey, encodeUtf8, failureText, KvorumError, parseCounter } from '@kvorum/common';
+import type { KeyRead } from '../../core/procedures/snapshot-read.ts';
 import type { Steps } from '../../core/procedures/steps.ts';
-import type { BodyRun, KeyRead } from '../../core/procedures/transaction.ts';
+import type { BodyRun } from '../../core/procedures/transaction.ts';
 import { keyBytes } from '../arguments.ts';
 import { awaiting } from '../bridge.ts';
 import { formatOf } from '../buckets/bucket-format.ts';
@@ -28,12 +19,11 @@ import { refuseUnknownOptions } from '../unknown-options.ts';
 import { addStep, putStep } from './steps.ts';
 import type { BucketTransaction, CounterOptions, Transaction, TransactionRead } from './transactions.ts';
 
-/** What the attempts of one transaction share. */
 interface TransactionScope<Result> {
-  readonly layout: Layout;
   readonly guard: TransactionCheck | undefined;
   readonly body: (tx: Transaction) => Result | Promise<Result>;
-  read(key: Uint8Array): Promise<KeyRead>;
+  /** Rejects if `key` cannot be in one transaction with `firstKey`. The commit checks the keys that are only written. */
+  read(key: Uint8Array, firstKey: Uint8Array): Promise<KeyRead>;
 }
 
 export class Attempt<Result> implements Transaction, BodyRun<Result> {
@@ -113,11 +103,7 @@ export class Attempt<Result> implements Transaction, BodyRun<Result> {
   #admit(key: Uint8Array): void {
     if (this.#hasEnded)
       throw new KvorumError('bad-request', 'the body of this transaction has ended; await its work before it returns');
-    const { layout } = this.#scope;
     this.firstKey ??= key;
-    if (hasDistributed(layout) || sharePartition(layout, this.firstKey, key)) return;
-    const { code, message } = crossPartition(layout, this.firstKey, key);
-    throw new KvorumError(code, message);
   }
 
   #buffer(write: TransactionOperation): void {
@@ -133,7 +119,7 @@ export class Attempt<Result> implements Transaction, BodyRun<Result> {
     const name = bytesToMapKey(key);
     const fetch =
       this.#fetches.get(name) ??
-      this.#scope.read(key).then((read) => {
+      this.#scope.read(key, this.firstKey ?? key).then((read) => {
         if (!this.#hasEnded) this.reads.push(read);
         return read;
       });

@@ -11,8 +11,8 @@ import type {
   TransactionCheck,
   TransactionOperation,
 } from '@kvorum/common';
-import { drawLeaseId, groupOfKey, KvorumError, withIdempotency } from '@kvorum/common';
-import { admissionProblem } from '../../core/admission.ts';
+import { drawLeaseId, groupOfKey, KvorumError, tagProblem, withIdempotency } from '@kvorum/common';
+import { admissionProblem, hasDistributed, homeKey } from '../../core/admission.ts';
 import { throwAsNotApplied } from '../../core/procedures/errors.ts';
 import { checkSignal } from '../arguments.ts';
 import type { ClientContext } from '../context.ts';
@@ -20,6 +20,7 @@ import type { CallOptions, GuardOptions, ServedBy } from '../key-value.ts';
 import type { Convert } from '../results.ts';
 import { resultIn, unexpected } from '../results.ts';
 import { guardOf } from '../writes/write-options.ts';
+import { currentLayout } from './current-layout.ts';
 
 export type Verdict = Committed | Rejected;
 
@@ -38,6 +39,18 @@ export function atomicCommand(
 }
 
 export function commit<Result>(
+  context: ClientContext,
+  command: AtomicCommand,
+  options: Omit<GuardOptions, 'guard'>,
+  convert: (verdict: Verdict, served: ServedBy) => Result,
+): Promise<Result> {
+  const { layout } = context.core;
+  if (layout === undefined || hasDistributed(layout) || tagProblem(layout, command) === undefined)
+    return prepareAndSend(context, command, options, convert);
+  return currentLayout(context, layout, options).then(() => prepareAndSend(context, command, options, convert));
+}
+
+function prepareAndSend<Result>(
   context: ClientContext,
   command: AtomicCommand,
   options: Omit<GuardOptions, 'guard'>,
@@ -62,8 +75,9 @@ export function commit<Result>(
   );
 }
 
-/** A command for the same group that fails with `lease-expired`, because nobody has granted its lease. */
-function failingAsExpired({ random }: ClientContext, { key }: AtomicCommand): AtomicCommand {
+/** A command for the same home that fails with `lease-expired`, because nobody has granted its lease. */
+function failingAsExpired({ random }: ClientContext, command: AtomicCommand): AtomicCommand {
+  const key = homeKey(command);
   const expiry = { type: 'lease', lease: drawLeaseId(random, 1) } as const;
   return { type: 'atomic', key, checks: [], operations: [{ type: 'touch', key, expiry }] };
 }

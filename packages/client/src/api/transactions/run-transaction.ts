@@ -1,20 +1,25 @@
 /**
  * Implements `client.transaction()`: checks the arguments, and runs core/procedures/transaction.ts with the client's requests.
  */
-import type { Layout } from '@kvorum/common';
-import { hasLeader, KvorumError, METADATA_PROTOCOL } from '@kvorum/common';
+import { crossPartition, KvorumError, sharePartition } from '@kvorum/common';
+import { hasDistributed } from '../../core/admission.ts';
 import { clientClosed } from '../../core/procedures/errors.ts';
+import { readHost } from '../../core/procedures/read-host.ts';
+import type { KeyRead, KeyReader } from '../../core/procedures/snapshot-read.ts';
+import type { Steps } from '../../core/procedures/steps.ts';
 import { waiting } from '../../core/procedures/steps.ts';
-import type { KeyRead, TransactionHost } from '../../core/procedures/transaction.ts';
+import type { TransactionHost } from '../../core/procedures/transaction.ts';
 import { transact } from '../../core/procedures/transaction.ts';
 import { checkSignal, checkTimeout, describe } from '../arguments.ts';
 import { awaiting, runProcedure, throwIfAborted, toPromise } from '../bridge.ts';
 import type { ClientContext } from '../context.ts';
 import type { CallOptions } from '../key-value.ts';
 import { getResult } from '../results.ts';
+import { runReads } from '../snapshot-reads.ts';
 import { guardOf } from '../writes/write-options.ts';
 import { Attempt } from './attempt.ts';
 import { commit } from './commit.ts';
+import { currentLayout, requireLog } from './current-layout.ts';
 import type { Transaction, TransactionOptions } from './transactions.ts';
 
 const DEFAULT_ATTEMPTS = 32;
@@ -31,8 +36,8 @@ export async function runTransaction<Result>(
   const attemptsMax = checkAttempts(options.attempts ?? DEFAULT_ATTEMPTS);
   const deadlineMs = options.timeoutMs === undefined ? Infinity : clock.monotonicMs() + checkTimeout(options.timeoutMs);
   const guard = guardOf(options);
-  const layout = context.core.layout ?? (await context.ready(options));
-  requireLog(layout);
+  let layout = context.core.layout ?? (await context.ready(options));
+  requireLog(layout, 'transactions');
 
   const leftMs = (): number => deadlineMs - clock.monotonicMs();
   const callOptions = (): CallOptions => {
@@ -40,12 +45,24 @@ export async function runTransaction<Result>(
     if (timeoutMs <= 0) throw new KvorumError('unavailable', 'the deadline passed before the transaction could commit');
     return { signal, timeoutMs: timeoutMs === Infinity ? undefined : timeoutMs, onServed: options.onServed };
   };
-  const read = async (key: Uint8Array): Promise<KeyRead> =>
+  const reads = readHost(context.core);
+  const request = <Reply>(steps: Steps<Reply>): Steps<Reply> =>
+    awaiting(async () => runReads(context, steps, callOptions()));
+  const get = async (key: Uint8Array): Promise<KeyRead> =>
     context.call(
       () => ({ type: 'get', key }),
       callOptions(),
-      (reply, by) => ({ key, found: getResult(reply, by), revision: by.revision }),
+      (reply, served) => ({ key, found: getResult(reply, served), group: served.group, served }),
     );
+  const read = async (reader: KeyReader, key: Uint8Array, firstKey: Uint8Array): Promise<KeyRead> => {
+    if (!hasDistributed(layout) && !sharePartition(layout, firstKey, key)) {
+      layout = await currentLayout(context, layout, callOptions());
+      const { code, message } = crossPartition(layout, firstKey, key);
+      if (!hasDistributed(layout)) throw new KvorumError(code, message);
+    }
+    if (reader === host) return get(key);
+    return (await runReads(context, reader.read([key]), callOptions()))[0] as KeyRead;
+  };
   const sleep = (delayMs: number) =>
     waiting<void>((finish) => [clock.setTimer(delayMs, finish), context.failOnClose(finish)]);
   // Each step observes the signal itself, and the body cannot be stopped.
@@ -54,25 +71,20 @@ export async function runTransaction<Result>(
     guard,
     attemptsMax,
     leftMs,
-    read: (keys) => awaiting(() => Promise.all(keys.map(read))),
+    isFinalized: hasDistributed(layout),
+    read: (keys) => awaiting(() => Promise.all(keys.map(get))),
+    removals: (keys) => request(reads.removals(keys)),
+    pin: () => request(reads.pin()),
     commit: (command) =>
       awaiting(async () => commit(context, command, callOptions(), ({ type }) => type === 'committed')),
     pause: (delayMs) => awaiting(() => toPromise(sleep(delayMs), signal, 'the transaction')),
   };
-  const steps = transact(host, (number) => {
+  const steps = transact(host, (number, reader) => {
     if (context.isClosing) throw clientClosed();
     throwIfAborted(signal, 'the transaction');
-    return new Attempt({ layout, guard, read, body }, number);
+    return new Attempt({ guard, body, read: (key, firstKey) => read(reader, key, firstKey) }, number);
   });
   return runProcedure(steps);
-}
-
-/** The servers refuse only the commit, which a body that only reads may never send. The protocols with a leader have a log. */
-function requireLog({ groups }: Layout): void {
-  const register = groups.find(({ protocol }) => !hasLeader(protocol));
-  if (register === undefined) return;
-  const cause = `the cluster runs ${register.protocol}, which does not support transactions`;
-  throw new KvorumError('unsupported', `${cause}; use a protocol with a log, such as ${METADATA_PROTOCOL}`);
 }
 
 function checkAttempts(attempts: number): number {

@@ -47,7 +47,10 @@ export type AtomicOperationResult =
 export type AtomicResult =
   | {
       readonly applied: true;
-      /** The new version of every written key. */
+      /**
+       * The new version of the first key that `put` or `add` names, and of all written keys in its partition. Keys in
+       * other partitions have other versions, which are in `results`.
+       */
       readonly version: Version;
       /** One result per operation, in order. Checks and guards have none. */
       readonly results: readonly AtomicOperationResult[];
@@ -76,8 +79,8 @@ export interface Atomic {
   /**
    * Executes the transaction exactly once. A failed check is not an error. A builder can be committed only once.
    *
-   * @throws `cross-partition` if the keys do not share a `{tag}`; `lock-lost`, `lease-expired`, `not-a-number`,
-   *   `out-of-range`, `too-large` or `limit-exceeded`. Nothing was applied in these cases.
+   * @throws `lock-lost`, `lease-expired`, `not-a-number`, `out-of-range`, `too-large` or `limit-exceeded`; before
+   *   `cluster finalize`, `cross-partition` if the keys do not share a `{tag}`. Nothing was applied in these cases.
    */
   commit(options?: GuardOptions): Promise<AtomicResult>;
 }
@@ -124,8 +127,8 @@ export interface TransactionOptions extends GuardOptions {
 }
 
 /**
- * The transactions of a client. They are strictly serializable. All keys and lock names of one transaction must share a
- * `{tag}`, as in `{cart:7}/items` and `{cart:7}/total`, unless the cluster has one partition.
+ * The transactions of a client. They are strictly serializable. One transaction can name any keys and locks, in up to
+ * 64 partitions. It is faster within one partition, where keys with the same `{tag}` are.
  */
 export interface Transactions {
   /**
@@ -133,13 +136,14 @@ export interface Transactions {
    *
    * @example
    * ```ts
-   * const result = await client.atomic().check('{a}/x', { absent: true }).put('{a}/x', '1').add('{a}/n', 1).commit();
+   * const result = await client.atomic().check('ann', { absent: true }).put('ann', '1').add('users', 1).commit();
    * ```
    */
   atomic(): Atomic;
   /**
    * Runs `body`, and commits its writes if no key that it read has changed. Otherwise it runs `body` again after a
-   * random pause, so `body` should have no other side effects. If `body` throws, nothing is written.
+   * random pause, so `body` should have no other side effects. If `body` throws, nothing is written. A `body` that only
+   * reads needs no right to write, and reads from a snapshot of the cluster after four conflicts.
    *
    * @returns The return value of the attempt that committed.
    * @throws `conflict` after the last attempt; the errors of {@link Atomic.commit}; or what `body` threw. A commit with

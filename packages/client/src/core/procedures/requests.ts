@@ -72,7 +72,7 @@ export class Requests {
         if (outcome instanceof KvorumError) return done(outcome);
         const reply = outcome.reply.type === 'result' ? outcome.reply.result : outcome.reply;
         const isExpected = typeof type === 'string' ? reply.type === type : type.includes(reply.type as Type);
-        done(isExpected ? (reply as ReplyOf<Type>) : unexpectedReply(operation, reply));
+        done(isExpected ? (reply as ReplyOf<Type>) : unexpectedReply(operation.type, reply));
       });
     const { layout } = this.#core;
     // A renewal must not be late, and serves many leases.
@@ -163,7 +163,7 @@ export function asking(
   });
 }
 
-function unexpectedReply(operation: Operation, reply: Reply): KvorumError {
-  const message = `the server sent an unexpected ${reply.type} reply to a ${operation.type} request`;
+export function unexpectedReply(asked: Operation['type'], reply: { readonly type: string }): KvorumError {
+  const message = `the server sent an unexpected ${reply.type} reply to a ${asked} request`;
   return new KvorumError('bad-request', message, { outcome: 'unknown' });
 }

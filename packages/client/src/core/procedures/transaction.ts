@@ -5,20 +5,16 @@
  * 1. The body runs again only after an attempt that certainly wrote nothing, so at most one attempt commits.
  * 2. Writes commit only if every key that the body has read is unchanged.
  * 3. The result of a body that only reads, and the exception of any body, rest on values that existed at one moment.
+ * 4. A body that only reads needs no right to write. After a few conflicts it reads from a snapshot of the cluster, so it finishes.
  */
-import type { AtomicCommand, TransactionCheck, TransactionOperation, Versioned } from '@kvorum/common';
+import type { AtomicCommand, TransactionCheck, TransactionOperation } from '@kvorum/common';
 import { KvorumError } from '@kvorum/common';
 import { throwAsNotApplied } from './errors.ts';
 import type { RetryHost, RetryPolicy } from './retry.ts';
 import { retry } from './retry.ts';
+import type { KeyRead, KeyReader, PinnedReader, ReadHost } from './snapshot-read.ts';
+import { isSnapshot, steadyBetween, TRIES_BEFORE_PIN } from './snapshot-read.ts';
 import type { Steps } from './steps.ts';
-
-export interface KeyRead {
-  readonly key: Uint8Array;
-  readonly found: Versioned | undefined;
-  /** The revision at which the read was served. */
-  readonly revision: number;
-}
 
 /** One run of the body, which fills in the other fields. */
 export interface BodyRun<Result> {
@@ -29,18 +25,23 @@ export interface BodyRun<Result> {
   run(): Steps<Result>;
 }
 
-export interface TransactionHost extends RetryHost {
+export interface TransactionHost extends RetryHost, ReadHost {
   readonly guard: TransactionCheck | undefined;
   readonly attemptsMax: number;
+  /** Whether the cluster has version 3. */
+  readonly isFinalized: boolean;
   /** The time until the transaction's deadline. */
   leftMs(): number;
-  /** Reads the keys in one batch. */
-  read(keys: readonly Uint8Array[]): Steps<KeyRead[]>;
   /** Returns false if a check failed. */
   commit(command: AtomicCommand): Steps<boolean>;
 }
 
-export function transact<Result>(host: TransactionHost, begin: (attempt: number) => BodyRun<Result>): Steps<Result> {
+/** The body that `begin` returns must read through `reader`. */
+export function transact<Result>(
+  host: TransactionHost,
+  begin: (attempt: number, reader: KeyReader) => BodyRun<Result>,
+): Steps<Result> {
+  let readOnlyConflicts = 0;
   // The body may throw the `conflict` of another transaction, so the code alone does not justify a retry.
   let conflict: KvorumError | undefined;
   const policy: RetryPolicy = {
@@ -49,26 +50,39 @@ export function transact<Result>(host: TransactionHost, begin: (attempt: number)
     mayRetry: (error, attempt, pauseMs) => error === conflict && attempt < host.attemptsMax && pauseMs < host.leftMs(),
   };
   return retry(host, policy, function* (attempt) {
-    const body = begin(attempt);
-    const committed = yield* runAndCommit(host, body);
-    if (committed !== undefined) return committed.result;
-    conflict = Object.assign(conflictAfter(attempt), { key: body.firstKey });
-    throw conflict;
+    const isStarved = readOnlyConflicts > 0 && readOnlyConflicts % TRIES_BEFORE_PIN === 0;
+    const pinned = isStarved ? yield* host.pin() : undefined;
+    try {
+      const body = begin(attempt, pinned ?? host);
+      const committed = yield* runAndCommit(host, body, pinned);
+      if (committed !== undefined) return committed.result;
+      readOnlyConflicts = body.writes.length === 0 ? readOnlyConflicts + 1 : 0;
+      conflict = Object.assign(conflictAfter(attempt), { key: body.firstKey });
+      throw conflict;
+    } finally {
+      pinned?.release();
+    }
   });
 }
 
 /** Returns undefined after a conflict. */
-function* runAndCommit<Result>(host: TransactionHost, body: BodyRun<Result>): Steps<{ result: Result } | undefined> {
+function* runAndCommit<Result>(
+  host: TransactionHost,
+  body: BodyRun<Result>,
+  pinned: PinnedReader | undefined,
+): Steps<{ result: Result } | undefined> {
   let result: Result;
   try {
     result = yield* body.run();
   } catch (error) {
-    if (yield* mayStemFromConflict(host, body.reads, error)) return undefined;
+    if (pinned === undefined && (yield* mayStemFromConflict(host, body.reads, error))) return undefined;
     throw error;
   }
-  const { reads, writes } = body;
+  const { writes } = body;
+  const toValidate = pinned !== undefined && writes.length === 0 ? [] : body.reads;
   const needsCommit = writes.length > 0 || host.guard !== undefined;
-  return (yield* needsCommit ? commit(host, reads, writes) : areConsistent(host, reads)) ? { result } : undefined;
+  const isValid = yield* needsCommit ? commit(host, toValidate, writes) : areConsistent(host, toValidate);
+  return isValid ? { result } : undefined;
 }
 
 /** An outage is no consequence of what was read. Any other exception may stem from values that never existed together. */
@@ -81,17 +95,14 @@ function* mayStemFromConflict(host: TransactionHost, reads: readonly KeyRead[], 
   }
 }
 
-/**
- * Whether the values that were read all existed at one moment. Reading them again usually decides that, because a batch of gets is
- * served at one revision; this needs neither the log nor the right to write.
- */
+/** Whether the values that were read all existed at one moment. Deciding that usually needs neither the log nor the right to write. */
 function* areConsistent(host: TransactionHost, reads: readonly KeyRead[]): Steps<boolean> {
   if (isSnapshot(reads)) return true;
   const again = yield* host.read(reads.map(({ key }) => key));
   if (again.some(({ found }, index) => found?.version !== reads[index]?.found?.version)) return false;
-  // A key that was absent twice may have existed in between; any other key has not changed.
-  if (isSnapshot(again) || again.every(({ found }) => found !== undefined)) return true;
-  return yield* commit(host, reads, []);
+  if (isSnapshot(again) || (yield* steadyBetween(host, reads, again)).every(Boolean)) return true;
+  // Only absent keys are in doubt. Before the cluster is finalized, nothing but the log can settle that.
+  return !host.isFinalized && (yield* commit(host, reads, []));
 }
 
 /** Returns false, and writes nothing, if a key that was read has changed. */
@@ -109,10 +120,6 @@ function* commit(host: TransactionHost, reads: readonly KeyRead[], operations: B
     if (operations.length === 0) throwAsNotApplied(error);
     throw error;
   }
-}
-
-function isSnapshot(reads: readonly KeyRead[]): boolean {
-  return reads.every(({ revision }) => revision === reads[0]?.revision);
 }
 
 function conflictAfter(attempts: number): KvorumError {

@@ -65,6 +65,8 @@ export function answer(tables: Tables, query: Query, now: LogTime): Answer {
       return lockState(leases, query);
     case 'lock-list':
       return listLocks(leases, query, now);
+    case 'removals':
+      return { type: 'removals', versionMax: keys.removedVersionMax };
   }
 }
 

@@ -107,6 +107,7 @@ export class GroupState {
   #tables: readonly Table[] = [];
   /** Entries whose effects are on disk. */
   #durableIndex = 0;
+  #loadedRevision: Version = 0;
   /** A fetched state is about to take the place of this one: nothing more is written. */
   #beingReplaced = false;
 
@@ -125,6 +126,7 @@ export class GroupState {
     this.#proof = new SingleRecord<Uint8Array | undefined>(this.#place, proofRecord, undefined);
     this.#tables = [this.#proof, this.machine, this.#position, this.#sessions];
     this.#durableIndex = this.applied.index;
+    this.#loadedRevision = this.applied.revision;
   }
 
   get applied(): Applied {
@@ -239,7 +241,10 @@ export class GroupState {
   }
 
   query(query: Query, now: LogTime = this.applied): Answer {
-    return this.machine.query(query, now);
+    const answer = this.machine.query(query, now);
+    if (answer.type !== 'removals') return answer;
+    // The machine knows only the removals since its state was loaded.
+    return { ...answer, versionMax: Math.max(answer.versionMax, this.#loadedRevision) };
   }
 
   /** Takes what is to be written, or undefined when nothing was applied. Call `flushed` when it is on disk. */

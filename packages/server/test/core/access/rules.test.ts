@@ -190,6 +190,11 @@ const queries: Record<(Query | GetBlock)['type'], (readonly [string, Query | Get
     { type: 'lock-state', key: b(key), token: 0 },
     INSIDE.includes(key) ? READERS : ALL_READERS,
   ]),
+  removals: ['etcd', 'app.'].map((key) => [
+    `removals "${key}"`,
+    { type: 'removals', key: b(key) },
+    INSIDE.includes(key) ? READERS : ALL_READERS,
+  ]),
   'lock-list': [
     ['locks in a prefix', { type: 'lock-list', key: b('app/'), end: b('app0'), locksMax: 1 }, READERS],
     ['locks past a prefix', { type: 'lock-list', key: b('app/'), end: undefined, locksMax: 1 }, ALL_READERS],

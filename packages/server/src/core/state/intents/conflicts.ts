@@ -117,6 +117,7 @@ function locksOfRead(query: Query | GetBlock, reply: ReadReply): Locks | undefin
     }
     case 'lock-state':
     case 'lock-list':
+    case 'removals':
       return undefined;
   }
 }

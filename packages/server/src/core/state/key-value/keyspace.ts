@@ -36,6 +36,7 @@ export class Keyspace implements Records {
   readonly changes: ChangeSink;
   readonly #intents: IntentTable;
   readonly #expirations: Counter;
+  #removedVersionMax: Version = 0;
 
   constructor(place: GroupStorage, cache: RecordCache, metrics: Metrics, changes: ChangeSink, intents: IntentTable) {
     this.table = new KeyTable(place, cache);
@@ -45,6 +46,11 @@ export class Keyspace implements Records {
     this.changes = changes;
     this.#intents = intents;
     this.#expirations = metrics.counter('expirations_total', { kind: 'key' });
+  }
+
+  /** No key that was removed since the state was loaded had a higher version. */
+  get removedVersionMax(): Version {
+    return this.#removedVersionMax;
   }
 
   get(key: Uint8Array): KeyRecord | undefined {
@@ -70,7 +76,7 @@ export class Keyspace implements Records {
 
   /** Gives the key this record, which is a touch if its version is older than `revision`. Undefined deletes a key that exists. */
   write(key: Uint8Array, record: KeyRecord | undefined, revision: Version): void {
-    if (record === undefined) return this.remove(key, 'delete', revision);
+    if (record === undefined) return this.remove(key, 'delete', revision, this.get(key)?.version);
     const { version, value } = record;
     this.#change(version === revision ? 'put' : 'touch', version, key, 0, key.length, value, 0, value.length, record);
   }
@@ -98,8 +104,14 @@ export class Keyspace implements Records {
     if (atMs <= context.logMs) this.#onTimer({ id: bytesToMapKey(key), atMs }, context);
   }
 
-  /** The key must exist. */
-  remove(key: Uint8Array, cause: Removal = 'dropped', revision: Version = 0): void {
+  /** The key must exist. `version` is at least the key's; a removal of many keys uses its revision, and so reads none of them. */
+  remove(
+    key: Uint8Array,
+    cause: Removal = 'dropped',
+    revision = 0,
+    version = revision || this.get(key)?.version,
+  ): void {
+    this.#removedVersionMax = Math.max(this.#removedVersionMax, version ?? 0);
     this.#change(cause, revision, key, 0, key.length, undefined, 0, 0, NO_LIFETIME);
   }
 
@@ -135,7 +147,7 @@ export class Keyspace implements Records {
     const key = mapKeyToBytes(timer.id);
     const found = this.get(key);
     if (found?.deadlineMs === timer.atMs && !this.#intents.deferExpiry(keyLock(key))) {
-      this.remove(key, 'expired', context.nextRevision());
+      this.remove(key, 'expired', context.nextRevision(), found.version);
       this.#expirations.add(1);
     }
     return found?.value.length ?? 0;

@@ -1,0 +1,38 @@
+/** Implements `getMany` with `snapshot`: checks the arguments, and runs core/procedures/snapshot-read.ts. */
+import { KvorumError } from '@kvorum/common';
+import { clientClosed, throwAsNotApplied } from '../core/procedures/errors.ts';
+import { readHost } from '../core/procedures/read-host.ts';
+import { readSnapshot } from '../core/procedures/snapshot-read.ts';
+import type { Action, Steps } from '../core/procedures/steps.ts';
+import { run } from '../core/procedures/steps.ts';
+import { checkLevel, checkSignal, describe, keyBytes } from './arguments.ts';
+import { toPromise } from './bridge.ts';
+import type { ClientContext } from './context.ts';
+import type { Bytes, CallOptions, GetManyOptions, GetResult } from './key-value.ts';
+import { getResult } from './results.ts';
+import { requireLog } from './transactions/current-layout.ts';
+
+export async function getSnapshot(
+  context: ClientContext,
+  keys: readonly Bytes[],
+  options: GetManyOptions,
+): Promise<(GetResult | undefined)[]> {
+  if (options.snapshot !== true)
+    throw new KvorumError('bad-request', `snapshot must be true or false; got ${describe(options.snapshot)}`);
+  if (checkLevel(options) !== undefined)
+    throw new KvorumError('bad-request', `a snapshot is linearizable; omit the level ${options.level}`);
+  const names = Array.from(keys, (key) => keyBytes(key));
+  requireLog(context.core.layout ?? (await context.ready(options)), 'snapshot reads');
+  const reads = await runReads(context, readSnapshot(readHost(context.core), names), options);
+  return reads.map(({ found, group, served }) => {
+    const reply = { type: 'value', found, served } as const;
+    return getResult(reply, context.servedBy(reply, group, options));
+  });
+}
+
+/** Runs a procedure that only reads, within the timeout of one call. */
+export function runReads<Result>(context: ClientContext, steps: Steps<Result>, options: CallOptions): Promise<Result> {
+  if (context.isClosing) throw clientClosed();
+  const action: Action<Result> = (timeoutMs, done) => run(steps, () => context.clock.monotonicMs(), timeoutMs, done);
+  return toPromise(action, checkSignal(options), 'the read', context.timeoutOf(options)).catch(throwAsNotApplied);
+}

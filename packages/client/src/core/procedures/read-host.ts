@@ -1,0 +1,54 @@
+/** The requests of snapshot reads and transactions, on a client core that has its layout. Stateless. */
+import type { Layout } from '@kvorum/common';
+import { groupOfKey } from '@kvorum/common';
+import { hasDistributed } from '../admission.ts';
+import type { ClientCore } from '../client-core.ts';
+import { submitting, unexpectedReply } from './requests.ts';
+import type { PinnedReader, ReadHost } from './snapshot-read.ts';
+import type { ClusterSnapshot } from './snapshot.ts';
+import { hasNoInstant, openSnapshot } from './snapshot.ts';
+import { performAll } from './steps.ts';
+
+export function readHost(core: ClientCore): ReadHost {
+  function* ask(type: 'get' | 'removals', keys: readonly Uint8Array[]) {
+    const answers = yield* performAll(keys.map((key) => submitting(core, { type, key }, {})));
+    return answers.map((answer, index) => ({ ...answer, key: keys[index] as Uint8Array }));
+  }
+  return {
+    *read(keys) {
+      return (yield* ask('get', keys)).map(({ key, reply, group }) => {
+        if (reply.type !== 'value') throw unexpectedReply('get', reply);
+        return { key, found: reply.found, group, served: reply.served };
+      });
+    },
+    *removals(keys) {
+      if (!hasDistributed(core.layout as Layout)) return keys.map(() => Infinity);
+      return (yield* ask('removals', keys)).map(({ reply }) => {
+        if (reply.type !== 'removals') throw unexpectedReply('removals', reply);
+        return reply.versionMax;
+      });
+    },
+    *pin() {
+      if (!hasDistributed(core.layout as Layout)) return undefined;
+      try {
+        return pinnedReader(core.layout as Layout, yield* openSnapshot(core));
+      } catch (error) {
+        if (hasNoInstant(error)) return undefined;
+        throw error;
+      }
+    },
+  };
+}
+
+function pinnedReader(layout: Layout, snapshot: ClusterSnapshot): PinnedReader {
+  return {
+    *read(keys) {
+      const answers = yield* performAll(keys.map((key) => snapshot.get(key)));
+      return answers.map(({ found, served }, index) => {
+        const key = keys[index] as Uint8Array;
+        return { key, found, group: groupOfKey(layout, key), served };
+      });
+    },
+    release: () => snapshot.release(),
+  };
+}

@@ -1,0 +1,93 @@
+/**
+ * Reads named keys as they all were at one instant, with ordinary linearizable gets. Stateless.
+ *
+ * 1. Reads that one group served at one revision are a snapshot.
+ * 2. Otherwise the keys are read again. If none has changed, they all had their values between the two rounds.
+ * 3. A key that is absent twice may have existed in between, unless its group has removed no key that is newer than the first read.
+ * 4. A round is also a snapshot if the keys that changed before or after it are one by rule 1. So one busy group cannot starve a read.
+ * 5. After a few rounds the keys are read from a snapshot of the cluster, which briefly pauses writers.
+ */
+import type { GroupId, Served, Version, Versioned } from '@kvorum/common';
+import { KvorumError } from '@kvorum/common';
+import type { Steps } from './steps.ts';
+
+export interface KeyRead {
+  readonly key: Uint8Array;
+  readonly found: Versioned | undefined;
+  readonly group: GroupId;
+  readonly served: Served;
+}
+
+export interface KeyReader {
+  /** Reads the keys concurrently. */
+  read(keys: readonly Uint8Array[]): Steps<KeyRead[]>;
+}
+
+/** Reads from one snapshot of the cluster. */
+export interface PinnedReader extends KeyReader {
+  release(): void;
+}
+
+export interface ReadHost extends KeyReader {
+  /** For the group of each key, a bound on the versions of the keys that it has removed. `Infinity` below cluster version 3. */
+  removals(keys: readonly Uint8Array[]): Steps<Version[]>;
+  /** Undefined if the cluster cannot take a snapshot. */
+  pin(): Steps<PinnedReader | undefined>;
+}
+
+/** The rounds, or attempts of a transaction, after which a reader asks for a snapshot of the cluster. */
+export const TRIES_BEFORE_PIN = 4;
+const ROUNDS_MAX = 32;
+
+/** Returns one read per key, in input order. */
+export function* readSnapshot(host: ReadHost, keys: readonly Uint8Array[]): Steps<KeyRead[]> {
+  let reads = yield* host.read(keys);
+  let steadyBefore = reads.map(() => false);
+  for (let round = 1; !isSnapshot(reads); round += 1) {
+    const pinned = round % TRIES_BEFORE_PIN === 0 ? yield* host.pin() : undefined;
+    if (pinned !== undefined) return yield* readAndRelease(pinned, keys);
+    if (round === ROUNDS_MAX) throw keptChanging();
+    const next = yield* host.read(keys);
+    const steady = yield* steadyBetween(host, reads, next);
+    const unsteady = reads.filter((_, index) => !(steadyBefore[index] && steady[index]));
+    if (steady.every(Boolean) || isSnapshot(unsteady)) break;
+    [reads, steadyBefore] = [next, steady];
+  }
+  return reads;
+}
+
+/** Rule 1. Revisions of different groups are not comparable. */
+export function isSnapshot(reads: readonly KeyRead[]): boolean {
+  const [first] = reads;
+  return reads.every(({ group, served }) => group === first?.group && served.revision === first.served.revision);
+}
+
+/** Rules 2 and 3. Says for each key whether it certainly stayed the same from its read in `before` to that in `after`. */
+export function* steadyBetween(
+  host: ReadHost,
+  before: readonly KeyRead[],
+  after: readonly KeyRead[],
+): Steps<boolean[]> {
+  const pairs = before.map((read, index) => [read, after[index] as KeyRead] as const);
+  const isDoubtful = (a: KeyRead, b: KeyRead): boolean =>
+    a.found === undefined && b.found === undefined && a.served.revision !== b.served.revision;
+  const doubtful = new Map(pairs.filter(([a, b]) => isDoubtful(a, b)).map(([{ group, key }]) => [group, key]));
+  const bounds = doubtful.size === 0 ? [] : yield* host.removals([...doubtful.values()]);
+  const boundOf = new Map([...doubtful.keys()].map((group, index) => [group, bounds[index]]));
+  return pairs.map(([a, b]) =>
+    isDoubtful(a, b) ? (boundOf.get(a.group) ?? Infinity) <= a.served.revision : a.found?.version === b.found?.version,
+  );
+}
+
+function* readAndRelease(pinned: PinnedReader, keys: readonly Uint8Array[]): Steps<KeyRead[]> {
+  try {
+    return yield* pinned.read(keys);
+  } finally {
+    pinned.release();
+  }
+}
+
+function keptChanging(): KvorumError {
+  const cause = `the keys changed during each of ${ROUNDS_MAX} reads, and the cluster could not take a snapshot`;
+  return new KvorumError('conflict', `${cause}; try again, and after an upgrade run "kvorum cluster finalize"`);
+}

@@ -1,0 +1,110 @@
+/** The snapshot read against a model store, in which other clients write between any two reads. A key's first letter is its group. */
+import type { Versioned } from '@kvorum/common';
+import { decodeUtf8, encodeUtf8 } from '@kvorum/common';
+import fc from 'fast-check';
+import { expect, it } from 'vitest';
+import type { KeyRead, ReadHost } from '../../src/core/procedures/snapshot-read.ts';
+import { readSnapshot } from '../../src/core/procedures/snapshot-read.ts';
+import type { Steps } from '../../src/core/procedures/steps.ts';
+import { perform, run } from '../../src/core/procedures/steps.ts';
+
+class Store implements ReadHost {
+  /** The versions of all keys after each write. */
+  readonly history: Record<string, number>[] = [{}];
+  pins = 0;
+  canPin = true;
+  readonly #revisions: Record<string, number> = { a: 0, b: 0 };
+  readonly #removed: Record<string, number> = { a: 0, b: 0 };
+  readonly #beforeRead: (store: Store) => void;
+
+  constructor(beforeRead: (store: Store) => void) {
+    this.#beforeRead = beforeRead;
+  }
+
+  write(key: string, isDelete = false): void {
+    const group = key.charAt(0);
+    const state = this.history.at(-1)!;
+    const revision = (this.#revisions[group]! += 1);
+    if (isDelete) this.#removed[group] = Math.max(this.#removed[group]!, state[key] ?? 0);
+    this.history.push({ ...state, [key]: isDelete ? 0 : revision });
+  }
+
+  read(keys: readonly Uint8Array[]): Steps<KeyRead[]> {
+    return now(keys.map((key) => (this.#beforeRead(this), this.#get(key))));
+  }
+
+  removals(keys: readonly Uint8Array[]): Steps<number[]> {
+    return now(keys.map((key) => this.#removed[decodeUtf8(key).charAt(0)]!));
+  }
+
+  pin() {
+    const read = (keys: readonly Uint8Array[]) => now(keys.map((key) => this.#get(key)));
+    this.pins += 1;
+    return now(this.canPin ? { read, release: () => undefined } : undefined);
+  }
+
+  #get(key: Uint8Array): KeyRead {
+    const name = decodeUtf8(key);
+    const version = this.history.at(-1)![name] ?? 0;
+    const found: Versioned | undefined = version === 0 ? undefined : { version, value: key };
+    const served = { node: 1, ballot: 1, revision: this.#revisions[name.charAt(0)]! };
+    return { key, found, group: name.charCodeAt(0), served };
+  }
+}
+
+function now<Result>(result: Result): Steps<Result> {
+  return perform((_timeoutMs, done) => (done(result), () => undefined));
+}
+
+function versionsRead(store: Store, keys: readonly string[]): number[] {
+  let outcome: unknown;
+  run(
+    readSnapshot(store, keys.map(encodeUtf8)),
+    () => 0,
+    Infinity,
+    (result) => (outcome = result),
+  );
+  if (outcome instanceof Error) throw outcome;
+  return (outcome as KeyRead[]).map(({ found }) => found?.version ?? 0);
+}
+
+it('returns only states that existed, whatever is written and deleted meanwhile', () => {
+  const keys = ['a1', 'b1', 'a2'];
+  const writes = fc.array(fc.tuple(fc.constantFrom(...keys), fc.boolean()), { maxLength: 3 });
+  const property = fc.property(fc.array(writes, { minLength: 12, maxLength: 12 }), (schedule) => {
+    const left = [...schedule];
+    const store = new Store((self) => left.shift()?.forEach(([key, isDelete]) => self.write(key, isDelete)));
+    const versions = versionsRead(store, keys);
+    expect(store.history.map((state) => keys.map((key) => state[key] ?? 0))).toContainEqual(versions);
+  });
+  fc.assert(property, { seed: 1, numRuns: 3000 });
+});
+
+it('notices that two keys were never absent together', () => {
+  let reads = 0;
+  const store = new Store((self) => {
+    const [next, other] = (reads += 1) % 2 === 1 ? ['a1', 'b1'] : ['b1', 'a1'];
+    self.write(other);
+    self.write(next, true);
+  });
+  expect(versionsRead(store, ['a1', 'b1'])).not.toEqual([0, 0]);
+});
+
+it('pauses no writer for one busy group, or for deletes of older keys', () => {
+  const old = Array.from({ length: 20 }, (_, index) => `b-old${index}`);
+  const store = new Store((self) => {
+    self.write('a1');
+    self.write(old.pop()!, true);
+  });
+  for (const key of old) store.write(key);
+  expect(versionsRead(store, ['a1', 'b1'])).toEqual([expect.any(Number), 0]);
+  expect(store.pins).toBe(0);
+});
+
+it('turns to a snapshot of the cluster under constant writes, and fails if there is none', () => {
+  const store = new Store((self) => ['a1', 'b1'].forEach((key) => self.write(key)));
+  const [a, b] = versionsRead(store, ['a1', 'b1']);
+  expect([a, store.pins]).toEqual([b, 1]);
+  store.canPin = false;
+  expect(() => versionsRead(store, ['a1', 'b1'])).toThrow(/cluster finalize/);
+});

@@ -1,0 +1,55 @@
+/**
+ * Reads several keys, separately or as they were at one instant.
+ */
+import { badRequest, HttpError } from '../errors.ts';
+import { bytesField, bytesFields } from '../json-bytes.ts';
+import { bytes, flag, repeated } from '../parameters.ts';
+import { json } from '../reply.ts';
+import { route } from '../route.ts';
+import { array, described, integer, object } from '../schema.ts';
+import { beforeRead, Session, sessionHeader } from '../session.ts';
+import { readQuery } from './options.ts';
+
+const KEYS_MAX = 100;
+const VALUES_MIB_MAX = 4;
+
+const entry = object({ version: integer() }, { ...bytesFields('key'), ...bytesFields('value') });
+const entries = described(array(entry), 'One for each key, in order. An absent key has version 0 and no value.');
+
+export const mgetRoute = route({
+  method: 'GET',
+  path: '/v1/mget',
+  id: 'getKeys',
+  summary: 'Read several keys',
+  description: `The values may have ${VALUES_MIB_MAX} MiB together.`,
+  query: {
+    key: repeated(bytes(`A key to read. Give the parameter 1 to ${KEYS_MAX} times.`)),
+    snapshot: flag('Returns the values that all keys had at one instant. It takes no weaker `level`. Default: false.'),
+    ...readQuery,
+  },
+  // Each request holds all of its values.
+  concurrencyMax: 8,
+  responses: { 200: { description: 'The keys.', schema: object({ entries }).json, headers: sessionHeader } },
+  async handle(call) {
+    const { key: keys = [], snapshot, level, fallback } = call.query;
+    if (keys.length === 0 || keys.length > KEYS_MAX)
+      throw badRequest(`give the parameter key 1 to ${KEYS_MAX} times, not ${keys.length} times`);
+    await beforeRead(call, level);
+    const session = new Session(call);
+    const options = {
+      timeoutMs: call.options.timeoutMs,
+      snapshot,
+      level,
+      fallback,
+      onServed: session.note.bind(session),
+    };
+    const found = await call.client.getMany(keys, options);
+    if (found.reduce((sum, each) => sum + (each?.value.length ?? 0), 0) > VALUES_MIB_MAX * 2 ** 20)
+      throw new HttpError(413, 'too-large', `the values have more than ${VALUES_MIB_MAX} MiB; read fewer keys at once`);
+    const states = keys.map((key, index) => {
+      const { value, version = 0 } = found[index] ?? {};
+      return { ...bytesField('key', key), ...bytesField('value', value), version };
+    });
+    return json({ entries: states }, 200, session.headers());
+  },
+});
