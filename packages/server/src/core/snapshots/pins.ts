@@ -12,11 +12,11 @@
 import type { ErrorCode, GroupId, GroupReply, Metrics, NodeId } from '@kvorum/common';
 import { nodeName } from '@kvorum/common';
 import { mark } from '../marks.ts';
-import { OVER_BUDGET } from '../read-budget.ts';
 import type { GroupReplica, Waiter } from '../replication/group-replica.ts';
 import type { AppliedStateStorage } from '../storage/storage-ports.ts';
 import type { PinnedCommit, PinRequest } from './pin-protocol.ts';
 import { PinnedGroup } from './pinned-group.ts';
+import { ReadTurns } from './read-turns.ts';
 import type { SnapshotHost, SnapshotRead } from './snapshot-host.ts';
 import { expired, RENEWAL_ROUNDS } from './snapshot-host.ts';
 import { WritePause } from './write-pause.ts';
@@ -45,12 +45,16 @@ export class Pins {
   readonly #host: SnapshotHost;
   readonly #storage: AppliedStateStorage;
   readonly #pause: WritePause;
+  readonly #reads: ReadTurns;
+  readonly #lost: GroupReply;
   readonly #pins = new Map<number, Pin>();
   readonly #draining = new Set<Pin>();
 
   constructor(host: SnapshotHost, storage: AppliedStateStorage, metrics: Metrics) {
     this.#host = host;
     this.#storage = storage;
+    this.#reads = new ReadTurns(host);
+    this.#lost = expired(`${nodeName(host.self)} has restarted, or has lost contact with the coordinator`);
     this.#pause = new WritePause(host, metrics.histogram('snapshot_pause_seconds'), () => {
       for (const pin of this.#draining) this.#refuse(pin, 'conflict', 'did not commit its pending writes in time');
     });
@@ -71,14 +75,15 @@ export class Pins {
   }
 
   read(from: NodeId, { snapshot = 0, group, query }: SnapshotRead, waiter: Waiter): void {
-    const pin = this.#pins.get(snapshot);
-    const view = pin?.parts.get(group)?.view;
-    if (pin?.coordinator !== from || pin.phase !== 'confirmed' || view === undefined)
-      return waiter.reply(
-        expired(`${nodeName(this.#host.self)} has restarted, or has lost contact with its coordinator`),
-      );
-    pin.idleRounds = 0;
-    waiter.reply(waiter.budget?.hasRoom() === false ? OVER_BUDGET : view.read(query));
+    // The pin may be dropped while the read waits.
+    const read = (): GroupReply => {
+      const pin = this.#pins.get(snapshot);
+      const view = pin?.parts.get(group)?.view;
+      if (pin?.coordinator !== from || pin.phase !== 'confirmed' || view === undefined) return this.#lost;
+      pin.idleRounds = 0;
+      return view.read(query);
+    };
+    this.#reads.add(read, waiter);
   }
 
   onHeartbeatRound(): void {
@@ -90,6 +95,7 @@ export class Pins {
 
   stop(): void {
     this.#pause.stop();
+    this.#reads.close(this.#lost);
     for (const pin of this.#pins.values()) this.#drop(pin);
   }
 

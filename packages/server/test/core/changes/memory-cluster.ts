@@ -8,6 +8,7 @@ import type {
   Credential,
   Layout,
   NodeId,
+  PeerTransport,
   ReplyBody,
   RequestBody,
 } from '@kvorum/common';
@@ -93,6 +94,7 @@ export class MemoryCluster {
   readonly #network = new MemoryNetwork();
   readonly #servers = new Map<number, Server>();
   readonly #defaults: Partial<NodeOptions>;
+  readonly #transports = new Map<number, PeerTransport>();
   #starts = 0;
   /** Replaces each frame between two nodes. */
   tamper: ((from: NodeId, to: NodeId, frame: Uint8Array) => Uint8Array) | undefined;
@@ -144,6 +146,7 @@ export class MemoryCluster {
     const isSecure = (peer: number): boolean =>
       server.hasTls && [...this.#servers.values()].some(({ running, hasTls }) => running?.id === peer && hasTls);
     const transport = this.#network.transport();
+    this.#transports.set(port, transport);
     const send: typeof transport.send = (to, frame) => transport.send(to, this.tamper?.(node.id, to, frame) ?? frame);
     const node: Node = new Node(
       {
@@ -205,6 +208,11 @@ export class MemoryCluster {
   cut(node: number, peer: number, isCut = true): void {
     this.#network.link(node, peer).silent = isCut;
     this.#network.link(peer, node).silent = isCut;
+  }
+
+  /** Sends a frame from the server at `port`, past `tamper`. */
+  inject(port: number, to: NodeId, frame: Uint8Array): void {
+    this.#transports.get(port)?.send(to, frame);
   }
 
   /** Gives a killed server an empty disk. */

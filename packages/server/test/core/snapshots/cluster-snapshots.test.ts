@@ -1,0 +1,370 @@
+/** The rules of docs/internals/cluster-snapshots.md. */
+import { hasNoInstant } from '@kvorum/client/core/internal';
+import type { Expiry, GroupId, TransactionOperation } from '@kvorum/common';
+import { decodeCommands, defaultSettings, defaultTimings, settingsWith } from '@kvorum/common';
+import { ManualClock } from '@kvorum/testing';
+import { describe, expect, it } from 'vitest';
+import type { PeerMessage } from '../../../src/core/index.ts';
+import { ReadTurns } from '../../../src/core/snapshots/read-turns.ts';
+import { ANONYMOUS, Caller, create, formSecured, get, manage, toGroup, token } from '../access/secured-cluster.ts';
+import { b, text } from '../values.ts';
+import { errorOf, isStep, SnapshotRig } from './snapshot-rig.ts';
+
+const { snapshotPauseMsMax } = defaultTimings;
+const NO_EXPIRY: Expiry = { type: 'none' };
+const SNAPSHOT = { type: 'snapshot' } as const;
+
+function filled(...args: ConstructorParameters<typeof SnapshotRig>): SnapshotRig {
+  const rig = new SnapshotRig(...args);
+  for (const group of [1, 2]) rig.put(group, 'old').wait();
+  return rig;
+}
+
+function putStep(rig: SnapshotRig, group: GroupId): TransactionOperation {
+  return { type: 'put', key: rig.key(group), value: b('new'), expiry: NO_EXPIRY };
+}
+
+/** A key of group 2 that follows the one that is there. */
+function laterKey(rig: SnapshotRig, prefix = '~'): Uint8Array {
+  return Array.from({ length: 50 }, (_, n) => b(`${prefix}${n}`)).find((key) => rig.groupOf(key) === 2) ?? b('');
+}
+
+/** Whether the message lets a participant learn the fate of an intent. */
+function isOutcome(message: PeerMessage): boolean {
+  if (message.type !== 'forward' || message.request.type !== 'execute') return false;
+  return decodeCommands(message.request.commands).some(({ command }) => ['finish', 'resolve'].includes(command.type));
+}
+
+/** One attempt, without the retries of a client. */
+function attempt(rig: SnapshotRig, port = rig.bystander): () => string {
+  const reply = new Caller(rig.cluster, port, ANONYMOUS).send(SNAPSHOT, 64);
+  return () => {
+    const body = reply();
+    return body.type === 'refused' ? `${body.code}: ${body.message}` : body.type;
+  };
+}
+
+describe('a snapshot', () => {
+  it('keeps its instant through writes and flushes, and needs no flush itself', () => {
+    const rig = filled();
+    rig.cluster.run(2000);
+    rig.put(2, 'unflushed').wait();
+    const { stateStorage } = rig.cluster.server(rig.leaderOf(2));
+    const stored = stateStorage.dump(2);
+    const snapshot = rig.open().wait();
+    expect(stateStorage.dump(2)).toEqual(stored);
+    rig.submit({ type: 'delete', key: rig.key(1) }).wait();
+    rig.put(2, 'new').wait();
+    rig.cluster.run(2000);
+    expect(rig.values(snapshot)).toBe('old unflushed');
+    expect(rig.start(snapshot.get(rig.key(1))).wait().found?.value).toEqual(b('old'));
+    expect(rig.values(rig.open().wait())).toBe('- new');
+  });
+
+  it('includes the changes that are being flushed', () => {
+    const rig = filled();
+    rig.cluster.server(rig.leaderOf(2)).stateStorage.commits.later = () => undefined;
+    rig.cluster.run(2000);
+    expect(rig.values(rig.open().wait())).toBe('old old');
+  });
+
+  it('writes nothing, so it is taken on a full disk', () => {
+    const rig = filled();
+    rig.cluster.run(2000);
+    const writes: unknown[] = [];
+    for (const id of rig.cluster.ids)
+      for (const commits of rig.cluster.server(id).commits) commits.later = (write) => void writes.push(write);
+    expect([rig.values(rig.open().wait()), writes]).toEqual(['old old', []]);
+  });
+
+  it('is read one page a turn', () => {
+    const clock = new ManualClock();
+    const turns = new ReadTurns({ clock, settings: defaultSettings });
+    const events: string[] = [];
+    const page = {
+      type: 'page',
+      entries: [],
+      count: 0,
+      next: undefined,
+      served: { node: 1, ballot: 1, revision: 1 },
+    } as const;
+    for (const name of ['first', 'second']) turns.add(() => page, { reply: () => void events.push(name) });
+    clock.defer(() => void events.push('write'));
+    clock.settle();
+    expect(events).toEqual(['first', 'write', 'second']);
+  });
+
+  it('survives a leader change, and the move of its groups to other nodes', () => {
+    const rig = filled(5);
+    const snapshot = rig.open().wait();
+    const leader = rig.leaderOf(2);
+    rig.cluster.isolate(leader);
+    rig.put(2, 'new').wait();
+    rig.cluster.isolate(leader, false);
+    rig.cluster.run(4000);
+    const before = rig.cluster.layout.groups.map(({ members }) => members);
+    rig.cluster.change(1, { type: 'replication', factor: 1 });
+    expect(rig.cluster.layout.groups.map(({ members }) => members)).not.toEqual(before);
+    expect(rig.values(snapshot)).toBe('old old');
+    expect(rig.values(rig.open().wait())).toBe('old new');
+  });
+
+  it('is open to a reader with prefixes, within them, and on its own connection', () => {
+    const cluster = formSecured();
+    manage(cluster, 1, create('app', 'reader', { prefixes: [b('app/')] }), create('watcher', 'monitor'));
+    const caller = new Caller(cluster, 1, token('app'));
+    const opened = caller.send(SNAPSHOT, 64)();
+    const read = (key: string) =>
+      toGroup({ type: 'read', group: 1, query: get(key), snapshot: 'id' in opened ? opened.id : 0 });
+    expect([caller.outcome(read('app/a')), caller.outcome(read('other'))]).toEqual(['value', 'forbidden']);
+    expect(new Caller(cluster, 1, token('app')).outcome(read('app/a'))).toBe('snapshot-expired');
+    expect(new Caller(cluster, 1, token('watcher')).outcome(SNAPSHOT)).toBe('forbidden');
+  });
+});
+
+describe('the barrier', () => {
+  it('pins a leader only after it has applied what it has proposed', () => {
+    const rig = filled();
+    const leader = rig.leaderOf(2);
+    rig.hold = (message) => isStep(message, 'pause');
+    const opening = rig.open();
+    rig.cluster.until(() => rig.held.length === 1);
+    const pause = rig.held.splice(0);
+    rig.hold = (message, _from, to) => message.type === 'replica' && to === leader;
+    rig.put(2, 'proposed');
+    rig.cluster.run(10);
+    rig.deliver(pause);
+    rig.cluster.run(20);
+    rig.deliverHeld();
+    expect(rig.values(opening.wait())).toBe('old proposed');
+  });
+
+  it('holds writes back until all leaders have pinned', () => {
+    const rig = filled();
+    rig.hold = (message) => isStep(message, 'pause');
+    const opening = rig.open();
+    rig.cluster.until(() => rig.held.length === 1);
+    const write = rig.put(1, 'new');
+    rig.deliverHeld();
+    expect(rig.values(opening.wait())).toBe('old old');
+    write.wait();
+  });
+
+  it('discards a pin whose log has grown before the others were pinned', () => {
+    const rig = filled();
+    rig.hold = (message) => isStep(message, 'pause');
+    const opening = rig.open();
+    rig.cluster.until(() => rig.held.length === 1);
+    rig.put(1, 'first').wait();
+    rig.put(2, 'second').wait();
+    rig.deliverHeld();
+    expect(rig.values(opening.wait())).toBe('first second');
+  });
+
+  it('succeeds over slow links while nothing is written', () => {
+    const rig = filled();
+    rig.hold = (message) => isStep(message, 'pause');
+    const outcome = attempt(rig);
+    rig.cluster.run(4 * snapshotPauseMsMax);
+    rig.deliverHeld();
+    expect(outcome()).toBe('snapshot');
+  });
+
+  it('discards the pin of a leader that was deposed without knowing it', () => {
+    const rig = filled();
+    const deposed = rig.leaderOf(2);
+    rig.hold = (message) => isStep(message, 'confirm');
+    const outcome = attempt(rig);
+    rig.cluster.until(() => rig.held.length === 2);
+    const confirms = rig.held.splice(0);
+    rig.hold = (message, from, to) => message.type !== 'pin' && (from === deposed || to === deposed);
+    rig.cluster.until(() =>
+      rig.cluster.ids.some((id) => id !== deposed && rig.cluster.server(id).node.group(2)?.serves),
+    );
+    rig.deliver(confirms);
+    expect(outcome()).toMatch(/^unavailable: .*could not confirm that it leads group 2/);
+  });
+
+  it('lets the writers go on if the coordinator dies', () => {
+    const rig = filled();
+    rig.hold = (message) => isStep(message, 'pinned');
+    attempt(rig);
+    rig.cluster.until(() => rig.held.length === 2);
+    rig.cluster.kill(rig.bystander);
+    const write = rig.put(2, 'new');
+    rig.cluster.run(snapshotPauseMsMax - 10);
+    expect(write.isDone).toBe(false);
+    rig.cluster.run(40);
+    expect(write.isDone).toBe(true);
+    expect(rig.cluster.server(rig.leaderOf(2)).metrics.quantile('snapshot_pause_seconds', 0.5)).toBeGreaterThan(0.05);
+    rig.cluster.until(() => rig.openViews === 0);
+  });
+
+  it('rests after a pause, whichever node asks', () => {
+    const rig = filled();
+    rig.hold = (message) => isStep(message, 'confirm');
+    attempt(rig);
+    rig.cluster.until(() => rig.held.length === 2);
+    rig.cluster.run(snapshotPauseMsMax);
+    rig.hold = undefined;
+    expect(attempt(rig, rig.leaderOf(2))()).toMatch(/^busy: .*has just paused/);
+  });
+
+  it('serves concurrent requests together, beside writers', () => {
+    const rig = filled();
+    const openings = Array.from({ length: 100 }, () => rig.open());
+    rig.put(1, 'new').wait();
+    for (const opening of openings) opening.wait();
+    expect(rig.openViews).toBeLessThanOrEqual(2 * 2);
+  });
+
+  it('pauses nobody while a group has no leader', () => {
+    const rig = filled();
+    const survivor = rig.leaderOf(1);
+    rig.cluster.kill(rig.leaderOf(2), rig.bystander);
+    rig.cluster.run(1000);
+    const error = errorOf(rig.open());
+    expect([error?.code, hasNoInstant(error)]).toEqual(['unavailable', false]);
+    expect(rig.cluster.server(survivor).metrics.quantile('snapshot_pause_seconds', 1)).toBe(0);
+  });
+
+  it('ignores the pin of a duplicated request', () => {
+    const rig = filled();
+    const seen: SnapshotRig['held'] = [];
+    rig.hold = (message, from, to) => message.type === 'pin' && seen.push({ message, from, to }) < 0;
+    const snapshot = rig.open().wait();
+    rig.put(2, 'new').wait();
+    rig.cluster.run(1000);
+    rig.hold = undefined;
+    rig.deliver(seen);
+    rig.cluster.run(1000);
+    expect([rig.values(snapshot), rig.openViews]).toEqual(['old old', 2]);
+  });
+});
+
+describe('an intent', () => {
+  it('counts as committed if home has its commit record', () => {
+    const rig = filled();
+    rig.hold = isOutcome;
+    rig
+      .transact(putStep(rig, 1), { ...putStep(rig, 2), key: laterKey(rig) }, { type: 'delete', key: rig.key(2) })
+      .wait();
+    expect(rig.values(rig.open().wait())).toBe('new new');
+  });
+
+  it('keeps the value of a key whose TTL it changes', () => {
+    const rig = filled();
+    rig.hold = isOutcome;
+    rig.transact(putStep(rig, 1), { type: 'touch', key: rig.key(2), expiry: { type: 'ttl', ttlMs: 60_000 } }).wait();
+    const [entry] = rig.entries(rig.open().wait(), 2);
+    expect([text(entry?.value ?? b('')), Math.round((entry?.expiresInMs ?? 0) / 10_000)]).toEqual(['old', 6]);
+  });
+
+  it('counts as aborted without one, and does not delay the barrier', () => {
+    const rig = filled();
+    rig.hold = (message) => message.type === 'forwarded' && message.reply.type === 'results';
+    const transaction = rig.transact(putStep(rig, 1), putStep(rig, 2));
+    rig.cluster.until(() => rig.held.length === 1);
+    const snapshot = rig.open().wait();
+    rig.deliverHeld();
+    transaction.wait();
+    expect(rig.values(snapshot)).toBe('old old');
+  });
+
+  it('delays the export of its group, which must have every acknowledged transaction', () => {
+    const rig = filled();
+    // The read that begins an export waits for the intents on the first keys anyway.
+    rig.submit({ type: 'put', key: laterKey(rig), value: b('old') }).wait();
+    const key = laterKey(rig, '~~');
+    rig.hold = isOutcome;
+    rig.transact(putStep(rig, 1), { ...putStep(rig, 2), key }).wait();
+    const page = new Caller(rig.cluster, rig.leaderOf(2), ANONYMOUS).send({ type: 'export', group: 2 }, 1 << 20);
+    rig.cluster.run(150);
+    rig.deliverHeld();
+    expect(page()).toMatchObject({ entries: [{ value: b('old') }, { value: b('old') }, { key, value: b('new') }] });
+  });
+});
+
+describe('the end of a snapshot', () => {
+  const settings = settingsWith({
+    timings: { exportIdleRoundsMax: 20, snapshotLifetimeMsMax: 30_000 },
+    limits: { clusterSnapshotsMax: 2 },
+  });
+  const readError = (rig: SnapshotRig, snapshot: Parameters<SnapshotRig['values']>[0]) =>
+    errorOf(rig.start(snapshot.get(rig.key(2))));
+
+  it('comes with its release, or with the end of the connection', () => {
+    const rig = filled();
+    const other = rig.connect();
+    rig.open(other).wait();
+    rig.open().wait().release();
+    rig.cluster.run(30);
+    expect(rig.openViews).toBe(2);
+    other.close();
+    rig.cluster.run(30);
+    expect(rig.openViews).toBe(0);
+  });
+
+  it('comes when the client stops reading', () => {
+    const rig = filled(3, { settings });
+    const snapshot = rig.open().wait();
+    rig.cluster.run(2500);
+    expect(rig.openViews).toBe(0);
+    expect(readError(rig, snapshot)).toMatchObject({ code: 'snapshot-expired', retryable: true });
+    expect(readError(rig, snapshot)?.message).toMatch(/stopped reading; start the read again/);
+  });
+
+  it('is put off by a client that is alive, but not beyond the lifetime', () => {
+    const rig = filled(3, { settings });
+    const snapshot = rig.open().wait();
+    const idle = (seconds: number): void => {
+      for (let left = seconds; left > 0; left -= 1) {
+        snapshot.keepAlive();
+        rig.cluster.run(1000);
+      }
+    };
+    idle(25);
+    expect(rig.values(snapshot)).toBe('old old');
+    idle(6);
+    expect(readError(rig, snapshot)?.message).toMatch(/maximum lifetime/);
+  });
+
+  it.each([1, 2])('comes with a restart of the leader of group %i', (group) => {
+    const rig = filled();
+    const port = rig.leaderOf(group);
+    const snapshot = rig.open().wait();
+    rig.cluster.kill(port);
+    rig.cluster.start(port);
+    expect(readError(rig, snapshot)?.code).toBe('snapshot-expired');
+    expect(rig.values(rig.open().wait())).toBe('old old');
+  });
+
+  it('makes room for another one', () => {
+    const rig = filled(3, { settings });
+    const [first] = [rig.open().wait(), rig.open().wait()];
+    expect(errorOf(rig.open(rig.core, 700))).toMatchObject({ code: 'busy', outcome: 'not-applied' });
+    first.release();
+    expect(errorOf(rig.open())).toBeUndefined();
+  });
+});
+
+describe('no instant can be had', () => {
+  it('under a lab protocol', () => {
+    const error = errorOf(new SnapshotRig(3, { protocol: 'raft' }).open());
+    expect([error?.code, hasNoInstant(error)]).toEqual(['unsupported', true]);
+  });
+
+  it('before the cluster is finalized', () => {
+    const rig = new SnapshotRig();
+    for (const port of [1, 2, 3]) Object.assign(rig.cluster.server(port).node.layout ?? {}, { clusterVersion: 2 });
+    const error = errorOf(rig.open());
+    expect([error?.code, hasNoInstant(error)]).toEqual(['unsupported-version', true]);
+  });
+
+  it('over very slow links', () => {
+    const rig = filled();
+    rig.hold = (message) => isStep(message, 'pause');
+    const error = errorOf(rig.open());
+    expect([error?.code, hasNoInstant(error)]).toEqual(['conflict', true]);
+  });
+});
