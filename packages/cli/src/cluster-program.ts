@@ -81,7 +81,7 @@ function addCommands(program: Command, run: RunAction): void {
   );
   changeCommand(
     'recover',
-    'restart groups that have permanently lost their majority; may lose writes',
+    'restart groups that have permanently lost their majority; may lose writes and tear transactions',
     'has no effect: type the cluster id, or use --confirm',
   )
     .option('--confirm <CLUSTER_ID>', 'accept the loss of data without being asked')

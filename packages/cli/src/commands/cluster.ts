@@ -51,6 +51,10 @@ const status = defineCommand({
   section: sections.cluster,
   summary: 'show a summary of cluster health',
   example: 'status',
+  details: [
+    '"txns" counts the attempts of transactions across partitions. An intent is such a transaction\'s lock on keys',
+    'of one group, and lasts until its home group has decided the transaction.',
+  ],
   run: async (_args, context) =>
     (await reportForming(context)) ?? reportStatus(await view(context), context.output.paintData),
 });
