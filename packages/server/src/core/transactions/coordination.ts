@@ -56,8 +56,6 @@ interface Vote {
 const ATTEMPTS_MAX = 3;
 
 export class Coordination {
-  /** Of the current attempt. */
-  base: Version = 0;
   readonly #parts: CoordinationParts;
   readonly #transaction: Transaction;
   readonly #shares: Shares;
@@ -65,6 +63,7 @@ export class Coordination {
   readonly #arrivedMs: number;
   readonly #done: (reply: GroupReply) => void;
   #attempts = 0;
+  #base: Version = 0;
   readonly #votes = new Map<Share, Vote>();
 
   constructor(parts: CoordinationParts, home: GroupReplica, transaction: Transaction, done: Waiter['reply']) {
@@ -76,9 +75,14 @@ export class Coordination {
     this.#done = done;
   }
 
+  /** Those of the current attempt. */
+  get intents(): IntentId[] {
+    return Array.from(this.#votes.values(), ({ intent }) => intent);
+  }
+
   attempt(): void {
     this.#attempts += 1;
-    this.base = this.#home.applied?.revision ?? 0;
+    this.#base = this.#home.applied?.revision ?? 0;
     this.#votes.clear();
     const { shares } = this.#shares;
     if (this.#attempts === 1) this.#prepareAtOnce(shares.slice(1));
@@ -116,7 +120,7 @@ export class Coordination {
     const { after, principal } = this.#transaction.request;
     const { key } = this.#transaction.command;
     const home = this.#home.group;
-    const command = { type: 'prepare', key, home, base: this.base, ageMs, checks, operations } as const;
+    const command = { type: 'prepare', key, home, base: this.#base, ageMs, checks, operations } as const;
     const request = nodeRequest(group, command, after);
     this.#parts.host.sendToLeader(principal === undefined ? request : extended(request, { principal }), {
       reply: (reply) => {
@@ -146,7 +150,7 @@ export class Coordination {
     const command: DecideCommand = {
       type: 'decide',
       key: this.#transaction.command.key,
-      base: this.base,
+      base: this.#base,
       others: { type: 'verdict', outcome, intents },
       owners: homeOrOthers(owners),
       checks: own.checks,
@@ -180,7 +184,7 @@ export class Coordination {
     const isConflict = problem.code === 'conflict';
     mark(isConflict ? 'transaction-conflict' : 'transaction-aborted');
     attempts[isConflict ? 'conflict' : 'aborted'].add(1);
-    for (const { intent } of this.#votes.values()) finisher.abort(intent);
+    for (const intent of this.intents) finisher.abort(intent);
     if (isConflict && this.#attempts < ATTEMPTS_MAX) this.attempt();
     else this.#refuse(refusal(isConflict ? 'busy' : problem.code, problem.message));
   }

@@ -17,7 +17,6 @@ import { Finisher } from './finisher.ts';
 import type { TransactionHost } from './transaction-host.ts';
 
 interface Running {
-  readonly home: GroupReplica;
   readonly coordination: Coordination;
   readonly waiters: Waiter[];
 }
@@ -85,14 +84,14 @@ export class Coordinator {
       for (const each of waiters) each.reply(reply);
     };
     const coordination = new Coordination(this.#parts, home, transaction, done);
-    this.#running.set(name, { home, coordination, waiters });
+    this.#running.set(name, { coordination, waiters });
     coordination.attempt();
   }
 
   #resolve(home: GroupReplica, command: ResolveCommand, waiter: Waiter): void {
-    const running = [...this.#running.values()].filter((each) => each.home === home);
-    const bases = new Set(running.map(({ coordination }) => coordination.base));
-    const intents = command.intents.filter(({ base }) => !bases.has(base));
+    const running = [...this.#running.values()].flatMap(({ coordination }) => coordination.intents);
+    const inUse = new Set(running.filter(({ group }) => group === command.group).map(({ revision }) => revision));
+    const intents = command.intents.filter(({ revision }) => !inUse.has(revision));
     if (intents.length === 0) waiter.reply(refusal('busy', 'the transactions are still running'));
     else this.#parts.host.admit(home, nodeRequest(home.group, { ...command, intents }), waiter);
   }

@@ -1,9 +1,11 @@
 /** A replica that flushes, restarts and installs snapshots at random, against one that never does and against a plain model. */
 import type { Command, Expiry, TransactionOperation } from '@kvorum/common';
 import { KEEP_EXPIRY, NO_EXPIRY } from '@kvorum/common';
+import type { Steps } from '@kvorum/common/internal';
 import { Noise } from '@kvorum/testing';
 import { expect, it } from 'vitest';
-import type { Batch } from '../../../../src/core/index.ts';
+import type { Batch, LoggedCommand } from '../../../../src/core/index.ts';
+import { abort, commit, decide, forget, gist, intentOf, prepare, resolve } from '../../transactions/commands.ts';
 import { add, put, remove, text } from '../../values.ts';
 import { Nemesis } from './nemesis.ts';
 import {
@@ -121,7 +123,8 @@ class Model {
   }
 }
 
-function drawCommand(noise: Noise, model: Model): Command {
+/** `tokens` are those of the claims of the one lock. */
+function drawCommand(noise: Noise, tokens: readonly number[]): Command {
   const pick = <T>(items: readonly T[]): T => items[noise.below(items.length)] as T;
   const lease = 1 + noise.below(4);
   const drawStep = (): TransactionOperation => {
@@ -137,7 +140,7 @@ function drawCommand(noise: Noise, model: Model): Command {
   };
   const key = pick(KEYS);
   const steps = [drawStep(), drawStep(), drawStep()];
-  const guarded = atomic(steps, [guard('l', model.queue[noise.below(2)]?.token ?? 1)]);
+  const guarded = atomic(steps, [guard('l', tokens[noise.below(2)] ?? 1)]);
   if (noise.below(40) === 0) return pick([fence(), deleteRange(key)]);
   if (noise.below(2) === 0) return pick([atomic(steps), atomic(steps), guarded]);
   return pick([put(key, '0'), add(key, 1n), remove(key), grant(lease), lock('l', lease), renew(lease), revoke(lease)]);
@@ -153,7 +156,10 @@ it.each([1, 2, 3, 4, 5, 6])('replicas agree with each other and with the model (
     const elapsedMs = 50 * noise.below(4);
     const outageMs = noise.below(5) === 0 ? elapsedMs : 0;
     model.pass(elapsedMs, outageMs);
-    const command = drawCommand(noise, model);
+    const command = drawCommand(
+      noise,
+      model.queue.map(({ token }) => token),
+    );
     const commands = [execute([command])];
     log.push({ elapsedMs, outageMs, commands });
     const [expected, ...others] = [calm, peer, nemesis.rig].map((rig) => ({
@@ -178,4 +184,71 @@ it.each([1, 2, 3, 4, 5, 6])('replicas agree with each other and with the model (
   nemesis.finishFlush();
   expect(nemesis.rig.flush().storage.dump(GROUP)).toEqual(calm.flush().storage.dump(GROUP));
   expect([...kinds]).toEqual(expect.arrayContaining(['put', 'delete', 'expired', 'granted', 'released']));
+});
+
+/** What the steps depend on: the guard, and after it the keys. */
+function seenBy({ checks, operations }: Steps, rig: Rig): unknown {
+  if (checks.some((check) => check.type === 'lock' && rig.lock('l', check.token)?.claim !== 'held')) return 'lock-lost';
+  return operations.map(({ key }) => [rig.get(text(key)), { ...rig.ttl(text(key)), expiresInMs: 0 }]);
+}
+
+/** Turns most transactions into prepares and decisions, and finishes the open intents in any order. */
+function drawTwoPhase(noise: Noise, rig: Rig, open: readonly number[]): Command {
+  const remote = { group: 2, revision: 1 + noise.below(3) };
+  const base = Math.max(0, rig.state.applied.revision - noise.below(20));
+  const intent = open[noise.below(4)];
+  if (intent !== undefined && noise.below(2) === 0) return noise.below(3) === 0 ? abort(intent) : commit(intent);
+  if (noise.below(10) === 0) return noise.below(2) === 0 ? resolve(remote, base) : forget(remote);
+  const command = drawCommand(noise, rig.lock('l')?.holders.map(({ token }) => token) ?? []);
+  if (command.type !== 'atomic' || noise.below(4) === 0) return command;
+  const operations = command.operations.slice(noise.below(3));
+  return noise.below(4) === 0 ? decide(operations, [remote], base) : prepare(operations, command.checks);
+}
+
+it.each([1, 2, 3, 4, 5, 6])('replicas agree on intents, and nothing changes what one has seen (seed %i)', (seed) => {
+  const noise = new Noise(seed);
+  const [calm, peer, nemesis] = [new Rig(), new Rig(), new Nemesis()];
+  const log: Batch[] = [];
+  const open = new Map<number, { readonly steps: Steps; seen: unknown }>();
+  const outcomes = new Set<string | undefined>();
+  const apply = (logged: LoggedCommand, elapsedMs: number) => {
+    log.push({ elapsedMs, outageMs: 0, commands: [logged] });
+    const [expected, ...others] = [calm, peer, nemesis.rig].map((rig) => ({
+      reply: rig.apply([logged], elapsedMs)[0],
+      events: rig.takeEvents(),
+      revision: rig.state.applied.revision,
+    }));
+    expect(others).toEqual([expected, expected]);
+    nemesis.act(noise, log, peer);
+    return expected?.reply?.type === 'results' ? expected.reply.results[0] : undefined;
+  };
+  for (let index = 0; index < 600; index += 1) {
+    if (noise.below(150) === 0) {
+      apply({ type: 'recover', after: 0 }, 0);
+      for (const intent of open.values()) intent.seen = undefined;
+    }
+    const command = drawTwoPhase(noise, calm, [...open.keys()]);
+    const result = apply(execute([command]), 50 * noise.below(4));
+    outcomes.add(`${command.type} ${gist(result)}`);
+    if (command.type === 'finish') open.delete(Math.max(...command.commit, ...command.abort));
+    if (command.type === 'prepare' && result?.type === 'verdict')
+      open.set(intentOf(result), { steps: command, seen: seenBy(command, calm) });
+    for (const { steps, seen } of open.values()) if (seen !== undefined) expect(seenBy(steps, calm)).toEqual(seen);
+    if ([...(calm.state.machine.tables?.intents.all ?? [])].some(({ overdue }) => overdue.length > 0))
+      outcomes.add('overdue');
+  }
+  apply(execute([abort(...open.keys())]), 1000);
+  expect(KEYS.filter((key) => calm.ttl(key)?.expiresInMs !== undefined)).toEqual([]);
+  expect([calm.state.machine.tables?.leases.size, gist(apply(execute([fence()]), 0))]).toEqual([0, 'fenced']);
+  nemesis.finishFlush();
+  expect(nemesis.rig.flush().storage.dump(GROUP)).toEqual(calm.flush().storage.dump(GROUP));
+  const expected = [
+    'prepare committed',
+    'prepare conflict',
+    'decide committed',
+    'decide conflict',
+    'atomic busy',
+    'overdue',
+  ];
+  expect([...outcomes]).toEqual(expect.arrayContaining(expected));
 });
