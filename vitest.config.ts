@@ -26,6 +26,7 @@ const SAMPLED_TESTS = ofSimulations([
   'gallery',
   'move-crash-points',
   'scenarios',
+  'transaction-crash-points',
 ]);
 
 /** `npm test` leaves these to CI: they are slow, or need a browser, strace, Prometheus or proxies. */

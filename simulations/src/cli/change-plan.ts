@@ -44,6 +44,29 @@ const SCRIPTED_MARKS = [
 /** Only membership changes reach these. */
 const MOVE_MARKS = ['entered-by-catch-up', 'entered-by-snapshot'];
 
+/** Only transactions across groups and cluster snapshots reach these. */
+const TRANSACTION_MARKS = [
+  'blocked-by-intent',
+  'finish-repeated',
+  'intent-resolved',
+  'pause-timed-out',
+  'pin-refused',
+  'transaction-aborted',
+  'transaction-conflict',
+  'waited-for-intent',
+];
+
+const TRANSACTION_EVENTS = [
+  'cluster snapshots read',
+  'expiries deferred',
+  'groups moved',
+  'intents applied',
+  'intents dropped',
+  'invariants checked',
+  'stale writes refused',
+  'transactions rejected',
+];
+
 /** The coordination checkers prove little unless these happen. */
 const COORDINATION_EVENTS = [
   'groups moved',
@@ -59,7 +82,7 @@ const COORDINATION_EVENTS = [
 
 /** The marks that no run has hit, except those that a scripted test or another stage requires. */
 function missingMarks(tally: Tally, requiredElsewhere: readonly string[]): string[] {
-  const exempt = [...SCRIPTED_MARKS, ...MOVE_MARKS, ...requiredElsewhere];
+  const exempt = [...SCRIPTED_MARKS, ...MOVE_MARKS, ...TRANSACTION_MARKS, ...requiredElsewhere];
   return marksNeverHit(tally).filter((name) => !exempt.includes(name));
 }
 
@@ -116,6 +139,12 @@ export const CHANGE_PLAN: readonly Stage[] = [
   { scenarios: ['chaos-coordination'], seeds: 12, missing: ({ counts }) => uncounted(counts, COORDINATION_EVENTS) },
   { scenarios: ['chaos-coordination'], seeds: 2, overrides: { protocol: 'raft' } },
   { scenarios: ['chaos-coordination'], seeds: 2, overrides: { protocol: 'multi-paxos' } },
+  {
+    scenarios: ['chaos-transactions'],
+    seeds: 16,
+    missing: ({ marks, counts }) => [...uncounted(marks, TRANSACTION_MARKS), ...uncounted(counts, TRANSACTION_EVENTS)],
+  },
+  { scenarios: ['chaos-transactions'], seeds: 2, overrides: { protocol: 'raft' } },
   { scenarios: ['chaos-limits'], seeds: 2, overrides: { protocol: 'paxos-register' } },
   { scenarios: ['grow-and-shrink', 'two-deaths', 'removed-leader', 'recover-data', 'recover-metadata'], seeds: 3 },
   // With its 100 nodes, one run takes a minute.

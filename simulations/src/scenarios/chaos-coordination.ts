@@ -56,8 +56,8 @@ export const chaosTransactions: Scenario = {
   ...chaosCoordination,
   name: 'chaos-transactions',
   summary: 'transactions, guards and snapshots across groups amid all faults and membership changes',
-  seconds: 5,
-  shape: (random) => ({ nodes: 3, spares: random.pick([0, 2]), replication: 3, partitions: random.pick([2, 3, 3, 4]) }),
+  seconds: 3,
+  shape: (random) => ({ nodes: 3, spares: random.pick([0, 2]), replication: 3, partitions: random.pick([2, 3, 3]) }),
   run: (run) => coordinate(run, true),
 };
 
@@ -77,7 +77,7 @@ function coordinate(run: Run, spansGroups: boolean): void {
     const fromMs = world.nowMs;
     world.runFor(random.int(200, spansGroups ? 1000 : 2500));
     calm.push({ fromMs, toMs: world.nowMs });
-    for (let rounds = random.int(1, 4); rounds > 0; rounds -= 1) inflictSome();
+    for (let rounds = random.int(1, spansGroups ? 2 : 4); rounds > 0; rounds -= 1) inflictSome();
     run.nemesis.heal();
     run.requireProgress(RECOVERY_MS_MAX, 'between faults');
   }

@@ -25,7 +25,8 @@ export function wholeTransactions(count: 1 | 2): Story {
       run.awaitLeadersAtHome();
       const keys = GROUPS.map((group) => keyIn(run.roster.layout, group));
       const load = new TransactionLoad();
-      const options = { timings: defaultClientTimings, spansGroups: true, timeoutMs: CLEANUP_MS_MAX };
+      // The keys are chosen here. Without `spansGroups`, the load only puts, and sends each transaction once.
+      const options = { timings: defaultClientTimings, spansGroups: false, timeoutMs: CLEANUP_MS_MAX };
       const applications = new Applications(world, options, (name) => run.count(name));
       const app = applications.running(applications.start({ run: () => undefined })) as Application;
       const transactAll = (when: string): void => {

@@ -24,6 +24,7 @@ import { routingBugs } from './routing.js';
 import { seedBugs } from './seeds.js';
 import { sessionBugs } from './sessions.js';
 import { storageBugs } from './storage.js';
+import { transactionBugs } from './transactions.js';
 import { turnBugs } from './turns.js';
 
 export const bugs = [
@@ -43,6 +44,7 @@ export const bugs = [
   ...limitBugs,
   ...levelBugs,
   ...coordinationBugs,
+  ...transactionBugs,
   ...boundBugs,
   ...labBugs,
 ];

@@ -254,8 +254,8 @@ export const storageBugs = [
     edits: [
       {
         at: 'CoordinationMachine.apply',
-        find: "if (cursor.type === 'put')",
-        replace: "version = (this.#tables.keys.get(cursor.decode().key)?.version ?? 0) + 1; if (cursor.type === 'put')",
+        find: "if (cursor.type === 'put'",
+        replace: "version = (this.#tables.keys.get(cursor.decode().key)?.version ?? 0) + 1; if (cursor.type === 'put'",
       },
     ],
   },
@@ -488,7 +488,7 @@ export const storageBugs = [
     scenario: 'exports-3',
     edits: [
       {
-        at: 'Exports.start',
+        at: 'Exports.#flush',
         find: 'this.#host.flush(',
         replace: '((done) => done())(',
       },

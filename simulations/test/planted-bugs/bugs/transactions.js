@@ -1,0 +1,247 @@
+/** Mutants of two-phase commit, of the reads and watches beside it, and of snapshots. */
+
+function mutant(name, wrong, at, find, replace, more) {
+  const { module, ...fields } = more ?? {};
+  const edits = [{ at, find, replace, ...(module && { module }) }];
+  return { area: 'transactions', scenario: 'chaos-transactions', breaks: 'safety', name, wrong, edits, ...fields };
+}
+
+const commands = { module: 'intents/two-phase-commands' };
+const leftBehind = { breaks: 'liveness', bound: 'left behind' };
+
+export const transactionBugs = [
+  // The decision.
+  mutant(
+    'watermark-ignored',
+    'Home commits an attempt whose intent it has already resolved as aborted.',
+    'decide',
+    'base < decisions.watermark',
+    'false',
+    commands,
+  ),
+  mutant(
+    'watermark-not-raised',
+    'Home answers "abort" and does not keep the attempt from committing.',
+    'DecisionTable.raiseWatermark',
+    'to > this.watermark',
+    'false',
+  ),
+  mutant(
+    'no-commit-record',
+    'Home commits without a record, so a participant that asks is told to abort.',
+    'decide',
+    'decisions.commit(intent, revision);',
+    ';',
+    commands,
+  ),
+  mutant(
+    'commit-record-not-stored',
+    'A commit record is lost in a restart or a state transfer.',
+    'DecisionTable.constructor',
+    'new Map(storedRecords(place, commitRecords))',
+    'new Map()',
+  ),
+  mutant(
+    'vote-against-ignored',
+    'Home writes its share although another share was rejected.',
+    'decide',
+    "outcome.type === 'committed' &&",
+    '',
+    commands,
+  ),
+  mutant(
+    'dropped-on-unknown-outcome',
+    'A coordinator drops the intents although its `decide` may still be decided.',
+    'Coordination.#decide',
+    'if (!isUnknown)',
+    'if (true)',
+  ),
+  mutant(
+    'unlisted-intent-committed',
+    "A retry commits its own intents when it gets the first attempt's stored verdict.",
+    'Coordination.#finish',
+    'isListed === true &&',
+    '',
+  ),
+  mutant(
+    'refused-without-lookup',
+    'A coordinator refuses a retry without asking whether an earlier request has committed.',
+    'Coordination.#refuse',
+    'this.#submit(probe, 0,',
+    'this.#done(refused); void (0,',
+  ),
+  mutant(
+    'forgotten-before-finish',
+    'Home deletes a commit record although the participant has not applied the intent.',
+    'Finisher.#finishAll',
+    "soleOutcome(reply).type === 'settled'",
+    'true',
+  ),
+  mutant(
+    'finish-not-repeated',
+    "Home's leader does not repeat the finish of a stale commit record.",
+    'Finisher.onHeartbeatRound',
+    'this.#repeatCommits(replica);',
+    '',
+    leftBehind,
+  ),
+  mutant(
+    'intent-not-resolved',
+    'A participant never asks home about a stale intent.',
+    'Finisher.onHeartbeatRound',
+    'this.#resolveIntents(replica);',
+    '',
+    { breaks: 'liveness' },
+  ),
+
+  // Locks.
+  mutant(
+    'intent-not-stored',
+    'An intent is lost in a restart or a state transfer.',
+    'IntentTable.constructor',
+    'this.#index(intent);',
+    ';',
+  ),
+  mutant(
+    'shared-locks-ignored',
+    'A write passes the lock on a key that an intent has checked or read.',
+    'LockSet.blockerOf',
+    'oldestOf(this.#shared, wanted.exclusive)',
+    'Infinity',
+    { bound: 'not serializable' },
+  ),
+  mutant(
+    'check-passes-intent',
+    'A transaction checks or reads a key that an intent will write.',
+    'locksOfSteps',
+    'lockKey(check.key, shared);',
+    ';',
+    { bound: 'not serializable' },
+  ),
+  mutant(
+    'put-passes-intent',
+    'The fast path of a plain put does not look at the locks.',
+    'CoordinationMachine.apply',
+    '&& intents.size === 0',
+    '',
+  ),
+  mutant(
+    'prefix-delete-passes-intent',
+    'A prefix delete removes locked keys.',
+    'locksOfCommand',
+    'rangeLock({ start: command.key, end: command.end }, true)',
+    'undefined',
+  ),
+  mutant(
+    'guard-takes-no-lock',
+    'A claim can end between the check of a guard and the commit.',
+    'locksOfSteps',
+    'lockLease(leases.locks.claimOf(bytesToMapKey(check.key), check.token)?.lease);',
+    ';',
+  ),
+  mutant(
+    'locked-key-expires',
+    'A key expires while an intent has locked it.',
+    'Keyspace.#onTimer',
+    '!this.#intents.deferExpiry(keyLock(key))',
+    'true',
+  ),
+  mutant(
+    'locked-lease-expires',
+    'A lease expires while an intent has locked it.',
+    'LeaseTable.expire',
+    'this.#intents.deferExpiry(leaseLock(first.id))',
+    'false',
+  ),
+  mutant(
+    'deferred-expiry-forgotten',
+    'An expiry that has waited for an intent does not happen at its finish.',
+    'finishIntent',
+    'intent.overdue.map(lockedBy)',
+    '[]',
+  ),
+
+  // Reads and watches.
+  mutant(
+    'read-passes-intent',
+    'A read returns the value that a committed intent replaces.',
+    'ReadQueue.#blockedReply',
+    'tables.intents.size === 0',
+    'true',
+    { bound: 'not serializable' },
+  ),
+  mutant(
+    'follower-read-passes-intent',
+    'Only the leader makes reads wait for intents.',
+    'ReadQueue.#blockedReply',
+    '&& request.floor === undefined',
+    '',
+  ),
+  mutant(
+    'session-lacks-intents',
+    "The client does not add the revisions of a transaction's intents to its session.",
+    'WritePath.#onResult',
+    'of result.intents',
+    'of []',
+  ),
+  mutant(
+    'watch-passes-intent',
+    'A watch delivers the changes of an intent before its fate is known.',
+    'Feed.read',
+    'ring.isPendingAt(position)',
+    'false',
+    { bound: 'watch of' },
+  ),
+  mutant(
+    'aborted-change-delivered',
+    'A watch delivers the changes of a dropped intent.',
+    'ChangeRing.finished',
+    'isCommitted ?',
+    'true ?',
+    { bound: 'watch of' },
+  ),
+  mutant(
+    'watch-starts-above-intent',
+    'A watch starts above an open intent, and never gets its changes.',
+    'WatchedGroup.#canStart',
+    "target.type === 'lock'",
+    'true',
+  ),
+
+  // Cluster snapshots.
+  mutant(
+    'snapshot-lacks-intents',
+    'A snapshot omits the committed intents.',
+    'Pins.#confirm',
+    'view?.resolveIntents(commits);',
+    '',
+  ),
+  mutant(
+    'snapshot-has-all-intents',
+    'A snapshot counts every intent as committed.',
+    'PinnedGroup.resolveIntents',
+    'homes.get(revision) !== home',
+    'false',
+  ),
+  mutant(
+    'pin-outlives-pause',
+    'A pin is confirmed although its log has grown before all groups were pinned.',
+    'Pins.#confirm',
+    'replica.log?.logLength !== logLength',
+    'false',
+  ),
+  mutant(
+    'pin-before-drain',
+    'A leader pins its state before it has applied what it has proposed.',
+    'Pins.#viewOf',
+    '|| applied.index !== logLength',
+    '',
+  ),
+  mutant(
+    'pin-of-deposed-leader',
+    'A pin counts although its leader could not confirm that it still leads.',
+    'Pins.#confirm',
+    "answer.type !== 'revision' || answer.served.ballot !== ballot || startIndexOf(replica) !== startIndex",
+    'false',
+  ),
+];
