@@ -40,6 +40,7 @@ function filled(): MetricsRegistry {
   for (let n = 0; n < 1000; n += 1) sync.observe(n / 1000);
   sync.observe(100);
   metrics.histogram('log_commit_bytes').observe(4096);
+  metrics.histogram('snapshot_pause_seconds').observe(0.01);
   metrics.gauge('unfinished_frame_bytes').set(100);
   metrics.gauge('pending_connections').set(2);
   metrics.gauge('client_backlog_bytes').set(100);
