@@ -337,6 +337,17 @@ const accessRequest: fc.Arbitrary<AccessRequest> = fc.oneof(
 const requestBody: fc.Arbitrary<RequestBody> = fc.oneof(
   fc.constant({ type: 'layout' as const }),
   fc.constant({ type: 'status' as const }),
+  fc.constant({ type: 'snapshot' as const }),
+  fc.record({
+    type: fc.constant('group' as const),
+    forward: fc.boolean(),
+    request: fc.record({
+      type: fc.constant('read' as const),
+      group: fc.nat(3),
+      snapshot: uint,
+      query: fc.record({ type: fc.constant('get' as const), key: bytes }),
+    }),
+  }),
   fc.record({ type: fc.constant('access' as const), request: accessRequest }),
   fc.record({ type: fc.constant('credit' as const), of: uint, bytes: fc.nat(CREDIT_BYTES_MAX) }),
   fc.record({ type: fc.constant('cancel' as const), of: uint }),
@@ -382,6 +393,7 @@ const replyBody: fc.Arbitrary<ReplyBody> = fc.oneof(
     weight: 1,
   },
   { arbitrary: fc.record({ type: fc.constant('status' as const), json: text }), weight: 1 },
+  { arbitrary: fc.record({ type: fc.constant('snapshot' as const), id: uint }), weight: 1 },
   {
     arbitrary: fc.record({
       type: fc.constant('checked-in' as const),

@@ -13,6 +13,7 @@ const type = <T extends string>(name: T): fc.Arbitrary<T> => fc.constant(name);
 const heartbeat = fc.record({ group, body: bytes });
 
 const commitCount = fc.record({ count: uint, proof: uint });
+const commits = fc.array(fc.record({ home: group, group, revision: uint }), { maxLength: 3 });
 const message: fc.Arbitrary<PeerMessage> = fc.oneof(
   fc.record({ type: type('heartbeat-request'), round: uint }),
   fc.record({
@@ -39,6 +40,17 @@ const message: fc.Arbitrary<PeerMessage> = fc.oneof(
     resume: fc.option(fc.record({ index: uint, lastKey: fc.uint8Array() }), { nil: undefined }),
   }),
   fc.record({ type: type('snapshot-retain'), group, index: uint }),
+  fc.record({
+    type: type('pin'),
+    body: fc.oneof(
+      fc.record({ step: type('pause'), barrier: uint, groups: fc.array(group) }),
+      fc.record({ step: type('confirm'), pin: uint, commits }),
+      fc.record({ step: fc.constantFrom('renew', 'drop'), pin: uint }),
+      fc.record({ step: type('pinned'), barrier: uint, pin: uint, commits }),
+      fc.record({ step: type('confirmed'), barrier: uint, pin: uint }),
+      fc.record({ step: type('refused'), barrier: uint, pin: uint, code: type('busy'), message: fc.string() }),
+    ),
+  }),
   fc.record({ type: type('disk-full') }),
   fc.record({ type: type('disk-space'), isLow: fc.boolean(), isBacklogged: fc.boolean(), spareBytes: fc.nat() }),
   fc.record({ type: type('size-request'), shortage: uint }),
@@ -92,7 +104,7 @@ describe('peer messages', () => {
       expect(decodePeerFrame(encode(sent))).toEqual(sent);
     });
     fc.assert(property, { seed: 20260101, numRuns: 400 });
-    expect(seen.size).toBe(19);
+    expect(seen.size).toBe(20);
   });
 
   it('read the same whatever their sender said before, and keep what it says again', () => {

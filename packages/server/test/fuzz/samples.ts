@@ -254,6 +254,7 @@ export function clientRequest(target: Target): RequestBody {
     layout: () => ({}),
     status: () => ({}),
     finalize: () => ({}),
+    snapshot: () => ({}),
     credit: () => ({ of: 1, bytes: 1000 }),
     cancel: () => ({ of: 1 }),
     access: () => ({ request: accessRequest(target) }),
@@ -391,6 +392,14 @@ export function peerMessage(target: Target, from: NodeId, incarnation: number): 
     'disk-space': () => ({ isLow: false, isBacklogged: false, spareBytes: 2 ** 29 }),
     'size-request': () => ({ shortage: 1 }),
     'size-reply': () => ({ shortage: 1, epoch: 1, groups: [{ group: 1, bytes: 0 }] }),
+    pin: () => ({
+      body: mutator.pick([
+        { step: 'pause', barrier: 1, groups: [group] },
+        { step: 'confirm', pin: incarnation * 2 ** 28 + 1, commits: [{ home: 1, group, revision: 1 }] },
+        { step: 'pinned', barrier: 1, pin: 1, commits: [] },
+        { step: 'drop', pin: 1 },
+      ] as const),
+    }),
     'silence-request': () => ({ nodes: [from] }),
     'silence-reply': () => ({ silences: [{ node: from, ms: 0 }] }),
   });
