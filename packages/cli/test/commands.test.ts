@@ -80,9 +80,13 @@ describe('what people see, and exit statuses', () => {
     expect(readdirSync(folder)).toEqual(['all']);
     expect((await run(client, ['backup', file])).err).toContain('already exists');
     expect((await run(client, ['backup', join(folder, 'none', 'all')])).err).toContain('cannot write');
-    expect(await run(await newClient(), ['restore', file])).toEqual({ status: 0, out: 'OK 2 keys\n', err: '' });
+    expect(await run(await newClient(), ['restore', file])).toEqual({
+      status: 0,
+      out: 'OK 2 keys, from a snapshot\n',
+      err: '',
+    });
     expect((await run(await newClient(), ['restore', file], { json: true })).out).toBe(
-      `${JSON.stringify({ command: 'restore', file, keys: 2 })}\n`,
+      `${JSON.stringify({ command: 'restore', file, keys: 2, kind: 'snapshot' })}\n`,
     );
     expect((await run(client, ['restore', join(folder, 'none')])).err).toContain('cannot read');
   });

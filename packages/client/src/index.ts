@@ -69,7 +69,7 @@ export type {
 } from './api/access/access.ts';
 export { handOverLease } from './api/leases/lease-handle.ts';
 export { hideTokens } from './api/secret.ts';
-export type { BackupOptions, BackupTokenOptions } from './api/backup.ts';
+export type { BackupKind, BackupOptions, BackupTokenOptions, TakeBackupOptions } from './api/backup.ts';
 export type {
   ChangeOptions,
   ChangePlan,

@@ -3,3 +3,4 @@ export { surveyMembers } from './api/cluster/survey.ts';
 export { revisionSeenBy } from './core/group-channel.ts';
 export type { TransactionView } from './api/cluster/transaction-view.ts';
 export { stuckIntentText, viewTransactions } from './api/cluster/transaction-view.ts';
+export { checkBackup, warningOf } from './api/backup.ts';

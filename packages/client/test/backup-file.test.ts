@@ -3,7 +3,7 @@ import { gzipSync } from 'node:zlib';
 import { encodeUtf8, KvorumError } from '@kvorum/common';
 import { expect, it } from 'vitest';
 import type { Block } from '../src/api/backup-file.ts';
-import { encodeBlock, readBlocks } from '../src/api/backup-file.ts';
+import { ALL_GROUPS, encodeBlock, readBlocks } from '../src/api/backup-file.ts';
 import { checkBackup } from '../src/api/backup.ts';
 
 const entries = (names: string): Block => ({
@@ -70,7 +70,27 @@ it('only a backup with tokens has format 3, and it is truncated without them', a
 
 it('a group that broke off and began again counts from there', async () => {
   const facts = await checkBackup(chunks(bytesOf(blocks)));
-  expect(facts).toEqual({ clusterId: 'c', madeMs: 5, keys: 3, revision: 9, sections: new Set([2, 3]) });
+  expect(facts).toEqual({
+    clusterId: 'c',
+    madeMs: 5,
+    kind: 'per-partition',
+    keys: 3,
+    revision: 9,
+    sections: new Set([2, 3]),
+  });
+});
+
+it('a backup is a snapshot if one section of all groups is complete', async () => {
+  const [begin, ...perPartition] = blocks as [Block, ...Block[]];
+  const broken: Block[] = [begin, { type: 'group', group: ALL_GROUPS }, entries('x')];
+  const complete: Block[] = [
+    ...broken,
+    { type: 'group-end', revision: 9, keys: 1 },
+    { type: 'end', groups: 1, keys: 1 },
+  ];
+  expect(await checkBackup(chunks(bytesOf(complete)))).toMatchObject({ kind: 'snapshot', keys: 1 });
+  const fallback = bytesOf([...broken, ...perPartition]);
+  expect(await checkBackup(chunks(fallback))).toMatchObject({ kind: 'per-partition', keys: 3 });
 });
 
 it('a backup that ends too early is refused, wherever', async () => {

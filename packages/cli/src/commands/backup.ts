@@ -3,7 +3,8 @@
  */
 import { lstat, stat } from 'node:fs/promises';
 import { pipeline } from 'node:stream/promises';
-import type { Difference, TokenReport } from '@kvorum/client';
+import type { BackupKind, Difference, TokenReport } from '@kvorum/client';
+import { checkBackup, warningOf } from '@kvorum/client/internal';
 import { writeNewFile } from '@kvorum/client/new-file';
 import { KvorumError, nodeName } from '@kvorum/common';
 import { tokenCounts, tokenNotices } from '../access/token-report.ts';
@@ -16,7 +17,7 @@ import { exitStatus } from '../exit-status.ts';
 import { ownDetail } from '../explain-error.ts';
 import { fileFault } from '../file-fault.ts';
 import { fileNameOf } from '../file-name.ts';
-import { readRepeatedly } from '../input-file.ts';
+import { readOnce, readRepeatedly } from '../input-file.ts';
 import type { Report } from '../report.ts';
 import { ok } from '../report.ts';
 import { bytesToJson, showBytes } from '../show-bytes.ts';
@@ -34,15 +35,19 @@ const backup = defineCommand({
   section: sections.cluster,
   summary: 'write all keys and values to a new file, while the cluster is online',
   arguments: [{ name: 'FILE', kind: 'text' }],
-  flags: [{ name: '--no-tokens', summary: 'leave out the tokens and revocations' }],
+  flags: [
+    { name: '--snapshot', summary: 'fail if the backup cannot be one instant of the whole cluster' },
+    { name: '--no-tokens', summary: 'leave out the tokens and revocations' },
+  ],
   example: 'backup friday.kvorum',
   details: [
-    'The backup contains every write acknowledged before it began; each group is captured at one point in time. --timeout is how',
-    'long a server may be unresponsive. FILE appears when the backup is complete, and only its owner can read it.',
+    'The backup is a snapshot: one instant of the whole cluster, with every write acknowledged before it began. Writers pause briefly.',
+    'Where no snapshot can be taken, as before "cluster finalize", it saves the partitions one after the other and warns.',
+    '--timeout is how long a server may be unresponsive. FILE appears when the backup is complete, and only its owner can read it.',
     'An admin’s backup of a secured cluster also holds the hashes of the tokens, and the revocations.',
     'With "-" as FILE the backup goes to standard output: kvorum client backup - | gzip > friday.kvorum.gz',
   ],
-  parse: parseBackup,
+  parse: (given, file) => ({ ...parseBackup(given, file), ...(given.flags.has('--snapshot') && { snapshot: true }) }),
   run: saveBackup,
 });
 
@@ -69,22 +74,16 @@ const restore = defineCommand({
 const verify = defineCommand({
   name: 'verify',
   section: sections.cluster,
-  summary: 'check that all replicas hold identical data, while the cluster is online',
+  summary: 'check that all replicas hold identical data, or that a backup is intact',
+  arguments: [{ name: 'FILE', kind: 'text', optional: true }],
   example: 'verify',
   details: [
-    'Every member sends all of its data. Exit status 3 if keys differ: the data of a member is corrupt or belongs to another',
-    'node. Run "kvorum server inspect DIR" on that machine for details.',
+    'Every member sends all of its data, while the cluster is online. Exit status 3 if keys differ: the data of a member is corrupt',
+    'or belongs to another node. Run "kvorum server inspect DIR" on that machine for details.',
+    'With FILE, or "-" for standard input, it checks that backup instead and shows whether it is a snapshot. That needs no server.',
   ],
-  async run(_args, { client, output, timeoutMs, signal, onProgress: tell }) {
-    const onProgress = (keys: number): void => tell(`verify: ${counted(keys, 'key')}`);
-    const { keys, differing, differences } = await client.verify({ timeoutMs, signal, onProgress });
-    const json = { command: 'verify', keys, differing, differences: differences.map(differenceToJson) };
-    const all = counted(keys, 'key');
-    if (differing === 0)
-      return { json, lines: [ok(output, `${all} ${keys === 1 ? 'is' : 'are'} the same on all members`)] };
-    const summary = output.paintData('red', `${differing} of ${all} ${keys === 1 ? 'differs' : 'differ'}`);
-    return { json, lines: [...differences.map(differenceLine), summary], status: exitStatus.mismatch };
-  },
+  parse: (_given, file?: Word) => ({ file: file && fileNameOf(file) }),
+  run: ({ file }, context) => (file === undefined ? verifyReplicas(context) : verifyFile(file, context)),
 });
 
 export const backupCommands = [backup, restore, verify];
@@ -94,24 +93,33 @@ interface BackupCommand {
   readonly file: string;
   /** Present for --no-tokens. */
   readonly tokens?: false;
+  readonly snapshot?: boolean;
 }
+
+const KINDS: Readonly<Record<BackupKind, string>> = {
+  snapshot: 'a snapshot',
+  'per-partition': 'a per-partition backup',
+};
 
 function parseBackup({ flags }: Given, file: Word): BackupCommand {
   return { file: fileNameOf(file), ...(flags.has('--no-tokens') && { tokens: false }) };
 }
 
-async function saveBackup({ file, tokens }: BackupCommand, context: CommandContext): Promise<Report> {
+async function saveBackup({ file, tokens, snapshot }: BackupCommand, context: CommandContext): Promise<Report> {
   const { client, output, timeoutMs, signal } = context;
   let keys = 0;
   let bytes = 0;
   let report: TokenReport | undefined;
   const onTokens = (each: TokenReport): void => void (report = each);
+  let kind: BackupKind | undefined;
+  let warning: string | undefined;
+  const onKind = (...reported: [BackupKind, string?]): void => void ([kind, warning] = reported);
   const onProgress = (saved: number): void => {
     keys = saved;
     context.onProgress(`backup: ${counted(keys, 'key')}`);
   };
   async function* chunks(): AsyncGenerator<Uint8Array, void, undefined> {
-    for await (const chunk of client.backup({ timeoutMs, signal, onProgress, tokens, onTokens })) {
+    for await (const chunk of client.backup({ timeoutMs, signal, onProgress, tokens, onTokens, snapshot, onKind })) {
       bytes += chunk.length;
       yield chunk;
     }
@@ -123,7 +131,8 @@ async function saveBackup({ file, tokens }: BackupCommand, context: CommandConte
   }
   const place = file === '-' ? 'on standard output' : `in ${file}`;
   return {
-    json: { command: 'backup', file, keys, bytes, tokens: report },
+    json: { command: 'backup', file, keys, bytes, kind, tokens: report },
+    ...(warning !== undefined && { warning }),
     lines: [ok(output, `${counted(keys, 'key')}${tokenCounts(report)}, ${bytes} bytes ${place}`)],
     notices: tokenNotices(report),
   };
@@ -149,6 +158,9 @@ async function restoreBackup({ file, tokens }: BackupCommand, context: CommandCo
   const onProgress = (restored: number): void => context.onProgress(`restore: ${counted(restored, 'key')}`);
   let report: TokenReport | undefined;
   const onTokens = (each: TokenReport): void => void (report = each);
+  let kind: BackupKind | undefined;
+  let warning: string | undefined;
+  const onKind = (...reported: [BackupKind, string?]): void => void ([kind, warning] = reported);
   let start: Uint8Array = new Uint8Array();
   async function* sampled(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void, undefined> {
     for await (const chunk of chunks) {
@@ -158,11 +170,12 @@ async function restoreBackup({ file, tokens }: BackupCommand, context: CommandCo
   }
   try {
     const keys = await readRepeatedly(file, context, (read) =>
-      client.restore(() => sampled(read()), { timeoutMs, signal, onProgress, tokens, onTokens }),
+      client.restore(() => sampled(read()), { timeoutMs, signal, onProgress, tokens, onTokens, onKind }),
     );
     return {
-      json: { command: 'restore', file, keys, tokens: report },
-      lines: [ok(output, `${counted(keys, 'key')}${tokenCounts(report)}`)],
+      json: { command: 'restore', file, keys, kind, tokens: report },
+      ...(warning !== undefined && { warning }),
+      lines: [ok(output, `${counted(keys, 'key')}${tokenCounts(report)}${kind ? `, from ${KINDS[kind]}` : ''}`)],
       notices: tokenNotices(report),
     };
   } catch (error) {
@@ -174,6 +187,36 @@ async function restoreBackup({ file, tokens }: BackupCommand, context: CommandCo
       : error.detail;
     throw new KvorumError(code, `${name} was not restored: ${message}`, { cause: error, outcome });
   }
+}
+
+async function verifyFile(file: string, context: CommandContext): Promise<Report> {
+  const { kind, keys, clusterId, madeMs } = await checkBackup(readOnce(file, context)).catch((error: unknown) => {
+    throw explain(error, `cannot read ${file}`);
+  });
+  const taken = new Date(madeMs).toJSON();
+  const warning = warningOf(kind);
+  return {
+    json: { command: 'verify', file, keys, kind, clusterId, madeMs },
+    ...(warning !== undefined && { warning }),
+    lines: [ok(context.output, `${counted(keys, 'key')} in ${KINDS[kind]} of cluster ${clusterId}, taken ${taken}`)],
+  };
+}
+
+async function verifyReplicas({
+  client,
+  output,
+  timeoutMs,
+  signal,
+  onProgress: tell,
+}: CommandContext): Promise<Report> {
+  const onProgress = (keys: number): void => tell(`verify: ${counted(keys, 'key')}`);
+  const { keys, differing, differences } = await client.verify({ timeoutMs, signal, onProgress });
+  const json = { command: 'verify', keys, differing, differences: differences.map(differenceToJson) };
+  const all = counted(keys, 'key');
+  if (differing === 0)
+    return { json, lines: [ok(output, `${all} ${keys === 1 ? 'is' : 'are'} the same on all members`)] };
+  const summary = output.paintData('red', `${differing} of ${all} ${keys === 1 ? 'differs' : 'differ'}`);
+  return { json, lines: [...differences.map(differenceLine), summary], status: exitStatus.mismatch };
 }
 
 /** Every backup has control characters in its first block. */

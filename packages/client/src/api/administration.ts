@@ -9,8 +9,8 @@ import type { TokenReport } from './access/access.ts';
 import { prepareTokenRestore, saveTokens } from './access/token-backup.ts';
 import { enforceSecurity } from './access/token-management.ts';
 import { checkSignal, describe } from './arguments.ts';
-import type { BackupOptions, BackupTokenOptions } from './backup.ts';
-import { backupOf } from './backup.ts';
+import type { BackupKind, BackupOptions, BackupTokenOptions, TakeBackupOptions } from './backup.ts';
+import { backupOf, warningOf } from './backup.ts';
 import { retryAsync, toPromise } from './bridge.ts';
 import type { Client } from './client.ts';
 import { clusterChanges } from './cluster/cluster-changes.ts';
@@ -56,13 +56,14 @@ export async function clusterContext(context: ClientContext, options: ClusterOpt
 
 export async function* backUp(
   context: ClientContext,
-  options: BackupTokenOptions,
+  options: TakeBackupOptions,
 ): AsyncGenerator<Uint8Array, void, undefined> {
   warnOfUnknownOptions.backup(options);
-  const wantsTokens = checkTokens(options);
-  const { clusterId } = context.core.layout ?? (await context.ready(options));
-  const settings = backupSettings(context, options);
-  yield* backupOf(context.core, clusterId, await context.dataGroups(options), settings, async () => {
+  const wantsTokens = checkFlag('tokens', options.tokens, true);
+  const needsSnapshot = checkFlag('snapshot', options.snapshot, false);
+  const layout = context.core.layout ?? (await context.ready(options));
+  const settings = { ...backupSettings(context, options), needsSnapshot, onKind: options.onKind ?? warnOfKind };
+  yield* backupOf(context.core, layout, settings, async () => {
     const save = async () => saveTokens(await clusterContext(context, options), wantsTokens);
     const { set, report } = await retryAsync(exportRetries(settings), save, settings.signal);
     reportTokens(report, options);
@@ -77,10 +78,11 @@ export async function restore(
 ): Promise<number> {
   warnOfUnknownOptions.restore(options);
   const { core } = context;
-  const wantsTokens = checkTokens(options);
+  const wantsTokens = checkFlag('tokens', options.tokens, true);
   const settings = backupSettings(context, options);
   const { timeoutMs, signal, onProgress } = settings;
   const backup = await verifyBackup(read, signal);
+  options.onKind?.(backup.kind, warningOf(backup.kind));
   const layout = core.layout ?? (await context.ready(options));
   const prepare = async () => prepareTokenRestore(await clusterContext(context, options), backup.tokens, wantsTokens);
   const tokens = await retryAsync(exportRetries(settings), prepare, signal);
@@ -99,9 +101,13 @@ export async function restore(
   return backup.keys;
 }
 
-function checkTokens({ tokens = true }: BackupTokenOptions): boolean {
-  if (typeof tokens === 'boolean') return tokens;
-  throw new KvorumError('bad-request', `tokens must be true or false; got ${describe(tokens)}`);
+function checkFlag(name: string, given: unknown, byDefault: boolean): boolean {
+  if (given === undefined || typeof given === 'boolean') return given ?? byDefault;
+  throw new KvorumError('bad-request', `${name} must be true or false; got ${describe(given)}`);
+}
+
+function warnOfKind(_kind: BackupKind, warning?: string): void {
+  if (warning !== undefined) process.emitWarning(warning, { type: 'KvorumWarning', code: 'KVORUM_BACKUP_NO_SNAPSHOT' });
 }
 
 function reportTokens(report: TokenReport | undefined, { onTokens }: BackupTokenOptions): void {

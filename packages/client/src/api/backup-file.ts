@@ -6,7 +6,7 @@ import type { Block } from '../core/backup-blocks.ts';
 import { HEAD_BYTES, readBlock } from '../core/backup-blocks.ts';
 import { timeSlice } from './time-slices.ts';
 
-export { type BackupEntry, type Block, encodeBlock } from '../core/backup-blocks.ts';
+export { ALL_GROUPS, type BackupEntry, type Block, encodeBlock } from '../core/backup-blocks.ts';
 
 /** Throws a KvorumError for what is no backup, or a damaged one, with the place. */
 export async function* readBlocks(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Block, void, undefined> {

@@ -1,18 +1,32 @@
 /**
- * Backups: all groups one after the other, each as it was at one revision. A key is saved with its remaining TTL. Leased keys are left out.
- * The tokens are read last, so that a revocation during the backup counts.
+ * Writes and checks backups. A backup is a snapshot of the whole cluster or, where none can be taken, one snapshot of each group after the
+ * other. A key is saved with its remaining TTL. Leased keys are left out. The tokens are read last, so that a revocation during the backup
+ * counts.
  */
-import type { GroupId, Version } from '@kvorum/common';
+import type { ErrorCode, GroupId, Layout, Version } from '@kvorum/common';
 import { KvorumError } from '@kvorum/common';
 import type { TokenSet } from '@kvorum/common/internal';
+import { dataGroups } from '@kvorum/common/internal';
+import { hasDistributed } from '../core/admission.ts';
 import type { ClientCore } from '../core/index.ts';
+import type { RetryPolicy } from '../core/procedures/retry.ts';
 import { backOff } from '../core/procedures/retry.ts';
+import type { ClusterSnapshot } from '../core/procedures/snapshot.ts';
+import { hasNoInstant, openSnapshot } from '../core/procedures/snapshot.ts';
+import type { Action } from '../core/procedures/steps.ts';
+import { run } from '../core/procedures/steps.ts';
 import type { TokenReport } from './access/access.ts';
 import type { BackupEntry, Block } from './backup-file.ts';
-import { encodeBlock, readBlocks } from './backup-file.ts';
-import { runProcedure, systemHost } from './bridge.ts';
-import type { ExportSettings } from './export-group.ts';
-import { exportGroup, exportRetries } from './export-group.ts';
+import { ALL_GROUPS, encodeBlock, readBlocks } from './backup-file.ts';
+import { runProcedure, systemHost, toPromise } from './bridge.ts';
+import type { ExportSettings, Part } from './export-group.ts';
+import { exportGroup, exportRetries, exportSnapshotGroup } from './export-group.ts';
+
+/**
+ * A `snapshot` is one instant of the whole cluster, and never holds part of a transaction. A `per-partition` backup holds each partition
+ * as it was at a different moment.
+ */
+export type BackupKind = 'snapshot' | 'per-partition';
 
 /** Options of `backup`, `restore` and `verify`. */
 export interface BackupOptions {
@@ -33,45 +47,142 @@ export interface BackupTokenOptions extends BackupOptions {
    * were left out unasked.
    */
   readonly onTokens?: ((report: TokenReport) => void) | undefined;
+  /**
+   * Called once with the kind of the backup, and with a warning unless that is `snapshot`. Default: `backup` emits the warning as a
+   * process warning.
+   */
+  readonly onKind?: ((kind: BackupKind, warning?: string) => void) | undefined;
+}
+
+/** Options of `backup`. */
+export interface TakeBackupOptions extends BackupTokenOptions {
+  /** Whether to fail if no snapshot of the whole cluster can be taken, instead of saving the partitions one by one. Default: false. */
+  readonly snapshot?: boolean | undefined;
 }
 
 /** The options, with their defaults filled in. */
 interface Settings extends ExportSettings {
+  readonly needsSnapshot: boolean;
   readonly onProgress: (keys: number) => void;
+  readonly onKind: (kind: BackupKind, warning?: string) => void;
 }
 
-/** Yields the encoded blocks of the file. */
+/** Yields encoded blocks. */
+type Blocks<Result> = AsyncGenerator<Uint8Array, Result, undefined>;
+
+/**
+ * A snapshot fails with these if leaders do not pause in time, or if it is lost while it is read. The cause may pass, but each attempt
+ * pauses the writers or leaves its pages in the file, so a backup falls back after a few.
+ */
+const SETBACKS: readonly ErrorCode[] = ['conflict', 'snapshot-expired'];
+const SETBACKS_MAX = 3;
+
+const NO_SNAPSHOT =
+  'the backup is not a snapshot: its partitions are of different moments, so it may hold a later write without an earlier one';
+
 export async function* backupOf(
   core: ClientCore,
-  clusterId: string,
-  groups: readonly GroupId[],
+  layout: Layout,
   settings: Settings,
   readTokens: () => Promise<TokenSet | undefined>,
-): AsyncGenerator<Uint8Array, void, undefined> {
-  yield encodeBlock({ type: 'begin', clusterId, madeMs: Date.now() });
-  let keys = 0;
-  for (const group of groups) {
-    // `retry` cannot run an attempt that yields blocks, so this loop calls its `backOff`.
-    for (let attempt = 1; ; attempt += 1) {
-      let ofGroup = 0;
-      try {
-        yield encodeBlock({ type: 'group', group });
-        for await (const part of exportGroup(core, group, settings)) {
-          if (part.type === 'entries') {
-            const entries = part.entries.filter(isWorthSaving);
-            ofGroup += entries.length;
-            yield encodeBlock({ type: 'entries', entries });
-          } else yield encodeBlock({ ...part, keys: ofGroup });
-          settings.onProgress(keys + ofGroup);
-        }
-        keys += ofGroup;
-        break;
-      } catch (error) {
-        await runProcedure(backOff(systemHost, exportRetries(settings), attempt, error), settings.signal);
-      }
+): Blocks<void> {
+  yield encodeBlock({ type: 'begin', clusterId: layout.clusterId, madeMs: Date.now() });
+  const groups = dataGroups(layout);
+  let totals: { readonly groups: number; readonly keys: number } | undefined;
+  let obstacle: KvorumError | undefined;
+  try {
+    // The export of an only group is a snapshot already, on every server.
+    if (groups.length > 1) totals = { groups: 1, keys: yield* snapshotSection(core, settings) };
+  } catch (error) {
+    if (!isObstacle(error)) throw error;
+    if (settings.needsSnapshot) throw noSnapshot(error);
+    obstacle = error;
+  }
+  totals ??= { groups: groups.length, keys: yield* groupSections(core, groups, settings) };
+  yield encodeBlock({ type: 'end', ...totals, tokens: await readTokens() });
+  if (obstacle === undefined) settings.onKind('snapshot');
+  else settings.onKind('per-partition', fallbackWarning(obstacle, core.layout ?? layout));
+}
+
+/** Returns the number of keys. */
+function snapshotSection(core: ClientCore, settings: Settings): Blocks<number> {
+  async function* read(): AsyncGenerator<Part, void, undefined> {
+    const { clock, signal, timeoutMs } = settings;
+    const opening: Action<ClusterSnapshot> = (ms, done) => run(openSnapshot(core), () => clock.monotonicMs(), ms, done);
+    const snapshot = await toPromise(opening, signal, undefined, timeoutMs);
+    try {
+      for (const group of snapshot.groups) yield* exportSnapshotGroup(snapshot, group, settings);
+    } finally {
+      snapshot.release();
     }
   }
-  yield encodeBlock({ type: 'end', groups: groups.length, keys, tokens: await readTokens() });
+  const usual = exportRetries(settings);
+  let setbacks = 0;
+  const mayRetry: RetryPolicy['mayRetry'] = (error, ...rest) =>
+    SETBACKS.includes(error.code) ? (setbacks += 1) < SETBACKS_MAX : usual.mayRetry?.(error, ...rest) === true;
+  return section(ALL_GROUPS, read, { ...usual, mayRetry }, settings);
+}
+
+/** Returns the number of keys. */
+async function* groupSections(core: ClientCore, groups: readonly GroupId[], settings: Settings): Blocks<number> {
+  let keys = 0;
+  const onProgress = (ofGroup: number): void => settings.onProgress(keys + ofGroup);
+  for (const group of groups) {
+    const read = () => exportGroup(core, group, settings);
+    keys += yield* section(group, read, exportRetries(settings), { ...settings, onProgress });
+  }
+  return keys;
+}
+
+/** Starts a new section for each attempt. Returns the number of keys in the complete one. */
+async function* section(
+  group: GroupId,
+  read: () => AsyncIterable<Part>,
+  policy: RetryPolicy,
+  { signal, onProgress }: Settings,
+): Blocks<number> {
+  // `retry` cannot run an attempt that yields blocks, so this loop calls its `backOff`.
+  for (let attempt = 1; ; attempt += 1) {
+    let keys = 0;
+    let revision = 0;
+    try {
+      yield encodeBlock({ type: 'group', group });
+      for await (const part of read()) {
+        revision = Math.max(revision, part.revision);
+        if (part.type === 'entries') {
+          const entries = part.entries.filter(isWorthSaving);
+          keys += entries.length;
+          yield encodeBlock({ type: 'entries', entries });
+        }
+        onProgress(keys);
+      }
+      yield encodeBlock({ type: 'group-end', revision, keys });
+      return keys;
+    } catch (error) {
+      await runProcedure(backOff(systemHost, policy, attempt, error), signal);
+    }
+  }
+}
+
+/** Whether the failure of a snapshot leaves hope for the groups one by one. Very slow links can look like an outage. */
+function isObstacle(error: unknown): error is KvorumError {
+  return error instanceof KvorumError && error.code !== 'cancelled' && (error.retryable || hasNoInstant(error));
+}
+
+function noSnapshot(cause: KvorumError): KvorumError {
+  const remedy = 'without --snapshot (snapshot: true), a backup saves the partitions one by one';
+  return new KvorumError(cause.code, `${cause.detail}; ${remedy}`, { cause });
+}
+
+function fallbackWarning({ detail }: KvorumError, layout: Layout): string {
+  return `${NO_SNAPSHOT}${hasDistributed(layout) ? ', and part of a transaction' : ''}. Cause: ${detail}`;
+}
+
+/** The warning about a stored backup, which does not say what its cluster supported. */
+export function warningOf(kind: BackupKind): string | undefined {
+  return kind === 'snapshot'
+    ? undefined
+    : `${NO_SNAPSHOT}, and part of a transaction if the cluster had any across partitions`;
 }
 
 /** No lease survives a restore, and a key whose TTL has run out is about to be removed. */
@@ -83,6 +194,7 @@ export interface BackupFacts {
   /** The cluster that was backed up. */
   readonly clusterId: string;
   readonly madeMs: number;
+  readonly kind: BackupKind;
   readonly keys: number;
   /** Present if a key has a TTL. */
   readonly hasTtls?: true;
@@ -140,6 +252,7 @@ export async function checkBackup(chunks: AsyncIterable<Uint8Array>): Promise<Ba
   return {
     clusterId,
     madeMs,
+    kind: sections.size > 1 ? 'per-partition' : 'snapshot',
     keys,
     revision,
     sections,

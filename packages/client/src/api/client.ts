@@ -4,7 +4,7 @@
  */
 import type { Address, GroupId, Layout, NodeId } from '@kvorum/common';
 import type { EnforceResult, Tokens } from './access/access.ts';
-import type { BackupOptions, BackupTokenOptions } from './backup.ts';
+import type { BackupOptions, BackupTokenOptions, TakeBackupOptions } from './backup.ts';
 import type { Buckets } from './buckets/buckets.ts';
 import type { ClusterChanges, ClusterOptions, FinalizeResult } from './cluster/cluster.ts';
 import type { Verification } from './verify.ts';
@@ -186,14 +186,16 @@ export interface Client
    */
   add(key: Bytes, delta: number | bigint, options?: WriteOptions): Promise<AddResult>;
   /**
-   * Streams a backup of all keys while the cluster keeps serving. Each group is a point-in-time snapshot, taken one
-   * after another, that includes every write acknowledged before the call. Keys keep their remaining TTL; leased keys
-   * and locks are left out. An admin's backup also holds the tokens' hashes and the revocations.
+   * Streams a backup of all keys while the cluster keeps serving. It is one instant of the whole cluster, includes every
+   * write acknowledged before the call, and holds no part of a transaction. Where no such snapshot can be taken, it saves
+   * the partitions one after another and warns. Keys keep their remaining TTL; leased keys and locks are left out. An
+   * admin's backup also holds the tokens' hashes and the revocations.
    *
    * @returns The chunks of a backup file, for {@link restore}.
-   * @throws `unavailable` if a group stays unreachable after retries.
+   * @throws `unavailable` if a group stays unreachable after retries. With `snapshot`, also `unsupported-version`,
+   *   `unsupported`, `conflict` or `snapshot-expired` instead of the warning.
    */
-  backup(options?: BackupTokenOptions): AsyncIterableIterator<Uint8Array>;
+  backup(options?: TakeBackupOptions): AsyncIterableIterator<Uint8Array>;
   /**
    * Restores a backup into an empty cluster of any size. Every key gets a higher version than it had in the backup.
    * Calling it again with the same backup resumes an interrupted restore (from cluster version 2) and preserves keys

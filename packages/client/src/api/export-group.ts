@@ -20,7 +20,7 @@ export interface ExportSettings {
 }
 
 /** All parts of an export have the same revision. */
-type Part =
+export type Part =
   (Extract<Block, { type: 'entries' }> & { readonly revision: Version }) | Extract<Block, { type: 'group-end' }>;
 
 export function exportRetries({ timings }: ExportSettings): RetryPolicy {

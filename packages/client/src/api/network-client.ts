@@ -11,7 +11,7 @@ import type { Tokens } from './access/access.ts';
 import { tokenManagement } from './access/token-management.ts';
 import { backUp, clusterCalls, clusterContext, inspect, restore, verify } from './administration.ts';
 import { describe, keyBytes } from './arguments.ts';
-import type { BackupOptions, BackupTokenOptions } from './backup.ts';
+import type { BackupOptions, BackupTokenOptions, TakeBackupOptions } from './backup.ts';
 import type { FormatOptions } from './buckets/bucket-format.ts';
 import type { Bucket } from './buckets/buckets.ts';
 import { ClientBucket } from './buckets/client-bucket.ts';
@@ -278,7 +278,7 @@ export class NetworkClient implements Client {
 
   // ---- administration ----
 
-  backup(options: BackupTokenOptions = {}): AsyncIterableIterator<Uint8Array> {
+  backup(options: TakeBackupOptions = {}): AsyncIterableIterator<Uint8Array> {
     return this.#boundary.iterate('backup', undefined, backUp(this.#context, options));
   }
 

@@ -4,7 +4,7 @@
  */
 import { KvorumError } from '@kvorum/common';
 import { describe } from './arguments.ts';
-import type { BackupOptions, BackupTokenOptions } from './backup.ts';
+import type { BackupOptions, BackupTokenOptions, TakeBackupOptions } from './backup.ts';
 import type { SchemaBucketOptions, UpdateOptions } from './buckets/buckets.ts';
 import type { CloseOptions, ConnectOptions } from './client.ts';
 import type { ChangeOptions, ClusterOptions } from './cluster/cluster.ts';
@@ -50,7 +50,8 @@ const bucket: Names<SchemaBucketOptions<unknown, unknown>> = {
   onInvalid: true,
 };
 const verify: Names<BackupOptions> = { signal: true, timeoutMs: true, onProgress: true };
-const backup: Names<BackupTokenOptions> = { ...verify, tokens: true, onTokens: true };
+const restore: Names<BackupTokenOptions> = { ...verify, tokens: true, onTokens: true, onKind: true };
+const backup: Names<TakeBackupOptions> = { ...restore, snapshot: true };
 const cluster: Names<ClusterOptions> = { signal: true, timeoutMs: true };
 const change: Names<ChangeOptions> = { ...cluster, onProgress: true };
 const watch: Names<WatchOptions> = { key: true, prefix: true, from: true, start: true, signal: true };
@@ -142,7 +143,7 @@ export const warnOfUnknownOptions = {
   add: checkOf('add', { ...write, ...internal }),
   delete: checkOf('delete', { ...guarded, ...internal }),
   backup: checkOf('backup', backup),
-  restore: checkOf('restore', backup),
+  restore: checkOf('restore', restore),
   verify: checkOf('verify', verify),
   ready: checkOf('ready', call),
   inspect: checkOf('inspect', call),

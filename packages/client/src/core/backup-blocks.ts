@@ -1,6 +1,7 @@
 /**
- * What a backup is as bytes: blocks, each with its length and checksum, which begin with what it is of and end with how much it has. A
- * group whose pages broke off begins again: only what follows its last beginning counts.
+ * The bytes of a backup: blocks, each with its length and checksum, between a header and a trailer with the totals. The keys come in
+ * sections. A section is one instant of one group, or of the whole cluster, and counts only if it is complete. So a backup is a snapshot
+ * exactly if it has one complete section, and every release can restore it.
  *
  * Format 2 adds blocks of entries with TTLs. Such a block starts like a header of format 2, while the file's header stays at format 1.
  * So a backup without TTLs is a backup of format 1, and an older client refuses any other by its format, before it restores anything.
@@ -14,14 +15,17 @@ import { readTokenSet, writeTokenSet } from '@kvorum/common/internal';
 
 export type Block =
   | { readonly type: 'begin'; readonly clusterId: string; readonly madeMs: number }
-  /** What follows is of this group, and nothing that came of it before counts. */
+  /** Starts a section, of one group or of `ALL_GROUPS`. */
   | { readonly type: 'group'; readonly group: GroupId }
   | { readonly type: 'entries'; readonly entries: readonly BackupEntry[] }
-  /** The group is complete, as it was at this revision. */
+  /** Completes the section. The revision is the highest of its groups. */
   | { readonly type: 'group-end'; readonly revision: Version; readonly keys: number }
   | { readonly type: 'end'; readonly groups: number; readonly keys: number; readonly tokens?: TokenSet | undefined };
 
 export type BackupEntry = PageEntry & { readonly value: Uint8Array };
+
+/** No group with keys has this id. */
+export const ALL_GROUPS: GroupId = 0;
 
 const MAGIC = 'kvorum backup';
 const HEADER_FORMAT = 1;

@@ -55,7 +55,7 @@ it('shows in status, is invisible to scans, and completes without undoing later 
   await expect(run(to, ['restore', '-'], backup.subarray(0, -1))).rejects.toThrow('corrupt backup');
   expect(await target.count()).toBe(present);
 
-  expect((await run(to, ['restore', '-'], backup)).toString()).toBe(`OK ${KEYS} keys\n`);
+  expect((await run(to, ['restore', '-'], backup)).toString()).toBe(`OK ${KEYS} keys, from a snapshot\n`);
   expect(await target.count()).toBe(KEYS);
   expect(await target.getMany([changed.key, deleted.key])).toMatchObject([{ text: 'new' }, undefined]);
   expect((await run(to, ['status'])).toString()).not.toContain('restore');

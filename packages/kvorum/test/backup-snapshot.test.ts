@@ -1,0 +1,106 @@
+/** A backup is one instant of the whole cluster, or says that it is not. On clusters in this process. */
+import { Readable } from 'node:stream';
+import type { Client, TakeBackupOptions } from '@kvorum/client';
+import { defaultLimits } from '@kvorum/common';
+import type { TestCluster } from '@kvorum/testing';
+import { startTestCluster } from '@kvorum/testing';
+import { expect, it, onTestFinished, vi } from 'vitest';
+
+const KEYS = Array.from({ length: 12 }, (_, place) => `key/${place}`);
+
+async function start(partitions = 3): Promise<TestCluster> {
+  const cluster = await startTestCluster({ nodes: 1, partitions });
+  onTestFinished(() => cluster.close());
+  return cluster;
+}
+
+const incrementAll = (client: Client) => KEYS.reduce((atomic, key) => atomic.add(key, 1), client.atomic()).commit();
+
+/** Runs `disturb` after each page of keys, before the backup goes on. */
+async function backUp(client: Client, disturb: () => unknown, options: TakeBackupOptions = {}): Promise<Uint8Array[]> {
+  const chunks: Uint8Array[] = [];
+  for await (const chunk of client.backup(options)) {
+    chunks.push(chunk);
+    if (Buffer.from(chunk).includes('key/')) await disturb();
+  }
+  return chunks;
+}
+
+/** Returns the distinct values, and what the restore has reported. */
+async function restored(chunks: readonly Uint8Array[]) {
+  const { client } = await start(2);
+  const onKind = vi.fn();
+  expect(await client.restore(() => Readable.from(chunks), { onKind })).toBe(KEYS.length);
+  const values = new Set((await client.getMany(KEYS)).map((found) => found?.text));
+  return { values: [...values].sort(), reports: onKind.mock.calls };
+}
+
+/** Ends the first snapshots that it is called in, and commits a transaction each time. */
+function losing(cluster: TestCluster, snapshots: number): () => Promise<void> {
+  let left = snapshots;
+  return async () => {
+    if (left-- > 0) {
+      cluster.kill(...cluster.nodes);
+      cluster.restart(...cluster.nodes);
+    }
+    await incrementAll(cluster.client);
+  };
+}
+
+it.each([1, 3])('holds no write that is made while %i partitions are read', async (partitions) => {
+  const { client } = await start(partitions);
+  await incrementAll(client);
+  const onKind = vi.fn();
+  const chunks = await backUp(client, () => incrementAll(client), { onKind, snapshot: true });
+  expect(onKind.mock.calls).toEqual([['snapshot']]);
+  expect(await restored(chunks)).toEqual({ values: ['1'], reports: [['snapshot', undefined]] });
+});
+
+it('starts over with a new snapshot when it loses one', async () => {
+  const cluster = await start();
+  await incrementAll(cluster.client);
+  const chunks = await backUp(cluster.client, losing(cluster, 1));
+  expect(await restored(chunks)).toEqual({ values: ['2'], reports: [['snapshot', undefined]] });
+});
+
+it('falls back after three lost snapshots, and warns that it may hold part of a transaction', async () => {
+  const cluster = await start();
+  await incrementAll(cluster.client);
+  const emitWarning = vi.spyOn(process, 'emitWarning').mockReturnValue();
+  onTestFinished(() => emitWarning.mockRestore());
+  const chunks = await backUp(cluster.client, losing(cluster, 3));
+  const warning = expect.stringMatching(/not a snapshot.*part of a transaction/) as string;
+  expect(emitWarning).toHaveBeenCalledWith(warning, { type: 'KvorumWarning', code: 'KVORUM_BACKUP_NO_SNAPSHOT' });
+  expect(await restored(chunks)).toEqual({ values: ['4', '5', '6'], reports: [['per-partition', warning]] });
+});
+
+it('fails instead if it must be a snapshot', async () => {
+  const cluster = await start();
+  await incrementAll(cluster.client);
+  await expect(backUp(cluster.client, losing(cluster, 3), { snapshot: true })).rejects.toMatchObject({
+    code: 'snapshot-expired',
+    message: expect.stringContaining('without --snapshot') as string,
+  });
+  const invalid = { snapshot: 'yes' } as unknown as TakeBackupOptions;
+  await expect(cluster.client.backup(invalid).next()).rejects.toThrow('snapshot must be true or false');
+});
+
+it('does not take a cancellation for a reason to fall back', async () => {
+  const { client } = await start();
+  await incrementAll(client);
+  const stop = new AbortController();
+  await expect(backUp(client, () => stop.abort(), { signal: stop.signal, snapshot: true })).rejects.toMatchObject({
+    code: 'cancelled',
+    message: expect.not.stringContaining('--snapshot') as string,
+  });
+});
+
+it('releases its snapshot when its consumer stops', async () => {
+  const { client } = await start();
+  await incrementAll(client);
+  const stop = (): never => {
+    throw new Error('the disk is full');
+  };
+  for (let backups = 0; backups <= defaultLimits.clusterSnapshotsMax; backups += 1)
+    await expect(backUp(client, stop, { snapshot: true })).rejects.toThrow('the disk is full');
+});
