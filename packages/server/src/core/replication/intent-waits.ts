@@ -19,6 +19,7 @@ import type { Blocked } from '../state/intents/conflicts.ts';
 import { CONFLICT, locksOfSteps } from '../state/intents/conflicts.ts';
 import type { Locks, NamedLocks, RangeLock } from '../state/intents/lock-set.ts';
 import { conflictsWithRange, LockSet } from '../state/intents/lock-set.ts';
+import type { Tables } from '../state/tables.ts';
 import type { AppliedState } from './replication-protocol.ts';
 import { soleCommand } from './sole-command.ts';
 import type { Waiter } from './waiter.ts';
@@ -31,7 +32,7 @@ interface Wait {
   readonly beganMs: number;
   /** For each blocked command, or for the read. */
   wanted: readonly Locks[];
-  /** The oldest conflicting intent, as last seen. */
+  /** The oldest conflicting intent; Infinity if there is none, and 0 if that is not known. */
   blocker: Version;
   isRunning: boolean;
   roundsLeft: number;
@@ -90,15 +91,10 @@ export class IntentWaits {
     if (this.#waits.length === 0) return;
     const tables = this.#host.applied()?.tables;
     if (tables === undefined) return;
-    const blockerOf = ({ wanted }: Wait): Version =>
-      Math.min(...wanted.map((locks) => tables.intents.blockerOf(locks)));
     this.#reserved = new Reservations();
     for (const wait of this.#waits) {
-      const { request, prepare } = wait;
-      // The intent that has finished may have made the checks fail, or pass.
-      if (prepare !== undefined && blockerOf(wait) !== wait.blocker) wait.wanted = [locksOfSteps(tables, prepare)];
-      const { wanted } = wait;
-      const blocker = (wait.blocker = blockerOf(wait));
+      if (!tables.intents.has(wait.blocker)) findBlocker(tables, wait);
+      const { request, prepare, wanted, blocker } = wait;
       const isStale = blocker <= this.staleUpTo;
       // The other gets of a batch must not wait with the blocked one.
       if (isStale && isBatchOfGets(request)) wait.roundsLeft = 0;
@@ -150,8 +146,10 @@ export class IntentWaits {
     const reply = (answer: GroupReply): void => {
       const wanted = wantedIn(answer);
       wait.isRunning = false;
-      if (wanted !== undefined && !isLast) wait.wanted = wanted;
-      else {
+      if (wanted !== undefined && !isLast) {
+        wait.wanted = wanted;
+        wait.blocker = 0;
+      } else {
         this.#waits = this.#waits.filter((each) => each !== wait);
         waiter.reply(wanted === undefined ? answer : forClient(request, answer));
       }
@@ -172,6 +170,13 @@ class Reservations {
   conflictsWith(locks: NamedLocks): boolean {
     return this.#named.blockerOf(locks) < Infinity || this.#ranges.some((range) => conflictsWithRange(locks, range));
   }
+}
+
+/** For a range this looks at every lock of the group, so it is not repeated while the blocker lasts. */
+function findBlocker(tables: Tables, wait: Wait): void {
+  // The intent that has finished may have made the checks fail, or pass.
+  if (wait.prepare !== undefined && wait.blocker !== Infinity) wait.wanted = [locksOfSteps(tables, wait.prepare)];
+  wait.blocker = Math.min(...wait.wanted.map((locks) => tables.intents.blockerOf(locks)));
 }
 
 /** Undefined unless the whole request was blocked. If some of its commands were executed, their results must not wait. */

@@ -45,7 +45,7 @@ const executors: { readonly [T in Command['type']]: Executor<Extract<Command, { 
 };
 
 export function execute(tables: Tables, command: Command, revision: Version, context: ApplyContext): Execution {
-  const conflict = tables.intents.size === 0 ? undefined : conflictOfCommand(tables, command);
+  const conflict = tables.intents.size === 0 ? undefined : conflictOfCommand(tables, command, context);
   if (conflict !== undefined) return { type: 'not-executed', ...conflict };
   // The compiler cannot follow that a command and the entry under its type belong together.
   return (executors[command.type] as Executor<Command>)(tables, command, revision, context);

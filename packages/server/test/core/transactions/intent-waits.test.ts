@@ -4,7 +4,7 @@ import { ANY_PAGE, encodeCommands, encodeGets } from '@kvorum/common';
 import { describe, expect, it } from 'vitest';
 import { atomic, deleteRange, fence, grant, leased, putWith, revoke, step } from '../state/coordination/rig.ts';
 import { b, put } from '../values.ts';
-import { abort, commit, intentOf, prepare } from './commands.ts';
+import { abort, absent, commit, intentOf, prepare } from './commands.ts';
 import type { Pending } from './lone-groups.ts';
 import { B, LoneGroups } from './lone-groups.ts';
 
@@ -103,6 +103,13 @@ describe('overlapping transactions (rule 2)', () => {
     expect([pending.state, patient.state]).toEqual(['waiting', 'waiting']);
     groups.send(2, commit(first));
     expect([pending.state, patient.state]).toEqual([result, 'committed']);
+  });
+
+  it('that have lost a race on one key are rejected together', () => {
+    const [groups, intent] = withIntent();
+    const losers = [1, 2].map((ageMs) => groups.send(2, prepare([step.put(KEY, 'v')], [absent(KEY)], { ageMs })));
+    groups.send(2, commit(intent));
+    expect(losers.map(({ state }) => state)).toEqual(['rejected', 'rejected']);
   });
 
   it('get a lock in the order of their age', () => {

@@ -6,6 +6,7 @@
 import type { Command, GetBlock, Problem, Query, ReadReply } from '@kvorum/common';
 import { bytesToMapKey, GetCursor } from '@kvorum/common';
 import type { Steps } from '@kvorum/common/internal';
+import type { Work } from '../key-value/transaction.ts';
 import { failsChecks } from '../key-value/transaction.ts';
 import { hasLostPart } from '../leases/lease-commands.ts';
 import type { Tables } from '../tables.ts';
@@ -22,9 +23,9 @@ const NONE: readonly never[] = [];
 /** Ends an attempt of a transaction. Its coordinator tries again, so no client sees it. */
 export const CONFLICT: Problem = { code: 'conflict', message: 'the transaction conflicts with another one' };
 
-/** Returns undefined if no intent is in the command's way. */
-export function conflictOfCommand(tables: Tables, command: Command): Blocked | Problem | undefined {
-  const blocked = blockedBy(tables, locksOfCommand(tables, command));
+/** Returns undefined if no intent is in the command's way. The values that it reads count as work of `entry`, also if one is. */
+export function conflictOfCommand(tables: Tables, command: Command, entry: Work): Blocked | Problem | undefined {
+  const blocked = blockedBy(tables, locksOfCommand(tables, command, entry));
   // These hold locks in other groups, taken in no particular order, so waiting could deadlock.
   const mustNotWait = command.type === 'decide' || (command.type === 'prepare' && command.ageMs === undefined);
   return blocked !== undefined && mustNotWait ? CONFLICT : blocked;
@@ -36,7 +37,7 @@ export function conflictOfRead(tables: Tables, query: Query | GetBlock, reply: R
 }
 
 /** Steps whose checks fail lock only what those read. So the losers of a race on one key do not wait for each other. */
-export function locksOfSteps({ keys, leases }: Tables, steps: Steps): NamedLocks {
+export function locksOfSteps({ keys, leases }: Tables, steps: Steps, entry?: Work): NamedLocks {
   const shared: string[] = [];
   const exclusive: string[] = [];
   const lockLease = (lease: number | undefined): unknown => lease !== undefined && shared.push(leaseLock(lease));
@@ -48,7 +49,7 @@ export function locksOfSteps({ keys, leases }: Tables, steps: Steps): NamedLocks
     if (check.type === 'lock') lockLease(leases.locks.claimOf(bytesToMapKey(check.key), check.token)?.lease);
     else lockKey(check.key, shared);
   }
-  for (const operation of failsChecks(keys, leases, steps) ? NONE : steps.operations) {
+  for (const operation of failsChecks(keys, leases, steps, entry) ? NONE : steps.operations) {
     lockKey(operation.key, operation.type === 'get' ? shared : exclusive);
     if ('expiry' in operation && operation.expiry.type === 'lease') lockLease(operation.expiry.lease);
   }
@@ -63,7 +64,7 @@ function blockedBy({ intents, group }: Tables, wanted: Locks | undefined): Block
   return { code: 'busy', message, wanted };
 }
 
-function locksOfCommand(tables: Tables, command: Command): Locks | undefined {
+function locksOfCommand(tables: Tables, command: Command, entry: Work): Locks | undefined {
   switch (command.type) {
     case 'put':
     case 'cas':
@@ -74,7 +75,7 @@ function locksOfCommand(tables: Tables, command: Command): Locks | undefined {
     case 'atomic':
     case 'prepare':
     case 'decide':
-      return locksOfSteps(tables, command);
+      return locksOfSteps(tables, command, entry);
     case 'delete-range':
       return rangeLock({ start: command.key, end: command.end }, true);
     case 'lease-revoke':

@@ -57,6 +57,10 @@ export class IntentTable implements Table {
     return this.#records.unflushedBytes;
   }
 
+  has(revision: Version): boolean {
+    return this.#byRevision.has(revision);
+  }
+
   /** The names of the keys that the intents write with this lease. Some may have it already. */
   namesOf(lease: number): Iterable<string> {
     return this.#namesByLease.get(lease) ?? [];

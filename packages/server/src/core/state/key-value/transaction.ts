@@ -44,6 +44,7 @@ export interface Draft {
 }
 
 type Failed = { readonly type: 'failed'; readonly code: FailureCode };
+export type Work = Pick<ApplyContext, 'workBytes'>;
 type Context = Pick<ApplyContext, 'principal' | 'logMs'>;
 type KeyCheck = Exclude<TransactionCheck, { type: 'lock' }>;
 
@@ -61,9 +62,11 @@ export function prepare(
 }
 
 /** Whether step 1 or 2 would end the transaction now, so that its operations do not matter. */
-export function failsChecks(keys: Keyspace, leases: LeaseTable, { checks }: Steps): boolean {
+export function failsChecks(keys: Keyspace, leases: LeaseTable, { checks }: Steps, entry?: Work): boolean {
   if (checks.length === 0) return false;
-  const outcome = new Transaction(keys, leases, 0, { principal: 0, logMs: 0 }).check(checks);
+  const transaction = new Transaction(keys, leases, 0, { principal: 0, logMs: 0 });
+  const outcome = transaction.check(checks);
+  if (entry !== undefined) entry.workBytes += transaction.readBytes;
   return outcome !== undefined;
 }
 

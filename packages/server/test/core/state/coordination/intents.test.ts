@@ -2,6 +2,7 @@ import type { Command } from '@kvorum/common';
 import { encodeCommands, LEASE_KEYS_MAX } from '@kvorum/common';
 import { INTENTS_PER_GROUP_MAX } from '@kvorum/common/internal';
 import { describe, expect, it } from 'vitest';
+import { tooMuchWork } from '../../../../src/core/state/state-machine.ts';
 import {
   absent,
   abort,
@@ -96,6 +97,17 @@ describe('an intent', () => {
     expect(rig.runAll([put('a', '1'), put('b', '-1')]).map(gist)).toEqual(['busy', 'busy']);
   });
 
+  it('does not exempt the checks that it blocks from the work limit of their entry', () => {
+    const rig = new Rig();
+    rig.run(put('large', 'v'.repeat(2 ** 20)));
+    plant(rig, [step.get('k')]);
+    const blocked = atomic(
+      [step.put('k', 'v')],
+      Array.from({ length: 9 }, () => exists('large')),
+    );
+    expect(rig.runAll([blocked, blocked])[1]).toMatchObject(tooMuchWork);
+  });
+
   it('causes a refusal that no session stores', () => {
     const rig = new Rig();
     const send = openSession(rig);
@@ -135,6 +147,7 @@ describe('a lease', () => {
     const [first, second] = [1, 2].map(() => plant(rig, [], [guard('l', 1)])) as [number, number];
     rig.tick(1000);
     for (const intent of [first, second]) {
+      expect(gist(rig.run(prepare([], [guard('l', 1)])))).toBe('conflict');
       expect(gist(rig.reopen().run(prepare([], [guard('l', 1)])))).toBe('conflict');
       rig.run(commit(intent));
     }
