@@ -32,6 +32,7 @@ import { Connections } from './connections.ts';
 import type { CallOptions, GetOptions, ServedBy } from './key-value.ts';
 import type { Convert } from './results.ts';
 import { servedBy } from './results.ts';
+import { Turns } from './transactions/turns.ts';
 import type { OpenTransport } from './transport.ts';
 
 export interface ContextOptions {
@@ -66,6 +67,7 @@ export class ClientContext {
   prepareLease: PrepareLease = () => Promise.resolve();
   readonly #clock = new SystemClock();
   readonly calls = new Calls(this.#clock);
+  readonly turns = new Turns(this.#clock);
   readonly #giveUpRefusedMs: number;
   readonly #closeHooks = new Set<CloseHook>();
   /** Runs from the first layout until `close`, and never keeps the process alive. */

@@ -117,10 +117,20 @@ it('finishes 100 concurrent transfers among ten accounts with the default option
       const [a, b] = await Promise.all([numberAt(tx, from), numberAt(tx, to)]);
       tx.put(from, String(a - n));
       tx.put(to, String(b + n));
+      return tx.attempt;
     }),
   );
-  await Promise.all(transfers);
+  expect(Math.max(...(await Promise.all(transfers)))).toBeLessThan(8);
   expect(sumOf(await client.getMany(accounts))).toBe(0);
+});
+
+it('lets a body wait for another transaction on its keys, although it has the turn', async () => {
+  const increment = async (tx: Transaction) => tx.put('nested', String((await numberAt(tx, 'nested')) + 1));
+  await client.transaction(async (tx) => {
+    await increment(tx);
+    if (tx.attempt <= 2) await client.transaction(increment);
+  });
+  expect(await client.get('nested')).toMatchObject({ text: '3' });
 });
 
 it('reads one instant with getMany and with a transaction while the keys keep changing', async () => {

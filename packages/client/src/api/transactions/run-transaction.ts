@@ -7,7 +7,7 @@ import { clientClosed } from '../../core/procedures/errors.ts';
 import { readHost } from '../../core/procedures/read-host.ts';
 import type { KeyRead, KeyReader } from '../../core/procedures/snapshot-read.ts';
 import type { Steps } from '../../core/procedures/steps.ts';
-import { waiting } from '../../core/procedures/steps.ts';
+import { setDeadline, waiting } from '../../core/procedures/steps.ts';
 import type { TransactionHost } from '../../core/procedures/transaction.ts';
 import { transact } from '../../core/procedures/transaction.ts';
 import { checkSignal, checkTimeout, describe } from '../arguments.ts';
@@ -22,7 +22,7 @@ import { commit } from './commit.ts';
 import { currentLayout, requireLog } from './current-layout.ts';
 import type { Transaction, TransactionOptions } from './transactions.ts';
 
-const DEFAULT_ATTEMPTS = 32;
+const DEFAULT_ATTEMPTS = 100;
 
 export async function runTransaction<Result>(
   context: ClientContext,
@@ -31,7 +31,7 @@ export async function runTransaction<Result>(
 ): Promise<Result> {
   if (typeof body !== 'function')
     throw new KvorumError('bad-request', `transaction takes a function; got ${describe(body)}`);
-  const { clock, random } = context;
+  const { clock, random, turns } = context;
   const signal = checkSignal(options);
   const attemptsMax = checkAttempts(options.attempts ?? DEFAULT_ATTEMPTS);
   const deadlineMs = options.timeoutMs === undefined ? Infinity : clock.monotonicMs() + checkTimeout(options.timeoutMs);
@@ -65,6 +65,17 @@ export async function runTransaction<Result>(
   };
   const sleep = (delayMs: number) =>
     waiting<void>((finish) => [clock.setTimer(delayMs, finish), context.failOnClose(finish)]);
+  let latest: Attempt<Result> | undefined;
+  let endTurn: (() => void) | undefined;
+  const awaitTurn = waiting<void>((finish) => {
+    const { reads = [], writes = [] } = latest ?? {};
+    const keys = writes.length === 0 ? [] : [...reads, ...writes].map(({ key }) => key);
+    endTurn = turns.take(keys, finish);
+    return [setDeadline(clock, leftMs, finish), context.failOnClose(finish)];
+  });
+  // A first attempt that may be repeated yields to the transactions that have had a conflict already.
+  const mustYield = ({ reads, writes }: Attempt<Result>): boolean =>
+    endTurn === undefined && attemptsMax > 1 && reads.length > 0 && writes.some(({ key }) => turns.isContended(key));
   // Each step observes the signal itself, and the body cannot be stopped.
   const host: TransactionHost = {
     random,
@@ -76,15 +87,25 @@ export async function runTransaction<Result>(
     removals: (keys) => request(reads.removals(keys)),
     pin: () => request(reads.pin()),
     commit: (command) =>
-      awaiting(async () => commit(context, command, callOptions(), ({ type }) => type === 'committed')),
-    pause: (delayMs) => awaiting(() => toPromise(sleep(delayMs), signal, 'the transaction')),
+      awaiting(
+        async () =>
+          !mustYield(latest as Attempt<Result>) &&
+          commit(context, command, callOptions(), ({ type }) => type === 'committed'),
+      ),
+    pause: (delayMs) =>
+      awaiting(async () => {
+        endTurn?.();
+        await toPromise(sleep(delayMs), signal, 'the transaction');
+        await toPromise(awaitTurn, signal, 'the transaction');
+      }),
   };
   const steps = transact(host, (number, reader) => {
     if (context.isClosing) throw clientClosed();
     throwIfAborted(signal, 'the transaction');
-    return new Attempt({ guard, body, read: (key, firstKey) => read(reader, key, firstKey) }, number);
+    latest = new Attempt({ guard, body, read: (key, firstKey) => read(reader, key, firstKey) }, number);
+    return latest;
   });
-  return runProcedure(steps);
+  return runProcedure(steps).finally(() => endTurn?.());
 }
 
 function checkAttempts(attempts: number): number {

@@ -122,7 +122,7 @@ export interface BucketTransaction<Output, Input = Output> {
  * client's default timeout.
  */
 export interface TransactionOptions extends GuardOptions {
-  /** How often the body may run before the call rejects with `conflict`; `Infinity` for no limit. Default: 32. */
+  /** How often the body may run before the call rejects with `conflict`; `Infinity` for no limit. Default: 100. */
   readonly attempts?: number | undefined;
 }
 
