@@ -34,6 +34,7 @@ const SLOW_TESTS = [
   ...onServers([
     'bad-flags',
     'bad-frames',
+    'bank',
     'copies',
     'damaged-data',
     'data-directory',
