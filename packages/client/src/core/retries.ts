@@ -5,13 +5,14 @@
  */
 import type { NodeId, Problem } from '@kvorum/common';
 import { formatAddress, isQuery, KvorumError } from '@kvorum/common';
+import { travelsAlone } from './blocks.ts';
 import type { GroupChannel } from './group-channel.ts';
 import type { Hedges } from './hedges.ts';
 import { mark } from './marks.ts';
 import type { Answer } from './node-link.ts';
 import type { ClientPorts, Routes, Target } from './routes.ts';
 import { backoffMs } from './routes.ts';
-import type { Task } from './task.ts';
+import type { Call, Task } from './task.ts';
 import { operationOf } from './task.ts';
 import type { Tasks } from './tasks.ts';
 
@@ -116,14 +117,18 @@ export class Retries {
   }
 
   /**
-   * A write that waits for a lock, or for a participant's vote, is refused late. Another such attempt would be in flight at the deadline, and
-   * leave the outcome unknown. So the write is not sent again, and its deadline reports that it was not applied.
+   * Whether a write that has waited for a lock, or for the votes of other groups, is too close to its deadline for another attempt. That
+   * attempt could be in flight at the deadline and leave the outcome unknown. Without it, the deadline reports that nothing was applied.
    */
   #isLastRefusal(task: Task, { code }: Refused): boolean {
-    if ((code !== 'busy' && code !== 'unavailable') || task.maybeApplied || isQuery(operationOf(task))) return false;
+    if (task.maybeApplied || isQuery(operationOf(task))) return false;
     const { clock, timings } = this.#ports;
     const tookMs = clock.monotonicMs() - task.attemptStartMs;
-    return tookMs >= timings.overdueMsMin && task.deadlineMs - clock.monotonicMs() < 2 * tookMs;
+    const hasWaited = travelsAlone(task.calls[0] as Call)
+      ? code === 'busy' || code === 'unavailable'
+      : code === 'busy' && tookMs >= timings.overdueMsMin;
+    const marginMs = Math.min(timings.leaderlessMsMax, (task.deadlineMs - task.startMs) / 2);
+    return hasWaited && task.deadlineMs - clock.monotonicMs() < Math.max(marginMs, 1.5 * tookMs);
   }
 
   abandonAttempt(task: Task, channel: GroupChannel): void {
