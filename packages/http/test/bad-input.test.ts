@@ -68,6 +68,7 @@ it.each([
   ['GET /v1/kv/a?level=strong', 400, 'level must be'],
   ['GET /v1/kv?prefix=%f', 400, 'percent-encoding'],
   ['GET /v1/kv?limit=1001', 400, 'from 1 to 1000'],
+  ['GET /v1/kv?page=YQ&snapshot=true', 400, 'a snapshot lasts for one page'],
   ['GET /v1/kv?page=*', 400, 'page must be'],
   ['DELETE /v1/kv', 400, 'all=true'],
   ['POST /v1/kv/a', 405, 'use GET, HEAD, PUT, DELETE'],

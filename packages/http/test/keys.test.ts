@@ -205,6 +205,7 @@ describe('a prefix', () => {
       [{ key: 'l /a', value: 'v' }, { key: 'l /b' }],
       [{ key: 'l /c', valueBase64: '/g==' }, { keyBase64: 'bCAv/w==' }],
     ]);
+    expect(await pages('prefix=l+/&snapshot=true')).toEqual(await pages('prefix=l+/'));
     expect(await pages('prefix=l+/a&values=false')).toEqual([[{ key: 'l /a', version: expect.any(Number) as number }]]);
     expect((await api.send('DELETE', '/v1/kv?prefix=l+/')).json).toEqual({ deleted: 4 });
     expect(await pages('prefix=l+')).toMatchObject([[{ key: 'l 0' }]]);

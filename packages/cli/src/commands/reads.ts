@@ -28,6 +28,7 @@ const readFlags: readonly FlagSpec[] = [
 const rangeFlags: readonly FlagSpec[] = [
   { name: '--from', value: 'KEY', summary: 'start at this key (inclusive)' },
   { name: '--to', value: 'KEY', summary: 'end at this key (exclusive)' },
+  { name: '--snapshot', summary: 'read all partitions at one instant' },
   ...readFlags,
 ];
 const listFlags: readonly FlagSpec[] = [
@@ -38,8 +39,8 @@ const listFlags: readonly FlagSpec[] = [
 ];
 const rangeNotes = [
   'PREFIX is not a pattern: "*" and "?" are ordinary characters.',
-  'Keys are sorted bytewise and read in pages. Each page reflects one point in time; concurrent writes may',
-  'appear in later pages. --timeout applies to each page.',
+  'Keys are sorted bytewise and read in pages. Without --snapshot, concurrent writes may appear in',
+  'later pages. --timeout applies to each page.',
 ];
 
 const get = defineCommand({
@@ -135,7 +136,7 @@ const count = defineCommand({
   details: rangeNotes,
   parse: (given) => ({ range: parseRange(given), ...parseConsistency(given.flags) }),
   async run(args, context) {
-    const count = await context.client.count({ ...args.range, ...(await readOptions(args, context)) });
+    const count = await context.client.count(await rangeOptions(args, context));
     const warning = count === 0 ? patternHint('count', args.range.prefix) : undefined;
     return { json: { command: 'count', count }, lines: [String(count)], warning };
   },
@@ -166,8 +167,15 @@ async function readOptions({ level, fallback }: Consistency, context: CommandCon
   return { ...(await connect(context)), level: level ?? context.session.level, fallback };
 }
 
+/** The level of the session does not apply to a snapshot. */
+async function rangeOptions(args: Consistency & { range: ScanOptions }, context: CommandContext): Promise<ScanOptions> {
+  const { range, level } = args;
+  return { ...range, ...(await readOptions(args, context)), ...(range.snapshot === true && { level }) };
+}
+
 function parseRange({ operands: [prefix], flags }: Given) {
-  return { prefix: prefix?.bytes, from: flags.get('--from')?.bytes, to: flags.get('--to')?.bytes };
+  const [from, to] = [flags.get('--from')?.bytes, flags.get('--to')?.bytes];
+  return { prefix: prefix?.bytes, from, to, ...(flags.has('--snapshot') && { snapshot: true }) };
 }
 
 interface Listing extends Consistency {
@@ -184,7 +192,7 @@ function parseListing(name: Listing['name'], given: Given): Listing {
 
 async function list(listing: Listing, context: CommandContext): Promise<Report> {
   const { name, range } = listing;
-  const entries = context.client[name]({ ...range, ...(await readOptions(listing, context)) });
+  const entries = context.client[name](await rangeOptions(listing, context));
   async function* stream(): AsyncGenerator<Message> {
     let isEmpty = true;
     for await (const { key, version, value } of entries as AsyncIterable<Listed>) {

@@ -22,6 +22,11 @@ export interface InputOptions {
   readonly noHeader?: boolean;
 }
 
+export interface ExportCommand {
+  readonly prefix: Uint8Array | undefined;
+  readonly snapshot: boolean;
+}
+
 export interface ImportCommand extends InputOptions {
   readonly file: string;
   readonly keyPrefix: Uint8Array;
@@ -34,16 +39,17 @@ const exportCommand = defineCommand({
   section: sections.data,
   summary: 'print keys, values and TTLs as JSON Lines, for import',
   arguments: [prefixArgument],
+  flags: [{ name: '--snapshot', summary: 'read all partitions at one instant' }],
   example: 'export user:',
   details: [
     'To write a file: kvorum client export user: > users.jsonl',
     'Binary keys and values are base64. A key keeps the TTL that it has left.',
-    'Keys with a lease are left out. An export is not a snapshot: writes made',
-    'while it runs may appear in it. --timeout applies to each request.',
+    'Keys with a lease are left out. Without --snapshot, writes made while',
+    'the export runs may appear in it. --timeout applies to each request.',
   ],
   mode: 'foreground',
-  parse: (_given, prefix?: Word) => ({ prefix: prefix?.bytes }),
-  run: async ({ prefix }, context) => (await import('../transfer/export-keys.ts')).exportKeys(prefix, context),
+  parse: ({ flags }, prefix?: Word) => ({ prefix: prefix?.bytes, snapshot: flags.has('--snapshot') }),
+  run: async (args, context) => (await import('../transfer/export-keys.ts')).exportKeys(args, context),
 });
 
 const importCommand = defineCommand({

@@ -8,6 +8,7 @@ import { KEY_TTL_MS_MAX, KEY_TTL_MS_MIN, KvorumError } from '@kvorum/common';
 import { counted } from '../cluster/change-text.ts';
 import type { CommandContext } from '../command.ts';
 import { isWritten, layoutOf } from '../command.ts';
+import type { ExportCommand } from '../commands/transfer.ts';
 import { patternHint } from '../hints.ts';
 import type { Report } from '../report.ts';
 import { bytesToJson } from '../show-bytes.ts';
@@ -19,38 +20,50 @@ const BATCH_BYTES_MAX = 1024 * 1024;
 /** A key that changes more often than this gets the TTL of a later value. */
 const REREADS_MAX = 3;
 
-export async function exportKeys(prefix: Uint8Array | undefined, context: CommandContext): Promise<Report> {
+interface Exported {
+  readonly value: Uint8Array;
+  readonly lifetime?: { readonly expiresInMs?: number | undefined; readonly lease?: unknown };
+}
+
+export async function exportKeys({ prefix, snapshot }: ExportCommand, context: CommandContext): Promise<Report> {
   const { client, output, signal, timeoutMs, isJson } = context;
   let [exported, leased] = [0, 0];
   let hasTtls = true;
 
-  /** A scan has no TTLs, so each is read separately, and belongs to the value if the versions agree. */
-  async function lineOf(scanned: ScanResult): Promise<string> {
+  /** Only a snapshot has lifetimes. Otherwise each is read separately, and belongs to the value if the versions agree. */
+  async function withLifetime(scanned: ScanResult): Promise<Exported | undefined> {
+    if (snapshot || !hasTtls) return scanned;
     const { key } = scanned;
-    let found: Pick<ScanResult, 'value' | 'version'> | undefined = scanned;
-    let ttlMs: number | undefined;
     try {
-      for (let rereads = 0; hasTtls; rereads += 1) {
-        const life = await client.ttl(key, { timeoutMs });
-        if (life?.lease !== undefined) leased += 1;
-        if (life === undefined || life.lease !== undefined || life.expiresInMs === 0) return '';
-        ttlMs = life.expiresInMs && Math.min(Math.max(life.expiresInMs, KEY_TTL_MS_MIN), KEY_TTL_MS_MAX);
-        if (life.version === found.version || rereads === REREADS_MAX) break;
+      let found: Pick<ScanResult, 'value' | 'version'> | undefined = scanned;
+      for (let rereads = 0; found !== undefined; rereads += 1) {
+        const lifetime = await client.ttl(key, { timeoutMs });
+        if (lifetime === undefined) break;
+        if (lifetime.version === found.version || rereads === REREADS_MAX) return { value: found.value, lifetime };
         found = await client.get(key, { timeoutMs });
-        if (found === undefined) return '';
       }
+      return undefined;
     } catch (error) {
       // Cluster version 1 and the register protocols have no TTLs.
       if (!(error instanceof KvorumError) || !['unsupported', 'unsupported-version'].includes(error.code)) throw error;
       hasTtls = false;
+      return scanned;
     }
+  }
+
+  async function lineOf(scanned: ScanResult): Promise<string> {
+    const found = await withLifetime(scanned);
+    const { lease, expiresInMs } = found?.lifetime ?? {};
+    if (lease !== undefined) leased += 1;
+    if (found === undefined || lease !== undefined || expiresInMs === 0) return '';
+    const ttlMs = expiresInMs && Math.min(Math.max(expiresInMs, KEY_TTL_MS_MIN), KEY_TTL_MS_MAX);
     exported += 1;
-    return `${toJsonLine({ ...bytesToJson('key', key), ...bytesToJson('value', (found ?? scanned).value), ttlMs })}\n`;
+    return `${toJsonLine({ ...bytesToJson('key', scanned.key), ...bytesToJson('value', found.value), ttlMs })}\n`;
   }
 
   try {
     await layoutOf(context);
-    for await (const batch of inBatches(client.scan({ prefix, signal, timeoutMs }))) {
+    for await (const batch of inBatches(client.scan({ prefix, snapshot, signal, timeoutMs }))) {
       output.writeData((await Promise.all(batch.map(lineOf))).join(''));
       if (!(await isWritten(context))) throw new KvorumError('cancelled', 'the export was cancelled');
     }

@@ -34,6 +34,25 @@ afterEach(async () => {
   await cluster().client.deletePrefix('', { all: true });
 });
 
+test('export --snapshot has the values and TTLs of one instant, and no leased keys', async () => {
+  const { client } = cluster();
+  const lease = await client.lease({ ttlMs: 60_000 });
+  await Promise.all([
+    client.put('a', '1', { ttlMs: 3_600_000 }),
+    client.put('b', '2'),
+    client.put('c', '3', { lease }),
+  ]);
+  const { out, err } = await run(['export', '--snapshot']);
+  expect(objectsOf(out)).toEqual([
+    { key: 'a', value: '1', ttlMs: expect.closeTo(3_600_000, -5) as number },
+    { key: 'b', value: '2' },
+  ]);
+  expect(err).toContain('left out 1 key with a lease');
+  expect((await run(['scan', '--snapshot', '--reverse', '--limit', '2'])).out).toBe('c\t3\nb\t2\n');
+  expect((await run(['count', '--snapshot', '--level', 'eventual'])).err).toContain('a snapshot is linearizable');
+  await lease.revoke();
+});
+
 test('any keys, values and TTLs survive the round trip', async () => {
   const { client } = cluster();
   const text = fc

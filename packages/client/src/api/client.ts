@@ -139,9 +139,9 @@ export interface Client
    */
   getMany(keys: readonly Bytes[], options?: GetManyOptions): Promise<(GetResult | undefined)[]>;
   /**
-   * Iterates over a range of keys and their values in byte order, fetching pages on demand. A scan is not a snapshot:
-   * each page is a separate read of one group, at the requested level and at the revision in `served`, so later pages
-   * may include concurrent writes. `timeoutMs` applies to each page.
+   * Iterates over a range of keys and their values in byte order, fetching pages on demand. Each page is a separate
+   * read of one group, at the requested level and at the revision in `served`, so later pages may include concurrent
+   * writes. With `snapshot`, all pages are of one instant. `timeoutMs` applies to each page.
    *
    * @example
    * ```ts
@@ -151,7 +151,7 @@ export interface Client
   scan(options?: ScanOptions): AsyncIterableIterator<ScanResult>;
   /** Like {@link scan}, but transfers no values. */
   keys(options?: ScanOptions): AsyncIterableIterator<KeyResult>;
-  /** Counts the keys in a range. Like {@link scan}, it reads page by page and is not a snapshot. */
+  /** Counts the keys in a range. Like {@link scan}, it reads page by page, and of one instant only with `snapshot`. */
   count(options?: RangeOptions): Promise<number>;
   /**
    * Sets the value of a key. Without `ttlMs`, `keepTtl` or `lease` the key no longer expires.

@@ -89,6 +89,12 @@ export interface RangeOptions extends GetOptions {
   readonly from?: Bytes | undefined;
   /** The upper bound, exclusive. */
   readonly to?: Bytes | undefined;
+  /**
+   * Reads all partitions at one instant, so the result never holds part of a transaction. It takes no other `level` than `linearizable`.
+   * Opening the snapshot pauses writers briefly. It rejects with `snapshot-expired` if the consumer takes no key for a
+   * minute, after six hours, or if a node that holds it restarts. Default: false.
+   */
+  readonly snapshot?: boolean | undefined;
 }
 
 /** Options of `scan` and `keys`. */
@@ -135,7 +141,10 @@ export interface KeyResult {
 }
 
 /** A key and its value, returned by `scan`. */
-export interface ScanResult extends GetResult, KeyResult {}
+export interface ScanResult extends GetResult, KeyResult {
+  /** The key's remaining TTL or its lease in the snapshot, if it has either. @internal */
+  readonly lifetime?: { readonly expiresInMs: number | undefined; readonly lease: number | undefined };
+}
 
 /** The result of `put`. */
 export interface PutResult {

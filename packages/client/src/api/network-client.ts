@@ -52,7 +52,7 @@ import { countKeys, scanKeys, scanValues } from './range-reads.ts';
 import type { Convert } from './results.ts';
 import { addResult, casResult, deleteResult, getResult, putResult } from './results.ts';
 import { formatToken } from './session-token.ts';
-import { getSnapshot } from './snapshot-reads.ts';
+import { getSnapshot, wantsSnapshot } from './snapshot-reads.ts';
 import { statusEvents } from './status-events.ts';
 import { AtomicBuilder } from './transactions/atomic-builder.ts';
 import { runTransaction } from './transactions/run-transaction.ts';
@@ -119,7 +119,7 @@ export class NetworkClient implements Client {
       warnOfUnknownOptions.getMany(options);
       const isList: boolean = Array.isArray(keys);
       if (!isList) throw new KvorumError('bad-request', 'getMany takes an array of keys');
-      if ((options?.snapshot ?? false) !== false) return getSnapshot(this.#context, keys, options);
+      if (wantsSnapshot(options)) return getSnapshot(this.#context, keys, options);
       return Promise.all(
         keys.map((key) => this.#call('get', key, () => ({ type: 'get', key: keyBytes(key) }), options, getResult)),
       );

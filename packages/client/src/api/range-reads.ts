@@ -1,13 +1,17 @@
 /**
- * `scan`, `keys` and `count`: validates their options and reads pages from every group.
+ * `scan`, `keys` and `count`: validates their options and reads pages from every group, or from a snapshot of the cluster.
  */
-import type { ScanDetail } from '@kvorum/common';
+import type { GroupId, ScanDetail } from '@kvorum/common';
+import type { ClusterSnapshot } from '../core/procedures/snapshot.ts';
+import { openSnapshot } from '../core/procedures/snapshot.ts';
 import { checkLevel, checkLimit, keyRange, scanRange } from './arguments.ts';
+import { toPromise } from './bridge.ts';
 import type { ClientContext } from './context.ts';
-import type { GetOptions, KeyResult, RangeOptions, ScanOptions, ScanResult } from './key-value.ts';
+import type { CallOptions, KeyResult, RangeOptions, ScanOptions, ScanResult } from './key-value.ts';
 import { unexpected, withKeyText, withText } from './results.ts';
 import type { AskForPage, Scanned } from './scan.ts';
 import { countGroups, scanGroups } from './scan.ts';
+import { runReads, wantsSnapshot } from './snapshot-reads.ts';
 import { warnOfUnknownOptions } from './unknown-options.ts';
 
 export async function* scanValues(
@@ -15,9 +19,11 @@ export async function* scanValues(
   options: ScanOptions,
 ): AsyncGenerator<ScanResult, void, undefined> {
   warnOfUnknownOptions.scan(options);
-  for await (const { key, version, value, served } of scan(context, options, 'values')) {
+  for await (const { key, version, value, served, expiresInMs, lease } of scan(context, options, 'values')) {
     if (value === undefined) throw unexpected({ type: 'page without values' });
-    yield withKeyText(withText({ key: new Uint8Array(key), value: new Uint8Array(value), version, served }));
+    const entry = { key: new Uint8Array(key), value: new Uint8Array(value), version, served };
+    const hasLifetime = (expiresInMs ?? lease) !== undefined;
+    yield withKeyText(withText(hasLifetime ? { ...entry, lifetime: { expiresInMs, lease } } : entry));
   }
 }
 
@@ -33,7 +39,12 @@ export async function* scanKeys(
 export async function countKeys(context: ClientContext, options: RangeOptions): Promise<number> {
   warnOfUnknownOptions.count(options);
   const wanted = { range: keyRange(options), reverse: false, limit: Infinity };
-  return countGroups(await context.dataGroups(options), pagesAt(context, options), wanted);
+  const { groups, ask, snapshot } = await sourceOf(context, options);
+  try {
+    return await countGroups(groups, ask, wanted);
+  } finally {
+    snapshot?.release();
+  }
 }
 
 async function* scan(
@@ -42,15 +53,41 @@ async function* scan(
   detail: ScanDetail,
 ): AsyncGenerator<Scanned, void, undefined> {
   const wanted = { range: scanRange(options), reverse: options.reverse === true, limit: checkLimit(options.limit) };
-  const ask = pagesAt(context, options);
-  yield* scanGroups(await context.dataGroups(options), ask, wanted, detail);
+  const { groups, ask, snapshot } = await sourceOf(context, options);
+  try {
+    for await (const entry of scanGroups(groups, ask, wanted, detail)) {
+      // A slow consumer may need longer for the buffered pages than a snapshot may be idle.
+      snapshot?.keepAlive();
+      yield entry;
+    }
+  } finally {
+    snapshot?.release();
+  }
 }
 
-function pagesAt(context: ClientContext, options: GetOptions): AskForPage {
+interface Source {
+  readonly groups: readonly GroupId[];
+  readonly ask: AskForPage;
+  readonly snapshot?: ClusterSnapshot;
+}
+
+async function sourceOf(context: ClientContext, options: RangeOptions): Promise<Source> {
+  if (wantsSnapshot(options)) return snapshotSource(context, options);
   const freshness = checkLevel(options);
-  return async (group, query) => {
+  const ask: AskForPage = async (group, query) => {
     const { reply } = await context.submit(query, options, freshness, group);
     if (reply.type !== 'page') throw unexpected(reply);
     return { ...reply, served: context.servedBy(reply, group, options) };
   };
+  return { groups: await context.dataGroups(options), ask };
+}
+
+async function snapshotSource(context: ClientContext, options: CallOptions): Promise<Source> {
+  if (context.core.layout === undefined) await context.ready(options);
+  const snapshot = await runReads(context, openSnapshot(context.core), options);
+  const ask: AskForPage = async (group, query) => {
+    const page = await toPromise(snapshot.page(group, query), options.signal, 'the read', context.timeoutOf(options));
+    return { ...page, served: context.servedBy({ ...page, type: 'page' }, group, options) };
+  };
+  return { groups: snapshot.groups, ask, snapshot };
 }

@@ -12,15 +12,22 @@ import type { Bytes, CallOptions, GetManyOptions, GetResult } from './key-value.
 import { getResult } from './results.ts';
 import { requireLog } from './transactions/current-layout.ts';
 
+/** Throws if the option is no boolean, or comes with a weaker level. */
+export function wantsSnapshot(options: GetManyOptions | null): boolean {
+  const snapshot = options?.snapshot ?? false;
+  if (options === null || snapshot === false) return false;
+  if (snapshot !== true)
+    throw new KvorumError('bad-request', `snapshot must be true or false; got ${describe(snapshot)}`);
+  if (checkLevel(options) !== undefined)
+    throw new KvorumError('bad-request', `a snapshot is linearizable; omit the level ${options.level}`);
+  return true;
+}
+
 export async function getSnapshot(
   context: ClientContext,
   keys: readonly Bytes[],
   options: GetManyOptions,
 ): Promise<(GetResult | undefined)[]> {
-  if (options.snapshot !== true)
-    throw new KvorumError('bad-request', `snapshot must be true or false; got ${describe(options.snapshot)}`);
-  if (checkLevel(options) !== undefined)
-    throw new KvorumError('bad-request', `a snapshot is linearizable; omit the level ${options.level}`);
   const names = Array.from(keys, (key) => keyBytes(key));
   requireLog(context.core.layout ?? (await context.ready(options)), 'snapshot reads');
   const reads = await runReads(context, readSnapshot(readHost(context.core), names), options);

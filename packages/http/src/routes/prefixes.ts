@@ -33,12 +33,13 @@ const listKeys = route({
   path,
   id: 'listKeys',
   summary: 'List keys',
-  description: 'In byte order. A page also ends after about 1 MiB. A listing is not a snapshot.',
+  description: 'In byte order. A page also ends after about 1 MiB. Each page is a separate read.',
   query: {
     prefix: parameters.bytes('Lists only the keys that start with this. Default: all keys.'),
     limit: parameters.integer(`The most entries of a page. Default: ${LIMIT_DEFAULT}.`, 1, LIMIT_MAX),
     page,
     values: parameters.flag('Whether entries have their values. Default: true.'),
+    snapshot: parameters.flag('Reads this page from one instant of all partitions. Not allowed with `page`.'),
     ...readQuery,
   },
   // Each listing holds a page of every group.
@@ -46,11 +47,13 @@ const listKeys = route({
   responses: { 200: { description: 'One page.', schema: listing.json, headers: sessionHeader } },
   async handle(call) {
     const { client, query } = call;
-    const { prefix, limit = LIMIT_DEFAULT, page: cursor, values = true, level, fallback } = query;
+    const { prefix, limit = LIMIT_DEFAULT, page: cursor, values = true, snapshot, level, fallback } = query;
+    if (snapshot === true && cursor !== undefined)
+      throw badRequest('a snapshot lasts for one page; narrow the prefix, or use "kvorum client scan --snapshot"');
     await beforeRead(call, level);
     const session = new Session(call);
     // One entry more than the page tells whether there is a next one.
-    const range = { ...call.options, prefix, cursor, limit: limit + 1, level, fallback };
+    const range = { ...call.options, prefix, cursor, limit: limit + 1, snapshot, level, fallback };
     const options = { ...range, onServed: session.note.bind(session) };
     const found: AsyncIterable<KeyResult & { value?: Uint8Array }> = values
       ? client.scan(options)

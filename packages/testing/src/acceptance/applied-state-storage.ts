@@ -247,6 +247,18 @@ function addSnapshots(add: Add): void {
     assert.equal(readAll(view), 'a=1');
   });
 
+  add('a pin, if the storage has any, answers many reads of one moment', async (state) => {
+    await state.commit(1, 'a=1 b=2');
+    const pinned = state.port.pin?.(1);
+    if (pinned === undefined) return;
+    await state.commit(1, 'a=9 b c=9');
+    await state.install(1, 'd=9');
+    assert.equal(readAll(pinned.snapshot(1)), 'a=1 b=2');
+    assert.equal(readAll(pinned.snapshot(1, undefined, true)), 'b=2 a=1');
+    assert.equal(Buffer.from(pinned.get(1, Buffer.from('b')) ?? []).toString(), '2');
+    pinned.close();
+  });
+
   add('a snapshot gives copies that stay as they are', async (state) => {
     await state.commit(1, 'a=1 b=2');
     const view = state.port.snapshot(1);

@@ -151,18 +151,21 @@ export class ClientBucket<Output, Input> implements Bucket<Output, Input> {
     const range = this.#rangeOf(options);
     let left = checkLimit(options.limit);
     // A skipped value does not count against the limit, so the scan continues after the last key until the limit is reached.
+    // A second scan would be another snapshot, so a snapshot is read without a limit.
+    const isOneScan = options.snapshot === true;
     for (let cursor = range.cursor, hasSkipped = true; hasSkipped && left > 0;) {
       hasSkipped = false;
-      for await (const found of this.#client.scan({ ...range, cursor, limit: left })) {
+      for await (const found of this.#client.scan({ ...range, cursor, limit: isOneScan ? undefined : left })) {
         cursor = found.key;
         const entry = await format.entryOrError(format.shortKey(found.keyText), found);
         if (entry instanceof InvalidValueError) {
           if (format.onInvalid === 'throw') throw entry;
           format.report(entry);
-          hasSkipped = left !== Infinity;
+          hasSkipped = left !== Infinity && !isOneScan;
         } else {
           left -= 1;
           yield { ...entry, served: found.served };
+          if (left === 0) return;
         }
       }
     }

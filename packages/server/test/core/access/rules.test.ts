@@ -271,6 +271,7 @@ const table: Record<Exclude<RequestBody['type'], 'credit' | 'cancel'>, readonly 
     ...transactions,
     ...groupWideWrites,
   ],
+  snapshot: [['snapshot', { type: 'snapshot' }, READERS]],
   export: [['export', { type: 'export', group: 1 }, ALL_READERS]],
   watch: [...INSIDE, ...OUTSIDE].flatMap((name) => {
     const targets = [
