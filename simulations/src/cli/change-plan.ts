@@ -63,6 +63,7 @@ const TRANSACTION_EVENTS = [
   'intents applied',
   'intents dropped',
   'invariants checked',
+  'snapshots of keys read',
   'stale writes refused',
   'transactions rejected',
 ];

@@ -1,7 +1,16 @@
 /**
  * Frames as people read them: which messages a frame carries, about which groups.
  */
-import type { CommandOutcome, GetBlock, GroupReply, GroupRequest, Query, ReplyBody, RequestBody } from '@kvorum/common';
+import type {
+  Command,
+  CommandOutcome,
+  GetBlock,
+  GroupReply,
+  GroupRequest,
+  Query,
+  ReplyBody,
+  RequestBody,
+} from '@kvorum/common';
 import {
   decodeAll,
   decodeCommands,
@@ -133,10 +142,17 @@ function requestText(request: GroupRequest): string {
     case 'revision':
       return 'which revision is the latest?';
     case 'execute':
-      return several(
-        decodeCommands(request.commands).map(({ command }) => `${command.type} ${decodeUtf8(command.key)}`),
-      );
+      return several(decodeCommands(request.commands).map(({ command }) => commandText(command)));
   }
+}
+
+function commandText(command: Command): string {
+  if (command.type === 'prepare') return `prepare for home ${command.home}, base ${command.base}`;
+  if (command.type === 'finish')
+    return `finish: commit [${command.commit.join(', ')}], abort [${command.abort.join(', ')}]`;
+  if (command.type === 'resolve' || command.type === 'forget')
+    return `${command.type} intents of group ${command.group}`;
+  return `${command.type} ${decodeUtf8(command.key)}`;
 }
 
 function replyPart(body: ReplyBody): Part {
@@ -169,6 +185,8 @@ function replyText(reply: GroupReply): string {
 }
 
 function resultText(result: CommandOutcome): string {
+  if (result.type === 'verdict')
+    return `${resultText(result.outcome)}, intents [${result.intents.map(({ revision }) => revision).join(', ')}]`;
   return 'version' in result && result.type !== 'deleted' ? `${result.type}, version ${result.version}` : result.type;
 }
 

@@ -37,6 +37,8 @@ const transactionsAtLevels: LevelLoadOptions = {
   pauseMsMax: 300,
   deletes: 0,
   transactions: 0.8,
+  pages: 0.2,
+  exports: 0.05,
 };
 
 export const chaosCoordination: Scenario = {
@@ -57,6 +59,8 @@ export const chaosTransactions: Scenario = {
   name: 'chaos-transactions',
   summary: 'transactions, guards and snapshots across groups amid all faults and membership changes',
   seconds: 3,
+  // A snapshot whose release was lost must expire before the final checks.
+  timings: { ...elastic.timings, exportIdleRoundsMax: 20 },
   shape: (random) => ({ nodes: 3, spares: random.pick([0, 2]), replication: 3, partitions: random.pick([2, 3, 3]) }),
   run: (run) => coordinate(run, true),
 };

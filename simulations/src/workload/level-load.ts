@@ -170,10 +170,10 @@ export class LevelLoad {
           const found = foundIn(outcome, each);
           const value = found?.value && decodeUtf8(found.value);
           const version = found?.version ?? 0;
-          // An eventual read does not wait for an intent, so it may lack a write below its revision.
-          const passesIntents = level === 'eventual' && this.#options.transactions !== undefined;
           const read = { ...call, key: each, returnedMs: this.#nowMs, version, value };
-          this.calls.push(passesIntents ? { ...read, revision: version } : read);
+          this.calls.push(
+            level === 'eventual' ? { ...read, revision: this.#revisionPastIntents(revision, version) } : read,
+          );
         }
       }
       next();
@@ -212,7 +212,7 @@ export class LevelLoad {
               ...call,
               toldAgeMs: undefined,
               returnedMs,
-              revision,
+              revision: this.#revisionPastIntents(revision, version),
               key,
               version,
               value: value && decodeUtf8(value),
@@ -226,6 +226,11 @@ export class LevelLoad {
       if (!isOver) stream.cancel();
       end();
     });
+  }
+
+  /** An eventual read does not wait for intents, nor an export for later ones. So they may lack a write below their revision. */
+  #revisionPastIntents(revision: number, version: number): number {
+    return this.#options.transactions === undefined ? revision : version;
   }
 
   /** From a key on, or back to it. */

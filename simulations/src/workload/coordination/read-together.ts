@@ -2,7 +2,7 @@
 import type { ScanQuery } from '@kvorum/common';
 import { decodeUtf8, encodeUtf8 } from '@kvorum/common';
 import type { ClusterSnapshot, Steps } from '@kvorum/client/core/internal';
-import { openSnapshot, perform } from '@kvorum/client/core/internal';
+import { openSnapshot, perform, readHost, readSnapshot } from '@kvorum/client/core/internal';
 import type { TransactionRead } from '../../checkers/index.ts';
 import type { Application } from './application.ts';
 import { atomic, readOf } from './application.ts';
@@ -17,7 +17,11 @@ type Way = (app: Application, keys: readonly string[], done: Done) => void;
 
 export const readTogether: Way = (app, keys, done) => {
   const { random } = app.host;
-  random.pick([inAtomic, inTransaction, inCluster(byGets), inCluster(byPages)])(app, random.shuffle(keys), done);
+  random.pick([inAtomic, inTransaction, inRounds, inRounds, inCluster(byGets), inCluster(byPages)])(
+    app,
+    random.shuffle(keys),
+    done,
+  );
 };
 
 const inAtomic: Way = (app, keys, done) => {
@@ -33,6 +37,15 @@ const inAtomic: Way = (app, keys, done) => {
 
 const inTransaction: Way = (app, readKeys, done) => {
   runTransaction(app, { readKeys, write: () => [] }, ({ reads }) => done(reads));
+};
+
+/** As `getMany` with `snapshot: true`. */
+const inRounds: Way = (app, keys, done) => {
+  function* steps(): Steps<TransactionRead[]> {
+    const reads = yield* readSnapshot(readHost(app.core), keys.map(encodeUtf8));
+    return reads.map(({ key, found }) => readOf(key, found));
+  }
+  run(app, 'snapshots of keys read', steps(), done);
 };
 
 type SnapshotReader = (

@@ -21,8 +21,8 @@ export const levelBugs = [
     edits: [
       {
         at: 'GroupChannel.noteSeen',
-        find: 'versionIn(reply) ||',
-        replace: "(reply.type === 'value' ? this.seen || 1 : versionIn(reply)) ||",
+        find: 'writtenVersionIn(reply) ||',
+        replace: "(reply.type === 'value' ? this.seen || 1 : writtenVersionIn(reply)) ||",
       },
     ],
   },
@@ -33,9 +33,9 @@ export const levelBugs = [
     wrong: 'Who has read that a key is absent may read what it had before it was deleted.',
     edits: [
       {
-        at: 'GroupChannel.noteSeen',
-        find: 'versionIn(reply) || reply.served.revision',
-        replace: 'versionIn(reply)',
+        at: 'revisionSeenBy',
+        find: 'version === 0 ? revision',
+        replace: 'version === 0 ? 0',
       },
     ],
   },

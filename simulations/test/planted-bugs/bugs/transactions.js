@@ -208,6 +208,44 @@ export const transactionBugs = [
     'true',
   ),
 
+  mutant(
+    'scan-passes-intent',
+    'A scan does not wait for the intents in its range.',
+    'locksOfRead',
+    'return rangeLock(',
+    'return void (',
+  ),
+
+  // Snapshots of named keys.
+  mutant(
+    'revisions-of-two-groups-compared',
+    'The client takes reads of different groups with equal revisions for a snapshot.',
+    'isSnapshot',
+    'group === first?.group && ',
+    '',
+  ),
+  mutant(
+    'changed-key-counts-as-steady',
+    'A snapshot read does not notice that a key has changed between its rounds.',
+    'steadyBetween',
+    'a.found?.version === b.found?.version',
+    'true',
+  ),
+  mutant(
+    'absent-twice-counts-as-steady',
+    'A key that is absent in both rounds is taken as absent in between.',
+    'steadyBetween',
+    '(boundOf.get(a.group) ?? Infinity) <= a.served.revision',
+    'true',
+  ),
+  mutant(
+    'only-the-version-seen',
+    "A client that has read a transaction's write has not seen the revision of its decision.",
+    'revisionSeenBy',
+    'Math.max(version, revision - 1)',
+    'version',
+  ),
+
   // Cluster snapshots.
   mutant(
     'snapshot-lacks-intents',
