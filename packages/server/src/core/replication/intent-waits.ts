@@ -8,6 +8,7 @@
  *    must not wait is refused instead.
  * 3. A request that is blocked by a stale intent reserves nothing: a home without a quorum must not stop transactions on other keys.
  * 4. After `WAIT_ROUNDS_MAX` a request runs a last time, and gets whatever reply that has.
+ * 5. A request does not begin to wait for a stuck intent. Its client's deadline then passes between attempts, when the outcome is known.
  *
  * State: the waits in the order of rule 2, their reservations, and the revisions of the last heartbeat rounds.
  */
@@ -49,6 +50,8 @@ export interface IntentWaitsHost {
 const WAIT_ROUNDS_MAX = 5;
 /** An intent or commit record is stale once it has lasted this many whole heartbeat rounds. */
 const STALE_ROUNDS = 2;
+/** After this many it is stuck, as a rule because its home has no quorum. */
+const STUCK_ROUNDS = 10;
 const WAITS_MAX = 4096;
 
 export class IntentWaits {
@@ -108,7 +111,7 @@ export class IntentWaits {
   onHeartbeatRound(): void {
     const { tables, revision = 0 } = this.#host.applied() ?? {};
     if (tables === undefined || tables.intents.size + tables.decisions.size === 0) this.#revisions.length = 0;
-    else if (this.#revisions.unshift(revision) > STALE_ROUNDS + 1) this.#revisions.pop();
+    else if (this.#revisions.unshift(revision) > STUCK_ROUNDS + 1) this.#revisions.pop();
     for (const wait of this.#waits) wait.roundsLeft -= 1;
     this.release();
   }
@@ -119,9 +122,11 @@ export class IntentWaits {
     this.#waits = [];
   }
 
-  /** Returns false if the queue is full. */
+  /** Returns false if the queue is full, and under rule 5. */
   #add(request: GroupRequest, waiter: Waiter, wanted: readonly Locks[]): boolean {
-    if (this.#waits.length >= WAITS_MAX) return false;
+    const tables = this.#host.applied()?.tables;
+    const blocker = tables === undefined ? Infinity : blockerOf(tables, wanted);
+    if (this.#waits.length >= WAITS_MAX || blocker <= (this.#revisions[STUCK_ROUNDS] ?? 0)) return false;
     mark('waited-for-intent');
     const prepare = prepareIn(request);
     const beganMs = this.#host.monotonicMs() - (prepare?.ageMs ?? Infinity);
@@ -131,7 +136,7 @@ export class IntentWaits {
       prepare,
       beganMs,
       wanted,
-      blocker: 0,
+      blocker: blocker === Infinity ? 0 : blocker,
       isRunning: false,
       roundsLeft: WAIT_ROUNDS_MAX,
     };
@@ -176,7 +181,11 @@ class Reservations {
 function findBlocker(tables: Tables, wait: Wait): void {
   // The intent that has finished may have made the checks fail, or pass.
   if (wait.prepare !== undefined && wait.blocker !== Infinity) wait.wanted = [locksOfSteps(tables, wait.prepare)];
-  wait.blocker = Math.min(...wait.wanted.map((locks) => tables.intents.blockerOf(locks)));
+  wait.blocker = blockerOf(tables, wait.wanted);
+}
+
+function blockerOf({ intents }: Tables, wanted: readonly Locks[]): Version {
+  return Math.min(...wanted.map((locks) => intents.blockerOf(locks)));
 }
 
 /** Undefined unless the whole request was blocked. If some of its commands were executed, their results must not wait. */

@@ -41,6 +41,7 @@ import { notLeader, refusal } from '../replies.ts';
 import type { LoggedCommand } from '../state/batch.ts';
 import type { Elapsed } from '../state/batch.ts';
 import { isBlank } from '../state/batch.ts';
+import { tablesOf } from '../state/coordination-machine.ts';
 import { GroupState, storedApplied } from '../state/group-state.ts';
 import { isRepeat } from '../state/growing-commands.ts';
 import type { Tables } from '../state/tables.ts';
@@ -346,7 +347,7 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
 
   /** @internal */
   get tables(): Tables | undefined {
-    return this.#state.machine.tables;
+    return tablesOf(this.#state.machine);
   }
 
   isRepeat(request: ExecuteRequest): boolean {

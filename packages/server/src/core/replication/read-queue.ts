@@ -25,6 +25,7 @@ import { mark } from '../marks.ts';
 import { OVER_BUDGET, payloadBytes } from '../read-budget.ts';
 import type { ReplySink } from '../replies.ts';
 import { refusal } from '../replies.ts';
+import { tablesOf } from '../state/coordination-machine.ts';
 import type { GroupState } from '../state/group-state.ts';
 import { conflictOfRead } from '../state/intents/conflicts.ts';
 import type { LogTime } from '../state/state-machine.ts';
@@ -205,7 +206,7 @@ export class ReadQueue {
 
   /** An intent may have committed already, so only an `eventual` read, which has no floor, may return what it replaces. */
   #blockedReply(request: Extract<GroupRequest, { query: unknown }>, reply: ReadReply): GroupReply | undefined {
-    const { tables } = this.#state.machine;
+    const tables = tablesOf(this.#state.machine);
     if (tables === undefined || tables.intents.size === 0) return undefined;
     if (request.type === 'local-read' && request.floor === undefined) return undefined;
     const blocked = conflictOfRead(tables, request.query, reply);

@@ -135,3 +135,8 @@ export class CoordinationMachine implements StateMachine {
     this.#tables = this.#load();
   }
 }
+
+/** For reading only, and only within one turn. Undefined for any other machine, which has no transactions across groups. */
+export function tablesOf(machine: StateMachine): Tables | undefined {
+  return machine instanceof CoordinationMachine ? machine.tables : undefined;
+}

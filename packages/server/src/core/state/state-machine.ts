@@ -21,7 +21,6 @@ import type {
 import type { Flush } from '../storage/record-span.ts';
 import type { AppliedStateStorage, StateRecord } from '../storage/storage-ports.ts';
 import type { ChangeSink } from './change-sink.ts';
-import type { Tables } from './tables.ts';
 
 export type Execution =
   /** Remembered by the session, so that a retry gets the same. */
@@ -89,8 +88,6 @@ export interface Table {
 /** The table that holds the users' data. */
 export interface StateMachine extends Table {
   readonly unflushedBytes: number;
-  /** For reading only, and only within one turn. Absent if the machine has no transactions across groups. @internal */
-  readonly tables?: Tables;
   /** Executes the command that the cursor is at, whose bytes never change; `version` is its place in the order of the group's commands. */
   apply(command: CommandCursor, version: Version, context?: ApplyContext): Execution;
   /** Reads what all commands so far led to. `now` is the replica's estimate of the present time. */

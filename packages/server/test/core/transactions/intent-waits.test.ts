@@ -154,6 +154,14 @@ describe('a wait ends', () => {
     expect(all.map(({ state }) => state)).toEqual(['busy', 'busy', 'behind']);
   });
 
+  it('at once if the intent has lasted ten whole heartbeat rounds (rule 5)', () => {
+    const [groups] = withIntent();
+    groups.rounds(10);
+    expect(block(groups).map(({ state }) => state)).toEqual(['waiting', 'waiting', 'waiting']);
+    groups.rounds(1);
+    expect(block(groups).map(({ state }) => state)).toEqual(['busy', 'busy', 'behind']);
+  });
+
   it('when the replica is closed', () => {
     const [groups] = withIntent();
     const all = block(groups);

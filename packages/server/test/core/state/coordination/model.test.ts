@@ -4,6 +4,7 @@ import { KEEP_EXPIRY, NO_EXPIRY } from '@kvorum/common';
 import type { Steps } from '@kvorum/common/internal';
 import { Noise } from '@kvorum/testing';
 import { expect, it } from 'vitest';
+import { tablesOf } from '../../../../src/core/state/coordination-machine.ts';
 import type { Batch, LoggedCommand } from '../../../../src/core/index.ts';
 import { abort, commit, decide, forget, gist, intentOf, prepare, resolve } from '../../transactions/commands.ts';
 import { add, put, remove, text } from '../../values.ts';
@@ -234,12 +235,12 @@ it.each([1, 2, 3, 4, 5, 6])('replicas agree on intents, and nothing changes what
     if (command.type === 'prepare' && result?.type === 'verdict')
       open.set(intentOf(result), { steps: command, seen: seenBy(command, calm) });
     for (const { steps, seen } of open.values()) if (seen !== undefined) expect(seenBy(steps, calm)).toEqual(seen);
-    if ([...(calm.state.machine.tables?.intents.all ?? [])].some(({ overdue }) => overdue.length > 0))
+    if ([...(tablesOf(calm.state.machine)?.intents.all ?? [])].some(({ overdue }) => overdue.length > 0))
       outcomes.add('overdue');
   }
   apply(execute([abort(...open.keys())]), 1000);
   expect(KEYS.filter((key) => calm.ttl(key)?.expiresInMs !== undefined)).toEqual([]);
-  expect([calm.state.machine.tables?.leases.size, gist(apply(execute([fence()]), 0))]).toEqual([0, 'fenced']);
+  expect([tablesOf(calm.state.machine)?.leases.size, gist(apply(execute([fence()]), 0))]).toEqual([0, 'fenced']);
   nemesis.finishFlush();
   expect(nemesis.rig.flush().storage.dump(GROUP)).toEqual(calm.flush().storage.dump(GROUP));
   const expected = [
