@@ -39,6 +39,8 @@ export interface Transaction {
   readonly sequence: number;
   readonly command: DistributedCommand;
   readonly idempotency: Idempotency | undefined;
+  /** When this node first got the transaction, perhaps in an earlier request. */
+  readonly arrivedMs: number;
 }
 
 export interface CoordinationParts {
@@ -60,7 +62,6 @@ export class Coordination {
   readonly #transaction: Transaction;
   readonly #shares: Shares;
   readonly #home: GroupReplica;
-  readonly #arrivedMs: number;
   readonly #done: (reply: GroupReply) => void;
   #attempts = 0;
   #base: Version = 0;
@@ -71,7 +72,6 @@ export class Coordination {
     this.#transaction = transaction;
     this.#shares = divide(parts.host.layout(), home.group, transaction.command);
     this.#home = home;
-    this.#arrivedMs = parts.host.clock.monotonicMs();
     this.#done = done;
   }
 
@@ -108,7 +108,7 @@ export class Coordination {
   /** Rule 2. */
   #prepareInOrder([share, ...rest]: readonly Share[]): void {
     if (share === undefined) return this.#decide();
-    const ageMs = Math.floor(this.#parts.host.clock.monotonicMs() - this.#arrivedMs);
+    const ageMs = Math.floor(this.#parts.host.clock.monotonicMs() - this.#transaction.arrivedMs);
     this.#prepare(share, ageMs, (problem) =>
       problem === undefined ? this.#prepareInOrder(rest) : this.#abort(problem),
     );

@@ -2,8 +2,9 @@
  * The transactions across groups that this node coordinates. It stands between the router and the replicas, and passes all other requests
  * through.
  *
- * State: the running transactions, by their place in a session. Invariants: a client's retry joins its running transaction; an intent of
- * a running attempt is not resolved, so a slow transaction is not aborted as long as its coordinator lives.
+ * State: the running transactions and those just refused, by their place in a session. Invariants: a client's retry joins its running
+ * transaction, or keeps the age of the refused one, so that younger ones do not starve it; an intent of a running
+ * attempt is not resolved, so a slow transaction is not aborted as long as its coordinator lives.
  */
 import type { Counter, ExecuteRequest, GroupReply, GroupRequest, Metrics } from '@kvorum/common';
 import { unwrapped } from '@kvorum/common';
@@ -21,12 +22,15 @@ interface Running {
   readonly waiters: Waiter[];
 }
 
+/** Longer than a client pauses before a retry. */
+const REFUSED_ROUNDS = 5;
 const STOPPED = refusal('unavailable', 'this node is closing its replicas');
 
 export class Coordinator {
   readonly #node: TransactionHost;
   readonly #parts: CoordinationParts;
   readonly #running = new Map<string, Running>();
+  readonly #refused = new Map<string, { readonly arrivedMs: number; roundsLeft: number }>();
   #isStopped = false;
 
   constructor(node: TransactionHost, metrics: Metrics) {
@@ -66,6 +70,7 @@ export class Coordinator {
 
   onHeartbeatRound(): void {
     this.#parts.finisher.onHeartbeatRound();
+    for (const [name, refused] of this.#refused) if ((refused.roundsLeft -= 1) === 0) this.#refused.delete(name);
   }
 
   /** The running transactions send nothing more. Each ends when its requests in flight are answered. */
@@ -73,17 +78,20 @@ export class Coordinator {
     this.#isStopped = true;
   }
 
-  #start(home: GroupReplica, transaction: Transaction, waiter: Waiter): void {
+  #start(home: GroupReplica, transaction: Omit<Transaction, 'arrivedMs'>, waiter: Waiter): void {
     const { group, principal = 0, session } = transaction.request;
     const name = `${group} ${principal} ${session} ${transaction.sequence}`;
     const running = this.#running.get(name);
     if (running !== undefined) return void running.waiters.push(waiter);
+    const arrivedMs = this.#refused.get(name)?.arrivedMs ?? this.#node.clock.monotonicMs();
     const waiters = [waiter];
     const done = (reply: GroupReply): void => {
       this.#running.delete(name);
+      if (reply.type === 'refused' && reply.code === 'busy')
+        this.#refused.set(name, { arrivedMs, roundsLeft: REFUSED_ROUNDS });
       for (const each of waiters) each.reply(reply);
     };
-    const coordination = new Coordination(this.#parts, home, transaction, done);
+    const coordination = new Coordination(this.#parts, home, { ...transaction, arrivedMs }, done);
     this.#running.set(name, { coordination, waiters });
     coordination.attempt();
   }

@@ -90,6 +90,22 @@ describe('after a conflict (rule 2)', () => {
     expect([pending.state, groups.values(A, B, C), groups.intents]).toEqual(['busy', UNCHANGED, [0, 0, 1]]);
   });
 
+  it('the retry of a refused transaction keeps its age', () => {
+    const groups = new LoneGroups();
+    const writeOf = (value: string) => groups.request(distributed([B, C].map((key) => step.put(key, value))));
+    groups.down.add(1);
+    const blocker = groups.plant(3, prepare([step.get(C)]));
+    const older = writeOf('older');
+    const refused = groups.submit(older);
+    groups.rounds(6);
+    expect(refused.state).toBe('busy');
+    groups.submit(older);
+    const ages = groups.sent.flatMap(({ command }) => (command.type === 'prepare' ? (command.ageMs ?? []) : []));
+    expect(ages.at(-1)).toBeGreaterThan(0);
+    groups.send(3, abort(blocker));
+    expect(groups.values(B, C)).toEqual(['older', 'older']);
+  });
+
   it('an attempt that the watermark has overtaken is repeated', () => {
     const groups = new LoneGroups();
     groups.hold('decide 1');
