@@ -23,8 +23,8 @@ import {
   writeLayout,
 } from '@kvorum/common';
 import { extended } from './extended.ts';
-import type { PinMessage } from './snapshots/pin-protocol.ts';
-import { readPinMessage, writePinMessage } from './snapshots/pin-protocol.ts';
+import type { PinMessage } from './pin-protocol.ts';
+import { readPinMessage, writePinMessage } from './pin-protocol.ts';
 import type { StateRecord } from './storage/storage-ports.ts';
 
 /** What a member says of itself about one group, in the encoding of the group's protocol. */

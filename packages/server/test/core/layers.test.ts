@@ -14,6 +14,7 @@ const LAYERS = [
   'replication',
   'requests',
   'transactions',
+  'snapshots',
   'watch',
   'peers',
   'membership',

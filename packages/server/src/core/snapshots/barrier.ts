@@ -12,7 +12,7 @@ import { nodeName } from '@kvorum/common';
 import { dataGroups } from '@kvorum/common/internal';
 import type { Refused } from '../replies.ts';
 import { refusal } from '../replies.ts';
-import type { PinnedCommit, PinReply } from './pin-protocol.ts';
+import type { PinnedCommit, PinReply } from '../pin-protocol.ts';
 import type { SnapshotHost } from './snapshot-host.ts';
 
 export class Barrier {

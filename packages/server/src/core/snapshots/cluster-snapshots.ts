@@ -14,7 +14,7 @@ import type { ClientLink, Responder } from '../requests/gateway.ts';
 import type { AppliedStateStorage } from '../storage/storage-ports.ts';
 import { CLUSTER_SNAPSHOT, gate } from '../versions/feature-gate.ts';
 import { Barrier } from './barrier.ts';
-import type { PinMessage } from './pin-protocol.ts';
+import type { PinMessage } from '../pin-protocol.ts';
 import { Pins } from './pins.ts';
 import type { SnapshotHost, SnapshotRead } from './snapshot-host.ts';
 import { expired, RENEWAL_ROUNDS, REST_FACTOR } from './snapshot-host.ts';

@@ -12,7 +12,7 @@ import { withLifetime } from '../state/key-value/key-record.ts';
 import type { KeyTable } from '../state/key-value/key-table.ts';
 import type { Tables } from '../state/tables.ts';
 import type { PinnedState } from '../storage/storage-ports.ts';
-import type { PinnedCommit } from './pin-protocol.ts';
+import type { PinnedCommit } from '../pin-protocol.ts';
 import type { SnapshotRead } from './snapshot-host.ts';
 
 export class PinnedGroup {

@@ -14,7 +14,7 @@ import { nodeName } from '@kvorum/common';
 import { mark } from '../marks.ts';
 import type { GroupReplica, Waiter } from '../replication/group-replica.ts';
 import type { AppliedStateStorage } from '../storage/storage-ports.ts';
-import type { PinnedCommit, PinRequest } from './pin-protocol.ts';
+import type { PinnedCommit, PinRequest } from '../pin-protocol.ts';
 import { PinnedGroup } from './pinned-group.ts';
 import { ReadTurns } from './read-turns.ts';
 import type { SnapshotHost, SnapshotRead } from './snapshot-host.ts';

@@ -3,7 +3,7 @@ import type { Clock, GroupId, GroupRequest, Layout, NodeId, Settings } from '@kv
 import type { GroupReplica, Waiter } from '../replication/group-replica.ts';
 import type { Refused } from '../replies.ts';
 import { refusal } from '../replies.ts';
-import type { PinMessage } from './pin-protocol.ts';
+import type { PinMessage } from '../pin-protocol.ts';
 
 export type SnapshotRead = Extract<GroupRequest, { type: 'read' }>;
 
