@@ -80,7 +80,7 @@ export class Session {
     const { layout, session } = this.#call.client;
     const groups = keys.map((key) => groupOfKey(layout as Layout, typeof key === 'string' ? encodeUtf8(key) : key));
     const others = groups.filter((group) => group !== served.group);
-    const seen = others.length === 0 ? undefined : parseToken(session.token() as string).revisions;
+    const seen = others.length === 0 ? undefined : parseToken(session.token()).revisions;
     for (const group of others) this.#raise(group, seen?.get(group) ?? 0);
     return this.note(served);
   }
