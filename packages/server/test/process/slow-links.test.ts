@@ -2,13 +2,15 @@
  * Real servers and clients behind proxies with little bandwidth or a long round trip.
  */
 import { randomBytes } from 'node:crypto';
-import { expect, it } from 'vitest';
+import { buffer } from 'node:stream/consumers';
+import { expect, it, vi } from 'vitest';
 import { freePort, testBench } from './support/bench.ts';
 import type { ClusterOptions } from './support/cluster.ts';
 import { Cluster } from './support/cluster.ts';
 import { WAIT_MS_MAX } from './support/deadline.ts';
 import { HOST } from './support/platform.ts';
 import type { LinkQuality } from './support/throttling-proxy.ts';
+import { Workers } from './support/workers.ts';
 import { ThrottlingProxy } from './support/throttling-proxy.ts';
 
 /** Two nodes by default, so that every write needs the link between them. */
@@ -69,6 +71,20 @@ it('bootstraps, serves and finalizes over TLS at a round trip of 600 ms', async 
   await client.put('key', 'far');
   expect(await client.get('key')).toMatchObject({ text: 'far' });
   expect(await client.cluster.finalize()).toMatchObject({ changed: false });
+});
+
+it('falls back to a per-partition backup when the leaders are too far apart to pause together', async () => {
+  const { client, proxies } = await launch({ partitions: 4, formation: ['--replication', '1'] });
+  // Without writes, a pause that ends too early does no harm.
+  const writers = new Workers(testBench());
+  for (let writer = 0; writer < 32; writer += 1)
+    writers.repeat(`writer ${writer}`, writer, (n) => client.put(`${writer}/${n}`, ''));
+  await writers.progress();
+  for (const { quality } of proxies) quality.roundTripMs = 120;
+  const onKind = vi.fn();
+  await buffer(client.backup({ onKind }));
+  expect(onKind.mock.calls).toEqual([['per-partition', expect.stringContaining('part of a transaction')]]);
+  await writers.stop();
 });
 
 it('revokes a lease in every partition when a distant client closes', async () => {
