@@ -127,7 +127,9 @@ export class Fence {
       wallMs: () => EPOCH_MS + localMs() + process.wallOffsetMs,
       setTimer: (delayMs, callback): CancelTimer => {
         let cancelled = false;
-        const event = this.later((delayMs * 1000) / process.clockRate, () => {
+        // As in a real process, time passes during any positive delay. Otherwise a wait for the last nanosecond would repeat forever.
+        const delayUs = delayMs > 0 ? Math.max(1, (delayMs * 1000) / process.clockRate) : 0;
+        const event = this.later(delayUs, () => {
           // It may have been due while the process stood still, and cancelled since.
           if (!cancelled) callback();
         });
