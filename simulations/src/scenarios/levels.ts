@@ -225,6 +225,24 @@ const ofLevels: readonly Scenario[] = [
   ),
   oldNews(
     {
+      name: 'transactions-unheard',
+      summary: 'a member has not heard of a transaction across groups, and still shows nobody half of it',
+      partitions: 3,
+    },
+    ({ random }) => ({
+      clients: 8,
+      writers: 3,
+      callsPerClient: 8,
+      deletes: 0,
+      transactions: 1,
+      keys: 4,
+      pauseMsMax: 40,
+      levels: [random.pick(['sequential', 'causal', 'session'])],
+    }),
+    cutOneLink,
+  ),
+  oldNews(
+    {
       name: 'deleted-keys',
       summary:
         'keys come and go, and who has seen that one is gone does not see it again at a member that has not heard of it',

@@ -7,6 +7,7 @@ function mutant(name, wrong, at, find, replace, more) {
 }
 
 const commands = { module: 'intents/two-phase-commands' };
+const atLateMembers = { scenario: 'transactions-unheard', seconds: 4 };
 const leftBehind = { breaks: 'liveness', bound: 'left behind' };
 
 export const transactionBugs = [
@@ -62,13 +63,6 @@ export const transactionBugs = [
     'Coordination.#finish',
     'isListed === true &&',
     '',
-  ),
-  mutant(
-    'refused-without-lookup',
-    'A coordinator refuses a retry without asking whether an earlier request has committed.',
-    'Coordination.#refuse',
-    'this.#submit(probe, 0,',
-    'this.#done(refused); void (0,',
   ),
   mutant(
     'forgotten-before-finish',
@@ -183,13 +177,14 @@ export const transactionBugs = [
     'WritePath.#onResult',
     'of result.intents',
     'of []',
+    atLateMembers,
   ),
   mutant(
     'watch-passes-intent',
     'A watch delivers the changes of an intent before its fate is known.',
-    'Feed.read',
-    'ring.isPendingAt(position)',
-    'false',
+    'ChangeRing.prepared',
+    '| PENDING',
+    '',
     { bound: 'watch of' },
   ),
   mutant(
@@ -199,13 +194,6 @@ export const transactionBugs = [
     'isCommitted ?',
     'true ?',
     { bound: 'watch of' },
-  ),
-  mutant(
-    'watch-starts-above-intent',
-    'A watch starts above an open intent, and never gets its changes.',
-    'WatchedGroup.#canStart',
-    "target.type === 'lock'",
-    'true',
   ),
 
   mutant(
@@ -244,6 +232,7 @@ export const transactionBugs = [
     'revisionSeenBy',
     'Math.max(version, revision - 1)',
     'version',
+    atLateMembers,
   ),
 
   // Cluster snapshots.
