@@ -35,6 +35,7 @@ import { routing } from './routing.ts';
 import { seeds } from './seeds.ts';
 import { fullBacklog, overload, singleFaults, slowReader } from './single-faults.ts';
 import { lowBandwidth } from './low-bandwidth.ts';
+import { slowBarriers } from './slow-barriers.ts';
 import { slowFollower } from './slow-follower.ts';
 import { interruptedTransfer } from './transfers.ts';
 
@@ -83,6 +84,7 @@ export const scenarios: readonly Scenario[] = [
   chaosElastic,
   chaosCoordination,
   chaosTransactions,
+  slowBarriers,
   ...elasticity,
   removedLeader,
   ...recoveries,

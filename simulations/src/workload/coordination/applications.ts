@@ -19,8 +19,9 @@ export interface Program {
 interface ApplicationOptions {
   readonly timings: ClientTimings;
   readonly spansGroups: boolean;
-  /** Default: by the seed. */
+  /** Both by the seed, unless they are given. */
   readonly timeoutMs?: number;
+  readonly pauseMsMax?: number;
 }
 
 export class Applications implements ApplicationHost {
@@ -37,11 +38,15 @@ export class Applications implements ApplicationHost {
   readonly #running = new Map<ProcessId, Application>();
   #values = 0;
 
-  constructor(world: World, { timings, spansGroups, timeoutMs }: ApplicationOptions, count: (name: string) => void) {
+  constructor(
+    world: World,
+    { timings, spansGroups, timeoutMs, pauseMsMax }: ApplicationOptions,
+    count: (name: string) => void,
+  ) {
     this.world = world;
     this.random = world.random.stream('workload steps');
     this.timeoutMs = timeoutMs ?? this.random.pick([300, 1000, 5000]);
-    this.pauseMsMax = this.random.pick([400, 1000, 2000]);
+    this.pauseMsMax = pauseMsMax ?? this.random.pick([400, 1000, 2000]);
     this.spansGroups = spansGroups;
     this.count = count;
     this.#timings = timings;

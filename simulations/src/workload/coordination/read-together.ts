@@ -13,11 +13,11 @@ const PAUSE_MS_MAX = 20;
 
 /** Gets no reads after an error. */
 type Done = (reads: readonly TransactionRead[] | undefined) => void;
-type Way = (app: Application, keys: readonly string[], done: Done) => void;
+export type Way = (app: Application, keys: readonly string[], done: Done) => void;
 
 export const readTogether: Way = (app, keys, done) => {
   const { random } = app.host;
-  random.pick([inAtomic, inTransaction, inRounds, inRounds, inCluster(byGets), inCluster(byPages)])(
+  random.pick([inAtomic, inTransaction, inRounds, inRounds, inCluster(byGets), scanSnapshot])(
     app,
     random.shuffle(keys),
     done,
@@ -53,6 +53,8 @@ type SnapshotReader = (
   snapshot: ClusterSnapshot,
   keys: readonly string[],
 ) => Steps<TransactionRead[]>;
+
+export const scanSnapshot = inCluster(byPages);
 
 function inCluster(read: SnapshotReader): Way {
   return (app, keys, done) => {

@@ -11,6 +11,7 @@ import type { Transaction, TransactionRead, TransactionWrite } from '../../check
 import type { Application, Reply } from './application.ts';
 import { atomic, readOf } from './application.ts';
 import type { Program } from './applications.ts';
+import type { Way } from './read-together.ts';
 import { readTogether } from './read-together.ts';
 import { runTransaction } from './run-transaction.ts';
 import { submitTwice } from './submit-twice.ts';
@@ -44,7 +45,7 @@ export class TransactionLoad implements Program {
       else if (dice <= 7) this.#transact(app, some(2), some(2), done);
       else if (dice <= 9) this.#transact(app, random.shuffle(all), dice === 9 ? 'throw' : [], done);
       else if (dice === 10) this.#readEach(app, random.shuffle(all), [], done);
-      else this.#readTogether(app, all, done);
+      else this.read(app, all, readTogether, done);
     });
   }
 
@@ -127,9 +128,10 @@ export class TransactionLoad implements Program {
     });
   }
 
-  #readTogether(app: Application, keys: readonly string[], done: () => void): void {
+  /** Reads the keys at one moment. */
+  read(app: Application, keys: readonly string[], way: Way, done: () => void): void {
     const entry = this.#begin(app, 'snapshot');
-    readTogether(app, keys, (reads = []) => {
+    way(app, keys, (reads = []) => {
       entry.end({ ...NOT_APPLIED, reads });
       done();
     });

@@ -211,6 +211,7 @@ export const transactionBugs = [
     'isSnapshot',
     'group === first?.group && ',
     '',
+    { hard: 'All reads must be served at equal revisions by different groups, with a transaction between them.' },
   ),
   mutant(
     'changed-key-counts-as-steady',
@@ -225,6 +226,9 @@ export const transactionBugs = [
     'steadyBetween',
     '(boundOf.get(a.group) ?? Infinity) <= a.served.revision',
     'true',
+    {
+      hard: 'A key must be created and removed between the two rounds, in the one interval in which the other keys have the values read.',
+    },
   ),
   mutant(
     'only-the-version-seen',
@@ -256,6 +260,7 @@ export const transactionBugs = [
     'Pins.#confirm',
     'replica.log?.logLength !== logLength',
     'false',
+    { scenario: 'slow-barriers' },
   ),
   mutant(
     'pin-before-drain',
@@ -263,6 +268,7 @@ export const transactionBugs = [
     'Pins.#viewOf',
     '|| applied.index !== logLength',
     '',
+    { scenario: 'slow-barriers' },
   ),
   mutant(
     'pin-of-deposed-leader',
@@ -270,5 +276,8 @@ export const transactionBugs = [
     'Pins.#confirm',
     "answer.type !== 'revision' || answer.served.ballot !== ballot || startIndexOf(replica) !== startIndex",
     'false',
+    {
+      hard: 'A leader must be deposed unawares after the barrier has found it, and its successor must write before the last pin.',
+    },
   ),
 ];
