@@ -5,6 +5,10 @@ import { defaultLimits } from '@kvorum/common';
 import type { TestCluster } from '@kvorum/testing';
 import { startTestCluster } from '@kvorum/testing';
 import { expect, it, onTestFinished, vi } from 'vitest';
+import { defaultClientTimings } from '../../client/src/core/index.ts';
+
+const { backupAttemptsMax } = defaultClientTimings;
+vi.spyOn(defaultClientTimings, 'backupPauseMsMax', 'get').mockReturnValue(0);
 
 const KEYS = Array.from({ length: 12 }, (_, place) => `key/${place}`);
 
@@ -56,28 +60,28 @@ it.each([1, 3])('holds no write that is made while %i partitions are read', asyn
   expect(await restored(chunks)).toEqual({ values: ['1'], reports: [['snapshot', undefined]] });
 });
 
-it('starts over with a new snapshot when it loses one', async () => {
+it('starts over with a new snapshot whenever it loses one, as in a rolling restart', async () => {
   const cluster = await start();
   await incrementAll(cluster.client);
-  const chunks = await backUp(cluster.client, losing(cluster, 1));
-  expect(await restored(chunks)).toEqual({ values: ['2'], reports: [['snapshot', undefined]] });
+  const chunks = await backUp(cluster.client, losing(cluster, 5));
+  expect(await restored(chunks)).toEqual({ values: ['6'], reports: [['snapshot', undefined]] });
 });
 
-it('falls back after three lost snapshots, and warns that it may hold part of a transaction', async () => {
+it('falls back after it has lost every snapshot, and warns that it may hold part of a transaction', async () => {
   const cluster = await start();
   await incrementAll(cluster.client);
   const emitWarning = vi.spyOn(process, 'emitWarning').mockReturnValue();
   onTestFinished(() => emitWarning.mockRestore());
-  const chunks = await backUp(cluster.client, losing(cluster, 3));
+  const chunks = await backUp(cluster.client, losing(cluster, backupAttemptsMax));
   const warning = expect.stringMatching(/not a snapshot.*part of a transaction/) as string;
   expect(emitWarning).toHaveBeenCalledWith(warning, { type: 'KvorumWarning', code: 'KVORUM_BACKUP_NO_SNAPSHOT' });
-  expect(await restored(chunks)).toEqual({ values: ['4', '5', '6'], reports: [['per-partition', warning]] });
+  expect(await restored(chunks)).toEqual({ values: ['11', '12', '13'], reports: [['per-partition', warning]] });
 });
 
 it('fails instead if it must be a snapshot', async () => {
   const cluster = await start();
   await incrementAll(cluster.client);
-  await expect(backUp(cluster.client, losing(cluster, 3), { snapshot: true })).rejects.toMatchObject({
+  await expect(backUp(cluster.client, losing(cluster, backupAttemptsMax), { snapshot: true })).rejects.toMatchObject({
     code: 'snapshot-expired',
     message: expect.stringContaining('without --snapshot') as string,
   });

@@ -3,7 +3,7 @@
  * other. A key is saved with its remaining TTL. Leased keys are left out. The tokens are read last, so that a revocation during the backup
  * counts.
  */
-import type { ErrorCode, GroupId, Layout, Version } from '@kvorum/common';
+import type { GroupId, Layout, Version } from '@kvorum/common';
 import { KvorumError } from '@kvorum/common';
 import type { TokenSet } from '@kvorum/common/internal';
 import { dataGroups } from '@kvorum/common/internal';
@@ -71,11 +71,10 @@ interface Settings extends ExportSettings {
 type Blocks<Result> = AsyncGenerator<Uint8Array, Result, undefined>;
 
 /**
- * A snapshot fails with these if leaders do not pause in time, or if it is lost while it is read. The cause may pass, but each attempt
- * pauses the writers or leaves its pages in the file, so a backup falls back after a few.
+ * An attempt that ends in `conflict` has paused the writers in vain, so a backup falls back after a few. A lost snapshot gets the usual
+ * attempts, because a rolling restart takes one with each node.
  */
-const SETBACKS: readonly ErrorCode[] = ['conflict', 'snapshot-expired'];
-const SETBACKS_MAX = 3;
+const CONFLICTS_MAX = 3;
 
 const NO_SNAPSHOT =
   'the backup is not a snapshot: its partitions are of different moments, so it may hold a later write without an earlier one';
@@ -117,9 +116,9 @@ function snapshotSection(core: ClientCore, settings: Settings): Blocks<number> {
     }
   }
   const usual = exportRetries(settings);
-  let setbacks = 0;
+  let conflicts = 0;
   const mayRetry: RetryPolicy['mayRetry'] = (error, ...rest) =>
-    SETBACKS.includes(error.code) ? (setbacks += 1) < SETBACKS_MAX : usual.mayRetry?.(error, ...rest) === true;
+    error.code === 'conflict' ? (conflicts += 1) < CONFLICTS_MAX : usual.mayRetry?.(error, ...rest) === true;
   return section(ALL_GROUPS, read, { ...usual, mayRetry }, settings);
 }
 
