@@ -332,6 +332,7 @@ export class ClientCore {
   /** Resumes the waiting tasks. Commands return to the batcher, because their groups are known now. */
   #onLayout(layout: Layout): void {
     this.#clusterMismatch = undefined;
+    this.#tasks.clearTrouble();
     this.watches.onLayout(layout);
     const waiting = [...this.#waitingForLayout];
     this.#waitingForLayout.clear();

@@ -25,13 +25,15 @@ export interface TasksHost {
   onEnded(task: Task): void;
 }
 
+const NO_ANSWER = 'no node has answered yet';
+
 export class Tasks {
   readonly #ports: ClientPorts;
   readonly #host: TasksHost;
   /** By their ids. */
   readonly #tasks = new NumberMap<Task>();
   #lastTask = 0;
-  #lastError = 'no node has answered yet';
+  #lastError = NO_ANSWER;
 
   constructor(ports: ClientPorts, host: TasksHost) {
     this.#ports = ports;
@@ -183,6 +185,11 @@ export class Tasks {
   noteTrouble(trouble: string): void {
     this.#lastError = trouble;
     for (const task of this.#tasks.values(({ attempts }) => attempts === 0)) task.lastError = trouble;
+  }
+
+  /** The trouble is over, so it must not explain a later timeout. */
+  clearTrouble(): void {
+    if (this.#lastError !== NO_ANSWER) this.noteTrouble(NO_ANSWER);
   }
 }
 

@@ -113,6 +113,20 @@ function answering(
   };
 }
 
+it('does not explain a timeout with trouble that is over', () => {
+  const clock = new ManualClock();
+  const { core, refuse } = answering(clock, [1, 2], () => undefined);
+  refuse([1, 2]);
+  core.whenReady(5000, () => undefined);
+  clock.advance(100);
+  refuse([]);
+  clock.advance(2000);
+  const done = vi.fn();
+  core.submit({ type: 'get', key: encodeUtf8('k') }, 20, done);
+  clock.advance(200);
+  expect(done.mock.calls[0]?.[0]).toHaveProperty('message', expect.stringMatching(/no node has answered yet$/));
+});
+
 function refused(code: 'unavailable' | 'not-leader', leader: number): ReplyBody {
   return { type: 'refused', code, message: 'an election', leader, epoch: 0 };
 }
