@@ -12,6 +12,7 @@ class Store implements ReadHost {
   /** The versions of all keys after each write. */
   readonly history: Record<string, number>[] = [{}];
   pins = 0;
+  nowMs = 0;
   canPin = true;
   readonly #revisions: Record<string, number> = { a: 0, b: 0 };
   readonly #removed: Record<string, number> = { a: 0, b: 0 };
@@ -56,12 +57,12 @@ function now<Result>(result: Result): Steps<Result> {
   return perform((_timeoutMs, done) => (done(result), () => undefined));
 }
 
-function versionsRead(store: Store, keys: readonly string[]): number[] {
+function versionsRead(store: Store, keys: readonly string[], timeoutMs = Infinity): number[] {
   let outcome: unknown;
   run(
     readSnapshot(store, keys.map(encodeUtf8)),
-    () => 0,
-    Infinity,
+    () => store.nowMs,
+    timeoutMs,
     (result) => (outcome = result),
   );
   if (outcome instanceof Error) throw outcome;
@@ -107,4 +108,13 @@ it('turns to a snapshot of the cluster under constant writes, and fails if there
   expect([a, store.pins]).toEqual([b, 1]);
   store.canPin = false;
   expect(() => versionsRead(store, ['a1', 'b1'])).toThrow(/cluster finalize/);
+});
+
+it('turns to a snapshot of the cluster in time if its rounds are slow', () => {
+  const store = new Store((self) => {
+    self.nowMs += 700;
+    for (const key of ['a1', 'b1']) self.write(key);
+  });
+  const [a, b] = versionsRead(store, ['a1', 'b1'], 5000);
+  expect([a, store.pins]).toEqual([b, 1]);
 });

@@ -5,11 +5,13 @@
  * 2. Otherwise the keys are read again. If none has changed, they all had their values between the two rounds.
  * 3. A key that is absent twice may have existed in between, unless its group has removed no key that is newer than the first read.
  * 4. A round is also a snapshot if the keys that changed before or after it are one by rule 1. So one busy group cannot starve a read.
- * 5. After a few rounds the keys are read from a snapshot of the cluster, which briefly pauses writers.
+ * 5. After a few rounds the keys are read from a snapshot of the cluster, which briefly pauses writers. Rounds that wait for locks
+ *    are slow, so this also happens once they have used a quarter of the time.
  */
 import type { GroupId, Served, Version, Versioned } from '@kvorum/common';
 import { KvorumError } from '@kvorum/common';
 import type { Steps } from './steps.ts';
+import { timeLeft } from './steps.ts';
 
 export interface KeyRead {
   readonly key: Uint8Array;
@@ -41,11 +43,15 @@ const ROUNDS_MAX = 32;
 
 /** Returns one read per key, in input order. */
 export function* readSnapshot(host: ReadHost, keys: readonly Uint8Array[]): Steps<KeyRead[]> {
+  let pinAtLeftMs = 0.75 * (yield* timeLeft());
   let reads = yield* host.read(keys);
   let steadyBefore = reads.map(() => false);
   for (let round = 1; !isSnapshot(reads); round += 1) {
-    const pinned = round % TRIES_BEFORE_PIN === 0 ? yield* host.pin() : undefined;
-    if (pinned !== undefined) return yield* readAndRelease(pinned, keys);
+    if (round % TRIES_BEFORE_PIN === 0 || (yield* timeLeft()) < pinAtLeftMs) {
+      const pinned = yield* host.pin();
+      if (pinned !== undefined) return yield* readAndRelease(pinned, keys);
+      pinAtLeftMs = 0;
+    }
     if (round === ROUNDS_MAX) throw keptChanging();
     const next = yield* host.read(keys);
     const steady = yield* steadyBetween(host, reads, next);

@@ -23,6 +23,11 @@ export function* perform<Result>(action: Action<Result>): Steps<Result> {
   return (yield action) as Result;
 }
 
+/** The time until the deadline of the run. */
+export function timeLeft(): Steps<number> {
+  return perform(waiting<number>((finish, timeoutMs) => [void finish(timeoutMs)]));
+}
+
 /** Performs the actions concurrently. If any of them fails, throws the first error once all have completed. */
 export function* performAll<Result>(actions: readonly Action<Result>[]): Steps<Result[]> {
   if (actions.length === 0) return [];
