@@ -232,6 +232,7 @@ export class HostedGroups implements Member {
         replicas,
         layout,
         nextId: () => (lastSnapshotId += 1),
+        hasRestarted: (node, id) => id < heartbeats.incarnationOf(node) * SNAPSHOT_IDS_PER_INCARNATION,
         send: (to, body) =>
           to === self ? clock.defer(() => this.snapshots.onMessage(self, body)) : send(to, { type: 'pin', body }),
         sendToLeader: (request, waiter) => this.router.submitInternal(request, waiter),

@@ -7,7 +7,7 @@
  *    when `confirm` was sent.
  *
  * No rule depends on a clock: a pause that times out only lets a log grow. Invariants: only a confirmed pin is read; a pin that is not
- * renewed is dropped.
+ * renewed, or whose coordinator has restarted, is dropped.
  */
 import type { ErrorCode, GroupId, GroupReply, Metrics, NodeId } from '@kvorum/common';
 import { nodeName } from '@kvorum/common';
@@ -89,7 +89,7 @@ export class Pins {
   onHeartbeatRound(): void {
     for (const pin of this.#pins.values()) {
       pin.idleRounds += 1;
-      if (pin.idleRounds > IDLE_ROUNDS_MAX) this.#drop(pin);
+      if (pin.idleRounds > IDLE_ROUNDS_MAX || this.#host.hasRestarted(pin.coordinator, pin.barrier)) this.#drop(pin);
     }
   }
 

@@ -15,6 +15,8 @@ export interface SnapshotHost {
   layout(): Layout;
   /** Returns a number that this node has never used, not even before a restart. */
   nextId(): number;
+  /** Whether the node is known to have restarted since its `nextId` returned `id`. */
+  hasRestarted(node: NodeId, id: number): boolean;
   /** Also to this node, which gets the message in a later turn. */
   send(to: NodeId, message: PinMessage): void;
   sendToLeader(request: GroupRequest, waiter: Waiter): void;

@@ -339,6 +339,18 @@ describe('the end of a snapshot', () => {
     expect(rig.values(rig.open().wait())).toBe('old old');
   });
 
+  it('comes at the other nodes with a restart of the coordinator', () => {
+    const rig = filled();
+    const coordinator = rig.leaderOf(1);
+    const { stateStorage } = rig.cluster.server(rig.leaderOf(2));
+    rig.open().wait();
+    rig.cluster.kill(coordinator);
+    expect(stateStorage.openViews).toBe(1);
+    rig.cluster.start(coordinator);
+    rig.cluster.run(2000);
+    expect(stateStorage.openViews).toBe(0);
+  });
+
   it('makes room for another one', () => {
     const rig = filled(3, { settings });
     const [first] = [rig.open().wait(), rig.open().wait()];
