@@ -77,7 +77,7 @@ function coordinate(run: Run, spansGroups: boolean): void {
 
   const calm: CalmPeriod[] = [];
   const endMs = world.nowMs + run.durationMs;
-  while (world.nowMs < endMs) {
+  while (world.nowMs < endMs || haveAllMissed(run)) {
     const fromMs = world.nowMs;
     world.runFor(random.int(200, spansGroups ? 1000 : 2500));
     calm.push({ fromMs, toMs: world.nowMs });
@@ -97,6 +97,12 @@ function coordinate(run: Run, spansGroups: boolean): void {
   world.runFor(TTL_MS_MAX + CATCH_UP_MS);
   judgeCoordination(run, load, logs, [...calm, { fromMs, toMs: world.nowMs }]);
   run.finish({ okShareMin: 0.2, faultyShareMin: 0.05, okRateMin: 0.35 });
+}
+
+/** A short run has few faults. If none of them has had an effect, it goes on. */
+function haveAllMissed({ nemesis }: Run): boolean {
+  const inflicted = nemesis.deeds.filter(({ spared }) => !spared);
+  return inflicted.length > 0 && !inflicted.some(({ fired }) => fired);
 }
 
 /** Returns a function that inflicts a few faults of this seed's mix, and lets them act. */
