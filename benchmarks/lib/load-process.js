@@ -23,7 +23,8 @@ const operations = {
   mixed: (client, key, value) => (Math.random() < READ_SHARE ? client.get(key) : client.put(key, value)),
   cas: (client, key, value) => client.cas(key, { expected: value }, value),
   transaction: (client, key, value) => client.atomic().put(`{${key}}/a`, value).put(`{${key}}/b`, value).commit(),
-  spanning: (client, key, value, nextKey) => client.atomic().put(key, value).put(nextKey(), value).commit(),
+  spanning: (client, key, value, nextKey) =>
+    client.atomic().put(`${key}/a`, value).put(`${nextKey()}/b`, value).commit(),
   async scan(client, from) {
     for await (const entry of client.scan({ from, limit: SCAN_KEYS })) void entry;
   },

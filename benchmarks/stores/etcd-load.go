@@ -97,7 +97,7 @@ func closedLoop(asked load) result {
 			case asked.Operation == "transaction":
 				must(client.Txn(background).Then(clientv3.OpPut("{"+key+"}/a", value), clientv3.OpPut("{"+key+"}/b", value)).Commit())
 			case asked.Operation == "spanning":
-				must(client.Txn(background).Then(clientv3.OpPut(key, value), clientv3.OpPut(asked.key(random), value)).Commit())
+				must(client.Txn(background).Then(clientv3.OpPut(key+"/a", value), clientv3.OpPut(asked.key(random)+"/b", value)).Commit())
 			case asked.Operation == "put", asked.Operation == "mixed" && random.Float64() >= readShare:
 				must(client.Put(background, key, value))
 			default:
