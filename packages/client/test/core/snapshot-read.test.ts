@@ -1,12 +1,13 @@
 /** The snapshot read against a model store, in which other clients write between any two reads. A key's first letter is its group. */
 import type { Versioned } from '@kvorum/common';
-import { decodeUtf8, encodeUtf8 } from '@kvorum/common';
+import { decodeUtf8, encodeUtf8, KvorumError } from '@kvorum/common';
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import type { KeyRead, ReadHost } from '../../src/core/procedures/snapshot-read.ts';
 import { readSnapshot } from '../../src/core/procedures/snapshot-read.ts';
 import type { Steps } from '../../src/core/procedures/steps.ts';
 import { perform, run } from '../../src/core/procedures/steps.ts';
+import { transact } from '../../src/core/procedures/transaction.ts';
 
 class Store implements ReadHost {
   /** The versions of all keys after each write. */
@@ -14,6 +15,7 @@ class Store implements ReadHost {
   pins = 0;
   nowMs = 0;
   canPin = true;
+  lostPins = 0;
   readonly #revisions: Record<string, number> = { a: 0, b: 0 };
   readonly #removed: Record<string, number> = { a: 0, b: 0 };
   readonly #beforeRead: (store: Store) => void;
@@ -39,7 +41,10 @@ class Store implements ReadHost {
   }
 
   pin() {
-    const read = (keys: readonly Uint8Array[]) => now(keys.map((key) => this.#get(key)));
+    const read = (keys: readonly Uint8Array[]) => {
+      if (this.pins <= this.lostPins) throw new KvorumError('snapshot-expired', 'a node has restarted');
+      return now(keys.map((key) => this.#get(key)));
+    };
     this.pins += 1;
     return now(this.canPin ? { read, release: () => undefined } : undefined);
   }
@@ -117,4 +122,40 @@ it('turns to a snapshot of the cluster in time if its rounds are slow', () => {
   });
   const [a, b] = versionsRead(store, ['a1', 'b1'], 5000);
   expect([a, store.pins]).toEqual([b, 1]);
+});
+
+it('goes on when its snapshot of the cluster is lost', () => {
+  const store = new Store((self) => ['a1', 'b1'].forEach((key) => self.write(key)));
+  store.lostPins = 1;
+  const [a, b] = versionsRead(store, ['a1', 'b1']);
+  expect([a, store.pins]).toEqual([b, 2]);
+});
+
+it('runs a transaction that only reads again when its snapshot of the cluster is lost', () => {
+  const store = new Store((self) => ['a1', 'b1'].forEach((key) => self.write(key)));
+  const host = Object.assign(store, {
+    lostPins: 1,
+    guard: undefined,
+    attemptsMax: 100,
+    isFinalized: true,
+    random: { nextUint32: () => 0 },
+    leftMs: () => Infinity,
+    pause: () => now(undefined),
+    commit: () => now(false),
+  });
+  const steps = transact(host, (_attempt, reader) => {
+    const reads: KeyRead[] = [];
+    function* body(): Steps<number> {
+      return reads.push(...(yield* reader.read(['a1', 'b1'].map(encodeUtf8))));
+    }
+    return { reads, writes: [], firstKey: undefined, run: body };
+  });
+  let outcome: unknown;
+  run(
+    steps,
+    () => 0,
+    Infinity,
+    (result) => (outcome = result),
+  );
+  expect([outcome, store.pins]).toEqual([2, 2]);
 });

@@ -49,7 +49,8 @@ export function* readSnapshot(host: ReadHost, keys: readonly Uint8Array[]): Step
   for (let round = 1; !isSnapshot(reads); round += 1) {
     if (round % TRIES_BEFORE_PIN === 0 || (yield* timeLeft()) < pinAtLeftMs) {
       const pinned = yield* host.pin();
-      if (pinned !== undefined) return yield* readAndRelease(pinned, keys);
+      const pinnedReads = pinned && (yield* readAndRelease(pinned, keys));
+      if (pinnedReads !== undefined) return pinnedReads;
       pinAtLeftMs = 0;
     }
     if (round === ROUNDS_MAX) throw keptChanging();
@@ -85,9 +86,18 @@ export function* steadyBetween(
   );
 }
 
-function* readAndRelease(pinned: PinnedReader, keys: readonly Uint8Array[]): Steps<KeyRead[]> {
+/** A restart or a broken connection ends a snapshot. Reads of named keys outlast both, so they go on without it. */
+export function isLostSnapshot(error: unknown): boolean {
+  return error instanceof KvorumError && error.code === 'snapshot-expired';
+}
+
+/** Returns undefined if the snapshot was lost. */
+function* readAndRelease(pinned: PinnedReader, keys: readonly Uint8Array[]): Steps<KeyRead[] | undefined> {
   try {
     return yield* pinned.read(keys);
+  } catch (error) {
+    if (isLostSnapshot(error)) return undefined;
+    throw error;
   } finally {
     pinned.release();
   }

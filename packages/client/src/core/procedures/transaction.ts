@@ -13,7 +13,7 @@ import { throwAsNotApplied } from './errors.ts';
 import type { RetryHost, RetryPolicy } from './retry.ts';
 import { retry } from './retry.ts';
 import type { KeyRead, KeyReader, PinnedReader, ReadHost } from './snapshot-read.ts';
-import { isSnapshot, steadyBetween, TRIES_BEFORE_PIN } from './snapshot-read.ts';
+import { isLostSnapshot, isSnapshot, steadyBetween, TRIES_BEFORE_PIN } from './snapshot-read.ts';
 import type { Steps } from './steps.ts';
 
 /** One run of the body, which fills in the other fields. */
@@ -75,7 +75,9 @@ function* runAndCommit<Result>(
   try {
     result = yield* body.run();
   } catch (error) {
-    if (pinned === undefined && (yield* mayStemFromConflict(host, body.reads, error))) return undefined;
+    const mayRepeat =
+      pinned === undefined ? yield* mayStemFromConflict(host, body.reads, error) : isLostSnapshot(error);
+    if (mayRepeat) return undefined;
     throw error;
   }
   const { writes } = body;
