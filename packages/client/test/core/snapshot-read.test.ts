@@ -2,7 +2,7 @@
 import type { Versioned } from '@kvorum/common';
 import { decodeUtf8, encodeUtf8, KvorumError } from '@kvorum/common';
 import fc from 'fast-check';
-import { expect, it } from 'vitest';
+import { expect, it, vi } from 'vitest';
 import type { KeyRead, ReadHost } from '../../src/core/procedures/snapshot-read.ts';
 import { readSnapshot } from '../../src/core/procedures/snapshot-read.ts';
 import type { Steps } from '../../src/core/procedures/steps.ts';
@@ -94,6 +94,33 @@ it('notices that two keys were never absent together', () => {
     self.write(next, true);
   });
   expect(versionsRead(store, ['a1', 'b1'])).not.toEqual([0, 0]);
+});
+
+it('runs the body of a transaction again whose reads have equal revisions in different groups', () => {
+  const store = new Store(() => undefined);
+  const host = Object.assign(store, {
+    random: { nextUint32: () => 0 },
+    guard: undefined,
+    attemptsMax: 2,
+    isFinalized: true,
+    leftMs: () => Infinity,
+    pause: () => now(undefined),
+    commit: () => now(true),
+  });
+  store.write('a1');
+  const steps = transact(host, (attempt) => {
+    const reads: KeyRead[] = [];
+    function* body(): Steps<unknown> {
+      reads.push(...(yield* store.read([encodeUtf8('a1')])));
+      if (attempt === 1) for (const key of ['a1', 'b1']) store.write(key);
+      reads.push(...(yield* store.read([encodeUtf8('b1')])));
+      return reads.map(({ found }) => found?.version);
+    }
+    return { reads, writes: [], firstKey: undefined, run: body };
+  });
+  const done = vi.fn();
+  run(steps, () => 0, Infinity, done);
+  expect(done).toHaveBeenCalledWith([2, 1]);
 });
 
 it('pauses no writer for one busy group, or for deletes of older keys', () => {

@@ -126,7 +126,7 @@ export interface LockClient {
    * @example
    * ```ts
    * await using held = await client.mutex('report').acquire();
-   * await client.put('{report}/state', 'done', { guard: held });
+   * await client.put('report/state', 'done', { guard: held });
    * ```
    */
   mutex(name: string | Uint8Array, options?: LockOptions): Lock;

@@ -3,7 +3,7 @@ import { hasNoInstant } from '@kvorum/client/core/internal';
 import type { Expiry, GroupId, TransactionOperation } from '@kvorum/common';
 import { decodeCommands, defaultSettings, defaultTimings, settingsWith } from '@kvorum/common';
 import { ManualClock } from '@kvorum/testing';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import type { PeerMessage } from '../../../src/core/index.ts';
 import { ReadTurns } from '../../../src/core/snapshots/read-turns.ts';
 import { ANONYMOUS, Caller, create, formSecured, get, manage, toGroup, token } from '../access/secured-cluster.ts';
@@ -182,6 +182,25 @@ describe('the barrier', () => {
       rig.cluster.ids.some((id) => id !== deposed && rig.cluster.server(id).node.group(2)?.serves),
     );
     rig.deliver(confirms);
+    expect(outcome()).toMatch(/^unavailable: .*could not confirm that it leads group 2/);
+  });
+
+  // In both cases another leader may have decided entries meanwhile, which the pin lacks.
+  it.each(['ballot', 'configuration'])('discards a pin whose leader is confirmed in a later %s', (later) => {
+    const rig = filled();
+    rig.hold = (message) => isStep(message, 'confirm');
+    const outcome = attempt(rig);
+    rig.cluster.until(() => rig.held.length === 2);
+    const node = rig.leaderOf(2);
+    const replica = rig.cluster.server(node).node.group(2)!;
+    const log = replica.log!;
+    vi.spyOn(replica, 'submit').mockImplementationOnce((_request, waiter) => {
+      const ballot = replica.term.number + (later === 'ballot' ? 1 : 0);
+      if (later === 'configuration')
+        vi.spyOn(log, 'configuration', 'get').mockReturnValueOnce({ ...log.configuration!, startIndex: log.logLength });
+      waiter.reply({ type: 'revision', served: { node, ballot, revision: replica.applied!.revision } });
+    });
+    rig.deliverHeld();
     expect(outcome()).toMatch(/^unavailable: .*could not confirm that it leads group 2/);
   });
 
