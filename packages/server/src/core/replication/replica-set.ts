@@ -239,7 +239,7 @@ export class ReplicaSet {
 
   #close(group: GroupId): void {
     const replica = this.#replicas.get(group);
-    // Whoever gets a refusal may submit again at once, and must not find the replica.
+    // Closing refuses the pending requests. Their callbacks may resubmit synchronously, so the replica is removed first.
     this.#replicas.delete(group);
     replica?.close();
     this.#assigned.delete(group);

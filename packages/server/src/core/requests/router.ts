@@ -48,7 +48,7 @@ export class Router {
     return this.#validator.check(request);
   }
 
-  /** Forwards a request to this very peer, whoever leads the group. @internal */
+  /** Forwards a request to the given node, even if it does not lead the group. @internal */
   forwardTo(node: NodeId, request: GroupRequest, waiter: Waiter): void {
     this.#forwarder.forward(node, request, 0, waiter);
   }

@@ -2,9 +2,9 @@
  * The transactions across groups that this node coordinates. It stands between the router and the replicas, and passes all other requests
  * through.
  *
- * State: the running transactions and those just refused, by their place in a session. Invariants: a client's retry joins its running
- * transaction, or keeps the age of the refused one, so that younger ones do not starve it; an intent of a running
- * attempt is not resolved, so a slow transaction is not aborted as long as its coordinator lives.
+ * State: the running transactions and those just refused, by session and sequence number. Invariants: a client's retry joins its running
+ * transaction, or keeps the age of the refused one, so that younger ones do not starve it; an intent of a running attempt is not
+ * resolved, so a slow transaction is not aborted as long as its coordinator lives.
  */
 import type { Counter, ExecuteRequest, GroupReply, GroupRequest, Metrics } from '@kvorum/common';
 import { unwrapped } from '@kvorum/common';
