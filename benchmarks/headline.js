@@ -1,5 +1,5 @@
 /**
- * The headline table: `npm run bench`. Independent clients load Kvorum, etcd and a bare WebSocket echo in alternating turns. Every figure
+ * The headline table: `npm run bench`. Independent clients load Kvorum, etcd and the limit of replication in alternating turns. Every figure
  * is the median of the turns, and a ratio is taken within each turn.
  */
 import { spawnSync } from 'node:child_process';
@@ -8,13 +8,12 @@ import path from 'node:path';
 import { PARTITIONS_MAX } from '@kvorum/common';
 import { compare, Driver } from './lib/driver.js';
 import { benchmark, builtCheckouts, numbers, outputFile, positiveInteger } from './lib/flags.js';
-import { median } from './lib/statistics.js';
+import { median, ratios } from './lib/statistics.js';
 import { showFailures, showSpread, table } from './lib/table.js';
-import * as echo from './stores/echo.js';
 import * as etcd from './stores/etcd.js';
 import * as kvorum from './stores/kvorum.js';
+import * as limit from './stores/limit.js';
 
-const VALUE_BYTES = 100;
 /** The JIT compiler is busy for most of the first ten seconds of load, so the first row warms up this many times as long. */
 const FIRST_WARM_UP_FACTOR = 4;
 
@@ -31,11 +30,12 @@ const loads = [
   { name: 'linearizable get, 1 client, 1,000 in flight', operation: 'get', connected: 1, outstanding: 1000 },
 ];
 
-const flags = benchmark('headline', 'Measures Kvorum beside etcd, if that is installed, and a bare WebSocket echo.')
+const flags = benchmark('headline', 'Measures Kvorum beside etcd, if that is installed, and the limit of replication.')
   .option('--rows <list>', `the rows to measure, of 1 to ${loads.length}`, numbers(1, loads.length))
   .option('--baseline <checkout...>', 'measure beside these built checkouts instead', builtCheckouts)
   .option('--partitions <list>', 'the first number is compared with any others', numbers(1, PARTITIONS_MAX), [12])
   .option('--keys <n>', 'different keys', positiveInteger, 100_000)
+  .option('--value-bytes <n>', 'of each value, unless the row names a size', positiveInteger, 100)
   .option('--turns <n>', 'of each row', positiveInteger, 5)
   .option('--turn-ms <ms>', 'the length of a turn', positiveInteger, 2000)
   .option('--warm-up <seconds>', 'before each row; longer before the first', positiveInteger, 3)
@@ -46,18 +46,21 @@ const flags = benchmark('headline', 'Measures Kvorum beside etcd, if that is ins
 
 // Large values come last, because they stay in the store.
 const chosen = (flags.rows?.map((row) => loads[row - 1]) ?? loads)
-  .map((load) => ({ valueBytes: VALUE_BYTES, keys: flags.keys, ms: flags.turnMs, ...load }))
+  .map((load) => ({ valueBytes: flags.valueBytes, keys: flags.keys, ms: flags.turnMs, ...load }))
   .sort((a, b) => a.valueBytes - b.valueBytes);
 process.stderr.write('starting and filling the stores\n');
 const drivers = [];
 for (const { name, start = kvorum.start, ...options } of contenders()) {
   const store = await start({ partitions: flags.partitions[0], ...options });
   // etcd is fastest when its Go client talks to the leader alone.
-  drivers.push(new Driver(store, { name, client: store.clients.find(({ isAtLeader }) => isAtLeader) }));
-  await drivers.at(-1).fill({ keys: flags.keys, valueBytes: VALUE_BYTES });
+  const atLeader = store.clients.filter(({ isAtLeader }) => isAtLeader);
+  for (const client of atLeader.length > 0 ? atLeader : store.clients)
+    drivers.push(new Driver(store, { name, client }));
+  await drivers.at(-1).fill({ keys: flags.keys, valueBytes: flags.valueBytes });
 }
 
-const names = drivers.map(({ name }) => name);
+const stores = [...new Set(drivers.map(({ store }) => store))];
+const names = stores.map((store) => drivers.find((driver) => driver.store === store).name);
 const printRates = table([
   'Load',
   ...names.map((name) => `${name} ops/s`),
@@ -66,9 +69,10 @@ const printRates = table([
 ]);
 const rows = [];
 for (const load of chosen) rows.push(...(await measure(load)));
-const printCosts = table(['Load', 'Store', 'p50 ms', 'Client CPU µs/op', 'CPU µs/op of all servers', 'Failed'], 2);
-for (const row of rows)
-  printCosts(row.load, row.store, row.medianMs, row.clientUs, row.serversUs, showFailures(row.failures));
+const costsHead = ['Client CPU µs/op', 'CPU µs/op of all servers', 'Of their main threads', 'Kvorum ÷ it (quartiles)'];
+const printCosts = table(['Load', 'Store', 'p50 ms', ...costsHead, 'Failed'], 2);
+for (const { load, store, medianMs, clientUs, serversUs, mainThreadsUs, mainRatios, failures } of rows)
+  printCosts(load, store, medianMs, clientUs, serversUs, mainThreadsUs, showSpread(mainRatios), showFailures(failures));
 if (flags.json !== undefined) await writeFile(flags.json, `${JSON.stringify(rows, null, 1)}\n`);
 await Driver.stop(drivers);
 
@@ -81,7 +85,7 @@ function contenders() {
   if (others.length === 0) {
     if (spawnSync('etcd', ['--version']).error === undefined) others.push({ name: 'etcd', start: etcd.start });
     else process.stderr.write('etcd is not on the PATH, so the table has no columns for it\n');
-    others.push({ name: 'echo', start: echo.start });
+    others.push({ name: 'limit', start: limit.start });
   }
   return [{ name: 'Kvorum' }, ...others];
 }
@@ -91,8 +95,18 @@ async function measure(load) {
     await driver.store.tidy?.();
     await driver.measure({ ...load, ms: flags.warmUp * 1000 * (load === chosen[0] ? FIRST_WARM_UP_FACTOR : 1) });
   }
-  const results = await compare(drivers, flags.turns, load);
+  const byDriver = await compare(drivers, flags.turns, load);
+  // Of a store with several clients, the fastest counts.
+  const results = stores.map(
+    (store) =>
+      byDriver.filter((_, index) => drivers[index].store === store).sort((a, b) => b.perSecond - a.perSecond)[0],
+  );
   const spreads = results.slice(1).map(({ rateRatios }) => showSpread(rateRatios));
   printRates(load.name, ...results.map(({ perSecond }) => perSecond), ...spreads, ...results.map(({ p99Ms }) => p99Ms));
-  return results.map((result) => ({ load: load.name, ...result, ratio: median(result.rateRatios) }));
+  return results.map((result) => ({
+    load: load.name,
+    ...result,
+    ratio: median(result.rateRatios),
+    mainRatios: ratios(results[0].turns, result.turns, 'mainThreadsUs'),
+  }));
 }

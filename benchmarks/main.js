@@ -9,12 +9,13 @@ const COUNT_ALLOCATIONS = ['--expose-gc', '--min-semi-space-size=256', '--max-se
 
 /** Each benchmark is the file of its name. */
 const benchmarks = {
-  headline: 'independent clients, beside etcd and a WebSocket echo or beside another checkout (default)',
+  headline: 'independent clients, beside etcd and the limit of replication, or beside another checkout (default)',
   throughput: 'rate, latency and CPU time for any combination of loads',
   coordination: 'watches, locks, transactions, TTLs and leases, beside etcd',
   http: "puts and gets over HTTP with wrk, beside etcd's gateway",
   micro: 'time and allocations of each stage of a put',
   large: 'memory while much data is loaded, and gets over all of it',
+  cold: "reads from a slow disk, and a bystander's latency meanwhile",
   steady: 'memory, disk and write amplification under sustained load',
   overload: 'errors, latency, elections and memory beside a misbehaving client',
   failover: 'formation time, and write outages when a leader is killed, paused, stopped or cut off',

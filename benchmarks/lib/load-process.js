@@ -21,6 +21,7 @@ const operations = {
   put: (client, key, value) => client.put(key, value),
   get: (client, key) => client.get(key),
   mixed: (client, key, value) => (Math.random() < READ_SHARE ? client.get(key) : client.put(key, value)),
+  add: (client, key) => client.add(`${key}/count`, 1),
   cas: (client, key, value) => client.cas(key, { expected: value }, value),
   transaction: (client, key, value) => client.atomic().put(`{${key}}/a`, value).put(`{${key}}/b`, value).commit(),
   spanning: (client, key, value, nextKey) =>
