@@ -37,9 +37,12 @@ export class BlockCache {
   find(table: number, place: number, bytes: number, key: Uint8Array, read: (into: Uint8Array) => Block): Found {
     const cached = this.get(table, place);
     if (cached !== undefined) return cached.find(key);
-    if (this.#admits(table, place) || bytes > this.#scratch.length)
-      return this.#add(table, place, read(this.#memoryFor(bytes))).find(key);
-    const found = read(this.#scratch.subarray(0, bytes)).find(key);
+    if (bytes > this.#scratch.length) return this.#add(table, place, read(new Uint8Array(bytes))).find(key);
+    // A cold read is repeated, so a block that was slow to fetch is always admitted.
+    const isAdmitted = this.#admits(table, place);
+    const block = read(this.#scratch.subarray(0, bytes));
+    if (isAdmitted) return this.#addCopy(table, place, block).find(key);
+    const found = block.find(key);
     return found instanceof Uint8Array ? this.#values.copy(found) : found;
   }
 
@@ -51,7 +54,6 @@ export class BlockCache {
     return wasMissed;
   }
 
-  /** For a block that is about to be read. */
   #memoryFor(bytes: number): Uint8Array {
     if (bytes > PIECE_BYTES / 4) return new Uint8Array(bytes);
     if (this.#pieceEnd + bytes > this.#piece.length) {
@@ -67,10 +69,13 @@ export class BlockCache {
     const block = this.#present.get(name);
     if (block !== undefined) return block;
     const past = this.#past.get(name);
-    if (past === undefined) return undefined;
     // What it shares its memory with is about to be forgotten.
-    const bytes = this.#memoryFor(past.bytes.length);
-    bytes.set(past.bytes);
+    return past && this.#addCopy(table, place, past);
+  }
+
+  #addCopy(table: number, place: number, block: Block): Block {
+    const bytes = this.#memoryFor(block.bytes.length);
+    bytes.set(block.bytes);
     return this.#add(table, place, new Block(bytes));
   }
 

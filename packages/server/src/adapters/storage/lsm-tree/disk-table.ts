@@ -9,8 +9,9 @@ import { Block, u32At } from './block.ts';
 import type { BlockCache } from './block-cache.ts';
 import { mayHave } from './bloom-filter.ts';
 import type { PageCache } from './page-cache.ts';
+import { ReadAhead } from './read-ahead.ts';
 import type { Found, SortedTable } from './sorted-table.ts';
-import { allKeys } from './sorted-table.ts';
+import { allKeys, iteratorOf } from './sorted-table.ts';
 import type { IndexedBlock, TableSummary } from './table-format.ts';
 import { CHECKSUM_AT, FILTER_AT, LENGTH_AT, positionAt, REMOVED_AT, tableName } from './table-format.ts';
 import { PAGE_ENTRIES, TableIndex } from './table-index.ts';
@@ -80,8 +81,8 @@ export class DiskTable implements SortedTable {
   }
 
   *recordsFrom(block: number): Iterable<RecordSpan> {
-    for (let place = block; place < this.blocks; place += 1)
-      yield* this.#read(this.#index.passingPageOf(place), place).inOrder(allKeys, false);
+    const file = new ReadAhead(this.#view, this.recordBytes);
+    for (let place = block; place < this.blocks; place += 1) yield* this.#readOn(file, place).inOrder(allKeys, false);
   }
 
   /** Keeps the file open for a reader, also after a compaction has replaced it. */
@@ -111,17 +112,27 @@ export class DiskTable implements SortedTable {
     return this.#cache.find(this.summary.number, place, bytes, key, (into) => this.#read(page, place, () => into));
   }
 
-  *inOrder(range: KeyRange, reverse: boolean): Iterable<RecordSpan> {
+  inOrder(range: KeyRange, reverse: boolean): Iterable<RecordSpan> {
     const index = this.#index;
-    // The range may begin within the block before.
-    const from = Math.max(0, index.countBefore(range.start) - 1);
-    const to = range.end === undefined ? index.length : index.countBefore(range.end);
-    for (let taken = 0; taken < to - from; taken += 1) {
-      const place = reverse ? to - 1 - taken : from + taken;
-      // A scan adds nothing to the caches, since it would evict the hot blocks.
-      const block = this.#cache.get(this.summary.number, place) ?? this.#read(index.passingPageOf(place), place);
-      yield* block.inOrder(range, reverse);
-    }
+    const file = new ReadAhead(this.#view, this.recordBytes);
+    let places: { from: number; to: number } | undefined;
+    let records: Iterator<RecordSpan> = [].values();
+    return iteratorOf(() => {
+      places ??= {
+        // The range may begin within the block before.
+        from: Math.max(0, index.countBefore(range.start) - 1),
+        to: range.end === undefined ? index.length : index.countBefore(range.end),
+      };
+      for (let next = records.next(); ; next = records.next()) {
+        if (next.done !== true || places.from >= places.to) return next;
+        const place = reverse ? places.to - 1 : places.from;
+        // A scan adds nothing to the caches, since it would evict the hot blocks.
+        const block = this.#cache.get(this.summary.number, place) ?? this.#readOn(file, place);
+        records = block.inOrder(range, reverse)[Symbol.iterator]();
+        if (reverse) places.to -= 1;
+        else places.from += 1;
+      }
+    });
   }
 
   /** Undefined behind the last one. */
@@ -143,9 +154,20 @@ export class DiskTable implements SortedTable {
     const position = positionAt(page.bytes, at);
     const into = memoryFor(u32At(page.bytes, at + LENGTH_AT));
     this.#view.read(into, position);
-    if (crc32(into) !== u32At(page.bytes, at + CHECKSUM_AT))
-      throw new CorruptRecord(`${this.#path} is corrupt at offset ${position}`);
-    return new Block(into);
+    return this.#verified(into, page, at);
+  }
+
+  #readOn(file: ReadAhead, place: number): Block {
+    const page = this.#index.passingPageOf(place);
+    const at = page.valueStart(place % PAGE_ENTRIES);
+    return this.#verified(file.read(positionAt(page.bytes, at), u32At(page.bytes, at + LENGTH_AT)), page, at);
+  }
+
+  /** The block's index value is at this offset of the page. */
+  #verified(bytes: Uint8Array, page: Block, at: number): Block {
+    if (crc32(bytes) !== u32At(page.bytes, at + CHECKSUM_AT))
+      throw new CorruptRecord(`${this.#path} is corrupt at offset ${positionAt(page.bytes, at)}`);
+    return new Block(bytes);
   }
 
   #positionOf(place: number): number {

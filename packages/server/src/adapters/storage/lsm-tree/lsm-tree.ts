@@ -25,11 +25,13 @@ import { PageCache } from './page-cache.ts';
 import { RunningMerges } from './running-merges.ts';
 import { Serial } from './serial.ts';
 import type { SortedTable } from './sorted-table.ts';
-import { allKeys, merged, REMOVED } from './sorted-table.ts';
+import { allKeys, merged } from './sorted-table.ts';
 import type { TableSummary } from './table-format.ts';
 import { fileBytesOf, tableName } from './table-format.ts';
 import { copyTail, trimFile, writeIndexAt } from './table-tail.ts';
 import { TableWriter } from './table-writer.ts';
+import type { PinnedVersion } from './tree-version.ts';
+import { TreeVersion } from './tree-version.ts';
 
 export interface TreeOptions {
   /** Makes a random number of 32 bits. */
@@ -69,11 +71,7 @@ export class LsmTree {
   readonly #files: StorageFiles;
   readonly #options: TreeOptions;
   readonly #caches: TableCaches;
-  /** In no table on disk; the newest first. */
-  #recent: readonly Block[];
-  #tables: readonly DiskTable[];
-  /** Both. */
-  #all: readonly SortedTable[];
+  #version: TreeVersion;
   #journal: Journal | undefined;
   /** Of the next file. */
   #nextNumber: number;
@@ -98,9 +96,8 @@ export class LsmTree {
     this.#options = options;
     this.#caches = { blocks: new BlockCache(options.cacheBytesMax), pages: new PageCache(options.cacheBytesMax / 2) };
     this.#nextNumber = nextNumber;
-    this.#recent = [blockOf(stored?.records ?? [])];
-    this.#tables = (stored?.tables ?? []).map((summary) => new DiskTable(files, summary, this.#caches));
-    this.#all = [...this.#recent, ...this.#tables];
+    const tables = (stored?.tables ?? []).map((summary) => new DiskTable(files, summary, this.#caches));
+    this.#version = new TreeVersion([blockOf(stored?.records ?? [])], tables);
   }
 
   /** Throws CorruptRecord. */
@@ -139,7 +136,7 @@ export class LsmTree {
 
   /** The space that all records take, garbage included. */
   get bytes(): number {
-    return bytesOf(this.#all);
+    return bytesOf(this.#version.all);
   }
 
   get isCompacting(): boolean {
@@ -153,66 +150,17 @@ export class LsmTree {
 
   /** Throws CorruptRecord. */
   get(key: Uint8Array): Uint8Array | undefined {
-    return LsmTree.#get(this.#all, key);
-  }
-
-  static #get(all: readonly SortedTable[], key: Uint8Array): Uint8Array | undefined {
-    const hash = fnv1a(key);
-    for (const table of all) {
-      const found = table.find(key, hash);
-      if (found !== undefined) return found === REMOVED ? undefined : found;
-    }
-    return undefined;
+    return this.#version.get(key);
   }
 
   /** Whatever is written meanwhile, it has what there is now. */
   snapshot(range: KeyRange, reverse: boolean): StateSnapshot {
-    return LsmTree.#snapshot(this.#all, this.#tables, range, reverse);
+    return this.#version.snapshot(range, reverse);
   }
 
   /** Like `snapshot`, for any number of reads. */
-  pin(): Pick<LsmTree, 'get' | 'snapshot'> & { close(): void } {
-    const [all, tables] = [this.#all, this.#tables];
-    for (const table of tables) table.retain();
-    return {
-      get: (key) => LsmTree.#get(all, key),
-      snapshot: (range, reverse) => LsmTree.#snapshot(all, tables, range, reverse),
-      close: () => tables.forEach((table) => table.release()),
-    };
-  }
-
-  static #snapshot(
-    all: readonly SortedTable[],
-    tables: readonly DiskTable[],
-    range: KeyRange,
-    reverse: boolean,
-  ): StateSnapshot {
-    let budget: Parameters<StateSnapshot['next']>[1];
-    const records = merged(
-      all.map((table) => table.inOrder(range, reverse)),
-      reverse,
-      ({ start, end }) => budget?.charge(end - start),
-    );
-    for (const table of tables) table.retain();
-    return {
-      next: (maxBytes, ofPart) => {
-        budget = ofPart;
-        const part: StateRecord[] = [];
-        for (let bytes = 0; bytes < maxBytes;) {
-          const next = records.next();
-          if (next.done === true) break;
-          const { key, value } = next.value;
-          if (value === undefined && budget === undefined) continue;
-          part.push({ key, value });
-          bytes += key.length + (value?.length ?? 0);
-          if (budget?.isSpent === true) break;
-        }
-        return part;
-      },
-      close: () => {
-        for (const table of tables) table.release();
-      },
-    };
+  pin(): PinnedVersion {
+    return this.#version.pin();
   }
 
   /** One at a time. All of it is on disk when it returns. Rejects with NoRoom when nothing was done and it can be asked for again. */
@@ -257,7 +205,7 @@ export class LsmTree {
     const tables = this.#tables;
     for (const table of tables) table.retain();
     try {
-      const { bytes, tombstones } = await estimateGarbage(this.#all, this.#options.isObsolete, onLive);
+      const { bytes, tombstones } = await estimateGarbage(this.#version.all, this.#options.isObsolete, onLive);
       return { bytes: tables.reduce((sum, { gapBytes }) => sum + gapBytes, bytes), tombstones };
     } finally {
       for (const table of tables) table.release();
@@ -424,10 +372,10 @@ export class LsmTree {
     if (this.#options.isObsolete(record)) return false;
     const { key, isRemoved } = record;
     const hash = fnv1a(key);
-    const own = this.#all.indexOf(table);
+    const own = this.#version.all.indexOf(table);
     const isIn = (other: SortedTable): boolean => other.find(key, hash) !== undefined;
-    if (this.#all.some((other, place) => place < own && isIn(other))) return false;
-    return !isRemoved || this.#all.some((other, place) => place > own && isIn(other));
+    if (this.#version.all.some((other, place) => place < own && isIn(other))) return false;
+    return !isRemoved || this.#version.all.some((other, place) => place > own && isIn(other));
   }
 
   /** Moves the needed records of the last blocks to a new table. The old one gets an index without those blocks, at the end of its file. */
@@ -521,9 +469,15 @@ export class LsmTree {
 
   /** What reads see from now on. */
   #hold(recent: readonly Block[], tables: readonly DiskTable[]): void {
-    this.#recent = recent;
-    this.#tables = tables;
-    this.#all = [...recent, ...tables];
+    this.#version = new TreeVersion(recent, tables);
+  }
+
+  get #recent(): readonly Block[] {
+    return this.#version.recent;
+  }
+
+  get #tables(): readonly DiskTable[] {
+    return this.#version.tables;
   }
 
   /** Of a new table for which there is no room in the journal nothing stays. */

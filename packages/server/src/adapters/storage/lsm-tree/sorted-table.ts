@@ -2,6 +2,7 @@
 import type { KeyRange } from '@kvorum/common';
 import type { RecordSpan } from '../../../core/index.ts';
 import { compareKey } from '../../../core/index.ts';
+import { COLD, isWarm } from '../../../core/storage/cold-read.ts';
 
 export const allKeys: KeyRange = { start: new Uint8Array(), end: undefined };
 
@@ -20,7 +21,7 @@ export interface SortedTable {
   recordAt(fraction: number): RecordSpan;
   /** `hash` is the `fnv1a` of the key, for the filters of all tables. */
   find(key: Uint8Array, hash: number): Found;
-  /** Those whose keys are in the range, removed ones too; `reverse`: the last one first. */
+  /** Those whose keys are in the range, removed ones too; `reverse`: the last one first. The iterator outlives a `COLD` read. */
   inOrder(range: KeyRange, reverse: boolean): Iterable<RecordSpan>;
 }
 
@@ -31,39 +32,46 @@ export function compareRecords(one: RecordSpan, other: RecordSpan): number {
 
 /**
  * All records in one order; of those with the same key that of the first source that has it, after `onShadowed` was called with the others.
- * Each source moves a span of its own.
+ * Each source moves a span of its own. It is no generator, because it must outlive a `COLD` read of a source.
  */
-export function* merged(
+export function merged(
   sources: readonly Iterable<RecordSpan>[],
   reverse: boolean,
   onShadowed?: (record: RecordSpan) => void,
-): Generator<RecordSpan, void, void> {
-  const [only, ...others] = sources;
-  if (only !== undefined && others.length === 0) {
-    yield* only;
-    return;
-  }
+): IterableIterator<RecordSpan> {
   const iterators = sources.map((source) => source[Symbol.iterator]());
-  const heads = iterators.map((iterator) => iterator.next());
+  /** Undefined: the source's record was used, and its next one is not read yet. */
+  const heads = iterators.map((): IteratorResult<RecordSpan> | undefined => undefined);
+  const advance = (place: number): unknown => (heads[place] = (iterators[place] as Iterator<RecordSpan>).next());
   const direction = reverse ? -1 : 1;
-  for (;;) {
-    let first: RecordSpan | undefined;
+  return iteratorOf(() => {
+    let isCold = false;
+    for (let place = 0; place < heads.length; place += 1)
+      if (heads[place] === undefined && !isWarm(advance, place)) isCold = true;
+    if (isCold) throw COLD;
+    let first = END;
     let from = 0;
     for (let place = 0; place < heads.length; place += 1) {
       const head = heads[place] as IteratorResult<RecordSpan, unknown>;
       if (head.done === true) continue;
-      const order = first === undefined ? -1 : direction * compareRecords(head.value, first);
+      const order = first.done === true ? -1 : direction * compareRecords(head.value, first.value);
       if (order < 0) {
-        first = head.value;
+        first = head;
         from = place;
       } else if (order === 0) {
         // An earlier source has a later record of it.
         onShadowed?.(head.value);
-        heads[place] = (iterators[place] as Iterator<RecordSpan>).next();
+        heads[place] = undefined;
       }
     }
-    if (first === undefined) return;
-    yield first;
-    heads[from] = (iterators[from] as Iterator<RecordSpan>).next();
-  }
+    if (first.done !== true) heads[from] = undefined;
+    return first;
+  });
+}
+
+const END: IteratorResult<RecordSpan, unknown> = { done: true, value: undefined };
+
+export function iteratorOf(next: () => IteratorResult<RecordSpan>): IterableIterator<RecordSpan> {
+  const iterator = { next, [Symbol.iterator]: () => iterator };
+  return iterator;
 }

@@ -8,6 +8,7 @@
 import { crc32 } from 'node:zlib';
 import { Writer } from '@kvorum/common';
 import { CorruptRecord, RecordSpan } from '../../../core/index.ts';
+import { overlap } from '../../../core/storage/cold-read.ts';
 import type { StorageView } from '../storage-files.ts';
 import { Block, BlockWriter, firstKeyOf, u32At } from './block.ts';
 import type { PageCache, Pages } from './page-cache.ts';
@@ -159,8 +160,9 @@ export class TableIndex {
     const entryBytes = (starts[number + 1] as number) - start;
     const count = Math.min(PAGE_ENTRIES, length - PAGE_ENTRIES * number);
     const bytes = new Uint8Array(entryBytes + 4 * (count + 1));
-    const entries = this.#fill(bytes.subarray(0, entryBytes), start);
-    const offsets = this.#fill(bytes.subarray(entryBytes, -4), (starts.at(-1) as number) + 4 * PAGE_ENTRIES * number);
+    const [entries, offsets] = [bytes.subarray(0, entryBytes), bytes.subarray(entryBytes, -4)];
+    const offsetsAt = (starts.at(-1) as number) + 4 * PAGE_ENTRIES * number;
+    overlap([entries, offsets], (part) => this.#fill(part, part === entries ? start : offsetsAt));
     const isIntact =
       crc32(entries, entryChecksums[number]) === entryChecksums[number + 1] &&
       crc32(offsets, offsetChecksums[number]) === offsetChecksums[number + 1];
