@@ -34,12 +34,9 @@ export function tablesToMerge(sizes: readonly number[]): number {
 
 /** A table that is read from its beginning to its end. */
 class Source {
-  readonly #table: DiskTable;
+  readonly #blocks: Iterator<IndexedBlock, undefined>;
   readonly #onRead: (bytes: number) => void;
   readonly #span = new RecordSpan();
-  /** Each block is read over the one before. */
-  #memory = new Uint8Array();
-  #next = 0;
   /** Undefined at the end. */
   block: IndexedBlock | undefined;
   #place = 0;
@@ -47,7 +44,7 @@ class Source {
   record: RecordSpan | undefined;
 
   constructor(table: DiskTable, onRead: (bytes: number) => void) {
-    this.#table = table;
+    this.#blocks = table.indexedBlocks();
     this.#onRead = onRead;
     this.nextBlock();
   }
@@ -57,12 +54,8 @@ class Source {
   }
 
   nextBlock(): void {
-    this.block = this.#table.blockAt(this.#next, (length) => {
-      this.#onRead(length);
-      if (length > this.#memory.length) this.#memory = new Uint8Array(length);
-      return this.#memory.subarray(0, length);
-    });
-    this.#next += 1;
+    this.block = this.#blocks.next().value;
+    this.#onRead(this.block?.block.bytes.length ?? 0);
     this.#place = 0;
     this.record = this.block?.block.show(0, this.#span);
   }

@@ -14,6 +14,7 @@ import type { Found, SortedTable } from './sorted-table.ts';
 import { allKeys, iteratorOf } from './sorted-table.ts';
 import type { IndexedBlock, TableSummary } from './table-format.ts';
 import { CHECKSUM_AT, FILTER_AT, LENGTH_AT, positionAt, REMOVED_AT, tableName } from './table-format.ts';
+import type { IndexDirectory } from './table-index.ts';
 import { PAGE_ENTRIES, TableIndex } from './table-index.ts';
 
 export interface TableCaches {
@@ -32,18 +33,25 @@ export class DiskTable implements SortedTable {
   /** Resolves when the last user has released the table. */
   readonly closed = new Promise<void>((resolve) => (this.#onClosed = resolve));
 
-  constructor(files: StorageFiles, summary: TableSummary, { blocks, pages }: TableCaches) {
+  /** `directory`: that of another reader of the same table, which has verified the index. */
+  constructor(files: StorageFiles, summary: TableSummary, { blocks, pages }: TableCaches, directory?: IndexDirectory) {
     const name = tableName(summary.number);
     this.summary = summary;
     this.#path = files.pathOf(name);
     this.#view = files.view(name);
     this.#cache = blocks;
     this.#index = new TableIndex(this.#view, this.#path, summary, pages);
+    if (directory !== undefined) this.#index.adopt(directory);
   }
 
   /** Verifies the index over several turns, so that the first read does not block the event loop with it. Rejects with CorruptRecord. */
   async loadIndex(): Promise<void> {
     for (const steps = this.#index.load(); steps.next().done !== true;) await setImmediate();
+  }
+
+  /** Throws CorruptRecord. */
+  get directory(): IndexDirectory {
+    return this.#index.directory;
   }
 
   get recordBytes(): number {
@@ -135,17 +143,19 @@ export class DiskTable implements SortedTable {
     });
   }
 
-  /** Undefined behind the last one. */
-  blockAt(place: number, memoryFor: (length: number) => Uint8Array): IndexedBlock | undefined {
-    if (place >= this.#index.length) return undefined;
-    const page = this.#index.passingPageOf(place);
-    const at = page.valueStart(place % PAGE_ENTRIES);
-    return {
-      block: this.#read(page, place, memoryFor),
-      checksum: u32At(page.bytes, at + CHECKSUM_AT),
-      hasRemoved: page.bytes[at + REMOVED_AT] === 1,
-      filter: page.bytes.subarray(at + FILTER_AT, page.valueEnd(place % PAGE_ENTRIES)),
-    };
+  /** All blocks in order, each with what the index says of it. */
+  *indexedBlocks(): Generator<IndexedBlock, undefined> {
+    const file = new ReadAhead(this.#view, this.recordBytes);
+    for (let place = 0; place < this.blocks; place += 1) {
+      const page = this.#index.passingPageOf(place);
+      const at = page.valueStart(place % PAGE_ENTRIES);
+      yield {
+        block: this.#readOn(file, place),
+        checksum: u32At(page.bytes, at + CHECKSUM_AT),
+        hasRemoved: page.bytes[at + REMOVED_AT] === 1,
+        filter: page.bytes.subarray(at + FILTER_AT, page.valueEnd(place % PAGE_ENTRIES)),
+      };
+    }
   }
 
   /** `page` has the block's index entry. */

@@ -46,6 +46,8 @@ export interface TreeOptions {
   readonly onFailure: (error: Error) => void;
   /** Bounds the compactions. Default: there is space for any. */
   readonly space?: TreeSpace | undefined;
+  /** Gets each version, from the first one on. Until it resolves, the tree makes no other version and removes no file of this one. */
+  readonly onVersion?: (version: TreeVersion) => Promise<void>;
 }
 
 /** With so many tables waiting for a compaction, commits wait until a running one has ended. */
@@ -108,6 +110,7 @@ export class LsmTree {
       if (newest === 0) throw error;
       // Reads need no new journal, and the first commit begins one.
       tree.#formerJournal = await secureJournal(files, newest);
+      await options.onVersion?.(tree.#version);
     });
     for (const { summary } of tree.#tables) await trimFile(files, summary);
     const needed = new Set([
@@ -195,7 +198,7 @@ export class LsmTree {
     const recent = joined(all);
     this.#committedBytes += block.recordBytes;
     await this.#writeJournal(async () => {
-      if ((await this.#journal?.append(block)) === true) this.#hold(recent, this.#tables);
+      if ((await this.#journal?.append(block)) === true) await this.#hold(recent, this.#tables);
       else await this.#beginJournal(recent, this.#tables);
     });
   }
@@ -461,15 +464,16 @@ export class LsmTree {
       blockInOrder(merged(recent.map(recordsOf), false)),
     );
     this.#journal = journal;
-    this.#hold(recent, tables);
+    await this.#hold(recent, tables);
     await before?.remove(this.#files);
     if (before === undefined && this.#formerJournal !== undefined) await this.#files.remove(this.#formerJournal);
     return journal;
   }
 
   /** What reads see from now on. */
-  #hold(recent: readonly Block[], tables: readonly DiskTable[]): void {
+  async #hold(recent: readonly Block[], tables: readonly DiskTable[]): Promise<void> {
     this.#version = new TreeVersion(recent, tables);
+    await this.#options.onVersion?.(this.#version);
   }
 
   get #recent(): readonly Block[] {

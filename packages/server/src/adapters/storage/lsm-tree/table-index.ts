@@ -20,14 +20,18 @@ export const PAGE_ENTRIES = 64;
 /** The pages that are verified between two pauses of `load`. */
 const PAGES_PER_STEP = 256;
 
-interface Directory {
+/** Plain data, so that it can be sent to another thread. */
+export interface IndexDirectory {
   readonly length: number;
-  readonly firstKeys: Block;
+  /** The bytes of a block. */
+  readonly firstKeys: Uint8Array;
   /** Each has one more element than there are pages. */
   readonly starts: Uint32Array;
   readonly entryChecksums: Uint32Array;
   readonly offsetChecksums: Uint32Array;
 }
+
+type Directory = Omit<IndexDirectory, 'firstKeys'> & { readonly firstKeys: Block };
 
 export class TableIndex {
   readonly #view: StorageView;
@@ -116,12 +120,22 @@ export class TableIndex {
       offsetChecksums[number + 1] = crc32(ofPage, offsetChecksums[number]);
     }
     if (crc32(offsets.subarray(-4), offsetChecksums[pages]) !== indexChecksum) throw this.#corrupt();
-    this.#pages = new Array<Block | undefined>(pages).fill(undefined);
-    this.#loaded = { length, firstKeys, starts, entryChecksums, offsetChecksums };
+    this.adopt({ length, firstKeys, starts, entryChecksums, offsetChecksums });
+  }
+
+  /** Throws CorruptRecord. */
+  get directory(): IndexDirectory {
+    return { ...this.#directory, firstKeys: this.#directory.firstKeys.bytes };
+  }
+
+  /** Takes the result of a `load` of the same index. */
+  adopt(directory: IndexDirectory): void {
+    this.#pages = new Array<Block | undefined>(directory.starts.length - 1).fill(undefined);
+    this.#loaded = { ...directory, firstKeys: new Block(directory.firstKeys) };
   }
 
   /** Fills in the running checksums, and returns the first keys. `starts` is not verified yet. */
-  *#readEntries(starts: Uint32Array, checksums: Uint32Array): Generator<void, Block, void> {
+  *#readEntries(starts: Uint32Array, checksums: Uint32Array): Generator<void, Uint8Array, void> {
     if (starts[0] !== 0 || starts.some((start, number) => start <= (starts[number - 1] ?? -1))) throw this.#corrupt();
     const writer = new Writer();
     const firstKeys = new BlockWriter(writer);
@@ -137,7 +151,7 @@ export class TableIndex {
       if ((number + 1) % PAGES_PER_STEP === 0) yield;
     }
     firstKeys.finish();
-    return new Block(writer.finish());
+    return writer.finish();
   }
 
   get #directory(): Directory {
