@@ -506,6 +506,12 @@ export const metricFamilies = {
     help: 'Disk space freed by compactions that ran to drop deleted and overwritten data.',
     labels: {},
   },
+  disk_background_reads_total: {
+    kind: 'counter',
+    unit: 'none',
+    help: 'Reads of the state that were handed to a thread, because recent reads had missed the page cache.',
+    labels: {},
+  },
   disk_full: {
     kind: 'gauge',
     unit: 'none',

@@ -19,6 +19,7 @@ import type {
 } from '../../core/index.ts';
 import { compareKey, decodeLogHead, encodeLogHead, readSealed, RecordSpan, seal, unseal } from '../../core/index.ts';
 import { CommitQueue } from './commit-queue.ts';
+import type { DiskReads } from './disk-reads.ts';
 import type { DiskRoom } from './disk-room.ts';
 import { storedBytes } from './lsm-tree/block.ts';
 import { LsmTree } from './lsm-tree/lsm-tree.ts';
@@ -47,6 +48,8 @@ export interface DatabaseOptions {
   readonly readOnly?: boolean;
   /** Default: the tree does not look at the free space. */
   readonly host?: ReclaimerHost;
+  /** Default: every read is synchronous. */
+  readonly reads?: DiskReads;
 }
 
 export interface OwnRecords {
@@ -79,7 +82,7 @@ export async function openState(directory: string, options: DatabaseOptions): Pr
   const generations: Generations = new Map();
   const open = (): Promise<Database> =>
     openDatabase(path.join(directory, 'state'), options, (record) => isOfFormerGeneration(record, generations));
-  return new TreeStateStorage(await open(), generations, open);
+  return new TreeStateStorage(await open(), generations, open, options.reads);
 }
 
 /** What the watch of the disk needs of the state. */
@@ -107,7 +110,7 @@ interface Database {
 
 async function openDatabase(
   directory: string,
-  { limits, room, onFailure, readOnly = false, host }: DatabaseOptions,
+  { limits, room, onFailure, readOnly = false, host, reads }: DatabaseOptions,
   isObsolete: (record: RecordSpan) => boolean,
 ): Promise<Database> {
   const options = {
@@ -118,9 +121,8 @@ async function openDatabase(
     onFailure,
     space: host?.space,
   };
-  const tree = await (readOnly
-    ? LsmTree.view(viewFiles(directory), options)
-    : LsmTree.open(openFiles(directory), options));
+  const files = readOnly ? viewFiles(directory) : openFiles(directory);
+  const tree = await (readOnly ? LsmTree.view(files, options) : LsmTree.open(reads?.over(files) ?? files, options));
   const reclaimer = new Reclaimer(tree, host);
   // The measurement precedes the end of a commit, because until then the node counts its bytes as still to be written.
   const hooks = host && { before: () => reclaimer.awaitBacklog(onFailure), after: () => host.space.measure() };
@@ -265,8 +267,12 @@ class TreeStateStorage implements OwnState, StateUpkeep {
   #database: Database;
   readonly #generations: Generations;
   readonly #open: () => Promise<Database>;
+  readonly #reads: DiskReads | undefined;
+  readonly prefetch?: DiskReads['prefetch'];
 
-  constructor(database: Database, generations: Generations, open: () => Promise<Database>) {
+  constructor(database: Database, generations: Generations, open: () => Promise<Database>, reads?: DiskReads) {
+    this.#reads = reads;
+    if (reads !== undefined) this.prefetch = (onLoaded, isUrgent) => reads.prefetch(onLoaded, isUrgent);
     this.#database = database;
     this.#generations = generations;
     this.#open = open;
@@ -280,6 +286,14 @@ class TreeStateStorage implements OwnState, StateUpkeep {
 
   get bytes(): number {
     return this.#database.tree.bytes;
+  }
+
+  get isSlow(): boolean {
+    return this.#reads?.isSlow === true;
+  }
+
+  get longestLoadMs(): number {
+    return this.#reads?.longestLoadMs ?? 0;
   }
 
   get isCompacting(): boolean {

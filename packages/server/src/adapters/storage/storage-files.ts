@@ -47,6 +47,8 @@ export interface FreshFile extends StorageFile {
 }
 
 export interface StorageView {
+  /** Of a real file, for other threads. */
+  readonly descriptor?: number;
   /** Fills the bytes with what stands there. Throws CorruptRecord for what the disk cannot read, and behind the end. */
   read(into: Uint8Array, position: number): void;
   close(): void;
@@ -181,6 +183,7 @@ function viewOf(file: string): StorageView {
   if (!existsSync(file)) throw new CorruptRecord(`${file} is missing`);
   const descriptor = openSync(file, 'r');
   return {
+    descriptor,
     read: (into, position) => {
       for (let at = 0; at < into.length;) {
         let read = 0;

@@ -9,12 +9,14 @@ import { CorruptRecord, readSealed, seal } from '../../core/index.ts';
 import type { RebuildStorage } from '../../core/storage/rebuild-storage.ts';
 import { isEmptyDirectory } from './data-parts.ts';
 import type { DatabaseOptions, OwnState } from './databases.ts';
+import { DiskReads } from './disk-reads.ts';
 import { DiskWatch } from './disk-watch.ts';
 import { openRecords, openState } from './databases.ts';
 import { ERASED_LOG, removeReplicaFiles } from './erasure.ts';
 import { refuseOtherFormats } from './format-file.ts';
 import type { StorageOptions } from './log-storage.ts';
 import { LogStorage } from './log-storage.ts';
+import { ReaderThreads } from './reader-threads.ts';
 import { reclaimReports } from './reclaim-reports.ts';
 import { openFiles } from './storage-files.ts';
 import type { KnownLog } from './write-ahead-log/recovery.ts';
@@ -67,7 +69,8 @@ export async function openStorages(
   const own = await openRecords(directory, databaseOptions);
   const { records, registers } = own;
   const host = { space: disk.state, makeRoom: () => disk.releaseBallast(), ...reclaimReports(directory, options) };
-  const state = await openState(directory, { ...databaseOptions, host });
+  const reads = new DiskReads(new ReaderThreads(onFailure), options.metrics.counter('disk_background_reads_total'));
+  const state = await openState(directory, { ...databaseOptions, host, reads });
   await claimState(directory, records, state);
   const note = (done = (): void => undefined): void => {
     records.write([logRecord(writeAheadLog.known)], done);
@@ -128,7 +131,7 @@ export async function openStorages(
       await Promise.allSettled([purging, erasing]);
       await disk.stop();
       await log.close();
-      await Promise.all([own.close(), abandoning ?? state.close()]);
+      await Promise.all([own.close(), reads.close(), abandoning ?? state.close()]);
     },
   };
 }

@@ -9,6 +9,7 @@ import { crc32, fnv1a } from '@kvorum/common';
 import type { PeerMessage, PeerMessageOf } from '../peer-protocol.ts';
 import { SNAPSHOT_WINDOW } from '../peer-protocol.ts';
 import { installedRecord, isInstalledRecord } from '../state/group-state.ts';
+import { Prefetcher } from '../storage/prefetcher.ts';
 import { SkipBudget } from '../storage/skip-budget.ts';
 import type { AppliedStateStorage, StateRecord, StateSnapshot } from '../storage/storage-ports.ts';
 import type { AppliedState } from './replication-protocol.ts';
@@ -31,6 +32,9 @@ interface Sending {
   readonly proof: Uint8Array;
   readonly applied: AppliedState;
   readonly view: StateSnapshot;
+  readonly prefetcher: Prefetcher;
+  /** The parts that were asked for and are not read yet. */
+  readonly wanted: Set<number>;
   /** Those that were read last, which may be asked for again. */
   readonly parts: PeerMessageOf<'snapshot-part'>[];
   idleRounds: number;
@@ -82,11 +86,26 @@ export class SnapshotSender {
     }
     sending.idleRounds = 0;
     if (part >= nextPart(sending) + SNAPSHOT_WINDOW) return;
-    while (nextPart(sending) <= part && !isRead(sending)) this.#readPart(sending);
-    const answer = sending.parts.find((each) => each.part === part);
-    if (answer === undefined) return;
-    this.#sentBytes.add(recordBytes(answer.records));
-    this.#host.send(from, answer);
+    sending.wanted.add(part);
+    this.#sendWanted(sending);
+  }
+
+  /** Stops at a part that waits for the disk. */
+  #sendWanted(sending: Sending): void {
+    const { to, group, wanted, view, prefetcher } = sending;
+    if (this.#sending.get(`${to}/${group}`) !== sending) return;
+    for (const part of [...wanted].sort((a, b) => a - b)) {
+      while (nextPart(sending) <= part && !isRead(sending)) {
+        const read = prefetcher.read(() => view.next(this.#settings.limits.snapshotChunkBytes, new SkipBudget()));
+        if (read === undefined) return;
+        this.#addPart(sending, read);
+      }
+      wanted.delete(part);
+      const answer = sending.parts.find((each) => each.part === part);
+      if (answer === undefined) continue;
+      this.#sentBytes.add(recordBytes(answer.records));
+      this.#host.send(to, answer);
+    }
   }
 
   /** Undefined when this node cannot serve it. */
@@ -104,15 +123,28 @@ export class SnapshotSender {
     const start = resume?.index === index ? Uint8Array.of(...resume.lastKey, 0) : new Uint8Array();
     const view = this.#storage.snapshot(group, { start, end: undefined });
     const proof = applied.snapshotProof();
-    const sending = { to, group, transfer, index, proof, applied, view, parts: [], idleRounds: 0 };
+    const prefetcher = new Prefetcher(this.#storage, () => this.#sendWanted(sending), true);
+    const wanted = new Set<number>();
+    const sending: Sending = {
+      to,
+      group,
+      transfer,
+      index,
+      proof,
+      applied,
+      view,
+      prefetcher,
+      wanted,
+      parts: [],
+      idleRounds: 0,
+    };
     this.#sending.set(`${to}/${group}`, sending);
     return sending;
   }
 
   /** Throws CorruptRecord: what is damaged is not handed on. */
-  #readPart(sending: Sending): void {
-    const { group, transfer, index, proof, applied, view, parts } = sending;
-    const read = view.next(this.#settings.limits.snapshotChunkBytes, new SkipBudget());
+  #addPart(sending: Sending, read: readonly StateRecord[]): void {
+    const { group, transfer, index, proof, applied, parts } = sending;
     const live = read.filter(({ value }) => value !== undefined);
     for (const record of live) applied.checkSnapshotRecord(record);
     // An empty part ends the transfer, and silence times it out. So a stretch of tombstones is answered with the installed record:

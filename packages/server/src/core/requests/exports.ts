@@ -14,6 +14,7 @@ import type { AppliedState } from '../replication/replication-protocol.ts';
 import { storedApplied } from '../state/group-state.ts';
 import { withLifetime } from '../state/key-value/key-record.ts';
 import { MACHINE_RECORD } from '../state/state-machine.ts';
+import { Prefetcher } from '../storage/prefetcher.ts';
 import { SkipBudget } from '../storage/skip-budget.ts';
 import type { AppliedStateStorage, StateRecord, StateSnapshot } from '../storage/storage-ports.ts';
 import type { Responder } from './gateway.ts';
@@ -31,6 +32,7 @@ interface Export {
   readonly group: GroupId;
   readonly served: Served;
   readonly view: StateSnapshot;
+  readonly prefetcher: Prefetcher;
   readonly entryOf: (record: StateRecord) => PageEntry;
   readonly responder: Responder;
   /** Read, and not sent yet. */
@@ -144,6 +146,7 @@ export class Exports {
       group,
       served: { node, ballot, revision },
       view,
+      prefetcher: new Prefetcher(this.#storage, () => this.#push(one)),
       entryOf,
       responder,
       records: [],
@@ -164,13 +167,15 @@ export class Exports {
     }
     if (responder.credit === 0) return;
     one.idleRounds = 0;
-    if (one.records.length === 0) one.records = view.next(this.#settings.limits.exportPageBytes, new SkipBudget());
-    if (one.records.length === 0) {
+    const nextPart = (): readonly StateRecord[] => view.next(this.#settings.limits.exportPageBytes, new SkipBudget());
+    const records = one.records.length > 0 ? one.records : one.prefetcher.read(nextPart);
+    if (records === undefined) return;
+    if (records.length === 0) {
       this.#end(one);
       responder.reply({ type: 'revision', served });
       return;
     }
-    const live = one.records.filter(({ value }) => value !== undefined);
+    const live = records.filter(({ value }) => value !== undefined);
     const entries = live.slice(0, PAGE_KEYS_MAX).map(one.entryOf);
     one.records = live.slice(PAGE_KEYS_MAX);
     responder.push({ type: 'page', entries, count: entries.length, next: undefined, served });
@@ -192,7 +197,7 @@ export class Exports {
       this.#refuse(one.responder, refusal('unavailable', message));
     }
     for (const one of this.#open) {
-      one.idleRounds += 1;
+      if (!one.prefetcher.isLoading) one.idleRounds += 1;
       if (one.idleRounds <= this.#settings.timings.exportIdleRoundsMax) continue;
       this.#end(one);
       one.responder.reply(

@@ -53,7 +53,7 @@ export class Pins {
   constructor(host: SnapshotHost, storage: AppliedStateStorage, metrics: Metrics) {
     this.#host = host;
     this.#storage = storage;
-    this.#reads = new ReadTurns(host);
+    this.#reads = new ReadTurns(host, storage);
     this.#lost = expired(`${nodeName(host.self)} has restarted, or has lost contact with the coordinator`);
     this.#pause = new WritePause(host, metrics.histogram('snapshot_pause_seconds'), () => {
       for (const pin of this.#draining) this.#refuse(pin, 'conflict', 'did not commit its pending writes in time');

@@ -20,6 +20,7 @@ import type { StateRecord } from '../storage/storage-ports.ts';
 import { CorruptRecord } from '../storage/storage-ports.ts';
 import type { ChangeSink } from './change-sink.ts';
 import { unwatched } from './change-sink.ts';
+import { probeCommand } from './command-reads.ts';
 import { answer, execute } from './executors.ts';
 import { ResultTable } from './idempotency/result-table.ts';
 import { DecisionTable } from './intents/decision-table.ts';
@@ -28,6 +29,7 @@ import { decodeKeyRecord } from './key-value/key-record.ts';
 import { Keyspace } from './key-value/keyspace.ts';
 import type { RecordCache } from './key-value/record-cache.ts';
 import { LeaseTable } from './leases/lease-table.ts';
+import type { Probe } from './probe.ts';
 import type { GroupStorage } from './side-records.ts';
 import { flushAll } from './side-records.ts';
 import type { ApplyContext, Execution, LogTime, StateMachine, Table } from './state-machine.ts';
@@ -84,6 +86,16 @@ export class CoordinationMachine implements StateMachine {
     if (cursor.type === 'put' && intents.size === 0) return applyEncodedCommand(keys, cursor, version);
     if (context.workBytes > workBytesMax(cursor.type)) return { type: 'not-executed', ...tooMuchWork };
     return execute(this.#tables, cursor.decode(), version, context);
+  }
+
+  probe(cursor: CommandCursor, principal: number, probe: Probe): void {
+    probeCommand(this.#tables, cursor, principal, probe);
+  }
+
+  probeExpiry(context: ApplyContext, probe: Probe): void {
+    const { keys, results } = this.#tables;
+    if (keys.timers.size > 0) probe.read(() => keys.probeExpiry(context, probe));
+    if (results.size > 0) probe.read(() => results.probeExpiry(context));
   }
 
   query(query: Query, now: LogTime): Answer {

@@ -55,7 +55,7 @@ export interface RecordKind<T> {
 
 export interface GroupStorage {
   readonly group: GroupId;
-  readonly storage: Pick<AppliedStateStorage, 'get' | 'snapshot'>;
+  readonly storage: Pick<AppliedStateStorage, 'get' | 'snapshot' | 'isSlow'>;
 }
 
 const FORMAT = 1;

@@ -91,8 +91,26 @@ export interface StateInstall {
   abort(): void;
 }
 
+/** Loads stored data in the background for one reader, and holds it while that reader lives. @internal */
+export interface Prefetch {
+  readonly isLoading: boolean;
+  /**
+   * Runs `read`, in which the storage, its snapshots and its pins throw `COLD` instead of waiting for the disk. Returns undefined if `read`
+   * throws that too. The missing data is then loaded, unless the prefetch is full. Must not be called while it is loading.
+   */
+  attempt<T>(read: () => T): T | undefined;
+  /** Runs `read` with the loaded data, and waits for any other. */
+  complete<T>(read: () => T): T;
+}
+
 /** Records of each group in byte order of their keys. */
 export interface AppliedStateStorage {
+  /** Whether reads have lately waited for the disk. Otherwise none is cold. @internal */
+  readonly isSlow?: boolean;
+  /** How long the oldest load in progress has taken. @internal */
+  readonly longestLoadMs?: number;
+  /** `onLoaded` is called whenever `isLoading` turns false. A storage without it never waits. @internal */
+  prefetch?(onLoaded: () => void, isUrgent: boolean): Prefetch;
   get(group: GroupId, key: Uint8Array): Uint8Array | undefined;
   /** Of all records, or of those in a range, backwards too: records outside the range cost nothing. */
   snapshot(group: GroupId, range?: KeyRange, reverse?: boolean): StateSnapshot;

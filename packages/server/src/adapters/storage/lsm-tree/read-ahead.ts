@@ -5,7 +5,7 @@
 import type { StorageView } from '../storage-files.ts';
 
 const GROWTH = 8;
-const READ_BYTES_MAX = 256 * 1024;
+const READ_BYTES_MAX = 128 * 1024;
 
 export class ReadAhead {
   readonly #view: StorageView;
@@ -22,15 +22,25 @@ export class ReadAhead {
 
   /** Returns a view that is never overwritten. A call that throws changes nothing. */
   read(position: number, length: number): Uint8Array {
-    const end = position + length;
-    if (position < this.#at || end > this.#at + this.#bytes.length) {
-      const size = Math.max(length, Math.min(READ_BYTES_MAX, GROWTH * this.#bytes.length));
-      const from = position < this.#at ? Math.max(0, end - size) : position;
-      const bytes = Buffer.allocUnsafeSlow(Math.min(size, Math.max(end, this.#end) - from));
-      this.#view.read(bytes, from);
-      this.#bytes = new Uint8Array(bytes.buffer);
-      this.#at = from;
-    }
-    return this.#bytes.subarray(position - this.#at, end - this.#at);
+    if (position < this.#at || position + length > this.#at + this.#bytes.length) this.#moveTo(position, length);
+    return this.#bytes.subarray(position - this.#at, position - this.#at + length);
+  }
+
+  #moveTo(position: number, length: number): void {
+    const [held, heldAt] = [this.#bytes, this.#at];
+    const size = Math.max(length, Math.min(READ_BYTES_MAX, GROWTH * held.length));
+    const isBackward = position < heldAt;
+    const from = isBackward ? Math.max(0, position + length - size) : position;
+    const to = isBackward ? position + length : Math.max(position + length, Math.min(position + size, this.#end));
+    const bytes = new Uint8Array(Buffer.allocUnsafeSlow(to - from).buffer);
+    // The last read may hold a part of the block.
+    const kept = isBackward
+      ? held.subarray(0, to <= heldAt + held.length ? Math.max(0, to - heldAt) : 0)
+      : held.subarray(from - heldAt);
+    if (isBackward) this.#view.read(bytes.subarray(0, bytes.length - kept.length), from);
+    else this.#view.read(bytes.subarray(kept.length), from + kept.length);
+    bytes.set(kept, isBackward ? bytes.length - kept.length : 0);
+    this.#bytes = bytes;
+    this.#at = from;
   }
 }

@@ -30,6 +30,20 @@ export class DeadlineQueue<Id extends number | string> {
     return this.#heap;
   }
 
+  /** The earliest first. The queue must not change meanwhile. */
+  *inOrder(): Generator<Deadline<Id>, void, void> {
+    // A slot can be next only once its parent was yielded.
+    const candidates = new DeadlineQueue<Id>();
+    for (let slots = this.#heap.slice(0, 1); ;) {
+      for (const { id, atMs } of slots) candidates.set(id, atMs);
+      const slot = candidates.first && this.#byId.get(candidates.first.id);
+      if (slot === undefined) return;
+      candidates.delete(slot.id);
+      yield slot;
+      slots = this.#heap.slice(2 * slot.place + 1, 2 * slot.place + 3);
+    }
+  }
+
   get(id: Id): number | undefined {
     return this.#byId.get(id)?.atMs;
   }

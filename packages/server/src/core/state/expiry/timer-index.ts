@@ -31,6 +31,7 @@ const RECORDS_PER_KEY = 3;
 /** Removes the key of a due timer, unless the timer is stale. Returns the size of the value that it has read. */
 type Fire = (timer: Timer, context: ApplyContext) => number;
 
+const NONE: readonly never[] = [];
 const END: Timer = { id: '', atMs: Infinity };
 const noTimers: TimerSummary = { count: 0, floorMs: Infinity };
 
@@ -38,6 +39,7 @@ export class TimerIndex implements Table {
   readonly #summary: SingleRecord<TimerSummary>;
   readonly #deadlines: SideRecords<number>;
   readonly #timers: SideRecords<true>;
+  readonly #storage: GroupStorage['storage'];
   readonly #fire: Fire;
   #queue = new DeadlineQueue<string>();
   #horizon: Timer;
@@ -46,6 +48,7 @@ export class TimerIndex implements Table {
     this.#summary = new SingleRecord(place, summaryRecords, noTimers);
     this.#deadlines = new SideRecords(place, deadlineRecords);
     this.#timers = new SideRecords(place, timerRecords);
+    this.#storage = place.storage;
     this.#fire = fire;
     this.#horizon = { id: '', atMs: this.#summary.value.floorMs };
   }
@@ -63,9 +66,13 @@ export class TimerIndex implements Table {
     return this.#deadlines.unflushedBytes + this.#timers.unflushedBytes;
   }
 
+  deadlineOf(id: string): number | undefined {
+    return this.#queue.get(id) ?? (this.#horizon.atMs === Infinity ? undefined : this.#deadlines.get(id));
+  }
+
   /** Replaces the timer of the key. */
   set(id: string, atMs: number): void {
-    const beforeMs = this.#deadlineOf(id);
+    const beforeMs = this.deadlineOf(id);
     if (beforeMs === atMs) return;
     if (beforeMs !== undefined) this.#remove({ id, atMs: beforeMs }, this.#summary.value.floorMs);
     this.#deadlines.create(id, atMs);
@@ -75,7 +82,7 @@ export class TimerIndex implements Table {
   }
 
   cancel(id: string): void {
-    const atMs = this.#deadlineOf(id);
+    const atMs = this.deadlineOf(id);
     if (atMs !== undefined) this.#remove({ id, atMs }, this.#summary.value.floorMs);
   }
 
@@ -90,6 +97,25 @@ export class TimerIndex implements Table {
     }
   }
 
+  /** The timers that `expire` may fire in this entry. Reads them into the queue, so that `expire` reads no more of the index. */
+  peekDue({ logMs }: ApplyContext): readonly Timer[] {
+    for (; ; this.#readOn()) {
+      const due = this.#knownDue(logMs, EXPIRED_KEYS_MAX);
+      if (due.length === EXPIRED_KEYS_MAX || this.#horizon.atMs > logMs) return due;
+    }
+  }
+
+  /** The first due timers, as far as the queue is complete. */
+  #knownDue(logMs: number, countMax: number): readonly Timer[] {
+    if ((this.#queue.first ?? END).atMs > logMs) return NONE;
+    const due: Timer[] = [];
+    for (const timer of this.#queue.inOrder()) {
+      if (due.length === countMax || timer.atMs > logMs || !isBefore(timer, this.#horizon)) break;
+      due.push(timer);
+    }
+    return due;
+  }
+
   /** Removes and returns the first timer, if it is due. */
   takeDue(logMs: number): Timer | undefined {
     while (!this.#isFirstKnown && this.#horizon.atMs <= logMs) this.#readOn();
@@ -102,9 +128,9 @@ export class TimerIndex implements Table {
     return undefined;
   }
 
-  /** Reads one part at most, so many tombstones make the answer too early for a while. */
+  /** Reads one part at most, and none from a slow disk. So the answer may be too early, until an entry has read on. */
   dueInMs({ logMs }: LogTime): number {
-    if (!this.#isFirstKnown) this.#readOn();
+    if (!this.#isFirstKnown && this.#storage.isSlow !== true) this.#readOn();
     return Math.min(this.#queue.first?.atMs ?? Infinity, this.#horizon.atMs) - logMs;
   }
 
@@ -121,10 +147,6 @@ export class TimerIndex implements Table {
 
   get #isFirstKnown(): boolean {
     return this.#horizon.atMs === Infinity || isBefore(this.#queue.first ?? END, this.#horizon);
-  }
-
-  #deadlineOf(id: string): number | undefined {
-    return this.#queue.get(id) ?? (this.#horizon.atMs === Infinity ? undefined : this.#deadlines.get(id));
   }
 
   #remove(timer: Timer, floorMs: number): void {

@@ -22,9 +22,11 @@ const EXPIRED_RESULTS_MAX = 1000;
 /** Deadlines are rounded up to this, so that an idle group needs at most one tick per second for them. */
 const DEADLINE_STEP_MS = 1000;
 
+const NEVER: ResultDeadline = { name: '', atMs: Infinity };
 const emptyQueue: ResultQueue = { first: 0, end: 0 };
 
 export class ResultTable implements Table {
+  readonly #storage: GroupStorage['storage'];
   readonly #queue: SingleRecord<ResultQueue>;
   readonly #results: SideRecords<StoredResult>;
   readonly #deadlines: SideRecords<ResultDeadline>;
@@ -32,6 +34,7 @@ export class ResultTable implements Table {
   #unflushedResultBytes = 0;
 
   constructor(place: GroupStorage) {
+    this.#storage = place.storage;
     this.#queue = new SingleRecord(place, queueRecords, emptyQueue);
     this.#results = new SideRecords(place, resultRecords);
     this.#deadlines = new SideRecords(place, deadlineRecords);
@@ -60,8 +63,21 @@ export class ResultTable implements Table {
     this.#queue.set({ first, end: end + 1 });
   }
 
+  /** A slow disk is not read here. The answer is then too early, until the next entry's probe has read the deadline. */
   dueInMs({ leaseMs }: LogTime): number {
+    if (this.size > 0 && this.#firstDeadline === undefined && this.#storage.isSlow === true) return 0;
     return (this.#first()?.atMs ?? Infinity) - leaseMs;
+  }
+
+  /** Reads what the expiry of an entry reads. The deadlines share few blocks, so the first one is a sample of all. */
+  probeExpiry({ leaseMs }: LogTime): void {
+    const { first, end } = this.#queue.value;
+    const last = Math.min(end - 1, first + EXPIRED_RESULTS_MAX);
+    let deadline = this.#first();
+    for (let place = first + 1; place <= last && this.#storage.isSlow === true; place += 1) {
+      if (deadline === undefined || deadline.atMs > leaseMs) return;
+      deadline = this.#deadlines.get(numberToName(place));
+    }
   }
 
   expire(context: ApplyContext): void {
@@ -89,7 +105,7 @@ export class ResultTable implements Table {
 
   /** Undefined if the queue is empty. A faulty snapshot that lacks the record stops the expiry, but not the replica. */
   #first(): ResultDeadline | undefined {
-    if (this.size > 0) this.#firstDeadline ??= this.#deadlines.get(numberToName(this.#queue.value.first));
+    if (this.size > 0) this.#firstDeadline ??= this.#deadlines.get(numberToName(this.#queue.value.first)) ?? NEVER;
     return this.#firstDeadline;
   }
 

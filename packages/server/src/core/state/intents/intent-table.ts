@@ -57,6 +57,10 @@ export class IntentTable implements Table {
     return this.#records.unflushedBytes;
   }
 
+  get(revision: Version): Intent | undefined {
+    return this.#byRevision.get(revision);
+  }
+
   has(revision: Version): boolean {
     return this.#byRevision.has(revision);
   }

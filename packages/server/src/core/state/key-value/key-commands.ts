@@ -49,10 +49,21 @@ export function compareVersion(
 
 export function deleteRange(
   keys: Keyspace,
-  { key: start, end }: DeleteRangeCommand,
+  command: DeleteRangeCommand,
   revision: Version,
   context: ApplyContext,
 ): RangeDeleted {
+  const { batch, bytes, next } = firstKeysOf(keys, command);
+  for (const key of batch) keys.remove(key, 'delete', revision);
+  context.workBytes += bytes + KEY_WORK_BYTES * (1 + batch.length);
+  return { type: 'range-deleted', count: batch.length, next };
+}
+
+/** The keys that one command deletes, their size with their values, and the key that follows them. */
+export function firstKeysOf(
+  keys: Keyspace,
+  { key: start, end }: DeleteRangeCommand,
+): { batch: Uint8Array[]; bytes: number; next: Uint8Array | undefined } {
   const batch: Uint8Array[] = [];
   let bytes = 0;
   let next: Uint8Array | undefined;
@@ -64,7 +75,5 @@ export function deleteRange(
     batch.push(key);
     bytes += key.length + value.length;
   }
-  for (const key of batch) keys.remove(key, 'delete', revision);
-  context.workBytes += bytes + KEY_WORK_BYTES * (1 + batch.length);
-  return { type: 'range-deleted', count: batch.length, next };
+  return { batch, bytes, next };
 }

@@ -14,6 +14,7 @@ import type { Write } from '../intents/intent-record.ts';
 import type { IntentTable } from '../intents/intent-table.ts';
 import { keyLock } from '../intents/lock-set.ts';
 import { LeasedKeys } from '../leases/leased-keys.ts';
+import type { Probe } from '../probe.ts';
 import type { GroupStorage } from '../side-records.ts';
 import type { ApplyContext } from '../state-machine.ts';
 import type { KeyRecord, Lifetime } from './key-record.ts';
@@ -55,6 +56,18 @@ export class Keyspace implements Records {
 
   get(key: Uint8Array): KeyRecord | undefined {
     return this.table.get(key);
+  }
+
+  /** Reads what a change of the key reads, unless it is a plain put. */
+  probe(key: Uint8Array, readsRecord: boolean, probe: Probe): void {
+    if (readsRecord) probe.read(() => this.get(key));
+    if (this.timers.size > 0) probe.read(() => this.timers.deadlineOf(bytesToMapKey(key)));
+  }
+
+  /** Reads what the expiry of an entry reads. */
+  probeExpiry(context: ApplyContext, probe: Probe): void {
+    for (const { id } of this.timers.peekDue(context))
+      if (probe.takeSample()) probe.read(() => this.get(mapKeyToBytes(id)));
   }
 
   set(key: Uint8Array, version: Version, value: Uint8Array): void {
@@ -133,13 +146,18 @@ export class Keyspace implements Records {
     } else this.table.put(key, keyStart, keyEnd, version, value, valueStart, valueEnd, lifetime);
 
     if (lifetime?.deadlineMs !== undefined) this.timers.set(bytesToMapKey(key), lifetime.deadlineMs);
-    else if (lifetime !== undefined && this.timers.size > 0) this.timers.cancel(bytesToMapKey(key));
+    else if (lifetime !== undefined && this.timers.size > 0) this.#cancelTimer(bytesToMapKey(key));
 
     if (lifetime?.lease !== undefined) this.leased.attach(key, lifetime.lease);
     else this.leased.detach(key, keyStart, keyEnd);
 
     if (cause === 'put') this.changes.put(key, keyStart, keyEnd, version, value as Uint8Array, valueStart, valueEnd);
     else if (cause === 'delete' || cause === 'expired') this.changes[cause](key, version);
+  }
+
+  /** A leased key has no timer, so the end of a lease reads nothing. */
+  #cancelTimer(name: string): void {
+    if (this.leased.leaseOf(name) === undefined) this.timers.cancel(name);
   }
 
   /** Each key that expires takes a revision of its own. */

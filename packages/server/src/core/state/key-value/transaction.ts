@@ -156,9 +156,7 @@ class Transaction {
 
   #step(operation: TransactionOperation): StepResult | FailureCode {
     const { key } = operation;
-    const isBlind =
-      operation.type === 'put' && operation.expiry.type !== 'keep' && operation.expiry.type !== 'initial-ttl';
-    const found = isBlind ? undefined : this.#read(key);
+    const found = isBlind(operation) ? undefined : this.#read(key);
     const lifetime = 'expiry' in operation ? this.#lifetime(operation.expiry, found) : undefined;
     const write = (value?: Uint8Array, version = this.#version): void =>
       void this.#writes.set(bytesToMapKey(key), { key, record: value && { version, value, ...lifetime } });
@@ -207,6 +205,11 @@ class Transaction {
     this.#replyBytes = bytes;
     return true;
   }
+}
+
+/** Whether the operation does not read its key. */
+export function isBlind(operation: TransactionOperation): boolean {
+  return operation.type === 'put' && operation.expiry.type !== 'keep' && operation.expiry.type !== 'initial-ttl';
 }
 
 function passesCheck(check: KeyCheck, found: KeyRecord | undefined): boolean {

@@ -1,0 +1,192 @@
+/**
+ * The reads of table files by the event loop. While reads are fast they are synchronous. While they are slow, a read within
+ * `Prefetch.attempt` is handed to a thread and throws `COLD`; the next attempt finds its bytes.
+ *
+ * State: the prefetches with loads that wait for a thread, the urgent ones first and then by age. So few prefetches hold memory at a time.
+ * Invariant: a file stays open while a thread reads it.
+ */
+import type { Counter } from '@kvorum/common';
+import { COLD } from '../../core/storage/cold-read.ts';
+import type { Prefetch } from '../../core/storage/storage-ports.ts';
+import { ReadSpeed } from './read-speed.ts';
+import type { Readers } from './reader-threads.ts';
+import type { StorageFiles, StorageView } from './storage-files.ts';
+
+/** What a prefetch asks for before its read is attempted again. By then the read may have found all that it wants. */
+const ROUND_BYTES_MAX = 4 * 1024 * 1024;
+/** A prefetch that holds so much loads nothing more. */
+const HELD_BYTES_MAX = 32 * 1024 * 1024;
+
+interface OpenFile {
+  readonly view: StorageView;
+  /** The reads of threads in flight. */
+  reads: number;
+  isClosed: boolean;
+}
+
+interface Load {
+  readonly file: OpenFile;
+  readonly position: number;
+  readonly length: number;
+  bytes?: Uint8Array | undefined;
+}
+
+/** The loads of one prefetch. */
+class Loads {
+  readonly rank: number;
+  readonly onLoaded: () => void;
+  readonly #byFile = new Map<OpenFile, Map<number, Load>>();
+  /** Not yet given to a thread. */
+  readonly waiting: Load[] = [];
+  /** Of the loads that wait or are in flight. */
+  pendingBytes = 0;
+  /** What it may still load. */
+  roomBytes = HELD_BYTES_MAX;
+
+  constructor(rank: number, onLoaded: () => void) {
+    this.rank = rank;
+    this.onLoaded = onLoaded;
+  }
+
+  find(file: OpenFile, position: number, length: number): Load | undefined {
+    const load = this.#byFile.get(file)?.get(position);
+    return load !== undefined && load.length >= length ? load : undefined;
+  }
+
+  add(load: Load): void {
+    if (this.roomBytes <= 0 || this.pendingBytes >= ROUND_BYTES_MAX) return;
+    const { file, position, length } = load;
+    this.#byFile.set(file, (this.#byFile.get(file) ?? new Map<number, Load>()).set(position, load));
+    this.waiting.push(load);
+    this.pendingBytes += length;
+    this.roomBytes -= length;
+  }
+}
+
+export class DiskReads {
+  readonly #readers: Readers;
+  readonly #handedOff: Counter | undefined;
+  readonly #speed: Pick<ReadSpeed, 'isSlow' | 'onRead'>;
+  readonly #queue: Loads[] = [];
+  #prefetches = 0;
+  /** Of the read that is running. */
+  #loads: Loads | undefined;
+  #mayWait = true;
+  #isClosed = false;
+
+  constructor(readers: Readers, handedOff?: Counter, speed: Pick<ReadSpeed, 'isSlow' | 'onRead'> = new ReadSpeed()) {
+    this.#readers = readers;
+    this.#handedOff = handedOff;
+    this.#speed = speed;
+  }
+
+  get isSlow(): boolean {
+    return this.#speed.isSlow;
+  }
+
+  get longestLoadMs(): number {
+    return this.#readers.longestMs;
+  }
+
+  /** The same files, whose views read by these rules. */
+  over(files: StorageFiles): StorageFiles {
+    return { ...files, view: (name) => this.#viewOf({ view: files.view(name), reads: 0, isClosed: false }) };
+  }
+
+  prefetch(onLoaded: () => void, isUrgent: boolean): Prefetch {
+    const loads = new Loads(isUrgent ? 0 : (this.#prefetches += 1), onLoaded);
+    return {
+      get isLoading() {
+        return loads.pendingBytes > 0;
+      },
+      attempt: (read) => this.#attempt(loads, read),
+      complete: (read) => this.#run(loads, true, read),
+    };
+  }
+
+  /** No load completes afterwards. */
+  close(): Promise<void> {
+    this.#isClosed = true;
+    this.#queue.length = 0;
+    return this.#readers.close();
+  }
+
+  #viewOf(file: OpenFile): StorageView {
+    return {
+      read: (into, position) => this.#read(file, into, position),
+      close: () => {
+        file.isClosed = true;
+        if (file.reads === 0) file.view.close();
+      },
+    };
+  }
+
+  #read(file: OpenFile, into: Uint8Array, position: number): void {
+    const { length } = into;
+    const load = this.#loads?.find(file, position, length);
+    if (load?.bytes !== undefined) return into.set(load.bytes.subarray(0, length));
+    if (!this.#mayWait && this.isSlow) {
+      if (load === undefined) this.#loads?.add({ file, position, length });
+      throw COLD;
+    }
+    const startedMs = performance.now();
+    file.view.read(into, position);
+    this.#speed.onRead(length, performance.now() - startedMs);
+  }
+
+  #attempt<T>(loads: Loads, read: () => T): T | undefined {
+    try {
+      return this.#run(loads, false, read);
+    } catch (error) {
+      if (error !== COLD) throw error;
+    }
+    if (loads.waiting.length > 0 && !this.#isClosed) {
+      this.#queue.splice(this.#queue.findLastIndex(({ rank }) => rank <= loads.rank) + 1, 0, loads);
+      this.#dispatch();
+    }
+    return undefined;
+  }
+
+  #run<T>(loads: Loads, mayWait: boolean, read: () => T): T {
+    const [outerLoads, outerMayWait] = [this.#loads, this.#mayWait];
+    this.#loads = loads;
+    this.#mayWait = mayWait;
+    try {
+      return read();
+    } finally {
+      this.#loads = outerLoads;
+      this.#mayWait = outerMayWait;
+    }
+  }
+
+  #dispatch(): void {
+    for (let [loads] = this.#queue; loads !== undefined && this.#readers.hasRoom; [loads] = this.#queue) {
+      const load = loads.waiting.shift() as Load;
+      if (loads.waiting.length === 0) this.#queue.shift();
+      this.#start(loads, load);
+    }
+  }
+
+  #start(loads: Loads, load: Load): void {
+    const { file, position, length } = load;
+    // A compaction has replaced the table since, and the next attempt reads the new one.
+    if (file.isClosed) return this.#onLoaded(loads, load);
+    file.reads += 1;
+    this.#handedOff?.add(1);
+    this.#readers.read(file.view, position, length, ({ bytes, durationMs }) => {
+      file.reads -= 1;
+      if (file.reads === 0 && file.isClosed) file.view.close();
+      load.bytes = bytes;
+      // With no room left, the read is completed synchronously, which reports the error.
+      if (bytes === undefined) loads.roomBytes = 0;
+      this.#speed.onRead(length, durationMs);
+      this.#dispatch();
+      this.#onLoaded(loads, load);
+    });
+  }
+
+  #onLoaded(loads: Loads, { length }: Load): void {
+    loads.pendingBytes -= length;
+    if (loads.pendingBytes === 0 && !this.#isClosed) loads.onLoaded();
+  }
+}

@@ -1,0 +1,133 @@
+/**
+ * Threads that read files. They are not libuv's, which the WAL needs and which cannot time a read.
+ *
+ * State: the threads, each with its reads in order. A thread starts when reads are both slow and waiting, and ends when all are idle.
+ */
+import type * as Fs from 'node:fs';
+import type * as Threads from 'node:worker_threads';
+import { Worker } from 'node:worker_threads';
+import type { StorageView } from './storage-files.ts';
+
+interface FileRead {
+  readonly descriptor: number;
+  readonly position: number;
+  readonly length: number;
+}
+
+export interface ReadOutcome {
+  /** Undefined if the read failed or was short. */
+  readonly bytes: Uint8Array | undefined;
+  readonly durationMs: number;
+}
+
+/** Reads in the background. */
+export interface Readers {
+  /** Whether `read` may be called. */
+  readonly hasRoom: boolean;
+  /** How long the oldest read in progress has taken. */
+  readonly longestMs: number;
+  read(view: StorageView, position: number, length: number, done: (outcome: ReadOutcome) => void): void;
+  /** The reads in flight fail. */
+  close(): Promise<void>;
+}
+
+interface Thread {
+  readonly worker: Worker;
+  readonly waiting: ((outcome: ReadOutcome) => void)[];
+  isOnline: boolean;
+  /** When its current read began. */
+  sinceMs: number;
+}
+
+const THREADS_MAX = 8;
+/** A thread has work for this many reads while the event loop is busy. An urgent read waits for as many. */
+const DEPTH = 8;
+/** A faster read does not justify another thread. */
+const SLOW_READ_MS = 0.1;
+const IDLE_MS = 10_000;
+
+/** Runs in the thread, from its source text: it must use nothing but its arguments and globals. */
+function serve({ parentPort }: typeof Threads, { readSync }: typeof Fs): void {
+  parentPort?.on('message', ({ descriptor, position, length }: FileRead) => {
+    const bytes = new Uint8Array(length);
+    const startedMs = performance.now();
+    let isWhole = false;
+    try {
+      isWhole = readSync(descriptor, bytes, 0, length, position) === length;
+    } catch {
+      // The event loop repeats the read, and reports the error.
+    }
+    const outcome: ReadOutcome = { bytes: isWhole ? bytes : undefined, durationMs: performance.now() - startedMs };
+    parentPort.postMessage(outcome, [bytes.buffer]);
+  });
+}
+
+export class ReaderThreads implements Readers {
+  readonly #onFailure: (error: Error) => void;
+  readonly #threads: Thread[] = [];
+  #idle: NodeJS.Timeout | undefined;
+
+  constructor(onFailure: (error: Error) => void) {
+    this.#onFailure = onFailure;
+  }
+
+  get hasRoom(): boolean {
+    return (this.#leastBusy?.waiting.length ?? 0) < DEPTH;
+  }
+
+  get longestMs(): number {
+    const busy = this.#threads.filter(({ waiting, isOnline }) => isOnline && waiting.length > 0);
+    return Math.max(0, ...busy.map(({ sinceMs }) => performance.now() - sinceMs));
+  }
+
+  read({ descriptor }: StorageView, position: number, length: number, done: (outcome: ReadOutcome) => void): void {
+    const thread = this.#leastBusy ?? this.#start();
+    if (thread.waiting.push(done) === 1) thread.sinceMs = performance.now();
+    thread.worker.postMessage({ descriptor, position, length });
+    this.#idle ??= setInterval(() => this.#endIfIdle(), IDLE_MS).unref();
+    this.#idle.refresh();
+  }
+
+  async close(): Promise<void> {
+    clearInterval(this.#idle);
+    this.#idle = undefined;
+    const threads = this.#threads.splice(0);
+    await Promise.all(threads.map(({ worker }) => worker.removeAllListeners('message').terminate()));
+    for (const done of threads.flatMap(({ waiting }) => waiting)) done({ bytes: undefined, durationMs: 0 });
+  }
+
+  /** A thread that is still starting gets reads only if it is the first. */
+  get #leastBusy(): Thread | undefined {
+    let [least] = this.#threads;
+    for (const thread of this.#threads)
+      if (thread.isOnline && thread.waiting.length < (least as Thread).waiting.length) least = thread;
+    return least;
+  }
+
+  #start(): Thread {
+    const source = `(${serve.toString()})(require('node:worker_threads'), require('node:fs'))`;
+    const resourceLimits = { maxYoungGenerationSizeMb: 1 };
+    const worker = new Worker(source, { eval: true, execArgv: [], env: {}, resourceLimits, name: 'kvorum reader' });
+    const thread: Thread = { worker, waiting: [], isOnline: false, sinceMs: 0 };
+    worker.once('online', () => Object.assign(thread, { isOnline: true, sinceMs: performance.now() }));
+    worker.on('message', (outcome: ReadOutcome) => this.#onRead(thread, outcome));
+    worker.on('error', (cause) => {
+      const remedy = 'check the limits on memory, threads and open files, and restart the node';
+      this.#onFailure(new Error(`a thread that reads the state has failed (${cause.message}); ${remedy}`, { cause }));
+    });
+    this.#threads.push(thread);
+    return thread;
+  }
+
+  #onRead(thread: Thread, outcome: ReadOutcome): void {
+    const done = thread.waiting.shift();
+    thread.sinceMs = performance.now();
+    const isBehind = outcome.durationMs > SLOW_READ_MS && this.#threads.every(({ waiting }) => waiting.length > 0);
+    if (isBehind && this.#threads.length < THREADS_MAX) this.#start();
+    done?.(outcome);
+  }
+
+  #endIfIdle(): void {
+    if (this.#threads.every(({ waiting }) => waiting.length === 0)) void this.close();
+  }
+}

@@ -1,0 +1,62 @@
+/**
+ * The stored records that each command reads. A record that is missing here is still read correctly, but on the event loop. Stateless.
+ */
+import type { Command, CommandCursor } from '@kvorum/common';
+import { isBasicType, NO_KEY } from '@kvorum/common';
+import { resultName } from './idempotency/result-records.ts';
+import { firstKeysOf } from './key-value/key-commands.ts';
+import { isBlind } from './key-value/transaction.ts';
+import type { Probe } from './probe.ts';
+import type { Tables } from './tables.ts';
+
+/** A longer command may name many keys. */
+const SHORT_COMMAND_BYTES = 512;
+
+export function probeCommand(tables: Tables, cursor: CommandCursor, principal: number, probe: Probe): void {
+  const { type } = cursor;
+  if (type === 'put') return;
+  const readsMany = type === 'delete-range' || (!isBasicType(type) && cursor.end - cursor.start > SHORT_COMMAND_BYTES);
+  if (readsMany || probe.takeSample()) probeDecoded(tables, cursor.decode(), principal, probe);
+}
+
+function probeDecoded(tables: Tables, command: Command, principal: number, probe: Probe): void {
+  const { keys, intents, results } = tables;
+  switch (command.type) {
+    case 'cas':
+    case 'cas-version':
+      return probe.read(() => keys.get(command.key));
+    case 'delete':
+    case 'add':
+      return keys.probe(command.key, true, probe);
+    case 'atomic':
+    case 'prepare':
+    case 'decide':
+      for (const check of command.checks) if (check.type !== 'lock') probe.read(() => keys.get(check.key));
+      for (const operation of command.operations) keys.probe(operation.key, !isBlind(operation), probe);
+      return;
+    case 'delete-range':
+      return probe.read(() => firstKeysOf(keys, command).batch.forEach((key) => keys.probe(key, false, probe)));
+    case 'fence':
+      return probe.read(() => keys.table.inOrder({ start: NO_KEY, end: undefined })[Symbol.iterator]().next());
+    case 'idempotent':
+      probe.read(() => results.get(resultName(principal, command.idempotency.key)));
+      return probeDecoded(tables, command.command, principal, probe);
+    case 'finish':
+      for (const revision of command.commit)
+        for (const { key, record } of intents.get(revision)?.writes ?? [])
+          keys.probe(key, record?.version !== revision, probe);
+      return;
+    case 'put':
+    case 'lease-grant':
+    case 'lease-link':
+    case 'lease-renew':
+    case 'lease-revoke':
+    case 'lease-break':
+    case 'lease-list':
+    case 'lock':
+    case 'distributed':
+    case 'resolve':
+    case 'forget':
+      return;
+  }
+}

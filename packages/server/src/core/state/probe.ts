@@ -1,0 +1,37 @@
+/**
+ * Reads what commands will read, before they are applied. A probe changes no state, and its results are discarded.
+ *
+ * While the disk is fast, a sample of the reads is enough: it only has to notice when the disk has become slow.
+ */
+import { COLD, isWarm } from '../storage/cold-read.ts';
+import type { AppliedStateStorage } from '../storage/storage-ports.ts';
+
+const SAMPLE_INTERVAL = 8;
+
+export class Probe {
+  readonly #storage: Pick<AppliedStateStorage, 'isSlow'>;
+  #skipped = 0;
+  #isCold = false;
+
+  constructor(storage: Pick<AppliedStateStorage, 'isSlow'>) {
+    this.#storage = storage;
+  }
+
+  /** Whether the next command or key is to be probed. */
+  takeSample(): boolean {
+    this.#skipped = (this.#skipped + 1) % SAMPLE_INTERVAL;
+    return this.#skipped === 0 || this.#storage.isSlow === true;
+  }
+
+  /** A cold read does not stop the probe, so that the loads of all its reads overlap. */
+  read(read: () => unknown): void {
+    if (!isWarm(read, undefined)) this.#isCold = true;
+  }
+
+  /** Throws `COLD` if any read since the last call was cold. */
+  end(): void {
+    if (!this.#isCold) return;
+    this.#isCold = false;
+    throw COLD;
+  }
+}
