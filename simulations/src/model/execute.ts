@@ -3,7 +3,7 @@
  * a transaction writes each key at most once.
  */
 import type { Command, LockCommand, TransactionOperation } from '@kvorum/common';
-import { decodeUtf8, KEEP_EXPIRY, NO_EXPIRY } from '@kvorum/common';
+import { decodeUtf8, KEEP_EXPIRY } from '@kvorum/common';
 import type { Steps } from '@kvorum/common/internal';
 import { passes } from './checks.ts';
 import type { GroupModel } from './group-model.ts';
@@ -26,7 +26,7 @@ export function execute(model: GroupModel, command: Command): boolean {
 function apply(model: GroupModel, command: Exclude<Command, { type: 'idempotent' | 'distributed' }>): void {
   const { key } = command;
   const found = model.values.get(decodeUtf8(key));
-  const put = (value: Uint8Array): void => operate(model, { type: 'put', key, value, expiry: NO_EXPIRY });
+  const put = (value: Uint8Array): void => model.putPlain(decodeUtf8(key), decodeUtf8(value));
   switch (command.type) {
     case 'put':
       return put(command.value);
@@ -121,7 +121,9 @@ function operate(model: GroupModel, operation: TransactionOperation): void {
   if (operation.type === 'put') model.put(key, decodeUtf8(operation.value));
   if (operation.type === 'add') model.put(key, `${sumAfter(model, operation)}`);
   const { expiry } = operation;
-  if (expiry.type === 'keep' || !model.values.has(key)) return;
+  if (!model.values.has(key)) return;
+  model.dropStaleTimer(key);
+  if (expiry.type === 'keep') return;
   if (expiry.type !== 'initial-ttl') model.setLifetime(key, expiry);
   else if (isNew) model.setLifetime(key, { ...expiry, type: 'ttl' });
 }

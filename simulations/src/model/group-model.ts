@@ -1,12 +1,12 @@
 /**
  * The state of a group in plain maps, and a record of everything that happened to it. It shares no code with the server's state machine.
- * It has no limits on sizes and counts, because simulated loads stay below them.
+ * Of the limits on sizes and counts it has only an entry's `expiredKeysMax`, because simulated loads stay below the others.
  *
  * Invariant: there is at most one change per key and revision.
  */
 import type { GroupId, LeaseId, Version } from '@kvorum/common';
 import { formatLeaseId } from '@kvorum/common';
-import type { Elapsed } from '@kvorum/server/core';
+import type { Batch } from '@kvorum/server/core';
 import type { Claim, Countdown, DecidedChange, LogMoment } from '../checkers/index.ts';
 import type { Locks, Resource } from './intents.ts';
 import { Intents } from './intents.ts';
@@ -17,6 +17,8 @@ interface Timer {
   /** Log time for a key, lease time for a lease. */
   readonly deadlineMs: number;
   readonly countdown: Mutable<Countdown>;
+  /** It has fired, and the expiry waits for an intent. */
+  isDeferred?: boolean;
 }
 
 /** How long a key lives: for ever, for a TTL, or as long as a lease. */
@@ -59,8 +61,11 @@ export class GroupModel {
   readonly leaseEnds: LeaseEnd[] = [];
   readonly #changes: DecidedChange[] = [];
   readonly #keyTimers = new Map<string, Timer>();
+  /** The timers that a plain put has left behind. They expire nothing, but count against an entry's limit. */
+  readonly #staleTimers = new Map<string, Timer>();
   readonly #leaseTimers = new Map<LeaseId, Timer>();
   readonly #leaseOfKey = new Map<string, LeaseId>();
+  #expiriesLeft = 0;
   #revision = 0;
   #logMs = 0;
   #leaseMs = 0;
@@ -76,13 +81,27 @@ export class GroupModel {
     return this.#revision;
   }
 
-  /** Advances time, then expires the leases and the keys that are due, each at a revision of its own. */
-  beginEntry({ elapsedMs, outageMs }: Elapsed, at: LogMoment): void {
+  /** Advances time, then expires the leases and the keys that are due, up to the entry's limit, each at a revision of its own. */
+  beginEntry({ elapsedMs, outageMs, expiredKeysMax = Infinity }: Batch, at: LogMoment): void {
     this.#at = at;
     this.#logMs += elapsedMs;
     this.#leaseMs += elapsedMs - outageMs;
-    for (const [lease] of due(this.#leaseTimers, this.#leaseMs)) this.#expireIfDue(lease);
-    for (const [key] of due(this.#keyTimers, this.#logMs)) this.#expireIfDue(key);
+    this.#expiriesLeft = expiredKeysMax;
+    this.#expireLeases();
+    for (const [key] of due([...this.#keyTimers, ...this.#staleTimers], this.#logMs)) {
+      if (this.#expiriesLeft <= 0) return;
+      this.#expiriesLeft -= 1;
+      if (!this.#staleTimers.delete(key)) this.#expireIfDue(key);
+    }
+  }
+
+  #expireLeases(): void {
+    for (const [lease] of due(this.#leaseTimers, this.#leaseMs)) {
+      if (this.#expiriesLeft <= 0) return;
+      const keys = this.#keysOf(lease).length;
+      this.#expireIfDue(lease);
+      if (!this.parts.has(lease)) this.#expiriesLeft -= Math.max(1, keys);
+    }
   }
 
   /** The countdown ends now, even if the expiry has to wait for an intent. */
@@ -92,7 +111,8 @@ export class GroupModel {
     if (timer === undefined || timer.deadlineMs > (isKey ? this.#logMs : this.#leaseMs)) return;
     timer.countdown.hasExpired = true;
     timer.countdown.ended ??= this.#at;
-    if (this.intents.deferExpiry(resource)) return;
+    timer.isDeferred = this.intents.deferExpiry(resource);
+    if (timer.isDeferred) return;
     this.nextRevision();
     if (isKey) this.remove(resource, 'expired');
     else this.endLease(resource, 'expired');
@@ -112,7 +132,14 @@ export class GroupModel {
   }
 
   finish(revision: Version, fate: 'applied' | 'dropped'): void {
-    for (const overdue of this.intents.finish(revision, fate)) this.#expireIfDue(overdue);
+    for (const overdue of this.intents.finish(revision, fate)) {
+      if (typeof overdue === 'string') this.#expireIfDue(overdue);
+      else {
+        const timer = this.#leaseTimers.get(overdue);
+        if (timer !== undefined) timer.isDeferred = false;
+        this.#expireLeases();
+      }
+    }
   }
 
   // ---- keys ----
@@ -121,6 +148,18 @@ export class GroupModel {
   put(key: string, value: string): void {
     this.values.set(key, { value, version: this.#revision });
     this.#changes.push({ type: 'put', key, value, revision: this.#revision, at: this.#at });
+  }
+
+  /** Ends the key's lifetime without reading it, and so leaves its timer behind. */
+  putPlain(key: string, value: string): void {
+    const timer = this.#keyTimers.get(key) ?? this.#staleTimers.get(key);
+    this.put(key, value);
+    this.setLifetime(key, { type: 'none' });
+    if (timer !== undefined) this.#staleTimers.set(key, timer);
+  }
+
+  dropStaleTimer(key: string): void {
+    this.#staleTimers.delete(key);
   }
 
   remove(key: string, type: 'delete' | 'expired'): void {
@@ -135,6 +174,7 @@ export class GroupModel {
 
   setLifetime(key: string, lifetime: Lifetime): void {
     this.#stop(this.#keyTimers, key);
+    this.dropStaleTimer(key);
     this.#leaseOfKey.delete(key);
     if (lifetime.type === 'lease') this.#leaseOfKey.set(key, lifetime.lease);
     if (lifetime.type === 'ttl') this.#keyTimers.set(key, this.#start(`key ${key}`, this.#logMs, lifetime.ttlMs));
@@ -153,11 +193,15 @@ export class GroupModel {
   endLease(lease: LeaseId, type: 'delete' | 'expired'): void {
     if (!this.parts.delete(lease)) return;
     this.#stop(this.#leaseTimers, lease);
-    const keys = [...this.#leaseOfKey.keys()].filter((key) => this.#leaseOfKey.get(key) === lease);
+    const keys = this.#keysOf(lease);
     for (const key of keys.sort()) this.remove(key, type);
     const claim = this.claims.findLast((each) => each.lease === lease);
     if (claim !== undefined) claim.ended ??= { revision: this.#revision, at: this.#at };
     this.leaseEnds.push({ lease, hadKeys: keys.length > 0, at: this.#at });
+  }
+
+  #keysOf(lease: LeaseId): string[] {
+    return [...this.#leaseOfKey.keys()].filter((key) => this.#leaseOfKey.get(key) === lease);
   }
 
   // ---- locks ----
@@ -184,8 +228,8 @@ export class GroupModel {
 }
 
 /** Ordered by deadline, then by id. */
-function due<Id extends string | number>(timers: ReadonlyMap<Id, Timer>, nowMs: number): [Id, Timer][] {
+function due<Id extends string | number>(timers: Iterable<[Id, Timer]>, nowMs: number): [Id, Timer][] {
   return [...timers]
-    .filter(([, { deadlineMs }]) => deadlineMs <= nowMs)
+    .filter(([, { deadlineMs, isDeferred }]) => deadlineMs <= nowMs && isDeferred !== true)
     .sort(([a, ofA], [b, ofB]) => ofA.deadlineMs - ofB.deadlineMs || (a < b ? -1 : 1));
 }

@@ -137,5 +137,6 @@ function coordinationLimits(random: RandomStream): Partial<Limits> {
   delete limits.replyBytesPerSessionMax;
   if (random.chance(0.6)) limits.watchHistoryBytesPerGroupMax = random.pick([2000, 10_000, 50_000]);
   if (random.chance(0.3)) limits.watchBytesPerTurnMax = random.int(50, 500);
+  if (random.chance(0.5)) limits.expiriesPerTurnMax = random.int(1, 6);
   return limits;
 }

@@ -88,6 +88,7 @@ function smallestLimits(random: RandomStream): Limits {
     blockCacheBytes: 1,
     loggedSubjectsMax: 1,
     applyBytesPerTurnMax: random.int(1, 1000),
+    expiriesPerTurnMax: 1,
     readBytesPerReplyMax: 1,
     recordCacheBytes: 400,
     movesPerNodeMax: 1,

@@ -22,6 +22,7 @@ import type { PeerMessage } from './peer-protocol.ts';
 import { answersByGroup, Heartbeats } from './peers/heartbeats.ts';
 import type { HeartbeatReplies } from './peers/liveness.ts';
 import { PeerLiveness } from './peers/liveness.ts';
+import { ExpiryBudget } from './replication/expiry-budget.ts';
 import { Flusher } from './replication/flusher.ts';
 import type { ReplicaHost } from './replication/group-replica.ts';
 import { GroupReplica } from './replication/group-replica.ts';
@@ -30,6 +31,7 @@ import type { ReplicaEvent } from './replication/replication-protocol.ts';
 import { UnknownProtocol } from './replication/replication-protocol.ts';
 import { SnapshotReceiver } from './replication/snapshot-receiver.ts';
 import { SnapshotSender } from './replication/snapshot-sender.ts';
+import { WorkBudget } from './replication/work-budget.ts';
 import { DiskGuard } from './requests/disk-guard.ts';
 import { Exports } from './requests/exports.ts';
 import { PeerReadBudgets } from './requests/peer-read-budgets.ts';
@@ -64,6 +66,8 @@ export class HostedGroups implements Member {
   readonly #sender: SnapshotSender;
   readonly #receiver: SnapshotReceiver;
   readonly #flusher: Flusher;
+  readonly #expiryBudget: ExpiryBudget;
+  readonly #workBudget: WorkBudget;
   readonly #diskGuard: DiskGuard;
   readonly #transactions: Coordinator;
   readonly #rebuildGuard: RebuildGuard;
@@ -180,6 +184,8 @@ export class HostedGroups implements Member {
     this.#receiver = new SnapshotReceiver(ports, snapshotHost, firstTransfer, settings, measures.metrics);
     const flusherHost = { replicas, retainFrom: (group: GroupId) => this.#sender.retainFrom(group) };
     this.#flusher = new Flusher(clock, stateStorage, flusherHost, settings, measures.checkpointDuration);
+    this.#expiryBudget = new ExpiryBudget({ replicas, layout }, settings.limits);
+    this.#workBudget = new WorkBudget(settings.limits, (group) => loop.wake(group));
     this.#diskGuard = new DiskGuard({
       ...peers,
       self,
@@ -381,10 +387,11 @@ export class HostedGroups implements Member {
     this.#balancer.handOver(done);
   }
 
-  /** Serves the watches, logs the group events of the turn, and renews the read budgets of peers. */
+  /** Serves the watches, logs the group events of the turn, and renews the budgets. */
   endTurn(): void {
     this.watches.endTurn();
     this.#readBudgets.endTurn();
+    this.#workBudget.endTurn();
     this.#eventLog.flush();
   }
 
@@ -444,6 +451,8 @@ export class HostedGroups implements Member {
       logStorage,
       stateStorage,
       createMachine,
+      expiryBudget: this.#expiryBudget,
+      workBudget: this.#workBudget,
     };
     const host: ReplicaHost = {
       wake: (id) => this.#loop.wake(id),

@@ -130,7 +130,9 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
     const { group, self, members, settings, metrics, stateStorage, isLearner, incarnation } = seat;
     this.#seat = seat;
     this.#limits = settings.limits;
-    this.#proposals = new Proposals(settings.limits, metrics, this.#arena);
+    this.#proposals = new Proposals(settings.limits, metrics, this.#arena, (elapsedMs, commands) =>
+      this.#expiryLimitOf(elapsedMs, commands),
+    );
     this.#protocol = protocol;
     this.#codec = protocol.codec;
     this.#state = new GroupState(group, stateStorage, seat.createMachine(group, stateStorage, seat.changes), seat);
@@ -292,6 +294,11 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
     return this.#applier.isBehind;
   }
 
+  /** @internal */
+  get hasOverdue(): boolean {
+    return (this.#state.machine.dueInMs?.(this.#state.applied) ?? Infinity) <= 0;
+  }
+
   get hasUnflushed(): boolean {
     return this.#state.hasUnflushed;
   }
@@ -389,11 +396,11 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
     this.#accountTime(effects, nowMs);
     this.#onProposalOutcomes(effects);
     for (const event of effects.events) this.#onEvent(event);
+    this.#onReadOutcomes(effects);
     const canApplyLater = !this.#applier.isBehind && this.#deferral.canApplyLater(inputs, this.#state.applied.index);
-    if (!canApplyLater && this.#applier.apply(nowMs, share)) this.#events.push({ type: 'applied' });
+    if (!canApplyLater) this.#apply(nowMs, share);
     this.#clock.onTurnEnd(this.#log.hasQuorum || this.#followsServingLeader(nowMs));
     this.#now.update(this.#state.applied, nowMs);
-    this.#onReadOutcomes(effects);
     this.#reads.serve();
     if (this.#state.installedProof !== undefined && this.#log.applicableIndex >= this.#state.applied.index) {
       this.#state.noteInstalled();
@@ -402,6 +409,15 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
     this.#deferral.onStepEnd();
     this.#rounds.onStep(inputs, taken, nowMs);
     return taken;
+  }
+
+  #apply(nowMs: number, share: number): void {
+    const { group, workBudget } = this.#seat;
+    const { applied, totalWorkBytes } = this.#state;
+    const mayWait = !this.#proposals.isAwaited && !this.#reads.isWaiting && !this.#applier.isBehind;
+    if (mayWait && workBudget?.postpones(group, this.#log.applicableIndex - applied.index) === true) return;
+    if (this.#applier.apply(nowMs, share)) this.#events.push({ type: 'applied' });
+    workBudget?.charge(this.#state.totalWorkBytes - totalWorkBytes);
   }
 
   urgencyOf(input: ReplicaInput): Urgency {
@@ -452,6 +468,11 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
     const { machine, applied } = this.#state;
     const hasUse = dueAfterMs(machine, applied, passed) <= 0 || this.#proposals.hasQueuedRevocation;
     return this.expiryPacer.take(hasUse, nowMs);
+  }
+
+  #expiryLimitOf(elapsedMs: number, commands: readonly LoggedCommand[]): number | undefined {
+    const { machine, applied } = this.#state;
+    return this.#seat.expiryBudget?.limitOf(machine.dueInMs?.(applied) ?? Infinity, elapsedMs, commands);
   }
 
   /** Only a leader that has applied its whole log knows what is due. That also keeps a second tick from following an undecided one. */

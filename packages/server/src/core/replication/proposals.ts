@@ -31,12 +31,16 @@ interface Proposed {
   index: number | undefined;
 }
 
+/** Returns the `expiredKeysMax` of an entry with this time and these commands. */
+type ExpiryLimitOf = (elapsedMs: number, commands: readonly LoggedCommand[]) => number | undefined;
+
 const none: readonly never[] = [];
 export const noTime: Elapsed = { elapsedMs: 0, outageMs: 0 };
 
 export class Proposals {
   readonly #limits: Limits;
   readonly #arena: Arena;
+  readonly #expiryLimitOf: ExpiryLimitOf;
   readonly #replication: Histogram;
   #queue: QueuedCommand[] = [];
   #queueBytes = 0;
@@ -50,7 +54,8 @@ export class Proposals {
   #pendingCommands = 0;
 
   /** `arena`: where the group's entries are. */
-  constructor(limits: Limits, metrics: Metrics, arena: Arena) {
+  constructor(limits: Limits, metrics: Metrics, arena: Arena, expiryLimitOf: ExpiryLimitOf) {
+    this.#expiryLimitOf = expiryLimitOf;
     this.#arena = arena;
     this.#limits = limits;
     this.#replication = metrics.histogram('stage_duration_seconds', { stage: 'replicate' });
@@ -59,6 +64,11 @@ export class Proposals {
   /** Of what is proposed and not decided. */
   get pendingBytes(): number {
     return this.#pendingBytes;
+  }
+
+  /** Whether a request waits for a proposed entry. Nobody waits for a tick. */
+  get isAwaited(): boolean {
+    return this.#pendingCommands > 0;
   }
 
   /** Returns false when the group has its limit of commands, which the last request may go beyond. */
@@ -103,7 +113,9 @@ export class Proposals {
       }
       const { elapsedMs, outageMs } = elapsed;
       const tombstoneBytesMax = tombstoneLimit === undefined || proposals.length === 0 ? tombstoneLimit : 0;
-      const payload = encodeBatch({ elapsedMs, outageMs, commands: logged, tombstoneBytesMax }, revision, this.#arena);
+      const expiredKeysMax = this.#expiryLimitOf(elapsedMs, logged);
+      const batch = { elapsedMs, outageMs, commands: logged, tombstoneBytesMax, expiredKeysMax };
+      const payload = encodeBatch(batch, revision, this.#arena);
       elapsed = noTime;
       this.#lastProposal += 1;
       this.#proposed.set(this.#lastProposal, { proposedMs: nowMs, payload, commands, tickets, index: undefined });
@@ -117,7 +129,8 @@ export class Proposals {
 
   /** An entry without commands, which only advances log time. */
   tick(passed: Elapsed, nowMs: number, tombstoneBytesMax?: number): Proposal {
-    const payload = encodeBatch({ ...passed, commands: none, tombstoneBytesMax }, 0, this.#arena);
+    const expiredKeysMax = this.#expiryLimitOf(passed.elapsedMs, none);
+    const payload = encodeBatch({ ...passed, commands: none, tombstoneBytesMax, expiredKeysMax }, 0, this.#arena);
     this.#lastProposal += 1;
     this.#proposed.set(this.#lastProposal, {
       proposedMs: nowMs,

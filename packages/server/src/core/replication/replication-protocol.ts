@@ -32,6 +32,8 @@ import type { Tables } from '../state/tables.ts';
 import type { Flush } from '../storage/record-span.ts';
 import type { AppliedStateStorage, LogWrite, ReplicatedLogStorage, StateRecord } from '../storage/storage-ports.ts';
 import type { ChangeSink } from '../state/change-sink.ts';
+import type { ExpiryBudget } from './expiry-budget.ts';
+import type { WorkBudget } from './work-budget.ts';
 
 /**
  * What a read promises about how fresh it is. `bounded`: it sees what was acknowledged so long before; `sequential`: all operations
@@ -139,6 +141,10 @@ export interface ReplicaSeat {
   budgetOf?(ticket: number): ReadBudget | undefined;
   /** Whether the tombstones of a mass expiry would use up a disk reserve. @internal */
   readonly shouldPaceExpiry?: () => boolean;
+  /** Limits what the entries of this replica expire. Default: they have no limit of their own. @internal */
+  readonly expiryBudget?: Pick<ExpiryBudget, 'limitOf'>;
+  /** Spreads costly entries of the node's groups over turns. Default: nothing is postponed. @internal */
+  readonly workBudget?: Pick<WorkBudget, 'postpones' | 'charge'>;
 }
 
 export type ReplicaInput =
@@ -286,6 +292,8 @@ export interface AppliedState {
   isRepeat?(request: Extract<GroupRequest, { type: 'execute' }>): boolean;
   /** Limits the tombstones of the entries that this replica proposes. @internal */
   readonly expiryPacer?: { bytesMax: number | undefined; readonly isInFlight: boolean };
+  /** Whether the last applied entry left keys, leases or results behind that were due. @internal */
+  readonly hasOverdue?: boolean;
   /** There are decided entries that it has not come to yet. */
   readonly isBehind: boolean;
   readonly hasUnflushed: boolean;

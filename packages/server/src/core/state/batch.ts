@@ -33,6 +33,8 @@ export interface Batch extends Elapsed {
   readonly commands: readonly LoggedCommand[];
   /** Bounds the tombstones of the entry's expiry and revocations. It follows the commands, and needs cluster version 3. @internal */
   readonly tombstoneBytesMax?: number | undefined;
+  /** Lowers the number of keys, and of idempotency results, that the entry expires. It comes last, and needs cluster version 3. @internal */
+  readonly expiredKeysMax?: number | undefined;
 }
 
 const kinds = [
@@ -50,6 +52,8 @@ const ELAPSED_MS_MAX = 2 ** 42;
 const AFTER_MAX = 2 ** 52;
 /** Only bounds the count: a list cannot be longer than its entry anyway. */
 const COMMANDS_MAX = 2 ** 31;
+/** Takes the place of an absent `tombstoneBytesMax` before an `expiredKeysMax`. No entry can reach it. */
+const NO_TOMBSTONE_LIMIT = 2 ** 34;
 
 function writeLoggedCommand(writer: Writer, logged: LoggedCommand, revision: Version): void {
   if (logged.type === 'open-session') {
@@ -85,13 +89,14 @@ export function loggedCount(logged: LoggedCommand): number {
 
 /** `revision` is one that the group has reached: what comes after that anyway need not say so. */
 export function encodeBatch(
-  { elapsedMs, outageMs, commands, tombstoneBytesMax }: Batch,
+  { elapsedMs, outageMs, commands, tombstoneBytesMax, expiredKeysMax }: Batch,
   revision: Version = 0,
   arena?: Arena,
 ): Uint8Array {
   const writer = new Writer().uint(elapsedMs, ELAPSED_MS_MAX).uint(outageMs, elapsedMs).uint(commands.length);
   for (const command of commands) writeLoggedCommand(writer, command, revision);
-  if (tombstoneBytesMax !== undefined) writer.uint(tombstoneBytesMax);
+  if (expiredKeysMax !== undefined) writer.uint(tombstoneBytesMax ?? NO_TOMBSTONE_LIMIT).uint(expiredKeysMax);
+  else if (tombstoneBytesMax !== undefined) writer.uint(tombstoneBytesMax);
   return writer.finish(arena);
 }
 
@@ -129,7 +134,11 @@ export function decodeBatch(payload: Uint8Array): Batch {
         return { type: 'execute', session: r.uint(), floor: r.uint(), after, commands: readCommandBlock(r) };
       }),
     };
-    return reader.remaining === 0 ? batch : { ...batch, tombstoneBytesMax: reader.uint() };
+    if (reader.remaining === 0) return batch;
+    const bytes = reader.uint();
+    const tombstoneBytesMax = bytes === NO_TOMBSTONE_LIMIT ? undefined : bytes;
+    const expiredKeysMax = reader.remaining === 0 ? undefined : reader.uint();
+    return { elapsedMs, outageMs: batch.outageMs, commands: batch.commands, tombstoneBytesMax, expiredKeysMax };
   });
 }
 

@@ -3,7 +3,9 @@
  */
 import type { Version } from '@kvorum/common';
 import { FENCE_REVISION_JUMP } from '@kvorum/common';
+import type { Batch } from './batch.ts';
 import type { ApplyContext } from './state-machine.ts';
+import { EXPIRED_KEYS_MAX } from './state-machine.ts';
 
 export class EntryContext implements ApplyContext {
   logMs = 0;
@@ -12,19 +14,27 @@ export class EntryContext implements ApplyContext {
   workBytes = 0;
   tombstoneBytesLeft = Infinity;
   expiredKeys = 0;
+  expiredKeysMax = EXPIRED_KEYS_MAX;
   #revision: Version = 0;
 
   get revision(): Version {
     return this.#revision;
   }
 
-  begin(revision: Version, logMs: number, leaseMs: number, tombstoneBytesMax = Infinity): void {
+  begin(
+    revision: Version,
+    logMs: number,
+    leaseMs: number,
+    limits?: Pick<Batch, 'tombstoneBytesMax' | 'expiredKeysMax'>,
+  ): void {
     this.#revision = revision;
     this.logMs = logMs;
     this.leaseMs = leaseMs;
     this.workBytes = 0;
-    this.expiredKeys = 0;
-    this.tombstoneBytesLeft = tombstoneBytesMax;
+    this.expiredKeysMax = Math.min(limits?.expiredKeysMax ?? Infinity, EXPIRED_KEYS_MAX);
+    // What the leader has withheld counts as expired.
+    this.expiredKeys = EXPIRED_KEYS_MAX - this.expiredKeysMax;
+    this.tombstoneBytesLeft = limits?.tombstoneBytesMax ?? Infinity;
   }
 
   /** `after` is the highest revision that the command's client had seen in any group. */

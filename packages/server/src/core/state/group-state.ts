@@ -96,6 +96,8 @@ interface StateOptions {
 export class GroupState {
   readonly group: GroupId;
   readonly machine: StateMachine;
+  /** The sum of `workBytes` over all entries that this object has applied. @internal */
+  totalWorkBytes = 0;
   readonly #place: GroupStorage;
   readonly #options: StateOptions;
   readonly #changes: ChangeSink;
@@ -165,10 +167,11 @@ export class GroupState {
   apply(index: number, payload: Uint8Array): AppliedReply[] {
     const batch = this.#decode(payload);
     const { logMs, leaseMs } = this.#timeAfter(batch);
-    this.#context.begin(this.applied.revision, logMs, leaseMs, batch.tombstoneBytesMax);
+    this.#context.begin(this.applied.revision, logMs, leaseMs, batch);
     for (const table of this.#tables) table.expire?.(this.#context);
     const replies = batch.commands.map((command) => this.#applyLogged(command, leaseMs));
     this.#position.set({ index: index + 1, revision: this.#context.revision, logMs, leaseMs });
+    this.totalWorkBytes += this.#context.workBytes;
     return replies;
   }
 

@@ -1,6 +1,6 @@
 /** Which commands can add or delete data of a group, and whether a request only repeats such commands. Stateless. */
 import type { CommandBlock, ExecuteRequest } from '@kvorum/common';
-import { CommandCursor } from '@kvorum/common';
+import { CommandCursor, isBasicType } from '@kvorum/common';
 import { definitionOfCommand } from '@kvorum/common/internal';
 import type { Entry } from '@kvorum/consensus';
 import { decodeBatch } from './batch.ts';
@@ -24,6 +24,17 @@ export function hasRevocation(commands: CommandBlock): boolean {
   for (const cursor = new CommandCursor(commands); cursor.next();)
     if (definitionOfCommand(cursor.type).isRevocation === true) return true;
   return false;
+}
+
+/** How many deadlines the commands can set, at most: one for each command, or for each operation of a transaction. */
+export function deadlinesMaxOf(commands: CommandBlock): number {
+  let count = 0;
+  for (const cursor = new CommandCursor(commands); cursor.next();) {
+    const outer = isBasicType(cursor.type) ? undefined : cursor.decode();
+    const command = outer?.type === 'idempotent' ? outer.command : outer;
+    count += command !== undefined && 'operations' in command ? command.operations.length : 1;
+  }
+  return count;
 }
 
 /** Whether each growing command of the request has been executed, or is in `unapplied`: by its session, or by its idempotency key. */

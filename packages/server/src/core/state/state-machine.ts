@@ -53,11 +53,13 @@ export interface ApplyContext extends LogTime {
   tombstoneBytesLeft: number;
   /** The keys that this entry has expired so far. A lease without keys counts as one. The machine adds to it. @internal */
   expiredKeys: number;
+  /** The entry's expiry stops with the lease or key that reaches this. @internal */
+  readonly expiredKeysMax: number;
   /** Takes a further revision, above `after`. */
   nextRevision(after?: Version): Version;
 }
 
-/** An entry's expiry stops with the lease or key that reaches this. It is not a setting, because replicas must agree on it. */
+/** The highest `expiredKeysMax`, and that of an entry which names none. It is not a setting, because replicas must agree on it. */
 export const EXPIRED_KEYS_MAX = 1000;
 /** The work of removing one key that no command names. */
 export const KEY_WORK_BYTES = 1024;

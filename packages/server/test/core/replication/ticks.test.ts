@@ -126,7 +126,7 @@ describe('a leader', () => {
   });
 
   it('works off a backlog with one tick after the other', () => {
-    const rig = new Rig();
+    const rig = new Rig({ settings: settingsWith({ limits: { expiriesPerTurnMax: 1000 } }) });
     for (const prefix of ['a', 'b', 'c']) rig.send(rig.leader(), putAll(names(1000, prefix), ttl(500)));
     rig.cluster.run(CALL_MS);
     expect(rig.entriesDuring(500 + LATE_MS)).toBe(3);

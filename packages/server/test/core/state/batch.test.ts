@@ -36,12 +36,19 @@ describe('a batch', () => {
     expect(decodeBatch(stored)).toEqual({ elapsedMs: 12, outageMs: 0, commands: [], tombstoneBytesMax: 4096 });
   });
 
+  it('with an expiry limit is read as data directory 6 stores it', () => {
+    const stored = Uint8Array.of(12, 0, 0, 0x80, 0x80, 0x80, 0x80, 0x40, 0x80, 0x01);
+    expect(decodeBatch(stored)).toEqual({ elapsedMs: 12, outageMs: 0, commands: [], expiredKeysMax: 128 });
+  });
+
   it('is read as it was written', () => {
     for (const batch of [
       { elapsedMs: 0, outageMs: 0, commands: [] },
       { elapsedMs: 12, outageMs: 12, commands },
       { elapsedMs: 12, outageMs: 0, commands, tombstoneBytesMax: 0 },
       { elapsedMs: 12, outageMs: 0, commands: [], tombstoneBytesMax: 4096 },
+      { elapsedMs: 12, outageMs: 0, commands, expiredKeysMax: 1 },
+      { elapsedMs: 12, outageMs: 0, commands, tombstoneBytesMax: 0, expiredKeysMax: 128 },
       { elapsedMs: 2 ** 42, outageMs: 5, commands: commands.slice(1) },
     ]) {
       expect(decodeBatch(encodeBatch(batch))).toEqual(batch);

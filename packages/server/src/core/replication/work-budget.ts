@@ -1,0 +1,50 @@
+/**
+ * Bounds the work that a turn does beyond the size of its entries: expiry, revocations and range deletes. When many groups have such
+ * entries, they apply them in different turns, and a client's request passes between two of them instead of waiting for all.
+ *
+ * 1. Once the turn's budget is spent, a replica postpones the entries that no request on this node waits for.
+ * 2. Postponed replicas queue, and the first one applies in the next turn in any case.
+ * 3. A replica with more than a few entries postpones nothing, so that followers keep up with their leaders.
+ *
+ * State: the work of this turn, the queue, and the replicas that have left it and not applied yet.
+ */
+import type { GroupId, Limits } from '@kvorum/common';
+import { KEY_WORK_BYTES } from '../state/state-machine.ts';
+
+const POSTPONED_ENTRIES_MAX = 8;
+
+export class WorkBudget {
+  readonly #bytesMax: number;
+  readonly #wake: (group: GroupId) => void;
+  readonly #queue = new Set<GroupId>();
+  readonly #granted = new Set<GroupId>();
+  #bytes = 0;
+
+  constructor(limits: Limits, wake: (group: GroupId) => void) {
+    this.#bytesMax = limits.expiriesPerTurnMax * KEY_WORK_BYTES;
+    this.#wake = wake;
+  }
+
+  /** Returns true if the group must not apply its entries now. It is then woken in a later turn. */
+  postpones(group: GroupId, entries: number): boolean {
+    if (entries <= 0) return false;
+    const isGranted = this.#granted.delete(group);
+    const mustWait = !isGranted && this.#bytes >= this.#bytesMax && entries <= POSTPONED_ENTRIES_MAX;
+    if (mustWait) this.#queue.add(group);
+    else this.#queue.delete(group);
+    return mustWait;
+  }
+
+  charge(workBytes: number): void {
+    this.#bytes += workBytes;
+  }
+
+  endTurn(): void {
+    this.#bytes = 0;
+    if (this.#queue.size === 0) return;
+    const first = this.#queue.values().next().value as GroupId;
+    this.#queue.delete(first);
+    this.#granted.add(first);
+    this.#wake(first);
+  }
+}

@@ -1,0 +1,78 @@
+import type { Command, Layout } from '@kvorum/common';
+import { defaultLimits, encodeCommands, groupOfKey, settingsWith } from '@kvorum/common';
+import { describe, expect, it, vi } from 'vitest';
+import { ExpiryBudget } from '../../../src/core/replication/expiry-budget.ts';
+import { WorkBudget } from '../../../src/core/replication/work-budget.ts';
+import { toGroup } from '../access/secured-cluster.ts';
+import { MemoryCluster } from '../changes/memory-cluster.ts';
+import { execute, names, putAll, ttl } from '../state/coordination/rig.ts';
+import { b, put } from '../values.ts';
+
+describe('the limit of an entry', () => {
+  function budget(overdueGroups = 1, clusterVersion = 3): ExpiryBudget {
+    const replicas = new Map(names(12).map((_, group) => [group, { applied: { hasOverdue: group < overdueGroups } }]));
+    return new ExpiryBudget({ replicas, layout: () => ({ clusterVersion }) as Layout }, defaultLimits);
+  }
+
+  it('is absent without deadlines, and while release 0.2 may read the entry', () => {
+    expect([budget().limitOf(Infinity, 0, []), budget(1, 2).limitOf(0, 0, [])]).toEqual([undefined, undefined]);
+  });
+
+  it('grows with the deadlines that the commands can set', () => {
+    const commands = [execute([put('k', 'v'), putAll(names(100), ttl(500))])];
+    expect([budget().limitOf(0, 0, []), budget().limitOf(0, 0, commands)]).toEqual([128, 128 + 101]);
+  });
+
+  it('grows with a long round trip, unless the node has enough to do, or the group was only idle', () => {
+    const limits = [budget(1).limitOf(0, 64, []), budget(12).limitOf(0, 64, []), budget(1).limitOf(60, 64, [])];
+    expect(limits).toEqual([512, 128, 128]);
+  });
+});
+
+it('postponed groups apply in their order, one in each turn at least, and at once if they fall behind', () => {
+  const woken: number[] = [];
+  const budget = new WorkBudget(defaultLimits, (group) => woken.push(group));
+  const postpones = (...groups: number[]): boolean[] => groups.map((group) => budget.postpones(group, 1));
+  expect(postpones(1)).toEqual([false]);
+  budget.charge(Infinity);
+  expect([...postpones(3, 2, 4), budget.postpones(4, 9)]).toEqual([true, true, true, false]);
+  budget.endTurn();
+  budget.charge(Infinity);
+  expect(postpones(1, 2, 3)).toEqual([true, true, false]);
+  for (let turn = 0; turn < 4; turn += 1) budget.endTurn();
+  expect(woken).toEqual([3, 2, 1]);
+});
+
+it('a mass expiry in many groups takes a bounded part of each turn', () => {
+  const [partitions, keysPerGroup, limit] = [8, 40, 10];
+  const settings = settingsWith({ limits: { expiriesPerTurnMax: limit } });
+  const cluster = MemoryCluster.form(3, { partitions, settings });
+  cluster.run(3000);
+  const { layout } = cluster;
+  const tags = names(100).map((name) => `{${name}}`);
+  for (let group = 1; group <= partitions; group += 1) {
+    const tag = tags.find((each) => groupOfKey(layout, b(each)) === group);
+    const command: Command = putAll(names(keysPerGroup, tag), ttl(2000));
+    const opened = cluster.ask(1, toGroup({ type: 'open-session', group }));
+    const session = opened?.type === 'session' ? opened.session : 0;
+    const commands = encodeCommands([{ sequence: 1, command }]);
+    cluster.send(1, toGroup({ type: 'execute', group, session, floor: 1, after: 0, commands }));
+  }
+  const expired = (): number =>
+    [1, 2, 3].reduce(
+      (sum, port) => sum + (cluster.server(port).metrics.value('expirations_total', { kind: 'key' }) ?? 0),
+      0,
+    );
+  const perTurn: number[] = [];
+  const defer = cluster.clock.defer.bind(cluster.clock);
+  vi.spyOn(cluster.clock, 'defer').mockImplementation((turn) =>
+    defer(() => {
+      const before = expired();
+      turn();
+      perTurn.push(expired() - before);
+    }),
+  );
+  cluster.run(2500);
+  expect(expired()).toBe(3 * partitions * keysPerGroup);
+  expect(Math.max(...perTurn)).toBeLessThanOrEqual(2 * limit);
+});
