@@ -1,6 +1,6 @@
 /**
  * The cost of moving replicas. Three servers are filled and their capacity is measured. A fourth is then added with `kvorum cluster add`,
- * under an open loop at a share of that capacity.
+ * under an open loop at a share of that capacity. The control is a fresh cluster that gets the same load for the same time, and no change.
  *
  * Invariant: after the fill, every put overwrites a key with a value of the same size, so the size of each group is constant.
  */
@@ -13,7 +13,7 @@ import { Cluster, programOf } from './lib/cluster.js';
 import { benchmark, numbers, outputFile, positiveInteger } from './lib/flags.js';
 import { closedLoop, during, inParallel, keyOf, openLoop, Pauses, randomKey, summarize } from './lib/load.js';
 import { usageOf } from './lib/processes.js';
-import { chartOf, printTables } from './move/report.js';
+import { chartOf, printControl, printTables } from './move/report.js';
 
 const SPARE = 3;
 const SAMPLE_MS = 250;
@@ -26,21 +26,24 @@ const flags = benchmark('move', 'Adds a fourth node to a loaded cluster of three
   .option('--outstanding <n>', 'puts in flight while the capacity is measured', positiveInteger, 1000)
   .option('--load-percent <n>', 'steady load, as a share of the capacity', positiveInteger, 50)
   .option('--seconds <n>', 'of the capacity measurement, and before and after the change', positiveInteger, 15)
+  .option('--control', 'repeat each run without the change, to show what the load alone causes')
   .option('--chart <file>', 'write the last run over time, as SVG', outputFile)
   .parse()
   .opts();
 
 const value = randomBytes(flags.valueBytes);
 for (const megabytes of flags.megabytes) {
-  const cluster = await Cluster.start({ partitions: flags.partitions, spares: 1 });
-  await cluster.launch(SPARE, '/livez');
-  const run = await measure(cluster, Math.ceil((megabytes * 1e6) / flags.valueBytes));
-  await cluster.stop();
+  const keys = Math.ceil((megabytes * 1e6) / flags.valueBytes);
+  const run = await measure(keys, addSpare);
   printTables(run);
   if (flags.chart !== undefined) writeChart(flags.chart, chartOf(run));
+  if (flags.control) printControl(run, await measure(keys, () => delay(run.toMs - run.fromMs), run.rate));
 }
 
-async function measure(cluster, keys) {
+/** Without `fixedRate`, the load is a share of the measured capacity. */
+async function measure(keys, change, fixedRate) {
+  const cluster = await Cluster.start({ partitions: flags.partitions, spares: 1 });
+  await cluster.launch(SPARE, '/livez');
   const client = await cluster.connect({ timeoutMs: 30_000 });
   const groupBytes = client.layout.groups.map(() => 0);
   const fillKey = async (number) => {
@@ -50,7 +53,7 @@ async function measure(cluster, keys) {
   await inParallel(flags.outstanding, (next) => next < keys, fillKey);
   const put = () => client.put(randomKey(keys), value);
   const capacity = summarize(await closedLoop(flags.outstanding, during(flags.seconds * 1000), put)).perSecond;
-  const rate = (capacity * flags.loadPercent) / 100;
+  const rate = fixedRate ?? (capacity * flags.loadPercent) / 100;
 
   // The founders are not scraped during the change.
   const scrape = () => cluster.metrics([...cluster.founders, SPARE]);
@@ -61,25 +64,30 @@ async function measure(cluster, keys) {
     (latenciesBySecond[Math.floor((performance.now() - startMs) / 1000)] ??= []).push(performance.now() - dueMs);
   };
   let isRunning = true;
-  const [change, samples, { failures }] = await Promise.all([
-    addSpare(cluster).finally(() => (isRunning = false)),
+  const [interval, samples, { failures }] = await Promise.all([
+    amidLoad(() => change(cluster)).finally(() => (isRunning = false)),
     sampleSpare(cluster, () => isRunning),
     openLoop(rate, () => isRunning, recordedPut),
   ]);
   const metricsAfter = await scrape();
+  await cluster.stop();
   const growthOf = (series) => metricsAfter(series) - metricsBefore(series);
-  return { capacity, rate, groupBytes, startMs, ...change, samples, pauses, latenciesBySecond, failures, growthOf };
+  return { capacity, rate, groupBytes, startMs, ...interval, samples, pauses, latenciesBySecond, failures, growthOf };
 }
 
-/** Returns when the command started and ended. The load runs for `--seconds` on either side. */
-async function addSpare({ addresses }) {
+/** Returns when the change started and ended. The load runs for `--seconds` on either side. */
+async function amidLoad(change) {
   await delay(flags.seconds * 1000);
   const fromMs = performance.now();
-  const args = [programOf(), 'cluster', 'add', addresses[SPARE], '--yes', '-s', addresses[0]];
-  await promisify(execFile)(process.execPath, args, { timeout: CHANGE_MS_MAX });
+  await change();
   const toMs = performance.now();
   await delay(flags.seconds * 1000);
   return { fromMs, toMs };
+}
+
+function addSpare({ addresses }) {
+  const args = [programOf(), 'cluster', 'add', addresses[SPARE], '--yes', '-s', addresses[0]];
+  return promisify(execFile)(process.execPath, args, { timeout: CHANGE_MS_MAX });
 }
 
 async function sampleSpare(cluster, isRunning) {

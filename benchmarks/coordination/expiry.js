@@ -1,15 +1,17 @@
 /**
  * Many keys whose TTLs end at the same moment. A watcher sees them expire while another client writes one put at a time. Lateness
  * counts from the earliest moment at which a key may expire, so it includes the latency of the key's put and of its event.
+ * As a control, the same client then writes for as long again, with nothing to expire.
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import { ELECTIONS } from '../lib/cluster.js';
-import { closedLoop, inParallel, summarize } from '../lib/load.js';
+import { closedLoop, during, inParallel, summarize } from '../lib/load.js';
+import { untilQuiet } from '../lib/processes.js';
 import { median } from '../lib/statistics.js';
 import { show, showFailures, table } from '../lib/table.js';
 
 const PREFIX = 'expiring/';
-const OUTSTANDING = 200;
+const OUTSTANDING = 1000;
 /** The deadline leaves time to write this many keys per millisecond, and a margin. */
 const KEYS_PER_MS = 8;
 const MARGIN_MS = 2000;
@@ -36,18 +38,24 @@ export async function expiry(cluster, { keys }) {
     }
     throw new Error(`only ${lateness.length} keys have expired`);
   };
+  let probes = 0;
+  const put = () => prober.put(`probe/${probes++}`, value);
   const probe = async () => {
-    let puts = 0;
-    const put = () => prober.put(`probe/${puts++}`, value);
-    await closedLoop(1, () => puts < 100 && leftMs() > 0, put);
+    await closedLoop(1, () => probes < 100 && leftMs() > 0, put);
     await delay(Math.max(0, leftMs()));
     return closedLoop(1, () => lateness.length < keys, put);
   };
   const [, puts] = await Promise.all([observe(), probe()]);
-  const { p99Ms, longestMs } = summarize(puts);
+  const after = await cluster.metrics();
+  await untilQuiet(cluster.pids);
+  const control = await closedLoop(1, during(lateness.at(-1)), put);
+  const afterControl = await cluster.metrics();
+  const latencyOf = (run) => [summarize(run).p99Ms, summarize(run).longestMs];
   const row = table(['Expiry', 'Result']);
   row(`Lateness of ${show(keys)} keys: first, median, last (ms)`, [lateness[0], median(lateness), lateness.at(-1)]);
   row('Puts meanwhile: succeeded, failed', [puts.count, showFailures(puts.failures)]);
-  row('Their latency: p99, longest (ms)', [p99Ms, longestMs]);
-  row('Elections', (await cluster.metrics())(ELECTIONS) - before(ELECTIONS));
+  row('Their latency: p99, longest (ms)', latencyOf(puts));
+  row('Elections', after(ELECTIONS) - before(ELECTIONS));
+  row('Control without expiry: p99, longest put (ms)', latencyOf(control));
+  row('Elections in the control', afterControl(ELECTIONS) - after(ELECTIONS));
 }
