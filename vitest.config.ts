@@ -1,4 +1,5 @@
 import { defineConfig } from 'vitest/config';
+import { bundleTreeThread } from './scripts/bundle/tree-thread.js';
 import DurationReporter from './simulations/test/duration-reporter.ts';
 import SampleReporter from './simulations/test/sample-reporter.ts';
 import { sampleSize } from './simulations/test/sample.ts';
@@ -88,6 +89,7 @@ const SLOW_TESTS = [
     'adapters/lsm-tree/deletes',
     'adapters/lsm-tree/in-parts',
     'adapters/origin-in-browser',
+    'adapters/threaded-tree',
     'adapters/write-ahead-log/damage',
   ]),
   ...ofSimulations([
@@ -126,6 +128,9 @@ const nativeSource = {
   server: { deps: { external: [/\/(?:packages\/[^/]+|simulations)\/src\/.*\.ts$/] } },
   execArgv: ['--import', STRIP_TYPES, '--enable-source-maps', '--max-semi-space-size=64'],
 };
+
+// The storage thread always runs as a bundle, which must match the source under test.
+await bundleTreeThread();
 
 export default defineConfig({
   ssr: { resolve: { conditions } },

@@ -7,6 +7,7 @@ import path from 'node:path';
 import { setFlagsFromString } from 'node:v8';
 import { scriptOf, writeCode } from '../../packages/kvorum/dist/load-bundle.js';
 import { PAGES } from './page.js';
+import { TREE_THREAD } from './tree-thread.js';
 import { fromRoot, relocate, writeBundle } from './write-bundle.js';
 
 const SERVER = '@kvorum/server/dist/main.js';
@@ -37,7 +38,7 @@ export async function bundleProgram(dir) {
     { ...outputOf('main'), paths: { [SERVER]: './server.cjs' } },
   );
   const server = await writeBundle(
-    { input: fromRoot('packages/server/dist/main.js'), plugins: [includePage(dashboard, dir)] },
+    { input: fromRoot('packages/server/dist/main.js'), plugins: [includePage(dashboard, dir), includeTreeThread(dir)] },
     { ...outputOf('server'), codeSplitting: { groups: [{ name: 'node', test: REQUEST_PATH }] } },
   );
   const chunks = [...main, ...server];
@@ -50,6 +51,13 @@ function includePage({ directory }, dir) {
   const name = path.basename(directory);
   cpSync(directory, path.join(dir, name), { recursive: true });
   return relocate(`../dist/bundle/${name}/`, `./${name}/`);
+}
+
+/** The same for the program of the storage thread. */
+function includeTreeThread(dir) {
+  const name = path.basename(TREE_THREAD);
+  cpSync(TREE_THREAD, path.join(dir, name));
+  return relocate(`../../../../dist/bundle/${name}`, `./${name}`);
 }
 
 function cacheCode(file) {

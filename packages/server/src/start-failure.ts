@@ -10,6 +10,7 @@ import { mountAdvice } from './adapters/storage/data-parts.ts';
 import { isOutOfDescriptors } from './adapters/storage/descriptors.ts';
 import { NoRoom } from './adapters/storage/disk-room.ts';
 import { UnknownDirectoryFormat } from './adapters/storage/format-file.ts';
+import { ThreadDied } from './adapters/storage/tree-thread/thread-died.ts';
 import { UnusableSecurityFile } from './adapters/tls/security-file.ts';
 import { CorruptRecord, OtherProtocol, UnknownFormat, UnknownProtocol } from './core/index.ts';
 import type { ServerFlags } from './flags.ts';
@@ -31,6 +32,7 @@ export function describeFailure(error: unknown, where: Where): Failure {
     };
   }
   if (error instanceof InvalidSettings || error instanceof OtherProtocol) return { message: error.message };
+  if (error instanceof ThreadDied) return { message: error.message, fields: { stack: error.causeStack } };
   if (error instanceof CorruptRecord) {
     return {
       message:
@@ -49,7 +51,11 @@ export function describeFailure(error: unknown, where: Where): Failure {
 
 /** Why a running server stops after a storage write failed in `directory`, the resolved path of its data directory. */
 export function describeStorageFailure(error: Error, directory: string, where: Where): Failure {
-  if (error instanceof CorruptRecord || (error as NodeJS.ErrnoException).code === 'EFBIG')
+  if (
+    error instanceof CorruptRecord ||
+    error instanceof ThreadDied ||
+    (error as NodeJS.ErrnoException).code === 'EFBIG'
+  )
     return describeFailure(error, where);
   if (isOutOfDescriptors(error)) {
     const { message } = describeFailure(error, where);

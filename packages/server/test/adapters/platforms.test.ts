@@ -1,7 +1,8 @@
 /** Storage as on macOS and Windows: real files, with the platform injected and the syncs of file handles intercepted. */
-import { fstatSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import fs, { fstatSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import type { FileHandle } from 'node:fs/promises';
 import { open } from 'node:fs/promises';
+import { syncBuiltinESMExports } from 'node:module';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
@@ -12,8 +13,9 @@ import { claimDirectory } from '../../src/adapters/storage/data-directory.ts';
 import { openFiles } from '../../src/adapters/storage/storage-files.ts';
 import type { Storages } from '../../src/adapters/storage/storages.ts';
 import { openStorages } from '../../src/adapters/storage/storages.ts';
-import { spansOf } from '../../src/core/index.ts';
+import { blockingCalls } from '../../src/adapters/storage/tree-thread/blocking-calls.ts';
 import { b, entries } from '../core/values.ts';
+import { openTree } from './lsm-tree/counted-tree.ts';
 
 const TEXT = 'must-be-durable';
 const realPlatform = process.platform;
@@ -30,6 +32,7 @@ beforeEach(() => {
 afterEach(() => {
   setPlatform(realPlatform);
   vi.restoreAllMocks();
+  syncBuiltinESMExports();
   rmSync(directory, { recursive: true });
 });
 
@@ -57,7 +60,7 @@ async function heldSyncOf(write: () => void): Promise<HeldSync> {
   });
 }
 
-function contentOf({ fd }: FileHandle): Buffer {
+function contentOf({ fd }: Pick<FileHandle, 'fd'>): Buffer {
   const files = readdirSync(directory, { recursive: true, encoding: 'utf8' }).map((name) => path.join(directory, name));
   const { ino } = fstatSync(fd, { bigint: true });
   return readFileSync(files.find((file) => statSync(file, { bigint: true }).ino === ino) ?? '');
@@ -75,7 +78,6 @@ const writes: readonly [what: string, write: (storages: Storages, done: () => vo
   ['a log entry', ({ log }, done) => log.commit([{ ...write, append: { from: 0, entries: entries(TEXT) } }], done)],
   ['a register', ({ log }, done) => log.commit([{ ...write, records: [record] }], done)],
   ['a node record', ({ records }, done) => records.write([{ name: 'name', value: b(TEXT) }], done)],
-  ['applied state', ({ state }, done) => state.commit([{ group: 1, records: spansOf([record]) }], done)],
 ];
 
 describe.each(['darwin', 'win32'] as const)('on %s', (platform) => {
@@ -91,6 +93,17 @@ describe.each(['darwin', 'win32'] as const)('on %s', (platform) => {
     sync.finish();
     await storages.close();
     expect(done).toHaveBeenCalledOnce();
+  });
+
+  // A spy does not reach into the storage thread, so this tree makes that thread's calls here.
+  it('applied state is written, then synced, then acknowledged', async () => {
+    const tree = await openTree(openFiles(directory, blockingCalls));
+    const events: string[] = [];
+    vi.spyOn(fs, 'fdatasyncSync').mockImplementation((fd) => events.push(`synced ${contentOf({ fd }).includes(TEXT)}`));
+    syncBuiltinESMExports();
+    await tree.commit([record]).then(() => events.push('acknowledged'));
+    await tree.close();
+    expect(events).toEqual(['synced true', 'acknowledged']);
   });
 
   it('a write whose sync fails is never acknowledged, and stops the node', async () => {

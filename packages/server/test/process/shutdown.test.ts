@@ -9,6 +9,7 @@ import { until, WAIT_MS_MAX } from './support/deadline.ts';
 import { preload } from './support/planted.ts';
 import { isPosix } from './support/platform.ts';
 import { SMALL } from './support/stopped-cluster.ts';
+import { missing } from './support/test-client.ts';
 
 const AS_PROCESS_1 = ['unshare', '--pid', '--fork', '--mount-proc', '--kill-child'];
 const mayUnshare = spawnSync('unshare', [...AS_PROCESS_1.slice(1), 'true']).status === 0;
@@ -61,4 +62,26 @@ it.runIf(isPosix)('a server stops when its log is removed', async () => {
   rmSync(path.join(cluster.node(0).directory, 'log'), { recursive: true, maxRetries: 5 });
   expect(await cluster.server(0).exit()).toEqual({ code: 1, signal: null });
   expect(cluster.server(0).output).toMatch(/the data directory is gone: .*log was (removed|emptied)/);
+});
+
+it('a server stops when its storage thread dies, and has every acknowledged write afterwards', async () => {
+  // Ends the thread when it gets the records of a flush that has this value.
+  const nodeOptions = preload(`
+    import { Worker } from 'node:worker_threads';
+    import { serialize } from 'node:v8';
+    const { postMessage } = Worker.prototype;
+    Worker.prototype.postMessage = function (message, ...others) {
+      if (Array.isArray(message) && message[1]?.name === 'stage' && serialize(message).includes('the last value')) void this.terminate();
+      else postMessage.call(this, message, ...others);
+    };`);
+  const cluster = await Cluster.plan(testBench(), 1, SMALL);
+  const server = cluster.start(0, { nodeOptions });
+  await cluster.healthy();
+  const client = cluster.client();
+  await client.put('key', 'the last value');
+  expect(await server.exit()).toEqual({ code: 1, signal: null });
+  expect(server.output).toMatch(/the storage thread exited with code 1; every acknowledged write is on disk\. Start/);
+  cluster.start(0);
+  await cluster.healthy();
+  expect(await missing(cluster.client(), new Map([['key', 'the last value']]))).toEqual([]);
 });

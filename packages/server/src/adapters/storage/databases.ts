@@ -21,12 +21,16 @@ import { compareKey, decodeLogHead, encodeLogHead, readSealed, RecordSpan, seal,
 import { CommitQueue } from './commit-queue.ts';
 import type { DiskReads } from './disk-reads.ts';
 import type { DiskRoom } from './disk-room.ts';
+import type { Generation, Generations } from './generations.ts';
+import { DATA, FIRST_GENERATION, GENERATION, ID, isOfFormerGeneration } from './generations.ts';
 import { storedBytes } from './lsm-tree/block.ts';
 import { LsmTree } from './lsm-tree/lsm-tree.ts';
 import type { ReclaimerHost } from './lsm-tree/reclaimer.ts';
 import { RECLAIM_INTERVAL_MS, Reclaimer } from './lsm-tree/reclaimer.ts';
 import { allKeys } from './lsm-tree/sorted-table.ts';
 import { openFiles, viewFiles } from './storage-files.ts';
+import type { Tree } from './tree-thread/threaded-tree.ts';
+import { ThreadedTree } from './tree-thread/threaded-tree.ts';
 
 /** What register protocols must not forget: a hard state for each group, and a record for each key. */
 export interface RegisterStorage {
@@ -60,7 +64,7 @@ export interface OwnRecords {
 
 /** Rejects with CorruptRecord or UnknownFormat. */
 export async function openRecords(directory: string, options: DatabaseOptions): Promise<OwnRecords> {
-  const { tree, commits, close } = await openDatabase(path.join(directory, 'records'), options, () => false);
+  const { tree, commits, close } = await openDatabase(path.join(directory, 'records'), options);
   return {
     records: new TreeNodeRecords(tree, commits),
     registers: new TreeRegisterStorage(tree, commits),
@@ -80,8 +84,7 @@ export interface OwnState extends AppliedStateStorage {
 /** Rejects with CorruptRecord or UnknownFormat. */
 export async function openState(directory: string, options: DatabaseOptions): Promise<OwnState & StateUpkeep> {
   const generations: Generations = new Map();
-  const open = (): Promise<Database> =>
-    openDatabase(path.join(directory, 'state'), options, (record) => isOfFormerGeneration(record, generations));
+  const open = (): Promise<Database> => openDatabase(path.join(directory, 'state'), options, generations);
   return new TreeStateStorage(await open(), generations, open, options.reads);
 }
 
@@ -102,27 +105,32 @@ export interface StateUpkeep {
 
 /** A tree with its writer and its background work. */
 interface Database {
-  readonly tree: LsmTree;
+  readonly tree: Tree;
   readonly commits: CommitQueue;
   readonly reclaimer: Reclaimer;
   readonly close: () => Promise<void>;
 }
 
-async function openDatabase(
-  directory: string,
-  { limits, room, onFailure, readOnly = false, host, reads }: DatabaseOptions,
-  isObsolete: (record: RecordSpan) => boolean,
-): Promise<Database> {
-  const options = {
+/** `generations`: only the state has them, and only the state is large enough for a thread of its own. */
+function openTree(directory: string, options: DatabaseOptions, generations?: Generations): Promise<Tree> {
+  const { limits, onFailure, readOnly = false, host, reads } = options;
+  const treeOptions = {
     newId: () => randomInt(1, 2 ** 32),
     memoryBytesMax: limits.memoryTableBytes,
     cacheBytesMax: limits.blockCacheBytes,
-    isObsolete,
+    isObsolete: (record: RecordSpan) => generations !== undefined && isOfFormerGeneration(record, generations),
     onFailure,
     space: host?.space,
   };
-  const files = readOnly ? viewFiles(directory) : openFiles(directory);
-  const tree = await (readOnly ? LsmTree.view(files, options) : LsmTree.open(reads?.over(files) ?? files, options));
+  if (readOnly) return LsmTree.view(viewFiles(directory), treeOptions);
+  const files = openFiles(directory);
+  if (generations === undefined) return LsmTree.open(files, treeOptions);
+  return ThreadedTree.open(reads?.over(files) ?? files, { ...treeOptions, generations });
+}
+
+async function openDatabase(directory: string, options: DatabaseOptions, generations?: Generations): Promise<Database> {
+  const { room, onFailure, readOnly = false, host } = options;
+  const tree = await openTree(directory, options, generations);
   const reclaimer = new Reclaimer(tree, host);
   // The measurement precedes the end of a commit, because until then the node counts its bytes as still to be written.
   const hooks = host && { before: () => reclaimer.awaitBacklog(onFailure), after: () => host.space.measure() };
@@ -145,10 +153,10 @@ const GROUP_RECORD = 2;
 const COMMIT_COUNT = 3;
 
 class TreeNodeRecords implements NodeRecords {
-  readonly #tree: LsmTree;
+  readonly #tree: Tree;
   readonly #commits: CommitQueue;
 
-  constructor(tree: LsmTree, commits: CommitQueue) {
+  constructor(tree: Tree, commits: CommitQueue) {
     this.#tree = tree;
     this.#commits = commits;
   }
@@ -164,11 +172,11 @@ class TreeNodeRecords implements NodeRecords {
 }
 
 class TreeRegisterStorage implements RegisterStorage {
-  readonly #tree: LsmTree;
+  readonly #tree: Tree;
   readonly #commits: CommitQueue;
   #commitCount: number;
 
-  constructor(tree: LsmTree, commits: CommitQueue) {
+  constructor(tree: Tree, commits: CommitQueue) {
     this.#tree = tree;
     this.#commits = commits;
     const record = tree.get(commitCountKey);
@@ -239,29 +247,9 @@ function groupRecordKey(group: GroupId, key: Uint8Array): Uint8Array {
 
 // ---- state ----
 
-/**
- * Records of a group stand under its generation, so that an installed state takes the place of the old one by changing one record. What
- * other generations left goes when tables are merged.
- */
-const GENERATION = 0;
-const DATA = 1;
-const ID = 2;
 const GENERATION_FORMAT = 1;
 const ID_FORMAT = 1;
 const idKey = Uint8Array.of(ID);
-
-interface Generation {
-  /** The one that counts. */
-  readonly current: number;
-  /** The one that was begun last, which may never have been finished. */
-  readonly latest: number;
-  /** The latest one may still be finished. Not stored: a restart ends every install. */
-  readonly isInstalling?: boolean;
-}
-
-type Generations = Map<GroupId, Generation>;
-
-const first: Generation = { current: 0, latest: 0 };
 
 class TreeStateStorage implements OwnState, StateUpkeep {
   #database: Database;
@@ -405,7 +393,7 @@ class TreeStateStorage implements OwnState, StateUpkeep {
   }
 
   #generation(group: GroupId): Generation {
-    return this.#generations.get(group) ?? first;
+    return this.#generations.get(group) ?? FIRST_GENERATION;
   }
 }
 
@@ -427,14 +415,6 @@ function snapshotOf(
       snapshot.next(maxBytes, budget).map(({ key, value }) => ({ key: key.subarray(prefix.length), value })),
     close: () => snapshot.close(),
   };
-}
-
-function isOfFormerGeneration({ bytes, start }: RecordSpan, generations: Generations): boolean {
-  if (bytes[start] !== DATA) return false;
-  const reader = new Reader(bytes, start + 1);
-  const { current, latest, isInstalling = false } = generations.get(reader.uint()) ?? first;
-  const generation = reader.uint();
-  return generation !== current && !(isInstalling && generation === latest);
 }
 
 function generationKey(group: GroupId): Uint8Array {

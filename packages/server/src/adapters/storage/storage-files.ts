@@ -1,12 +1,13 @@
 /**
  * What storage asks of the file system: few calls, so that a test can stand in for it and know what a power failure leaves of each.
  */
-import { close, constants, existsSync, mkdirSync, openSync, readSync, write } from 'node:fs';
-import type { FileHandle } from 'node:fs/promises';
-import { open, readdir, rename, stat, truncate, unlink } from 'node:fs/promises';
+import { constants, existsSync, mkdirSync, openSync, readSync } from 'node:fs';
+import { readdir } from 'node:fs/promises';
 import path from 'node:path';
 import { CorruptRecord } from '../../core/index.ts';
 import { asNoRoom } from './disk-room.ts';
+import type { FileCalls, OpenFile } from './file-calls.ts';
+import { pooledCalls } from './file-calls.ts';
 import { canSyncDirectories, syncDirectory, syncPath } from './sync-directory.ts';
 
 /** The files of one directory. Every call rejects with the system's error. */
@@ -63,27 +64,32 @@ const PIECE_BYTES = 8 * 1024;
 const PIECES_AT_ONCE = 64;
 
 /** The files of a real directory, which is made if it is missing. */
-export function openFiles(directory: string): StorageFiles {
+export function openFiles(directory: string, calls = pooledCalls): StorageFiles {
   mkdirSync(directory, { recursive: true, mode: 0o700 });
   // Also if it was there: who made it may have been killed before it did this.
   syncDirectory(path.dirname(directory));
-  return filesOf(directory);
+  return filesOf(directory, calls);
 }
 
 /** The same, for whoever only looks: nothing is written, though it seems so. */
 export function viewFiles(directory: string): StorageFiles {
   const unwritten: StorageFile = { write: ({ length }) => Promise.resolve(length), close: () => Promise.resolve() };
   const names = (): Promise<string[]> => (existsSync(directory) ? readdir(directory) : Promise.resolve([]));
-  return { ...filesOf(directory), names, open: () => Promise.resolve(unwritten), syncNames: () => Promise.resolve() };
+  return {
+    ...filesOf(directory, pooledCalls),
+    names,
+    open: () => Promise.resolve(unwritten),
+    syncNames: () => Promise.resolve(),
+  };
 }
 
-function filesOf(directory: string): StorageFiles {
+function filesOf(directory: string, calls: FileCalls): StorageFiles {
   const pathOf = (name: string): string => path.join(directory, name);
   return {
     pathOf,
-    names: () => readdir(directory),
+    names: () => calls.readdir(directory),
     read: async (name, into) => {
-      const handle = await open(pathOf(name), 'r');
+      const handle = await calls.open(pathOf(name), 'r');
       try {
         for (let at = 0; at < into.length;) {
           const { bytesRead } = await handle.read(into, at, into.length - at, at).catch((error: Error) => {
@@ -96,11 +102,11 @@ function filesOf(directory: string): StorageFiles {
         await handle.close();
       }
     },
-    size: async (name) => (await stat(pathOf(name))).size,
+    size: async (name) => (await calls.stat(pathOf(name))).size,
     create: async (name, bytes) => {
-      const handle = await open(pathOf(name), 'w', 0o600).catch(orNoRoom);
+      const handle = await calls.open(pathOf(name), 'w', 0o600).catch(orNoRoom);
       try {
-        await fillWithZeros(fileOf(handle), bytes);
+        await fillWithZeros(fileOf(handle, calls), bytes);
         await handle.datasync();
       } catch (error) {
         // Others need what room it has taken.
@@ -110,22 +116,22 @@ function filesOf(directory: string): StorageFiles {
         await handle.close();
       }
     },
-    open: (name) => openDurable(pathOf(name)),
+    open: (name) => openDurable(pathOf(name), calls),
     make: async (name) => {
-      const handle = await open(pathOf(name), 'w', 0o600).catch(orNoRoom);
-      return { ...fileOf(handle), sync: () => handle.datasync().catch(orNoRoom) };
+      const handle = await calls.open(pathOf(name), 'w', 0o600).catch(orNoRoom);
+      return { ...fileOf(handle, calls), sync: () => handle.datasync().catch(orNoRoom) };
     },
-    view: (name) => viewOf(pathOf(name)),
+    view: (name) => viewOf(pathOf(name), calls),
     rename: async (from, to) => {
-      await rename(pathOf(from), pathOf(to));
+      await calls.rename(pathOf(from), pathOf(to));
       // In place of the directory. Windows flushes only a file that is open for writing.
-      if (!canSyncDirectories()) await syncPath(pathOf(to), 'r+');
+      if (!canSyncDirectories()) await syncPath(pathOf(to), 'r+', calls);
     },
-    remove: (name) => unlink(pathOf(name)),
-    isShared: async (name) => (await stat(pathOf(name))).nlink > 1,
-    truncate: (name, bytes) => truncate(pathOf(name), bytes),
+    remove: (name) => calls.unlink(pathOf(name)),
+    isShared: async (name) => (await calls.stat(pathOf(name))).nlink > 1,
+    truncate: (name, bytes) => calls.truncate(pathOf(name), bytes),
     syncNames: async () => {
-      if (canSyncDirectories()) await syncPath(directory, 'r');
+      if (canSyncDirectories()) await syncPath(directory, 'r', calls);
     },
   };
 }
@@ -135,10 +141,11 @@ function filesOf(directory: string): StorageFiles {
  * the bytes in the drive's cache, and on Windows Node.js does not have it. There every write is followed by `datasync`, which is
  * F_FULLFSYNC on macOS and FlushFileBuffers on Windows.
  */
-async function openDurable(file: string): Promise<StorageFile> {
-  if (process.platform === 'linux') return fileOf(await open(file, constants.O_WRONLY | constants.O_DSYNC));
-  const handle = await open(file, constants.O_WRONLY);
-  const unsynced = fileOf(handle);
+async function openDurable(file: string, calls: FileCalls): Promise<StorageFile> {
+  if (process.platform === 'linux')
+    return fileOf(await calls.open(file, constants.O_WRONLY | constants.O_DSYNC), calls);
+  const handle = await calls.open(file, constants.O_WRONLY);
+  const unsynced = fileOf(handle, calls);
   return {
     ...unsynced,
     write: async (bytes, position) => {
@@ -165,21 +172,11 @@ function orNoRoom(error: unknown): never {
   throw asNoRoom(error);
 }
 
-function fileOf(handle: FileHandle): StorageFile {
-  return {
-    // The same as `handle.write`, which takes a quarter more processor time.
-    write: (bytes, position) =>
-      new Promise((resolve, reject) => {
-        write(handle.fd, bytes, 0, bytes.length, position, (error, written) => {
-          if (error === null) resolve(written);
-          else reject(error);
-        });
-      }),
-    close: () => handle.close(),
-  };
+function fileOf(handle: OpenFile, calls: FileCalls): StorageFile {
+  return { write: (bytes, position) => calls.write(handle, bytes, position), close: () => handle.close() };
 }
 
-function viewOf(file: string): StorageView {
+function viewOf(file: string, calls: FileCalls): StorageView {
   if (!existsSync(file)) throw new CorruptRecord(`${file} is missing`);
   const descriptor = openSync(file, 'r');
   return {
@@ -197,8 +194,7 @@ function viewOf(file: string): StorageView {
         at += read;
       }
     },
-    // Of a large file that was removed, the system gives all room back only now, which takes long.
-    close: () => close(descriptor),
+    close: () => calls.close(descriptor),
   };
 }
 

@@ -1,5 +1,5 @@
 import { closeSync, fsyncSync, openSync } from 'node:fs';
-import { open } from 'node:fs/promises';
+import { pooledCalls } from './file-calls.ts';
 
 /**
  * On Windows, fsync of a directory fails with EPERM. NTFS journals changes to names in order, and they become durable with the
@@ -26,8 +26,8 @@ export function syncPathBlocking(target: string, flags: 'r' | 'r+'): void {
   }
 }
 
-/** Opens a file or directory only to fsync it, without blocking the event loop. */
-export async function syncPath(target: string, flags: 'r' | 'r+'): Promise<void> {
-  const handle = await open(target, flags);
+/** Opens a file or directory only to fsync it. */
+export async function syncPath(target: string, flags: 'r' | 'r+', calls = pooledCalls): Promise<void> {
+  const handle = await calls.open(target, flags);
   await handle.sync().finally(() => handle.close());
 }

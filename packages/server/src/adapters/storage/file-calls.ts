@@ -1,0 +1,45 @@
+/** The calls of Node.js on which storage-files.ts is built. By default they run in the thread pool of libuv. */
+import type { Stats } from 'node:fs';
+import { close, write } from 'node:fs';
+import { open, readdir, rename, stat, truncate, unlink } from 'node:fs/promises';
+
+/** A part of `FileHandle`. */
+export interface OpenFile {
+  readonly fd: number;
+  read(into: Buffer, offset: number, length: number, position: number): Promise<{ bytesRead: number }>;
+  datasync(): Promise<void>;
+  sync(): Promise<void>;
+  truncate(): Promise<void>;
+  close(): Promise<void>;
+}
+
+export interface FileCalls {
+  open(file: string, flags: string | number, mode?: number): Promise<OpenFile>;
+  readdir(directory: string): Promise<string[]>;
+  rename(from: string, to: string): Promise<void>;
+  stat(file: string): Promise<Stats>;
+  truncate(file: string, bytes: number): Promise<void>;
+  unlink(file: string): Promise<void>;
+  /** Returns how many of the bytes it has written. */
+  write(file: OpenFile, bytes: Uint8Array, position: number): Promise<number>;
+  /** For the descriptor of a view. Closing a large file that was removed takes long, because the system frees its space only then. */
+  close(descriptor: number): void;
+}
+
+export const pooledCalls: FileCalls = {
+  open,
+  readdir,
+  rename,
+  stat,
+  truncate,
+  unlink,
+  // The same as `FileHandle.write`, which takes a quarter more CPU time.
+  write: ({ fd }, bytes, position) =>
+    new Promise((resolve, reject) => {
+      write(fd, bytes, 0, bytes.length, position, (error, written) => {
+        if (error === null) resolve(written);
+        else reject(error);
+      });
+    }),
+  close,
+};

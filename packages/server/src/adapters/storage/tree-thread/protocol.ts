@@ -1,0 +1,71 @@
+/** What the main thread and the tree's thread ask of each other. All arguments and results are plain data. */
+import type { Generations } from '../generations.ts';
+import type { Garbage } from '../lsm-tree/garbage.ts';
+import type { TreeOptions } from '../lsm-tree/lsm-tree.ts';
+import type { TableSummary } from '../lsm-tree/table-format.ts';
+import type { IndexDirectory } from '../lsm-tree/table-index.ts';
+import type { TreeSpace } from '../volume.ts';
+import type { SentError } from './sent-error.ts';
+
+/** Calls to the tree's thread. */
+export interface TreeCalls {
+  open(directory: string, options: Pick<TreeOptions, 'memoryBytesMax'>): Promise<void>;
+  /** Adds a block of records to the next commit. They need not be sorted. */
+  stage(block: Uint8Array): void;
+  /** Both take all staged records, also if they reject. */
+  commit(): Promise<void>;
+  commitInOrder(): Promise<void>;
+  estimateGarbage(): Promise<{ readonly garbage: Garbage; readonly live: readonly LiveSample[] }>;
+  compact(liveBytes: number): Promise<void>;
+  /** The mirror has closed this table. */
+  release(id: number): void;
+  /** Only exchanges the states. */
+  poll(): void;
+  close(): Promise<void>;
+}
+
+/** Calls to the main thread. */
+export interface HostCalls {
+  publish(version: PublishedVersion): void;
+  measure(): Promise<void>;
+  fail(error: SentError): void;
+}
+
+/**
+ * Goes with every message of the main thread. Stale generations only make a compaction keep more: a generation that is obsolete never
+ * becomes live, and the records of a new one arrive together with a state that has it.
+ */
+export interface HostState {
+  readonly generations: Generations;
+  readonly space: SpaceFigures | undefined;
+}
+
+export type SpaceFigures = Omit<TreeSpace, 'measure'>;
+
+/** Goes with every message of the tree's thread. */
+export interface TreeState {
+  readonly isCompacting: boolean;
+  readonly committedBytes: number;
+}
+
+export interface LiveSample {
+  readonly key: Uint8Array;
+  /** The live data that the sample represents. */
+  readonly bytes: number;
+}
+
+/** Each part has an id of its own, because a shortened table keeps its number. A part that the previous version had is only its id. */
+export interface PublishedVersion {
+  readonly recent: readonly PublishedPart<Uint8Array>[];
+  readonly tables: readonly PublishedPart<PublishedTable>[];
+}
+
+export interface PublishedPart<Content> {
+  readonly id: number;
+  readonly content?: Content;
+}
+
+export interface PublishedTable {
+  readonly summary: TableSummary;
+  readonly directory: IndexDirectory;
+}

@@ -1,0 +1,210 @@
+/**
+ * An LSM tree whose writes run on a worker thread (tree-thread.ts), while reads stay on the calling thread and use a mirror.
+ *
+ * State: the thread, the mirror, and the calls in flight. Invariants: the mirror has a commit before the commit resolves; the
+ * thread keeps the process alive only during a call; after the thread's death every call rejects with ThreadDied.
+ */
+import { setImmediate } from 'node:timers/promises';
+import { Worker } from 'node:worker_threads';
+import type { KeyRange } from '@kvorum/common';
+import { Writer } from '@kvorum/common';
+import type { StateRecord, StateSnapshot } from '../../../core/index.ts';
+import { RecordSpan, spansOf } from '../../../core/index.ts';
+import type { Generations } from '../generations.ts';
+import { BlockWriter } from '../lsm-tree/block.ts';
+import type { Garbage } from '../lsm-tree/garbage.ts';
+import { bytesOf } from '../lsm-tree/garbage.ts';
+import type { LsmTree, TreeOptions } from '../lsm-tree/lsm-tree.ts';
+import { Serial } from '../lsm-tree/serial.ts';
+import type { PinnedVersion } from '../lsm-tree/tree-version.ts';
+import type { StorageFiles } from '../storage-files.ts';
+import { Channel } from './channel.ts';
+import type { HostCalls, HostState, TreeCalls, TreeState } from './protocol.ts';
+import { receivedError } from './sent-error.ts';
+import { ThreadDied } from './thread-died.ts';
+import { TreeMirror } from './tree-mirror.ts';
+
+/** The public members of an LsmTree. */
+export type Tree = Pick<LsmTree, keyof LsmTree>;
+
+export interface ThreadedTreeOptions extends Omit<TreeOptions, 'newId' | 'isObsolete' | 'onVersion'> {
+  /** Compactions drop the records of other generations. The owner changes the map in place. */
+  readonly generations: Generations;
+}
+
+/** The same path from `src` and from `dist`. */
+const PROGRAM = '../../../../dist/bundle/tree-thread.cjs';
+/** A commit is sent in blocks of this size, one per turn. */
+const STAGE_BYTES = 128 * 1024;
+/** While the thread works, it learns the free space, and the main thread whether it still compacts, at least so often. */
+const POLL_INTERVAL_MS = 100;
+/** Frequent scavenges free the thread's buffers early, and an idle thread keeps little memory. */
+const YOUNG_GENERATION_MIB = 3;
+
+export class ThreadedTree implements Tree {
+  readonly #worker: Worker;
+  readonly #channel: Channel<TreeCalls, TreeState>;
+  readonly #mirror: TreeMirror;
+  readonly #commits = new Serial();
+  readonly #pollTimer = setInterval(() => this.#poll(), POLL_INTERVAL_MS).unref();
+  readonly #calls = new Set<Promise<unknown>>();
+  #isPolling = false;
+  #phase: 'opening' | 'open' | 'ended' = 'opening';
+  #closing: Promise<void> | undefined;
+
+  private constructor(files: StorageFiles, { cacheBytesMax, generations, space, onFailure }: ThreadedTreeOptions) {
+    // Flags and NODE_OPTIONS are meant for the main program: a preloaded module or --input-type would break the thread.
+    this.#worker = new Worker(new URL(PROGRAM, import.meta.url), {
+      execArgv: [],
+      env: {},
+      resourceLimits: { maxYoungGenerationSizeMb: YOUNG_GENERATION_MIB },
+    });
+    this.#mirror = new TreeMirror(files, cacheBytesMax, (id) => this.#channel.notify('release', id));
+    const calls: HostCalls = {
+      publish: (version) => this.#mirror.update(version),
+      measure: async () => space?.measure(),
+      fail: (error) => onFailure(receivedError(error)),
+    };
+    const state = (): HostState => ({
+      generations,
+      space: space && {
+        reserveBytes: space.reserveBytes,
+        headroomBytes: space.headroomBytes,
+        scratchBytes: space.scratchBytes,
+      },
+    });
+    this.#channel = new Channel(this.#worker, calls, state, { isCompacting: false, committedBytes: 0 });
+    const onEnd = (reason: unknown): void => {
+      const phase = this.#phase;
+      if (phase === 'ended') return;
+      this.#phase = 'ended';
+      const error = new ThreadDied(reason);
+      this.#channel.fail(error);
+      if (phase === 'open') onFailure(error);
+    };
+    this.#worker.on('error', onEnd).on('exit', onEnd);
+  }
+
+  /** The mirror reads through `files`; the thread opens the same directory. Rejects with CorruptRecord, NoRoom or ThreadDied. */
+  static async open(files: StorageFiles, options: ThreadedTreeOptions): Promise<ThreadedTree> {
+    const tree = new ThreadedTree(files, options);
+    try {
+      await tree.#call('open', files.pathOf(''), { memoryBytesMax: options.memoryBytesMax });
+    } catch (error) {
+      await tree.#end();
+      throw error;
+    }
+    tree.#phase = 'open';
+    return tree;
+  }
+
+  get bytes(): number {
+    return bytesOf(this.#mirror.version.all);
+  }
+
+  get isCompacting(): boolean {
+    return this.#channel.remoteState.isCompacting;
+  }
+
+  get committedBytes(): number {
+    return this.#channel.remoteState.committedBytes;
+  }
+
+  get(key: Uint8Array): Uint8Array | undefined {
+    return this.#mirror.version.get(key);
+  }
+
+  snapshot(range: KeyRange, reverse: boolean): StateSnapshot {
+    return this.#mirror.version.snapshot(range, reverse);
+  }
+
+  pin(): PinnedVersion {
+    return this.#mirror.version.pin();
+  }
+
+  commit(records: readonly StateRecord[]): Promise<void> {
+    return this.#commits.run(() => this.#commit('commit', spansOf(records)));
+  }
+
+  commitInOrder(records: Iterable<RecordSpan>): Promise<void> {
+    return this.#commits.run(() => this.#commit('commitInOrder', records));
+  }
+
+  /** `onLive` gets only the keys. A closed tree counts as empty. */
+  async estimateGarbage(onLive?: (record: RecordSpan, bytes: number) => void): Promise<Garbage> {
+    if (this.#closing !== undefined) return { bytes: 0, tombstones: 0 };
+    const { garbage, live } = await this.#call('estimateGarbage');
+    for (const { key, bytes } of live) onLive?.(new RecordSpan().moveTo(key, 0, key.length, key.length, false), bytes);
+    return garbage;
+  }
+
+  async compact(liveBytes = this.bytes): Promise<void> {
+    if (this.#closing === undefined) await this.#call('compact', liveBytes);
+  }
+
+  close(): Promise<void> {
+    return (this.#closing ??= this.#close());
+  }
+
+  async #close(): Promise<void> {
+    await this.#commits.drained();
+    try {
+      if (this.#phase === 'open') await this.#call('close');
+      await Promise.allSettled(this.#calls);
+    } finally {
+      await this.#end();
+    }
+  }
+
+  async #end(): Promise<void> {
+    this.#phase = 'ended';
+    clearInterval(this.#pollTimer);
+    this.#mirror.close();
+    await this.#worker.terminate();
+  }
+
+  async #commit(call: 'commit' | 'commitInOrder', records: Iterable<RecordSpan>): Promise<void> {
+    const writer = new Writer();
+    let block = new BlockWriter(writer);
+    for (const record of records) {
+      block.add(record);
+      if (block.bytes < STAGE_BYTES) continue;
+      this.#stage(block);
+      block = new BlockWriter(writer.truncate(0));
+      await setImmediate();
+    }
+    this.#stage(block);
+    writer.release();
+    await this.#call(call);
+  }
+
+  #stage(block: BlockWriter): void {
+    // A message would take along all the memory that the view is part of.
+    this.#channel.notify('stage', block.finish().slice());
+  }
+
+  #poll(): void {
+    if (this.#isPolling || (this.#calls.size === 0 && !this.isCompacting)) return;
+    this.#isPolling = true;
+    // The thread's death is reported where it is noticed.
+    this.#channel.call('poll').then(
+      () => (this.#isPolling = false),
+      () => undefined,
+    );
+  }
+
+  async #call<Name extends keyof TreeCalls>(
+    name: Name,
+    ...args: Parameters<TreeCalls[Name]>
+  ): Promise<Awaited<ReturnType<TreeCalls[Name]>>> {
+    const call = this.#channel.call(name, ...args);
+    this.#calls.add(call);
+    this.#worker.ref();
+    try {
+      return await call;
+    } finally {
+      this.#calls.delete(call);
+      if (this.#calls.size === 0) this.#worker.unref();
+    }
+  }
+}

@@ -1,0 +1,86 @@
+/**
+ * The program of the thread that writes the state tree: journal, flushes, compactions and garbage estimates. It runs only as the bundle that
+ * scripts/bundle/tree-thread.js makes. threaded-tree.ts is its counterpart on the main thread.
+ *
+ * State: the tree, and the records of the next commit.
+ */
+import { randomInt } from 'node:crypto';
+import type { MessagePort } from 'node:worker_threads';
+import { parentPort } from 'node:worker_threads';
+import { copyBytes } from '@kvorum/common';
+import type { StateRecord } from '../../../core/index.ts';
+import { RecordSpan } from '../../../core/index.ts';
+import { isOfFormerGeneration } from '../generations.ts';
+import { Block } from '../lsm-tree/block.ts';
+import { LsmTree } from '../lsm-tree/lsm-tree.ts';
+import { openFiles } from '../storage-files.ts';
+import type { TreeSpace } from '../volume.ts';
+import { blockingCalls } from './blocking-calls.ts';
+import { Channel } from './channel.ts';
+import type { HostCalls, HostState, LiveSample, SpaceFigures, TreeCalls, TreeState } from './protocol.ts';
+import { errorToSend } from './sent-error.ts';
+import { VersionPublisher } from './version-publisher.ts';
+
+/** Only garbage estimates and compactions in parts look up keys here, and the latter do so in order. */
+const CACHE_BYTES = 4 * 1024 * 1024;
+
+const publisher = new VersionPublisher();
+const staged: Block[] = [];
+let opened: LsmTree | undefined;
+const tree = (): LsmTree => opened as LsmTree;
+
+const calls: TreeCalls = {
+  open: async (directory, options) => {
+    opened = await LsmTree.open(openFiles(directory, blockingCalls), {
+      ...options,
+      newId: () => randomInt(1, 2 ** 32),
+      cacheBytesMax: CACHE_BYTES,
+      isObsolete: (record) => isOfFormerGeneration(record, host.remoteState.generations),
+      space: host.remoteState.space && spaceOfHost(),
+      onVersion: (version) => host.call('publish', publisher.describe(version)),
+      onFailure: (error) => host.notify('fail', errorToSend(error)),
+    });
+  },
+  stage: (block) => void staged.push(new Block(block)),
+  commit: () => tree().commit(Array.from(drain(staged.splice(0)), ({ key, value }): StateRecord => ({ key, value }))),
+  commitInOrder: () => tree().commitInOrder(drain(staged.splice(0))),
+  estimateGarbage: async () => {
+    const live: LiveSample[] = [];
+    const garbage = await tree().estimateGarbage(({ key }, bytes) => live.push({ key: copyBytes(key), bytes }));
+    return { garbage, live };
+  },
+  compact: (liveBytes) => tree().compact(liveBytes),
+  release: (id) => publisher.release(id),
+  poll: () => undefined,
+  close: () => tree().close(),
+};
+
+const host: Channel<HostCalls, HostState> = new Channel(
+  parentPort as MessagePort,
+  calls,
+  (): TreeState => ({ isCompacting: opened?.isCompacting ?? false, committedBytes: opened?.committedBytes ?? 0 }),
+  { generations: new Map(), space: undefined },
+);
+
+function spaceOfHost(): TreeSpace {
+  const figures = (): SpaceFigures => host.remoteState.space as SpaceFigures;
+  return {
+    get reserveBytes() {
+      return figures().reserveBytes;
+    },
+    get headroomBytes() {
+      return figures().headroomBytes;
+    },
+    get scratchBytes() {
+      return figures().scratchBytes;
+    },
+    measure: () => host.call('measure'),
+  };
+}
+
+/** Empties `blocks` on the way, so that the memory of a large commit is freed while it is written. */
+function* drain(blocks: Block[]): Iterable<RecordSpan> {
+  const span = new RecordSpan();
+  for (let block = blocks.shift(); block !== undefined; block = blocks.shift())
+    for (let place = 0; place < block.length; place += 1) yield block.show(place, span);
+}
