@@ -46,7 +46,7 @@ export class GroupNews {
   /** Who asked this node to lead the group in its place. */
   readonly #askedBy = new Map<GroupId, NodeId>();
   /** As of the last heartbeat round; undefined while the disk responds. */
-  #hungCommitMs: number | undefined;
+  #hungMs: number | undefined;
 
   constructor(logger: Logger, host: GroupNewsHost) {
     this.#logger = logger;
@@ -128,17 +128,19 @@ export class GroupNews {
     }
   }
 
-  /** Logs that the disk began to hang, or responds again. `hungCommitMs` is undefined unless a WAL write is overdue. */
-  onHeartbeatRound(hungCommitMs: number | undefined): void {
-    const before = this.#hungCommitMs;
-    this.#hungCommitMs = hungCommitMs;
-    if (before === undefined && hungCommitMs !== undefined) {
-      const waitedMs = Math.round(hungCommitMs);
+  /** Logs that the disk began to hang, or responds again. `hungCommitMs` and `hungReadMs` are undefined unless one is overdue. */
+  onHeartbeatRound(hungCommitMs: number | undefined, hungReadMs?: number): void {
+    const before = this.#hungMs;
+    this.#hungMs = hungCommitMs ?? hungReadMs;
+    if (before === undefined && this.#hungMs !== undefined) {
+      const waitedMs = Math.round(this.#hungMs);
+      const [what, effect] =
+        hungCommitMs === undefined ? ['a read', ''] : ['a WAL write', 'acknowledges no writes and '];
       this.#logger.warn(
-        `the disk is stalled: a WAL write has not completed for ${waitedMs} ms. This node acknowledges no writes and leads no group until it does; check the disk of the data directory`,
+        `the disk is stalled: ${what} has not completed for ${waitedMs} ms. This node ${effect}leads no group until it does; check the disk of the data directory`,
         { event: 'disk.stalled', waitedMs },
       );
-    } else if (before !== undefined && hungCommitMs === undefined) {
+    } else if (before !== undefined && this.#hungMs === undefined) {
       const waitedMs = Math.round(before);
       this.#logger.info(`the disk responds again, after a stall of at least ${waitedMs} ms`, {
         event: 'disk.recovered',

@@ -495,11 +495,12 @@ export class HostedGroups implements Member {
   /** Heartbeat rounds drive the periodic work of all parts. */
   #onHeartbeatRound(replies: HeartbeatReplies): void {
     this.#options.peerCommits.save();
-    const stalled = this.#loop.onHeartbeatRound();
+    const hungReadMs = this.#hungReadMs;
+    const stalled = this.#loop.onHeartbeatRound() || hungReadMs !== undefined;
     this.#isDiskStalled = stalled || this.#ports.logStorage.isFull;
     this.#diskGuard.onHeartbeatRound();
     this.#rebuildGuard.onHeartbeatRound();
-    this.#eventLog.onHeartbeatRound(this.#loop.hungCommitMs);
+    this.#eventLog.onHeartbeatRound(this.#loop.hungCommitMs, hungReadMs);
     this.#liveness.onRound(
       replies,
       !stalled && !this.#diskGuard.isLow && !this.#balancer.isLeaving && !this.#isCatchingUp(),
@@ -534,6 +535,13 @@ export class HostedGroups implements Member {
     this.#establish();
     this.#options.control?.onHeartbeatRound();
     this.#options.access?.onHeartbeatRound();
+  }
+
+  /** A read that hangs stops no heartbeat, so it must make the node unfit to lead as a WAL write does. */
+  get #hungReadMs(): number | undefined {
+    const { stalledCommitRoundsMax, heartbeatRoundMs } = this.#options.settings.timings;
+    const { longestLoadMs = 0 } = this.#ports.stateStorage;
+    return longestLoadMs > stalledCommitRoundsMax * heartbeatRoundMs ? longestLoadMs : undefined;
   }
 
   /** Whether this node, as a leader, would have to catch up before it could serve. */

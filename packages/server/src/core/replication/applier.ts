@@ -1,7 +1,9 @@
 /**
  * Applies the decided entries of a log to the group's state, and answers the requests that this replica proposed in them.
  *
- * State: whether the last turn left decided entries unapplied. Invariants: entries are applied in order, exactly once, and only after
+ * An entry is applied synchronously, once a probe has found everything that it reads in memory.
+ *
+ * State: whether the last turn left decided entries unapplied, and since when they wait for the disk. Invariants: entries are applied in order, exactly once, and only after
  * they are decided; a turn applies at most one entry beyond its byte budget; nothing is applied while a snapshot replaces the stored state.
  */
 import type { Histogram } from '@kvorum/common';
@@ -10,9 +12,15 @@ import { entryBytes, invariant } from '@kvorum/consensus';
 import { mark } from '../marks.ts';
 import type { ReplySink } from '../replies.ts';
 import { groupReply } from '../replies.ts';
+import type { Batch } from '../state/batch.ts';
 import type { GroupState } from '../state/group-state.ts';
+import { Prefetcher } from '../storage/prefetcher.ts';
+import { LookAhead } from './look-ahead.ts';
 import type { Proposals } from './proposals.ts';
 import type { ReplicaSeat } from './replication-protocol.ts';
+
+/** A replica whose decided entries have waited for the disk for so long is lagging. */
+const LAG_MS_MAX = 500;
 
 export class Applier<T extends LogTypes> {
   readonly #seat: ReplicaSeat;
@@ -21,7 +29,11 @@ export class Applier<T extends LogTypes> {
   readonly #proposals: Proposals;
   readonly #sink: ReplySink;
   readonly #duration: Histogram;
+  readonly #prefetcher: Prefetcher;
+  readonly #lookAhead: LookAhead<T>;
   #isBehind = false;
+  /** Since this time, the entries before this position have waited for the disk. */
+  #wait: { readonly sinceMs: number; readonly end: number } | undefined;
 
   constructor(seat: ReplicaSeat, log: ReplicatedLog<T>, state: GroupState, proposals: Proposals, sink: ReplySink) {
     this.#seat = seat;
@@ -30,6 +42,8 @@ export class Applier<T extends LogTypes> {
     this.#proposals = proposals;
     this.#sink = sink;
     this.#duration = seat.metrics.histogram('stage_duration_seconds', { stage: 'apply' });
+    this.#prefetcher = new Prefetcher(seat.stateStorage, () => seat.wake?.(), true);
+    this.#lookAhead = new LookAhead(seat.stateStorage, log, state);
   }
 
   /** Whether the last call of `apply` spent its budget before it reached the last decided entry. */
@@ -37,13 +51,26 @@ export class Applier<T extends LogTypes> {
     return this.#isBehind;
   }
 
-  /** Applies entries up to `share` of the turn's byte budget. Returns false if no entry was waiting. */
+  /** Whether an entry is cold, or was since the replica last caught up. */
+  get isWaiting(): boolean {
+    return this.#wait !== undefined;
+  }
+
+  isLagging(nowMs: number): boolean {
+    return this.#wait !== undefined && nowMs - this.#wait.sinceMs > LAG_MS_MAX;
+  }
+
+  /** Applies entries up to `share` of the turn's byte budget. Returns false if it applied none. */
   apply(nowMs: number, share: number): boolean {
     const from = this.#state.applied.index;
     const to = this.#log.applicableIndex;
     invariant(from <= this.#log.decidedIndex, 'a state is not ahead of its log');
     this.#isBehind = false;
-    if (from >= to || this.#state.isBeingReplaced) return false;
+    if (from >= to || this.#state.isBeingReplaced) {
+      this.#wait = undefined;
+      return false;
+    }
+    if (this.#prefetcher.isLoading) return false;
     const { clock, settings } = this.#seat;
     const startedMs = clock.monotonicMs();
     let bytes = 0;
@@ -56,18 +83,31 @@ export class Applier<T extends LogTypes> {
       }
       bytes += entryBytes(entry);
       if (entry.kind === 'stop-sign') this.#state.skip(this.#state.applied.index);
-      else {
-        this.#applyEntry(entry.payload, nowMs);
-        bytes += this.#state.workBytes;
-      }
+      else if (this.#applyIfWarm(entry.payload, nowMs)) bytes += this.#state.workBytes;
+      else break;
+    }
+    const { index } = this.#state.applied;
+    if (this.#wait !== undefined && index >= this.#wait.end) this.#wait = undefined;
+    if (this.#prefetcher.isLoading) {
+      mark('entry-waits-for-reads');
+      this.#wait ??= { sinceMs: nowMs, end: to };
+      this.#lookAhead.start();
     }
     this.#duration.observe((clock.monotonicMs() - startedMs) / 1000);
-    return true;
+    return index > from;
   }
 
-  #applyEntry(payload: Uint8Array, nowMs: number): void {
+  #applyIfWarm(payload: Uint8Array, nowMs: number): boolean {
+    const batch = this.#state.decode(payload);
+    return this.#prefetcher.prefetch(
+      () => this.#state.probe(batch.commands, batch),
+      () => this.#applyEntry(payload, batch, nowMs),
+    );
+  }
+
+  #applyEntry(payload: Uint8Array, batch: Batch, nowMs: number): void {
     const { index } = this.#state.applied;
-    const replies = this.#state.apply(index, payload);
+    const replies = this.#state.apply(index, payload, batch);
     const tickets = this.#proposals.decided(index, payload, nowMs);
     if (tickets.length === 0) return;
     const served = this.#sink.served();

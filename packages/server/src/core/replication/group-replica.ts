@@ -80,6 +80,7 @@ export class GroupReplica extends DeprecatedGroupView {
     });
     this.#replica = protocol.open(
       extended(seat, {
+        wake: () => host.wake(seat.group),
         awaited: (ticket: number) => this.#awaited(ticket),
         budgetOf: (ticket: number) => this.#waiting.get(ticket)?.waiter.budget,
       }),

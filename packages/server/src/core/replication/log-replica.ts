@@ -1,7 +1,7 @@
 /**
  * A replica of a group whose protocol is a replicated log. Each step decodes the turn's inputs, proposes the queued writes, steps the
  * `ReplicatedLog`, applies the decided entries and serves reads. A leader with nothing to propose may tick (ticker.ts).
- * `Proposals`, `Applier` and `ReadQueue` hold the requests meanwhile. Inputs that nobody waits for get no step of their own (deferral.ts).
+ * `ColdWrites`, `Proposals`, `Applier` and `ReadQueue` hold the requests meanwhile. Inputs that nobody waits for get no step of their own (deferral.ts).
  *
  * State: the inputs and effects of the current step, and an election or leadership transfer in progress. Invariant: each proposal is
  * answered once. It gets its result if this replica led without interruption until the proposal was decided, or transferred leadership
@@ -48,8 +48,10 @@ import type { Tables } from '../state/tables.ts';
 import type { LogWrite, StateRecord } from '../storage/storage-ports.ts';
 import { Applier } from './applier.ts';
 import { assign } from './assignment.ts';
+import { ColdWrites } from './cold-writes.ts';
 import { Deferral } from './deferral.ts';
 import { ExpiryPacer } from './expiry-pacer.ts';
+import { HeldMessages } from './held-messages.ts';
 import { LogClock } from './log-clock.ts';
 import type { LogProtocol } from './log-protocol.ts';
 import { encodeOpaque, recoverLog, writeHardState } from './log-protocol.ts';
@@ -110,6 +112,8 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
   readonly #proposals: Proposals;
   readonly #applier: Applier<T>;
   readonly #reads: ReadQueue;
+  readonly #coldWrites: ColdWrites;
+  readonly #heldMessages = new HeldMessages();
   /** Holds the payloads of the log's entries. */
   readonly #arena = new Arena({ inOrder: true });
   readonly #heartbeats: PeerHeartbeats<T>;
@@ -155,6 +159,7 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
     const sink: ReplySink = { served: () => this.#served(), reply: (ticket, reply) => this.#reply(ticket, reply) };
     this.#applier = new Applier(seat, this.#log, this.#state, this.#proposals, sink);
     this.#reads = new ReadQueue(seat, this.#state, sink, this.#now);
+    this.#coldWrites = new ColdWrites(seat, this.#state, (ticket, command) => this.#queueWrite(ticket, command));
     // The node may have crashed after installing a snapshot and before the log recorded it.
     if (this.#state.installedProof !== undefined) mark('installed-record-at-start');
     this.#reportInstalledSnapshot();
@@ -360,7 +365,7 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
   isRepeat(request: ExecuteRequest): boolean {
     const { compactedIndex, logLength } = this.#log;
     const from = Math.min(Math.max(this.#state.applied.index, compactedIndex), logLength);
-    return isRepeat(request, this.#state, this.#log.entries(from, logLength));
+    return isRepeat(request, this.#state, this.#log.entries(from, logLength), this.#coldWrites.held);
   }
 
   canInstall(index: number, proof: Uint8Array, records: readonly StateRecord[]): boolean {
@@ -389,7 +394,10 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
 
   step(inputs: readonly ReplicaInput[], nowMs: number, share = 1): ReplicaEffects {
     this.#clock.onTurn(nowMs);
-    for (const input of inputs) this.#onInput(input);
+    this.#coldWrites.resume();
+    if (!this.#applier.isLagging(nowMs))
+      for (const { from, body } of this.#heldMessages.takeAll()) this.#onMessage(from, body);
+    for (const input of inputs) if (!this.#holdsBack(input, nowMs)) this.#onInput(input);
     if (!this.#isParking) this.#propose(nowMs);
     const effects = this.#log.step(this.#inputs);
     this.#inputs = [];
@@ -397,7 +405,7 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
     this.#onProposalOutcomes(effects);
     for (const event of effects.events) this.#onEvent(event);
     this.#onReadOutcomes(effects);
-    const canApplyLater = !this.#applier.isBehind && this.#deferral.canApplyLater(inputs, this.#state.applied.index);
+    const canApplyLater = !this.#isApplying && this.#deferral.canApplyLater(inputs, this.#state.applied.index);
     if (!canApplyLater) this.#apply(nowMs, share);
     this.#clock.onTurnEnd(this.#log.hasQuorum || this.#followsServingLeader(nowMs));
     this.#now.update(this.#state.applied, nowMs);
@@ -411,10 +419,21 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
     return taken;
   }
 
+  /** Whether the applier has stopped short of the last decided entry. */
+  get #isApplying(): boolean {
+    return this.#applier.isBehind || this.#applier.isWaiting;
+  }
+
+  #holdsBack(input: ReplicaInput, nowMs: number): boolean {
+    if (input.type !== 'message' || !this.#applier.isLagging(nowMs) || input.from !== this.leader) return false;
+    this.#heldMessages.add(input);
+    return true;
+  }
+
   #apply(nowMs: number, share: number): void {
     const { group, workBudget } = this.#seat;
     const { applied, totalWorkBytes } = this.#state;
-    const mayWait = !this.#proposals.isAwaited && !this.#reads.isWaiting && !this.#applier.isBehind;
+    const mayWait = !this.#proposals.isAwaited && !this.#reads.isWaiting && !this.#isApplying;
     if (mayWait && workBudget?.postpones(group, this.#log.applicableIndex - applied.index) === true) return;
     if (this.#applier.apply(nowMs, share)) this.#events.push({ type: 'applied' });
     workBudget?.charge(this.#state.totalWorkBytes - totalWorkBytes);
@@ -600,7 +619,7 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
         this.#reads.addLocal(ticket, operations, request.floor ?? 0);
         return;
       default:
-        this.#queueWrite(ticket, request);
+        if (!this.#coldWrites.take(ticket, request)) this.#refuseAsBusy(ticket, 'commands that wait for the disk');
     }
   }
 
@@ -624,12 +643,14 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
   }
 
   #queueWrite(ticket: number, command: LoggedCommand): void {
-    const { group } = this.#seat;
     const isFlushKeepingUp = this.#state.machine.unflushedBytes <= this.#limits.unflushedBytesMax;
     if (isFlushKeepingUp && this.#proposals.take(ticket, command)) return;
+    this.#refuseAsBusy(ticket, isFlushKeepingUp ? 'undecided commands' : 'unflushed changes');
+  }
+
+  #refuseAsBusy(ticket: number, what: string): void {
     mark('busy');
-    const what = isFlushKeepingUp ? 'undecided commands' : 'unflushed changes';
-    this.#reply(ticket, refusal('busy', `group ${group} has too many ${what}; retry later`));
+    this.#reply(ticket, refusal('busy', `group ${this.#seat.group} has too many ${what}; retry later`));
   }
 
   /** Tells the log of an installed snapshot, right after the installation or after a restart. */
@@ -703,7 +724,8 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
     const events = this.#events.length === 0 ? none : this.#events.splice(0);
     const canPropose = !this.#isParking && (this.#hasProposals || this.#reads.hasQueued);
     const isAtSeal = this.#log.reconfiguration?.onApplied(this.#state.applied.index) === true;
-    const again = canPropose || isAtSeal || this.#applier.isBehind || this.#reads.isBehind;
+    const canRelease = !this.#heldMessages.isEmpty && !this.#applier.isLagging(nowMs);
+    const again = canPropose || canRelease || isAtSeal || this.#applier.isBehind || this.#reads.isBehind;
     const persist = effects.persist && { write: this.#logWrite(effects.persist), receipt: effects.persist.receipt };
     const { send, sendAfterPersist } = effects;
     return { persist, send, sendAfterPersist, outcomes, events, again, wakeAtMs: nowMs + this.#tickInMs(nowMs) };

@@ -1,8 +1,9 @@
 /**
  * The pending reads of a log replica. Linearizable reads are batched: the log confirms one read index for each batch, and the batch is
- * served once that index is applied. A local read needs no leader and waits only for its minimum revision.
+ * served once that index is applied. A local read needs no leader and waits only for its minimum revision. A read that
+ * is cold leaves its place, and is served from the state of the time when its data is loaded.
  *
- * State: the open batch, batches that await their read index, confirmed batches, and local reads. Invariants: a read is never served
+ * State: the open batch, batches that await their read index, confirmed batches, local reads and cold reads. Invariants: a read is never served
  * from a state older than its read index or minimum revision; an admitted read counts against `pendingReadsPerGroupMax` until it
  * finishes, which it does once; a turn stops serving once it has read more than `readBytesPerTurnMax`; a read whose destination
  * is over budget is refused without being read, so it holds up no read behind it.
@@ -29,6 +30,8 @@ import { tablesOf } from '../state/coordination-machine.ts';
 import type { GroupState } from '../state/group-state.ts';
 import { conflictOfRead } from '../state/intents/conflicts.ts';
 import type { LogTime } from '../state/state-machine.ts';
+import { COLD, isWarm } from '../storage/cold-read.ts';
+import { Prefetcher } from '../storage/prefetcher.ts';
 import type { ReplicaSeat } from './replication-protocol.ts';
 
 interface Read {
@@ -50,6 +53,14 @@ interface LocalRead extends Read {
   roundsLeft: number;
 }
 
+interface ColdRead {
+  readonly read: Read;
+  readonly prefetcher: Prefetcher;
+}
+
+/** What a cold get counts against the budget of a turn. */
+const COLD_GET_BYTES = 1024;
+
 export class ReadQueue {
   readonly #seat: ReplicaSeat;
   readonly #limits: Limits;
@@ -65,6 +76,11 @@ export class ReadQueue {
   readonly #confirmed: ConfirmedBatch[] = [];
   #localReads: LocalRead[] = [];
   #roundsSinceLocalRead = Infinity;
+  #coldReads: ColdRead[] = [];
+  /** Whether a cold read can go on. */
+  #hasLoaded = false;
+  /** Serves all reads until one is cold, which keeps it. */
+  #prefetcher: Prefetcher;
 
   #bytesThisTurn = 0;
   #isBehind = false;
@@ -75,6 +91,14 @@ export class ReadQueue {
     this.#state = state;
     this.#sink = sink;
     this.#now = now;
+    this.#prefetcher = this.#newPrefetcher();
+  }
+
+  #newPrefetcher(): Prefetcher {
+    return new Prefetcher(this.#seat.stateStorage, () => {
+      this.#hasLoaded = true;
+      this.#seat.wake?.();
+    });
   }
 
   /** Whether the open batch has reads. */
@@ -129,6 +153,7 @@ export class ReadQueue {
     this.#isBehind = false;
     while (this.isWaiting && this.#serveBatch(this.#confirmed[0] as ConfirmedBatch)) this.#confirmed.shift();
     this.#serveLocalReads();
+    if (this.#hasLoaded) this.#serveColdReads();
   }
 
   /** Times out local reads, so that their clients can try a replica that lags less. */
@@ -182,6 +207,17 @@ export class ReadQueue {
     );
   }
 
+  #serveColdReads(): void {
+    if (this.#state.isBeingReplaced) return;
+    const served = this.#sink.served();
+    this.#hasLoaded = false;
+    for (const cold of this.#coldReads.splice(0)) {
+      const { read, prefetcher } = cold;
+      if (prefetcher.isLoading || !this.#serveRead(read, served, prefetcher)) this.#coldReads.push(cold);
+    }
+    this.#hasLoaded ||= this.#isBehind;
+  }
+
   /** Called before serving a read that is ready: if the turn's budget is spent, records that the read is left over. */
   #mustYield(): boolean {
     this.#isBehind = this.#bytesThisTurn > this.#limits.readBytesPerTurnMax;
@@ -189,7 +225,7 @@ export class ReadQueue {
   }
 
   /** Returns false if the read must wait for the next turn. */
-  #serveRead(read: Read, served: Served): boolean {
+  #serveRead(read: Read, served: Served, prefetcher = this.#prefetcher): boolean {
     const request = this.#seat.awaited(read.ticket);
     const budget = this.#seat.budgetOf?.(read.ticket);
     if (request === undefined) this.#finish(read);
@@ -197,10 +233,18 @@ export class ReadQueue {
     else if (budget?.hasRoom() === false) this.#finish(read, OVER_BUDGET);
     else if (this.#mustYield()) return false;
     else {
-      const reply = this.#replyTo(request.query, served);
+      const reply = prefetcher.read(() => this.#replyTo(request.query, served));
+      if (reply === undefined) return this.#park(read, prefetcher);
       const blocked = this.#blockedReply(request, reply);
       this.#finish(read, blocked ?? (budget?.take(payloadBytes(reply)) === false ? OVER_BUDGET : reply));
     }
+    return true;
+  }
+
+  #park(read: Read, prefetcher: Prefetcher): true {
+    mark('cold-read');
+    this.#coldReads.push({ read, prefetcher });
+    if (prefetcher === this.#prefetcher) this.#prefetcher = this.#newPrefetcher();
     return true;
   }
 
@@ -220,19 +264,25 @@ export class ReadQueue {
     }
     const found: (Versioned | undefined)[] = [];
     const bytesMax = this.#bytesThisTurn + this.#limits.readBytesPerReplyMax;
-    for (const get = new GetCursor(query); this.#bytesThisTurn < bytesMax && get.next();) {
+    const readOne = (get: GetCursor): void => {
       const answer = this.#query(get.decode());
       invariant(answer.type === 'value', 'a get is answered with a value');
       found.push(answer.found);
-    }
+    };
+    let coldGets = 0;
+    for (const get = new GetCursor(query); this.#bytesThisTurn < bytesMax && get.next();)
+      if (!isWarm(readOne, get)) coldGets += 1;
+    this.#bytesThisTurn += coldGets * COLD_GET_BYTES;
+    if (coldGets > 0) throw COLD;
     return { type: 'values', found, served };
   }
 
   #query(query: Query): Answer {
+    // A short or cold page may have read much, and a TTL is read with its value.
+    const bytesMin = query.type === 'scan' || query.type === 'ttl' ? PAGE_BYTES_MAX : 0;
+    this.#bytesThisTurn += bytesMin;
     const answer = this.#state.query(query, this.#now);
-    // A short page may have read much, and a TTL is read with its value.
-    const bytes = payloadBytes(answer);
-    this.#bytesThisTurn += answer.type === 'page' || answer.type === 'ttl' ? Math.max(bytes, PAGE_BYTES_MAX) : bytes;
+    this.#bytesThisTurn += Math.max(0, payloadBytes(answer) - bytesMin);
     return answer;
   }
 

@@ -135,6 +135,8 @@ export interface ReplicaSeat {
   /** Takes the changes of the applied state. Default: `unwatched`. @internal */
   readonly changes?: ChangeSink | undefined;
   readonly clock: Pick<Clock, 'monotonicMs'>;
+  /** Asks for a step without an input, because data has been loaded. @internal */
+  readonly wake?: () => void;
   /** The request of the ticket; undefined when nobody waits for its outcome any more. */
   awaited(ticket: number): GroupRequest | undefined;
   /** The budget that the reply to a read is charged to; undefined if there is none. @internal */

@@ -16,6 +16,7 @@ import { decodeBatch } from './batch.ts';
 import type { ChangeSink } from './change-sink.ts';
 import { unwatched } from './change-sink.ts';
 import { EntryContext } from './entry-context.ts';
+import { Probe } from './probe.ts';
 import { notAdmitted, Sessions } from './sessions.ts';
 import type { GroupStorage, RecordKind } from './side-records.ts';
 import { encodeRecord, flushAll, SingleRecord, storedRecord } from './side-records.ts';
@@ -102,6 +103,7 @@ export class GroupState {
   readonly #options: StateOptions;
   readonly #changes: ChangeSink;
   readonly #context = new EntryContext();
+  readonly #probe: Probe;
   #proof!: SingleRecord<Uint8Array | undefined>;
   #position!: SingleRecord<Applied>;
   #sessions!: Sessions;
@@ -117,6 +119,7 @@ export class GroupState {
     this.group = group;
     this.machine = machine;
     this.#place = { group, storage };
+    this.#probe = new Probe(storage);
     this.#options = options;
     this.#changes = options.changes ?? unwatched;
     this.#load();
@@ -164,8 +167,7 @@ export class GroupState {
   }
 
   /** Applies the entry at `index`; the replies are in the order of its commands. */
-  apply(index: number, payload: Uint8Array): AppliedReply[] {
-    const batch = this.#decode(payload);
+  apply(index: number, payload: Uint8Array, batch = this.decode(payload)): AppliedReply[] {
     const { logMs, leaseMs } = this.#timeAfter(batch);
     this.#context.begin(this.applied.revision, logMs, leaseMs, batch);
     for (const table of this.#tables) table.expire?.(this.#context);
@@ -175,13 +177,28 @@ export class GroupState {
     return replies;
   }
 
+  /** Reads what the commands will read, and the expiry of `next` if that is the next entry. Changes nothing. Throws `COLD`. @internal */
+  probe(commands: readonly LoggedCommand[], next?: Batch): void {
+    if (next !== undefined) {
+      const { logMs, leaseMs } = this.#timeAfter(next);
+      this.#context.begin(this.applied.revision, logMs, leaseMs, next);
+      this.machine.probeExpiry?.(this.#context, this.#probe);
+    }
+    for (const logged of commands) {
+      if (logged.type !== 'execute') continue;
+      for (const command = new CommandCursor(logged.commands); command.next();)
+        this.machine.probe?.(command, logged.principal ?? 0, this.#probe);
+    }
+    this.#probe.end();
+  }
+
   /** Counts the entry at `index`, which has no commands, as applied. */
   skip(index: number): void {
     this.#position.set({ ...this.applied, index: index + 1 });
   }
 
-  /** What an entry holds, which a newer version may have written. */
-  #decode(payload: Uint8Array): Batch {
+  /** What an entry holds, which a newer version may have written. @internal */
+  decode(payload: Uint8Array): Batch {
     try {
       return decodeBatch(payload);
     } catch (error) {

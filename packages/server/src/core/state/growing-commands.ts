@@ -3,6 +3,7 @@ import type { CommandBlock, ExecuteRequest } from '@kvorum/common';
 import { CommandCursor, isBasicType } from '@kvorum/common';
 import { definitionOfCommand } from '@kvorum/common/internal';
 import type { Entry } from '@kvorum/consensus';
+import type { LoggedCommand } from './batch.ts';
 import { decodeBatch } from './batch.ts';
 import type { GroupState } from './group-state.ts';
 import { resultName } from './idempotency/result-records.ts';
@@ -37,19 +38,23 @@ export function deadlinesMaxOf(commands: CommandBlock): number {
   return count;
 }
 
-/** Whether each growing command of the request has been executed, or is in `unapplied`: by its session, or by its idempotency key. */
-export function isRepeat(request: ExecuteRequest, state: GroupState, unapplied: readonly Entry[]): boolean {
+/** Whether each growing command of the request has been executed, or is in `unapplied` or `held`: by its session, or by its idempotency key. */
+export function isRepeat(
+  request: ExecuteRequest,
+  state: GroupState,
+  unapplied: readonly Entry[],
+  held: readonly LoggedCommand[] = [],
+): boolean {
   // The node's own session remembers nothing.
   if (request.session === 0) return false;
   const pending = new Set<string>();
-  for (const { kind, payload } of unapplied) {
-    for (const logged of kind === 'command' ? decodeBatch(payload).commands : []) {
-      if (logged.type !== 'execute') continue;
-      for (const cursor of growingCommands(logged.commands)) {
-        pending.add(`${logged.session} ${cursor.sequence}`);
-        const name = idempotencyName(logged.principal, cursor);
-        if (name !== undefined) pending.add(name);
-      }
+  const inLog = unapplied.flatMap(({ kind, payload }) => (kind === 'command' ? decodeBatch(payload).commands : []));
+  for (const logged of [...inLog, ...held]) {
+    if (logged.type !== 'execute') continue;
+    for (const cursor of growingCommands(logged.commands)) {
+      pending.add(`${logged.session} ${cursor.sequence}`);
+      const name = idempotencyName(logged.principal, cursor);
+      if (name !== undefined) pending.add(name);
     }
   }
   for (const cursor of growingCommands(request.commands)) {

@@ -21,6 +21,7 @@ import type {
 import type { Flush } from '../storage/record-span.ts';
 import type { AppliedStateStorage, StateRecord } from '../storage/storage-ports.ts';
 import type { ChangeSink } from './change-sink.ts';
+import type { Probe } from './probe.ts';
 
 export type Execution =
   /** Remembered by the session, so that a retry gets the same. */
@@ -92,6 +93,10 @@ export interface StateMachine extends Table {
   readonly unflushedBytes: number;
   /** Executes the command that the cursor is at, whose bytes never change; `version` is its place in the order of the group's commands. */
   apply(command: CommandCursor, version: Version, context?: ApplyContext): Execution;
+  /** Reads what `apply` will read from the storage, and changes nothing. @internal */
+  probe?(command: CommandCursor, principal: number, probe: Probe): void;
+  /** The same for `expire`. @internal */
+  probeExpiry?(context: ApplyContext, probe: Probe): void;
   /** Reads what all commands so far led to. `now` is the replica's estimate of the present time. */
   query(query: Query, now?: LogTime): Answer;
   /** The group was recovered and may have lost commands: ends every lease, and reports no change. */

@@ -79,7 +79,7 @@ describe('a snapshot', () => {
 
   it('is read one page a turn', () => {
     const clock = new ManualClock();
-    const turns = new ReadTurns({ clock, settings: defaultSettings });
+    const turns = new ReadTurns({ clock, settings: defaultSettings }, {});
     const events: string[] = [];
     const page = {
       type: 'page',

@@ -98,10 +98,10 @@ export class TimerIndex implements Table {
   }
 
   /** The timers that `expire` may fire in this entry. Reads them into the queue, so that `expire` reads no more of the index. */
-  peekDue({ logMs }: ApplyContext): readonly Timer[] {
+  peekDue({ logMs, expiredKeysMax }: ApplyContext): readonly Timer[] {
     for (; ; this.#readOn()) {
-      const due = this.#knownDue(logMs, EXPIRED_KEYS_MAX);
-      if (due.length === EXPIRED_KEYS_MAX || this.#horizon.atMs > logMs) return due;
+      const due = this.#knownDue(logMs, expiredKeysMax);
+      if (due.length === expiredKeysMax || this.#horizon.atMs > logMs) return due;
     }
   }
 

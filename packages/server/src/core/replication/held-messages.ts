@@ -1,0 +1,31 @@
+/**
+ * Backpressure from a follower whose disk cannot keep up with the entries that it accepts. It delays its leader's messages, as a slow link
+ * would, so the leader's window stops further entries. Otherwise its unapplied entries would fill the memory and slow down a failover.
+ *
+ * State: the delayed messages, in order.
+ */
+import { mark } from '../marks.ts';
+import type { ReplicaInput } from './replication-protocol.ts';
+
+type Message = Extract<ReplicaInput, { type: 'message' }>;
+
+/** Further messages are dropped, and the leader sends their entries again. */
+const MESSAGES_MAX = 256;
+const NONE: readonly never[] = [];
+
+export class HeldMessages {
+  readonly #messages: Message[] = [];
+
+  add(message: Message): void {
+    mark('follower-waits-for-reads');
+    if (this.#messages.length < MESSAGES_MAX) this.#messages.push(message);
+  }
+
+  get isEmpty(): boolean {
+    return this.#messages.length === 0;
+  }
+
+  takeAll(): readonly Message[] {
+    return this.isEmpty ? NONE : this.#messages.splice(0);
+  }
+}
