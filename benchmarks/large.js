@@ -47,10 +47,10 @@ async function load(name, checkout) {
   return driver;
 }
 
-/** Reads the tables once. Otherwise the checkout that was loaded last has more of its data in the page cache. */
+/** Reads the tables and value files once. Otherwise the checkout that was loaded last has more of its data in the page cache. */
 async function cacheTables(directory) {
   for (const name of readdirSync(directory, { recursive: true })) {
-    if (!path.basename(name).startsWith('table-')) continue;
+    if (!/^(?:table|values)-/.test(path.basename(name))) continue;
     // A compaction may have removed it meanwhile.
     await finished(createReadStream(path.join(directory, name)).resume()).catch(() => undefined);
   }

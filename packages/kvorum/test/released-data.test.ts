@@ -69,6 +69,12 @@ it.concurrent.for([4, 5, 6])(
   },
 );
 
+it.concurrent('opens directories with value files', async ({ at }) => {
+  const expected = unpack('format-6-values', at('.'));
+  expect(readdirSync(at('n1/state')).join()).toContain('values-');
+  expect(await served(at('.'), { after: readFileSync(at('session-token'), 'utf8') })).toEqual(expected);
+});
+
 it.concurrent.for([
   [3, 'format-5-moved'],
   [4, 'format-6-drained'],

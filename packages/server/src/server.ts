@@ -130,7 +130,9 @@ async function startServer(flags: ServerFlags, logger: ThrottledLogger): Promise
     else logger.info(`disk space is available in ${directory.path} again; writing resumed`);
   };
   const events = { onFailure: onStorageFailure, onFull };
+  let dataFormat = 0;
   const storages = await openStorages(directory.path, events, {
+    dataFormat: () => dataFormat,
     clock: systemClock,
     metrics,
     logger,
@@ -181,6 +183,7 @@ async function startServer(flags: ServerFlags, logger: ThrottledLogger): Promise
       observer: new NodeActivity(systemClock, metrics, processMetrics.disk),
       onClusterVersion: (version) => {
         raiseDataFormat(directory.path, version.dataFormat);
+        ({ dataFormat } = version);
         transport.restrictTo(peerProtocolsAt(version));
       },
       security: security && {

@@ -17,14 +17,17 @@ async function setUp() {
   const directory = mkdtempSync(path.join(tmpdir(), 'kvorum-removed-'));
   onTestFinished(() => rmSync(directory, { recursive: true }));
   const onFailure = (error: Error): never => expect.fail(error.message);
-  const options = { clock: new ManualClock(), metrics: new MetricsRegistry(), ...defaultSettings };
+  const options = { clock: new ManualClock(), metrics: new MetricsRegistry(), dataFormat: () => 6, ...defaultSettings };
   const storages = await openStorages(directory, { onFailure, onFull: () => undefined }, options);
   const append = { from: 0, entries: entries(VALUE) };
   const records = spansOf([{ key: b('key'), value: b(VALUE) }]);
+  const large = spansOf([{ key: b('large'), value: b(VALUE.repeat(20_000)) }]);
   await new Promise<void>((done) =>
     storages.log.commit([{ group: 1, hardState: undefined, compactedIndex: undefined, append }], done),
   );
-  await new Promise<void>((done) => storages.state.commit([{ group: 1, records }], done));
+  // One goes to a value file, and the other to the journal.
+  for (const each of [large, records])
+    await new Promise<void>((done) => storages.state.commit([{ group: 1, records: each }], done));
   const logger = new ListLogger();
   const filesWithValue = (): string[] =>
     readdirSync(directory, { recursive: true, encoding: 'utf8' }).filter((name) => {
@@ -44,7 +47,7 @@ it('finishes erasing before the storage closes', async () => {
   const { storages, disposal, filesWithValue } = await setUp();
   await new Promise<void>((done) => storages.log.commit([tombstoneWrite(1)], done));
   await new Promise<void>((done) => storages.state.install(1).finish(done));
-  expect(filesWithValue()).toHaveLength(2);
+  expect(filesWithValue()).toHaveLength(3);
   disposal.purge();
   await storages.close();
   expect(filesWithValue()).toEqual([]);
@@ -61,5 +64,5 @@ it('leaves only a complete copy, after a crash and after a failure', async () =>
   writeFileSync(format, '');
   mkdirSync(path.join(directory, 'removed-partial', 'log'), { recursive: true });
   expect([disposal.setAside(), copies()]).toEqual([true, ['removed-1']]);
-  expect(filesWithValue().filter((name) => name.startsWith('removed-1'))).toHaveLength(2);
+  expect(filesWithValue().filter((name) => name.startsWith('removed-1'))).toHaveLength(3);
 });

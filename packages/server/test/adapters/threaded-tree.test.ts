@@ -32,7 +32,7 @@ import { keyOf, KIB, MIB, numbers } from './lsm-tree/counted-tree.ts';
 
 const KEYS = numbers(0, 2000);
 
-async function setUp(space?: TreeSpace) {
+async function setUp(space?: TreeSpace, separatedBytesMin?: () => number) {
   const directory = mkdtempSync(path.join(tmpdir(), 'kvorum-thread-'));
   onTestFinished(() => rmSync(directory, { recursive: true }));
   const real = openFiles(directory);
@@ -50,7 +50,14 @@ async function setUp(space?: TreeSpace) {
   };
   const onFailure = vi.fn<(error: Error) => void>();
   const open = async (): Promise<ThreadedTree> => {
-    const options = { memoryBytesMax: MIB, cacheBytesMax: MIB, generations: new Map(), space, onFailure };
+    const options = {
+      memoryBytesMax: MIB,
+      cacheBytesMax: MIB,
+      generations: new Map(),
+      space,
+      separatedBytesMin,
+      onFailure,
+    };
     const tree = await ThreadedTree.open(files, options);
     onTestFinished(() => tree.close());
     return tree;
@@ -124,6 +131,30 @@ describe('a reader', () => {
     expect(tree.bytes).toBeLessThan(0.6 * size);
     expect(fillsIn(tree)).toEqual(KEYS.map((key) => (key < 1000 ? 1 : undefined)));
   });
+});
+
+it('begins value files when the calling thread allows them, and shortens none under a reader', async () => {
+  let bytesMin = Infinity;
+  const { directory, tree, open } = await setUp(spaceOf(MIB / 2), () => bytesMin);
+  const valueFiles = (): string[] => readdirSync(directory).filter((name) => name.startsWith('values-'));
+  await write(tree, KEYS.slice(0, 300), 1);
+  expect(valueFiles()).toEqual([]);
+  bytesMin = KIB;
+  await write(tree, KEYS, 2);
+  const pinned = tree.pin();
+  await write(tree, KEYS.slice(0, 1000), undefined);
+  const compaction = tree.compact();
+  await vi.waitFor(() => expect(valueFiles()).toHaveLength(2));
+  // Time enough for the next step of the collection.
+  for (let count = 0; count < 20; count += 1) await write(tree, [0], undefined);
+  expect(fillsIn(pinned)).toEqual(KEYS.map(() => 2));
+  pinned.close();
+  await compaction;
+  expect(tree.bytes).toBeLessThan(1.1 * MIB);
+  const expected = KEYS.map((key) => (key < 1000 ? undefined : 2));
+  expect(fillsIn(tree)).toEqual(expected);
+  await tree.close();
+  expect(fillsIn(await open())).toEqual(expected);
 });
 
 it('learns that a compaction has ended, without any call', async () => {

@@ -1,7 +1,7 @@
 /**
  * The procedure of docs/operations/upgrades.md, on real servers and clients of this checkout and of earlier releases.
  */
-import { cpSync, readFileSync, rmSync } from 'node:fs';
+import { cpSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import path from 'node:path';
 import { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
@@ -25,6 +25,8 @@ beforeAll(async () => {
 const seed = (cluster: Cluster) => cluster.node(0).endpoint;
 const formats = (cluster: Cluster) =>
   cluster.nodes.map(({ directory }) => Number(readFileSync(path.join(directory, 'FORMAT'), 'utf8')));
+const hasValueFiles = (cluster: Cluster) =>
+  cluster.nodes.map(({ directory }) => readdirSync(path.join(directory, 'state')).join().includes('values-'));
 const admin = (cluster: Cluster, ...args: string[]) => cluster.node(0).kvorum('cluster', ...args);
 const status = async (cluster: Cluster, release = current): Promise<unknown> =>
   JSON.parse((await release.kvorum('cluster', 'status', '--json', '-s', seed(cluster))).output);
@@ -91,6 +93,9 @@ it('upgrades node by node under load, with one rollback', async () => {
 
   await step(0, current);
   await step(1, current);
+  // The rollback flushes it to a table.
+  const large = Buffer.alloc(512 * 1024, 'large');
+  await cluster.client().put('large', large);
   await step(0, previous);
   await step(2, current);
   for (const release of [previous, current]) {
@@ -102,9 +107,12 @@ it('upgrades node by node under load, with one rollback', async () => {
   await step(0, current);
   expect(await status(cluster)).toMatchObject({ clusterVersion: 2, upgrade: 'ready' });
   expect(formats(cluster)).toEqual([5, 5, 5]);
+  expect(hasValueFiles(cluster)).toEqual([false, false, false]);
 
   expect(await admin(cluster, 'finalize')).toEqual({ status: 0, output: 'OK the cluster version is now 3\n' });
   expect(formats(cluster)).toEqual([6, 6, 6]);
+  await cluster.client().put('large', large);
+  await expect.poll(() => hasValueFiles(cluster), { timeout: WAIT_MS_MAX }).toEqual([true, true, true]);
   expect(await admin(cluster, 'finalize')).toEqual({ status: 0, output: 'OK the cluster version is already 3\n' });
   await step(1, current);
   for (const release of [previous, current])

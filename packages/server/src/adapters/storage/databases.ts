@@ -54,7 +54,12 @@ export interface DatabaseOptions {
   readonly host?: ReclaimerHost;
   /** Default: every read is synchronous. */
   readonly reads?: DiskReads;
+  /** Whether the format of the directory has value files. Default: no. */
+  readonly hasValueFiles?: () => boolean;
 }
+
+/** A smaller value costs more in a read of its own than in the compactions that rewrite it. */
+const SEPARATED_BYTES_MIN = 2 * 1024;
 
 export interface OwnRecords {
   readonly records: NodeRecords;
@@ -113,7 +118,7 @@ interface Database {
 
 /** `generations`: only the state has them, and only the state is large enough for a thread of its own. */
 function openTree(directory: string, options: DatabaseOptions, generations?: Generations): Promise<Tree> {
-  const { limits, onFailure, readOnly = false, host, reads } = options;
+  const { limits, onFailure, readOnly = false, host, reads, hasValueFiles } = options;
   const treeOptions = {
     newId: () => randomInt(1, 2 ** 32),
     memoryBytesMax: limits.memoryTableBytes,
@@ -121,6 +126,7 @@ function openTree(directory: string, options: DatabaseOptions, generations?: Gen
     isObsolete: (record: RecordSpan) => generations !== undefined && isOfFormerGeneration(record, generations),
     onFailure,
     space: host?.space,
+    separatedBytesMin: () => (hasValueFiles?.() === true ? SEPARATED_BYTES_MIN : Infinity),
   };
   if (readOnly) return LsmTree.view(viewFiles(directory), treeOptions);
   const files = openFiles(directory);

@@ -14,6 +14,9 @@ import { syncDirectory } from './sync-directory.ts';
 /** Grows when a program of the version before could not read what this one writes. */
 export const DATA_FORMAT = NEWEST_VERSION.dataFormat;
 
+/** The first format whose state may have value files. */
+export const VALUE_FILES_FORMAT = 6;
+
 /** Only development builds wrote lower formats. */
 const FIRST_RELEASED_FORMAT = OLDEST_VERSION.dataFormat;
 

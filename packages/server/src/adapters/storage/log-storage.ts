@@ -21,6 +21,8 @@ export interface StorageOptions {
   readonly timings: Timings;
   /** Told of low disk space and of reclaimed space. */
   readonly logger?: Logger;
+  /** A format that the directory durably has. Default: the storages write only what the oldest release reads. @internal */
+  readonly dataFormat?: () => number;
 }
 
 interface Commit {

@@ -68,10 +68,10 @@ function copyDataDirectory(directory: string, copy: string): void {
   syncDirectory(copy);
 }
 
-/** A table that has hard links never changes, so a hard link keeps it without taking disk space. */
+/** The bytes of a table or a value file that has hard links never change, so a hard link keeps them without taking disk space. */
 function keepFile(from: string, to: string): void {
   try {
-    if (path.basename(from).startsWith('table-')) return linkSync(from, to);
+    if (/^(?:table|values)-/.test(path.basename(from))) return linkSync(from, to);
   } catch {
     // The part is on another volume, or the file system has no links.
   }

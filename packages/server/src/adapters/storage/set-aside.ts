@@ -11,7 +11,7 @@ import { syncDirectory } from './sync-directory.ts';
 const PARTS = ['log', 'state'];
 
 /** The files of a log or an LSM tree. A volume may hold others. */
-export const STORAGE_FILE = /^(?:(?:segment|journal|table)-\d+|fresh)$/;
+export const STORAGE_FILE = /^(?:(?:segment|journal|table|values)-\d+|fresh)$/;
 
 /** Returns the folders that now hold the files. */
 export function setPartsAside(directory: string): string[] {

@@ -13,7 +13,7 @@ import { DiskReads } from './disk-reads.ts';
 import { DiskWatch } from './disk-watch.ts';
 import { openRecords, openState } from './databases.ts';
 import { ERASED_LOG, removeReplicaFiles } from './erasure.ts';
-import { refuseOtherFormats } from './format-file.ts';
+import { refuseOtherFormats, VALUE_FILES_FORMAT } from './format-file.ts';
 import type { StorageOptions } from './log-storage.ts';
 import { LogStorage } from './log-storage.ts';
 import { ReaderThreads } from './reader-threads.ts';
@@ -70,7 +70,8 @@ export async function openStorages(
   const { records, registers } = own;
   const host = { space: disk.state, makeRoom: () => disk.releaseBallast(), ...reclaimReports(directory, options) };
   const reads = new DiskReads(new ReaderThreads(onFailure), options.metrics.counter('disk_background_reads_total'));
-  const state = await openState(directory, { ...databaseOptions, host, reads });
+  const hasValueFiles = (): boolean => (options.dataFormat?.() ?? 0) >= VALUE_FILES_FORMAT;
+  const state = await openState(directory, { ...databaseOptions, host, reads, hasValueFiles });
   await claimState(directory, records, state);
   const note = (done = (): void => undefined): void => {
     records.write([logRecord(writeAheadLog.known)], done);

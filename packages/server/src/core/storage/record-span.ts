@@ -17,6 +17,8 @@ export class RecordSpan implements StateRecord {
   end = 0;
   /** The key was removed: there is no value, not even an empty one. */
   isRemoved = false;
+  /** Only within a storage: the value is elsewhere, and its bytes here say where. @internal */
+  isReference? = false;
 
   moveTo(bytes: Uint8Array, start: number, valueStart: number, end: number, isRemoved: boolean): this {
     this.bytes = bytes;
@@ -24,6 +26,7 @@ export class RecordSpan implements StateRecord {
     this.valueStart = valueStart;
     this.end = end;
     this.isRemoved = isRemoved;
+    this.isReference = false;
     return this;
   }
 

@@ -1,7 +1,8 @@
 /** A tree on a simulated directory that counts the bytes read from its tables. */
 import { Noise } from '@kvorum/testing';
+import type { TreeOptions } from '../../../src/adapters/storage/lsm-tree/lsm-tree.ts';
 import { LsmTree } from '../../../src/adapters/storage/lsm-tree/lsm-tree.ts';
-import type { StorageView } from '../../../src/adapters/storage/storage-files.ts';
+import type { StorageFiles, StorageView } from '../../../src/adapters/storage/storage-files.ts';
 import { SimulatedDirectory, SimulatedFiles } from '../simulated-files.ts';
 
 export const KIB = 1024;
@@ -32,7 +33,7 @@ export class CountedFiles extends SimulatedFiles {
   }
 }
 
-export function openTree(files: CountedFiles): Promise<LsmTree> {
+export function openTree(files: StorageFiles, options?: Partial<TreeOptions>): Promise<LsmTree> {
   return LsmTree.open(files, {
     newId: () => 7,
     memoryBytesMax: MIB,
@@ -41,6 +42,7 @@ export function openTree(files: CountedFiles): Promise<LsmTree> {
     onFailure: (error) => {
       throw error;
     },
+    ...options,
   });
 }
 

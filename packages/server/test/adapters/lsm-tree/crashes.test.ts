@@ -2,10 +2,12 @@
  * Random work on a simulated directory: whatever happens to the process, the machine and single calls, and whenever, the tree has what it
  * acknowledged, and the commit that was under way as a whole or not at all; and a reader sees what there was when it began.
  */
+import { setImmediate } from 'node:timers/promises';
 import { Noise } from '@kvorum/testing';
 import { expect, it } from 'vitest';
 import { sampleOf, seedsUpTo } from '../../../../../simulations/test/sample.ts';
 import { blockOf } from '../../../src/adapters/storage/lsm-tree/block.ts';
+import type { TreeOptions } from '../../../src/adapters/storage/lsm-tree/lsm-tree.ts';
 import { LsmTree } from '../../../src/adapters/storage/lsm-tree/lsm-tree.ts';
 import type { Lie, Trouble } from '../simulated-files.ts';
 import { SimulatedDirectory, SimulatedFiles } from '../simulated-files.ts';
@@ -38,6 +40,7 @@ async function live(seed: number, lie?: Lie): Promise<void> {
       cacheBytesMax: 1000,
       isObsolete: () => false,
       onFailure: () => onFailure('ended'),
+      ...valueOptions(seed, life),
     };
     const tree = await attempt(LsmTree.open(files, options));
     if (tree !== 'ended') {
@@ -46,10 +49,21 @@ async function live(seed: number, lie?: Lie): Promise<void> {
       if (model === undefined)
         throw new Error(`seed ${seed}, life ${life}: found ${found.join()} of ${possible.join(' or ')}`);
       const [view, viewed] = [tree.snapshot(allKeys, false), model];
-      for (let number = 0; number < COMMITS; number += 1) {
+      // A compaction in parts waits for this reader.
+      const viewEndsAt = noise.below(2 * COMMITS);
+      const endView = (): void => {
+        if (contentOf(view).join() !== viewed.join())
+          throw new Error(`seed ${seed}, life ${life}: the view has changed`);
+        view.close();
+      };
+      let number = 0;
+      for (; number < COMMITS; number += 1) {
+        if (number === viewEndsAt) endView();
         const records = someRecords(noise, `${life}.${number}`);
         const next = withRecords(model, records);
         possible = [model, next];
+        // Compactions continue after turns of the event loop.
+        if (noise.below(4) === 0) for (let turn = noise.below(30); turn > 0; turn -= 1) await setImmediate();
         // A full compaction runs beside the commits.
         if (noise.below(20) === 0) void tree.compact().catch(options.onFailure);
         // In order, each key once, as a state is written.
@@ -64,12 +78,18 @@ async function live(seed: number, lie?: Lie): Promise<void> {
         if ((value && `${name(key).toString()}=${Buffer.from(value).toString()}`) !== shown)
           throw new Error(`seed ${seed}`);
       }
-      if (contentOf(view).join() !== viewed.join()) throw new Error(`seed ${seed}, life ${life}: the view has changed`);
-      view.close();
+      if (number < viewEndsAt || viewEndsAt >= COMMITS) endView();
     }
     files.kill();
     if (losesPower) directory.losePower();
   }
+}
+
+/** Two seeds in three use value files, from their second life on. One of them has so little space that compactions work in parts. */
+function valueOptions(seed: number, life: number): Pick<TreeOptions, 'separatedBytesMin' | 'space'> {
+  if (seed % 3 === 0 || life === 0) return {};
+  const space = { scratchBytes: 300, reserveBytes: Infinity, headroomBytes: 0, measure: () => Promise.resolve() };
+  return { separatedBytesMin: () => 10, space: seed % 3 === 1 ? space : undefined };
 }
 
 /** A write that was cut short by the system and then by a power failure seems to be damage. */

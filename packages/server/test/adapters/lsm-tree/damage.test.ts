@@ -80,7 +80,11 @@ async function makeTree(
   noise: Noise,
 ): Promise<{ directory: SimulatedDirectory; content: readonly string[]; earlier: ReadonlySet<string> }> {
   const directory = new SimulatedDirectory(noise);
-  const tree = await LsmTree.open(new SimulatedFiles(directory, noise), options);
+  const valueBytes = noise.below(2) === 0 ? 12 : Infinity;
+  const tree = await LsmTree.open(new SimulatedFiles(directory, noise), {
+    ...options,
+    separatedBytesMin: () => valueBytes,
+  });
   let content: readonly string[] = [];
   const earlier = new Set<string>();
   for (let number = 0; number < 120; number += 1) {

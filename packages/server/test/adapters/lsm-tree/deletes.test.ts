@@ -3,7 +3,7 @@ import type { Page, ScanQuery } from '@kvorum/common';
 import { answerQuery, ANY_PAGE } from '@kvorum/common';
 import fc from 'fast-check';
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import type { LsmTree } from '../../../src/adapters/storage/lsm-tree/lsm-tree.ts';
+import type { LsmTree, TreeOptions } from '../../../src/adapters/storage/lsm-tree/lsm-tree.ts';
 import { KeyTable } from '../../../src/core/state/key-value/key-table.ts';
 import { RecordCache } from '../../../src/core/state/key-value/record-cache.ts';
 import type { GroupStorage } from '../../../src/core/state/side-records.ts';
@@ -27,9 +27,9 @@ class Store {
     this.table = new KeyTable({ group: 1, storage }, new RecordCache(4096));
   }
 
-  static async open(): Promise<Store> {
+  static async open(options?: Partial<TreeOptions>): Promise<Store> {
     const files = new CountedFiles();
-    return new Store(files, await openTree(files));
+    return new Store(files, await openTree(files, options));
   }
 
   put(keys: readonly number[], valueBytes = 1): void {
@@ -86,13 +86,14 @@ describe.each([false, true])('a scan with reverse %s', (reverse) => {
   describe.each([
     { values: 'small', count: 12_000, valueBytes: 1 },
     { values: 'large', count: 100, valueBytes: 64 * KIB },
-  ])('over deleted $values values', ({ count, valueBytes }) => {
+    { values: 'separated', count: 100, valueBytes: 64 * KIB, options: { separatedBytesMin: () => KIB } },
+  ])('over deleted $values values', ({ count, valueBytes, options }) => {
     it.each<[string, (store: Store) => unknown]>([
       ['the overlay', () => undefined],
       ['a flush in flight', (store) => store.table.startFlush()],
       ['the tree', (store) => store.flush()],
     ])('visits a bounded amount per page with tombstones in %s', async (_, settle) => {
-      const store = await Store.open();
+      const store = await Store.open(options);
       const live = [0, count / 2, count - 1];
       store.put(numbers(0, count), valueBytes);
       await store.flush();
@@ -167,7 +168,8 @@ it('scans agree with a model, whatever is written into ranges that were found em
     },
   );
   const property = fc.asyncProperty(fc.array(step, { minLength: 40, maxLength: 80 }), async (steps) => {
-    const store = await Store.open();
+    // Every other run has all values in value files.
+    const store = await Store.open(steps.length % 2 === 0 ? { memoryBytesMax: KIB, separatedBytesMin: () => 1 } : {});
     const model = new Set<number>();
     for (const each of steps) {
       if (each.type === 'put') {

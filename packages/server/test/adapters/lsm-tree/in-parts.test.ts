@@ -15,7 +15,7 @@ function tight(scratchBytes: number): TreeSpace {
   return { scratchBytes, reserveBytes: 2 * scratchBytes, headroomBytes: 0, measure: () => Promise.resolve() };
 }
 
-function open(files: StorageFiles, space?: TreeSpace): Promise<LsmTree> {
+function open(files: StorageFiles, space?: TreeSpace, separatedBytesMin = Infinity): Promise<LsmTree> {
   const onFailure = (): void => undefined;
   return LsmTree.open(files, {
     newId: () => 7,
@@ -24,6 +24,7 @@ function open(files: StorageFiles, space?: TreeSpace): Promise<LsmTree> {
     isObsolete: () => false,
     onFailure,
     space,
+    separatedBytesMin: () => separatedBytesMin,
   });
 }
 
@@ -42,33 +43,48 @@ function contents(tree: LsmTree): string {
 
 const all = numbers(0, 1000);
 
-it.each([
-  { which: 'the first', deleted: numbers(0, 400) },
-  { which: 'the last', deleted: numbers(600, 1000) },
-  { which: 'scattered', deleted: all.filter((key) => key % 5 < 2) },
-])('frees the space of $which keys of one large table, and uses little meanwhile', async ({ deleted }) => {
-  const files = new CountedFiles();
-  let peakBytes = 0;
-  const syncNames = files.syncNames.bind(files);
-  files.syncNames = () => {
-    peakBytes = Math.max(peakBytes, files.bytesOnDisk);
-    return syncNames();
-  };
-  const space = tight(100 * KIB);
-  const tree = await open(files, space);
-  await write(tree, all, 2 * KIB);
-  await write(tree, deleted);
-  const [before, expected] = [files.bytesOnDisk, contents(tree)];
-  const reclaimed: number[] = [];
-  const host = { space, makeRoom: () => Promise.resolve(false), onStarted: () => undefined, onNoRoom: () => undefined };
-  await new Reclaimer(tree, { ...host, onReclaimed: (bytes) => reclaimed.push(bytes) }).relieve();
-  expect(peakBytes).toBeLessThan(before + 200 * KIB);
-  expect(files.bytesOnDisk).toBeLessThan(0.62 * before);
-  expect(reclaimed).toEqual([expect.closeTo(0.4 * before, -5)]);
-  expect(contents(tree)).toBe(expected);
-  await tree.close();
-  expect(contents(await open(files))).toBe(expected);
-});
+const kinds = [
+  { kind: 'table', separatedBytesMin: Infinity },
+  { kind: 'values', separatedBytesMin: KIB },
+];
+
+it.each(
+  kinds.flatMap((kind) => [
+    { ...kind, which: 'the first', deleted: numbers(0, 400) },
+    { ...kind, which: 'the last', deleted: numbers(600, 1000) },
+    { ...kind, which: 'scattered', deleted: all.filter((key) => key % 5 < 2) },
+  ]),
+)(
+  'frees the space of $which keys of one large $kind file, and uses little meanwhile',
+  async ({ deleted, separatedBytesMin }) => {
+    const files = new CountedFiles();
+    let peakBytes = 0;
+    const syncNames = files.syncNames.bind(files);
+    files.syncNames = () => {
+      peakBytes = Math.max(peakBytes, files.bytesOnDisk);
+      return syncNames();
+    };
+    const space = tight(100 * KIB);
+    const tree = await open(files, space, separatedBytesMin);
+    await write(tree, all, 2 * KIB);
+    await write(tree, deleted);
+    const [before, expected] = [files.bytesOnDisk, contents(tree)];
+    const reclaimed: number[] = [];
+    const host = {
+      space,
+      makeRoom: () => Promise.resolve(false),
+      onStarted: () => undefined,
+      onNoRoom: () => undefined,
+    };
+    await new Reclaimer(tree, { ...host, onReclaimed: (bytes) => reclaimed.push(bytes) }).relieve();
+    expect(peakBytes).toBeLessThan(before + 200 * KIB);
+    expect(files.bytesOnDisk).toBeLessThan(0.62 * before);
+    expect(reclaimed).toEqual([expect.closeTo(0.4 * before, -5)]);
+    expect(contents(tree)).toBe(expected);
+    await tree.close();
+    expect(contents(await open(files))).toBe(expected);
+  },
+);
 
 it('holds commits back while tombstones crowd the reserve, until their compaction has ended', async () => {
   const space = { ...tight(100 * KIB), headroomBytes: -KIB };
@@ -140,60 +156,73 @@ it('merges neighbours when the parts become many', async () => {
   expect(contents(tree)).toBe(expected);
 });
 
-it('waits for an open reader, which sees what it began with', async () => {
-  const files = new CountedFiles();
-  const tree = await open(files, tight(100 * KIB));
-  await write(tree, all, KIB);
-  const [expected, before] = [contents(tree), files.bytesOnDisk];
-  const view = tree.snapshot(allKeys, false);
-  await write(tree, numbers(500, 1000));
-  const compaction = tree.compact();
-  for (let turn = 0; turn < 1000; turn += 1) await setImmediate();
-  expect(contentOf(view).join()).toBe(expected);
-  view.close();
-  await compaction;
-  expect(files.bytesOnDisk).toBeLessThan(0.55 * before);
-});
+it.each(kinds)(
+  'waits for an open reader of a $kind file, which sees what it began with',
+  async ({ separatedBytesMin }) => {
+    const files = new CountedFiles();
+    const tree = await open(files, tight(100 * KIB), separatedBytesMin);
+    await write(tree, all, KIB);
+    const [expected, before] = [contents(tree), files.bytesOnDisk];
+    const view = tree.snapshot(allKeys, false);
+    await write(tree, numbers(500, 1000));
+    const compaction = tree.compact();
+    for (let turn = 0; turn < 1000; turn += 1) await setImmediate();
+    expect(contentOf(view).join()).toBe(expected);
+    view.close();
+    await compaction;
+    expect(files.bytesOnDisk).toBeLessThan(0.55 * before);
+  },
+);
 
-it('leaves the bytes of a table alone that a copy shares by a hard link', async () => {
-  const noise = new Noise(1);
-  const directory = new SimulatedDirectory(noise);
-  const tree = await open(new SimulatedFiles(directory, noise), tight(100 * KIB));
-  await write(tree, all, KIB);
-  const table = [...directory.names].find(([name]) => name.startsWith('table-'))?.[1];
-  if (table === undefined) throw new Error('no table was written');
-  directory.change((names) => names.set('copy', table));
-  const before = Buffer.from(table.shown);
-  await write(tree, numbers(10, 1000));
-  await tree.compact();
-  expect(table.shown.equals(before)).toBe(true);
-  expect(tree.bytes).toBeLessThan(20 * KIB);
-});
-
-it('loses and resurrects nothing, wherever the power fails, and finishes after the restart', async () => {
-  for (let killedAt = 1, isDone = false; !isDone; killedAt += 1) {
-    const noise = new Noise(killedAt);
+it.each(kinds)(
+  'leaves the bytes of a $kind file alone that a copy shares by a hard link',
+  async ({ kind, separatedBytesMin }) => {
+    const noise = new Noise(1);
     const directory = new SimulatedDirectory(noise);
-    const files = new CountedFiles(noise, directory);
-    const first = await open(files);
-    await write(first, numbers(0, 24), 2 * KIB);
-    await write(first, numbers(8, 20), KIB);
-    await write(first, [...numbers(4, 12), ...numbers(100, 150)]);
-    const expected = contents(first);
-    await first.close();
-
-    const doomed = new SimulatedFiles(directory, noise, { killedAt });
-    const work = open(doomed, tight(16 * KIB)).then((tree) => tree.compact());
-    isDone = (await Promise.race([work, doomed.killed])) !== 'killed';
-    if (killedAt % 3 > 0) directory.losePower();
-
-    const tree = await open(files, tight(16 * KIB));
-    expect(contents(tree), `killed at ${killedAt}`).toBe(expected);
+    const tree = await open(
+      new SimulatedFiles(directory, noise),
+      tight(kind === 'table' ? 100 * KIB : 8 * KIB),
+      separatedBytesMin,
+    );
+    await write(tree, all, KIB);
+    const table = [...directory.names].find(([name]) => name.startsWith(kind))?.[1];
+    if (table === undefined) throw new Error('no table was written');
+    directory.change((names) => names.set('copy', table));
+    const before = Buffer.from(table.shown);
+    await write(tree, numbers(10, 1000));
     await tree.compact();
-    expect(contents(tree)).toBe(expected);
-    expect(files.bytesOnDisk).toBeLessThan(28 * KIB);
-  }
-});
+    expect(table.shown.equals(before)).toBe(true);
+    expect(tree.bytes).toBeLessThan(20 * KIB);
+  },
+);
+
+it.each(kinds)(
+  'loses and resurrects nothing of a $kind file, wherever the power fails, and finishes after the restart',
+  async ({ separatedBytesMin }) => {
+    for (let killedAt = 1, isDone = false; !isDone; killedAt += 1) {
+      const noise = new Noise(killedAt);
+      const directory = new SimulatedDirectory(noise);
+      const files = new CountedFiles(noise, directory);
+      const first = await open(files, undefined, separatedBytesMin);
+      await write(first, numbers(0, 24), 2 * KIB);
+      await write(first, numbers(8, 20), KIB);
+      await write(first, [...numbers(4, 12), ...numbers(100, 150)]);
+      const expected = contents(first);
+      await first.close();
+
+      const doomed = new SimulatedFiles(directory, noise, { killedAt });
+      const work = open(doomed, tight(16 * KIB)).then((tree) => tree.compact());
+      isDone = (await Promise.race([work, doomed.killed])) !== 'killed';
+      if (killedAt % 3 > 0) directory.losePower();
+
+      const tree = await open(files, tight(16 * KIB));
+      expect(contents(tree), `killed at ${killedAt}`).toBe(expected);
+      await tree.compact();
+      expect(contents(tree)).toBe(expected);
+      expect(files.bytesOnDisk).toBeLessThan(28 * KIB);
+    }
+  },
+);
 
 it('opens without space for a new journal, and commits once there is some', async () => {
   const files = new CountedFiles();

@@ -1,11 +1,12 @@
 /**
- * Blocks that were read lately, up to so many bytes. State: those of the present time and of the one before it; once the present has half
+ * Blocks and values of value files that were read lately, up to so many bytes. State: those of the present time and of the one before it; once the present has half
  * of the room, a new one begins, and what was not read since is forgotten. A block is admitted at its second miss: among far more blocks
  * than fit, most are not read again in time, and fresh memory for each costs more than reading it.
  */
 import { Arena } from '@kvorum/common';
 import { Block } from './block.ts';
 import type { Found } from './sorted-table.ts';
+import type { ValueReference } from './value-reference.ts';
 
 /** More than a table has. */
 const PLACES_MAX = 2 ** 26;
@@ -16,10 +17,13 @@ const BYTES_PER_MISS = 8 * 1024;
 /** Spreads the blocks of successive tables over the slots. */
 const TABLE_STRIDE = 7919;
 
+/** A block has a number, and a value a string. */
+type Name = number | string;
+
 export class BlockCache {
   readonly #bytesMax: number;
-  #present = new Map<number, Block>();
-  #past = new Map<number, Block>();
+  #present = new Map<Name, Uint8Array>();
+  #past = new Map<Name, Uint8Array>();
   #presentBytes = 0;
   #piece = new Uint8Array(0);
   #pieceEnd = 0;
@@ -37,13 +41,26 @@ export class BlockCache {
   find(table: number, place: number, bytes: number, key: Uint8Array, read: (into: Uint8Array) => Block): Found {
     const cached = this.get(table, place);
     if (cached !== undefined) return cached.find(key);
-    if (bytes > this.#scratch.length) return this.#add(table, place, read(new Uint8Array(bytes))).find(key);
+    const name = table * PLACES_MAX + place;
+    if (bytes > this.#scratch.length) return new Block(this.#add(name, read(new Uint8Array(bytes)).bytes)).find(key);
     // A cold read is repeated, so a block that was slow to fetch is always admitted.
     const isAdmitted = this.#admits(table, place);
     const block = read(this.#scratch.subarray(0, bytes));
-    if (isAdmitted) return this.#addCopy(table, place, block).find(key);
+    if (isAdmitted) return new Block(this.#addCopy(name, block.bytes)).find(key);
     const found = block.find(key);
     return found instanceof Uint8Array ? this.#values.copy(found) : found;
+  }
+
+  /** If the value is not cached, `read` fetches it into the memory that it is given. */
+  value({ file, offset, length }: ValueReference, read: (into: Uint8Array) => Uint8Array): Uint8Array {
+    const name = `${file}:${offset}`;
+    const cached = this.#get(name);
+    if (cached !== undefined) return cached;
+    if (length > this.#scratch.length) return this.#add(name, read(new Uint8Array(length)));
+    // Values of one size lie a multiple of it apart, and would share few slots.
+    const isAdmitted = this.#admits(file, Math.floor(offset / length));
+    const value = read(this.#scratch.subarray(0, length));
+    return isAdmitted ? this.#addCopy(name, value) : this.#values.copy(value);
   }
 
   #admits(table: number, place: number): boolean {
@@ -65,28 +82,32 @@ export class BlockCache {
   }
 
   get(table: number, place: number): Block | undefined {
-    const name = table * PLACES_MAX + place;
-    const block = this.#present.get(name);
-    if (block !== undefined) return block;
+    const bytes = this.#get(table * PLACES_MAX + place);
+    return bytes && new Block(bytes);
+  }
+
+  #get(name: Name): Uint8Array | undefined {
+    const bytes = this.#present.get(name);
+    if (bytes !== undefined) return bytes;
     const past = this.#past.get(name);
     // What it shares its memory with is about to be forgotten.
-    return past && this.#addCopy(table, place, past);
+    return past && this.#addCopy(name, past);
   }
 
-  #addCopy(table: number, place: number, block: Block): Block {
-    const bytes = this.#memoryFor(block.bytes.length);
-    bytes.set(block.bytes);
-    return this.#add(table, place, new Block(bytes));
+  #addCopy(name: Name, bytes: Uint8Array): Uint8Array {
+    const copy = this.#memoryFor(bytes.length);
+    copy.set(bytes);
+    return this.#add(name, copy);
   }
 
-  #add(table: number, place: number, block: Block): Block {
-    if (this.#presentBytes + block.bytes.length > this.#bytesMax / 2) {
+  #add(name: Name, bytes: Uint8Array): Uint8Array {
+    if (this.#presentBytes + bytes.length > this.#bytesMax / 2) {
       this.#past = this.#present;
       this.#present = new Map();
       this.#presentBytes = 0;
     }
-    this.#present.set(table * PLACES_MAX + place, block);
-    this.#presentBytes += block.bytes.length;
-    return block;
+    this.#present.set(name, bytes);
+    this.#presentBytes += bytes.length;
+    return bytes;
   }
 }

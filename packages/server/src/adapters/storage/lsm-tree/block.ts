@@ -1,7 +1,7 @@
 /**
  * Records that stand together, in order: those of a table on disk that are read and checked at once, or some in memory. First come the records,
  * then where each begins, and how many there are, four bytes each. A record is the length of its key (two bytes, the highest bit of which says
- * that the key was removed), the key and the value.
+ * that the key was removed, and the next one that a reference stands in place of the value), the key and the value.
  */
 import type { KeyRange } from '@kvorum/common';
 import { Writer } from '@kvorum/common';
@@ -9,17 +9,28 @@ import type { StateRecord } from '../../../core/index.ts';
 import { compareKey, countBefore, RecordSpan, spansOf } from '../../../core/index.ts';
 import type { Found, SortedTable } from './sorted-table.ts';
 import { REMOVED } from './sorted-table.ts';
+import { ValueReference } from './value-reference.ts';
 
 const HEAD_BYTES = 2;
 const REMOVED_BIT = 0x8000;
+const REFERENCE_BIT = 0x4000;
+const KEY_LENGTH_BITS = REFERENCE_BIT - 1;
 
 /** The space that a record takes in a block, with its head and its offset. */
 export function storedBytes({ start, end }: RecordSpan): number {
   return HEAD_BYTES + end - start + 4;
 }
 
-export function writeRecord(writer: Writer, { bytes, start, valueStart, end, isRemoved }: RecordSpan): void {
-  const head = isRemoved ? (valueStart - start) | REMOVED_BIT : valueStart - start;
+/** The same with the value that it refers to. */
+export function totalBytes(record: RecordSpan): number {
+  return storedBytes(record) + (ValueReference.of(record)?.length ?? 0);
+}
+
+export function writeRecord(
+  writer: Writer,
+  { bytes, start, valueStart, end, isRemoved, isReference }: RecordSpan,
+): void {
+  const head = (valueStart - start) | (isRemoved ? REMOVED_BIT : 0) | (isReference === true ? REFERENCE_BIT : 0);
   writer
     .u8(head >>> 8)
     .u8(head)
@@ -29,7 +40,7 @@ export function writeRecord(writer: Writer, { bytes, start, valueStart, end, isR
 /** The key of the record with which the bytes begin. */
 export function firstKeyOf(bytes: Uint8Array): Uint8Array {
   const head = ((bytes[0] as number) << 8) | (bytes[1] as number);
-  return bytes.subarray(HEAD_BYTES, HEAD_BYTES + (head & ~REMOVED_BIT));
+  return bytes.subarray(HEAD_BYTES, HEAD_BYTES + (head & KEY_LENGTH_BITS));
 }
 
 /** Writes a block behind what the writer has already. */
@@ -83,6 +94,14 @@ export class Block implements SortedTable {
     return this.show(countBefore(this.length, (place) => this.#startOf(place) <= offset) - 1, new RecordSpan());
   }
 
+  /** The record at this offset, if each were followed by the value that it refers to. */
+  recordWithValueAt(offset: number): RecordSpan {
+    const record = new RecordSpan();
+    for (let place = 0, end = 0; place < this.length && end <= offset; place += 1)
+      end += totalBytes(this.show(place, record));
+    return record;
+  }
+
   /** How many records have a lower key. */
   countBefore(key: Uint8Array): number {
     const place = this.placeOf(key);
@@ -112,7 +131,7 @@ export class Block implements SortedTable {
     while (low < high) {
       const middle = (low + high) >>> 1;
       const start = this.#startOf(middle) + HEAD_BYTES;
-      const length = this.#headAt(start - HEAD_BYTES) & ~REMOVED_BIT;
+      const length = this.#headAt(start - HEAD_BYTES) & KEY_LENGTH_BITS;
       const shorter = Math.min(length, key.length);
       let same = Math.min(sameAsLow, sameAsHigh);
       while (same < shorter && key[same] === bytes[start + same]) same += 1;
@@ -132,7 +151,7 @@ export class Block implements SortedTable {
   /** Where the record's value begins in the block. */
   valueStart(place: number): number {
     const start = this.#startOf(place);
-    return start + HEAD_BYTES + (this.#headAt(start) & ~REMOVED_BIT);
+    return start + HEAD_BYTES + (this.#headAt(start) & KEY_LENGTH_BITS);
   }
 
   valueEnd(place: number): number {
@@ -143,13 +162,17 @@ export class Block implements SortedTable {
   show(place: number, span: RecordSpan): RecordSpan {
     const start = this.#startOf(place);
     const head = this.#headAt(start);
-    const valueStart = start + HEAD_BYTES + (head & ~REMOVED_BIT);
-    return span.moveTo(this.bytes, start + HEAD_BYTES, valueStart, this.valueEnd(place), (head & REMOVED_BIT) !== 0);
+    const valueStart = start + HEAD_BYTES + (head & KEY_LENGTH_BITS);
+    span.moveTo(this.bytes, start + HEAD_BYTES, valueStart, this.valueEnd(place), (head & REMOVED_BIT) !== 0);
+    span.isReference = (head & REFERENCE_BIT) !== 0;
+    return span;
   }
 
   find(key: Uint8Array): Found {
     const place = this.placeOf(key);
-    return place >= 0 ? (this.show(place, new RecordSpan()).value ?? REMOVED) : undefined;
+    if (place < 0) return undefined;
+    const record = this.show(place, new RecordSpan());
+    return ValueReference.of(record) ?? record.value ?? REMOVED;
   }
 
   *inOrder({ start, end }: KeyRange, reverse: boolean): Iterable<RecordSpan> {

@@ -13,7 +13,16 @@ import { ReadAhead } from './read-ahead.ts';
 import type { Found, SortedTable } from './sorted-table.ts';
 import { allKeys, iteratorOf } from './sorted-table.ts';
 import type { IndexedBlock, TableSummary } from './table-format.ts';
-import { CHECKSUM_AT, FILTER_AT, LENGTH_AT, positionAt, REMOVED_AT, tableName } from './table-format.ts';
+import {
+  CHECKSUM_AT,
+  FILTER_AT,
+  filterEndOf,
+  hasRemovedAt,
+  LENGTH_AT,
+  positionAt,
+  referencedSumOf,
+  tableName,
+} from './table-format.ts';
 import type { IndexDirectory } from './table-index.ts';
 import { PAGE_ENTRIES, TableIndex } from './table-index.ts';
 
@@ -28,6 +37,7 @@ export class DiskTable implements SortedTable {
   readonly #view: StorageView;
   readonly #cache: BlockCache;
   readonly #index: TableIndex;
+  #referencedBytes: number | undefined;
   #users = 1;
   #onClosed = (): void => undefined;
   /** Resolves when the last user has released the table. */
@@ -58,11 +68,15 @@ export class DiskTable implements SortedTable {
     return this.summary.indexAt;
   }
 
+  get referencedBytes(): number {
+    return (this.#referencedBytes ??= this.#referencedBefore(this.blocks));
+  }
+
   recordAt(fraction: number): RecordSpan {
-    const position = fraction * this.recordBytes;
-    const place = this.blockHolding(position);
-    const block = this.#read(this.#index.passingPageOf(place), place);
-    return block.recordAt((position - this.#positionOf(place)) / block.bytes.length);
+    const offset = fraction * (this.recordBytes + this.referencedBytes);
+    const startOf = (place: number): number => this.#positionOf(place) + this.#referencedBefore(place);
+    const place = countBefore(this.blocks, (each) => startOf(each) <= offset) - 1;
+    return this.#read(this.#index.passingPageOf(place), place).recordWithValueAt(offset - startOf(place));
   }
 
   get blocks(): number {
@@ -111,7 +125,7 @@ export class DiskTable implements SortedTable {
     if (place < 0) return undefined;
     const page = this.#index.pageOf(place);
     const entry = place % PAGE_ENTRIES;
-    if (!mayHave(hash, page.bytes, page.valueStart(entry) + FILTER_AT, page.valueEnd(entry))) return undefined;
+    if (!mayHave(hash, page.bytes, page.valueStart(entry) + FILTER_AT, filterEndOf(page, entry))) return undefined;
     return this.#findInBlock(page, place, key);
   }
 
@@ -146,15 +160,18 @@ export class DiskTable implements SortedTable {
   /** All blocks in order, each with what the index says of it. */
   *indexedBlocks(): Generator<IndexedBlock, undefined> {
     const file = new ReadAhead(this.#view, this.recordBytes);
-    for (let place = 0; place < this.blocks; place += 1) {
+    for (let place = 0, sumBefore = 0; place < this.blocks; place += 1) {
       const page = this.#index.passingPageOf(place);
       const at = page.valueStart(place % PAGE_ENTRIES);
+      const referencedSum = referencedSumOf(page, place % PAGE_ENTRIES);
       yield {
         block: this.#readOn(file, place),
         checksum: u32At(page.bytes, at + CHECKSUM_AT),
-        hasRemoved: page.bytes[at + REMOVED_AT] === 1,
-        filter: page.bytes.subarray(at + FILTER_AT, page.valueEnd(place % PAGE_ENTRIES)),
+        hasRemoved: hasRemovedAt(page.bytes, at),
+        filter: page.bytes.subarray(at + FILTER_AT, filterEndOf(page, place % PAGE_ENTRIES)),
+        referencedBytes: referencedSum - sumBefore,
       };
+      sumBefore = referencedSum;
     }
   }
 
@@ -178,6 +195,11 @@ export class DiskTable implements SortedTable {
     if (crc32(bytes) !== u32At(page.bytes, at + CHECKSUM_AT))
       throw new CorruptRecord(`${this.#path} is corrupt at offset ${positionAt(page.bytes, at)}`);
     return new Block(bytes);
+  }
+
+  /** By the blocks before this one. */
+  #referencedBefore(place: number): number {
+    return place === 0 ? 0 : referencedSumOf(this.#index.passingPageOf(place - 1), (place - 1) % PAGE_ENTRIES);
   }
 
   #positionOf(place: number): number {

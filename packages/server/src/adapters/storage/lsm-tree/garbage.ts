@@ -9,10 +9,13 @@ import { storedBytes } from './block.ts';
 import type { SortedTable } from './sorted-table.ts';
 
 export interface Garbage {
-  /** Of tombstones, shadowed values and obsolete records. */
+  /** Of tombstones, shadowed values and obsolete records, with the values that they refer to. */
   readonly bytes: number;
   readonly tombstones: number;
 }
+
+/** On a volume that is filling up, a compaction leaves a file alone that has a smaller share of garbage. */
+export const GARBAGE_SHARE_MIN = 1 / 128;
 
 /** Shared among the tables by size. The standard error of the garbage share is then at most 4.5 percentage points. */
 const SAMPLES = 128;
@@ -29,16 +32,17 @@ export async function estimateGarbage(
   isObsolete: (record: RecordSpan) => boolean,
   onLive?: (record: RecordSpan, bytes: number) => void,
 ): Promise<Garbage> {
-  const totalBytes = bytesOf(tables);
+  const totalBytes = bytesOf(tables) + referencedBytesOf(tables);
   let bytes = 0;
   let tombstones = 0;
   for (const [place, table] of tables.entries()) {
     if (table.recordBytes === 0) continue;
     const newer = tables.slice(0, place);
-    const wanted = Math.max(SAMPLES_PER_TABLE_MIN, Math.ceil((SAMPLES * table.recordBytes) / totalBytes));
+    const tableBytes = table.recordBytes + (table.referencedBytes ?? 0);
+    const wanted = Math.max(SAMPLES_PER_TABLE_MIN, Math.ceil((SAMPLES * tableBytes) / totalBytes));
     const { blocks = Infinity } = table;
     const samples = table.recordBytes / blocks > LARGE_BLOCK_BYTES ? Math.min(wanted, 2 * blocks) : wanted;
-    const bytesPerSample = table.recordBytes / samples;
+    const bytesPerSample = tableBytes / samples;
     for (let sample = 1; sample <= samples; sample += 1) {
       const record = table.recordAt((sample * GOLDEN_RATIO) % 1);
       const { key, isRemoved } = record;
@@ -50,6 +54,10 @@ export async function estimateGarbage(
     }
   }
   return { bytes, tombstones };
+}
+
+export function referencedBytesOf(tables: readonly SortedTable[]): number {
+  return tables.reduce((sum, { referencedBytes = 0 }) => sum + referencedBytes, 0);
 }
 
 export function bytesOf(tables: readonly SortedTable[]): number {

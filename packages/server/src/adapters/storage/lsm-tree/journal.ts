@@ -1,6 +1,6 @@
 /**
- * What a tree does not have in its tables: a file that begins with the tables there are, the records that are in none, and its own size, and
- * goes on with the records of each commit since. One write at a time, into a place that was made before.
+ * What a tree does not have in its tables: a file that begins with the tables there are, the records that are in none, its own size and the value
+ * files, if there are any, and goes on with the records of each commit since. One write at a time, into a place that was made before.
  */
 import type { Reader } from '@kvorum/common';
 import { decodeAll, DecodeError, Writer } from '@kvorum/common';
@@ -13,10 +13,13 @@ import { numberedName, writeAll } from '../storage-files.ts';
 import type { Block } from './block.ts';
 import type { TableSummary } from './table-format.ts';
 import { allKeys } from './sorted-table.ts';
+import type { ValueFileSummary } from './value-files.ts';
 
 const JOURNAL_NAME = /^journal-(\d{12})$/;
 /** A journal that is being made, or was when the process ended. */
 const FRESH_NAME = 'fresh';
+/** Of the summary of a value file. */
+const VALUE_FILE_BYTES_MAX = 16;
 
 function journalName(number: number): string {
   return numberedName('journal', number);
@@ -27,8 +30,13 @@ export function journalsIn(names: readonly string[]): number[] {
   return names.flatMap((name) => JOURNAL_NAME.exec(name)?.slice(1).map(Number) ?? []);
 }
 
-export interface StoredJournal {
+/** The files that a journal names. */
+interface NamedFiles {
   readonly tables: readonly TableSummary[];
+  readonly values: readonly ValueFileSummary[];
+}
+
+export interface StoredJournal extends NamedFiles {
   /** In the order they were written in. */
   readonly records: readonly StateRecord[];
 }
@@ -57,7 +65,7 @@ export class Journal {
   static async begin(
     files: StorageFiles,
     { number, log, bytesMin }: { readonly number: number; readonly log: number; readonly bytesMin: number },
-    tables: readonly TableSummary[],
+    { tables, values }: NamedFiles,
     records: Block,
   ): Promise<Journal> {
     const name = journalName(number);
@@ -65,8 +73,10 @@ export class Journal {
     let bytes = 0;
     writeFrame(writer, log, 0, () => {
       writeRecords(writer.list(tables, writeSummary), records);
-      bytes = Math.max(bytesMin, 2 * writer.length);
+      bytes = Math.max(bytesMin, 2 * writer.length + VALUE_FILE_BYTES_MAX * values.length);
       writer.uint(bytes);
+      // Without the list, the journal is one of directory format 4.
+      if (values.length > 0) writer.list(values, (_, file) => writer.uint(file.number).uint(file.bytes));
     });
     const { written } = writer;
     await files.create(FRESH_NAME, bytes);
@@ -127,14 +137,14 @@ export async function readJournal(files: StorageFiles, number: number): Promise<
   const first = frameAt(bytes, 0, log);
   if (first?.sequence !== 0) throw damagedAt(0);
   try {
-    const { tables, records, fileBytes } = readFirst(first);
+    const { tables, values, records, fileBytes } = readFirst(first);
     if (fileBytes !== bytes.length) throw damagedAt(Math.min(fileBytes, bytes.length));
     let { end } = first;
     for (let sequence = 1; ; sequence += 1) {
       const frame = frameAt(bytes, end, log);
       if (frame?.sequence !== sequence) {
         if (findFrame(bytes, end, log, sequence) !== undefined || !isCutShort(bytes, end, log)) throw damagedAt(end);
-        return { tables, records };
+        return { tables, values, records };
       }
       records.push(...decodeAll(frame.content, readRecords));
       ({ end } = frame);
@@ -144,10 +154,17 @@ export async function readJournal(files: StorageFiles, number: number): Promise<
   }
 }
 
-function readFirst({ content }: Frame): { tables: TableSummary[]; records: StateRecord[]; fileBytes: number } {
+function readFirst({ content }: Frame): NamedFiles & { records: StateRecord[]; fileBytes: number } {
   return decodeAll(content, (reader) => {
     const tables = reader.list(content.length, readSummary);
-    return { tables, records: readRecords(reader), fileBytes: reader.uint() };
+    const [records, fileBytes] = [readRecords(reader), reader.uint()];
+    const readValueFile = (): ValueFileSummary => ({ number: reader.uint(), bytes: reader.uint() });
+    return {
+      tables,
+      records,
+      fileBytes,
+      values: reader.remaining > 0 ? reader.list(content.length, readValueFile) : [],
+    };
   });
 }
 

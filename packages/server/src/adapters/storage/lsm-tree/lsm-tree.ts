@@ -1,12 +1,12 @@
 /**
  * Records by key, in order, on disk: a log-structured merge-tree (O'Neil, Cheng, Gawlick and O'Neil, 1996). What was written lately is in
- * memory and in the journal; the rest in tables that are never changed, but merged into larger ones meanwhile.
+ * memory and in the journal; the rest in tables that are never changed, but merged into larger ones meanwhile. A large value is written once, to
+ * a value file, and merges copy a reference to it (Lu et al., "WiscKey", 2016).
  *
- * State: the tables, the newest first, and the journal, which names them. Invariants: a commit is on disk as a whole before any read sees it;
- * what a reader began to read stays as it was; a file that the journal does not name is not needed.
+ * State: the tables, the newest first, the value files, and the journal, which names both. Invariants: a commit is on disk as a whole before any
+ * read sees it; what a reader began to read stays as it was; a file that the journal does not name is not needed.
  */
 import type { KeyRange } from '@kvorum/common';
-import { fnv1a } from '@kvorum/common';
 import type { RecordSpan, StateRecord, StateSnapshot } from '../../../core/index.ts';
 import { CorruptRecord, inOneOrder } from '../../../core/index.ts';
 import { NoRoom } from '../disk-room.ts';
@@ -16,22 +16,28 @@ import type { Block } from './block.ts';
 import { blockInOrder, blockOf } from './block.ts';
 import { BlockCache } from './block-cache.ts';
 import { mergeTables, tablesToMerge } from './compaction.ts';
+import type { CompactionHost } from './compaction-host.ts';
 import type { TableCaches } from './disk-table.ts';
 import { DiskTable } from './disk-table.ts';
 import type { Garbage } from './garbage.ts';
-import { bytesOf, estimateGarbage } from './garbage.ts';
+import { bytesOf, estimateGarbage, referencedBytesOf } from './garbage.ts';
+import type { StoredJournal } from './journal.ts';
 import { Journal, journalsIn, readJournal, secureJournal } from './journal.ts';
 import { PageCache } from './page-cache.ts';
 import { RunningMerges } from './running-merges.ts';
 import { Serial } from './serial.ts';
 import type { SortedTable } from './sorted-table.ts';
 import { allKeys, merged } from './sorted-table.ts';
-import type { TableSummary } from './table-format.ts';
 import { fileBytesOf, tableName } from './table-format.ts';
-import { copyTail, trimFile, writeIndexAt } from './table-tail.ts';
+import { shortenTable } from './table-shortening.ts';
+import { trimFile, trimTable } from './table-tail.ts';
 import { TableWriter } from './table-writer.ts';
 import type { PinnedVersion } from './tree-version.ts';
 import { TreeVersion } from './tree-version.ts';
+import { VALUE_FILES_MAX, ValueCollection } from './value-collection.ts';
+import type { ValueFileSummary } from './value-files.ts';
+import { valueFileName, ValueFiles, withLengths } from './value-files.ts';
+import { ValueWriter, writeRecords } from './value-writer.ts';
 
 export interface TreeOptions {
   /** Makes a random number of 32 bits. */
@@ -46,6 +52,8 @@ export interface TreeOptions {
   readonly onFailure: (error: Error) => void;
   /** Bounds the compactions. Default: there is space for any. */
   readonly space?: TreeSpace | undefined;
+  /** The size from which a flush writes a value to a value file. Default: it never does. */
+  readonly separatedBytesMin?: (() => number) | undefined;
   /** Gets each version, from the first one on. Until it resolves, the tree makes no other version and removes no file of this one. */
   readonly onVersion?: (version: TreeVersion) => Promise<void>;
 }
@@ -59,15 +67,14 @@ const JOURNAL_PART_MIN = 1 / 16;
 /** Of what the memory holds: a larger commit in order is a table, and not written to the journal before. */
 const JOURNAL_PART_MAX = 1 / 4;
 
-/** A compaction in parts leaves a table alone that has a smaller share of garbage. */
-const GARBAGE_SHARE_MIN = 1 / 128;
-/** Each part becomes a table, so a table is not split into more. */
-const PARTS_MAX = 256;
+/** Of what the memory holds: flushes append to a value file until it has this size, and this share of all values. The files thus stay few. */
+const VALUE_FILE_MIN = { ofMemory: 32, ofValues: 1 / 8 };
+
 /** With more tables, a compaction in parts ends by merging neighbours. */
 const TABLES_MAX = 48;
 
 /** Others may keep something there, such as the system's lost+found. */
-const OWN_NAME = /^(?:journal-|table-|fresh$)/;
+const OWN_NAME = /^(?:journal-|table-|values-|fresh$)/;
 
 export class LsmTree {
   readonly #files: StorageFiles;
@@ -85,21 +92,26 @@ export class LsmTree {
   #committedBytes = 0;
   readonly #merges = new RunningMerges<DiskTable>();
   readonly #compactions = new Serial();
-  /** The number of the table that is being compacted in parts. Merges take only newer ones. */
-  #shortening: number | undefined;
+  readonly #host: CompactionHost;
+  /** While tables are compacted in parts or values are collected: the number of a table. Merges take only newer ones. */
+  #fence: number | undefined;
+  /** Of the value file that flushes append to. */
+  #valueWriter: ValueWriter | undefined;
   /** The journal that the tree was opened with, if there was no space for a new one. */
   #formerJournal: string | undefined;
   #isClosed = false;
   /** Ends the wait for the readers of a table. */
   #stopWaiting = (): void => undefined;
 
-  private constructor(files: StorageFiles, options: TreeOptions, nextNumber: number, stored?: StoredTree) {
+  private constructor(files: StorageFiles, options: TreeOptions, nextNumber: number, stored?: StoredJournal) {
     this.#files = files;
     this.#options = options;
     this.#caches = { blocks: new BlockCache(options.cacheBytesMax), pages: new PageCache(options.cacheBytesMax / 2) };
     this.#nextNumber = nextNumber;
     const tables = (stored?.tables ?? []).map((summary) => new DiskTable(files, summary, this.#caches));
-    this.#version = new TreeVersion([blockOf(stored?.records ?? [])], tables);
+    const values = new ValueFiles(files, this.#caches.blocks).with(stored?.values ?? []);
+    this.#version = new TreeVersion([blockOf(stored?.records ?? [])], tables, values);
+    this.#host = this.#newHost();
   }
 
   /** Throws CorruptRecord. */
@@ -112,10 +124,13 @@ export class LsmTree {
       tree.#formerJournal = await secureJournal(files, newest);
       await options.onVersion?.(tree.#version);
     });
-    for (const { summary } of tree.#tables) await trimFile(files, summary);
+    for (const { summary } of tree.#tables) await trimTable(files, summary);
+    const values = tree.#version.values.summaries;
+    for (const { number, bytes } of values) await trimFile(files, valueFileName(number), bytes);
     const needed = new Set([
       tree.#journal?.name ?? tree.#formerJournal,
       ...tree.#tables.map(({ summary }) => tableName(summary.number)),
+      ...values.map(({ number }) => valueFileName(number)),
     ]);
     // The former process ended before it could remove the others.
     for (const name of await files.names()) if (OWN_NAME.test(name) && !needed.has(name)) await files.remove(name);
@@ -131,7 +146,7 @@ export class LsmTree {
       const last = Math.max(newest, ...stored.tables.map(({ number }) => number));
       return new LsmTree(files, options, last + 1, stored);
     }
-    if (names.some((name) => name.startsWith('table-'))) {
+    if (names.some((name) => /^(?:table|values)-/.test(name))) {
       throw new CorruptRecord(`the journal in ${files.pathOf('')} is missing`);
     }
     return new LsmTree(files, options, 1);
@@ -139,11 +154,11 @@ export class LsmTree {
 
   /** The space that all records take, garbage included. */
   get bytes(): number {
-    return bytesOf(this.#version.all);
+    return this.#version.bytes;
   }
 
   get isCompacting(): boolean {
-    return this.#merges.size > 0 || this.#shortening !== undefined;
+    return this.#merges.size > 0 || this.#fence !== undefined;
   }
 
   /** About how much was committed since the tree was opened. */
@@ -205,24 +220,36 @@ export class LsmTree {
 
   /** Rejects with CorruptRecord. */
   async estimateGarbage(onLive?: (record: RecordSpan, bytes: number) => void): Promise<Garbage> {
-    const tables = this.#tables;
-    for (const table of tables) table.retain();
+    const { all, tables, values } = this.#version;
+    const release = this.#version.retain();
     try {
-      const { bytes, tombstones } = await estimateGarbage(this.#version.all, this.#options.isObsolete, onLive);
-      return { bytes: tables.reduce((sum, { gapBytes }) => sum + gapBytes, bytes), tombstones };
+      const { bytes, tombstones } = await estimateGarbage(all, this.#options.isObsolete, onLive);
+      // Negative while shadowed records refer to values that a collection has freed.
+      const unreferencedBytes = values.bytes - referencedBytesOf(tables);
+      const unusedBytes = tables.reduce((sum, { gapBytes }) => sum + gapBytes, unreferencedBytes);
+      return { bytes: Math.max(0, bytes + unusedBytes), tombstones };
     } finally {
-      for (const table of tables) table.release();
+      release();
     }
   }
 
   /**
-   * Rewrites everything committed so far without garbage: as one table if there is space for `liveBytes`, otherwise in parts. Reads and
-   * commits go on meanwhile. May reject with NoRoom.
+   * Rewrites everything committed so far without garbage: as one table if there is space for `liveBytes`, otherwise in parts. A value file
+   * stays unless it has more than `garbageShareMax` of garbage. Reads and commits go on meanwhile. May reject with NoRoom.
    */
-  compact(liveBytes = this.bytes): Promise<void> {
-    return this.#compactions.run(() =>
-      liveBytes > this.#scratchBytes ? this.#compactInParts() : this.#compactAtOnce(),
-    );
+  compact(liveBytes = this.bytes, garbageShareMax = 0): Promise<void> {
+    const compactTables = (): Promise<void> =>
+      Math.min(liveBytes, bytesOf(this.#version.all)) > this.#scratchBytes
+        ? this.#compactInParts()
+        : this.#compactAtOnce();
+    return this.#compactions.run(async () => {
+      await this.#collectValues(garbageShareMax).catch(async (error: unknown) => {
+        // The tables may free the space for the next attempt.
+        if (error instanceof NoRoom) await compactTables();
+        throw error;
+      });
+      await compactTables();
+    });
   }
 
   async #compactAtOnce(): Promise<void> {
@@ -242,28 +269,59 @@ export class LsmTree {
     while (this.#merges.size > 0) await this.#merges.next();
     await this.#journalWrites.drained();
     await this.#journal?.close();
-    for (const table of this.#tables) table.release();
+    await this.#sealValues();
+    for (const each of [...this.#tables, this.#version.values]) each.release();
   }
 
   /** Of what the later records are the first. */
   async #moveToDisk(recent: readonly Iterable<RecordSpan>[]): Promise<void> {
     while (this.#merges.size > 0 && this.#merges.freeOf(this.#tables).length >= WAITING_TABLES_MAX)
       await this.#merges.next();
-    const table = await this.#write(async (writer) => {
-      for (const record of merged(recent, false)) {
-        writer.add(record);
-        if (writer.hasPart) await writer.writePart();
-      }
-    });
-    await this.#take(table, () => this.#beginJournal([], [table, ...this.#tables]));
-    this.#committedBytes += table.recordBytes;
+    const { values: former } = this.#version;
+    const values = (this.#valueWriter ??= this.#newValueWriter());
+    try {
+      const table = await this.#write((writer) =>
+        writeRecords(merged(recent, false), writer, values, this.#valueBytesMin),
+      );
+      await this.#take(table, () =>
+        this.#beginJournal([], [table, ...this.#tables], withLengths(this.#version.values.summaries, [values.summary])),
+      );
+      this.#committedBytes += table.recordBytes + table.referencedBytes;
+    } catch (error) {
+      this.#valueWriter = undefined;
+      // After another error, the next start may read the new journal.
+      await (error instanceof NoRoom ? values.giveUp(this.#version.values.summaries) : values.close());
+      throw error;
+    }
+    const { ofMemory, ofValues } = VALUE_FILE_MIN;
+    if (values.summary.bytes >= Math.max(ofMemory * this.#options.memoryBytesMax, ofValues * former.bytes))
+      await this.#sealValues();
     this.#mergeTables();
+    if (this.#version.values.summaries.length > Math.max(VALUE_FILES_MAX, former.summaries.length))
+      this.#inBackground(this.#compactions.run(() => this.#joinValueFiles()));
+  }
+
+  async #joinValueFiles(): Promise<void> {
+    if (this.#version.values.summaries.length > VALUE_FILES_MAX) await this.#collectValues(1);
+  }
+
+  #newValueWriter(): ValueWriter {
+    return new ValueWriter(this.#files, () => this.#takeNumber());
+  }
+
+  /** The next flush begins a new value file. */
+  async #sealValues(): Promise<void> {
+    await this.#valueWriter?.close();
+    this.#valueWriter = undefined;
+  }
+
+  #takeNumber(): number {
+    this.#nextNumber += 1;
+    return this.#nextNumber - 1;
   }
 
   async #write(write: (writer: TableWriter) => Promise<void>): Promise<DiskTable> {
-    const number = this.#nextNumber;
-    this.#nextNumber += 1;
-    const writer = await TableWriter.create(this.#files, number);
+    const writer = await TableWriter.create(this.#files, this.#takeNumber());
     let table: DiskTable | undefined;
     try {
       await write(writer);
@@ -277,6 +335,10 @@ export class LsmTree {
     }
   }
 
+  get #valueBytesMin(): number {
+    return this.#options.separatedBytesMin?.() ?? Infinity;
+  }
+
   get #scratchBytes(): number {
     return this.#options.space?.scratchBytes ?? Infinity;
   }
@@ -285,7 +347,7 @@ export class LsmTree {
   #mergeable(tables: readonly DiskTable[]): readonly DiskTable[] {
     let spaceBytes = this.#scratchBytes;
     const end = tables.findIndex(
-      ({ summary }) => (spaceBytes -= fileBytesOf(summary)) < 0 || summary.number === this.#shortening,
+      ({ summary }) => (spaceBytes -= fileBytesOf(summary)) < 0 || summary.number === this.#fence,
     );
     return end < 0 ? tables : tables.slice(0, end);
   }
@@ -295,9 +357,12 @@ export class LsmTree {
     const count = tablesToMerge(
       this.#mergeable(this.#merges.freeOf(this.#tables)).map(({ recordBytes }) => recordBytes),
     );
-    if (count === 0) return;
-    this.#startMerge(this.#tables.slice(0, count)).catch((error: unknown) => {
-      // Where there is no room for it, the next table makes another attempt.
+    if (count > 0) this.#inBackground(this.#startMerge(this.#tables.slice(0, count)));
+  }
+
+  #inBackground(work: Promise<void>): void {
+    work.catch((error: unknown) => {
+      // Where there is no room for it, the next file makes another attempt.
       if (!(error instanceof NoRoom)) this.#options.onFailure(error as Error);
     });
   }
@@ -313,15 +378,12 @@ export class LsmTree {
 
   async #merge(tables: readonly DiskTable[]): Promise<void> {
     const hasOldest = tables.at(-1) === this.#tables.at(-1);
-    const { space } = this.#options;
-    const largeBytes = (space?.reserveBytes ?? Infinity) / 2;
     const table = await this.#write((writer) =>
       mergeTables(tables, writer, (record) => {
-        if (this.#isClosed) throw new Closed();
-        if (space !== undefined && writer.bytes > largeBytes && space.headroomBytes < 0)
-          throw new NoRoom('a large compaction must not use the reserve');
+        const isNeeded = this.#host.isNeeded(record);
+        this.#host.checkSpace(writer.bytes);
         // With the oldest there is nothing that a removed key would have to hide.
-        return !((hasOldest && record.isRemoved) || this.#options.isObsolete(record));
+        return isNeeded && !(hasOldest && record.isRemoved);
       }),
     );
     await this.#take(table, async () => {
@@ -332,32 +394,45 @@ export class LsmTree {
     });
     for (const { summary } of tables) await this.#files.remove(tableName(summary.number));
     for (const each of tables) each.release();
-    await space?.measure();
+    await this.#options.space?.measure();
   }
 
   /** Goes from the oldest table to the newest, because a tombstone can go only after the values that it hides. */
   async #compactInParts(): Promise<void> {
-    try {
+    await this.#behindFence(async () => {
       for (const { summary } of [...this.#tables].reverse()) {
-        const find = (): DiskTable | undefined => this.#tables.find((each) => each.summary.number === summary.number);
-        this.#shortening = summary.number;
+        this.#fence = summary.number;
         while (this.#merges.size > 0) await this.#merges.next();
-        const table = this.#isClosed ? undefined : find();
-        if (table === undefined) continue;
-        const garbage = await estimateGarbage([table], (record) => !this.#isNeeded(record, table));
-        const isWorthIt = garbage.bytes >= GARBAGE_SHARE_MIN * table.recordBytes;
-        for (let rest = find(); rest !== undefined && (isWorthIt || rest.gapBytes > 0); rest = find()) {
-          // Shortening a file with hard links would corrupt the copies.
-          const isShared = await this.#files.isShared(tableName(summary.number));
-          await (rest.gapBytes > 0 && !isShared ? this.#closeGap(rest) : this.#moveTail(rest, isShared));
-        }
+        if (!this.#isClosed) await shortenTable(this.#host, summary.number);
       }
+    });
+    await this.#joinNeighbours();
+  }
+
+  /** For work that sets the fence. Closing the tree aborts it without an error. */
+  async #behindFence(work: () => Promise<void>): Promise<void> {
+    try {
+      await work();
     } catch (error) {
       if (!(error instanceof Closed)) throw error;
     } finally {
-      this.#shortening = undefined;
+      this.#fence = undefined;
     }
-    await this.#joinNeighbours();
+  }
+
+  async #collectValues(garbageShareMax: number): Promise<void> {
+    if (this.#version.values.summaries.length === 0) return;
+    let sealed: readonly ValueFileSummary[] = [];
+    await this.#commits.run(async () => {
+      await this.#sealValues();
+      sealed = this.#version.values.summaries;
+    });
+    await this.#behindFence(async () => {
+      while (this.#merges.size > 0) await this.#merges.next();
+      if (this.#isClosed) return;
+      this.#fence = this.#tables[0]?.summary.number;
+      await new ValueCollection(this.#host, this.#newValueWriter()).run(sealed, garbageShareMax);
+    });
   }
 
   /** Keeps the remains of old tables from piling up on a volume that never has space to merge them all. */
@@ -369,81 +444,40 @@ export class LsmTree {
     }
   }
 
-  /** Whether dropping this record of the table could change what a read returns. */
-  #isNeeded(record: RecordSpan, table: DiskTable): boolean {
-    if (this.#isClosed) throw new Closed();
-    if (this.#options.isObsolete(record)) return false;
-    const { key, isRemoved } = record;
-    const hash = fnv1a(key);
-    const own = this.#version.all.indexOf(table);
-    const isIn = (other: SortedTable): boolean => other.find(key, hash) !== undefined;
-    if (this.#version.all.some((other, place) => place < own && isIn(other))) return false;
-    return !isRemoved || this.#version.all.some((other, place) => place > own && isIn(other));
-  }
-
-  /** Moves the needed records of the last blocks to a new table. The old one gets an index without those blocks, at the end of its file. */
-  async #moveTail(table: DiskTable, movesAll: boolean): Promise<void> {
-    const { summary, recordBytes } = table;
-    await this.#options.space?.measure();
-    // The other half of the free space is for the index, unless that is larger.
-    const scratchBytes = this.#scratchBytes;
-    const partBytes = Math.min(scratchBytes, 1.5 * scratchBytes - summary.indexBytes);
-    const isWhole = movesAll || recordBytes + summary.indexBytes <= scratchBytes;
-    if (!isWhole && partBytes < recordBytes / PARTS_MAX) throw new NoRoom('no space for a part of a table');
-    const kept = isWhole ? 0 : Math.min(table.blockHolding(recordBytes - partBytes) + 1, table.blocks - 1);
-    const part = await this.#write((writer) =>
-      copyTail(table, kept, writer, (record) => this.#isNeeded(record, table)),
-    );
-    const parts = part.recordBytes > 0 ? [part] : [];
-    try {
-      const rest = kept > 0 ? await writeIndexAt(this.#files, table, kept, fileBytesOf(summary)) : undefined;
-      await this.#replace(table, rest, parts);
-    } catch (error) {
-      if (error instanceof NoRoom) await Promise.all([this.#discard(part), trimFile(this.#files, summary)]);
-      throw error;
-    }
-    if (parts.length === 0) await this.#discard(part);
-    if (kept === 0) await this.#files.remove(tableName(summary.number));
-    await this.#retire(table);
-  }
-
-  /** Moves the index to the end of the blocks, and frees the rest of the file. */
-  async #closeGap(table: DiskTable): Promise<void> {
-    const { summary, gapBytes, blocks } = table;
-    // The gap includes the former index, which was larger, so the new copy does not reach the one in use.
-    const rest = await writeIndexAt(this.#files, table, blocks, summary.indexAt - gapBytes);
-    await this.#replace(table, rest, []);
-    await this.#retire(table);
-    await trimFile(this.#files, rest);
-  }
-
-  /** Puts the shortened table and its parts in the place of the table. They have no key in common, so their order does not matter. */
-  async #replace(table: DiskTable, rest: TableSummary | undefined, parts: readonly DiskTable[]): Promise<void> {
-    const shortened = rest && new DiskTable(this.#files, rest, this.#caches);
-    const tables = shortened === undefined ? parts : [shortened, ...parts];
-    try {
-      await shortened?.loadIndex();
-      await this.#writeJournal(() =>
-        this.#beginJournal(
-          this.#recent,
-          this.#tables.flatMap((each) => (each === table ? tables : [each])),
-        ),
-      );
-    } catch (error) {
-      shortened?.release();
-      throw error;
-    }
-  }
-
-  /** Waits for the readers of a replaced table, such as a backup: its bytes must not change under them. */
-  async #retire(table: DiskTable): Promise<void> {
-    table.release();
-    await new Promise<void>((resolve) => {
-      this.#stopWaiting = resolve;
-      if (this.#isClosed) resolve();
-      void table.closed.then(resolve);
-    });
-    if (this.#isClosed) throw new Closed();
+  #newHost(): CompactionHost {
+    return {
+      files: this.#files,
+      version: () => this.#version,
+      isNeeded: (record) => {
+        if (this.#isClosed) throw new Closed();
+        return !this.#options.isObsolete(record);
+      },
+      measureScratchBytes: async () => {
+        await this.#options.space?.measure();
+        return this.#scratchBytes;
+      },
+      checkSpace: (writtenBytes) => {
+        const { space } = this.#options;
+        if (space !== undefined && writtenBytes > space.reserveBytes / 2 && space.headroomBytes < 0)
+          throw new NoRoom('a large compaction must not use the reserve');
+      },
+      write: (write) => this.#write(write),
+      open: (summary) => new DiskTable(this.#files, summary, this.#caches),
+      discard: (table) => this.#discard(table),
+      change: (change) =>
+        this.#writeJournal(() => {
+          const { tables, values } = change(this.#version);
+          return this.#beginJournal(this.#recent, tables, values);
+        }),
+      awaitReaders: async (closed) => {
+        await new Promise<void>((resolve) => {
+          this.#stopWaiting = resolve;
+          if (this.#isClosed) resolve();
+          void closed.then(resolve);
+        });
+        if (this.#isClosed) throw new Closed();
+      },
+    };
   }
 
   async #discard(table: DiskTable): Promise<void> {
@@ -451,28 +485,33 @@ export class LsmTree {
     await this.#files.remove(tableName(table.summary.number));
   }
 
-  /** From when it returns on, the tree has these tables. */
-  async #beginJournal(recent: readonly Block[], tables: readonly DiskTable[]): Promise<Journal> {
+  /** From when it returns on, the tree has these files. */
+  async #beginJournal(
+    recent: readonly Block[],
+    tables: readonly DiskTable[],
+    values = this.#version.values.summaries,
+  ): Promise<Journal> {
     const before = this.#journal;
-    const number = this.#nextNumber;
-    this.#nextNumber += 1;
+    const number = this.#takeNumber();
     const { newId, memoryBytesMax } = this.#options;
     const journal = await Journal.begin(
       this.#files,
       { number, log: newId(), bytesMin: Math.ceil(memoryBytesMax * JOURNAL_PART_MIN) },
-      tables.map(({ summary }) => summary),
+      { tables: tables.map(({ summary }) => summary), values },
       blockInOrder(merged(recent.map(recordsOf), false)),
     );
     this.#journal = journal;
-    await this.#hold(recent, tables);
+    const former = this.#version.values;
+    await this.#hold(recent, tables, former.with(values));
+    former.release();
     await before?.remove(this.#files);
     if (before === undefined && this.#formerJournal !== undefined) await this.#files.remove(this.#formerJournal);
     return journal;
   }
 
   /** What reads see from now on. */
-  async #hold(recent: readonly Block[], tables: readonly DiskTable[]): Promise<void> {
-    this.#version = new TreeVersion(recent, tables);
+  async #hold(recent: readonly Block[], tables: readonly DiskTable[], values = this.#version.values): Promise<void> {
+    this.#version = new TreeVersion(recent, tables, values);
     await this.#options.onVersion?.(this.#version);
   }
 
@@ -523,11 +562,6 @@ function* beginningOf(records: Iterator<RecordSpan>, maxBytes: number): Iterable
 }
 
 class Closed extends Error {}
-
-interface StoredTree {
-  readonly tables: readonly TableSummary[];
-  readonly records: readonly StateRecord[];
-}
 
 /** So that there are few of them: each is several times larger than the one before. */
 function joined(blocks: readonly Block[]): readonly Block[] {

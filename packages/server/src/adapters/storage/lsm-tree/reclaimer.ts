@@ -7,6 +7,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { NoRoom } from '../disk-room.ts';
 import type { TreeSpace } from '../volume.ts';
 import type { Garbage } from './garbage.ts';
+import { GARBAGE_SHARE_MIN } from './garbage.ts';
 import type { LsmTree } from './lsm-tree.ts';
 
 /** How often the owner calls {@link Reclaimer.tick}. */
@@ -18,6 +19,8 @@ const IDLE_BYTES_MAX = MIB / 4;
 /** The garbage that is worth a compaction: both this share of the tree and this size. */
 const WHEN_IDLE = { share: 1 / 5, bytes: 4 * MIB };
 const WHEN_BUSY = { share: 2 / 3, bytes: 256 * MIB };
+/** A compaction leaves a value file alone whose share of garbage is so much of that threshold, or less. */
+const TOLERATED_OF_THRESHOLD = 3 / 4;
 /** Tombstones are small but slow scans down. From this number on, each is worth rewriting so many bytes of an idle tree. */
 const TOMBSTONES_MIN = 256;
 const BYTES_PER_TOMBSTONE = 4096;
@@ -140,25 +143,26 @@ export class Reclaimer {
     this.#isWorking = true;
     const tombstoneBytes = this.#tombstoneBytes;
     const garbage = await this.#tree.estimateGarbage();
-    if (this.#isWorthCompacting(garbage, isIdle)) await this.#compact(garbage.bytes);
+    if (this.#isWorthCompacting(garbage, isIdle)) await this.#compact(garbage.bytes, isIdle);
     this.#failures = this.#intervalsToWait > 0 ? this.#failures + 1 : 0;
     this.#tombstoneBytes -= tombstoneBytes;
     this.#mayHaveOldBacklog = false;
     this.#isWorking = false;
   }
 
-  async #compact(garbageBytes: number): Promise<void> {
+  async #compact(garbageBytes: number, isIdle: boolean): Promise<void> {
     const { bytes, committedBytes } = this.#tree;
     const isScarce = garbageBytes >= this.#scarceBytes;
+    const toleratedShare = TOLERATED_OF_THRESHOLD * (isIdle ? WHEN_IDLE : WHEN_BUSY).share;
     this.#host?.onStarted(garbageBytes);
     try {
-      await this.#tree.compact(bytes - garbageBytes);
+      await this.#tree.compact(bytes - garbageBytes, isScarce ? GARBAGE_SHARE_MIN : toleratedShare);
       this.#host?.onReclaimed(Math.max(0, bytes + this.#tree.committedBytes - committedBytes - this.#tree.bytes));
     } catch (error) {
       if (!(error instanceof NoRoom)) throw error;
       this.onObsolete();
       // The retry begins at once, before a waiting commit can take the freed space.
-      if ((await this.#host?.makeRoom()) === true) return this.#compact(garbageBytes);
+      if ((await this.#host?.makeRoom()) === true) return this.#compact(garbageBytes, isIdle);
       this.#host?.onNoRoom(garbageBytes);
       this.#intervalsToWait = isScarce ? 1 : INTERVALS_AFTER_NO_ROOM;
     }

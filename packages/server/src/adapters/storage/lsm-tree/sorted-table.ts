@@ -3,6 +3,7 @@ import type { KeyRange } from '@kvorum/common';
 import type { RecordSpan } from '../../../core/index.ts';
 import { compareKey } from '../../../core/index.ts';
 import { COLD, isWarm } from '../../../core/storage/cold-read.ts';
+import type { ValueReference } from './value-reference.ts';
 
 export const allKeys: KeyRange = { start: new Uint8Array(), end: undefined };
 
@@ -10,14 +11,16 @@ export const allKeys: KeyRange = { start: new Uint8Array(), end: undefined };
 export const REMOVED = Symbol('removed');
 
 /** Undefined: the table does not say. */
-export type Found = Uint8Array | typeof REMOVED | undefined;
+export type Found = Uint8Array | ValueReference | typeof REMOVED | undefined;
 
 export interface SortedTable {
   /** The space that its records take; 0 if it has none. */
   readonly recordBytes: number;
+  /** The size of the values that they refer to; undefined in memory. */
+  readonly referencedBytes?: number;
   /** The number of blocks on disk; undefined in memory. */
   readonly blocks?: number;
-  /** The record at this fraction of that space, from 0 up to but excluding 1. */
+  /** The record at this fraction of both sizes together, from 0 up to but excluding 1. */
   recordAt(fraction: number): RecordSpan;
   /** `hash` is the `fnv1a` of the key, for the filters of all tables. */
   find(key: Uint8Array, hash: number): Found;

@@ -1,6 +1,7 @@
 /**
  * A table file has blocks, and then an index of them, which is a block itself. For the first key of each block the index has where the block
- * begins (six bytes), its length and checksum (four each), whether it has tombstones (one), and a Bloom filter of its keys. The checksum of
+ * begins (six bytes), its length and checksum (four each), flags (one), and a Bloom filter of its keys. From the first block with
+ * a reference to a value file on, it ends with the size of the values that the table has referred to so far (six). The checksum of
  * the index is in the journal, so any other bytes than those that were written are detected on read.
  */
 import type { Writer } from '@kvorum/common';
@@ -23,6 +24,8 @@ export interface BlockFacts {
   readonly checksum: number;
   readonly hasRemoved: boolean;
   readonly filter: Uint8Array;
+  /** The size of the values that its records refer to. */
+  readonly referencedBytes: number;
 }
 
 export interface IndexedBlock extends BlockFacts {
@@ -32,8 +35,12 @@ export interface IndexedBlock extends BlockFacts {
 /** Offsets within the value of an index entry. */
 export const LENGTH_AT = 6;
 export const CHECKSUM_AT = 10;
-export const REMOVED_AT = 14;
+const FLAGS_AT = 14;
 export const FILTER_AT = 15;
+
+const HAS_REMOVED = 1;
+const HAS_REFERENCED_SUM = 2;
+const U48_BYTES = 6;
 
 export function tableName(number: number): string {
   return numberedName('table', number);
@@ -43,13 +50,46 @@ export function fileBytesOf({ indexAt, indexBytes }: TableSummary): number {
   return indexAt + indexBytes;
 }
 
-export function writeIndexValue(writer: Writer, position: number, length: number, facts: BlockFacts): void {
-  const high = Math.floor(position / 2 ** 32);
-  writer.u8(high >>> 8).u8(high);
-  writer.u32(position).u32(length).u32(facts.checksum).bool(facts.hasRemoved).raw(facts.filter);
+/** `referencedSum`: the referenced bytes of this block and all before it. */
+export function writeIndexValue(
+  writer: Writer,
+  position: number,
+  length: number,
+  { checksum, hasRemoved, filter }: BlockFacts,
+  referencedSum: number,
+): void {
+  const flags = (hasRemoved ? HAS_REMOVED : 0) | (referencedSum > 0 ? HAS_REFERENCED_SUM : 0);
+  writeU48(writer, position);
+  writer.u32(length).u32(checksum).u8(flags).raw(filter);
+  if (referencedSum > 0) writeU48(writer, referencedSum);
 }
 
 /** Where the block begins whose index value is at this offset. */
 export function positionAt(bytes: Uint8Array, at: number): number {
+  return u48At(bytes, at);
+}
+
+export function hasRemovedAt(bytes: Uint8Array, at: number): boolean {
+  return ((bytes[at + FLAGS_AT] as number) & HAS_REMOVED) !== 0;
+}
+
+/** Where the filter of this entry of an index page ends. */
+export function filterEndOf(page: Block, entry: number): number {
+  const hasSum = ((page.bytes[page.valueStart(entry) + FLAGS_AT] as number) & HAS_REFERENCED_SUM) !== 0;
+  return page.valueEnd(entry) - (hasSum ? U48_BYTES : 0);
+}
+
+export function referencedSumOf(page: Block, entry: number): number {
+  const at = filterEndOf(page, entry);
+  return at < page.valueEnd(entry) ? u48At(page.bytes, at) : 0;
+}
+
+function writeU48(writer: Writer, value: number): void {
+  const high = Math.floor(value / 2 ** 32);
+  writer.u8(high >>> 8).u8(high);
+  writer.u32(value);
+}
+
+function u48At(bytes: Uint8Array, at: number): number {
   return ((bytes[at] as number) * 256 + (bytes[at + 1] as number)) * 2 ** 32 + u32At(bytes, at + 2);
 }

@@ -59,9 +59,12 @@ export async function writeIndexAt(
   return { number, indexAt, indexBytes, indexChecksum };
 }
 
-/** Frees whatever follows the table's index, unless a copy of the directory may need it. */
-export async function trimFile(files: StorageFiles, summary: TableSummary): Promise<void> {
-  const name = tableName(summary.number);
-  if ((await files.size(name)) > fileBytesOf(summary) && !(await files.isShared(name)))
-    await files.truncate(name, fileBytesOf(summary));
+/** Frees whatever follows these bytes, unless a copy of the directory may need it. */
+export async function trimFile(files: StorageFiles, name: string, bytes: number): Promise<void> {
+  if ((await files.size(name)) > bytes && !(await files.isShared(name))) await files.truncate(name, bytes);
+}
+
+/** Frees whatever follows the table's index. */
+export function trimTable(files: StorageFiles, summary: TableSummary): Promise<void> {
+  return trimFile(files, tableName(summary.number), fileBytesOf(summary));
 }

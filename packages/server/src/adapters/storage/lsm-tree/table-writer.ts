@@ -10,6 +10,7 @@ import { filterOf } from './bloom-filter.ts';
 import { IndexWriter } from './index-writer.ts';
 import type { BlockFacts, IndexedBlock, TableSummary } from './table-format.ts';
 import { tableName, writeIndexValue } from './table-format.ts';
+import { ValueReference } from './value-reference.ts';
 
 /** A block ends with the record that makes it as large. */
 const BLOCK_BYTES = 4 * 1024;
@@ -33,6 +34,9 @@ export class TableWriter {
   #firstKey: Uint8Array | undefined;
   #hasRemoved = false;
   #hashes: number[] = [];
+  #referencedBytes = 0;
+  /** Of the blocks before it. */
+  #referencedSum = 0;
 
   private constructor(files: StorageFiles, number: number, file: FreshFile) {
     this.#files = files;
@@ -59,6 +63,7 @@ export class TableWriter {
     this.#firstKey ??= copyBytes(record.key);
     this.#hasRemoved ||= record.isRemoved;
     this.#hashes.push(fnv1a(record.bytes, record.start, record.valueStart));
+    this.#referencedBytes += ValueReference.of(record)?.length ?? 0;
     this.#block.add(record);
     if (this.#block.bytes >= BLOCK_BYTES) this.#endBlock();
   }
@@ -109,18 +114,25 @@ export class TableWriter {
   #endBlock(): void {
     if (this.#firstKey === undefined) return;
     const block = this.#block.finish();
-    const indexed = { checksum: crc32(block), hasRemoved: this.#hasRemoved, filter: filterOf(this.#hashes) };
+    const indexed = {
+      checksum: crc32(block),
+      hasRemoved: this.#hasRemoved,
+      filter: filterOf(this.#hashes),
+      referencedBytes: this.#referencedBytes,
+    };
     this.#noteBlock(this.#firstKey, block.length, indexed);
     this.#firstKey = undefined;
     this.#hasRemoved = false;
     this.#hashes = [];
+    this.#referencedBytes = 0;
   }
 
   /** The part ends with the block. */
   #noteBlock(firstKey: Uint8Array, length: number, facts: BlockFacts): void {
     const position = this.#partAt + this.#part.length - length;
     const entry = new Writer().raw(firstKey);
-    writeIndexValue(entry, position, length, facts);
+    this.#referencedSum += facts.referencedBytes;
+    writeIndexValue(entry, position, length, facts, this.#referencedSum);
     this.#index.add(new RecordSpan().moveTo(entry.memory, 0, firstKey.length, entry.length, false));
     entry.release();
     this.#block = new BlockWriter(this.#part);

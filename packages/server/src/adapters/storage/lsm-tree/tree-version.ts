@@ -4,11 +4,15 @@
  */
 import type { KeyRange } from '@kvorum/common';
 import { fnv1a } from '@kvorum/common';
-import type { StateRecord, StateSnapshot } from '../../../core/index.ts';
+import type { StateSnapshot } from '../../../core/index.ts';
 import type { Block } from './block.ts';
 import type { DiskTable } from './disk-table.ts';
+import { bytesOf } from './garbage.ts';
 import type { SortedTable } from './sorted-table.ts';
-import { merged, REMOVED } from './sorted-table.ts';
+import { REMOVED } from './sorted-table.ts';
+import { TreeSnapshot } from './tree-snapshot.ts';
+import type { ValueFiles } from './value-files.ts';
+import { ValueReference } from './value-reference.ts';
 
 export type PinnedVersion = Pick<TreeVersion, 'get' | 'snapshot'> & { close(): void };
 
@@ -19,17 +23,25 @@ export class TreeVersion {
   readonly tables: readonly DiskTable[];
   /** Both. */
   readonly all: readonly SortedTable[];
+  readonly values: ValueFiles;
 
-  constructor(recent: readonly Block[], tables: readonly DiskTable[]) {
+  constructor(recent: readonly Block[], tables: readonly DiskTable[], values: ValueFiles) {
     this.recent = recent;
     this.tables = tables;
     this.all = [...recent, ...tables];
+    this.values = values;
+  }
+
+  /** The space that all records and values take, garbage included. */
+  get bytes(): number {
+    return bytesOf(this.all) + this.values.bytes;
   }
 
   get(key: Uint8Array): Uint8Array | undefined {
     const hash = fnv1a(key);
     for (const table of this.all) {
       const found = table.find(key, hash);
+      if (found instanceof ValueReference) return this.values.get(found);
       if (found !== undefined) return found === REMOVED ? undefined : found;
     }
     return undefined;
@@ -37,32 +49,7 @@ export class TreeVersion {
 
   /** Keeps the files open until it is closed. */
   snapshot(range: KeyRange, reverse: boolean): StateSnapshot {
-    let budget: Parameters<StateSnapshot['next']>[1];
-    const records = merged(
-      this.all.map((table) => table.inOrder(range, reverse)),
-      reverse,
-      ({ start, end }) => budget?.charge(end - start),
-    );
-    // A cold read leaves these for the next call.
-    const part: StateRecord[] = [];
-    let bytes = 0;
-    return {
-      next: (maxBytes, ofPart) => {
-        budget = ofPart;
-        while (bytes < maxBytes) {
-          const next = records.next();
-          if (next.done === true) break;
-          const { key, value } = next.value;
-          if (value === undefined && budget === undefined) continue;
-          part.push({ key, value });
-          bytes += key.length + (value?.length ?? 0);
-          if (budget?.isSpent === true) break;
-        }
-        bytes = 0;
-        return part.splice(0);
-      },
-      close: this.#retain(),
-    };
+    return new TreeSnapshot(this.all, this.values, range, reverse, this.retain());
   }
 
   /** Like `snapshot`, for any number of reads. */
@@ -70,13 +57,14 @@ export class TreeVersion {
     return {
       get: (key) => this.get(key),
       snapshot: (range, reverse) => this.snapshot(range, reverse),
-      close: this.#retain(),
+      close: this.retain(),
     };
   }
 
-  /** Returns the function that releases the tables. */
-  #retain(): () => void {
-    for (const table of this.tables) table.retain();
-    return () => this.tables.forEach((table) => table.release());
+  /** Keeps the files open until the returned function is called. */
+  retain(): () => void {
+    const held = [...this.tables, this.values];
+    for (const each of held) each.retain();
+    return () => held.forEach((each) => each.release());
   }
 }

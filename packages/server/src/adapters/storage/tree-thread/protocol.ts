@@ -4,6 +4,7 @@ import type { Garbage } from '../lsm-tree/garbage.ts';
 import type { TreeOptions } from '../lsm-tree/lsm-tree.ts';
 import type { TableSummary } from '../lsm-tree/table-format.ts';
 import type { IndexDirectory } from '../lsm-tree/table-index.ts';
+import type { ValueFileSummary } from '../lsm-tree/value-files.ts';
 import type { TreeSpace } from '../volume.ts';
 import type { SentError } from './sent-error.ts';
 
@@ -16,8 +17,8 @@ export interface TreeCalls {
   commit(): Promise<void>;
   commitInOrder(): Promise<void>;
   estimateGarbage(): Promise<{ readonly garbage: Garbage; readonly live: readonly LiveSample[] }>;
-  compact(liveBytes: number): Promise<void>;
-  /** The mirror has closed this table. */
+  compact(liveBytes: number, garbageShareMax?: number): Promise<void>;
+  /** The mirror has closed this table or set of value files. */
   release(id: number): void;
   /** Only exchanges the states. */
   poll(): void;
@@ -38,6 +39,7 @@ export interface HostCalls {
 export interface HostState {
   readonly generations: Generations;
   readonly space: SpaceFigures | undefined;
+  readonly separatedBytesMin: number;
 }
 
 export type SpaceFigures = Omit<TreeSpace, 'measure'>;
@@ -58,6 +60,7 @@ export interface LiveSample {
 export interface PublishedVersion {
   readonly recent: readonly PublishedPart<Uint8Array>[];
   readonly tables: readonly PublishedPart<PublishedTable>[];
+  readonly values: PublishedPart<readonly ValueFileSummary[]>;
 }
 
 export interface PublishedPart<Content> {

@@ -13,7 +13,6 @@ import { RecordSpan, spansOf } from '../../../core/index.ts';
 import type { Generations } from '../generations.ts';
 import { BlockWriter } from '../lsm-tree/block.ts';
 import type { Garbage } from '../lsm-tree/garbage.ts';
-import { bytesOf } from '../lsm-tree/garbage.ts';
 import type { LsmTree, TreeOptions } from '../lsm-tree/lsm-tree.ts';
 import { Serial } from '../lsm-tree/serial.ts';
 import type { PinnedVersion } from '../lsm-tree/tree-version.ts';
@@ -52,7 +51,10 @@ export class ThreadedTree implements Tree {
   #phase: 'opening' | 'open' | 'ended' = 'opening';
   #closing: Promise<void> | undefined;
 
-  private constructor(files: StorageFiles, { cacheBytesMax, generations, space, onFailure }: ThreadedTreeOptions) {
+  private constructor(
+    files: StorageFiles,
+    { cacheBytesMax, generations, space, separatedBytesMin, onFailure }: ThreadedTreeOptions,
+  ) {
     // Flags and NODE_OPTIONS are meant for the main program: a preloaded module or --input-type would break the thread.
     this.#worker = new Worker(new URL(PROGRAM, import.meta.url), {
       execArgv: [],
@@ -67,6 +69,7 @@ export class ThreadedTree implements Tree {
     };
     const state = (): HostState => ({
       generations,
+      separatedBytesMin: separatedBytesMin?.() ?? Infinity,
       space: space && {
         reserveBytes: space.reserveBytes,
         headroomBytes: space.headroomBytes,
@@ -99,7 +102,7 @@ export class ThreadedTree implements Tree {
   }
 
   get bytes(): number {
-    return bytesOf(this.#mirror.version.all);
+    return this.#mirror.version.bytes;
   }
 
   get isCompacting(): boolean {
@@ -138,8 +141,8 @@ export class ThreadedTree implements Tree {
     return garbage;
   }
 
-  async compact(liveBytes = this.bytes): Promise<void> {
-    if (this.#closing === undefined) await this.#call('compact', liveBytes);
+  async compact(liveBytes = this.bytes, garbageShareMax?: number): Promise<void> {
+    if (this.#closing === undefined) await this.#call('compact', liveBytes, garbageShareMax);
   }
 
   close(): Promise<void> {

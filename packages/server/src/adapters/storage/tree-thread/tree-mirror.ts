@@ -9,40 +9,52 @@ import type { TableCaches } from '../lsm-tree/disk-table.ts';
 import { DiskTable } from '../lsm-tree/disk-table.ts';
 import { PageCache } from '../lsm-tree/page-cache.ts';
 import { TreeVersion } from '../lsm-tree/tree-version.ts';
+import { ValueFiles } from '../lsm-tree/value-files.ts';
 import type { StorageFiles } from '../storage-files.ts';
 import type { PublishedPart, PublishedVersion } from './protocol.ts';
 
 export class TreeMirror {
-  version = new TreeVersion([], []);
+  version: TreeVersion;
   readonly #files: StorageFiles;
   readonly #caches: TableCaches;
   readonly #onClosed: (id: number) => void;
   #recent = new Map<number, Block>();
   #tables = new Map<number, DiskTable>();
+  /** The one set of the latest version. */
+  #values = new Map<number, ValueFiles>();
 
-  /** `onClosed` gets the id of each table that nobody reads any more. */
+  /** `onClosed` gets the id of each table and set of value files that nobody reads any more. */
   constructor(files: StorageFiles, cacheBytesMax: number, onClosed: (id: number) => void) {
     this.#files = files;
     this.#caches = { blocks: new BlockCache(cacheBytesMax), pages: new PageCache(cacheBytesMax / 2) };
     this.#onClosed = onClosed;
+    this.version = new TreeVersion([], [], new ValueFiles(files, this.#caches.blocks));
   }
 
-  /** Throws if a new table cannot be opened. */
-  update({ recent, tables }: PublishedVersion): void {
-    const before = this.#tables;
+  /** Throws if a new file cannot be opened. */
+  update({ recent, tables, values }: PublishedVersion): void {
+    const before = [...this.#tables, ...this.#values];
     this.#recent = partsOf(recent, this.#recent, (bytes) => new Block(bytes));
-    this.#tables = partsOf(tables, before, ({ summary, directory }, id) => {
+    this.#tables = partsOf(tables, this.#tables, ({ summary, directory }, id) => {
       const table = new DiskTable(this.#files, summary, this.#caches, directory);
       void table.closed.then(() => this.#onClosed(id));
       return table;
     });
-    this.version = new TreeVersion([...this.#recent.values()], [...this.#tables.values()]);
-    for (const [id, table] of before) if (!this.#tables.has(id)) table.release();
+    this.#values = partsOf([values], this.#values, (summaries, id) => {
+      const next = this.version.values.with(summaries);
+      void next.released.then(() => this.#onClosed(id));
+      return next;
+    });
+    const [recentBlocks, diskTables] = [[...this.#recent.values()], [...this.#tables.values()]];
+    this.version = new TreeVersion(recentBlocks, diskTables, this.#values.get(values.id) as ValueFiles);
+    for (const [id, part] of before) if (!this.#tables.has(id) && !this.#values.has(id)) part.release();
   }
 
   close(): void {
-    for (const table of this.#tables.values()) table.release();
-    this.#tables.clear();
+    for (const parts of [this.#tables, this.#values]) {
+      for (const part of parts.values()) part.release();
+      parts.clear();
+    }
   }
 }
 

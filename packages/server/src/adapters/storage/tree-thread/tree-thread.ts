@@ -37,6 +37,7 @@ const calls: TreeCalls = {
       cacheBytesMax: CACHE_BYTES,
       isObsolete: (record) => isOfFormerGeneration(record, host.remoteState.generations),
       space: host.remoteState.space && spaceOfHost(),
+      separatedBytesMin: () => host.remoteState.separatedBytesMin,
       onVersion: (version) => host.call('publish', publisher.describe(version)),
       onFailure: (error) => host.notify('fail', errorToSend(error)),
     });
@@ -49,7 +50,7 @@ const calls: TreeCalls = {
     const garbage = await tree().estimateGarbage(({ key }, bytes) => live.push({ key: copyBytes(key), bytes }));
     return { garbage, live };
   },
-  compact: (liveBytes) => tree().compact(liveBytes),
+  compact: (liveBytes, garbageShareMax) => tree().compact(liveBytes, garbageShareMax),
   release: (id) => publisher.release(id),
   poll: () => undefined,
   close: () => tree().close(),
@@ -59,7 +60,7 @@ const host: Channel<HostCalls, HostState> = new Channel(
   parentPort as MessagePort,
   calls,
   (): TreeState => ({ isCompacting: opened?.isCompacting ?? false, committedBytes: opened?.committedBytes ?? 0 }),
-  { generations: new Map(), space: undefined },
+  { generations: new Map(), space: undefined, separatedBytesMin: Infinity },
 );
 
 function spaceOfHost(): TreeSpace {

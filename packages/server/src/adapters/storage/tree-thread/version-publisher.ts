@@ -1,30 +1,39 @@
 /**
  * Describes the versions of a tree for its mirror on the main thread.
  *
- * State: the ids of the parts that were published, and the tables that the mirror has open. Invariant: the mirror counts as a reader of each
- * such table, so that the tree does not shorten its file.
+ * State: the ids of the parts that were published, and the files that the mirror has open. Invariant: the mirror counts as a reader of each
+ * such file, so that the tree does not shorten it.
  */
 import type { DiskTable } from '../lsm-tree/disk-table.ts';
 import type { TreeVersion } from '../lsm-tree/tree-version.ts';
+import type { ValueFiles } from '../lsm-tree/value-files.ts';
 import type { PublishedPart, PublishedVersion } from './protocol.ts';
 
 export class VersionPublisher {
   readonly #ids = new WeakMap<object, number>();
-  readonly #retained = new Map<number, DiskTable>();
+  readonly #retained = new Map<number, DiskTable | ValueFiles>();
   #lastId = 0;
 
   /** Throws CorruptRecord. */
-  describe({ recent, tables }: TreeVersion): PublishedVersion {
+  describe({ recent, tables, values }: TreeVersion): PublishedVersion {
     return {
       recent: recent.map((block) => this.#partOf(block, () => block.bytes)),
       tables: tables.map((table) =>
         this.#partOf(table, (id) => {
-          table.retain();
-          this.#retained.set(id, table);
+          this.#retain(id, table);
           return { summary: table.summary, directory: table.directory };
         }),
       ),
+      values: this.#partOf(values, (id) => {
+        this.#retain(id, values);
+        return values.summaries;
+      }),
     };
+  }
+
+  #retain(id: number, part: DiskTable | ValueFiles): void {
+    part.retain();
+    this.#retained.set(id, part);
   }
 
   release(id: number): void {

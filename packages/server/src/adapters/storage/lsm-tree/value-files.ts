@@ -1,0 +1,132 @@
+/**
+ * The value files of one version of a tree, open for reading. A set never changes; successive sets share their descriptors.
+ *
+ * Invariants: the bytes of a file never change below the length that an open set has for it. A file that was shortened never grows again.
+ */
+import { crc32 } from 'node:zlib';
+import { CorruptRecord } from '../../../core/index.ts';
+import type { StorageFiles, StorageView } from '../storage-files.ts';
+import { numberedName } from '../storage-files.ts';
+import type { BlockCache } from './block-cache.ts';
+import type { ValueReference } from './value-reference.ts';
+
+/** What the journal knows of a value file. */
+export interface ValueFileSummary {
+  readonly number: number;
+  /** No live record refers to anything behind them. */
+  readonly bytes: number;
+}
+
+export function valueFileName(number: number): string {
+  return numberedName('values', number);
+}
+
+/** The files, with these new lengths. A length of 0 removes a file. */
+export function withLengths(
+  files: readonly ValueFileSummary[],
+  changed: readonly ValueFileSummary[],
+): ValueFileSummary[] {
+  const lengths = new Map([...files, ...changed].map(({ number, bytes }) => [number, bytes]));
+  return [...lengths].flatMap(([number, bytes]) => (bytes > 0 ? [{ number, bytes }] : []));
+}
+
+class OpenFile {
+  readonly #view: StorageView;
+  #users = 0;
+  #onClosed = (): void => undefined;
+  readonly closed = new Promise<void>((resolve) => (this.#onClosed = resolve));
+
+  constructor(view: StorageView) {
+    this.#view = view;
+  }
+
+  read(into: Uint8Array, offset: number): void {
+    this.#view.read(into, offset);
+  }
+
+  retain(): void {
+    this.#users += 1;
+  }
+
+  release(): void {
+    this.#users -= 1;
+    if (this.#users > 0) return;
+    this.#view.close();
+    this.#onClosed();
+  }
+}
+
+export class ValueFiles {
+  readonly #files: StorageFiles;
+  readonly #cache: BlockCache;
+  readonly #open = new Map<number, OpenFile>();
+  #summaries: readonly ValueFileSummary[] = [];
+  #users = 1;
+  #onReleased = (): void => undefined;
+  /** Resolves when the last user has released the set. */
+  readonly released = new Promise<void>((resolve) => (this.#onReleased = resolve));
+
+  /** An empty set. */
+  constructor(files: StorageFiles, cache: BlockCache) {
+    this.#files = files;
+    this.#cache = cache;
+  }
+
+  get summaries(): readonly ValueFileSummary[] {
+    return this.#summaries;
+  }
+
+  get bytes(): number {
+    return this.#summaries.reduce((sum, { bytes }) => sum + bytes, 0);
+  }
+
+  /** The set that follows this one. A file that became shorter is opened again, so that `closed` can tell its readers apart. Throws CorruptRecord. */
+  with(summaries: readonly ValueFileSummary[]): ValueFiles {
+    const next = new ValueFiles(this.#files, this.#cache);
+    next.#summaries = summaries;
+    try {
+      for (const { number, bytes } of summaries) {
+        const isShortened = this.#summaries.some((each) => each.number === number && each.bytes > bytes);
+        const shared = isShortened ? undefined : this.#open.get(number);
+        const file = shared ?? new OpenFile(this.#files.view(valueFileName(number)));
+        file.retain();
+        next.#open.set(number, file);
+      }
+    } catch (error) {
+      next.release();
+      throw error;
+    }
+    return next;
+  }
+
+  /** Resolves when no set is left that has the file with this length or a former, smaller one. */
+  closed(number: number): Promise<void> {
+    return this.#open.get(number)?.closed ?? Promise.resolve();
+  }
+
+  /** Keeps the files open for a reader, also after they were removed. */
+  retain(): void {
+    this.#users += 1;
+  }
+
+  release(): void {
+    this.#users -= 1;
+    if (this.#users > 0) return;
+    for (const file of this.#open.values()) file.release();
+    this.#onReleased();
+  }
+
+  /** Reads through the cache. Throws CorruptRecord, and may throw `COLD`. */
+  get(reference: ValueReference): Uint8Array {
+    return this.#cache.value(reference, (into) => this.read(reference, into));
+  }
+
+  /** Fills `into`, which has the value's length, and returns it. Throws like `get`. */
+  read({ file, offset, checksum }: ValueReference, into: Uint8Array): Uint8Array {
+    const open = this.#open.get(file);
+    open?.read(into, offset);
+    if (open !== undefined && crc32(into) === checksum) return into;
+    const fault = open === undefined ? 'is not in the journal' : `is corrupt at offset ${offset}`;
+    throw new CorruptRecord(`${this.#files.pathOf(valueFileName(file))} ${fault}`);
+  }
+}
