@@ -94,11 +94,19 @@ it('flushes, compacts and estimates without a read on the calling thread, which 
   expect(reads.bytes).toBeLessThan(8 * KIB);
 });
 
-it('keeps the last record of a key in a commit that takes several messages', async () => {
+it('keeps the last record of a key in a commit that takes several blocks', async () => {
   const { tree } = await setUp();
   const records = [1, 2].flatMap((fill) => KEYS.map((key) => ({ key: keyOf(key), value: Buffer.alloc(100, fill) })));
   await tree.commit([...records.toReversed(), { key: keyOf(0), value: undefined }]);
   expect(fillsIn(tree)).toEqual(KEYS.map((key) => (key === 0 ? undefined : 1)));
+});
+
+it('commits more than fits into the shared memory, also as one record', async () => {
+  const { tree } = await setUp();
+  const sizes = [MIB, 7 * MIB, ...numbers(0, 9).map(() => MIB - 1), 1];
+  const records = sizes.map((size, key) => ({ key: keyOf(key), value: Buffer.alloc(size, key) }));
+  await tree.commitInOrder(spansOf(records));
+  expect(records.map(({ key, value }) => value.equals(tree.get(key) as Uint8Array))).not.toContain(false);
 });
 
 describe('a reader', () => {

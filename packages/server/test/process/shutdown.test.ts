@@ -68,10 +68,10 @@ it('a server stops when its storage thread dies, and has every acknowledged writ
   // Ends the thread when it gets the records of a flush that has this value.
   const nodeOptions = preload(`
     import { Worker } from 'node:worker_threads';
-    import { serialize } from 'node:v8';
     const { postMessage } = Worker.prototype;
     Worker.prototype.postMessage = function (message, ...others) {
-      if (Array.isArray(message) && message[1]?.name === 'stage' && serialize(message).includes('the last value')) void this.terminate();
+      const blocks = message[1]?.name === 'commitInOrder' ? message[1].args[0] : [];
+      if (blocks.some((block) => Buffer.from(block).includes('the last value'))) void this.terminate();
       else postMessage.call(this, message, ...others);
     };`);
   const cluster = await Cluster.plan(testBench(), 1, SMALL);

@@ -157,9 +157,9 @@ export class DiskTable implements SortedTable {
     });
   }
 
-  /** All blocks in order, each with what the index says of it. */
+  /** All blocks in order, each with what the index says of it. A block is valid until the next one is read. */
   *indexedBlocks(): Generator<IndexedBlock, undefined> {
-    const file = new ReadAhead(this.#view, this.recordBytes);
+    const file = new ReadAhead(this.#view, this.recordBytes, { isReusing: true });
     for (let place = 0, sumBefore = 0; place < this.blocks; place += 1) {
       const page = this.#index.passingPageOf(place);
       const at = page.valueStart(place % PAGE_ENTRIES);

@@ -10,17 +10,19 @@ const READ_BYTES_MAX = 128 * 1024;
 export class ReadAhead {
   readonly #view: StorageView;
   readonly #end: number;
+  readonly #isReusing: boolean;
   /** The last read, and where it began. */
   #bytes = new Uint8Array();
   #at = 0;
 
-  /** Nothing is read beyond `end`. */
-  constructor(view: StorageView, end: number) {
+  /** Nothing is read beyond `end`. `isReusing`: for a reader that is done with each block before the next, and stops at an error. */
+  constructor(view: StorageView, end: number, { isReusing = false } = {}) {
+    this.#isReusing = isReusing;
     this.#view = view;
     this.#end = end;
   }
 
-  /** Returns a view that is never overwritten. A call that throws changes nothing. */
+  /** Unless memory is reused, the result is never overwritten, and a call that throws changes nothing. */
   read(position: number, length: number): Uint8Array {
     if (position < this.#at || position + length > this.#at + this.#bytes.length) this.#moveTo(position, length);
     return this.#bytes.subarray(position - this.#at, position - this.#at + length);
@@ -32,14 +34,15 @@ export class ReadAhead {
     const isBackward = position < heldAt;
     const from = isBackward ? Math.max(0, position + length - size) : position;
     const to = isBackward ? position + length : Math.max(position + length, Math.min(position + size, this.#end));
-    const bytes = new Uint8Array(Buffer.allocUnsafeSlow(to - from).buffer);
+    const fits = this.#isReusing && to - from <= held.buffer.byteLength;
+    const bytes = new Uint8Array(fits ? held.buffer : Buffer.allocUnsafeSlow(to - from).buffer, 0, to - from);
     // The last read may hold a part of the block.
     const kept = isBackward
       ? held.subarray(0, to <= heldAt + held.length ? Math.max(0, to - heldAt) : 0)
       : held.subarray(from - heldAt);
+    bytes.set(kept, isBackward ? bytes.length - kept.length : 0);
     if (isBackward) this.#view.read(bytes.subarray(0, bytes.length - kept.length), from);
     else this.#view.read(bytes.subarray(kept.length), from + kept.length);
-    bytes.set(kept, isBackward ? bytes.length - kept.length : 0);
     this.#bytes = bytes;
     this.#at = from;
   }

@@ -11,11 +11,11 @@ import type { SentError } from './sent-error.ts';
 /** Calls to the tree's thread. */
 export interface TreeCalls {
   open(directory: string, options: Pick<TreeOptions, 'memoryBytesMax'>): Promise<void>;
-  /** Adds a block of records to the next commit. They need not be sorted. */
-  stage(block: Uint8Array): void;
-  /** Both take all staged records, also if they reject. */
-  commit(): Promise<void>;
-  commitInOrder(): Promise<void>;
+  /** Adds blocks of records to the next commit. They need not be sorted. */
+  stage(blocks: readonly Uint8Array[]): void;
+  /** Both take all staged records, also if they reject, and then those of these blocks. */
+  commit(blocks: readonly Uint8Array[]): Promise<void>;
+  commitInOrder(blocks: readonly Uint8Array[]): Promise<void>;
   estimateGarbage(): Promise<{ readonly garbage: Garbage; readonly live: readonly LiveSample[] }>;
   compact(liveBytes: number, garbageShareMax?: number): Promise<void>;
   /** The mirror has closed this table or set of value files. */

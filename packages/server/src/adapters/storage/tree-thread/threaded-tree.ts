@@ -4,14 +4,11 @@
  * State: the thread, the mirror, and the calls in flight. Invariants: the mirror has a commit before the commit resolves; the
  * thread keeps the process alive only during a call; after the thread's death every call rejects with ThreadDied.
  */
-import { setImmediate } from 'node:timers/promises';
 import { Worker } from 'node:worker_threads';
 import type { KeyRange } from '@kvorum/common';
-import { Writer } from '@kvorum/common';
 import type { StateRecord, StateSnapshot } from '../../../core/index.ts';
 import { RecordSpan, spansOf } from '../../../core/index.ts';
 import type { Generations } from '../generations.ts';
-import { BlockWriter } from '../lsm-tree/block.ts';
 import type { Garbage } from '../lsm-tree/garbage.ts';
 import type { LsmTree, TreeOptions } from '../lsm-tree/lsm-tree.ts';
 import { Serial } from '../lsm-tree/serial.ts';
@@ -20,6 +17,7 @@ import type { StorageFiles } from '../storage-files.ts';
 import { Channel } from './channel.ts';
 import type { HostCalls, HostState, TreeCalls, TreeState } from './protocol.ts';
 import { receivedError } from './sent-error.ts';
+import { RecordSender } from './staging.ts';
 import { ThreadDied } from './thread-died.ts';
 import { TreeMirror } from './tree-mirror.ts';
 
@@ -33,8 +31,6 @@ export interface ThreadedTreeOptions extends Omit<TreeOptions, 'newId' | 'isObso
 
 /** The same path from `src` and from `dist`. */
 const PROGRAM = '../../../../dist/bundle/tree-thread.cjs';
-/** A commit is sent in blocks of this size, one per turn. */
-const STAGE_BYTES = 128 * 1024;
 /** While the thread works, it learns the free space, and the main thread whether it still compacts, at least so often. */
 const POLL_INTERVAL_MS = 100;
 /** Frequent scavenges free the thread's buffers early, and an idle thread keeps little memory. */
@@ -44,6 +40,7 @@ export class ThreadedTree implements Tree {
   readonly #worker: Worker;
   readonly #channel: Channel<TreeCalls, TreeState>;
   readonly #mirror: TreeMirror;
+  readonly #sender = new RecordSender();
   readonly #commits = new Serial();
   readonly #pollTimer = setInterval(() => this.#poll(), POLL_INTERVAL_MS).unref();
   readonly #calls = new Set<Promise<unknown>>();
@@ -167,23 +164,7 @@ export class ThreadedTree implements Tree {
   }
 
   async #commit(call: 'commit' | 'commitInOrder', records: Iterable<RecordSpan>): Promise<void> {
-    const writer = new Writer();
-    let block = new BlockWriter(writer);
-    for (const record of records) {
-      block.add(record);
-      if (block.bytes < STAGE_BYTES) continue;
-      this.#stage(block);
-      block = new BlockWriter(writer.truncate(0));
-      await setImmediate();
-    }
-    this.#stage(block);
-    writer.release();
-    await this.#call(call);
-  }
-
-  #stage(block: BlockWriter): void {
-    // A message would take along all the memory that the view is part of.
-    this.#channel.notify('stage', block.finish().slice());
+    await this.#call(call, await this.#sender.pack(records, (blocks) => this.#call('stage', blocks)));
   }
 
   #poll(): void {

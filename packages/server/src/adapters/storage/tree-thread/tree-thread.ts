@@ -9,9 +9,7 @@ import type { MessagePort } from 'node:worker_threads';
 import { parentPort } from 'node:worker_threads';
 import { copyBytes } from '@kvorum/common';
 import type { StateRecord } from '../../../core/index.ts';
-import { RecordSpan } from '../../../core/index.ts';
 import { isOfFormerGeneration } from '../generations.ts';
-import { Block } from '../lsm-tree/block.ts';
 import { LsmTree } from '../lsm-tree/lsm-tree.ts';
 import { openFiles } from '../storage-files.ts';
 import type { TreeSpace } from '../volume.ts';
@@ -19,13 +17,14 @@ import { blockingCalls } from './blocking-calls.ts';
 import { Channel } from './channel.ts';
 import type { HostCalls, HostState, LiveSample, SpaceFigures, TreeCalls, TreeState } from './protocol.ts';
 import { errorToSend } from './sent-error.ts';
+import { RecordReceiver } from './staging.ts';
 import { VersionPublisher } from './version-publisher.ts';
 
 /** Only garbage estimates and compactions in parts look up keys here, and the latter do so in order. */
 const CACHE_BYTES = 4 * 1024 * 1024;
 
 const publisher = new VersionPublisher();
-const staged: Block[] = [];
+const receiver = new RecordReceiver();
 let opened: LsmTree | undefined;
 const tree = (): LsmTree => opened as LsmTree;
 
@@ -42,9 +41,9 @@ const calls: TreeCalls = {
       onFailure: (error) => host.notify('fail', errorToSend(error)),
     });
   },
-  stage: (block) => void staged.push(new Block(block)),
-  commit: () => tree().commit(Array.from(drain(staged.splice(0)), ({ key, value }): StateRecord => ({ key, value }))),
-  commitInOrder: () => tree().commitInOrder(drain(staged.splice(0))),
+  stage: (blocks) => receiver.stage(blocks),
+  commit: (blocks) => tree().commit(Array.from(receiver.take(blocks), copyOf)),
+  commitInOrder: (blocks) => tree().commitInOrder(receiver.take(blocks)),
   estimateGarbage: async () => {
     const live: LiveSample[] = [];
     const garbage = await tree().estimateGarbage(({ key }, bytes) => live.push({ key: copyBytes(key), bytes }));
@@ -79,9 +78,6 @@ function spaceOfHost(): TreeSpace {
   };
 }
 
-/** Empties `blocks` on the way, so that the memory of a large commit is freed while it is written. */
-function* drain(blocks: Block[]): Iterable<RecordSpan> {
-  const span = new RecordSpan();
-  for (let block = blocks.shift(); block !== undefined; block = blocks.shift())
-    for (let place = 0; place < block.length; place += 1) yield block.show(place, span);
+function copyOf({ key, value }: StateRecord): StateRecord {
+  return { key: copyBytes(key), value: value && copyBytes(value) };
 }
