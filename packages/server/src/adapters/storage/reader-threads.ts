@@ -34,8 +34,10 @@ export interface Readers {
 interface Thread {
   readonly worker: Worker;
   readonly waiting: ((outcome: ReadOutcome) => void)[];
+  /** Not posted yet. */
+  readonly unsent: FileRead[];
   isOnline: boolean;
-  /** When its current read began. */
+  /** When it last answered, or was given work. */
   sinceMs: number;
 }
 
@@ -46,19 +48,32 @@ const DEPTH = 8;
 const SLOW_READ_MS = 0.1;
 const IDLE_MS = 10_000;
 
-/** Runs in the thread, from its source text: it must use nothing but its arguments and globals. */
-function serve({ parentPort }: typeof Threads, { readSync }: typeof Fs): void {
-  parentPort?.on('message', ({ descriptor, position, length }: FileRead) => {
+/**
+ * Runs in the thread, from its source text: it must use nothing but its arguments and globals. A message costs more CPU time than a read,
+ * so a busy thread answers `batchMax` reads at a time.
+ */
+function serve({ parentPort, receiveMessageOnPort }: typeof Threads, { readSync }: typeof Fs, batchMax: number): void {
+  const port = parentPort as Threads.MessagePort;
+  const outcomeOf = ({ descriptor, position, length }: FileRead): ReadOutcome => {
     const bytes = new Uint8Array(length);
     const startedMs = performance.now();
-    let isWhole = false;
     try {
-      isWhole = readSync(descriptor, bytes, 0, length, position) === length;
+      const isWhole = readSync(descriptor, bytes, 0, length, position) === length;
+      return { bytes: isWhole ? bytes : undefined, durationMs: performance.now() - startedMs };
     } catch {
       // The event loop repeats the read, and reports the error.
+      return { bytes: undefined, durationMs: 0 };
     }
-    const outcome: ReadOutcome = { bytes: isWhole ? bytes : undefined, durationMs: performance.now() - startedMs };
-    parentPort.postMessage(outcome, [bytes.buffer]);
+  };
+  port.on('message', (reads: FileRead[]) => {
+    const outcomes: ReadOutcome[] = [];
+    for (let read = reads.shift(); read !== undefined; read = reads.shift()) {
+      outcomes.push(outcomeOf(read));
+      if (reads.length === 0) reads.push(...((receiveMessageOnPort(port)?.message ?? []) as FileRead[]));
+      if (reads.length > 0 && outcomes.length < batchMax) continue;
+      const buffers = outcomes.flatMap(({ bytes }) => (bytes ? [bytes.buffer as ArrayBuffer] : []));
+      port.postMessage(outcomes.splice(0), buffers);
+    }
   });
 }
 
@@ -83,7 +98,8 @@ export class ReaderThreads implements Readers {
   read({ descriptor }: StorageView, position: number, length: number, done: (outcome: ReadOutcome) => void): void {
     const thread = this.#leastBusy ?? this.#start();
     if (thread.waiting.push(done) === 1) thread.sinceMs = performance.now();
-    thread.worker.postMessage({ descriptor, position, length });
+    if (thread.unsent.push({ descriptor: descriptor as number, position, length }) > 1) return;
+    queueMicrotask(() => thread.worker.postMessage(thread.unsent.splice(0)));
     this.#idle ??= setInterval(() => this.#endIfIdle(), IDLE_MS).unref();
     this.#idle.refresh();
   }
@@ -105,12 +121,12 @@ export class ReaderThreads implements Readers {
   }
 
   #start(): Thread {
-    const source = `(${serve.toString()})(require('node:worker_threads'), require('node:fs'))`;
+    const source = `(${serve.toString()})(require('node:worker_threads'), require('node:fs'), ${DEPTH / 2})`;
     const resourceLimits = { maxYoungGenerationSizeMb: 1 };
     const worker = new Worker(source, { eval: true, execArgv: [], env: {}, resourceLimits, name: 'kvorum reader' });
-    const thread: Thread = { worker, waiting: [], isOnline: false, sinceMs: 0 };
+    const thread: Thread = { worker, waiting: [], unsent: [], isOnline: false, sinceMs: 0 };
     worker.once('online', () => Object.assign(thread, { isOnline: true, sinceMs: performance.now() }));
-    worker.on('message', (outcome: ReadOutcome) => this.#onRead(thread, outcome));
+    worker.on('message', (outcomes: ReadOutcome[]) => outcomes.forEach((outcome) => this.#onRead(thread, outcome)));
     worker.on('error', (cause) => {
       const remedy = 'check the limits on memory, threads and open files, and restart the node';
       this.#onFailure(new Error(`a thread that reads the state has failed (${cause.message}); ${remedy}`, { cause }));
