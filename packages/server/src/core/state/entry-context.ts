@@ -32,8 +32,7 @@ export class EntryContext implements ApplyContext {
     this.leaseMs = leaseMs;
     this.workBytes = 0;
     this.expiredKeysMax = Math.min(limits?.expiredKeysMax ?? Infinity, EXPIRED_KEYS_MAX);
-    // What the leader has withheld counts as expired.
-    this.expiredKeys = EXPIRED_KEYS_MAX - this.expiredKeysMax;
+    this.expiredKeys = 0;
     this.tombstoneBytesLeft = limits?.tombstoneBytesMax ?? Infinity;
   }
 

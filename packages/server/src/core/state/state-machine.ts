@@ -54,7 +54,7 @@ export interface ApplyContext extends LogTime {
   tombstoneBytesLeft: number;
   /** The keys that this entry has expired so far. A lease without keys counts as one. The machine adds to it. @internal */
   expiredKeys: number;
-  /** The entry's expiry stops with the lease or key that reaches this. @internal */
+  /** The entry's expiry stops with the lease or key that reaches this. It removes as many idempotency results. @internal */
   readonly expiredKeysMax: number;
   /** Takes a further revision, above `after`. */
   nextRevision(after?: Version): Version;

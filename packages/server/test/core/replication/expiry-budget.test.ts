@@ -3,9 +3,10 @@ import { defaultLimits, encodeCommands, groupOfKey, settingsWith } from '@kvorum
 import { describe, expect, it, vi } from 'vitest';
 import { ExpiryBudget } from '../../../src/core/replication/expiry-budget.ts';
 import { WorkBudget } from '../../../src/core/replication/work-budget.ts';
+import { encodeBatch } from '../../../src/core/state/batch.ts';
 import { toGroup } from '../access/secured-cluster.ts';
 import { MemoryCluster } from '../changes/memory-cluster.ts';
-import { execute, names, putAll, ttl } from '../state/coordination/rig.ts';
+import { execute, grant, names, putAll, Rig, ttl } from '../state/coordination/rig.ts';
 import { b, put } from '../values.ts';
 
 describe('the limit of an entry', () => {
@@ -75,4 +76,22 @@ it('a mass expiry in many groups takes a bounded part of each turn', () => {
   cluster.run(2500);
   expect(expired()).toBe(3 * partitions * keysPerGroup);
   expect(Math.max(...perTurn)).toBeLessThanOrEqual(2 * limit);
+});
+
+it('an entry expires leases, keys and idempotency results up to its limit', () => {
+  const rig = new Rig();
+  const once = (name: string): Command => ({
+    type: 'idempotent',
+    key: b(name),
+    idempotency: { key: b(name.padEnd(16)), fingerprint: new Uint8Array(16) },
+    command: put(name, 'v'),
+  });
+  rig.runAll([grant(1), grant(2), putAll(names(3), ttl(500)), ...names(5, 'once').map(once)]);
+  const leftAfter = (elapsedMs: number): unknown => {
+    const entry = encodeBatch({ elapsedMs, outageMs: 0, commands: [], expiredKeysMax: 3 });
+    rig.state.apply(rig.state.applied.index, entry);
+    return rig.state.machine.describe?.();
+  };
+  expect(leftAfter(3_600_000)).toMatchObject({ leases: 0, timers: 2, idempotencyKeys: 2 });
+  expect(leftAfter(0)).toEqual({});
 });

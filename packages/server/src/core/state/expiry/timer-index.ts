@@ -11,7 +11,7 @@ import type { StateRecord } from '../../storage/storage-ports.ts';
 import type { GroupStorage } from '../side-records.ts';
 import { flushAll, SideRecords, SingleRecord } from '../side-records.ts';
 import type { ApplyContext, LogTime, Table } from '../state-machine.ts';
-import { EXPIRED_KEYS_MAX, KEY_WORK_BYTES } from '../state-machine.ts';
+import { KEY_WORK_BYTES } from '../state-machine.ts';
 import { tombstoneBytes } from '../tombstone-limit.ts';
 import { DeadlineQueue, isBefore } from './deadline-queue.ts';
 import type { Timer, TimerSummary } from './timer-records.ts';
@@ -87,7 +87,11 @@ export class TimerIndex implements Table {
   }
 
   expire(context: ApplyContext): void {
-    for (let bytes = 0; context.expiredKeys < EXPIRED_KEYS_MAX && bytes < EXPIRED_BYTES_MAX; context.expiredKeys += 1) {
+    for (
+      let bytes = 0;
+      context.expiredKeys < context.expiredKeysMax && bytes < EXPIRED_BYTES_MAX;
+      context.expiredKeys += 1
+    ) {
       const timer = context.tombstoneBytesLeft > 0 ? this.takeDue(context.logMs) : undefined;
       if (timer === undefined) return;
       const readBytes = timer.id.length + this.#fire(timer, context);

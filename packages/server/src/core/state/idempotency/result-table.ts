@@ -17,8 +17,6 @@ import { tombstoneBytes } from '../tombstone-limit.ts';
 import type { ResultDeadline, ResultQueue, StoredResult } from './result-records.ts';
 import { deadlineRecords, queueRecords, resultRecords } from './result-records.ts';
 
-/** Not a setting, because replicas must agree on it. */
-const EXPIRED_RESULTS_MAX = 1000;
 /** Deadlines are rounded up to this, so that an idle group needs at most one tick per second for them. */
 const DEADLINE_STEP_MS = 1000;
 
@@ -70,9 +68,9 @@ export class ResultTable implements Table {
   }
 
   /** Reads what the expiry of an entry reads. The deadlines share few blocks, so the first one is a sample of all. */
-  probeExpiry({ leaseMs }: LogTime): void {
+  probeExpiry({ leaseMs, expiredKeysMax }: ApplyContext): void {
     const { first, end } = this.#queue.value;
-    const last = Math.min(end - 1, first + EXPIRED_RESULTS_MAX);
+    const last = Math.min(end - 1, first + expiredKeysMax);
     let deadline = this.#first();
     for (let place = first + 1; place <= last && this.#storage.isSlow === true; place += 1) {
       if (deadline === undefined || deadline.atMs > leaseMs) return;
@@ -81,7 +79,7 @@ export class ResultTable implements Table {
   }
 
   expire(context: ApplyContext): void {
-    for (let count = 0; count < EXPIRED_RESULTS_MAX && context.tombstoneBytesLeft > 0; count += 1) {
+    for (let count = 0; count < context.expiredKeysMax && context.tombstoneBytesLeft > 0; count += 1) {
       const nameBytes = this.#first()?.name.length ?? 0;
       if (!this.#removeDue(context.leaseMs)) return;
       context.workBytes += KEY_WORK_BYTES;

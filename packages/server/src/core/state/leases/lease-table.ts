@@ -18,7 +18,7 @@ import type { Keyspace } from '../key-value/keyspace.ts';
 import type { GroupStorage } from '../side-records.ts';
 import { numberToName, SideRecords, storedRecords } from '../side-records.ts';
 import type { ApplyContext, LogTime, Table } from '../state-machine.ts';
-import { EXPIRED_KEYS_MAX, KEY_WORK_BYTES } from '../state-machine.ts';
+import { KEY_WORK_BYTES } from '../state-machine.ts';
 import { chargeLease, tombstoneBytes } from '../tombstone-limit.ts';
 import type { Claim, Lease } from './lease-record.ts';
 import { leaseRecords } from './lease-record.ts';
@@ -159,7 +159,7 @@ export class LeaseTable implements Table {
 
   /** Each lease that expires takes a revision of its own. */
   expire(context: ApplyContext): void {
-    while (context.expiredKeys < EXPIRED_KEYS_MAX) {
+    while (context.expiredKeys < context.expiredKeysMax) {
       const { first } = this.#deadlines;
       if (first === undefined || first.atMs > context.leaseMs) return;
       if (this.#intents.deferExpiry(leaseLock(first.id))) {
