@@ -37,8 +37,10 @@ export type {
   Verdict,
 } from './key-value/two-phase.ts';
 export { readDataGroup, valueBytesOf } from './key-value/two-phase.ts';
+export type { Computation } from './layout/computation.ts';
 export { newcomersOf } from './layout/layout.ts';
 export { dataGroups, rangeOf } from './layout/partitions.ts';
+export { computePlacement } from './layout/planner.ts';
 export { INTENT_BYTES_PER_GROUP_MAX, INTENTS_PER_GROUP_MAX, LOCK_LABEL_BYTES_MAX } from './limits.ts';
 export { CLIENT_RECORD_POLL_MS, PartialRecords } from './partial-records.ts';
 export { atReceiptRate, DELAY_NOTICE, readAsClient, RECEIPT_INTERVAL_MS, sendReceipt } from './receipts.ts';

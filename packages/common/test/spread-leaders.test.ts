@@ -1,6 +1,7 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import type { NodeId } from '../src/index.ts';
+import { complete } from '../src/layout/computation.ts';
 import { spreadLeaders } from '../src/layout/spread-leaders.ts';
 import { fixed } from './arbitraries.ts';
 
@@ -24,13 +25,15 @@ function leastUneven(groups: readonly (readonly NodeId[])[]): number {
 }
 
 it('hands leads along where no single exchange would help', () => {
-  expect(spreadLeaders([[1, 2], [1, 2], [2, 3], [2, 3], [1], [1]]).map(([first]) => first)).toEqual([2, 2, 3, 3, 1, 1]);
+  expect(complete(spreadLeaders([[1, 2], [1, 2], [2, 3], [2, 3], [1], [1]])).map(([first]) => first)).toEqual([
+    2, 2, 3, 3, 1, 1,
+  ]);
 });
 
 it('no other choice of leaders is more even, and the members stay the same', () => {
   const members = fc.uniqueArray(fc.integer({ min: 1, max: 5 }), { minLength: 1, maxLength: 3 });
   const property = fc.property(fc.array(members, { minLength: 1, maxLength: 7 }), (groups) => {
-    const spread = spreadLeaders(groups);
+    const spread = complete(spreadLeaders(groups));
     expect(spread.map((group) => [...group].sort())).toEqual(groups.map((group) => [...group].sort()));
     expect(unevenness(spread)).toBe(leastUneven(groups));
   });

@@ -5,8 +5,12 @@
  * the current ones. "Even" means the least sum of squares. A current assignment that is optimal is therefore returned unchanged.
  */
 import type { NodeId } from '../ids.ts';
+import type { Computation } from './computation.ts';
 import type { Arc, Vertex } from './flow-network.ts';
 import { FlowNetwork } from './flow-network.ts';
+
+/** Allocating an arc takes as long as visiting this many. */
+const NEW_ARC_WORK = 4;
 
 /** The choice to be made for one group. */
 export interface Choice {
@@ -40,7 +44,10 @@ interface Demand extends Pick<Choice, 'count' | 'current'> {
 }
 
 /** Returns the chosen candidates of each group. Nodes without an entry in `zones` share one zone. */
-export function assign(choices: readonly Choice[], zones?: ReadonlyMap<NodeId, string | undefined>): NodeId[][] {
+export function* assign(
+  choices: readonly Choice[],
+  zones?: ReadonlyMap<NodeId, string | undefined>,
+): Computation<NodeId[][]> {
   const network = new FlowNetwork();
   const hosts = new Map<NodeId, Host>();
   const zonesByLabel = new Map<string | undefined, Zone>();
@@ -52,14 +59,14 @@ export function assign(choices: readonly Choice[], zones?: ReadonlyMap<NodeId, s
     return host;
   };
   const toHosts = (ids: readonly NodeId[]): Host[] => ids.map((id) => hosts.get(id) ?? addHost(id));
-  const demands = choices.map(({ fixed, candidates, count, current }) => ({
+  const demands = yield* mapInSteps(choices, 1, ({ fixed, candidates, count, current }) => ({
     fixed: toHosts(fixed),
     candidates: count > 0 ? toHosts(candidates) : [],
     count,
     current,
   }));
   for (const host of demands.flatMap(({ fixed }) => fixed)) host.fixedLoad += 1;
-  estimateLevels(demands, hosts.values());
+  yield* estimateLevels(demands, hosts.values());
 
   // A change costs 1. Each weight exceeds all that a cycle of exchanges can save in the lesser goals.
   const loadCost = hosts.size + 1;
@@ -69,7 +76,7 @@ export function assign(choices: readonly Choice[], zones?: ReadonlyMap<NodeId, s
   for (const { vertex, zone, fixedLoad } of hosts.values()) {
     network.addArc(vertex, sink, choices.length, (fixedLoad - zone.level) * loadCost, loadCost);
   }
-  const arcs = demands.map(({ fixed, candidates, count, current }) => {
+  const arcs = yield* mapInSteps(demands, NEW_ARC_WORK, ({ fixed, candidates, count, current }) => {
     const group = network.addVertex(count);
     const entries = new Map<Zone, Vertex>();
     const addEntry = (zone: Zone): Vertex => {
@@ -83,15 +90,29 @@ export function assign(choices: readonly Choice[], zones?: ReadonlyMap<NodeId, s
       network.addArc(entries.get(zone) ?? addEntry(zone), vertex, 1, current.includes(id) ? -1 : 0),
     );
   });
-  network.solve();
-  return arcs.map((ofGroup, group) => {
-    const { candidates } = demands[group] as Demand;
+  yield* network.solve();
+  return yield* mapInSteps(demands, 1, ({ candidates }, group) => {
+    const ofGroup = arcs[group] as Arc[];
     return candidates.filter((_, index) => (ofGroup[index] as Arc).flow > 0).map(({ id }) => id);
   });
 }
 
+/** Takes one step for each group, with so much work for each of its candidates. */
+function* mapInSteps<Group extends { readonly candidates: readonly unknown[] }, Result>(
+  groups: readonly Group[],
+  work: number,
+  map: (group: Group, index: number) => Result,
+): Computation<Result[]> {
+  const results: Result[] = [];
+  for (const group of groups) {
+    results.push(map(group, results.length));
+    yield work * group.candidates.length;
+  }
+  return results;
+}
+
 /** Places the groups greedily, without regard to their current nodes, and records the load that each zone reaches. */
-function estimateLevels(demands: readonly Demand[], hosts: Iterable<Host>): void {
+function* estimateLevels(demands: readonly Demand[], hosts: Iterable<Host>): Computation<void> {
   for (const host of hosts) host.estimatedLoad = host.fixedLoad;
   for (const { fixed, candidates, count } of demands) {
     const free = [...candidates];
@@ -106,5 +127,6 @@ function estimateLevels(demands: readonly Demand[], hosts: Iterable<Host>): void
       best.zone.level = best.estimatedLoad;
       best.estimatedLoad += 1;
     }
+    yield count * candidates.length;
   }
 }

@@ -4,6 +4,10 @@
  * State: the flow on each arc, and the excess of each vertex: its supply plus inflow minus outflow.
  * Invariant: the residual network has no cycle of negative cost. So the flow is optimal once no vertex has an excess.
  */
+import type { Computation } from './computation.ts';
+
+/** Each yield has a cost of its own, so a step covers about this many arcs. */
+const STEP_ARCS = 4096;
 
 export interface Vertex {
   excess: number;
@@ -29,6 +33,8 @@ export interface Arc {
 
 export class FlowNetwork {
   readonly #vertices: Vertex[] = [];
+  /** The arcs visited since the last yield. */
+  #work = 0;
 
   /** A negative supply is a demand. */
   addVertex(supply = 0): Vertex {
@@ -49,14 +55,15 @@ export class FlowNetwork {
   }
 
   /** Routes all supply to the demands at the least total cost. Throws if the capacities do not allow it. */
-  solve(): void {
-    shuffleArcs(this.#vertices);
+  *solve(): Computation<void> {
+    yield* this.#shuffleArcs();
     let sources = this.#vertices.filter(hasExcess);
     while (sources.length > 0) {
-      this.#measure(sources);
+      yield* this.#measure(sources);
       let hasProgressed = false;
       for (const source of sources) {
-        for (; hasExcess(source) && push(source); hasProgressed = true) source.excess -= 1;
+        for (; hasExcess(source) && this.#push(source); hasProgressed = true) source.excess -= 1;
+        if (this.#work >= STEP_ARCS) yield this.#takeWork();
       }
       if (!hasProgressed) throw new Error('the flow network cannot carry its supply');
       sources = sources.filter(hasExcess);
@@ -64,44 +71,75 @@ export class FlowNetwork {
   }
 
   /** Starts a phase: computes all distances by Bellman-Ford with a queue. */
-  #measure(sources: readonly Vertex[]): void {
+  *#measure(sources: readonly Vertex[]): Computation<void> {
     for (const vertex of this.#vertices) {
       vertex.isActive = hasExcess(vertex);
       vertex.distance = vertex.isActive ? 0 : Infinity;
       vertex.cursor = 0;
     }
+    yield this.#vertices.length;
     const queue = [...sources];
     for (const vertex of queue) {
-      vertex.isActive = false;
-      for (const arc of vertex.arcs) {
-        const next = otherEnd(arc, vertex);
-        const distance = vertex.distance + marginalCost(arc, vertex);
-        if (distance >= next.distance) continue;
-        next.distance = distance;
-        if (!next.isActive) queue.push(next);
-        next.isActive = true;
-      }
+      relax(vertex, queue);
+      this.#work += vertex.arcs.length;
+      if (this.#work >= STEP_ARCS) yield this.#takeWork();
     }
+  }
+
+  /** Sends one unit from the vertex to a deficit along a shortest path. Returns false if it finds none. */
+  #push(vertex: Vertex): boolean {
+    if (vertex.excess < 0) {
+      vertex.excess += 1;
+      return true;
+    }
+    vertex.isActive = true;
+    for (; vertex.cursor < vertex.arcs.length; vertex.cursor += 1) {
+      this.#work += 1;
+      const arc = vertex.arcs[vertex.cursor] as Arc;
+      const next = otherEnd(arc, vertex);
+      const isShortest = marginalCost(arc, vertex) === next.distance - vertex.distance && next.distance < Infinity;
+      if (!isShortest || next.isActive || !this.#push(next)) continue;
+      arc.flow += arc.from === vertex ? 1 : -1;
+      break;
+    }
+    vertex.isActive = false;
+    return vertex.cursor < vertex.arcs.length;
+  }
+
+  /** Breaks ties in a fixed pseudo-random order. In insertion order, all vertices would favour the same few neighbours. */
+  *#shuffleArcs(): Computation<void> {
+    let state = 1;
+    for (const { arcs } of this.#vertices) {
+      for (let last = arcs.length - 1; last > 0; last -= 1) {
+        state = (Math.imul(state, 1_664_525) + 1_013_904_223) | 0;
+        const other = Math.floor(((state >>> 8) / 2 ** 24) * (last + 1));
+        const arc = arcs[other] as Arc;
+        arcs[other] = arcs[last] as Arc;
+        arcs[last] = arc;
+      }
+      this.#work += arcs.length;
+      if (this.#work >= STEP_ARCS) yield this.#takeWork();
+    }
+  }
+
+  #takeWork(): number {
+    const work = this.#work;
+    this.#work = 0;
+    return work;
   }
 }
 
-/** Sends one unit from the vertex to a deficit along a shortest path. Returns false if it finds none. */
-function push(vertex: Vertex): boolean {
-  if (vertex.excess < 0) {
-    vertex.excess += 1;
-    return true;
-  }
-  vertex.isActive = true;
-  for (; vertex.cursor < vertex.arcs.length; vertex.cursor += 1) {
-    const arc = vertex.arcs[vertex.cursor] as Arc;
-    const next = otherEnd(arc, vertex);
-    const isShortest = marginalCost(arc, vertex) === next.distance - vertex.distance && next.distance < Infinity;
-    if (!isShortest || next.isActive || !push(next)) continue;
-    arc.flow += arc.from === vertex ? 1 : -1;
-    break;
-  }
+/** Lowers the distances of the vertex's neighbours, and queues those that change. */
+function relax(vertex: Vertex, queue: Vertex[]): void {
   vertex.isActive = false;
-  return vertex.cursor < vertex.arcs.length;
+  for (const arc of vertex.arcs) {
+    const next = otherEnd(arc, vertex);
+    const distance = vertex.distance + marginalCost(arc, vertex);
+    if (distance >= next.distance) continue;
+    next.distance = distance;
+    if (!next.isActive) queue.push(next);
+    next.isActive = true;
+  }
 }
 
 /** The cost of sending one more unit over the arc from this end. Against the arc's direction, that takes a unit back. */
@@ -116,18 +154,4 @@ function otherEnd({ from, to }: Arc, end: Vertex): Vertex {
 
 function hasExcess({ excess }: Vertex): boolean {
   return excess > 0;
-}
-
-/** Breaks ties in a fixed pseudo-random order. In insertion order, all vertices would favour the same few neighbours. */
-function shuffleArcs(vertices: readonly Vertex[]): void {
-  let state = 1;
-  for (const { arcs } of vertices) {
-    for (let last = arcs.length - 1; last > 0; last -= 1) {
-      state = (Math.imul(state, 1_664_525) + 1_013_904_223) | 0;
-      const other = Math.floor(((state >>> 8) / 2 ** 24) * (last + 1));
-      const arc = arcs[other] as Arc;
-      arcs[other] = arcs[last] as Arc;
-      arcs[last] = arc;
-    }
-  }
 }

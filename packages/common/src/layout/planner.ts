@@ -6,24 +6,38 @@
 import type { NodeId } from '../ids.ts';
 import type { Choice } from './assign.ts';
 import { assign } from './assign.ts';
+import type { Computation } from './computation.ts';
+import { complete } from './computation.ts';
 import type { ChangeGoal, NodeLayout } from './layout.ts';
 import { spreadLeaders } from './spread-leaders.ts';
 
 /** Takes the members of each group and returns the planned ones, in order of preference as leader. @internal */
-export function planPlacement(
+export function planPlacement(...input: Parameters<typeof computePlacement>): readonly (readonly NodeId[])[] {
+  return complete(computePlacement(...input));
+}
+
+/** The same in steps. @internal */
+export function* computePlacement(
   nodes: readonly Pick<NodeLayout, 'id' | 'zone' | 'leaving'>[],
   groups: readonly (readonly NodeId[])[],
   goal: ChangeGoal,
   isDown: (node: NodeId) => boolean = () => false,
-): readonly (readonly NodeId[])[] {
+): Computation<readonly (readonly NodeId[])[]> {
   const leaving = new Set(nodes.filter((node) => node.leaving !== undefined).map(({ id }) => id));
   const targets = nodes.map(({ id }) => id).filter((id) => !leaving.has(id) && !isDown(id));
   const pool = { targets: targets.sort((a, b) => a - b), isTarget: new Set(targets), leaving, isDown };
-  const choices = groups.map((members) => choiceFor(members, goal, pool));
-  const chosen = assign(choices, new Map(nodes.map(({ id, zone }) => [id, zone])));
+  const choices: Choice[] = [];
+  for (const members of groups) {
+    choices.push(choiceFor(members, goal, pool));
+    yield targets.length;
+  }
+  const chosen = yield* assign(choices, new Map(nodes.map(({ id, zone }) => [id, zone])));
   const placed = choices.map(({ current, fixed }, group) => inPlaceOf(current, [...fixed, ...(chosen[group] ?? [])]));
   // A node that is down keeps its share of the leaders for when it returns, but gains none.
-  return spreadLeaders(placed, (id, group) => pool.isTarget.has(id) || (!leaving.has(id) && placed[group]?.[0] === id));
+  return yield* spreadLeaders(
+    placed,
+    (id, group) => pool.isTarget.has(id) || (!leaving.has(id) && placed[group]?.[0] === id),
+  );
 }
 
 interface Pool {

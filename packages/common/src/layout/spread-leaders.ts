@@ -3,16 +3,17 @@
  */
 import type { NodeId } from '../ids.ts';
 import { assign } from './assign.ts';
+import type { Computation } from './computation.ts';
 
 /**
  * Reorders the fewest groups so that nodes lead as evenly as their memberships allow. A group none of whose members `mayLead` keeps its
  * order.
  */
-export function spreadLeaders(
+export function* spreadLeaders(
   groups: readonly (readonly NodeId[])[],
   mayLead: (node: NodeId, group: number) => boolean = () => true,
-): readonly (readonly NodeId[])[] {
-  const leaders = assign(
+): Computation<readonly (readonly NodeId[])[]> {
+  const leaders = yield* assign(
     groups.map((members, group) => {
       const candidates = members.filter((node) => mayLead(node, group));
       return { fixed: [], candidates, count: Math.min(1, candidates.length), current: members.slice(0, 1) };

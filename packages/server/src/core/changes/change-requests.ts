@@ -10,12 +10,14 @@ import { clusterVersionOf, METADATA_GROUP } from '@kvorum/common';
 import type { ResolvedChange } from '../layout/apply-change.ts';
 import { applyChange } from '../layout/apply-change.ts';
 import type { Spare } from '../layout/roster.ts';
+import { sampleDown } from '../layout/roster.ts';
 import { layoutRecord } from '../membership/identity.ts';
-import type { ThisNode } from '../membership/member.ts';
+import type { Member, ThisNode } from '../membership/member.ts';
 import type { NodeCaller } from '../peers/node-caller.ts';
 import { refusal } from '../replies.ts';
 import type { Arrivals } from './arrivals.ts';
 import { examineSpare } from './examine-spare.ts';
+import type { Planning } from './planning.ts';
 import { proposeLayout } from './propose-layout.ts';
 
 type Reply = (body: ReplyBody) => void;
@@ -46,9 +48,11 @@ export class ChangeRequests {
   readonly #clock: Clock;
   readonly #timings: Timings;
   readonly #host: ChangeHost;
+  readonly #planning: Planning;
   readonly #timers = new Set<CancelTimer>();
 
-  constructor(clock: Clock, timings: Timings, host: ChangeHost) {
+  constructor(clock: Clock, timings: Timings, planning: Planning, host: ChangeHost) {
+    this.#planning = planning;
     this.#clock = clock;
     this.#timings = timings;
     this.#host = host;
@@ -116,7 +120,7 @@ export class ChangeRequests {
       if (isAnswered) return;
       rounds += 1;
       if (rounds <= DETECTION_ROUNDS_MAX && this.#isDetecting()) retry();
-      else this.#attempt(change, dryRun, answer, retry);
+      else this.#attempt(change, dryRun, answer, retry, () => !isAnswered);
     };
     attempt();
   }
@@ -129,18 +133,31 @@ export class ChangeRequests {
     return groups.layout.nodes.some(({ id }) => !groups.answers(id) && !groups.suspects(id) && !arrivals.has(id));
   }
 
-  #attempt(change: ResolvedChange, dryRun: boolean, answer: Reply, retry: () => void): void {
+  #attempt(change: ResolvedChange, dryRun: boolean, answer: Reply, retry: () => void, isWanted: () => boolean): void {
     const { local, arrivals } = this.#host;
     const { groups } = local;
     if (groups?.isNamed !== true) return answer(NOT_A_MEMBER);
-    const result = applyChange(groups.layout, change, {
-      isDown: (node) => groups.suspects(node) && !arrivals.has(node),
-      isFull: (node) => this.#host.isFull(node),
-    });
-    if ('refusal' in result) return answer(refusal(result.refusal.code, result.refusal.message));
-    const { layout } = result;
+    const base = groups.layout;
+    const view = {
+      isDown: sampleDown(base, (node) => groups.suspects(node) && !arrivals.has(node)),
+      isFull: sampleDown(base, (node) => this.#host.isFull(node)),
+    };
+    this.#planning.run(
+      (plan) => applyChange(base, change, view, plan),
+      isWanted,
+      (result) => {
+        if ('refusal' in result) answer(refusal(result.refusal.code, result.refusal.message));
+        else if (dryRun) answer({ type: 'layout', layout: result.layout });
+        else if (local.groups !== groups || groups.layout !== base)
+          this.#attempt(change, dryRun, answer, retry, isWanted);
+        else this.#store(groups, change, result.layout, answer, retry);
+      },
+    );
+  }
+
+  #store(groups: Member, change: ResolvedChange, layout: Layout, answer: Reply, retry: () => void): void {
+    const { local } = this.#host;
     const succeed = (): void => answer({ type: 'layout', layout });
-    if (dryRun) return succeed();
     if (change.type === 'recover' && change.groups.some(({ group }) => group === METADATA_GROUP)) {
       // No quorum can decide this layout. The other survivors learn it from this node's heartbeats.
       groups.adoptLayout(layout);

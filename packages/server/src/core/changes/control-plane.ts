@@ -19,6 +19,7 @@ import { Coordinator } from './coordinator.ts';
 import { IdleChange } from './idle-change.ts';
 import { LayoutProbe } from './layout-probe.ts';
 import { proposeLayout } from './propose-layout.ts';
+import { Planning } from './planning.ts';
 import { Spares } from './spares.ts';
 import { Witnesses } from './witnesses.ts';
 
@@ -37,6 +38,7 @@ export class ControlPlane {
   readonly #options: ControlOptions;
   readonly #host: ControlHost;
   readonly #caller: NodeCaller;
+  readonly #planning: Planning;
   readonly #requests: ChangeRequests;
   readonly #spares: Spares;
   readonly #arrivals: Arrivals;
@@ -54,7 +56,8 @@ export class ControlPlane {
     this.#host = host;
     this.#caller = new NodeCaller(ports, timings.checkInAnswerMsMax);
     this.#arrivals = new Arrivals(ports.clock, timings);
-    this.#requests = new ChangeRequests(ports.clock, timings, {
+    this.#planning = new Planning(ports.clock);
+    this.#requests = new ChangeRequests(ports.clock, timings, this.#planning, {
       local,
       caller: this.#caller,
       arrivals: this.#arrivals,
@@ -90,11 +93,12 @@ export class ControlPlane {
     const send: ControlHost['send'] = (to, message) => this.#host.send(to, message);
     const witnesses = new Witnesses(this.#ports.clock, settings.timings, groups, send);
     const observations = { spares: this.#spares, arrivals: this.#arrivals, witnesses };
-    const coordinator = new Coordinator(this.#ports, settings, groups, observations);
+    const coordinator = new Coordinator(this.#ports, settings, groups, observations, this.#planning);
     this.#current = { isProposingZone: false, coordinator, witnesses };
   }
 
   stop(): void {
+    this.#planning.stop();
     this.#requests.stop();
     this.#caller.stop();
   }

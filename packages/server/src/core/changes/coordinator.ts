@@ -8,11 +8,13 @@
 import type { Layout, NodeId, Settings } from '@kvorum/common';
 import { METADATA_GROUP, nodeName } from '@kvorum/common';
 import { newcomersOf } from '@kvorum/common/internal';
+import type { CoordinatorView } from '../layout/coordinate.ts';
 import { coordinate } from '../layout/coordinate.ts';
 import { rollBack } from '../layout/roll-back.ts';
 import type { Member } from '../membership/member.ts';
 import type { NodePorts } from '../node-options.ts';
 import type { Arrivals } from './arrivals.ts';
+import type { Planning } from './planning.ts';
 import { proposeLayout } from './propose-layout.ts';
 import type { Spares } from './spares.ts';
 import type { Witnesses } from './witnesses.ts';
@@ -33,6 +35,7 @@ export class Coordinator {
   readonly #settings: Settings;
   readonly #groups: Member;
   readonly #observations: Observations;
+  readonly #planning: Planning;
   /** When each node last reported a full disk. */
   readonly #fullMs = new Map<NodeId, number>();
   #leadingSinceMs: number | undefined;
@@ -40,7 +43,14 @@ export class Coordinator {
   /** The last input for which there was nothing to do. */
   #idleInput = '';
 
-  constructor(ports: CoordinatorPorts, settings: Settings, groups: Member, observations: Observations) {
+  constructor(
+    ports: CoordinatorPorts,
+    settings: Settings,
+    groups: Member,
+    observations: Observations,
+    planning: Planning,
+  ) {
+    this.#planning = planning;
     this.#ports = ports;
     this.#settings = settings;
     this.#groups = groups;
@@ -61,15 +71,20 @@ export class Coordinator {
       return;
     }
     this.#leadingSinceMs ??= this.#ports.clock.monotonicMs();
-    if (this.#isProposing) return;
+    // A new layout would also outdate the plan that an operator's change is waiting for.
+    if (this.#isProposing || this.#planning.isBusy) return;
     const { layout } = this.#groups;
-    const next = this.#rollBackIfFull(layout) ?? this.#coordinate(layout, this.#msSince(this.#leadingSinceMs));
-    if (next === undefined) return;
+    const rolledBack = this.#rollBackIfFull(layout);
+    if (rolledBack === undefined) this.#coordinate(layout, this.#msSince(this.#leadingSinceMs));
+    else this.#propose(rolledBack);
+  }
+
+  #propose(next: Layout): void {
     this.#isProposing = true;
     proposeLayout(this.#groups, next, () => (this.#isProposing = false));
   }
 
-  #coordinate(layout: Layout, leadingMs: number): Layout | undefined {
+  #coordinate(layout: Layout, leadingMs: number): void {
     const groups = this.#groups;
     const { limits, timings } = this.#settings;
     const { arrivals, witnesses } = this.#observations;
@@ -95,19 +110,25 @@ export class Coordinator {
       dead.join(),
       spares.map(({ instance }) => instance).join(),
     ].join(' ');
-    if (input === this.#idleInput) return undefined;
-    const next = coordinate(layout, {
+    if (input === this.#idleInput) return;
+    const view: CoordinatorView = {
       isDown: (node) => down.includes(node),
       isUnfit: (node) => unfit.includes(node),
       isLost: (node) => lost.includes(node),
       isDead: (node) => dead.includes(node),
       spares,
       movesPerNodeMax: limits.movesPerNodeMax,
-    });
-    if (next !== undefined) return next;
-    this.#idleInput = input;
-    this.#warnOfUnhealed(layout, dead);
-    return undefined;
+    };
+    const isWanted = (): boolean => this.#leadingSinceMs !== undefined && groups.layout === layout;
+    this.#planning.run(
+      (plan) => coordinate(layout, view, plan),
+      isWanted,
+      (next) => {
+        if (next !== undefined) return this.#propose(next);
+        this.#idleInput = input;
+        this.#warnOfUnhealed(layout, dead);
+      },
+    );
   }
 
   #rollBackIfFull(layout: Layout): Layout | undefined {

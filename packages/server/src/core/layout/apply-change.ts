@@ -6,7 +6,7 @@
  */
 import type { ChangeGoal, ClusterChange, GroupLayout, Layout, NodeId } from '@kvorum/common';
 import { nodeName, NODES_MAX } from '@kvorum/common';
-import type { IsDown } from './moves.ts';
+import type { IsDown, Planner } from './moves.ts';
 import { EVACUATE, hasQuorum, intendedMembers, planMove, replan, replicationOf, without } from './moves.ts';
 import { recover } from './recover.ts';
 import type { ChangeOutcome, Refused } from './refusal.ts';
@@ -35,34 +35,35 @@ const CANCELLED =
   'the change was cancelled by "kvorum cluster cancel"; completed moves stay, repeat the command to resume';
 const ADD_FIRST = 'add nodes first with "kvorum cluster add"';
 
-export function applyChange(layout: Layout, change: ResolvedChange, view: ChangeView): ChangeOutcome {
+export function applyChange(layout: Layout, change: ResolvedChange, view: ChangeView, plan?: Planner): ChangeOutcome {
   const unsupported = refuseUnsupported(layout);
   if (unsupported !== undefined) return unsupported;
   const isDown = sampleDown(layout, (node) => view.isDown(node));
   switch (change.type) {
     case 'add':
-      return add(layout, change.spares, isDown);
+      return add(layout, change.spares, isDown, plan);
     case 'drain':
       return drain(
         layout,
         change.nodes,
         isDown,
         sampleDown(layout, (node) => isDown(node) || view.isFull?.(node) === true),
+        plan,
       );
     case 'rebalance':
-      return rebalance(layout, isDown);
+      return rebalance(layout, isDown, plan);
     case 'replication':
-      return setReplication(layout, change.factor, isDown);
+      return setReplication(layout, change.factor, isDown, plan);
     case 'replace':
       return replace(layout, change.node, change.spare, isDown);
     case 'cancel':
       return { layout: cancelChange(layout, CANCELLED) ?? layout };
     case 'recover':
-      return recover(layout, change, isDown, change.spares ?? []);
+      return recover(layout, change, isDown, change.spares ?? [], plan);
   }
 }
 
-function add(layout: Layout, spares: readonly Spare[], isDown: IsDown): ChangeOutcome {
+function add(layout: Layout, spares: readonly Spare[], isDown: IsDown, plan?: Planner): ChangeOutcome {
   const named = new Set(spares.map(({ instance }) => instance));
   const lost = layout.nodes.find(({ instance, leaving }) => leaving === 'lost' && named.has(instance));
   if (lost !== undefined) {
@@ -74,11 +75,17 @@ function add(layout: Layout, spares: readonly Spare[], isDown: IsDown): ChangeOu
   let grown = markNodes(layout, undefined, ({ instance }) => named.has(instance));
   for (const spare of spares) if (!isMember(grown, spare)) grown = addNode(grown, spare);
   // After a cancellation or a rollback, the nodes may be members that still lack their share.
-  if (grown === layout) return layout.failure === undefined ? { layout } : rebalance(layout, isDown);
-  return refuseTooMany(grown) ?? begin(layout, replan(grown, rebalancing(layout), isDown), isDown);
+  if (grown === layout) return layout.failure === undefined ? { layout } : rebalance(layout, isDown, plan);
+  return refuseTooMany(grown) ?? begin(layout, replan(grown, rebalancing(layout), isDown, plan), isDown);
 }
 
-function drain(layout: Layout, nodes: readonly NodeId[], isDown: IsDown, isUnfit: IsDown): ChangeOutcome {
+function drain(
+  layout: Layout,
+  nodes: readonly NodeId[],
+  isDown: IsDown,
+  isUnfit: IsDown,
+  plan?: Planner,
+): ChangeOutcome {
   const wasAssigned = (id: NodeId): boolean => id >= 1 && id <= nodeIdsOf(layout).last;
   const unknown = refuseUnknown(
     layout,
@@ -97,7 +104,7 @@ function drain(layout: Layout, nodes: readonly NodeId[], isDown: IsDown, isUnfit
       `draining ${nodeNames(nodes)} would leave ${countNodes(remaining)}, fewer than the replication factor ${replication}; ${ADD_FIRST}${lower}`,
     );
   }
-  const planned = replan(marked, rebalancing(layout), isUnfit);
+  const planned = replan(marked, rebalancing(layout), isUnfit, plan);
   const vacancies = new Vacancies(planned, isUnfit);
   const stuck = planned.groups.find((group) => !vacancies.canSettle(intendedMembers(group)));
   if (stuck !== undefined) {
@@ -109,15 +116,15 @@ function drain(layout: Layout, nodes: readonly NodeId[], isDown: IsDown, isUnfit
   return begin(layout, planned, isDown);
 }
 
-function rebalance(layout: Layout, isDown: IsDown): ChangeOutcome {
+function rebalance(layout: Layout, isDown: IsDown, plan?: Planner): ChangeOutcome {
   if (layout.goal?.rebalance === true) return { layout };
-  const planned = replan(layout, rebalancing(layout), isDown);
+  const planned = replan(layout, rebalancing(layout), isDown, plan);
   const isUnchanged = ({ id, members, move }: GroupLayout): boolean =>
     move === undefined && members[0] === layout.groups[id]?.members[0];
   return layout.goal === undefined && planned.groups.every(isUnchanged) ? { layout } : begin(layout, planned, isDown);
 }
 
-function setReplication(layout: Layout, factor: number, isDown: IsDown): ChangeOutcome {
+function setReplication(layout: Layout, factor: number, isDown: IsDown, plan?: Planner): ChangeOutcome {
   if (factor < 1) return refuse('the replication factor must be at least 1; choose an odd number, such as 3');
   if (factor % 2 === 0) {
     return refuse(
@@ -134,7 +141,7 @@ function setReplication(layout: Layout, factor: number, isDown: IsDown): ChangeO
       `replication factor ${factor} needs ${countNodes(factor)}, but the cluster has ${live} live; ${ADD_FIRST}`,
     );
   }
-  return begin(layout, replan(layout, { rebalance: true, replication: factor }, isDown), isDown);
+  return begin(layout, replan(layout, { rebalance: true, replication: factor }, isDown, plan), isDown);
 }
 
 function replace(layout: Layout, node: NodeId, spare: Spare, isDown: IsDown): ChangeOutcome {

@@ -8,7 +8,7 @@ import type { GroupLayout, Layout, NodeId } from '@kvorum/common';
 import { METADATA_GROUP } from '@kvorum/common';
 import { newcomersOf } from '@kvorum/common/internal';
 import { heal } from './heal.ts';
-import type { IsDown } from './moves.ts';
+import type { IsDown, Planner } from './moves.ts';
 import { cancelMove, EVACUATE, hasQuorum, hasStarted, replan, without } from './moves.ts';
 import { refuseUnsupported } from './refusal.ts';
 import type { Spare } from './roster.ts';
@@ -31,7 +31,7 @@ export interface CoordinatorView {
 }
 
 /** Returns the next layout, or undefined if there is nothing to do. Each step returns its argument if it changes nothing. */
-export function coordinate(layout: Layout, view: CoordinatorView): Layout | undefined {
+export function coordinate(layout: Layout, view: CoordinatorView, plan?: Planner): Layout | undefined {
   if (refuseUnsupported(layout) !== undefined) return undefined;
   const dead = new Set(layout.nodes.map(({ id }) => id).filter((id) => view.isDead(id)));
   const kept = keepRolledBackMembers(layout);
@@ -44,8 +44,8 @@ export function coordinate(layout: Layout, view: CoordinatorView): Layout | unde
   const isLost = (node: NodeId): boolean => view.isLost?.(node) === true;
   let next = removeEmptyNodes(cancelStalledRebuilds(cancelFutileMoves(healed, isSilent), isLost, isDown));
   if (healed !== kept || needsPlan(next, isDown) || needsOtherTarget(next, isDown))
-    next = replan(next, next.goal ?? EVACUATE, isDown);
-  else next = finish(next, isDown);
+    next = replan(next, next.goal ?? EVACUATE, isDown, plan);
+  else next = finish(next, isDown, plan);
   next = startMoves(next, view.movesPerNodeMax, isDown, isSilent);
   return next === layout ? undefined : nextEpoch(layout, next);
 }
@@ -114,12 +114,12 @@ function needsOtherTarget(layout: Layout, isDown: IsDown): boolean {
 }
 
 /** Once all moves have ended and all groups are settled, plans once more, and clears the goal if that plan is empty. */
-function finish(layout: Layout, isDown: IsDown): Layout {
+function finish(layout: Layout, isDown: IsDown, plan?: Planner): Layout {
   const vacancies = new Vacancies(layout, isDown);
   const isDone = ({ members, move, recovery }: GroupLayout): boolean =>
     move === undefined && recovery?.source === undefined && vacancies.isSettled(members);
   if (layout.goal === undefined || !layout.groups.every(isDone)) return layout;
-  const planned = replan(layout, layout.goal, isDown);
+  const planned = replan(layout, layout.goal, isDown, plan);
   return planned.groups.every(isDone) ? without(planned, 'goal') : planned;
 }
 

@@ -9,7 +9,9 @@ import { planPlacement } from '@kvorum/common';
 export type IsDown = (node: NodeId) => boolean;
 
 /** The members of each group. */
-type Placement = readonly (readonly NodeId[])[];
+export type Placement = readonly (readonly NodeId[])[];
+
+export type Planner = typeof planPlacement;
 
 /** The goal of a change that only moves the replicas of leaving nodes. */
 export const EVACUATE: ChangeGoal = { rebalance: false };
@@ -36,9 +38,9 @@ export function replicationOf({ goal, groups }: Layout): number {
  * Sets the goal and replaces all planned moves by a new plan. A started move counts as done. If its group has to move again, that move is
  * planned when the started one has ended.
  */
-export function replan(layout: Layout, goal: ChangeGoal, isDown: IsDown): Layout {
+export function replan(layout: Layout, goal: ChangeGoal, isDown: IsDown, plan: Planner = planPlacement): Layout {
   const present = layout.groups.map((group) => (hasStarted(group) ? intendedMembers(group) : group.members));
-  const planned = planSparingLiveNodes(layout, present, goal, isDown);
+  const planned = planSparingLiveNodes(layout, present, goal, isDown, plan);
   return { ...layout, goal, groups: layout.groups.map((group) => planMove(group, planned[group.id] ?? group.members)) };
 }
 
@@ -46,7 +48,13 @@ export function replan(layout: Layout, goal: ChangeGoal, isDown: IsDown): Layout
  * The planner leaves the replicas of a node that is down in place. If it takes a group from a live member, a member of the same zone that
  * is down gives way instead, so the same copy adds a live replica. Each round takes a replica from a node that is down, so the loop ends.
  */
-function planSparingLiveNodes({ nodes }: Layout, present: Placement, goal: ChangeGoal, isDown: IsDown): Placement {
+function planSparingLiveNodes(
+  { nodes }: Layout,
+  present: Placement,
+  goal: ChangeGoal,
+  isDown: IsDown,
+  plan: Planner,
+): Placement {
   const zones = new Map(nodes.filter(({ leaving }) => leaving === undefined).map(({ id, zone }) => [id, zone]));
   const spareLiveMember = (members: readonly NodeId[], group: number): readonly NodeId[] => {
     const dropped = present[group]?.filter((node) => zones.has(node) && !isDown(node) && !members.includes(node)) ?? [];
@@ -57,7 +65,7 @@ function planSparingLiveNodes({ nodes }: Layout, present: Placement, goal: Chang
     return members;
   };
   for (let start = present; ;) {
-    const planned = planPlacement(nodes, start, goal, isDown);
+    const planned = plan(nodes, start, goal, isDown);
     start = planned.map(spareLiveMember);
     if (start.every((members, group) => members === planned[group])) return planned;
   }

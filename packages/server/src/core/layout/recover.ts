@@ -4,7 +4,7 @@
  * Invariant: the epoch and the recovered groups' configuration numbers jump, so they exceed any that the lost nodes reached unseen.
  */
 import type { ClusterChange, GroupLayout, Layout, NodeId } from '@kvorum/common';
-import type { IsDown } from './moves.ts';
+import type { IsDown, Planner } from './moves.ts';
 import { hasQuorum, hasStarted, replan, replicationOf, without } from './moves.ts';
 import type { ChangeOutcome, Refused } from './refusal.ts';
 import { nodeNames, refuse, refuseUnknown } from './refusal.ts';
@@ -16,7 +16,13 @@ type Recover = Extract<ClusterChange, { type: 'recover' }>;
 const JUMP = 2 ** 20;
 const RETRY = 'run "kvorum cluster recover" again';
 
-export function recover(layout: Layout, change: Recover, isDown: IsDown, spares: readonly Spare[]): ChangeOutcome {
+export function recover(
+  layout: Layout,
+  change: Recover,
+  isDown: IsDown,
+  spares: readonly Spare[],
+  plan?: Planner,
+): ChangeOutcome {
   const refused = refuseRecovery(layout, change, isDown);
   if (refused !== undefined) return refused;
 
@@ -32,7 +38,7 @@ export function recover(layout: Layout, change: Recover, isDown: IsDown, spares:
   const lostZones = layout.nodes.filter(({ id }) => change.lost.includes(id)).map(({ zone }) => zone);
   const grown = usableSpares(marked, spares, lostZones).slice(0, missing).reduce(addNode, marked);
   const replication = Math.max(1, Math.min(replicationOf(layout), targetNodes(grown, isDown).size));
-  const planned = replan(without(grown, 'failure'), { rebalance: false, replication }, isDown);
+  const planned = replan(without(grown, 'failure'), { rebalance: false, replication }, isDown, plan);
   return { layout: nextEpoch(layout, planned, JUMP) };
 }
 
