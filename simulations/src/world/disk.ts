@@ -520,7 +520,10 @@ export class Disk {
   #install(group: GroupId, queue: CommitQueue): StateInstall {
     const staged = new Map<string, Uint8Array>();
     const add = (records: readonly StateRecord[]): void => {
-      for (const { key, value } of records) if (value !== undefined) staged.set(bytesToMapKey(key), value);
+      for (const { key, value } of records) {
+        if (value === undefined) staged.delete(bytesToMapKey(key));
+        else staged.set(bytesToMapKey(key), value);
+      }
     };
     return {
       add: (records, done) => {

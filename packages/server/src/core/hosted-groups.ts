@@ -3,7 +3,7 @@
  * the data path.
  */
 import type { Address, CheckInState, GroupId, GroupLayout, Layout, NodeId, NodeLayout } from '@kvorum/common';
-import { METADATA_GROUP, nodeName } from '@kvorum/common';
+import { clusterVersionOf, METADATA_GROUP, nodeName } from '@kvorum/common';
 import { GroupNews } from './group-news.ts';
 import type { HostOptions, HostPorts } from './host-options.ts';
 import { reconcile } from './layout/reconcile.ts';
@@ -23,6 +23,7 @@ import { answersByGroup, Heartbeats } from './peers/heartbeats.ts';
 import type { HeartbeatReplies } from './peers/liveness.ts';
 import { PeerLiveness } from './peers/liveness.ts';
 import { ExpiryBudget } from './replication/expiry-budget.ts';
+import type { FlusherHost } from './replication/flusher.ts';
 import { Flusher } from './replication/flusher.ts';
 import type { ReplicaHost } from './replication/group-replica.ts';
 import { GroupReplica } from './replication/group-replica.ts';
@@ -182,7 +183,13 @@ export class HostedGroups implements Member {
     const firstTransfer = incarnation * TRANSFERS_PER_INCARNATION;
     this.#sender = new SnapshotSender(stateStorage, snapshotHost, settings, measures.metrics);
     this.#receiver = new SnapshotReceiver(ports, snapshotHost, firstTransfer, settings, measures.metrics);
-    const flusherHost = { replicas, retainFrom: (group: GroupId) => this.#sender.retainFrom(group) };
+    const flusherHost: FlusherHost = {
+      replicas,
+      retainFrom: (group) => this.#sender.retainFrom(group),
+      onWritten: (mutation) => {
+        if (clusterVersionOf(layout()) >= 3) this.#sender.onFlushed(mutation);
+      },
+    };
     this.#flusher = new Flusher(clock, stateStorage, flusherHost, settings, measures.checkpointDuration);
     this.#expiryBudget = new ExpiryBudget({ replicas, layout }, settings.limits);
     this.#workBudget = new WorkBudget(settings.limits, (group) => loop.wake(group));

@@ -28,6 +28,7 @@ export const mark = declareMarks('server', [
   'session-window-full',
   'slow-reader-closed',
   'snapshot-cancelled',
+  'snapshot-followed-flush',
   'snapshot-given-up',
   'installed-record-at-start',
   'stood-still',

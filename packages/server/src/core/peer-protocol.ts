@@ -122,7 +122,7 @@ export type PeerMessage =
       /** What I have of an earlier transfer: leave it out if your state is of the same position. */
       readonly resume: SnapshotProgress | undefined;
     }
-  /** An empty part is the last. */
+  /** An empty part is the last, unless it `isChanges`. */
   | {
       readonly type: 'snapshot-part';
       readonly group: GroupId;
@@ -135,6 +135,8 @@ export type PeerMessage =
       /** Of all records of the transfer up to the end of this part. */
       readonly checksum: number;
       readonly records: readonly StateRecord[];
+      /** The records replace or delete those of earlier parts, and lead to a later `index`. It needs cluster version 3. @internal */
+      readonly isChanges?: true;
     }
   /** That transfer cannot be served here, or no longer: begin another one. */
   | { readonly type: 'snapshot-lost'; readonly group: GroupId; readonly transfer: number }
@@ -175,6 +177,8 @@ const kinds = [
   'size-request',
   'size-reply',
   'pin',
+  // A `snapshot-part` that `isChanges`.
+  'snapshot-changes',
 ] as const;
 
 /** How often a node can be started, far beyond any that is. */
@@ -195,7 +199,8 @@ export function beginReplicaMessage(writer: Writer, group: GroupId): number {
 export function writePeerMessage(writer: Writer, message: PeerMessage): void {
   const principal =
     message.type === 'forward' && 'principal' in message.request ? message.request.principal : undefined;
-  if (principal === undefined) writer.u8(kinds.indexOf(message.type));
+  const isChanges = message.type === 'snapshot-part' && message.isChanges === true;
+  if (principal === undefined) writer.u8(kinds.indexOf(isChanges ? 'snapshot-changes' : message.type));
   else writer.u8(kinds.indexOf('forward-as')).uint(principal);
   switch (message.type) {
     case 'heartbeat-request':
@@ -351,20 +356,30 @@ function readPeerMessage(reader: Reader, before: readonly GroupHeartbeat[]): Pee
     case 'snapshot-lost':
       return { type, group: reader.uint(PARTITIONS_MAX), transfer: reader.uint() };
     case 'snapshot-part':
-      return {
-        type,
-        group: reader.uint(PARTITIONS_MAX),
-        transfer: reader.uint(),
-        part: reader.uint(),
-        index: reader.uint(),
-        proof: reader.bytes(PROOF_BYTES_MAX),
-        checksum: reader.uint(),
-        records: reader.list(FRAME_BYTES_MAX, (r) => ({
-          key: r.bytes(RECORD_KEY_BYTES_MAX),
-          value: r.bytes(FRAME_BYTES_MAX),
-        })),
-      };
+      return readSnapshotPart(reader);
+    case 'snapshot-changes': {
+      const part = readSnapshotPart(reader);
+      // A stored value is never empty, because it has a seal.
+      const records = part.records.map(({ key, value }) => ({ key, value: value?.length === 0 ? undefined : value }));
+      return { ...part, records, isChanges: true };
+    }
   }
+}
+
+function readSnapshotPart(reader: Reader): PeerMessageOf<'snapshot-part'> {
+  return {
+    type: 'snapshot-part',
+    group: reader.uint(PARTITIONS_MAX),
+    transfer: reader.uint(),
+    part: reader.uint(),
+    index: reader.uint(),
+    proof: reader.bytes(PROOF_BYTES_MAX),
+    checksum: reader.uint(),
+    records: reader.list(FRAME_BYTES_MAX, (r) => ({
+      key: r.bytes(RECORD_KEY_BYTES_MAX),
+      value: r.bytes(FRAME_BYTES_MAX),
+    })),
+  };
 }
 
 function readForward(reader: Reader): PeerMessageOf<'forward'> {

@@ -75,6 +75,11 @@ const message: fc.Arbitrary<PeerMessage> = fc.oneof(
   }),
   fc.record({ type: type('snapshot-lost'), group, transfer: uint }),
   fc.record({
+    ...{ type: type('snapshot-part'), group, transfer: uint, part: uint, checksum: uint, index: uint, proof: bytes },
+    isChanges: fc.constant(true as const),
+    records: fc.array(fc.record({ key: bytes, value: fc.option(fc.uint8Array({ minLength: 1 }), { nil: undefined }) })),
+  }),
+  fc.record({
     type: type('snapshot-part'),
     group,
     transfer: uint,

@@ -281,6 +281,14 @@ function addSnapshots(add: Add): void {
 }
 
 function addInstalls(add: Add): void {
+  add('a later part of an install replaces and deletes the records of earlier ones', async (state, rig) => {
+    const install = rig.port.install(1);
+    await state.add(install, 'b=1 c=1 d=1');
+    await state.add(install, 'a=2 b=2 c');
+    await state.finish(install);
+    assert.deepEqual([state.get(1, 'c'), state.dump(1)], [undefined, 'a=2 b=2 d=1']);
+  });
+
   add('an install replaces a state as a whole; the old one is in force until it is done', async (state, rig) => {
     await state.commit(1, 'a=1 b=2');
     await state.commit(2, 'a=other');

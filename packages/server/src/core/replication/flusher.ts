@@ -13,6 +13,8 @@ export interface FlusherHost {
   readonly replicas: ReadonlyMap<GroupId, GroupReplica>;
   /** From which log position on the entries are to be kept for a snapshot under way; Infinity for none. */
   retainFrom(group: GroupId): number;
+  /** The group's records are on disk. Its replica is told afterwards, and may then reuse their memory. @internal */
+  onWritten?(mutation: StateMutation): void;
 }
 
 /** Somebody who waits until all that these groups had applied is on disk. */
@@ -184,6 +186,7 @@ export class Flusher {
       // Who waits would write more, and the storages are being closed.
       if (this.#stopped) return;
       this.#writingBytes = 0;
+      for (const mutation of mutations) this.#host.onWritten?.(mutation);
       for (const callback of flushed) callback();
       const told = this.#waiting.filter(({ groups }) => groups.size === 0);
       this.#waiting = this.#waiting.filter(({ groups }) => groups.size > 0);

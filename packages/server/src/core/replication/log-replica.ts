@@ -316,6 +316,11 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
     return storedApplied(this.#seat.group, this.#seat.stateStorage).index;
   }
 
+  /** @internal */
+  get durableIndex(): number {
+    return this.#state.durableIndex;
+  }
+
   startFlush(): ReturnType<AppliedState['startFlush']> {
     return this.#state.startFlush();
   }

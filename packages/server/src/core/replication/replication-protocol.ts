@@ -303,6 +303,8 @@ export interface AppliedState {
   readonly unflushedBytes: number;
   /** Log entries whose effects are in the storage, as that says itself: a flush is there a moment before it is known to be. */
   storedIndex(): number;
+  /** The same, as of the last flush whose `flushed` was called. @internal */
+  readonly durableIndex?: number;
   startFlush(): Flush | undefined;
   /** A fetched state is taking the place of the stored one, and `snapshotProof` may be of either: nothing can be handed on. */
   readonly isBeingReplaced: boolean;

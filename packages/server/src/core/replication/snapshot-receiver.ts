@@ -1,18 +1,19 @@
 /**
  * Fetches a group's applied state for a replica whose log cannot catch up by entries. It pulls a window of parts, so that a lost one is simply
  * asked for again; from followers first, since the leader has clients to serve. Where a sender fails the next member is asked, which goes on behind
- * the last key if it has the same position, and begins anew otherwise.
+ * the last key if it has the same position, and begins anew otherwise. Parts with changes raise the position (snapshot-source.ts).
  *
  * State: the fetches under way, one per group at most, and the token bucket that all of them share. Invariants: what is installed is of one position;
  * the old state stays in force until the last part was checked and is on disk.
  */
 import type { Clock, Counter, GroupId, Metrics, NodeId, Settings } from '@kvorum/common';
-import { copyBytes, METADATA_GROUP } from '@kvorum/common';
+import { bytesToMapKey, copyBytes, METADATA_GROUP } from '@kvorum/common';
 import { mark } from '../marks.ts';
 import type { PeerMessageOf, SnapshotProgress } from '../peer-protocol.ts';
 import { SNAPSHOT_WINDOW } from '../peer-protocol.ts';
 import { installedRecord } from '../state/group-state.ts';
 import { isReadOnDemand } from '../state/side-records.ts';
+import { compareKey } from '../storage/key-order.ts';
 import type { AppliedStateStorage, StateInstall, StateRecord } from '../storage/storage-ports.ts';
 import { areStorable } from './peer-input.ts';
 import type { SenderHost } from './snapshot-sender.ts';
@@ -47,8 +48,10 @@ interface Fetch {
   install: StateInstall;
   /** What that has; undefined for nothing. */
   progress: SnapshotProgress | undefined;
-  /** Its records that a replica reads when it opens: all but the users' keys and their timers. */
-  loaded: StateRecord[];
+  /** The last part had changes, and more may be due before that position is reached. No other transfer can resume from here. */
+  isAmidChanges: boolean;
+  /** Its records that a replica reads when it opens, by key: all but the users' keys and their timers. */
+  readonly loaded: Map<string, StateRecord>;
   transfer: Transfer;
   receivedBytes: number;
   /** A part is being written, or the next one is not due yet. */
@@ -119,7 +122,8 @@ export class SnapshotReceiver {
     const wanted = { group, atLeast, offeredBy, offered: atLeast, failed: [] };
     const transfer = this.#transferFrom(this.#senderFor(wanted) ?? offeredBy);
     const install = this.#ports.stateStorage.install(group);
-    const fetch = { ...wanted, install, progress: undefined, loaded: [], receivedBytes: 0, transfer, isWriting: false };
+    const received = { progress: undefined, isAmidChanges: false, loaded: new Map<string, StateRecord>() };
+    const fetch = { ...wanted, ...received, install, receivedBytes: 0, transfer, isWriting: false };
     this.#fetches.set(group, fetch);
     this.#retainLogs(fetch);
     this.#ask(fetch);
@@ -144,11 +148,11 @@ export class SnapshotReceiver {
   }
 
   /** For what the window has room for. The first part opens the transfer, and comes alone. */
-  #ask({ group, atLeast, progress, transfer }: Fetch): void {
+  #ask({ group, atLeast, progress, isAmidChanges, transfer }: Fetch): void {
     const end = transfer.part === 0 ? 1 : transfer.part + SNAPSHOT_WINDOW;
     const request = { type: 'snapshot-request', group, transfer: transfer.number, atLeast } as const;
     for (let part = transfer.asked; part < end; part += 1) {
-      const resume = part === 0 ? progress : undefined;
+      const resume = part === 0 && !isAmidChanges ? progress : undefined;
       if (!transfer.waiting.has(part)) this.#host.send(transfer.from, { ...request, part, resume });
     }
     transfer.asked = end;
@@ -172,7 +176,9 @@ export class SnapshotReceiver {
     if (part === undefined || fetch.isWriting) return;
     transfer.waiting.delete(part.part);
     if (part.part === 0) this.#resumeAt(fetch, part.index);
-    const isOfPosition = part.index >= fetch.atLeast && part.index === (fetch.progress?.index ?? part.index);
+    const isChanges = part.isChanges === true;
+    const { index = part.index, lastKey = new Uint8Array() } = fetch.progress ?? {};
+    const isOfPosition = part.index >= fetch.atLeast && (isChanges ? part.index >= index : part.index === index);
     const isIntact = part.checksum === checksumAfter(transfer.checksum, part.records) && this.#isStorable(part);
     if (!isOfPosition || !isIntact) {
       this.#askAnother(fetch);
@@ -183,37 +189,46 @@ export class SnapshotReceiver {
     transfer.idleRounds = 0;
     fetch.failed = [];
     fetch.isWriting = true;
-    const last = part.records.at(-1);
-    if (last === undefined) {
+    fetch.isAmidChanges = isChanges;
+    const last = part.records.at(-1)?.key;
+    if (last === undefined && !isChanges) {
       this.#finish(fetch, part);
       return;
     }
-    fetch.progress = { index: part.index, lastKey: copyBytes(last.key) };
+    // A sender that resumes sends the changes up to this key only, so it must be the highest one that was written.
+    const isHighest = last !== undefined && compareKey(last, lastKey) > 0;
+    fetch.progress = { index: part.index, lastKey: isHighest ? copyBytes(last) : lastKey };
     this.#write(fetch, part);
   }
 
   #isStorable({ group, records }: Part): boolean {
     const applied = this.#host.applied(group);
-    return areStorable(records, (record) => applied?.checkSnapshotRecord(record));
+    return areStorable(records, (record) => record.value && applied?.checkSnapshotRecord(record));
   }
 
   /** What an earlier sender gave stays if this one has the same position. */
   #resumeAt(fetch: Fetch, index: number): void {
-    if (fetch.progress === undefined || fetch.progress.index === index) return;
+    if (fetch.progress === undefined || (fetch.progress.index === index && !fetch.isAmidChanges)) return;
     this.#discard(fetch);
     fetch.install = this.#ports.stateStorage.install(fetch.group);
     fetch.progress = undefined;
-    fetch.loaded = [];
+    fetch.isAmidChanges = false;
+    fetch.loaded.clear();
     fetch.receivedBytes = 0;
   }
 
-  #write(fetch: Fetch, { records }: Part): void {
+  #write(fetch: Fetch, { records, isChanges }: Part): void {
     const { clock } = this.#ports;
-    const bytes = recordBytes(records);
+    // Changes take the place of log entries, so they count neither as copied bytes nor against the rate limit.
+    const bytes = isChanges === true ? 0 : recordBytes(records);
     this.#receivedBytes.add(bytes);
     fetch.receivedBytes += bytes;
-    for (const record of records)
-      if (!isReadOnDemand(record) || fetch.group === METADATA_GROUP) fetch.loaded.push(record);
+    for (const record of records) {
+      if (isReadOnDemand(record) && fetch.group !== METADATA_GROUP) continue;
+      const { key, value } = record;
+      if (value === undefined) fetch.loaded.delete(bytesToMapKey(key));
+      else fetch.loaded.set(bytesToMapKey(key), { key: copyBytes(key), value: copyBytes(value) });
+    }
     const refillMs = (1000 * bytes) / this.#settings.limits.snapshotBytesPerSecond;
     const goOn = (): void => {
       if (this.#fetches.get(fetch.group) !== fetch) return;
@@ -230,7 +245,8 @@ export class SnapshotReceiver {
   }
 
   #finish(fetch: Fetch, { index, proof }: Part): void {
-    const { group, atLeast, install, loaded } = fetch;
+    const { group, atLeast, install } = fetch;
+    const loaded = [...fetch.loaded.values()].sort((a, b) => compareKey(a.key, b.key));
     const applied = this.#host.applied(group);
     if (applied?.canInstall?.(index, proof, loaded) === false || applied?.beginReplacement(atLeast, proof) !== true) {
       mark('snapshot-cancelled');

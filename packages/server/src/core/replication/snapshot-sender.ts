@@ -1,18 +1,23 @@
 /**
- * Serves a group's applied state to a replica whose log cannot catch up by entries, part by part as that one asks, from a view of the storage
- * that later writes do not change. Any member does; all of them keep their logs for the receiver meanwhile, since any may lead when it is done.
+ * Serves a group's applied state to a replica whose log cannot catch up by entries, part by part as that one asks (snapshot-source.ts).
+ * Any member does. All of them keep their logs from the transfer's position, since any may lead when it is done.
  *
- * State: by receiver and group, the transfer under way and from where on the log is kept. Invariant: all parts of a transfer are of one position.
+ * State: by receiver and group, the transfer in flight and the position from which the log is kept. Invariants: only a part with changes
+ * raises the position of a transfer; the changes that all transfers have queued stay within `flushBytesPerNode`.
  */
 import type { Counter, GroupId, Metrics, NodeId, Settings } from '@kvorum/common';
 import { crc32, fnv1a } from '@kvorum/common';
+import { mark } from '../marks.ts';
 import type { PeerMessage, PeerMessageOf } from '../peer-protocol.ts';
 import { SNAPSHOT_WINDOW } from '../peer-protocol.ts';
 import { installedRecord, isInstalledRecord } from '../state/group-state.ts';
 import { Prefetcher } from '../storage/prefetcher.ts';
-import { SkipBudget } from '../storage/skip-budget.ts';
-import type { AppliedStateStorage, StateRecord, StateSnapshot } from '../storage/storage-ports.ts';
+import type { AppliedStateStorage, StateMutation, StateRecord } from '../storage/storage-ports.ts';
 import type { AppliedState } from './replication-protocol.ts';
+import type { Position } from './snapshot-source.ts';
+import { SnapshotSource } from './snapshot-source.ts';
+
+type Part = PeerMessageOf<'snapshot-part'>;
 
 export interface SenderHost {
   send(to: NodeId, message: PeerMessage): void;
@@ -26,17 +31,13 @@ interface Sending {
   readonly to: NodeId;
   readonly group: GroupId;
   readonly transfer: number;
-  /** Entries that the state has applied. */
-  readonly index: number;
-  /** What this node's log says of the state. */
-  readonly proof: Uint8Array;
   readonly applied: AppliedState;
-  readonly view: StateSnapshot;
+  readonly source: SnapshotSource;
   readonly prefetcher: Prefetcher;
   /** The parts that were asked for and are not read yet. */
   readonly wanted: Set<number>;
   /** Those that were read last, which may be asked for again. */
-  readonly parts: PeerMessageOf<'snapshot-part'>[];
+  readonly parts: Part[];
   idleRounds: number;
 }
 
@@ -90,20 +91,39 @@ export class SnapshotSender {
     this.#sendWanted(sending);
   }
 
+  /** A flush is on disk, and the group's replica has not been told yet. The group's transfers follow it, which needs cluster version 3. */
+  onFlushed({ group, records }: StateMutation): void {
+    const all = [...this.#sending.values()];
+    for (const sending of all) {
+      if (sending.group !== group || isRead(sending)) continue;
+      const { source } = sending;
+      // From the position of the first part, the receiver learns whether the transfer resumes an earlier one.
+      if (sending.parts.length === 0) this.#addPart(sending, { ...source.position, records: [], isChanges: true });
+      const queuedBytes = all.reduce((sum, each) => sum + each.source.queuedBytes, 0);
+      if (source.follow(records, this.#settings.limits.flushBytesPerNode - queuedBytes))
+        mark('snapshot-followed-flush');
+    }
+  }
+
   /** Stops at a part that waits for the disk. */
   #sendWanted(sending: Sending): void {
-    const { to, group, wanted, view, prefetcher } = sending;
+    const { to, group, wanted, source, prefetcher } = sending;
     if (this.#sending.get(`${to}/${group}`) !== sending) return;
     for (const part of [...wanted].sort((a, b) => a - b)) {
       while (nextPart(sending) <= part && !isRead(sending)) {
-        const read = prefetcher.read(() => view.next(this.#settings.limits.snapshotChunkBytes, new SkipBudget()));
+        const changes = source.takeChanges();
+        if (changes !== undefined) {
+          this.#addPart(sending, { ...changes, isChanges: true });
+          continue;
+        }
+        const read = prefetcher.read(() => source.read());
         if (read === undefined) return;
-        this.#addPart(sending, read);
+        this.#addRecords(sending, read);
       }
       wanted.delete(part);
       const answer = sending.parts.find((each) => each.part === part);
       if (answer === undefined) continue;
-      this.#sentBytes.add(recordBytes(answer.records));
+      if (answer.isChanges !== true) this.#sentBytes.add(recordBytes(answer.records));
       this.#host.send(to, answer);
     }
   }
@@ -121,30 +141,18 @@ export class SnapshotSender {
     this.#end((sending) => sending.to === to && (sending.group === group || isRead(sending)));
     // All members have the same at one position, so what the receiver has of another one counts.
     const start = resume?.index === index ? Uint8Array.of(...resume.lastKey, 0) : new Uint8Array();
-    const view = this.#storage.snapshot(group, { start, end: undefined });
-    const proof = applied.snapshotProof();
+    const source = new SnapshotSource(this.#storage, group, applied, start, this.#settings.limits.snapshotChunkBytes);
     const prefetcher = new Prefetcher(this.#storage, () => this.#sendWanted(sending), true);
     const wanted = new Set<number>();
-    const sending: Sending = {
-      to,
-      group,
-      transfer,
-      index,
-      proof,
-      applied,
-      view,
-      prefetcher,
-      wanted,
-      parts: [],
-      idleRounds: 0,
-    };
+    const sending: Sending = { to, group, transfer, applied, source, prefetcher, wanted, parts: [], idleRounds: 0 };
     this.#sending.set(`${to}/${group}`, sending);
     return sending;
   }
 
   /** Throws CorruptRecord: what is damaged is not handed on. */
-  #addPart(sending: Sending, read: readonly StateRecord[]): void {
-    const { group, transfer, index, proof, applied, parts } = sending;
+  #addRecords(sending: Sending, read: readonly StateRecord[]): void {
+    const { applied, source } = sending;
+    const { index, proof } = source.position;
     const live = read.filter(({ value }) => value !== undefined);
     for (const record of live) applied.checkSnapshotRecord(record);
     // An empty part ends the transfer, and silence times it out. So a stretch of tombstones is answered with the installed record:
@@ -153,8 +161,18 @@ export class SnapshotSender {
     const records = isAllDeleted ? [installedRecord(proof)] : live.filter((record) => !isInstalledRecord(record));
     // It would be taken for the last one.
     if (records.length === 0 && read.length > 0) return;
+    this.#addPart(sending, { index, proof, records });
+  }
+
+  #addPart(
+    sending: Sending,
+    { index, proof, records, isChanges }: Position & Pick<Part, 'records' | 'isChanges'>,
+  ): void {
+    const { group, transfer, parts } = sending;
     const checksum = checksumAfter(parts.at(-1)?.checksum ?? 0, records);
-    parts.push({ type: 'snapshot-part', group, transfer, part: nextPart(sending), index, proof, checksum, records });
+    const part = nextPart(sending);
+    const content = { index, proof, checksum, records, ...(isChanges && { isChanges }) };
+    parts.push({ type: 'snapshot-part', group, transfer, part, ...content });
     if (parts.length > SNAPSHOT_WINDOW) parts.shift();
   }
 
@@ -179,7 +197,7 @@ export class SnapshotSender {
   #end(isOver: (sending: Sending) => boolean): void {
     for (const [name, sending] of this.#sending) {
       if (!isOver(sending)) continue;
-      sending.view.close();
+      sending.source.close();
       this.#sending.delete(name);
     }
   }
@@ -191,7 +209,8 @@ function nextPart({ parts }: Sending): number {
 
 /** Whether its last part was read. */
 function isRead({ parts }: Sending): boolean {
-  return parts.at(-1)?.records.length === 0;
+  const last = parts.at(-1);
+  return last?.records.length === 0 && last.isChanges !== true;
 }
 
 /** Of a transfer up to and with these records, from that of those before them. */

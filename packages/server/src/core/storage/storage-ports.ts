@@ -86,6 +86,7 @@ export interface PinnedState extends Pick<AppliedStateStorage, 'get' | 'snapshot
 
 /** A group's state that is being replaced; the old one is in force until `finish` is done. */
 export interface StateInstall {
+  /** A record replaces an earlier one with its key, or deletes it. */
   add(records: readonly StateRecord[], done: () => void): void;
   finish(done: () => void): void;
   abort(): void;
