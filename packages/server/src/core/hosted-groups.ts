@@ -199,6 +199,7 @@ export class HostedGroups implements Member {
       space,
       replicas,
       layout,
+      stateStorage: ports.stateStorage,
       flusher: this.#flusher,
       isDiskFull: () => ports.logStorage.isFull,
       missedForMs: (peer) => heartbeats.missedForMs(peer),

@@ -244,8 +244,8 @@ export const transactionBugs = [
     'snapshot-lacks-intents',
     'A snapshot omits the committed intents.',
     'Pins.#confirm',
-    'view?.resolveIntents(commits);',
-    '',
+    'view.resolveIntents(commits)',
+    'view',
   ),
   mutant(
     'snapshot-has-all-intents',

@@ -43,8 +43,9 @@ export class ColdWrites {
   }
 
   /** Passes the write to `onWarm`, at once or later. Returns false if too many are held. */
-  take(ticket: number, command: LoggedCommand): boolean {
-    if (command.type !== 'execute' || (this.#queues.size === 0 && this.#seat.stateStorage.isSlow !== true)) {
+  take(ticket: number, command: LoggedCommand, isLeader: boolean): boolean {
+    const mayBeCold = isLeader && this.#seat.stateStorage.isSlow === true;
+    if (command.type !== 'execute' || (this.#queues.size === 0 && !mayBeCold)) {
       this.#onWarm(ticket, command);
       return true;
     }
@@ -68,8 +69,16 @@ export class ColdWrites {
     if (this.#loaded.length > 0) for (const held of this.#loaded.splice(0)) this.#probe(held);
   }
 
+  /** The replica no longer leads, and its refusals must not wait for the disk. */
+  releaseAll(): void {
+    for (const held of [...this.#queues.values()].flat()) {
+      held.isWarm = true;
+      this.#probe(held);
+    }
+  }
+
   #probe(held: Held): void {
-    held.isWarm = held.prefetcher.prefetch(() => this.#state.probe([held.command]));
+    held.isWarm ||= held.prefetcher.prefetch(() => this.#state.probe([held.command]));
     const queue = this.#queues.get(held.queue) ?? [];
     for (let [first] = queue; first?.isWarm === true; [first] = queue) {
       queue.shift();

@@ -76,6 +76,7 @@ export class GroupReplica extends DeprecatedGroupView {
     this.#intentWaits = new IntentWaits({
       monotonicMs: () => seat.clock.monotonicMs(),
       applied: () => this.applied,
+      isDiskSlow: () => seat.stateStorage.isSlow === true,
       run: (request, waiter) => this.#start({ request, waiter, isRerun: true }),
     });
     this.#replica = protocol.open(

@@ -42,6 +42,7 @@ interface Wait {
 export interface IntentWaitsHost {
   monotonicMs(): number;
   applied(): AppliedState | undefined;
+  isDiskSlow(): boolean;
   /** Hands the request to the replica. If it is blocked again, `waiter` gets that reply. */
   run(request: GroupRequest, waiter: Waiter): void;
 }
@@ -75,7 +76,7 @@ export class IntentWaits {
     const tables = this.#host.applied()?.tables;
     const prepare = prepareIn(request);
     if (tables === undefined || prepare === undefined) return false;
-    const wanted = locksOfSteps(tables, prepare);
+    const wanted = locksOfSteps(tables, prepare, undefined, !this.#host.isDiskSlow());
     if (!this.#reserved.conflictsWith(wanted)) return false;
     if (prepare.ageMs === undefined || !this.#add(request, waiter, [wanted]))
       waiter.reply(refusal(CONFLICT.code, CONFLICT.message));

@@ -547,6 +547,7 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
       case 'stepped-down':
         // After a transfer the successor holds every pending proposal, and will decide it.
         if (this.#successor === 0) this.#abortPending(LEADER_CHANGED);
+        this.#coldWrites.releaseAll();
         return;
       case 'reconfigured':
         this.#clock.isUnshared = true;
@@ -624,7 +625,8 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
         this.#reads.addLocal(ticket, operations, request.floor ?? 0);
         return;
       default:
-        if (!this.#coldWrites.take(ticket, request)) this.#refuseAsBusy(ticket, 'commands that wait for the disk');
+        if (!this.#coldWrites.take(ticket, request, this.#log.leading))
+          this.#refuseAsBusy(ticket, 'commands that wait for the disk');
     }
   }
 

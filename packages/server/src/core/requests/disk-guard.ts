@@ -22,7 +22,8 @@ import type { Flusher } from '../replication/flusher.ts';
 import type { GroupReplica, Waiter } from '../replication/group-replica.ts';
 import { growingCommands, onlyDeletes } from '../state/growing-commands.ts';
 import { describeBytes } from '../storage/describe-bytes.ts';
-import type { DiskSpace } from '../storage/storage-ports.ts';
+import { Prefetcher } from '../storage/prefetcher.ts';
+import type { AppliedStateStorage, DiskSpace } from '../storage/storage-ports.ts';
 
 type SpaceReport = PeerMessageOf<'disk-space'>;
 
@@ -38,6 +39,7 @@ interface PeerSpace {
 export interface DiskGuardHost {
   readonly self: NodeId;
   readonly space: DiskSpace | undefined;
+  readonly stateStorage?: Pick<AppliedStateStorage, 'prefetch'>;
   readonly replicas: ReadonlyMap<GroupId, GroupReplica>;
   readonly flusher: Pick<Flusher, 'unwrittenBytes' | 'flushAll' | 'trimLogs'>;
   layout(): Layout;
@@ -235,15 +237,22 @@ export class DiskGuard {
     return short.length === 0 || isMajority(members, (node) => this.#isUp(node) && !isShort(node));
   }
 
-  /** Rule 5. */
+  /** Rule 5. The result of an idempotency key may be cold; the leader is then confirmed again once it is loaded. */
   #refuse(replica: GroupReplica, request: ExecuteRequest, refused: GroupReply, waiter: Waiter): void {
     if (replica.applied?.isRepeat === undefined) return waiter.reply(refused);
     const reply = (confirmation: GroupReply): void => {
-      if (confirmation.type === 'refused') waiter.reply(confirmation);
-      else if (replica.applied?.isRepeat?.(request) === true) replica.submit(request, waiter);
-      else waiter.reply(refused);
+      if (confirmation.type === 'refused') return waiter.reply(confirmation);
+      const found = prefetcher.read(() => ({ isRepeat: replica.applied?.isRepeat?.(request) }));
+      if (found?.isRepeat === true) replica.submit(request, waiter);
+      else if (found !== undefined) waiter.reply(refused);
     };
-    replica.submit({ type: 'revision', group: request.group, atLeast: 0 }, { reply });
+    const { group } = request;
+    const confirm = (): void => replica.submit({ type: 'revision', group, atLeast: 0 }, { reply });
+    const prefetcher = new Prefetcher(this.#host.stateStorage ?? {}, () => {
+      if (this.#host.replicas.get(group) === replica) confirm();
+      else waiter.reply(refusal('unavailable', `group ${group} is no longer served by this node`));
+    });
+    confirm();
   }
 
   /** Clients of every release know `too-large`. They do not retry it, and they split a batch, so that its deletes succeed. */

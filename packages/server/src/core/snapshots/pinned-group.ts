@@ -11,6 +11,7 @@ import type { KeyRecord } from '../state/key-value/key-record.ts';
 import { withLifetime } from '../state/key-value/key-record.ts';
 import type { KeyTable } from '../state/key-value/key-table.ts';
 import type { Tables } from '../state/tables.ts';
+import { overlap } from '../storage/cold-read.ts';
 import type { PinnedState } from '../storage/storage-ports.ts';
 import type { PinnedCommit } from '../pin-protocol.ts';
 import type { SnapshotRead } from './snapshot-host.ts';
@@ -34,20 +35,21 @@ export class PinnedGroup {
     this.#logMs = logMs;
   }
 
-  /** Applies the intents that have a commit record at their home. All others count as aborted. */
-  resolveIntents(commits: readonly PinnedCommit[]): void {
+  /** Applies the intents that have a commit record at their home. All others count as aborted. Can be repeated after `COLD`. */
+  resolveIntents(commits: readonly PinnedCommit[]): this {
     const homes = new Map(
       commits.flatMap(({ group, revision, home }) => (group === this.#group ? [[revision, home]] : [])),
     );
-    for (const { revision, home, writes } of this.#intents) {
-      if (homes.get(revision) !== home) continue;
-      for (const { key, record } of writes) {
+    overlap(this.#intents, ({ revision, home, writes }) => {
+      if (homes.get(revision) !== home) return;
+      overlap(writes, ({ key, record }) => {
         // A touch is stored without its value.
-        const value = record?.version === revision ? record.value : this.#keys.get(key)?.value;
+        const value = record?.version === revision ? record.value : record && this.#keys.get(key)?.value;
         if (record === undefined || value === undefined) this.#keys.remove(key);
         else this.#keys.put(key, 0, key.length, record.version, value, 0, value.length, record);
-      }
-    }
+      });
+    });
+    return this;
   }
 
   read(query: SnapshotRead['query']): GroupReply {

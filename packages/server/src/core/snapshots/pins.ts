@@ -13,6 +13,7 @@ import type { ErrorCode, GroupId, GroupReply, Metrics, NodeId } from '@kvorum/co
 import { nodeName } from '@kvorum/common';
 import { mark } from '../marks.ts';
 import type { GroupReplica, Waiter } from '../replication/group-replica.ts';
+import { Prefetcher } from '../storage/prefetcher.ts';
 import type { AppliedStateStorage } from '../storage/storage-ports.ts';
 import type { PinnedCommit, PinRequest } from '../pin-protocol.ts';
 import { PinnedGroup } from './pinned-group.ts';
@@ -153,15 +154,20 @@ export class Pins {
     this.#pause.leave(pin.id);
     let unconfirmed = parts.length;
     for (const { replica, ballot, startIndex, view } of parts) {
-      const reply = (answer: GroupReply): void => {
+      const resolve = (): void => {
         if (!this.#pins.has(pin.id)) return;
-        if (answer.type !== 'revision' || answer.served.ballot !== ballot || startIndexOf(replica) !== startIndex)
-          return this.#refuse(pin, 'unavailable', `could not confirm that it leads group ${replica.group}`);
-        view?.resolveIntents(commits);
+        if (prefetcher.read(() => (view as PinnedGroup).resolveIntents(commits)) === undefined) return;
         unconfirmed -= 1;
         if (unconfirmed > 0) return;
         pin.phase = 'confirmed';
         this.#host.send(pin.coordinator, { step: 'confirmed', barrier: pin.barrier, pin: pin.id });
+      };
+      const prefetcher = new Prefetcher(this.#storage, resolve, true);
+      const reply = (answer: GroupReply): void => {
+        if (!this.#pins.has(pin.id)) return;
+        if (answer.type !== 'revision' || answer.served.ballot !== ballot || startIndexOf(replica) !== startIndex)
+          return this.#refuse(pin, 'unavailable', `could not confirm that it leads group ${replica.group}`);
+        resolve();
       };
       replica.submit({ type: 'revision', group: replica.group, atLeast: 0 }, { reply });
     }

@@ -2,9 +2,10 @@
  * The stored records that each command reads. A record that is missing here is still read correctly, but on the event loop. Stateless.
  */
 import type { Command, CommandCursor } from '@kvorum/common';
-import { isBasicType, NO_KEY } from '@kvorum/common';
+import { isBasicType } from '@kvorum/common';
 import { resultName } from './idempotency/result-records.ts';
-import { firstKeysOf } from './key-value/key-commands.ts';
+import { lockedBy } from './intents/lock-set.ts';
+import { firstKeysOf, hasKeys } from './key-value/key-commands.ts';
 import { isBlind } from './key-value/transaction.ts';
 import type { Probe } from './probe.ts';
 import type { Tables } from './tables.ts';
@@ -37,7 +38,7 @@ function probeDecoded(tables: Tables, command: Command, principal: number, probe
     case 'delete-range':
       return probe.read(() => firstKeysOf(keys, command).batch.forEach((key) => keys.probe(key, false, probe)));
     case 'fence':
-      return probe.read(() => keys.table.inOrder({ start: NO_KEY, end: undefined })[Symbol.iterator]().next());
+      return probe.read(() => hasKeys(keys));
     case 'idempotent':
       probe.read(() => results.get(resultName(principal, command.idempotency.key)));
       return probeDecoded(tables, command.command, principal, probe);
@@ -45,6 +46,9 @@ function probeDecoded(tables: Tables, command: Command, principal: number, probe
       for (const revision of command.commit)
         for (const { key, record } of intents.get(revision)?.writes ?? [])
           keys.probe(key, record?.version !== revision, probe);
+      for (const revision of [...command.commit, ...command.abort])
+        for (const locked of intents.get(revision)?.overdue.map(lockedBy) ?? [])
+          if (typeof locked !== 'number') keys.probe(locked, true, probe);
       return;
     case 'put':
     case 'lease-grant':

@@ -130,8 +130,8 @@ export class CoordinationMachine implements StateMachine {
     return this.#tables.all.reduce((fields, table) => ({ ...fields, ...table.describe?.() }), {});
   }
 
-  endLeases(): void {
-    this.#tables.leases.endAll();
+  endLeases(revision = 0): void {
+    this.#tables.leases.endAll(revision);
   }
 
   hasResult(name: string): boolean {

@@ -1,10 +1,10 @@
 /** What each command and query does with the tables of a group. The compiler demands an entry for every type. Stateless. */
 import type { Answer, Command, CommandResult, FenceCommand, KeyLifetime, Query, Version } from '@kvorum/common';
-import { answerQuery, applyCommand, FENCE_REVISION_JUMP, NO_KEY } from '@kvorum/common';
+import { answerQuery, applyCommand, FENCE_REVISION_JUMP } from '@kvorum/common';
 import { executeOnce } from './idempotency/execute-once.ts';
 import { CONFLICT, conflictOfCommand } from './intents/conflicts.ts';
 import { decide, finish, forget, prepareShare, resolve } from './intents/two-phase-commands.ts';
-import { compareVersion, deleteRange, updateKey } from './key-value/key-commands.ts';
+import { compareVersion, deleteRange, hasKeys, updateKey } from './key-value/key-commands.ts';
 import { commit, prepare } from './key-value/transaction.ts';
 import { grant, link, list, renew, revoke } from './leases/lease-commands.ts';
 import { claimLock, listLocks, lockState } from './leases/lock-commands.ts';
@@ -77,15 +77,14 @@ function fence(tables: Tables, { after, force }: FenceCommand, context: ApplyCon
   context.workBytes += FENCE_WORK_BYTES;
   if (!force && isInUse(tables, context.principal)) return failed('forbidden');
   const version = context.nextRevision(after + FENCE_REVISION_JUMP);
-  tables.leases.endAll();
+  tables.leases.endAll(version);
   tables.keys.changes.reset(version, 'fenced');
   return { type: 'fenced', version };
 }
 
 /** Whether the group has keys, or leases of other principals. */
 function isInUse({ keys, leases }: Tables, sender: number): boolean {
-  const [key] = keys.table.inOrder({ start: NO_KEY, end: undefined });
-  return key !== undefined || leases.inOrder(({ principal }) => principal !== sender).length > 0;
+  return hasKeys(keys) || leases.inOrder(({ principal }) => principal !== sender).length > 0;
 }
 
 function lifetimeOf({ keys, leases }: Tables, key: Uint8Array, { logMs, leaseMs }: LogTime): KeyLifetime | undefined {

@@ -223,7 +223,7 @@ export class GroupState {
         return { type: 'revision' };
       case 'recover':
         this.#sessions.dropAll();
-        this.machine.endLeases?.();
+        this.machine.endLeases?.(this.#context.revision);
         this.#changes.reset(this.#context.jump(logged.after), 'recovered');
         return { type: 'revision' };
       case 'execute': {

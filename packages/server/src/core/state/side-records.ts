@@ -101,7 +101,7 @@ export class SideRecords<T> implements Table {
   /** An undefined value is a removal. */
   #changes = new Map<string, T | undefined>();
   #flushing: ReadonlyMap<string, T | undefined> | undefined;
-  /** The changed records that the storage has never been given. Removing one needs no tombstone. */
+  /** The records that the storage has never been given. Removing one needs no tombstone, and finding it absent needs no read. */
   #created = new Set<string>();
   #unflushedBytes = 0;
 
@@ -120,7 +120,7 @@ export class SideRecords<T> implements Table {
   }
 
   get(name: string): T | undefined {
-    if (this.#changes.has(name)) return this.#changes.get(name);
+    if (this.#changes.has(name) || this.#created.has(name)) return this.#changes.get(name);
     if (this.#flushing?.has(name) === true) return this.#flushing.get(name);
     return storedRecord(this.#place, this.#kind, name);
   }
@@ -138,7 +138,7 @@ export class SideRecords<T> implements Table {
   }
 
   remove(name: string): void {
-    if (this.#created.delete(name)) this.#changes.delete(name);
+    if (this.#created.has(name)) this.#changes.delete(name);
     else this.#changes.set(name, undefined);
     this.#unflushedBytes += CHANGE_BYTES + name.length;
   }

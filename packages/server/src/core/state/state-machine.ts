@@ -99,8 +99,8 @@ export interface StateMachine extends Table {
   probeExpiry?(context: ApplyContext, probe: Probe): void;
   /** Reads what all commands so far led to. `now` is the replica's estimate of the present time. */
   query(query: Query, now?: LogTime): Answer;
-  /** The group was recovered and may have lost commands: ends every lease, and reports no change. */
-  endLeases?(): void;
+  /** The group was recovered and may have lost commands: ends every lease, and reports no change. No key is newer than `revision`. */
+  endLeases?(revision?: Version): void;
   /** Whether a result is stored under this name of an idempotency key. @internal */
   hasResult?(name: string): boolean;
   /** What a stored record of this machine says, as clients know it. Throws CorruptRecord when it cannot be read. */

@@ -1,8 +1,16 @@
 import type { GroupReply, GroupRequest, Limits, Reader, Settings } from '@kvorum/common';
-import { DecodeError, encodeCommands, encodeGets, MetricsRegistry, settingsWith, Writer } from '@kvorum/common';
+import {
+  decodeCommands,
+  DecodeError,
+  encodeCommands,
+  encodeGets,
+  MetricsRegistry,
+  settingsWith,
+  Writer,
+} from '@kvorum/common';
 import type { Effects, Entry, Input, LogTypes, ReplicatedLog } from '@kvorum/consensus';
 import { entryBytes, InvariantViolation } from '@kvorum/consensus';
-import { MemoryLogStorage, MemoryStateStorage } from '@kvorum/testing';
+import { MemoryLogStorage } from '@kvorum/testing';
 import { describe, expect, it, vi } from 'vitest';
 import type { ReplicaEffects, ReplicaInput } from '../../../src/core/index.ts';
 import { CorruptRecord, decodeBatch, encodeBatch, UnknownFormat } from '../../../src/core/index.ts';
@@ -11,7 +19,8 @@ import type { ReadBudget } from '../../../src/core/read-budget.ts';
 import { OVER_BUDGET } from '../../../src/core/read-budget.ts';
 import { LogReplica } from '../../../src/core/replication/log-replica.ts';
 import type { ApplyContext } from '../../../src/core/state/state-machine.ts';
-import { b, put, seatOf, text } from '../values.ts';
+import { ColdStorage } from '../cold-storage.ts';
+import { add, b, put, seatOf, text } from '../values.ts';
 
 /** Everything that the log has of its own is a text. */
 interface TextTypes extends LogTypes {
@@ -71,7 +80,7 @@ const readText = (reader: Reader): string => reader.text(100);
 
 class Rig {
   readonly log = new ScriptedLog();
-  readonly stateStorage = new MemoryStateStorage();
+  readonly stateStorage = new ColdStorage();
   readonly logStorage = new MemoryLogStorage();
   readonly requests = new Map<number, GroupRequest>();
   readonly abandoned = new Set<number>();
@@ -102,6 +111,7 @@ class Rig {
   nowMs = 0;
   /** What each look at the clock takes. */
   lookMs = 0;
+  wakes = 0;
   #ticket = 0;
 
   constructor(limits: Partial<Limits> = {}) {
@@ -119,7 +129,16 @@ class Rig {
     const budgetOf = (ticket: number): ReadBudget | undefined => this.budgets.get(ticket);
     this.replica = new LogReplica(
       protocol,
-      seatOf(1, { logStorage, stateStorage, settings, metrics, clock, awaited, budgetOf }),
+      seatOf(1, {
+        logStorage,
+        stateStorage,
+        settings,
+        metrics,
+        clock,
+        awaited,
+        budgetOf,
+        wake: () => (this.wakes += 1),
+      }),
     );
     return this.replica;
   }
@@ -779,5 +798,130 @@ describe('a read that needs no leader', () => {
   it('counts among the reads that wait', () => {
     const rig = new Rig({ pendingReadsPerGroupMax: 1 });
     expect(replies(rig.step(local(rig, 9), local(rig, 9)))).toEqual([[2, 'busy']]);
+  });
+});
+
+describe('on a slow disk', () => {
+  const execute = (session: number, command) => {
+    const commands = encodeCommands([{ sequence: 1, command }]);
+    return { type: 'execute', group: 1, session, floor: 0, after: 0, commands } as const;
+  };
+  const localGet = (key: string) => ({ type: 'local-read', group: 1, query: { type: 'get', key: b(key) } }) as const;
+  const inputsOf = ({ log }: Rig, type: string) => log.steps.flat().filter((input) => input.type === type);
+  const proposedSessions = (rig: Rig) =>
+    inputsOf(rig, 'propose').flatMap(({ entry }) => decodeBatch(entry.payload).commands.map(({ session }) => session));
+
+  function coldRig(limits: Partial<Limits> = {}): Rig {
+    const rig = new Rig(limits);
+    rig.stateStorage.evictAll();
+    return rig;
+  }
+
+  /** A follower of node 2 with one decided entry for each key, which increments it. */
+  function follower(...keys: string[]): Rig {
+    const rig = coldRig();
+    const log = keys.map((key) => ({
+      kind: 'command',
+      payload: encodeBatch({ elapsedMs: 0, outageMs: 0, commands: [execute(0, add(key, 1n))] }),
+    }));
+    const { length } = log;
+    Object.assign(rig.log, { log, decidedIndex: length, applicableIndex: length });
+    Object.assign(rig.log, { seesLeader: true, term: { number: 5, node: 2 } });
+    return rig;
+  }
+
+  it('a cold write holds up only the later writes of its session', () => {
+    const rig = coldRig().lead();
+    const writes = [
+      execute(1, add('a', 1n)),
+      execute(1, add('b', 1n)),
+      execute(1, put('c', '')),
+      execute(2, put('c', '')),
+    ];
+    rig.step(...writes.map((write) => rig.request(write)));
+    rig.stateStorage.load('b');
+    rig.step();
+    expect([proposedSessions(rig), rig.wakes]).toEqual([[2], 1]);
+    rig.stateStorage.isSlow = false;
+    rig.step(rig.request(execute(1, put('d', ''))));
+    expect(proposedSessions(rig)).toEqual([2]);
+    rig.stateStorage.load('a');
+    rig.step();
+    const { commands } = decodeBatch(inputsOf(rig, 'propose')[1].entry.payload);
+    expect(commands.map((logged) => text(decodeCommands(logged.commands)[0].command.key)).join('')).toBe('abcd');
+  });
+
+  it('cold writes are bounded, and count as repeats', () => {
+    const rig = coldRig({ pendingCommandsPerGroupMax: 2 }).lead();
+    const writes = [1, 2, 3].map((session) => execute(session, add('a', 1n)));
+    expect(replies(rig.step(...writes.map((write) => rig.request(write))))).toEqual([[3, 'busy']]);
+    expect(writes.map((write) => rig.replica.isRepeat(write))).toEqual([true, true, false]);
+  });
+
+  it('a replica that does not lead holds no write', () => {
+    const rig = coldRig().lead();
+    rig.log.answers.push(() => ((rig.log.leading = false), { events: [{ type: 'stepped-down' }] }));
+    expect(rig.step(rig.request(execute(1, add('a', 1n)))).again).toBe(true);
+    rig.step(rig.request(execute(2, add('b', 1n))));
+    rig.stateStorage.load();
+    rig.step();
+    expect(proposedSessions(rig)).toEqual([1, 2]);
+  });
+
+  it('entries wait in order and without further steps, while their loads overlap', () => {
+    const rig = follower('a', 'b', 'c');
+    expect([rig.step().again, rig.stateStorage.loading]).toEqual([false, ['a', 'b', 'c']]);
+    rig.stateStorage.load('b', 'c');
+    rig.step();
+    expect([rig.replica.index, rig.wakes]).toEqual([0, 0]);
+    rig.stateStorage.load('a');
+    rig.step();
+    expect([rig.replica.index, rig.wakes, rig.stateStorage.waits]).toEqual([3, 1, []]);
+  });
+
+  it('a lagging follower delays the messages of its leader only, and keeps a bounded number', () => {
+    const rig = follower('a');
+    const message = (from: number, body: string): ReplicaInput => ({
+      type: 'message',
+      from,
+      body: new Writer().text(body).finish(),
+    });
+    const received = () => inputsOf(rig, 'message').map((input) => input.message);
+    rig.step(message(2, 'early'));
+    rig.nowMs = 501;
+    const late = Array.from({ length: 300 }, (_, place) => String(place));
+    expect(rig.step(...late.map((body) => message(2, body)), message(3, 'other')).again).toBe(false);
+    expect(received()).toEqual(['early', 'other']);
+    rig.stateStorage.load();
+    expect(rig.step().again).toBe(true);
+    expect(rig.step(message(2, 'new')).again).toBe(false);
+    expect(received()).toEqual(['early', 'other', ...late.slice(0, 256), 'new']);
+  });
+
+  it('cold reads are answered as their loads complete, and count as pending until then', () => {
+    const rig = coldRig({ pendingReadsPerGroupMax: 2 });
+    const parked = rig.step(rig.request(localGet('a')), rig.request(localGet('b')));
+    expect([replies(parked), parked.again]).toEqual([[], false]);
+    rig.stateStorage.load('b');
+    expect(replies(rig.step(rig.request(localGet('b'))))).toEqual([
+      [3, 'busy'],
+      [2, 'value'],
+    ]);
+    rig.abandoned.add(1);
+    rig.stateStorage.load('a');
+    expect([replies(rig.step()), rig.wakes]).toEqual([[], 2]);
+    expect(replies(rig.step(rig.request(localGet('a')), rig.request(localGet('b'))))).toEqual([
+      [4, 'value'],
+      [5, 'value'],
+    ]);
+  });
+
+  it('a cold read is not served while a snapshot replaces the state', () => {
+    const rig = coldRig();
+    rig.step(rig.request(localGet('a')));
+    expect(rig.replica.beginReplacement(10, new Writer().text('proof').finish())).toBe(true);
+    rig.stateStorage.load();
+    expect(replies(rig.step())).toEqual([]);
+    expect(replies(rig.step({ type: 'snapshot-installed' }))).toEqual([[1, 'value']]);
   });
 });

@@ -1,6 +1,6 @@
 import type { NodeId } from '@kvorum/common';
 import { crc32, defaultLimits, defaultSettings, MetricsRegistry } from '@kvorum/common';
-import { ManualClock, MemoryStateStorage } from '@kvorum/testing';
+import { ManualClock } from '@kvorum/testing';
 import { describe, expect, it } from 'vitest';
 import { expectMark } from '../../../../common/test/expect-mark.ts';
 import { installedRecord, isInstalledRecord } from '../../../src/core/state/group-state.ts';
@@ -9,6 +9,7 @@ import type { AppliedState } from '../../../src/core/index.ts';
 import { CorruptRecord, seal, unseal } from '../../../src/core/index.ts';
 import { SnapshotReceiver } from '../../../src/core/replication/snapshot-receiver.ts';
 import { SnapshotSender } from '../../../src/core/replication/snapshot-sender.ts';
+import { ColdStorage } from '../cold-storage.ts';
 import { b, text } from '../values.ts';
 
 const GROUP = 3;
@@ -20,7 +21,7 @@ const old = [`old: 5 of ${crc32(b('state'))}`];
 
 class Side {
   readonly clock = new ManualClock();
-  readonly storage = new MemoryStateStorage();
+  readonly storage = new ColdStorage();
   readonly sent: { to: NodeId; message: PeerMessage }[] = [];
   installed = 0;
   stillOfUse = true;
@@ -145,6 +146,27 @@ describe('a transfer', () => {
     const sent = pair.sender.metrics.value('snapshot_bytes_total', { direction: 'sent' });
     expect(sent).toBeGreaterThan(0);
     expect(pair.receiver.metrics.value('snapshot_bytes_total', { direction: 'received' })).toBe(sent);
+  });
+
+  it('from a slow disk sends each part once it is loaded, without a repeated request', () => {
+    const pair = new Pair();
+    const { storage } = pair.sender;
+    storage.evictAll();
+    pair.receiver.receiving.fetch(GROUP, 2, 10);
+    pair.exchange();
+    expect(pair.parts).toEqual([]);
+    for (; storage.loading.length > 0; pair.exchange()) storage.load();
+    expect([pair.parts, storage.waits]).toEqual([[2, 2, 1, 0], []]);
+    expect(pair.received).toEqual(stateOf(pair.sender));
+  });
+
+  it('that has ended during a load sends nothing more', () => {
+    const { sender } = new Pair();
+    sender.storage.evictAll();
+    sender.sending.onRequest(1, { ...asked, transfer: 1, part: 0 });
+    sender.rounds(1000);
+    sender.storage.load();
+    expect([sender.sent, sender.storage.openViews]).toEqual([[], 0]);
   });
 
   it('leaves room for others: one group at a time, and so much a second', () => {

@@ -12,6 +12,7 @@ import { GroupState } from '../../../src/core/state/group-state.ts';
 import { growingCommands, isRepeat } from '../../../src/core/state/growing-commands.ts';
 import { RecordCache } from '../../../src/core/state/key-value/record-cache.ts';
 import type { StateMachine } from '../../../src/core/state/state-machine.ts';
+import { ColdStorage } from '../cold-storage.ts';
 import { b, layoutOf } from '../values.ts';
 
 const key = b('key');
@@ -42,15 +43,18 @@ function rig(low: readonly number[], down: readonly number[] = [], clusterVersio
     healthy: true,
     members: [1, 2, 3],
     protocol: { traits: { leader: 'one' } },
-    applied: { isRepeat: () => group.isRepeat, expiryPacer },
+    applied: { isRepeat: () => (stateStorage.get(1, key), group.isRepeat), expiryPacer },
     submit: ({ type }: GroupRequest, waiter: Waiter) =>
       type === 'revision' ? waiter.reply(group.confirmation) : void proposed.push(waiter),
   } as unknown as GroupReplica;
   const flusher = { unwrittenBytes: 0, flushAll: (done: () => void) => done(), trimLogs: () => undefined };
+  const stateStorage = new ColdStorage();
+  const replicas = new Map([[1, replica]]);
   const guard = new DiskGuard({
     self: 1,
     space,
-    replicas: new Map([[1, replica]]),
+    stateStorage,
+    replicas,
     flusher,
     layout: () => ({ ...layoutOf(3), clusterVersion }),
     isAlive: (node) => !down.includes(node),
@@ -67,7 +71,20 @@ function rig(low: readonly number[], down: readonly number[] = [], clusterVersio
     });
     return code;
   };
-  return { guard, space, flusher, replica, group, proposed, reports, served, outcome, expiryPacer };
+  return {
+    guard,
+    space,
+    flusher,
+    replica,
+    group,
+    proposed,
+    reports,
+    served,
+    outcome,
+    expiryPacer,
+    stateStorage,
+    replicas,
+  };
 }
 
 it.each([
@@ -158,6 +175,20 @@ it('refuses neither a repeated write, nor on a leader that was deposed', () => {
   expect(outcome(put)).toBe('proposed');
   group.confirmation = { type: 'refused', code: 'not-leader', message: '', leader: 2, epoch: 0 };
   expect(outcome(put)).toBe('not-leader');
+});
+
+it.each([
+  [true, 'too-large'],
+  [false, 'unavailable'],
+])('loads a cold result before it refuses a write; replica still hosted: %s', (isHosted, code) => {
+  const { guard, replica, replicas, stateStorage } = rig([1, 2, 3]);
+  const replies: GroupReply[] = [];
+  stateStorage.evictAll();
+  guard.submit(replica, execute(put), { reply: (reply) => replies.push(reply) });
+  expect([replies, stateStorage.waits]).toEqual([[], []]);
+  if (!isHosted) replicas.clear();
+  stateStorage.load();
+  expect(replies).toMatchObject([{ code }]);
 });
 
 it('reports to peers only at cluster version 3, and forgets reports that have stopped', () => {

@@ -36,8 +36,11 @@ export function conflictOfRead(tables: Tables, query: Query | GetBlock, reply: R
   return blockedBy(tables, locksOfRead(query, reply));
 }
 
-/** Steps whose checks fail lock only what those read. So the losers of a race on one key do not wait for each other. */
-export function locksOfSteps({ keys, leases }: Tables, steps: Steps, entry?: Work): NamedLocks {
+/**
+ * Steps whose checks fail lock only what those read. So the losers of a race on one key do not wait for each other.
+ * Without `mayRead`, the checks count as passed.
+ */
+export function locksOfSteps({ keys, leases }: Tables, steps: Steps, entry?: Work, mayRead = true): NamedLocks {
   const shared: string[] = [];
   const exclusive: string[] = [];
   const lockLease = (lease: number | undefined): unknown => lease !== undefined && shared.push(leaseLock(lease));
@@ -49,7 +52,7 @@ export function locksOfSteps({ keys, leases }: Tables, steps: Steps, entry?: Wor
     if (check.type === 'lock') lockLease(leases.locks.claimOf(bytesToMapKey(check.key), check.token)?.lease);
     else lockKey(check.key, shared);
   }
-  for (const operation of failsChecks(keys, leases, steps, entry) ? NONE : steps.operations) {
+  for (const operation of mayRead && failsChecks(keys, leases, steps, entry) ? NONE : steps.operations) {
     lockKey(operation.key, operation.type === 'get' ? shared : exclusive);
     if ('expiry' in operation && operation.expiry.type === 'lease') lockLease(operation.expiry.lease);
   }

@@ -1,6 +1,6 @@
 /** The commands on keys that are neither transactions nor plain writes. Stateless. */
 import type { BasicCommand, CommandResult, DeleteRangeCommand, RangeDeleted, Version, Versioned } from '@kvorum/common';
-import { applyCommand, DELETE_RANGE_BYTES_MAX, DELETE_RANGE_KEYS_MAX } from '@kvorum/common';
+import { applyCommand, DELETE_RANGE_BYTES_MAX, DELETE_RANGE_KEYS_MAX, NO_KEY } from '@kvorum/common';
 import type { ApplyContext } from '../state-machine.ts';
 import { KEY_WORK_BYTES } from '../state-machine.ts';
 import type { Keyspace } from './keyspace.ts';
@@ -57,6 +57,11 @@ export function deleteRange(
   for (const key of batch) keys.remove(key, 'delete', revision);
   context.workBytes += bytes + KEY_WORK_BYTES * (1 + batch.length);
   return { type: 'range-deleted', count: batch.length, next };
+}
+
+export function hasKeys(keys: Keyspace): boolean {
+  const [first] = keys.table.inOrder({ start: NO_KEY, end: undefined });
+  return first !== undefined;
 }
 
 /** The keys that one command deletes, their size with their values, and the key that follows them. */

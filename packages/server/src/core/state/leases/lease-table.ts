@@ -149,10 +149,10 @@ export class LeaseTable implements Table {
   }
 
   /** Reports nothing: no waiter may be told that it holds a lock while the queue is being emptied. */
-  endAll(): void {
+  endAll(revision: Version): void {
     // In the order of the ids, because an unfinished restore records deletes in the order in which they happen.
     for (const lease of this.inOrder()) {
-      for (const key of this.#keys.leased.keysOf(lease.id)) this.#keys.remove(key, 'dropped');
+      for (const key of this.#keys.leased.keysOf(lease.id)) this.#keys.remove(key, 'dropped', revision);
       this.#remove(lease);
     }
   }

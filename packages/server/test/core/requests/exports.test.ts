@@ -1,0 +1,43 @@
+import { defaultSettings } from '@kvorum/common';
+import { describe, expect, it } from 'vitest';
+import { Exports } from '../../../src/core/requests/exports.ts';
+import { ColdStorage } from '../cold-storage.ts';
+import { execute, GROUP, Replica } from '../state/coordination/rig.ts';
+import { put, text } from '../values.ts';
+
+function coldExport() {
+  const storage = new ColdStorage();
+  const replica = new Replica(storage);
+  replica.apply([execute([put('a', '1'), put('b', '2')])]);
+  storage.write(GROUP, replica.state.startFlush().records);
+  storage.evictAll();
+  const served = { node: 1, ballot: 1, revision: 2 };
+  const host = {
+    read: (_, waiter) => waiter.reply({ type: 'page', entries: [], count: 0, next: undefined, served }),
+    flush: (done) => done(),
+    applied: () => ({ entryOf: (record) => replica.state.machine.entryOf(record) }),
+  };
+  const exports = new Exports(storage, { defer: (turn) => turn() }, host, defaultSettings);
+  const replies: string[] = [];
+  const take = (body) => void replies.push(body.entries?.map(({ key }) => text(key)).join() ?? body.type);
+  const responder = { reply: take, push: take, credit: 10, isAbandoned: () => false, onCredit: () => undefined };
+  exports.start(GROUP, responder);
+  return { storage, exports, replies, responder };
+}
+
+describe('an export from a slow disk', () => {
+  it('goes on when its page is loaded, and does not count as idle meanwhile', () => {
+    const { storage, exports, replies } = coldExport();
+    for (let round = 0; round <= defaultSettings.timings.exportIdleRoundsMax; round += 1) exports.onHeartbeatRound();
+    expect([replies, storage.loading]).toEqual([[], ['a', 'b']]);
+    storage.load();
+    expect([replies, storage.openViews]).toEqual([['a,b', 'revision'], 0]);
+  });
+
+  it('releases its view if its client has left during a load', () => {
+    const { storage, replies, responder } = coldExport();
+    responder.isAbandoned = () => true;
+    storage.load();
+    expect([replies, storage.openViews]).toEqual([[], 0]);
+  });
+});

@@ -1,0 +1,127 @@
+/** After a probe has found its records in memory, an entry must not wait for the disk. */
+import { describe, expect, it } from 'vitest';
+import { encodeBatch } from '../../../../src/core/index.ts';
+import { IntentWaits } from '../../../../src/core/replication/intent-waits.ts';
+import { PinnedGroup } from '../../../../src/core/snapshots/pinned-group.ts';
+import { keyLock } from '../../../../src/core/state/intents/lock-set.ts';
+import { Prefetcher } from '../../../../src/core/storage/prefetcher.ts';
+import { ColdStorage } from '../../cold-storage.ts';
+import { abort, commit, exists, intentOf, prepare } from '../../transactions/commands.ts';
+import { add, b, cas, casVersion, put, remove } from '../../values.ts';
+import {
+  atomic,
+  deleteRange,
+  execute,
+  fence,
+  grant,
+  GROUP,
+  leased,
+  putWith,
+  Replica,
+  revoke,
+  step,
+  ttl,
+} from './rig.ts';
+
+class ColdRig extends Replica<ColdStorage> {
+  constructor() {
+    super(new ColdStorage());
+    this.runAll([put('plain', '1'), putWith('timed', ttl(100), '1'), putWith('later', ttl(9000))]);
+    this.runAll([grant(1, 5000), putWith('leased', leased(1))]);
+    this.reopen();
+  }
+
+  reopen() {
+    this.storage.write(GROUP, this.state.startFlush()?.records ?? []);
+    this.restart();
+  }
+
+  /** Applies an entry as the applier does, and returns the records that it has waited for. */
+  waitsOf(commands, elapsedMs = 0) {
+    this.storage.evictAll();
+    const payload = encodeBatch({ elapsedMs, outageMs: 0, commands });
+    const batch = this.state.decode(payload);
+    const prefetcher = new Prefetcher(this.storage, () => undefined);
+    const apply = () => this.state.apply(this.state.applied.index, payload);
+    while (!prefetcher.prefetch(() => this.state.probe(batch.commands, batch), apply)) this.storage.load();
+    expect(this.storage.openViews).toBe(0);
+    return this.storage.waits;
+  }
+}
+
+describe('an entry waits for no record', () => {
+  it.each([
+    add('timed', 1n),
+    remove('timed'),
+    cas('plain', '1', '2'),
+    casVersion('plain', 1, '2'),
+    atomic([step.get('plain'), step.put('timed', 'v'), step.touch('later', ttl(1))], [exists('leased')]),
+    prepare([step.delete('plain'), step.add('timed', 1n)]),
+    deleteRange('a'),
+    revoke(1),
+    fence(),
+  ])('of $type', (command) => {
+    expect(new ColdRig().waitsOf([execute([command])])).toEqual([]);
+  });
+
+  it('of a recovery', () => {
+    expect(new ColdRig().waitsOf([{ type: 'recover', after: 0 }])).toEqual([]);
+  });
+
+  it('of the keys and leases that expire', () => {
+    const rig = new ColdRig();
+    expect([rig.waitsOf([], 10_000), rig.takeEvents().filter((event) => event.includes('expired')).length]).toEqual([
+      [],
+      3,
+    ]);
+  });
+
+  it('of a timer that expires before it was flushed', () => {
+    const rig = new ColdRig();
+    rig.waitsOf([execute([putWith('brief', ttl(10))])]);
+    expect(rig.waitsOf([], 10)).toEqual([]);
+  });
+
+  it.each([commit, abort])('of a key whose expiry has waited for an intent: %#', (finish) => {
+    const rig = new ColdRig();
+    const intent = intentOf(rig.run(prepare([], [exists('timed')])));
+    rig.tick(100);
+    rig.reopen();
+    expect(rig.waitsOf([execute([finish(intent)])])).toEqual([]);
+    expect(rig.takeEvents()).toEqual([expect.stringContaining('expired timed')]);
+  });
+});
+
+it('a pin loads the values of touched keys together, and then applies the committed intents', () => {
+  const rig = new ColdRig();
+  const steps = [step.touch('plain', ttl(500)), step.touch('later', ttl(500)), step.delete('timed')];
+  const revision = intentOf(rig.run(prepare(steps)));
+  const { storage, state } = rig;
+  const { tables } = state.machine;
+  const pinned = new PinnedGroup(tables, storage, { node: 1, ballot: 1, revision }, 0);
+  const resolve = () => pinned.resolveIntents([{ group: GROUP, revision, home: tables.intents.get(revision).home }]);
+  const prefetcher = new Prefetcher(storage, () => undefined);
+  storage.evictAll();
+  expect([prefetcher.read(resolve), storage.loading]).toEqual([undefined, ['plain', 'later']]);
+  storage.load();
+  expect(prefetcher.read(resolve)).toBe(pinned);
+  const values = ['plain', 'later', 'timed'].map((key) => pinned.read({ type: 'get', key: b(key) }).found?.value);
+  expect([values, storage.waits]).toEqual([[b('1'), b('v'), undefined], []]);
+});
+
+it('a prepare is compared with the waiting requests without a read of a slow disk', () => {
+  const { storage, state } = new ColdRig();
+  const waits = new IntentWaits({
+    monotonicMs: () => 0,
+    applied: () => state.machine,
+    isDiskSlow: () => storage.isSlow,
+    run: () => undefined,
+  });
+  const waiter = { reply: () => undefined };
+  const wanted = { shared: [], exclusive: [keyLock(b('plain'))] };
+  waits.answer(execute([put('plain', '2')]), waiter, { type: 'refused', code: 'busy', message: '', wanted });
+  waits.release();
+  storage.evictAll();
+  const request = execute([prepare([step.put('plain', '3')], [exists('later')])]);
+  expect([waits.holdBack(request, waiter), storage.waits]).toEqual([true, []]);
+});
