@@ -41,6 +41,9 @@ const SCRIPTED_MARKS = [
   'yielded-to-unseen-leader',
 ];
 
+/** Only seeds with slow reads reach these. */
+const SLOW_READ_MARKS = ['cold-read', 'entry-waits-for-reads', 'follower-waits-for-reads'];
+
 /** Only membership changes reach these. */
 const MOVE_MARKS = ['entered-by-catch-up', 'entered-by-snapshot'];
 
@@ -83,7 +86,7 @@ const COORDINATION_EVENTS = [
 
 /** The marks that no run has hit, except those that a scripted test or another stage requires. */
 function missingMarks(tally: Tally, requiredElsewhere: readonly string[]): string[] {
-  const exempt = [...SCRIPTED_MARKS, ...MOVE_MARKS, ...TRANSACTION_MARKS, ...requiredElsewhere];
+  const exempt = [...SCRIPTED_MARKS, ...SLOW_READ_MARKS, ...MOVE_MARKS, ...TRANSACTION_MARKS, ...requiredElsewhere];
   return marksNeverHit(tally).filter((name) => !exempt.includes(name));
 }
 
@@ -102,7 +105,10 @@ export const CHANGE_PLAN: readonly Stage[] = [
     scenarios: ['chaos-3', 'chaos-5', 'chaos-5-wide', 'chaos-limits'],
     seeds: 15,
     operationsMin: 22_000,
-    missing: ({ faults }) => uncounted(faults, strikes),
+    missing: ({ faults, marks }) => [
+      ...uncounted(faults, [...strikes, 'slow-reads']),
+      ...uncounted(marks, SLOW_READ_MARKS),
+    ],
   },
   {
     scenarios: [

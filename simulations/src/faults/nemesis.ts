@@ -9,6 +9,7 @@ import type { Fate, ProcessId, NetworkFaults } from '../world/network.ts';
 import { calmNetwork } from '../world/network.ts';
 import { isClient, processName, processNames } from '../world/process-name.ts';
 import type { ScheduledEvent } from '../world/schedule.ts';
+import type { ReadFault } from '../world/slow-reads.ts';
 import type { World } from '../world/world.ts';
 import { PowerOff } from '../world/world.ts';
 import { measureNoise } from './noise.ts';
@@ -35,6 +36,7 @@ export const faultKinds = [
   'half-open',
   'noise',
   'slow-disk',
+  'slow-reads',
   'failed-commit',
   'full-disk',
   'torn-write',
@@ -409,6 +411,17 @@ export class Nemesis {
     });
   }
 
+  slowReads(processes: readonly ProcessId[], fault: ReadFault): void {
+    const disks = processes.map((process) => this.#world.disk(process));
+    const loads = (): number => disks.reduce((sum, { figures }) => sum + figures.loads, 0);
+    const before = loads();
+    const text = `reads take up to ${fault.loadUs[1] / 1000} ms, and ${fault.cachedRecordsMax} records are cached`;
+    const measure = (): string | undefined => (loads() > before ? 'a read was cold' : undefined);
+    this.#do('slow-reads', processes, text, measure, () => {
+      for (const disk of disks) disk.readFault = fault;
+    });
+  }
+
   /** The next commit fails, which ends the process. */
   failCommit(process: ProcessId): void {
     this.#do('failed-commit', [process], 'the next commit fails', this.#onDisk(process, 'failed'), () => {
@@ -553,6 +566,7 @@ export class Nemesis {
     for (const process of processes) {
       const disk = this.#world.disk(process);
       disk.slowness = 1;
+      disk.readFault = undefined;
       disk.full = false;
       disk.failsOnce = false;
       disk.tearsOnce = false;

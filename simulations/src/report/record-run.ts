@@ -105,6 +105,8 @@ class RunRecording {
         return () => this.#standing.has(process);
       case 'slow-disk':
         return () => this.#world.disk(process).slowness !== 1;
+      case 'slow-reads':
+        return () => processes.some((each) => this.#world.disk(each).readFault !== undefined);
       case 'full-disk':
         return () => this.#world.disk(process).full;
       case 'noise':
@@ -175,6 +177,7 @@ const shownAs: Readonly<Record<NemesisKind, FaultKind | undefined>> = {
   'half-open': 'network',
   noise: 'network',
   'slow-disk': 'disk',
+  'slow-reads': 'disk',
   'failed-commit': 'disk',
   'full-disk': 'disk',
   'torn-write': 'disk',

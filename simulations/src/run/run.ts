@@ -190,6 +190,8 @@ export class Run {
   readonly hasLearners: boolean;
   /** For the scenario's own choices. */
   readonly random: RandomStream;
+  /** For the slow reads of a mix. Undefined if this seed has none, or if the protocol keeps no applied state. */
+  readonly readFaults: RandomStream | undefined;
   readonly counts: Record<string, number> = {};
   readonly #agreement: Agreement;
   readonly #configurations: Configurations;
@@ -237,6 +239,8 @@ export class Run {
     this.options = options;
     this.limits = settings.limits;
     this.random = this.world.random.stream('faults');
+    const readFaults = this.world.random.stream('read faults');
+    this.readFaults = this.traits.order === 'log' && readFaults.chance(0.4) ? readFaults : undefined;
     this.#agreement = new Agreement(this.world, this.roster);
     this.#configurations = new Configurations(this.world);
     this.#mixed = scenario.mixed === true;

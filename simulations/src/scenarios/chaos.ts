@@ -164,9 +164,10 @@ export function randomLoad(random: RandomStream): Partial<WorkloadOptions> {
 
 export type Strike = (typeof strikes)[number];
 
-/** Clocks that drift do so from the beginning; the others have scenarios of their own. */
+/** Clocks that drift do so from the beginning, and slow reads accompany any strike; the others have scenarios of their own. */
 const elsewhere = [
   'clock-drift',
+  'slow-reads',
   'silent-link',
   'crash-at-a-moment',
   'older-copy',
@@ -191,6 +192,19 @@ export function driftClocks(run: Run): void {
   if (run.random.chance(0.5)) run.nemesis.driftClocks(() => 1 + run.random.int(-50, 50) / 1000);
 }
 
+/** Slow reads matter most while leaders change and replicas catch up, so they come together with other faults. */
+function maybeSlowReads({ world, nemesis, readFaults: random }: Run): void {
+  if (random?.chance(0.5) !== true) return;
+  const isEverywhere = random.chance(0.5);
+  // Only a single disk hangs.
+  const loadUsMax = 1000 * random.pick(isEverywhere ? [1, 10, 50] : [10, 200, 1000, 5000]);
+  nemesis.slowReads(isEverywhere ? world.processes : [random.pick(world.processes)], {
+    loadUs: [100, loadUsMax],
+    cachedRecordsMax: random.pick([0, 2, 8]),
+    heldRecordsMax: random.pick([2, Infinity, Infinity]),
+  });
+}
+
 /** Faults of clients strike `clients`. */
 export function inflict(
   run: Run,
@@ -201,6 +215,7 @@ export function inflict(
 ): void {
   const { world, random, nemesis } = run;
   const [a, b] = random.shuffle(world.processes) as [number, number];
+  maybeSlowReads(run);
   switch (fault) {
     case 'crash':
       return nemesis.crash(a);
@@ -275,6 +290,7 @@ export function endSomeFaults(run: Run): void {
   for (const process of world.processes) {
     const disk = world.disk(process);
     if (disks === true) disk.slowness = 1;
+    if (disks === true) disk.readFault = undefined;
     if (disks === true) disk.full = false;
     if (nodes === true) world.start(process);
   }

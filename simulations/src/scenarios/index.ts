@@ -37,6 +37,7 @@ import { fullBacklog, overload, singleFaults, slowReader } from './single-faults
 import { lowBandwidth } from './low-bandwidth.ts';
 import { slowBarriers } from './slow-barriers.ts';
 import { slowFollower } from './slow-follower.ts';
+import { slowReads } from './slow-reads.ts';
 import { interruptedTransfer } from './transfers.ts';
 
 export const scenarios: readonly Scenario[] = [
@@ -73,6 +74,7 @@ export const scenarios: readonly Scenario[] = [
   overload,
   slowReader,
   slowFollower,
+  slowReads,
   lowBandwidth,
   fullBacklog,
   ...routing,

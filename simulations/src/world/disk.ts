@@ -3,7 +3,7 @@
  * time until it is synced and reported; the one that was under way at a crash is there as a whole or not at all, by chance,
  * and those behind it are not. Records have the production format, checksums included.
  *
- * Besides it can be slow, full, fail a commit, tear the record it is writing at a crash, and flip a bit of what it holds. For
+ * Besides it can be slow, read slowly (slow-reads.ts), be full, fail a commit, tear the record it is writing at a crash, and flip a bit of what it holds. For
  * tests of the checks it lies: it forgets commits that it reported, or reports commits of the log before they are synced.
  */
 import type { GroupId, KeyRange } from '@kvorum/common';
@@ -35,10 +35,14 @@ import {
   unseal,
 } from '@kvorum/server/core';
 import type { RandomStream } from './random-stream.ts';
+import type { Reader, ReadFault } from './slow-reads.ts';
+import { SlowReads } from './slow-reads.ts';
 
 const GROUP_RECORD_FORMAT = 1;
 /** A write into the memory of the system, which a power failure empties. */
 const WRITE_US = 50;
+
+type State = ReadonlyMap<string, Uint8Array>;
 
 interface GroupLog {
   /** Sealed. */
@@ -145,13 +149,15 @@ class CommitQueue {
   }
 }
 
-/** What happened to commits. */
+/** What happened to commits and reads. */
 export interface DiskFigures {
   /** What a commit takes unless the disk recovers meanwhile, since somebody set it to 0. */
   longestCommitUs: number;
   failed: number;
   full: number;
   torn: number;
+  /** Of cold records. */
+  loads: number;
 }
 
 /** How long a commit takes on a disk that is not slow, microseconds. */
@@ -172,9 +178,12 @@ export class Disk {
   readonly #stateHashes = new WeakMap<Map<string, Uint8Array>, string>();
   /** Of the log. */
   #commitCount = 0;
-  readonly figures: DiskFigures = { longestCommitUs: 0, failed: 0, full: 0, torn: 0 };
+  readonly figures: DiskFigures = { longestCommitUs: 0, failed: 0, full: 0, torn: 0, loads: 0 };
   #slowness = 1;
   #full = false;
+  #readFault: ReadFault | undefined;
+  /** Of the node that is up. */
+  #reads: SlowReads | undefined;
   /** Reports commits as done that it never makes: a lying disk, for tests of the checks. */
   forgetsCommits = false;
   /** Reports commits of the log when they are written, before they are synced: a lying disk, too. */
@@ -234,6 +243,16 @@ export class Disk {
     if (isFaster) for (const queue of this.#queues) queue.hurry();
   }
 
+  /** Undefined while every record is read from memory. */
+  get readFault(): ReadFault | undefined {
+    return this.#readFault;
+  }
+
+  set readFault(fault: ReadFault | undefined) {
+    this.#readFault = fault;
+    this.#reads?.hurry();
+  }
+
   /** Has no room: commits wait until it has some. */
   get full(): boolean {
     return this.#full;
@@ -289,6 +308,7 @@ export class Disk {
       }
     }
     this.#queues = [];
+    this.#reads = undefined;
   }
 
   /** Returns how to put everything back as it is now. `keepsOut`: whoever starts on it then can never take part again. */
@@ -390,18 +410,31 @@ export class Disk {
     };
   }
 
-  stateStorage(user: DiskUser): AppliedStateStorage {
+  stateStorage(user: DiskUser & Reader): AppliedStateStorage {
     const queue = this.#openQueue(user);
+    const reads = (this.#reads = new SlowReads(this, user, this.#random));
+    const isSlow = (): boolean => this.#readFault !== undefined;
+    const get = (state: State | undefined, group: GroupId, key: Uint8Array): Uint8Array | undefined => {
+      if (state !== undefined) reads.read(group, [key]);
+      return state?.get(bytesToMapKey(key));
+    };
+    const snapshot = (state: State | undefined, group: GroupId, range?: KeyRange, reverse?: boolean): Snapshot =>
+      new Snapshot(state ?? new Map(), (keys) => reads.read(group, keys), range, reverse);
     return {
-      get: (group, key) => this.#states.get(group)?.get(bytesToMapKey(key)),
-      snapshot: (group, range, reverse) => {
-        return new Snapshot(this.#states.get(group) ?? new Map<string, Uint8Array>(), range, reverse);
+      get isSlow() {
+        return isSlow();
       },
+      get longestLoadMs() {
+        return reads.longestLoadMs;
+      },
+      prefetch: (onLoaded) => reads.prefetch(onLoaded),
+      get: (group, key) => get(this.#states.get(group), group, key),
+      snapshot: (group, range, reverse) => snapshot(this.#states.get(group), group, range, reverse),
       pin: (group) => {
         const state = new Map(this.#states.get(group));
         return {
-          get: (_, key) => state.get(bytesToMapKey(key)),
-          snapshot: (_, range, reverse) => new Snapshot(state, range, reverse),
+          get: (_, key) => get(state, group, key),
+          snapshot: (_, range, reverse) => snapshot(state, group, range, reverse),
           close: () => state.clear(),
         };
       },
@@ -510,6 +543,7 @@ export class Disk {
     let last = '';
     for (const { key, value } of mutation.records) {
       last = bytesToMapKey(key);
+      this.#reads?.onWritten(mutation.group, key);
       if (value === undefined) state.delete(last);
       else state.set(last, copyBytes(value));
     }
@@ -561,9 +595,12 @@ function dropCompacted(segments: Map<number, Uint8Array>, compactedIndex: number
 
 class Snapshot implements StateSnapshot {
   readonly #records: [string, Uint8Array][];
+  readonly #onRead: (keys: readonly Uint8Array[]) => void;
   #place = 0;
 
-  constructor(state: ReadonlyMap<string, Uint8Array>, range?: KeyRange, reverse = false) {
+  /** If `onRead` throws, the same part is read again. */
+  constructor(state: State, onRead: (keys: readonly Uint8Array[]) => void, range?: KeyRange, reverse = false) {
+    this.#onRead = onRead;
     const start = bytesToMapKey(range?.start ?? new Uint8Array());
     const end = range?.end && bytesToMapKey(range.end);
     this.#records = [...state]
@@ -575,12 +612,13 @@ class Snapshot implements StateSnapshot {
   next(maxBytes: number): readonly StateRecord[] {
     const part: StateRecord[] = [];
     let bytes = 0;
-    while (this.#place < this.#records.length && bytes < maxBytes) {
-      const [name, value] = this.#records[this.#place] as [string, Uint8Array];
+    for (let place = this.#place; place < this.#records.length && bytes < maxBytes; place += 1) {
+      const [name, value] = this.#records[place] as [string, Uint8Array];
       part.push({ key: mapKeyToBytes(name), value });
       bytes += name.length + value.length;
-      this.#place += 1;
     }
+    this.#onRead(part.map(({ key }) => key));
+    this.#place += part.length;
     return part;
   }
 

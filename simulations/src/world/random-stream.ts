@@ -92,6 +92,6 @@ export class RandomSource {
 }
 
 function partOf(purpose: string): Exclude<RandomPart, 'all'> | 'load' {
-  if (purpose === 'faults' || purpose.startsWith('bit ')) return 'faults';
+  if (purpose.endsWith('faults') || purpose.startsWith('bit ')) return 'faults';
   return purpose.startsWith('workload') ? 'load' : 'timing';
 }

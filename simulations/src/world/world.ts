@@ -476,6 +476,7 @@ export class World {
     machine.metrics = new MetricsRegistry();
     const onPoint = (what: string): void => this.onPoint?.(process, what);
     const disk = {
+      nowUs: () => this.schedule.nowUs,
       later: (delayUs: number, done: () => void) => void fence.later(delayUs, done),
       onFailure: (reason: string) => this.#fail(machine, `a write failed: ${reason}`),
       onPoint,

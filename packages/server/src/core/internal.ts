@@ -1,3 +1,5 @@
 /** For Kvorum's own packages. These names may change in any release. */
 export type { Silence } from './peer-protocol.ts';
-export type { DiskSpace } from './storage/storage-ports.ts';
+export { isReadOnDemand } from './state/side-records.ts';
+export { COLD } from './storage/cold-read.ts';
+export type { DiskSpace, Prefetch } from './storage/storage-ports.ts';

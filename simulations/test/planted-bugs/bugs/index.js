@@ -23,6 +23,7 @@ import { registerBugs } from './registers.js';
 import { routingBugs } from './routing.js';
 import { seedBugs } from './seeds.js';
 import { sessionBugs } from './sessions.js';
+import { slowReadBugs } from './slow-reads.js';
 import { storageBugs } from './storage.js';
 import { transactionBugs } from './transactions.js';
 import { turnBugs } from './turns.js';
@@ -37,6 +38,7 @@ export const bugs = [
   ...leaderBugs,
   ...moveBugs,
   ...storageBugs,
+  ...slowReadBugs,
   ...sessionBugs,
   ...routingBugs,
   ...deadlineBugs,

@@ -1,0 +1,33 @@
+/** Bugs that show only while reads of the state are slow. */
+
+function mutant(name, wrong, at, find, replace, more) {
+  const edits = [{ at, find, replace }];
+  return { name, wrong, area: 'storage', breaks: 'liveness', scenario: 'slow-reads', edits, ...more };
+}
+
+export const slowReadBugs = [
+  mutant(
+    'cold-write-enters-log',
+    'A leader proposes a write whose records are cold, so later entries wait for its reads.',
+    'ColdWrites.#probe',
+    'held.prefetcher.prefetch(() => this.#state.probe([held.command]))',
+    'true',
+    { bound: 'an operation on a cached key took' },
+  ),
+  mutant(
+    'hanging-read-leads',
+    'A node goes on leading while one of its reads hangs.',
+    'HostedGroups.#onHeartbeatRound',
+    ' || hungReadMs !== undefined',
+    '',
+    { bound: 'still leads' },
+  ),
+  mutant(
+    'add-not-probed',
+    'The record that an add reads is not prefetched.',
+    'probeDecoded',
+    'return keys.probe(command.key, true, probe);',
+    'return;',
+    { breaks: 'safety', bound: 'its probe did not read' },
+  ),
+];
