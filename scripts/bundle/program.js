@@ -57,7 +57,7 @@ function includePage({ directory }, dir) {
 function includeTreeThread(dir) {
   const name = path.basename(TREE_THREAD);
   cpSync(TREE_THREAD, path.join(dir, name));
-  return relocate(`../../../../dist/bundle/${name}`, `./${name}`);
+  return relocate(`../../../dist/bundle/${name}`, `./${name}`);
 }
 
 function cacheCode(file) {

@@ -1,6 +1,7 @@
 /**
  * The server's program. The flags come first: whoever asks for help, or gave a wrong one, need not wait for the rest to load.
  */
+import { startStorageThreadEarly } from './adapters/process/storage-thread.ts';
 import { catchSignals } from './signals.ts';
 
 export async function main(): Promise<void> {
@@ -11,6 +12,7 @@ export async function main(): Promise<void> {
   } else {
     catchSignals();
     await import('./command-line.ts');
+    startStorageThreadEarly();
     await import('./server.ts');
   }
 }

@@ -88,14 +88,18 @@ const running: {
 } = {};
 const shutdown = new Shutdown(logger, writer, settings.timings);
 
-// V8 would go through all objects several times a second: what the log and the state hold outside of its heap comes and goes fast, and is large
-// beside the little that is in it.
-setFlagsFromString('--heap-growing-percent=200');
-// After a quiet while the room for new objects is small, and would stay so under load, since hardly any of them live on: for so few, waking other
-// threads also takes longer than collecting.
-setFlagsFromString('--semi-space-growth-factor=16');
-setFlagsFromString('--no-parallel-scavenge');
 useNativeCrc32(crc32);
+
+/** After a change of flags V8 rejects the code cache of Node.js itself, and a thread takes three times as long to start. */
+function tuneGarbageCollector(): void {
+  // V8 would go through all objects several times a second: what the log and the state hold outside of its heap comes and goes fast, and is large
+  // beside the little that is in it.
+  setFlagsFromString('--heap-growing-percent=200');
+  // After a quiet while the room for new objects is small, and would stay so under load, since hardly any of them live on: for so few, waking other
+  // threads also takes longer than collecting.
+  setFlagsFromString('--semi-space-growth-factor=16');
+  setFlagsFromString('--no-parallel-scavenge');
+}
 
 /** Ends the process once the reason is written; the node does nothing more from here on. */
 function fail(failure: Failure): void {
@@ -138,6 +142,8 @@ async function startServer(flags: ServerFlags, logger: ThrottledLogger): Promise
     logger,
     ...settings,
   });
+  // The storage thread is running by now.
+  tuneGarbageCollector();
   const onGone = (error: Error): void => {
     running.storageFailure = error.message;
     fail(describeFailure(error, flags));

@@ -4,10 +4,10 @@
  * State: the thread, the mirror, and the calls in flight. Invariants: the mirror has a commit before the commit resolves; the
  * thread keeps the process alive only during a call; after the thread's death every call rejects with ThreadDied.
  */
-import { Worker } from 'node:worker_threads';
 import type { KeyRange } from '@kvorum/common';
 import type { StateRecord, StateSnapshot } from '../../../core/index.ts';
 import { RecordSpan, spansOf } from '../../../core/index.ts';
+import { takeStorageThread } from '../../process/storage-thread.ts';
 import type { Generations } from '../generations.ts';
 import type { Garbage } from '../lsm-tree/garbage.ts';
 import type { LsmTree, TreeOptions } from '../lsm-tree/lsm-tree.ts';
@@ -29,15 +29,11 @@ export interface ThreadedTreeOptions extends Omit<TreeOptions, 'newId' | 'isObso
   readonly generations: Generations;
 }
 
-/** The same path from `src` and from `dist`. */
-const PROGRAM = '../../../../dist/bundle/tree-thread.cjs';
 /** While the thread works, it learns the free space, and the main thread whether it still compacts, at least so often. */
 const POLL_INTERVAL_MS = 100;
-/** Frequent scavenges free the thread's buffers early, and an idle thread keeps little memory. */
-const YOUNG_GENERATION_MIB = 3;
 
 export class ThreadedTree implements Tree {
-  readonly #worker: Worker;
+  readonly #worker = takeStorageThread();
   readonly #channel: Channel<TreeCalls, TreeState>;
   readonly #mirror: TreeMirror;
   readonly #sender = new RecordSender();
@@ -52,12 +48,6 @@ export class ThreadedTree implements Tree {
     files: StorageFiles,
     { cacheBytesMax, generations, space, separatedBytesMin, onFailure }: ThreadedTreeOptions,
   ) {
-    // Flags and NODE_OPTIONS are meant for the main program: a preloaded module or --input-type would break the thread.
-    this.#worker = new Worker(new URL(PROGRAM, import.meta.url), {
-      execArgv: [],
-      env: {},
-      resourceLimits: { maxYoungGenerationSizeMb: YOUNG_GENERATION_MIB },
-    });
     this.#mirror = new TreeMirror(files, cacheBytesMax, (id) => this.#channel.notify('release', id));
     const calls: HostCalls = {
       publish: (version) => this.#mirror.update(version),
