@@ -36,6 +36,7 @@ const SLOW_TESTS = [
     'bad-flags',
     'bad-frames',
     'bank',
+    'cold-reads',
     'copies',
     'damaged-data',
     'data-directory',

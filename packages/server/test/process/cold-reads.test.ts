@@ -1,0 +1,43 @@
+import { expect, it } from 'vitest';
+import { testBench } from './support/bench.ts';
+import { Cluster } from './support/cluster.ts';
+
+const SLOW_READS = ['--import', new URL('support/slow-reads.js', import.meta.url).href];
+
+it('a server on a slow disk reads in the background, and serves and stops as usual', async () => {
+  const cluster = await Cluster.form(testBench(), 1, { partitions: 2 });
+  const keys = Array.from({ length: 3000 }, (_, number) => `key-${`${number}`.padStart(4, '0')}`);
+  // Every tenth value is in a value file.
+  const valueOf = (key) => key.padEnd(key.endsWith('0') ? 5000 : 500, '.');
+  const writer = await cluster.connect();
+  await Promise.all(keys.flatMap((key) => [writer.put(key, valueOf(key)), writer.add(`${key}/count`, 1)]));
+  await writer.close();
+  const coldStart = async () => {
+    await cluster.server(0).end('SIGTERM');
+    cluster.start(0, { nodeOptions: SLOW_READS });
+    await cluster.healthy();
+    return cluster.connect();
+  };
+  const backgroundReads = async () =>
+    Number(
+      /^kvorum_disk_background_reads_total (\d+)$/m.exec(await (await cluster.server(0).http('/metrics')).text())[1],
+    );
+
+  let client = await coldStart();
+  expect((await client.getMany(keys)).map((entry) => entry?.text)).toEqual(keys.map(valueOf));
+  expect(await backgroundReads()).toBeGreaterThan(0);
+
+  client = await coldStart();
+  const counts = await Promise.all(keys.map((key) => client.add(`${key}/count`, 1)));
+  expect(new Set(counts.map(({ value }) => Number(value)))).toEqual(new Set([2]));
+  expect(await backgroundReads()).toBeGreaterThan(0);
+
+  client = await coldStart();
+  for (const snapshot of [false, true]) {
+    const scanned = [];
+    for await (const { text } of client.scan({ prefix: 'key-', snapshot })) scanned.push(text);
+    expect(scanned.filter((_, place) => place % 2 === 0)).toEqual(keys.map(valueOf));
+  }
+  expect(await backgroundReads()).toBeGreaterThan(0);
+  expect(await cluster.server(0).end('SIGTERM')).toMatchObject({ code: 0 });
+});
