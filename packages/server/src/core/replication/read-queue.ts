@@ -151,9 +151,10 @@ export class ReadQueue {
   serve(): void {
     this.#bytesThisTurn = 0;
     this.#isBehind = false;
+    // They go first, because they hold memory, and newer reads could spend the budget of every turn.
+    if (this.#hasLoaded) this.#serveColdReads();
     while (this.isWaiting && this.#serveBatch(this.#confirmed[0] as ConfirmedBatch)) this.#confirmed.shift();
     this.#serveLocalReads();
-    if (this.#hasLoaded) this.#serveColdReads();
   }
 
   /** Times out local reads, so that their clients can try a replica that lags less. */

@@ -916,6 +916,16 @@ describe('on a slow disk', () => {
     ]);
   });
 
+  it('a loaded read goes before newer ones that spend the budget of the turn', () => {
+    const rig = coldRig({ readBytesPerTurnMax: 1 });
+    const query = { type: 'ttl', key: b('a') } as const;
+    const read = () => rig.request({ type: 'local-read', group: 1, query });
+    rig.step(read());
+    rig.stateStorage.load();
+    expect(replies(rig.step(read()))).toEqual([[1, 'ttl']]);
+    expect(replies(rig.step())).toEqual([[2, 'ttl']]);
+  });
+
   it('a cold read is not served while a snapshot replaces the state', () => {
     const rig = coldRig();
     rig.step(rig.request(localGet('a')));
