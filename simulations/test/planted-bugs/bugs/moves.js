@@ -24,7 +24,7 @@ export const moveBugs = [
     scenario: 'grow-and-shrink',
     edits: [
       {
-        at: 'SnapshotSender.#readPart',
+        at: 'SnapshotSender.#addRecords',
         find: 'live.filter((record) => !isInstalledRecord(record))',
         replace: 'live.filter((record) => !isInstalledRecord(record) && record.key[0] !== 0x73)',
       },

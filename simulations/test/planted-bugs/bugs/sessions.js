@@ -115,8 +115,8 @@ export const sessionBugs = [
     edits: [
       {
         at: 'LogReplica.step',
-        find: 'if (!canApplyLater &&',
-        replace: 'this.#state.nowMs = Math.floor(nowMs); if (!canApplyLater &&',
+        find: 'if (!canApplyLater)',
+        replace: 'this.#state.nowMs = Math.floor(nowMs); if (!canApplyLater)',
       },
       {
         at: 'GroupState.#timeAfter',

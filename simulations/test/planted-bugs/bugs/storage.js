@@ -315,7 +315,7 @@ export const storageBugs = [
     scenario: 'power-3',
     edits: [
       {
-        at: 'SnapshotSender.onRequest',
+        at: 'SnapshotSender.#sendWanted',
         find: 'while (nextPart(sending) <= part &&',
         replace:
           'if (nextPart(sending) === part + 1 && !isRead(sending)) sending.parts.pop(); while (nextPart(sending) <= part &&',
@@ -346,7 +346,7 @@ export const storageBugs = [
     scenario: 'chaos-3',
     edits: [
       {
-        at: 'SnapshotSender.#readPart',
+        at: 'SnapshotSender.#addRecords',
         find: '.filter((record) => !isInstalledRecord(record));',
         replace: '.filter((record) => !isInstalledRecord(record) && record.key[0] !== 0x73);',
       },

@@ -39,8 +39,8 @@ export const turnBugs = [
     edits: [
       {
         at: 'LogReplica.step',
-        find: 'for (const input of inputs) this.#onInput(input);',
-        replace: 'for (const input of [...inputs].reverse()) this.#onInput(input);',
+        find: 'for (const input of inputs)',
+        replace: 'for (const input of [...inputs].reverse())',
       },
     ],
   },
