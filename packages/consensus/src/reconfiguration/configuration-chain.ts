@@ -181,7 +181,8 @@ export class ConfigurationChain implements ReplicatedLog<ChainTypes>, Reconfigur
   }
 
   canDefer(input: Input<ChainTypes>): boolean {
-    if (this.#isChanging || (input.type !== 'message' && input.type !== 'persisted')) return false;
+    if (this.#isChanging || (input.type !== 'message' && input.type !== 'persisted' && input.type !== 'read'))
+      return false;
     const own = this.#forInstance(input);
     return own !== undefined && this.#instance.canDefer(own);
   }

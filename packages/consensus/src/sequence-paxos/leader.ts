@@ -108,6 +108,11 @@ export class Leader {
     return [...this.#phase.progress.values()].some((each) => each.stage !== 'accepting' || each.inFlight.length > 0);
   }
 
+  /** Whether earlier reads await their confirmation. A new read cannot start a round before the step that serves or refuses them. */
+  get hasPendingReads(): boolean {
+    return this.#reads.waiting;
+  }
+
   /** Whether its own WAL write cannot make anything applicable yet, because no follower has accepted more than that. */
   get awaitsFollowers(): boolean {
     if (this.#phase.type !== 'accepting' || this.#majority === 1) return false;

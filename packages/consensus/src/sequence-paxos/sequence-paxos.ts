@@ -152,6 +152,7 @@ export class SequencePaxos implements ReplicatedLog<SequencePaxosTypes> {
     const role = this.#role;
     if (role.kind !== 'leader') return false;
     if (input.type === 'persisted') return role.awaitsFollowers;
+    if (input.type === 'read') return role.hasPendingReads;
     return input.type === 'message' && input.message.type === 'accepted' && role.isRedundant(input.from, input.message);
   }
 

@@ -12,6 +12,7 @@ import type { ReplicaInput, Urgency } from './replication-protocol.ts';
 /** The entries that a follower lets gather while nothing waits for them. */
 const APPLIED_TOGETHER = 8;
 
+type RequestInput = Extract<ReplicaInput, { type: 'request' }>;
 type MessageInput = Extract<ReplicaInput, { type: 'message' }>;
 
 export class Deferral<T extends LogTypes> {
@@ -51,7 +52,7 @@ export class Deferral<T extends LogTypes> {
     const isLeader = this.#role === 'leader';
     switch (input.type) {
       case 'request':
-        return isLeader && input.request.type === 'execute' ? 'next-write' : 'now';
+        return isLeader ? this.#urgencyOfRequest(input) : 'now';
       case 'persisted':
         return !isLeader || this.#log.canDefer?.(input) === true ? 'next-step' : 'now';
       case 'message':
@@ -65,6 +66,11 @@ export class Deferral<T extends LogTypes> {
       default:
         return 'now';
     }
+  }
+
+  #urgencyOfRequest({ ticket, request }: RequestInput): Urgency {
+    if (request.type === 'execute') return 'next-write';
+    return request.type === 'read' && this.#log.canDefer?.({ type: 'read', ticket }) === true ? 'next-step' : 'now';
   }
 
   #urgencyAtLeader({ from, body }: MessageInput): Urgency {

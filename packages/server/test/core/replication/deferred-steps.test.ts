@@ -125,6 +125,48 @@ it('applies before a local read, and at once while such reads go on', () => {
   expect(at(2).applied).toBe(2);
 });
 
+/** Submits a linearizable read to the leader, and collects its reply. */
+function startRead(replies: GroupReply[]): void {
+  const request = { type: 'read', group: 1, query: { type: 'get', key: b('k') } } as const;
+  at(1).replica.submit(request, { reply: (reply) => void replies.push(reply) });
+}
+
+/** Starts a read whose questions to the followers are lost. */
+function startUnconfirmedRead(replies: GroupReply[]): void {
+  startRead(replies);
+  at(1).isAwake = false;
+  at(1).replica.turn(nowMs);
+}
+
+it('gathers the reads that arrive during a confirmation, and serves them with one more round', () => {
+  const replies: GroupReply[] = [];
+  startUnconfirmedRead(replies);
+  for (let reads = 0; reads < 5; reads += 1) startRead(replies);
+  expect(at(1).isAwake).toBe(false);
+  rounds(1);
+  expect(replies.map(({ type }) => type)).toEqual(Array(6).fill('value'));
+});
+
+it('asks the other follower within a bounded number of reads if the preferred one is silent', () => {
+  const replies: GroupReply[] = [];
+  startRead(replies);
+  settle();
+  startUnconfirmedRead(replies);
+  for (let reads = 0; reads < 17; reads += 1) startRead(replies);
+  settle();
+  expect(replies).toHaveLength(19);
+});
+
+it('refuses gathered reads when the leader loses its quorum', () => {
+  const replies: GroupReply[] = [];
+  members.delete(2);
+  members.delete(3);
+  startUnconfirmedRead(replies);
+  startRead(replies);
+  rounds(defaultTimings.quorumLostRoundsMax + 2);
+  expect(replies.map(({ type }) => type)).toEqual(['refused', 'refused']);
+});
+
 it('steps an idle replica about once a second', () => {
   rounds(90);
   expect(takeSteps()).toEqual([10, 10, 10]);
