@@ -17,7 +17,7 @@ export const defaultClientTimings = {
   /** The longest batching delay, before the addition for each batch. */
   lingerMsMax: 5,
   /** The delay ends at this size, beside which a frame and an fsync cost little. */
-  lingerBytesMax: 64 * 1024,
+  lingerBytesMax: 256 * 1024,
   /** Added to the delay for each batch in flight, since each is work for a group. */
   lingerMsPerBlock: 0.4,
   /** Added to that size for each waiting batch. */

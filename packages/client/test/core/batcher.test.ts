@@ -70,6 +70,12 @@ describe('callers who write again at once', () => {
     expect(rig.answer(1).add(1, 30).after(0)).toEqual([60]);
   });
 
+  it('stay together with a thousand small writes in flight', () => {
+    const rig = underWay(600);
+    expect(rig.answer(0).add(1, 600).add(2, 100).after(1)).toEqual([]);
+    expect(rig.answer(1).add(2, 500).after(0)).toEqual([600, 600]);
+  });
+
   it.each([
     [3, 3],
     [100, 6],
@@ -84,7 +90,8 @@ describe('callers who write again at once', () => {
 
   it('do not wait if they are few or many, or not all of them, or others', () => {
     expect(underWay(20).answer(0).add(1, 20).after(0)).toEqual([20]);
-    expect(underWay(600).answer(0).add(1, 600).add(2, 100).after(0)).toEqual([600, 100]);
+    const heavy = underWay(600).answer(0).add(1, 600);
+    expect(heavy.add(2, 4, { weight: 52_000 }).after(0)).toEqual([600, 1, 1, 1, 1]);
     expect(underWay(30).answer(0).add(1, 29).after(0)).toEqual([29]);
     const rig = underWay(30).answer(0);
     rig.after(0);
