@@ -22,12 +22,12 @@ function entryOf(command: Command): Uint8Array {
 
 it.each<[string, number, Uint8Array]>([
   ['an unknown command', 1, Uint8Array.of(0, 0, 1, 77)],
-  ['a key that the storage cannot hold', 1, entryOf({ type: 'delete', key: new Uint8Array(2 ** 15) })],
+  ['a key that the storage cannot hold', 1, entryOf({ type: 'delete', key: new Uint8Array(2 ** 14) })],
   ['an unreadable restore marker', 1, entryOf({ type: 'cas-version', key: empty, expectedVersion: 0, next: key })],
   [
     'a transaction on a key that the storage cannot hold',
     1,
-    entryOf({ type: 'atomic', key, checks: [], operations: [{ type: 'delete', key: new Uint8Array(2 ** 15) }] }),
+    entryOf({ type: 'atomic', key, checks: [], operations: [{ type: 'delete', key: new Uint8Array(2 ** 14) }] }),
   ],
   [
     'a deadline that cannot be stored',
@@ -53,7 +53,7 @@ describe('a snapshot', () => {
   });
 
   it('has no key that the storage cannot hold', () => {
-    expect(areStorable([{ key: new Uint8Array(2 ** 15), value: key }], () => undefined)).toBe(false);
+    expect(areStorable([{ key: new Uint8Array(2 ** 14), value: key }], () => undefined)).toBe(false);
   });
 });
 

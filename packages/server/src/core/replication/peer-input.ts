@@ -22,8 +22,8 @@ import type { AppliedStateStorage, StateRecord } from '../storage/storage-ports.
 import { CorruptRecord, UnknownFormat } from '../storage/storage-ports.ts';
 import type { ReplicaSeat } from './replication-protocol.ts';
 
-/** The storage takes keys of up to 15 bits of length, its own prefix included. */
-const KEY_BYTES_MAX = 2 ** 15 - 64;
+/** The storage takes keys of up to 14 bits of length, its own prefix included. */
+const KEY_BYTES_MAX = 2 ** 14 - 64;
 /** Anything larger could not be sent on. */
 const BYTES_MAX = FRAME_BYTES_MAX / 2;
 /** The leader's limits may differ from this node's. The index records of timers, leases and locks add some bytes to a key. */
