@@ -157,6 +157,16 @@ it('reports a corrupt value to a get, a scan and a collection', async () => {
   await expect(tree.compact()).rejects.toThrow(CorruptRecord);
 });
 
+it('refuses to open with a truncated value file', async () => {
+  const files = new WatchedFiles();
+  const tree = await open(files);
+  await put(tree, [0, 1]);
+  await tree.close();
+  const name = (await files.names()).find((each) => each.startsWith('values-')) as string;
+  await files.truncate(name, 8 * KIB - 1);
+  await expect(open(files)).rejects.toThrow(/values-\d+ is corrupt: it ends at offset 8191/);
+});
+
 it('estimates the garbage and the live data of a few large values among many small ones', async () => {
   const tree = await open(new WatchedFiles());
   const keys = numbers(0, 5000);

@@ -36,7 +36,7 @@ import type { PinnedVersion } from './tree-version.ts';
 import { TreeVersion } from './tree-version.ts';
 import { VALUE_FILES_MAX, ValueCollection } from './value-collection.ts';
 import type { ValueFileSummary } from './value-files.ts';
-import { valueFileName, ValueFiles, withLengths } from './value-files.ts';
+import { checkLengths, valueFileName, ValueFiles, withLengths } from './value-files.ts';
 import { ValueWriter, writeRecords } from './value-writer.ts';
 
 export interface TreeOptions {
@@ -143,6 +143,7 @@ export class LsmTree {
     const newest = Math.max(0, ...journalsIn(names));
     if (newest > 0) {
       const stored = await readJournal(files, newest);
+      await checkLengths(files, stored.values);
       const last = Math.max(newest, ...stored.tables.map(({ number }) => number));
       return new LsmTree(files, options, last + 1, stored);
     }

@@ -30,6 +30,17 @@ export function withLengths(
   return [...lengths].flatMap(([number, bytes]) => (bytes > 0 ? [{ number, bytes }] : []));
 }
 
+/** Finds a truncated file at the start, rather than when a client first reads one of its values. Rejects with CorruptRecord. */
+export async function checkLengths(files: StorageFiles, summaries: readonly ValueFileSummary[]): Promise<void> {
+  const names = await files.names();
+  for (const { number, bytes } of summaries) {
+    const name = valueFileName(number);
+    if (!names.includes(name)) throw new CorruptRecord(`${files.pathOf(name)} is missing`);
+    const size = await files.size(name);
+    if (size < bytes) throw new CorruptRecord(`${files.pathOf(name)} is corrupt: it ends at offset ${size}`);
+  }
+}
+
 class OpenFile {
   readonly #view: StorageView;
   #users = 0;
