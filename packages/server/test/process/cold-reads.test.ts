@@ -1,6 +1,8 @@
+import { mkdirSync, rmdirSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { testBench } from './support/bench.ts';
 import { Cluster } from './support/cluster.ts';
+import { isPosix } from './support/platform.ts';
 
 const SLOW_READS = ['--import', new URL('support/slow-reads.js', import.meta.url).href];
 
@@ -40,4 +42,19 @@ it('a server on a slow disk reads in the background, and serves and stops as usu
   }
   expect(await backgroundReads()).toBeGreaterThan(0);
   expect(await cluster.server(0).end('SIGTERM')).toMatchObject({ code: 0 });
+});
+
+it.runIf(isPosix)('a server whose working directory was removed still starts reader threads', async () => {
+  const cluster = await Cluster.form(testBench(), 1, { partitions: 1 });
+  const keys = Array.from({ length: 200 }, (_, number) => `key-${number}`);
+  const client = await cluster.connect();
+  await Promise.all(keys.map((key) => client.put(key, key.padEnd(5000))));
+  const release = cluster.bench.directory('release');
+  mkdirSync(release);
+  await cluster.restart(0, { nodeOptions: SLOW_READS, wrapper: ['sh', '-c', 'cd "$0" && exec "$@"', release] });
+  rmdirSync(release);
+
+  expect((await client.getMany(keys)).map((entry) => entry?.text.trim())).toEqual(keys);
+  expect(await (await cluster.server(0).http('/metrics')).text()).toMatch(/^kvorum_disk_background_reads_total [1-9]/m);
+  expect(cluster.server(0).output).not.toContain('thread');
 });

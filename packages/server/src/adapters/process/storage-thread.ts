@@ -2,9 +2,12 @@
  * Starts the thread that writes the state tree. A thread takes almost as long to start as Node.js, so a server starts it early, while the
  * main thread is still loading the program. That is also why this file imports nothing of the storage.
  *
- * State: the thread that was started early, until a tree takes it.
+ * State: the thread that was started early, until a tree takes it, and the text of its program. A rebuild starts another thread,
+ * and by then an upgrade may have replaced or removed the file.
  */
-import { Worker } from 'node:worker_threads';
+import { readFileSync } from 'node:fs';
+import type { Worker } from 'node:worker_threads';
+import { hasWorkingDirectory, startThread } from './start-thread.ts';
 
 /** The same path from `src` and from `dist`. */
 const PROGRAM = '../../../dist/bundle/tree-thread.cjs';
@@ -12,14 +15,22 @@ const PROGRAM = '../../../dist/bundle/tree-thread.cjs';
 const YOUNG_GENERATION_MIB = 24;
 
 let early: Worker | undefined;
+let program: string | undefined;
 
 export function startStorageThreadEarly(): void {
-  early = start();
-  early.unref();
+  // A relative --data-dir has not been resolved yet, so the directory must not change.
+  if (!hasWorkingDirectory()) return;
   // If it fails before it is taken, the tree starts another one, and reports the failure of that.
+  try {
+    early = start();
+  } catch {
+    return;
+  }
+  early.unref();
   early.on('error', () => undefined).on('exit', () => (early = undefined));
 }
 
+/** Throws if the system or Node.js refuses a thread, or the program is missing. */
 export function takeStorageThread(): Worker {
   const thread = early ?? start();
   early = undefined;
@@ -27,10 +38,6 @@ export function takeStorageThread(): Worker {
 }
 
 function start(): Worker {
-  // Flags and NODE_OPTIONS are meant for the main program: a preloaded module or --input-type would break the thread.
-  return new Worker(new URL(PROGRAM, import.meta.url), {
-    execArgv: [],
-    env: {},
-    resourceLimits: { maxYoungGenerationSizeMb: YOUNG_GENERATION_MIB },
-  });
+  program ??= readFileSync(new URL(PROGRAM, import.meta.url), 'utf8');
+  return startThread('kvorum storage', program, YOUNG_GENERATION_MIB);
 }

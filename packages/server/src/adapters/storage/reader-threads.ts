@@ -2,10 +2,12 @@
  * Threads that read files. They are not libuv's, which the WAL needs and which cannot time a read.
  *
  * State: the threads, each with its reads in order. A thread starts when reads are both slow and waiting, and ends when all are idle.
+ * Threads only save time: after one has failed, the node goes on with the others, or with synchronous reads, and starts none for a while.
  */
 import type * as Fs from 'node:fs';
 import type * as Threads from 'node:worker_threads';
-import { Worker } from 'node:worker_threads';
+import type { Worker } from 'node:worker_threads';
+import { startThread } from '../process/start-thread.ts';
 import type { StorageView } from './storage-files.ts';
 
 interface FileRead {
@@ -46,7 +48,12 @@ const THREADS_MAX = 8;
 const DEPTH = 8;
 /** A faster read does not justify another thread. */
 const SLOW_READ_MS = 0.1;
+/** A thread takes four descriptors, and all of them get an eighth of those that are reserved for storage. */
+const DESCRIPTOR_LIMIT_PER_THREAD = 128;
+const YOUNG_GENERATION_MIB = 1;
 const IDLE_MS = 10_000;
+const RETRY_MS = 60_000;
+const FAILED: ReadOutcome = { bytes: undefined, durationMs: 0 };
 
 /**
  * Runs in the thread, from its source text: it must use nothing but its arguments and globals. A message costs more CPU time than a read,
@@ -78,12 +85,17 @@ function serve({ parentPort, receiveMessageOnPort }: typeof Threads, { readSync 
 }
 
 export class ReaderThreads implements Readers {
-  readonly #onFailure: (error: Error) => void;
+  readonly #warn: (message: string) => void;
+  readonly #threadsMax: number;
+  readonly #startThread: typeof startThread;
+  #failedMs = -Infinity;
   readonly #threads: Thread[] = [];
   #idle: NodeJS.Timeout | undefined;
 
-  constructor(onFailure: (error: Error) => void) {
-    this.#onFailure = onFailure;
+  constructor(warn: (message: string) => void, descriptorsMax = Infinity, start = startThread) {
+    this.#startThread = start;
+    this.#warn = warn;
+    this.#threadsMax = Math.max(1, Math.min(THREADS_MAX, Math.floor(descriptorsMax / DESCRIPTOR_LIMIT_PER_THREAD)));
   }
 
   get hasRoom(): boolean {
@@ -97,6 +109,7 @@ export class ReaderThreads implements Readers {
 
   read({ descriptor }: StorageView, position: number, length: number, done: (outcome: ReadOutcome) => void): void {
     const thread = this.#leastBusy ?? this.#start();
+    if (thread === undefined) return void setImmediate(done, FAILED);
     if (thread.waiting.push(done) === 1) thread.sinceMs = performance.now();
     if (thread.unsent.push({ descriptor: descriptor as number, position, length }) > 1) return;
     queueMicrotask(() => thread.worker.postMessage(thread.unsent.splice(0)));
@@ -109,7 +122,7 @@ export class ReaderThreads implements Readers {
     this.#idle = undefined;
     const threads = this.#threads.splice(0);
     await Promise.all(threads.map(({ worker }) => worker.removeAllListeners('message').terminate()));
-    for (const done of threads.flatMap(({ waiting }) => waiting)) done({ bytes: undefined, durationMs: 0 });
+    for (const done of threads.flatMap(({ waiting }) => waiting)) done(FAILED);
   }
 
   /** A thread that is still starting gets reads only if it is the first. */
@@ -120,26 +133,45 @@ export class ReaderThreads implements Readers {
     return least;
   }
 
-  #start(): Thread {
+  #start(): Thread | undefined {
+    if (this.#threads.length >= this.#threadsMax || performance.now() - this.#failedMs < RETRY_MS) return undefined;
     const source = `(${serve.toString()})(require('node:worker_threads'), require('node:fs'), ${DEPTH / 2})`;
-    const resourceLimits = { maxYoungGenerationSizeMb: 1 };
-    const worker = new Worker(source, { eval: true, execArgv: [], env: {}, resourceLimits, name: 'kvorum reader' });
+    let worker: Worker;
+    try {
+      worker = this.#startThread('kvorum reader', source, YOUNG_GENERATION_MIB);
+    } catch (error) {
+      this.#onFailure(error as Error);
+      return undefined;
+    }
     const thread: Thread = { worker, waiting: [], unsent: [], isOnline: false, sinceMs: 0 };
     worker.once('online', () => Object.assign(thread, { isOnline: true, sinceMs: performance.now() }));
     worker.on('message', (outcomes: ReadOutcome[]) => outcomes.forEach((outcome) => this.#onRead(thread, outcome)));
-    worker.on('error', (cause) => {
-      const remedy = 'check the limits on memory, threads and open files, and restart the node';
-      this.#onFailure(new Error(`a thread that reads the state has failed (${cause.message}); ${remedy}`, { cause }));
-    });
+    worker.on('error', (error) => this.#onFailure(error));
+    worker.on('exit', () => this.#onExit(thread));
     this.#threads.push(thread);
     return thread;
+  }
+
+  #onFailure({ message }: Error): void {
+    this.#failedMs = performance.now();
+    this.#warn(
+      `a thread that reads the state has failed (${message}), so a slow disk may delay all requests; ` +
+        'check the limits on memory, threads and open files',
+    );
+  }
+
+  #onExit(thread: Thread): void {
+    const place = this.#threads.indexOf(thread);
+    if (place < 0) return;
+    this.#threads.splice(place, 1);
+    for (const done of thread.waiting) done(FAILED);
   }
 
   #onRead(thread: Thread, outcome: ReadOutcome): void {
     const done = thread.waiting.shift();
     thread.sinceMs = performance.now();
     const isBehind = outcome.durationMs > SLOW_READ_MS && this.#threads.every(({ waiting }) => waiting.length > 0);
-    if (isBehind && this.#threads.length < THREADS_MAX) this.#start();
+    if (isBehind) this.#start();
     done?.(outcome);
   }
 

@@ -7,6 +7,7 @@ import type { Limits, Reader } from '@kvorum/common';
 import type { AppliedStateStorage, NodeRecord, NodeRecords, ReplicatedLogStorage } from '../../core/index.ts';
 import { CorruptRecord, readSealed, seal } from '../../core/index.ts';
 import type { RebuildStorage } from '../../core/storage/rebuild-storage.ts';
+import { descriptorLimit } from '../process/descriptor-limit.ts';
 import { isEmptyDirectory } from './data-parts.ts';
 import type { DatabaseOptions, OwnState } from './databases.ts';
 import { DiskReads } from './disk-reads.ts';
@@ -69,7 +70,8 @@ export async function openStorages(
   const own = await openRecords(directory, databaseOptions);
   const { records, registers } = own;
   const host = { space: disk.state, makeRoom: () => disk.releaseBallast(), ...reclaimReports(directory, options) };
-  const reads = new DiskReads(new ReaderThreads(onFailure), options.metrics.counter('disk_background_reads_total'));
+  const readers = new ReaderThreads((message) => options.logger?.warn(message), descriptorLimit());
+  const reads = new DiskReads(readers, options.metrics.counter('disk_background_reads_total'));
   const hasValueFiles = (): boolean => (options.dataFormat?.() ?? 0) >= VALUE_FILES_FORMAT;
   const state = await openState(directory, { ...databaseOptions, host, reads, hasValueFiles });
   await claimState(directory, records, state);

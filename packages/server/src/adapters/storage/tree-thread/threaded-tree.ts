@@ -4,6 +4,7 @@
  * State: the thread, the mirror, and the calls in flight. Invariants: the mirror has a commit before the commit resolves; the
  * thread keeps the process alive only during a call; after the thread's death every call rejects with ThreadDied.
  */
+import type { Worker } from 'node:worker_threads';
 import type { KeyRange } from '@kvorum/common';
 import type { StateRecord, StateSnapshot } from '../../../core/index.ts';
 import { RecordSpan, spansOf } from '../../../core/index.ts';
@@ -32,8 +33,16 @@ export interface ThreadedTreeOptions extends Omit<TreeOptions, 'newId' | 'isObso
 /** While the thread works, it learns the free space, and the main thread whether it still compacts, at least so often. */
 const POLL_INTERVAL_MS = 100;
 
+function startThread(): Worker {
+  try {
+    return takeStorageThread();
+  } catch (error) {
+    throw new ThreadDied(error);
+  }
+}
+
 export class ThreadedTree implements Tree {
-  readonly #worker = takeStorageThread();
+  readonly #worker = startThread();
   readonly #channel: Channel<TreeCalls, TreeState>;
   readonly #mirror: TreeMirror;
   readonly #sender = new RecordSender();
