@@ -128,16 +128,20 @@ export class GroupNews {
     }
   }
 
-  /** Logs that the disk began to hang, or responds again. `hungCommitMs` and `hungReadMs` are undefined unless one is overdue. */
-  onHeartbeatRound(hungCommitMs: number | undefined, hungReadMs?: number): void {
+  /** Logs that the disk began to hang, or responds again. Each argument is undefined unless its operation is overdue. */
+  onHeartbeatRound(hungCommitMs: number | undefined, hungReadMs?: number, hungFlushMs?: number): void {
     const before = this.#hungMs;
-    this.#hungMs = hungCommitMs ?? hungReadMs;
+    this.#hungMs = hungCommitMs ?? hungReadMs ?? hungFlushMs;
     if (before === undefined && this.#hungMs !== undefined) {
       const waitedMs = Math.round(this.#hungMs);
       const [what, effect] =
-        hungCommitMs === undefined ? ['a read', ''] : ['a WAL write', 'acknowledges no writes and '];
+        hungCommitMs !== undefined
+          ? ['a WAL write', 'acknowledges no writes and leads no group']
+          : hungReadMs !== undefined
+            ? ['a read', 'leads no group']
+            : ['a flush', 'lets other nodes lead'];
       this.#logger.warn(
-        `the disk is stalled: ${what} has not completed for ${waitedMs} ms. This node ${effect}leads no group until it does; check the disk of the data directory`,
+        `the disk is stalled: ${what} has not completed for ${waitedMs} ms. This node ${effect} until it does; check the disk of the data directory`,
         { event: 'disk.stalled', waitedMs },
       );
     } else if (before !== undefined && this.#hungMs === undefined) {

@@ -134,7 +134,7 @@ export class HostedGroups implements Member {
       self,
       replicas,
       liveness,
-      shouldHandOver: (replica) => this.#diskGuard.shouldHandOver(replica),
+      shouldHandOver: (replica) => this.#hungFlushMs !== undefined || this.#diskGuard.shouldHandOver(replica),
     });
     this.#layouts = new LayoutManager(ports, options, {
       replicas,
@@ -505,13 +505,15 @@ export class HostedGroups implements Member {
     this.#options.peerCommits.save();
     const hungReadMs = this.#hungReadMs;
     const stalled = this.#loop.onHeartbeatRound() || hungReadMs !== undefined;
-    this.#isDiskStalled = stalled || this.#ports.logStorage.isFull;
+    const hungFlushMs = this.#hungFlushMs;
+    const isDiskSound = !stalled && hungFlushMs === undefined;
+    this.#isDiskStalled = !isDiskSound || this.#ports.logStorage.isFull;
     this.#diskGuard.onHeartbeatRound();
     this.#rebuildGuard.onHeartbeatRound();
-    this.#eventLog.onHeartbeatRound(this.#loop.hungCommitMs, hungReadMs);
+    this.#eventLog.onHeartbeatRound(this.#loop.hungCommitMs, hungReadMs, hungFlushMs);
     this.#liveness.onRound(
       replies,
-      !stalled && !this.#diskGuard.isLow && !this.#balancer.isLeaving && !this.#isCatchingUp(),
+      isDiskSound && !this.#diskGuard.isLow && !this.#balancer.isLeaving && !this.#isCatchingUp(),
     );
     const nowMs = this.#ports.clock.monotonicMs();
     const roundSeconds = (nowMs - this.#lastRoundMs) / 1000;
@@ -550,6 +552,11 @@ export class HostedGroups implements Member {
     const { stalledCommitRoundsMax, heartbeatRoundMs } = this.#options.settings.timings;
     const { longestLoadMs = 0 } = this.#ports.stateStorage;
     return longestLoadMs > stalledCommitRoundsMax * heartbeatRoundMs ? longestLoadMs : undefined;
+  }
+
+  /** With a flush that hangs a node can serve for a while, so it leads until another can. A wait for space is the disk guard's concern. */
+  get #hungFlushMs(): number | undefined {
+    return this.#ports.logStorage.isFull || this.#diskGuard.isLow ? undefined : this.#flusher.hungMs;
   }
 
   /** Whether this node, as a leader, would have to catch up before it could serve. */

@@ -15,7 +15,7 @@ export interface BalancerHost {
   readonly self: NodeId;
   readonly replicas: ReadonlyMap<GroupId, GroupReplica>;
   readonly liveness: PeerLiveness;
-  /** Whether any other member would be a better leader, because this node is low on disk space. */
+  /** Whether any other member would be a better leader, because this node's disk is low on space or its flush hangs. */
   shouldHandOver?(replica: GroupReplica): boolean;
 }
 

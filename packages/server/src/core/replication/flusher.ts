@@ -23,6 +23,9 @@ interface Waiting {
   readonly done: () => void;
 }
 
+/** A flush may take so many times as long as a WAL write before it counts as stalled: it is larger, and may wait for a compaction. */
+const STALL_FACTOR = 5;
+
 export class Flusher {
   readonly #clock: Clock;
   readonly #storage: AppliedStateStorage;
@@ -37,6 +40,8 @@ export class Flusher {
   #allBytes = 0;
   /** Of the transaction in flight. */
   #writingBytes = 0;
+  #writingSinceMs: number | undefined;
+  readonly #stalledMs: number;
   readonly #duration: Histogram;
   readonly #due = new Set<GroupId>();
   /** Groups that something was applied to in this interval. */
@@ -66,12 +71,20 @@ export class Flusher {
     // In time before writes are refused.
     this.#worthBytes = Math.min(limits.flushBytes, limits.unflushedBytesMax / 2);
     this.#nodeBytes = limits.flushBytesPerNode;
+    this.#stalledMs = STALL_FACTOR * timings.stalledCommitRoundsMax * timings.heartbeatRoundMs;
     this.#duration = duration;
   }
 
   /** About how much of what was applied is not in the state storage yet. */
   get unwrittenBytes(): number {
     return this.#allBytes + this.#writingBytes;
+  }
+
+  /** How long the flush in flight has taken, if it is stalled. A leader would soon refuse all writes. @internal */
+  get hungMs(): number | undefined {
+    if (this.#writingSinceMs === undefined) return undefined;
+    const waitedMs = this.#clock.monotonicMs() - this.#writingSinceMs;
+    return waitedMs > this.#stalledMs ? waitedMs : undefined;
   }
 
   /** Has each log trimmed now, rather than after its next flush. `dropsStart`: by one entry at least, if it is still complete. */
@@ -199,7 +212,9 @@ export class Flusher {
       done();
       return;
     }
+    this.#writingSinceMs = startedMs;
     this.#storage.commit(mutations, () => {
+      this.#writingSinceMs = undefined;
       this.#duration.observe((this.#clock.monotonicMs() - startedMs) / 1000);
       done();
     });

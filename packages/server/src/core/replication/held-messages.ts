@@ -1,6 +1,6 @@
 /**
  * Backpressure from a follower whose disk cannot keep up with the entries that it accepts. It delays its leader's messages, as a slow link
- * would, so the leader's window stops further entries. Otherwise its unapplied entries would fill the memory and slow down a failover.
+ * would, so the leader's window stops further entries. Otherwise its unapplied or unflushed entries would fill the memory and slow down a failover.
  *
  * State: the delayed messages, in order.
  */

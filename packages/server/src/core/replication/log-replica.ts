@@ -400,7 +400,7 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
   step(inputs: readonly ReplicaInput[], nowMs: number, share = 1): ReplicaEffects {
     this.#clock.onTurn(nowMs);
     this.#coldWrites.resume();
-    if (!this.#applier.isLagging(nowMs))
+    if (!this.#heldMessages.isEmpty && !this.#isLagging(nowMs))
       for (const { from, body } of this.#heldMessages.takeAll()) this.#onMessage(from, body);
     for (const input of inputs) if (!this.#holdsBack(input, nowMs)) this.#onInput(input);
     if (!this.#isParking) this.#propose(nowMs);
@@ -429,8 +429,14 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
     return this.#applier.isBehind || this.#applier.isWaiting;
   }
 
+  /** Whether reads or flushes cannot keep up. The margin lets a follower with a sound disk take whatever its leader admits. */
+  #isLagging(nowMs: number): boolean {
+    const { unflushedBytesMax, flushBytesPerNode } = this.#limits;
+    return this.#applier.isLagging(nowMs) || this.unflushedBytes > unflushedBytesMax + flushBytesPerNode;
+  }
+
   #holdsBack(input: ReplicaInput, nowMs: number): boolean {
-    if (input.type !== 'message' || !this.#applier.isLagging(nowMs) || input.from !== this.leader) return false;
+    if (input.type !== 'message' || input.from !== this.leader || !this.#isLagging(nowMs)) return false;
     this.#heldMessages.add(input);
     return true;
   }
@@ -731,7 +737,7 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
     const events = this.#events.length === 0 ? none : this.#events.splice(0);
     const canPropose = !this.#isParking && (this.#hasProposals || this.#reads.hasQueued);
     const isAtSeal = this.#log.reconfiguration?.onApplied(this.#state.applied.index) === true;
-    const canRelease = !this.#heldMessages.isEmpty && !this.#applier.isLagging(nowMs);
+    const canRelease = !this.#heldMessages.isEmpty && !this.#isLagging(nowMs);
     const again = canPropose || canRelease || isAtSeal || this.#applier.isBehind || this.#reads.isBehind;
     const persist = effects.persist && { write: this.#logWrite(effects.persist), receipt: effects.persist.receipt };
     const { send, sendAfterPersist } = effects;

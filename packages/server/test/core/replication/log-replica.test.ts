@@ -898,6 +898,18 @@ describe('on a slow disk', () => {
     expect(received()).toEqual(['early', 'other', ...late.slice(0, 256), 'new']);
   });
 
+  it('so does a follower whose flush lags, until that completes', () => {
+    const rig = new Rig({ unflushedBytesMax: 1, flushBytesPerNode: 1 }).lead();
+    rig.decide();
+    rig.step(rig.put('a'));
+    Object.assign(rig.log, { leading: false, term: { number: 6, node: 2 } });
+    rig.step({ type: 'message', from: 2, body: new Writer().text('more').finish() });
+    expect(inputsOf(rig, 'message')).toEqual([]);
+    rig.replica.startFlush()?.flushed();
+    rig.step();
+    expect(inputsOf(rig, 'message')).toMatchObject([{ message: 'more' }]);
+  });
+
   it('cold reads are answered as their loads complete, and count as pending until then', () => {
     const rig = coldRig({ pendingReadsPerGroupMax: 2 });
     const parked = rig.step(rig.request(localGet('a')), rig.request(localGet('b')));
