@@ -167,6 +167,23 @@ it('refuses to open with a truncated value file', async () => {
   await expect(open(files)).rejects.toThrow(/values-\d+ is corrupt: it ends at offset 8191/);
 });
 
+it('keeps the values of a file that could not be closed', async () => {
+  const files = new WatchedFiles();
+  const make = files.make.bind(files);
+  let failures = 1;
+  files.make = async (name) => {
+    const file = await make(name);
+    const isFailing = name.startsWith('values-') && (failures -= 1) >= 0;
+    return isFailing ? { ...file, close: () => Promise.reject(new Error('EIO')) } : file;
+  };
+  const tree = await open(files);
+  await put(tree, [0, 1]);
+  await expect(tree.compact()).rejects.toThrow('EIO');
+  await put(tree, [2, 3]);
+  await tree.close();
+  expect(contents(await open(files))).toEqual(linesOf([0, 1, 2, 3]));
+});
+
 it('estimates the garbage and the live data of a few large values among many small ones', async () => {
   const tree = await open(new WatchedFiles());
   const keys = numbers(0, 5000);

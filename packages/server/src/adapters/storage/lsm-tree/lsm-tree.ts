@@ -312,8 +312,10 @@ export class LsmTree {
 
   /** The next flush begins a new value file. */
   async #sealValues(): Promise<void> {
-    await this.#valueWriter?.close();
+    const writer = this.#valueWriter;
+    // First, because closing may fail, and a closed writer would create its file again.
     this.#valueWriter = undefined;
+    await writer?.close();
   }
 
   #takeNumber(): number {
