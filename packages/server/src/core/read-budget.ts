@@ -11,6 +11,8 @@ export interface ReadBudget {
   hasRoom(): boolean;
   /** Charges a reply of this size. Returns false if the reply must be discarded instead. */
   take(bytes: number): boolean;
+  /** The read has gone to a peer. */
+  onForwarded?(): void;
 }
 
 /** The reply to a read that has no budget. The node of the client's connection retries such a read when there is room. */

@@ -60,6 +60,7 @@ export class Forwarder {
     const incarnation = this.#host.incarnationOf(to);
     const roundsLeft = this.#host.settings.timings.forwardRoundsMax;
     this.#inFlight.set(id, { waiter, to, incarnation, isRead: isRead(request), roundsLeft });
+    waiter.budget?.onForwarded?.();
     this.#host.send(to, { type: 'forward', id, incarnation, hops: hops + 1, request });
   }
 

@@ -10,6 +10,7 @@ import type { ReadBudget } from '../read-budget.ts';
 import { isOverBudget, OVER_BUDGET, payloadBytes } from '../read-budget.ts';
 import type { ClientLink } from './client-link.ts';
 import type { DeferredRead, ReadPacer } from './read-pacer.ts';
+import { FORWARDED_READS_MAX } from './read-pacer.ts';
 import type { RequestHandler, Responder } from './responder.ts';
 
 /** Enough reads are waiting to keep the node busy during the longest pause. */
@@ -30,6 +31,8 @@ export class PacedRead implements Responder, ReadBudget, DeferredRead {
   readonly #asked: RequestBody;
   /** A replica of this node charges a reply when it reads it. A peer's reply is charged when it arrives. */
   #isCharged = false;
+  /** Whether it counts among the forwarded reads of its connection. */
+  #isCounted = false;
 
   constructor(host: ReadHost, link: ClientLink, id: number, asked: RequestBody, cameInMs: number) {
     this.id = id;
@@ -39,10 +42,11 @@ export class PacedRead implements Responder, ReadBudget, DeferredRead {
     this.#asked = asked;
   }
 
-  /** Queues behind the deferred reads of the connection, if there are any. */
+  /** Queues behind the deferred reads of the connection, if there are any, or if too many are at peers. */
   start(): void {
     const { account } = this.#link;
-    if (account.deferred.length > 0) this.#host.pacer.defer(account, this);
+    if (account.deferred.length > 0 || account.forwarded >= FORWARDED_READS_MAX)
+      this.#host.pacer.defer(account, this);
     else this.restart();
   }
 
@@ -67,9 +71,16 @@ export class PacedRead implements Responder, ReadBudget, DeferredRead {
     return this.#isCharged;
   }
 
+  onForwarded(): void {
+    if (!this.#isCounted) this.#link.account.forwarded += 1;
+    this.#isCounted = true;
+  }
+
   reply(body: ReplyBody): void {
     const { pacer } = this.#host;
     const { account } = this.#link;
+    if (this.#isCounted) account.forwarded -= 1;
+    this.#isCounted = false;
     if (this.expectedBytes > 0) pacer.settle(account, this);
     if (isOverBudget(body)) {
       // A copy has come from a peer.

@@ -16,6 +16,8 @@ const HEAVY_SHARE = 1 / 4;
 const RESTARTED_SHARE = 1 / 8;
 /** What a restarted read is expected to return at least. */
 const REPLY_BYTES_MIN = 64;
+/** Reads of one connection in flight at peers. The peer's budget bounds their replies, but not the work of refusing them. */
+export const FORWARDED_READS_MAX = 128;
 /** How often backlogs are sampled, with and without deferred reads. A connection does not report when it drains. */
 const POLL_MS = { deferred: 2, idle: 100 };
 
@@ -50,6 +52,8 @@ export class ReadAccount {
   replyBytes = 0;
   /** The sum over its restarted reads. */
   expectedBytes = 0;
+  /** Its reads that were forwarded and are not answered yet. */
+  forwarded = 0;
   /** When the backlog last shrank, or began. */
   progressMs = 0;
   /** When the client last confirmed that it is reading. On a slow link the backlog shrinks only in steps of megabytes. */
@@ -239,6 +243,7 @@ export class ReadPacer {
   /** Restarts one read per connection and round. An account that is added again is visited again, after the others. */
   #restartInTurns(): void {
     for (const account of this.#waiting) {
+      if (account.forwarded >= FORWARDED_READS_MAX) continue;
       const bytes = Math.max(account.replyBytes, REPLY_BYTES_MIN);
       const isNodeBusy = this.#expectedBytes >= this.#limits.readBytesPerNodeMax * RESTARTED_SHARE;
       if (isNodeBusy && account.expectedBytes + bytes > this.#smallBytes) continue;

@@ -68,7 +68,10 @@ class Rig {
   constructor(limits: Partial<Limits> = {}) {
     const { clock, metrics } = this;
     this.gateway = new Gateway(
-      (body, responder) => this.started.push({ body, responder }),
+      (body, responder) => {
+        if (this.isForwarding) responder.budget?.onForwarded?.();
+        this.started.push({ body, responder });
+      },
       () => undefined,
       settingsWith({ limits: { ...LIMITS, ...limits } }),
       { clock, metrics, requests: new RequestMetrics(metrics) },
@@ -102,6 +105,16 @@ class Rig {
 }
 
 describe('the reads of a connection', () => {
+  it('go to peers 128 at a time, however many arrive at once', () => {
+    const rig = new Rig({ readBytesPerConnectionMax: 1e6, readBytesPerNodeMax: 1e8 });
+    rig.isForwarding = true;
+    const client = rig.client().get(300, 'small');
+    rig.gateway.flush();
+    const inFlight = [];
+    for (; rig.started.length > 0; rig.turns()) inFlight.push(rig.started.length);
+    expect([inFlight, client.values.length]).toEqual([[128, 128, 44], 300]);
+  });
+
   it.each([undefined, 100_000])('stop at its budget, and continue in order as it reads (credit %s)', (credit) => {
     const rig = new Rig();
     const client = rig.client().get(7, 'large', credit);
