@@ -192,7 +192,7 @@ export class HostedGroups implements Member {
     };
     this.#flusher = new Flusher(clock, stateStorage, flusherHost, settings, measures.checkpointDuration);
     this.#expiryBudget = new ExpiryBudget({ replicas, layout }, settings.limits);
-    this.#workBudget = new WorkBudget(settings.limits, (group) => loop.wake(group));
+    this.#workBudget = new WorkBudget(clock, settings.limits, (group) => loop.wake(group));
     this.#diskGuard = new DiskGuard({
       ...peers,
       self,

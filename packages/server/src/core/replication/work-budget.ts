@@ -3,24 +3,29 @@
  * entries, they apply them in different turns, and a client's request passes between two of them instead of waiting for all.
  *
  * 1. Once the turn's budget is spent, a replica postpones the entries that no request on this node waits for.
- * 2. Postponed replicas queue, and the first one applies in the next turn in any case.
- * 3. A replica with more than a few entries postpones nothing, so that followers keep up with their leaders.
+ * 2. After such a turn the node rests from that work. A write needs several turns on several nodes, which then follow each other quickly.
+ * 3. Postponed replicas queue, and the first one applies after the rest in any case.
+ * 4. A replica with more than a few entries postpones nothing, so that followers keep up with their leaders.
  *
- * State: the work of this turn, the queue, and the replicas that have left it and not applied yet.
+ * State: the work of this turn, the rest, the queue, and the replicas that have left it and not applied yet.
  */
-import type { GroupId, Limits } from '@kvorum/common';
+import type { Clock, GroupId, Limits } from '@kvorum/common';
 import { KEY_WORK_BYTES } from '../state/state-machine.ts';
 
 const POSTPONED_ENTRIES_MAX = 8;
+const REST_MS = 2;
 
 export class WorkBudget {
+  readonly #clock: Pick<Clock, 'setTimer'>;
   readonly #bytesMax: number;
   readonly #wake: (group: GroupId) => void;
   readonly #queue = new Set<GroupId>();
   readonly #granted = new Set<GroupId>();
   #bytes = 0;
+  #isResting = false;
 
-  constructor(limits: Limits, wake: (group: GroupId) => void) {
+  constructor(clock: Pick<Clock, 'setTimer'>, limits: Limits, wake: (group: GroupId) => void) {
+    this.#clock = clock;
     this.#bytesMax = limits.expiriesPerTurnMax * KEY_WORK_BYTES;
     this.#wake = wake;
   }
@@ -29,7 +34,8 @@ export class WorkBudget {
   postpones(group: GroupId, entries: number): boolean {
     if (entries <= 0) return false;
     const isGranted = this.#granted.delete(group);
-    const mustWait = !isGranted && this.#bytes >= this.#bytesMax && entries <= POSTPONED_ENTRIES_MAX;
+    const isSpent = this.#isResting || this.#bytes >= this.#bytesMax;
+    const mustWait = !isGranted && isSpent && entries <= POSTPONED_ENTRIES_MAX;
     if (mustWait) this.#queue.add(group);
     else this.#queue.delete(group);
     return mustWait;
@@ -40,7 +46,18 @@ export class WorkBudget {
   }
 
   endTurn(): void {
+    const isSpent = this.#bytes >= this.#bytesMax;
     this.#bytes = 0;
+    if (this.#isResting) return;
+    if (!isSpent) return this.#grantFirst();
+    this.#isResting = true;
+    this.#clock.setTimer(REST_MS, () => {
+      this.#isResting = false;
+      this.#grantFirst();
+    });
+  }
+
+  #grantFirst(): void {
     if (this.#queue.size === 0) return;
     const first = this.#queue.values().next().value as GroupId;
     this.#queue.delete(first);

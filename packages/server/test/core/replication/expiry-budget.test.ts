@@ -1,5 +1,6 @@
 import type { Command, Layout } from '@kvorum/common';
 import { defaultLimits, encodeCommands, groupOfKey, settingsWith } from '@kvorum/common';
+import { ManualClock } from '@kvorum/testing';
 import { describe, expect, it, vi } from 'vitest';
 import { ExpiryBudget } from '../../../src/core/replication/expiry-budget.ts';
 import { WorkBudget } from '../../../src/core/replication/work-budget.ts';
@@ -30,16 +31,21 @@ describe('the limit of an entry', () => {
   });
 });
 
-it('postponed groups apply in their order, one in each turn at least, and at once if they fall behind', () => {
+it('postponed groups apply in their order, after a rest, and at once if they fall behind', () => {
   const woken: number[] = [];
-  const budget = new WorkBudget(defaultLimits, (group) => woken.push(group));
+  const clock = new ManualClock();
+  const budget = new WorkBudget(clock, defaultLimits, (group) => woken.push(group));
   const postpones = (...groups: number[]): boolean[] => groups.map((group) => budget.postpones(group, 1));
   expect(postpones(1)).toEqual([false]);
   budget.charge(Infinity);
   expect([...postpones(3, 2, 4), budget.postpones(4, 9)]).toEqual([true, true, true, false]);
   budget.endTurn();
+  expect([postpones(3), woken]).toEqual([[true], []]);
+  clock.advance(2);
   budget.charge(Infinity);
   expect(postpones(1, 2, 3)).toEqual([true, true, false]);
+  budget.endTurn();
+  clock.advance(2);
   for (let turn = 0; turn < 4; turn += 1) budget.endTurn();
   expect(woken).toEqual([3, 2, 1]);
 });
