@@ -13,7 +13,7 @@ import type { LoggedCommand } from '../state/batch.ts';
 import { deadlinesMaxOf } from '../state/growing-commands.ts';
 
 /** Rule 3: the node expires `expiriesPerTurnMax` keys in this time. Applying them takes far less, so a busy CPU does not enlarge entries. */
-const PERIOD_MS = 16;
+const PERIOD_MS = 32;
 
 export interface ExpiryBudgetHost {
   readonly replicas: ReadonlyMap<GroupId, { readonly applied: { readonly hasOverdue?: boolean } | undefined }>;

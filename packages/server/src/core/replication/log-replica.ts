@@ -447,7 +447,7 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
     const mayWait = !this.#proposals.isAwaited && !this.#reads.isWaiting && !this.#isApplying;
     if (mayWait && workBudget?.postpones(group, this.#log.applicableIndex - applied.index) === true) return;
     if (this.#applier.apply(nowMs, share)) this.#events.push({ type: 'applied' });
-    workBudget?.charge(this.#state.totalWorkBytes - totalWorkBytes);
+    workBudget?.charge(this.#state.totalWorkBytes - totalWorkBytes, nowMs);
   }
 
   urgencyOf(input: ReplicaInput): Urgency {

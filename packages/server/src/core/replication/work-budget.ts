@@ -13,18 +13,20 @@ import type { Clock, GroupId, Limits } from '@kvorum/common';
 import { KEY_WORK_BYTES } from '../state/state-machine.ts';
 
 const POSTPONED_ENTRIES_MAX = 8;
-const REST_MS = 2;
+/** A rest lasts this many times as long as the turn before it. A turn takes longer on a saturated machine, which thus gets more rest. */
+const REST = { factor: 2, msMin: 2, msMax: 30 };
 
 export class WorkBudget {
-  readonly #clock: Pick<Clock, 'setTimer'>;
+  readonly #clock: Pick<Clock, 'setTimer' | 'monotonicMs'>;
   readonly #bytesMax: number;
   readonly #wake: (group: GroupId) => void;
   readonly #queue = new Set<GroupId>();
   readonly #granted = new Set<GroupId>();
   #bytes = 0;
+  #turnStartMs = 0;
   #isResting = false;
 
-  constructor(clock: Pick<Clock, 'setTimer'>, limits: Limits, wake: (group: GroupId) => void) {
+  constructor(clock: Pick<Clock, 'setTimer' | 'monotonicMs'>, limits: Limits, wake: (group: GroupId) => void) {
     this.#clock = clock;
     this.#bytesMax = limits.expiriesPerTurnMax * KEY_WORK_BYTES;
     this.#wake = wake;
@@ -41,7 +43,8 @@ export class WorkBudget {
     return mustWait;
   }
 
-  charge(workBytes: number): void {
+  charge(workBytes: number, turnStartMs = this.#clock.monotonicMs()): void {
+    this.#turnStartMs = turnStartMs;
     this.#bytes += workBytes;
   }
 
@@ -51,7 +54,8 @@ export class WorkBudget {
     if (this.#isResting) return;
     if (!isSpent) return this.#grantFirst();
     this.#isResting = true;
-    this.#clock.setTimer(REST_MS, () => {
+    const restMs = REST.factor * (this.#clock.monotonicMs() - this.#turnStartMs);
+    this.#clock.setTimer(Math.max(REST.msMin, Math.min(REST.msMax, restMs)), () => {
       this.#isResting = false;
       this.#grantFirst();
     });

@@ -45,8 +45,7 @@ export class PacedRead implements Responder, ReadBudget, DeferredRead {
   /** Queues behind the deferred reads of the connection, if there are any, or if too many are at peers. */
   start(): void {
     const { account } = this.#link;
-    if (account.deferred.length > 0 || account.forwarded >= FORWARDED_READS_MAX)
-      this.#host.pacer.defer(account, this);
+    if (account.deferred.length > 0 || account.forwarded >= FORWARDED_READS_MAX) this.#host.pacer.defer(account, this);
     else this.restart();
   }
 

@@ -26,7 +26,7 @@ describe('the limit of an entry', () => {
   });
 
   it('grows with a long round trip, unless the node has enough to do, or the group was only idle', () => {
-    const limits = [budget(1).limitOf(0, 64, []), budget(12).limitOf(0, 64, []), budget(1).limitOf(60, 64, [])];
+    const limits = [budget(1).limitOf(0, 128, []), budget(12).limitOf(0, 128, []), budget(1).limitOf(60, 128, [])];
     expect(limits).toEqual([512, 128, 128]);
   });
 });
