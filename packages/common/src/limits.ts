@@ -123,7 +123,7 @@ export const defaultLimits = {
   /** Log entries that all groups of a node apply in one turn. This bounds replay after a restart. */
   applyBytesPerTurnMax: 1024 * 1024,
   /** Keys that one log entry expires, besides one for each write. After this many, a turn postpones the entries that no request waits for. */
-  expiriesPerTurnMax: 128,
+  expiriesPerTurnMax: 64,
   /** Commands in one log entry. */
   entryBytesMax: 1024 * 1024 + 64 * 1024,
   /** Commands in one log entry, by count. */

@@ -14,7 +14,7 @@ import { KEY_WORK_BYTES } from '../state/state-machine.ts';
 
 const POSTPONED_ENTRIES_MAX = 8;
 /** A rest lasts this many times as long as the turn before it. A turn takes longer on a saturated machine, which thus gets more rest. */
-const REST = { factor: 2, msMin: 2, msMax: 30 };
+const REST = { factor: 5, msMin: 4, msMax: 50 };
 
 export class WorkBudget {
   readonly #clock: Pick<Clock, 'setTimer' | 'monotonicMs'>;

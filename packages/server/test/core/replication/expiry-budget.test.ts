@@ -22,12 +22,12 @@ describe('the limit of an entry', () => {
 
   it('grows with the deadlines that the commands can set', () => {
     const commands = [execute([put('k', 'v'), putAll(names(100), ttl(500))])];
-    expect([budget().limitOf(0, 0, []), budget().limitOf(0, 0, commands)]).toEqual([128, 128 + 101]);
+    expect([budget().limitOf(0, 0, []), budget().limitOf(0, 0, commands)]).toEqual([64, 64 + 101]);
   });
 
   it('grows with a long round trip, unless the node has enough to do, or the group was only idle', () => {
     const limits = [budget(1).limitOf(0, 128, []), budget(12).limitOf(0, 128, []), budget(1).limitOf(60, 128, [])];
-    expect(limits).toEqual([512, 128, 128]);
+    expect(limits).toEqual([256, 64, 64]);
   });
 });
 
@@ -41,11 +41,11 @@ it('postponed groups apply in their order, after a rest, and at once if they fal
   expect([...postpones(3, 2, 4), budget.postpones(4, 9)]).toEqual([true, true, true, false]);
   budget.endTurn();
   expect([postpones(3), woken]).toEqual([[true], []]);
-  clock.advance(2);
+  clock.advance(4);
   budget.charge(Infinity);
   expect(postpones(1, 2, 3)).toEqual([true, true, false]);
   budget.endTurn();
-  clock.advance(2);
+  clock.advance(4);
   for (let turn = 0; turn < 4; turn += 1) budget.endTurn();
   expect(woken).toEqual([3, 2, 1]);
 });
