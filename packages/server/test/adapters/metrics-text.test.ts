@@ -99,6 +99,7 @@ function filled(): MetricsRegistry {
   metrics.gauge('disk_low').set(0);
   metrics.gauge('disk_reserve_bytes').set(2 ** 29);
   metrics.counter('disk_reclaimed_bytes_total').add(4096);
+  metrics.counter('disk_background_reads_total').add(3);
   for (const name of [
     'group_leader',
     'group_has_leader',
