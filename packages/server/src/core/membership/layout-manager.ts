@@ -2,7 +2,7 @@
  * A member's copy of the cluster layout. Validates and adopts newer layouts, and proposes changes to the metadata group: a new address, a
  * replacement node or a higher cluster version.
  *
- * State: the current layout. Invariants: its cluster id is fixed; its epoch only grows; its cluster version never falls; no hosted group
+ * State: the current layout, and the addresses that members have reported since. Invariants: its cluster id is fixed; its epoch only grows; its cluster version never falls; no hosted group
  * changes its protocol. Every proposal is a compare-and-swap on the layout that it was derived from.
  */
 import type { Address, CheckInState, GroupId, GroupRequest, Layout, NodeId, NodeLayout } from '@kvorum/common';
@@ -43,12 +43,15 @@ export class LayoutManager {
   readonly #options: LayoutOptions;
   readonly #host: LayoutHost;
   #layout: Layout;
+  /** The current layout with every reported address. The metadata group may be reachable only at one of them. */
+  #reported: Layout;
 
   constructor(ports: LayoutPorts, options: LayoutOptions, host: LayoutHost) {
     this.#ports = ports;
     this.#options = options;
     this.#host = host;
     this.#layout = options.layout;
+    this.#reported = options.layout;
   }
 
   get current(): Layout {
@@ -65,6 +68,7 @@ export class LayoutManager {
     }
     const former = this.#layout;
     this.#layout = layout;
+    this.#reported = layout;
     this.#host.onAdopted(layout, former);
   }
 
@@ -95,9 +99,13 @@ export class LayoutManager {
     const holder = isSelf ? this.#options.address : this.#ports.transport.linkedAddressOf?.(node.id);
     if (holder !== undefined && !isSameAddress(holder, address)) return;
     mark('layout-moved');
-    this.#ports.logger.info(`${nodeName(node.id)} listens at ${formatAddress(address)} now`);
+    const reported = moveNode(this.#reported, node.id, address);
+    if (reported !== undefined) {
+      this.#reported = reported;
+      this.#ports.logger.info(`${nodeName(node.id)} listens at ${formatAddress(address)} now`);
+    }
     // This node reconnects at once; the others learn the address from the metadata group.
-    this.#host.connect(moved);
+    this.#host.connect(this.#reported);
     this.propose(moved);
   }
 
