@@ -71,7 +71,7 @@ export const defaultTimings = {
   watchStartMsMax: 1000,
   /** An idle group flushes after this time. It exceeds an election, so that leaderless groups do not flush when their new leader needs the disk. */
   flushIntervalMs: 500,
-  /** A group that is never idle, because leases are renewed for instance, flushes after this time, so that its deletes free disk space. */
+  /** A group that is never idle, because leases are renewed for instance, flushes after about this time, so that its deletes free disk space. */
   flushAgeMsMax: 10_000,
   /** An unused session expires after this much lease time. */
   sessionIdleMs: 10 * 60 * 1000,

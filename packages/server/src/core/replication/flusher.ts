@@ -5,11 +5,13 @@
  *
  * State: the groups that are due, of which one transaction after the other takes as many as make a good size together.
  */
-import type { CancelTimer, Clock, GroupId, Histogram, Settings } from '@kvorum/common';
+import type { CancelTimer, Clock, GroupId, Histogram, NodeId, Settings } from '@kvorum/common';
 import type { AppliedStateStorage, StateMutation } from '../storage/storage-ports.ts';
 import type { GroupReplica } from './group-replica.ts';
 
 export interface FlusherHost {
+  /** @internal */
+  readonly self?: NodeId;
   readonly replicas: ReadonlyMap<GroupId, GroupReplica>;
   /** From which log position on the entries are to be kept for a snapshot under way; Infinity for none. */
   retainFrom(group: GroupId): number;
@@ -67,7 +69,8 @@ export class Flusher {
     this.#storage = storage;
     this.#host = host;
     this.#intervalMs = timings.flushIntervalMs;
-    this.#ageMsMax = timings.flushAgeMsMax;
+    // The members of a group would otherwise all flush at the same moment, and leave it no quick quorum.
+    this.#ageMsMax = timings.flushAgeMsMax * (1 - ((host.self ?? 0) % 3) / 5);
     // In time before writes are refused.
     this.#worthBytes = Math.min(limits.flushBytes, limits.unflushedBytesMax / 2);
     this.#nodeBytes = limits.flushBytesPerNode;
@@ -158,11 +161,21 @@ export class Flusher {
     this.#active = new Set();
     const unflushed = this.#unflushed();
     for (const group of unflushed) {
-      const sinceMs = this.#unflushedSinceMs.get(group) ?? nowMs;
-      this.#unflushedSinceMs.set(group, sinceMs);
-      if (!stoodStill && (!active.has(group) || nowMs - sinceMs >= this.#ageMsMax)) this.#add(group);
+      if (!this.#unflushedSinceMs.has(group)) this.#unflushedSinceMs.set(group, nowMs);
+      if (!stoodStill && !active.has(group)) this.#add(group);
     }
+    if (!stoodStill) this.#addOldest(nowMs);
     if (unflushed.length > 0) this.#beginInterval();
+  }
+
+  /** Busy groups often reach their age together, and have clients. So they are spread over several intervals. */
+  #addOldest(nowMs: number): void {
+    let bytes = 0;
+    for (const [group, sinceMs] of this.#unflushedSinceMs) {
+      if (nowMs - sinceMs < this.#ageMsMax || bytes > this.#worthBytes / 4) return;
+      this.#add(group);
+      bytes += this.#unflushedBytes(group);
+    }
   }
 
   #add(group: GroupId): void {

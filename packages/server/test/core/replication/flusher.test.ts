@@ -38,11 +38,11 @@ class Rig {
   readonly replicas = new Map<GroupId, GroupReplica>();
   readonly flusher: Flusher;
 
-  constructor(limits: Partial<Limits> = { flushBytes: 2 }) {
+  constructor(limits: Partial<Limits> = { flushBytes: 2 }, self = 0) {
     this.flusher = new Flusher(
       this.clock,
       this.storage,
-      { replicas: this.replicas, retainFrom: (group) => 100 + group },
+      { self, replicas: this.replicas, retainFrom: (group) => 100 + group },
       settingsWith({ limits, timings: { flushIntervalMs: INTERVAL_MS } }),
       new MetricsRegistry().histogram('checkpoint_duration_seconds'),
     );
@@ -106,6 +106,21 @@ describe('what was applied', () => {
       expect(rig.storage.commits.waiting).toHaveLength(1);
       rig.storage.commits.finish();
     }
+  });
+
+  it('is written at different times by busy groups, and by the members of a group', () => {
+    const firstFlushesMs = (self) => {
+      const rig = new Rig({ flushBytes: 100 }, self);
+      const times = new Map();
+      for (let nowMs = 0; times.size < 2; nowMs += INTERVAL_MS) {
+        for (const group of [1, 2]) rig.apply(group, 'a');
+        rig.clock.advance(INTERVAL_MS);
+        if (rig.storage.commits.waiting.length > 0) rig.storage.commits.finish();
+        for (const group of [1, 2]) if (rig.durable(group) > 0 && !times.has(group)) times.set(group, nowMs);
+      }
+      return [...times.values()];
+    };
+    expect([1, 2, 3].flatMap(firstFlushesMs)).toEqual([8000, 8200, 6000, 6200, 10_000, 10_200]);
   });
 
   it('lets the replica’s log be trimmed, but for what a transfer needs', () => {

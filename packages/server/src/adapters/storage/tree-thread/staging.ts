@@ -4,15 +4,18 @@
  *
  * Invariant: the sender overwrites a block only after the call that carried it has ended.
  */
-import { setImmediate } from 'node:timers/promises';
+import { setImmediate, setTimeout } from 'node:timers/promises';
 import { copyBytes, Writer } from '@kvorum/common';
 import { RecordSpan } from '../../../core/index.ts';
 import { Block, BlockWriter } from '../lsm-tree/block.ts';
 
 /** Holds a usual flush. The system allocates only the pages that are used. */
 const SHARED_BYTES = 6 * 1024 * 1024;
-/** The main thread makes one block per turn. */
+/** The main thread makes at most one block per turn. */
 const BLOCK_BYTES = 256 * 1024;
+/** Small records make a block slow to fill. So the thread also pauses after this time, or after as long as its last pause took. */
+const TURN_MS_MIN = 2;
+const RECORDS_PER_CHECK = 64;
 /** V8 copies to and from shared memory byte by byte unless both ends are aligned alike. So records are never copied there one by one. */
 const ALIGNMENT = 8;
 
@@ -23,7 +26,7 @@ export class RecordSender {
   async pack(records: Iterable<RecordSpan>, stage: (blocks: Uint8Array[]) => Promise<void>): Promise<Uint8Array[]> {
     const blocks: Uint8Array[] = [];
     let end = 0;
-    for (const block of blocksOf(records)) {
+    for await (const block of blocksOf(records)) {
       if (end + block.length > SHARED_BYTES) {
         await stage(blocks.splice(0));
         end = 0;
@@ -35,24 +38,39 @@ export class RecordSender {
       this.#shared.set(block, end);
       blocks.push(this.#shared.subarray(end, end + block.length));
       end += Math.ceil(block.length / ALIGNMENT) * ALIGNMENT;
-      if (block.length >= BLOCK_BYTES) await setImmediate();
     }
     return blocks;
   }
 }
 
 /** Each block overwrites the one before. */
-function* blocksOf(records: Iterable<RecordSpan>): Iterable<Uint8Array> {
-  const writer = new Writer();
+async function* blocksOf(records: Iterable<RecordSpan>): AsyncIterable<Uint8Array> {
+  const [rest, writer] = [records[Symbol.iterator](), new Writer()];
   let block = new BlockWriter(writer);
-  for (const record of records) {
-    block.add(record);
-    if (block.bytes < BLOCK_BYTES) continue;
-    yield block.finish();
-    block = new BlockWriter(writer.truncate(0));
+  for (let turnMs = TURN_MS_MIN; fill(block, rest, turnMs);) {
+    const isFull = block.bytes >= BLOCK_BYTES;
+    if (isFull) {
+      yield block.finish();
+      block = new BlockWriter(writer.truncate(0));
+    }
+    const pausedMs = performance.now();
+    await (isFull ? setImmediate() : setTimeout(TURN_MS_MIN));
+    turnMs = Math.max(TURN_MS_MIN, performance.now() - pausedMs);
   }
   yield block.finish();
   writer.release();
+}
+
+/** Adds records until the block is full or the time is up. Returns false after the last record. */
+function fill(block: BlockWriter, records: Iterator<RecordSpan>, durationMs: number): boolean {
+  const endMs = performance.now() + durationMs;
+  for (let count = 1; block.bytes < BLOCK_BYTES; count += 1) {
+    const next = records.next();
+    if (next.done === true) return false;
+    block.add(next.value);
+    if (count % RECORDS_PER_CHECK === 0 && performance.now() > endMs) break;
+  }
+  return true;
 }
 
 export class RecordReceiver {
