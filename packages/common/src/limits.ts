@@ -122,7 +122,7 @@ export const defaultLimits = {
   readBytesPerReplyMax: 256 * 1024,
   /** Log entries that all groups of a node apply in one turn. This bounds replay after a restart. */
   applyBytesPerTurnMax: 1024 * 1024,
-  /** Keys that one log entry expires, besides one for each write. After this many, a turn postpones the entries that no request waits for. */
+  /** Keys that one log entry expires, besides one for each write; fewer where they are slow to apply. After this many, a turn postpones the entries that no request waits for. */
   expiriesPerTurnMax: 64,
   /** Commands in one log entry. */
   entryBytesMax: 1024 * 1024 + 64 * 1024,

@@ -184,6 +184,7 @@ export class HostedGroups implements Member {
     this.#sender = new SnapshotSender(stateStorage, snapshotHost, settings, measures.metrics);
     this.#receiver = new SnapshotReceiver(ports, snapshotHost, firstTransfer, settings, measures.metrics);
     const flusherHost: FlusherHost = {
+      self,
       replicas,
       retainFrom: (group) => this.#sender.retainFrom(group),
       onWritten: (mutation) => {
@@ -191,7 +192,7 @@ export class HostedGroups implements Member {
       },
     };
     this.#flusher = new Flusher(clock, stateStorage, flusherHost, settings, measures.checkpointDuration);
-    this.#expiryBudget = new ExpiryBudget({ replicas, layout }, settings.limits);
+    this.#expiryBudget = new ExpiryBudget({ replicas, layout, costMs: () => this.#workBudget.costMs }, settings.limits);
     this.#workBudget = new WorkBudget(clock, settings.limits, (group) => loop.wake(group));
     this.#diskGuard = new DiskGuard({
       ...peers,

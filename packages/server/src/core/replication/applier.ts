@@ -32,6 +32,7 @@ export class Applier<T extends LogTypes> {
   readonly #prefetcher: Prefetcher;
   readonly #lookAhead: LookAhead<T>;
   #isBehind = false;
+  #msPerByte = 0;
   /** Since this time, the entries before this position have waited for the disk. */
   #wait: { readonly sinceMs: number; readonly end: number } | undefined;
 
@@ -54,6 +55,11 @@ export class Applier<T extends LogTypes> {
   /** Whether an entry is cold, or was since the replica last caught up. */
   get isWaiting(): boolean {
     return this.#wait !== undefined;
+  }
+
+  /** How long a byte of the budget took in the last call of `apply` that applied an entry. */
+  get msPerByte(): number {
+    return this.#msPerByte;
   }
 
   isLagging(nowMs: number): boolean {
@@ -93,7 +99,9 @@ export class Applier<T extends LogTypes> {
       this.#wait ??= { sinceMs: nowMs, end: to };
       this.#lookAhead.start();
     }
-    this.#duration.observe((clock.monotonicMs() - startedMs) / 1000);
+    const durationMs = clock.monotonicMs() - startedMs;
+    this.#msPerByte = durationMs / Math.max(1, bytes);
+    this.#duration.observe(durationMs / 1000);
     return index > from;
   }
 

@@ -74,6 +74,7 @@ import type {
   Traits,
   Urgency,
 } from './replication-protocol.ts';
+import type { Pace } from './ticker.ts';
 import { dueAfterMs, silenceMsMax, tickInMs } from './ticker.ts';
 import { TimeEstimate } from './time-estimate.ts';
 
@@ -117,7 +118,10 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
   /** Holds the payloads of the log's entries. */
   readonly #arena = new Arena({ inOrder: true });
   readonly #heartbeats: PeerHeartbeats<T>;
-  readonly #isExpiryPaused = (): boolean => this.expiryPacer.isPaused;
+  readonly #pace: Pace = {
+    isPaused: () => this.expiryPacer.isPaused,
+    intervalMs: () => this.#seat.expiryBudget?.intervalMs() ?? 0,
+  };
 
   #isLearner: boolean;
   /** While this replica is a candidate: the heartbeat rounds for which requests still wait for its election. Otherwise 0. */
@@ -446,8 +450,10 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
     const { applied, totalWorkBytes } = this.#state;
     const mayWait = !this.#proposals.isAwaited && !this.#reads.isWaiting && !this.#isApplying;
     if (mayWait && workBudget?.postpones(group, this.#log.applicableIndex - applied.index) === true) return;
-    if (this.#applier.apply(nowMs, share)) this.#events.push({ type: 'applied' });
-    workBudget?.charge(this.#state.totalWorkBytes - totalWorkBytes, nowMs);
+    if (!this.#applier.apply(nowMs, share)) return;
+    this.#events.push({ type: 'applied' });
+    const workBytes = this.#state.totalWorkBytes - totalWorkBytes;
+    if (workBytes > 0) workBudget?.charge(workBytes, workBytes * this.#applier.msPerByte);
   }
 
   urgencyOf(input: ReplicaInput): Urgency {
@@ -511,7 +517,7 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
     const mayTick = this.serves && this.#log.hasQuorum && !this.#isParking && !isBeingReplaced;
     if (!mayTick || this.isPaused || applied.index < this.#log.logLength) return Infinity;
     if (this.#clock.isUnshared && this.#hasDeadlines) return 0;
-    return tickInMs(machine, applied, this.#clock.peek(nowMs), this.#isExpiryPaused);
+    return tickInMs(machine, applied, this.#clock.peek(nowMs), this.#pace);
   }
 
   /** Restarts the clock if the log got an entry that tells the time. A refused proposal leaves its time to the next one. */

@@ -144,7 +144,7 @@ export interface ReplicaSeat {
   /** Whether the tombstones of a mass expiry would use up a disk reserve. @internal */
   readonly shouldPaceExpiry?: () => boolean;
   /** Limits what the entries of this replica expire. Default: they have no limit of their own. @internal */
-  readonly expiryBudget?: Pick<ExpiryBudget, 'limitOf'>;
+  readonly expiryBudget?: Pick<ExpiryBudget, 'limitOf' | 'intervalMs'>;
   /** Spreads costly entries of the node's groups over turns. Default: nothing is postponed. @internal */
   readonly workBudget?: Pick<WorkBudget, 'postpones' | 'charge'>;
 }

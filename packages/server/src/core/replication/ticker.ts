@@ -3,7 +3,7 @@
  * applied, so without ticks nothing would expire in an idle group. Stateless.
  *
  * 1. A group without deadlines never ticks.
- * 2. The leader ticks when a deadline has passed, and at once if the last entry left overdue ones behind, unless the disks need a pause.
+ * 2. The leader ticks when a deadline has passed, and at the pace of expiry if the last entry left overdue ones behind.
  * 3. It also ticks at an interval, which bounds the log time that a restart or an election can lose.
  */
 import type { Elapsed } from '../state/batch.ts';
@@ -17,12 +17,23 @@ const NEAR_MS = 60_000;
 const NEAR_INTERVAL_MS = 1000;
 const FAR_INTERVAL_MS = 10_000;
 
+/** How quickly a group may work off overdue deadlines. */
+export interface Pace {
+  /** Whether the disks need a pause. */
+  isPaused(): boolean;
+  /** The time between two ticks otherwise. */
+  intervalMs(): number;
+}
+
 /** The time until the next tick or the next look at a pause: at most 0 if a tick is due, or Infinity. `applied` is the time of the last entry. */
-export function tickInMs(machine: StateMachine, applied: LogTime, passed: Elapsed, shouldPace?: () => boolean): number {
+export function tickInMs(machine: StateMachine, applied: LogTime, passed: Elapsed, pace?: Pace): number {
   const { elapsedMs } = passed;
   const dueAfterEntryMs = machine.dueInMs?.(applied) ?? Infinity;
-  if (dueAfterEntryMs <= 0 && shouldPace?.() === true) return Math.min(PAUSE_MS_MIN, NEAR_INTERVAL_MS - elapsedMs);
-  if (dueAfterEntryMs === Infinity || dueAfterEntryMs <= 0) return dueAfterEntryMs;
+  if (dueAfterEntryMs === Infinity) return Infinity;
+  if (dueAfterEntryMs <= 0) {
+    const waitMs = pace?.isPaused() === true ? PAUSE_MS_MIN : Math.ceil(pace?.intervalMs() ?? 0) - elapsedMs;
+    return Math.min(waitMs, NEAR_INTERVAL_MS - elapsedMs);
+  }
   const dueInMs = dueAfterMs(machine, applied, passed);
   return Math.min(Math.max(dueInMs + ROUNDING_MS, PAUSE_MS_MIN - elapsedMs), intervalMs(dueInMs) - elapsedMs);
 }

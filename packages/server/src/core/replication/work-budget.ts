@@ -7,55 +7,65 @@
  * 3. Postponed replicas queue, and the first one applies after the rest in any case.
  * 4. A replica with more than a few entries postpones nothing, so that followers keep up with their leaders.
  *
- * State: the work of this turn, the rest, the queue, and the replicas that have left it and not applied yet.
+ * State: the work of this turn, the cost of recent work, the rest, the queue, and the replicas that have left it and not applied yet.
  */
 import type { Clock, GroupId, Limits } from '@kvorum/common';
 import { KEY_WORK_BYTES } from '../state/state-machine.ts';
 
 const POSTPONED_ENTRIES_MAX = 8;
-/** A rest lasts this many times as long as the turn before it. A turn takes longer on a saturated machine, which thus gets more rest. */
-const REST = { factor: 5, msMin: 4, msMax: 50 };
+/** The work of a turn ends after this time, or after `expiriesPerTurnMax` keys. */
+const TURN_MS_MAX = 2;
+/** A rest lasts this many times as long as the work of so many keys. That is longer on a saturated machine, which thus gets more rest. */
+const REST = { factor: 3, msMin: 1, msMax: 16 };
+/** The cost is a moving average. It begins at its maximum, which gives a slow start while the JIT compiler competes for the CPU. */
+const COST = { msMax: 32, averagedTurns: 8 };
 
 export class WorkBudget {
-  readonly #clock: Pick<Clock, 'setTimer' | 'monotonicMs'>;
+  readonly #clock: Pick<Clock, 'setTimer'>;
   readonly #bytesMax: number;
   readonly #wake: (group: GroupId) => void;
   readonly #queue = new Set<GroupId>();
   readonly #granted = new Set<GroupId>();
-  #bytes = 0;
-  #turnStartMs = 0;
+  #spentShare = 0;
+  #costMs = COST.msMax;
   #isResting = false;
 
-  constructor(clock: Pick<Clock, 'setTimer' | 'monotonicMs'>, limits: Limits, wake: (group: GroupId) => void) {
+  constructor(clock: Pick<Clock, 'setTimer'>, limits: Limits, wake: (group: GroupId) => void) {
     this.#clock = clock;
     this.#bytesMax = limits.expiriesPerTurnMax * KEY_WORK_BYTES;
     this.#wake = wake;
+  }
+
+  /** How long the work of `expiriesPerTurnMax` keys has lately taken. */
+  get costMs(): number {
+    return this.#costMs;
   }
 
   /** Returns true if the group must not apply its entries now. It is then woken in a later turn. */
   postpones(group: GroupId, entries: number): boolean {
     if (entries <= 0) return false;
     const isGranted = this.#granted.delete(group);
-    const isSpent = this.#isResting || this.#bytes >= this.#bytesMax;
+    const isSpent = this.#isResting || this.#spentShare >= 1;
     const mustWait = !isGranted && isSpent && entries <= POSTPONED_ENTRIES_MAX;
     if (mustWait) this.#queue.add(group);
     else this.#queue.delete(group);
     return mustWait;
   }
 
-  charge(workBytes: number, turnStartMs = this.#clock.monotonicMs()): void {
-    this.#turnStartMs = turnStartMs;
-    this.#bytes += workBytes;
+  charge(workBytes: number, durationMs: number): void {
+    const turns = workBytes / this.#bytesMax;
+    this.#spentShare += Math.max(turns, durationMs / TURN_MS_MAX);
+    const changeMs = (durationMs - turns * this.#costMs) / Math.max(turns, COST.averagedTurns);
+    this.#costMs = Math.min(COST.msMax, this.#costMs + changeMs);
   }
 
   endTurn(): void {
-    const isSpent = this.#bytes >= this.#bytesMax;
-    this.#bytes = 0;
+    const isSpent = this.#spentShare >= 1;
+    this.#spentShare = 0;
     if (this.#isResting) return;
     if (!isSpent) return this.#grantFirst();
     this.#isResting = true;
-    const restMs = REST.factor * (this.#clock.monotonicMs() - this.#turnStartMs);
-    this.#clock.setTimer(Math.max(REST.msMin, Math.min(REST.msMax, restMs)), () => {
+    this.#clock.setTimer(Math.max(REST.msMin, Math.min(REST.msMax, REST.factor * this.#costMs)), () => {
       this.#isResting = false;
       this.#grantFirst();
     });

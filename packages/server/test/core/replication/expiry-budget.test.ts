@@ -5,15 +5,17 @@ import { describe, expect, it, vi } from 'vitest';
 import { ExpiryBudget } from '../../../src/core/replication/expiry-budget.ts';
 import { WorkBudget } from '../../../src/core/replication/work-budget.ts';
 import { encodeBatch } from '../../../src/core/state/batch.ts';
+import { KEY_WORK_BYTES } from '../../../src/core/state/state-machine.ts';
 import { toGroup } from '../access/secured-cluster.ts';
 import { MemoryCluster } from '../changes/memory-cluster.ts';
 import { execute, grant, names, putAll, Rig, ttl } from '../state/coordination/rig.ts';
 import { b, put } from '../values.ts';
 
 describe('the limit of an entry', () => {
-  function budget(overdueGroups = 1, clusterVersion = 3): ExpiryBudget {
+  function budget(overdueGroups = 1, clusterVersion = 3, costMs = 1): ExpiryBudget {
     const replicas = new Map(names(12).map((_, group) => [group, { applied: { hasOverdue: group < overdueGroups } }]));
-    return new ExpiryBudget({ replicas, layout: () => ({ clusterVersion }) as Layout }, defaultLimits);
+    const layout = () => ({ clusterVersion }) as Layout;
+    return new ExpiryBudget({ replicas, layout, costMs: () => costMs }, defaultLimits);
   }
 
   it('is absent without deadlines, and while release 0.2 may read the entry', () => {
@@ -22,7 +24,17 @@ describe('the limit of an entry', () => {
 
   it('grows with the deadlines that the commands can set', () => {
     const commands = [execute([put('k', 'v'), putAll(names(100), ttl(500))])];
-    expect([budget().limitOf(0, 0, []), budget().limitOf(0, 0, commands)]).toEqual([64, 64 + 101]);
+    expect([budget().limitOf(0, 4, []), budget().limitOf(0, 4, commands)]).toEqual([64, 64 + 101]);
+  });
+
+  it('is earned with time, so that writes do not hasten a backlog', () => {
+    expect([budget(1).intervalMs(), budget(12).intervalMs(), budget(12, 2).intervalMs()]).toEqual([4, 48, 0]);
+    expect([0, 12, 48, 96].map((elapsedMs) => budget(12).limitOf(0, elapsedMs, []))).toEqual([0, 16, 64, 64]);
+  });
+
+  it('is smaller, and earned more slowly, where keys are slow to apply', () => {
+    const slow = budget(1, 3, 6);
+    expect([slow.limitOf(60, 0, []), slow.intervalMs(), slow.limitOf(0, 6, [])]).toEqual([16, 6, 16]);
   });
 
   it('grows with a long round trip, unless the node has enough to do, or the group was only idle', () => {
@@ -37,17 +49,26 @@ it('postponed groups apply in their order, after a rest, and at once if they fal
   const budget = new WorkBudget(clock, defaultLimits, (group) => woken.push(group));
   const postpones = (...groups: number[]): boolean[] => groups.map((group) => budget.postpones(group, 1));
   expect(postpones(1)).toEqual([false]);
-  budget.charge(Infinity);
+  budget.charge(1, 2);
   expect([...postpones(3, 2, 4), budget.postpones(4, 9)]).toEqual([true, true, true, false]);
   budget.endTurn();
   expect([postpones(3), woken]).toEqual([[true], []]);
-  clock.advance(4);
-  budget.charge(Infinity);
+  clock.advance(16);
+  budget.charge(64 * KEY_WORK_BYTES, 0);
   expect(postpones(1, 2, 3)).toEqual([true, true, false]);
   budget.endTurn();
-  clock.advance(4);
+  clock.advance(16);
   for (let turn = 0; turn < 4; turn += 1) budget.endTurn();
   expect(woken).toEqual([3, 2, 1]);
+});
+
+it('the cost of work begins high, follows the measurements, and soon forgets a pause of the process', () => {
+  const budget = new WorkBudget(new ManualClock(), defaultLimits, () => undefined);
+  const costAfter = (turns, durationMs) => {
+    for (let turn = 0; turn < turns; turn += 1) budget.charge(64 * KEY_WORK_BYTES, durationMs);
+    return Math.round(budget.costMs);
+  };
+  expect([costAfter(0, 0), costAfter(40, 1), costAfter(1, 60_000), costAfter(40, 1)]).toEqual([32, 1, 32, 1]);
 });
 
 it('a mass expiry in many groups takes a bounded part of each turn', () => {

@@ -125,11 +125,12 @@ describe('a leader', () => {
     }
   });
 
-  it('works off a backlog with one tick after the other', () => {
+  it('works off a backlog in ticks that grow after a slow start', () => {
     const rig = new Rig({ settings: settingsWith({ limits: { expiriesPerTurnMax: 1000 } }) });
     for (const prefix of ['a', 'b', 'c']) rig.send(rig.leader(), putAll(names(1000, prefix), ttl(500)));
     rig.cluster.run(CALL_MS);
-    expect(rig.entriesDuring(500 + LATE_MS)).toBe(3);
+    // The first ticks expire 125 keys each, 16 ms apart.
+    expectBetween(rig.entriesDuring(500 + 24 * 16), 4, 24);
     expect(PORTS.map((port) => rig.expired(port, 'key'))).toEqual([3000, 3000, 3000]);
   });
 });

@@ -138,8 +138,9 @@ it('delays deletes, but no renewal, while the tombstones of any member wait for 
 it('slows a mass expiry to one tick a second while its tombstones crowd the reserve', () => {
   const { guard, space, flusher, outcome } = rig([1, 2, 3]);
   const overdue = { dueInMs: () => 0 } as unknown as StateMachine;
+  const pace = { isPaused: () => guard.shouldPaceDeletes(1), intervalMs: () => 100 };
   const nextTickMs = (elapsedMs = 100): number =>
-    tickInMs(overdue, { logMs: 0, leaseMs: 0 }, { elapsedMs, outageMs: 0 }, () => guard.shouldPaceDeletes(1));
+    tickInMs(overdue, { logMs: 0, leaseMs: 0 }, { elapsedMs, outageMs: 0 }, pace);
   expect(nextTickMs()).toBe(0);
   flusher.unwrittenBytes = space.freeBytes / 2;
   expect([100, 999, 1000].map(nextTickMs)).toEqual([25, 1, 0]);
