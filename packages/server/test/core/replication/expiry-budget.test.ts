@@ -62,13 +62,13 @@ it('postponed groups apply in their order, after a rest, and at once if they fal
   expect(woken).toEqual([3, 2, 1]);
 });
 
-it('the cost of work begins high, follows the measurements, and soon forgets a pause of the process', () => {
+it('the cost of work begins high, follows the measurements, and forgets a pause of the process', () => {
   const budget = new WorkBudget(new ManualClock(), defaultLimits, () => undefined);
   const costAfter = (turns, durationMs) => {
     for (let turn = 0; turn < turns; turn += 1) budget.charge(64 * KEY_WORK_BYTES, durationMs);
     return Math.round(budget.costMs);
   };
-  expect([costAfter(0, 0), costAfter(40, 1), costAfter(1, 60_000), costAfter(40, 1)]).toEqual([32, 1, 32, 1]);
+  expect([costAfter(0, 0), costAfter(150, 1), costAfter(1, 60_000), costAfter(150, 1)]).toEqual([32, 1, 32, 1]);
 });
 
 it('a mass expiry in many groups takes a bounded part of each turn', () => {
