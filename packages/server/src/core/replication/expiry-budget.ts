@@ -16,7 +16,7 @@ import { deadlinesMaxOf } from '../state/growing-commands.ts';
 /** Rule 1. A much smaller entry would cost more to replicate than to apply. */
 const FULL_ENTRY = { ms: 1.5, shareMin: 1 / 8 };
 /** Rule 2: the node expires `expiriesPerTurnMax` keys per period, which is this many times as long as applying them takes. */
-const PERIOD = { factor: 4, msMin: 2 };
+const PERIOD = { factor: 8, msMin: 2 };
 /** Rule 3 has a longer period, so that short delays do not enlarge entries. */
 const GROWTH_PERIOD_MS_MIN = 32;
 

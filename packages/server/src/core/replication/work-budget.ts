@@ -17,8 +17,8 @@ const POSTPONED_ENTRIES_MAX = 8;
 const TURN_MS_MAX = 2;
 /** A rest lasts this many times as long as the work of so many keys. That is longer on a saturated machine, which thus gets more rest. */
 const REST = { factor: 3, msMin: 1, msMax: 16 };
-/** The cost is a moving average. It begins at its maximum, so the first few thousand keys go slowly: the JIT compiler needs the CPU then. */
-const COST = { msMax: 32, averagedTurns: 32 };
+/** The cost is a moving average. It begins high, so the first few thousand keys go slowly: the JIT compiler needs the CPU then. */
+const COST = { msAtFirst: 8, msMax: 16, averagedTurns: 32 };
 
 export class WorkBudget {
   readonly #clock: Pick<Clock, 'setTimer'>;
@@ -27,7 +27,7 @@ export class WorkBudget {
   readonly #queue = new Set<GroupId>();
   readonly #granted = new Set<GroupId>();
   #spentShare = 0;
-  #costMs = COST.msMax;
+  #costMs = COST.msAtFirst;
   #isResting = false;
 
   constructor(clock: Pick<Clock, 'setTimer'>, limits: Limits, wake: (group: GroupId) => void) {

@@ -12,7 +12,7 @@ import { execute, grant, names, putAll, Rig, ttl } from '../state/coordination/r
 import { b, put } from '../values.ts';
 
 describe('the limit of an entry', () => {
-  function budget(overdueGroups = 1, clusterVersion = 3, costMs = 1): ExpiryBudget {
+  function budget(overdueGroups = 1, clusterVersion = 3, costMs = 0.5): ExpiryBudget {
     const replicas = new Map(names(12).map((_, group) => [group, { applied: { hasOverdue: group < overdueGroups } }]));
     const layout = () => ({ clusterVersion }) as Layout;
     return new ExpiryBudget({ replicas, layout, costMs: () => costMs }, defaultLimits);
@@ -34,7 +34,7 @@ describe('the limit of an entry', () => {
 
   it('is smaller, and earned more slowly, where keys are slow to apply', () => {
     const slow = budget(1, 3, 6);
-    expect([slow.limitOf(60, 0, []), slow.intervalMs(), slow.limitOf(0, 6, [])]).toEqual([16, 6, 16]);
+    expect([slow.limitOf(60, 0, []), slow.intervalMs(), slow.limitOf(0, 12, [])]).toEqual([16, 12, 16]);
   });
 
   it('grows with a long round trip, unless the node has enough to do, or the group was only idle', () => {
@@ -68,7 +68,7 @@ it('the cost of work begins high, follows the measurements, and forgets a pause 
     for (let turn = 0; turn < turns; turn += 1) budget.charge(64 * KEY_WORK_BYTES, durationMs);
     return Math.round(budget.costMs);
   };
-  expect([costAfter(0, 0), costAfter(150, 1), costAfter(1, 60_000), costAfter(150, 1)]).toEqual([32, 1, 32, 1]);
+  expect([costAfter(0, 0), costAfter(150, 1), costAfter(1, 60_000), costAfter(150, 1)]).toEqual([8, 1, 16, 1]);
 });
 
 it('a mass expiry in many groups takes a bounded part of each turn', () => {
@@ -100,7 +100,8 @@ it('a mass expiry in many groups takes a bounded part of each turn', () => {
       perTurn.push(expired() - before);
     }),
   );
-  cluster.run(2500);
+  // At first, a node expires 10 keys in 64 ms.
+  cluster.run(2000 + ((partitions * keysPerGroup) / limit) * 64);
   expect(expired()).toBe(3 * partitions * keysPerGroup);
   expect(Math.max(...perTurn)).toBeLessThanOrEqual(2 * limit);
 });

@@ -213,7 +213,8 @@ it('timers, leases and locks move to another node in a snapshot', () => {
     holders: [{ value: b('of 2') }],
     waiting: 0,
   });
-  rig.cluster.run(1200);
+  // A group is flushed after a whole interval without entries.
+  rig.cluster.run(2200);
   const [first, moved] = [1, 4].map((port) => rig.cluster.server(port).stateStorage.dump(GROUP));
   expect(moved).toEqual(first);
 });
