@@ -100,7 +100,8 @@ const strokes: readonly Stroke[] = [
     nemesis.slowDisk(victim, random.int(1, 300));
     if (random.chance(0.5)) run.load.burst(BURST);
     nemesis.crashAt(victim, random.pick(points), random.chance(0.5) ? 0 : random.int(1, 150));
-    world.runUntil(() => world.node(victim) === undefined, MOMENT_MS_MAX);
+    // On the slowest disk, the commit of a state takes longer than any other moment.
+    world.runUntil(() => world.node(victim) === undefined, 4 * MOMENT_MS_MAX);
     if (random.chance(0.3)) nemesis.crashAll(random.int(1, 20));
     world.runFor(random.int(10, 100));
     world.start(victim);

@@ -5,9 +5,10 @@ import type { Run, Scenario } from '../run/run.ts';
 import type { ReadFault } from '../world/slow-reads.ts';
 import { BURST_OPERATIONS } from './chaos.ts';
 
-const COLD_KEYS = Array.from({ length: 100 }, (_, place) => encodeUtf8(`cold-${place}`));
+const COLD_KEYS = Array.from({ length: 300 }, (_, place) => encodeUtf8(`cold-${place}`));
 const HOT_KEY = encodeUtf8('hot');
-const SLOW: ReadFault = { loadUs: [80_000, 120_000], cachedRecordsMax: 40, heldRecordsMax: Infinity };
+/** The cache holds more than one flush writes. Otherwise a flush evicts what a write has prefetched, and the log waits for a load. */
+const SLOW: ReadFault = { loadUs: [80_000, 120_000], cachedRecordsMax: 120, heldRecordsMax: Infinity };
 const HANGING: ReadFault = { ...SLOW, loadUs: [60_000_000, 60_000_000], cachedRecordsMax: 0 };
 /** Less than any load takes. */
 const BYSTANDER_MS_MAX = 50;
