@@ -67,6 +67,16 @@ export type {
   TokenRequest,
   Tokens,
 } from './api/access/access.ts';
+export type {
+  History,
+  HistoryAdministration,
+  HistoryChange,
+  HistoryEntry,
+  HistoryOptions,
+  HistorySettings,
+  RevertOptions,
+  RevertResult,
+} from './api/history/history.ts';
 export { handOverLease } from './api/leases/lease-handle.ts';
 export { hideTokens } from './api/secret.ts';
 export type { BackupKind, BackupOptions, BackupTokenOptions, TakeBackupOptions } from './api/backup.ts';

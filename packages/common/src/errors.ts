@@ -64,7 +64,9 @@ export type ErrorCode =
   /** The `Idempotency-Key` of an HTTP request was used for a different request in the last ten minutes. */
   | 'idempotency-conflict'
   /** A snapshot was not read for a minute, reached its maximum lifetime, or lost a node that held it. Start the read again. */
-  | 'snapshot-expired';
+  | 'snapshot-expired'
+  /** The history has no such version of the key. List the key's history to see the versions that are retained. */
+  | 'not-in-history';
 
 interface CodeFacts {
   readonly retryable: boolean;
@@ -101,6 +103,7 @@ const facts: Record<ErrorCode, CodeFacts> = {
   'bad-cursor': { retryable: false, outcome: 'not-applied' },
   'idempotency-conflict': { retryable: false, outcome: 'not-applied' },
   'snapshot-expired': { retryable: true, outcome: 'not-applied' },
+  'not-in-history': { retryable: false, outcome: 'not-applied' },
 };
 
 /** In wire order: a code's place is its number in a frame, so new codes go to the end. */

@@ -14,6 +14,22 @@ export { featureAfterProtocol11 } from './client-protocol/protocol-11.ts';
 export { DISK_REFUSAL } from './errors.ts';
 export { definitionOfCommand, definitionOfResult } from './key-value/commands.ts';
 export type { Feature } from './key-value/definitions.ts';
+export type {
+  HistoryAnswer,
+  HistoryPolicy,
+  HistoryPolicyResult,
+  HistoryPosition,
+  HistoryQuery,
+  HistorySetCommand,
+  PastChange,
+} from './key-value/history.ts';
+export {
+  AUTHOR_BYTES_MAX,
+  pastChangeBytes,
+  pastKinds,
+  readHistoryPolicy,
+  writeHistoryPolicy,
+} from './key-value/history.ts';
 export type { ListedHolder, ListedLock, LockListAnswer, LockListQuery } from './key-value/lock-list.ts';
 export { listedLockBytes } from './key-value/lock-list.ts';
 export { lockLabelProblem } from './key-value/locks.ts';
@@ -41,7 +57,14 @@ export type { Computation } from './layout/computation.ts';
 export { newcomersOf } from './layout/layout.ts';
 export { dataGroups, rangeOf } from './layout/partitions.ts';
 export { computePlacement } from './layout/planner.ts';
-export { INTENT_BYTES_PER_GROUP_MAX, INTENTS_PER_GROUP_MAX, LOCK_LABEL_BYTES_MAX } from './limits.ts';
+export {
+  HISTORY_AGE_MS_DEFAULT,
+  HISTORY_BYTES_DEFAULT,
+  HISTORY_BYTES_MAX,
+  INTENT_BYTES_PER_GROUP_MAX,
+  INTENTS_PER_GROUP_MAX,
+  LOCK_LABEL_BYTES_MAX,
+} from './limits.ts';
 export { CLIENT_RECORD_POLL_MS, PartialRecords } from './partial-records.ts';
 export { atReceiptRate, DELAY_NOTICE, readAsClient, RECEIPT_INTERVAL_MS, sendReceipt } from './receipts.ts';
 export type {
@@ -59,4 +82,4 @@ export type {
 } from './status.ts';
 export { fieldsOf, statusFieldsOf } from './status.ts';
 export { roundTripMsMax, timingsFor } from './timings.ts';
-export { isCaughtUp } from './watch/watch-protocol.ts';
+export { floorReasons, isCaughtUp } from './watch/watch-protocol.ts';

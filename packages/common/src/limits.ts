@@ -58,6 +58,20 @@ export const LEASE_PARTS_MAX = 128;
 export const LEASED_BYTES_PER_GROUP_MAX = 64 * 1024 * 1024;
 /** Leases in one renewal command, or in one page of a list. @internal */
 export const LEASES_PER_COMMAND_MAX = 1000;
+/** How long a group keeps a change in its history, unless an admin has set another age. */
+export const HISTORY_AGE_MS_DEFAULT = 24 * 60 * 60 * 1000;
+/** The shortest age that an admin can set for the history. */
+export const HISTORY_AGE_MS_MIN = 1000;
+/** The longest age that an admin can set for the history. */
+export const HISTORY_AGE_MS_MAX = 366 * 24 * 60 * 60 * 1000;
+/** The history of all partitions together, unless an admin has set another size. */
+export const HISTORY_BYTES_DEFAULT = 1024 * 1024 * 1024;
+/** The largest size that an admin can set for the history. */
+export const HISTORY_BYTES_MAX = 1024 * 1024 * 1024 * 1024;
+/** Prefixes under which the history also keeps the value that a change replaces. */
+export const HISTORY_PREFIXES_MAX = 32;
+/** One such prefix. */
+export const HISTORY_PREFIX_BYTES_MAX = 256;
 /** Permits of a semaphore. @internal */
 export const LOCK_PERMITS_MAX = 1000;
 /** Size of the value of a lock claim, such as that of an election's candidate. @internal */

@@ -84,6 +84,7 @@ function apply(model: GroupModel, command: Exclude<Command, { type: 'idempotent'
     case 'lease-break':
       return model.endLease(command.lease, 'delete');
     case 'lease-list':
+    case 'history-set':
       return;
     case 'lock':
       return claim(model, command);

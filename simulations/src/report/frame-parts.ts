@@ -176,6 +176,7 @@ function replyText(reply: GroupReply): string {
     case 'lock-state':
     case 'lock-list':
     case 'removals':
+    case 'history':
       return reply.type;
     case 'revision':
       return `revision ${reply.served.revision}`;

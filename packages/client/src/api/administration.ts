@@ -21,6 +21,7 @@ import type { ClientContext } from './context.ts';
 import { exportRetries } from './export-group.ts';
 import { finalizeUpgrade } from './finalize.ts';
 import type { CallOptions } from './key-value.ts';
+import { historyAdministration } from './history/administer-history.ts';
 import type { NodeStatus } from './node-status.ts';
 import { parseNodeStatus } from './node-status.ts';
 import { countKeys } from './range-reads.ts';
@@ -36,6 +37,7 @@ const doNothing = (): void => undefined;
 export function clusterCalls(context: ClientContext): Client['cluster'] {
   return {
     ...clusterChanges((options) => clusterContext(context, options)),
+    ...historyAdministration(context),
     enforceSecurity: async (options = {}) => {
       warnOfUnknownOptions.enforceSecurity(options);
       return enforceSecurity(await clusterContext(context, options));

@@ -9,6 +9,7 @@ import type { Buckets } from './buckets/buckets.ts';
 import type { ClusterChanges, ClusterOptions, FinalizeResult } from './cluster/cluster.ts';
 import type { Verification } from './verify.ts';
 import type { ConnectionEvent } from '../core/index.ts';
+import type { History, HistoryAdministration } from './history/history.ts';
 import type {
   AddResult,
   Bytes,
@@ -120,7 +121,16 @@ export interface CloseOptions {
  * An unknown option is ignored, with one process warning (code `KVORUM_UNKNOWN_OPTION`).
  */
 export interface Client
-  extends AsyncDisposable, Buckets, KeyExpiry, PrefixDeletion, Transactions, Watching, LeaseClient, LockClient {
+  extends
+    AsyncDisposable,
+    Buckets,
+    KeyExpiry,
+    PrefixDeletion,
+    Transactions,
+    Watching,
+    History,
+    LeaseClient,
+    LockClient {
   /**
    * Reads a key.
    *
@@ -244,23 +254,24 @@ export interface Client
     token(): string | undefined;
   };
 
-  readonly cluster: ClusterChanges & {
-    /**
-     * Ends a rolling upgrade by raising the cluster version to the highest that all members support. Afterwards no node
-     * can roll back to an older release. Idempotent.
-     *
-     * @returns The cluster version, and whether this call changed it.
-     * @throws `unsupported-version` while a member runs an older release; `unavailable` while a member is down.
-     */
-    finalize(options?: CallOptions): Promise<FinalizeResult>;
-    /**
-     * Ends the transition to a secured cluster: every node permanently requires TLS and credentials. Needs the role
-     * `admin`. Idempotent. Resolves once every member has persisted it.
-     *
-     * @throws `unavailable` unless every member is up and has certificates.
-     */
-    enforceSecurity(options?: ClusterOptions): Promise<EnforceResult>;
-  };
+  readonly cluster: ClusterChanges &
+    HistoryAdministration & {
+      /**
+       * Ends a rolling upgrade by raising the cluster version to the highest that all members support. Afterwards no node
+       * can roll back to an older release. Idempotent.
+       *
+       * @returns The cluster version, and whether this call changed it.
+       * @throws `unsupported-version` while a member runs an older release; `unavailable` while a member is down.
+       */
+      finalize(options?: CallOptions): Promise<FinalizeResult>;
+      /**
+       * Ends the transition to a secured cluster: every node permanently requires TLS and credentials. Needs the role
+       * `admin`. Idempotent. Resolves once every member has persisted it.
+       *
+       * @throws `unavailable` unless every member is up and has certificates.
+       */
+      enforceSecurity(options?: ClusterOptions): Promise<EnforceResult>;
+    };
 
   /** Manages access tokens. */
   readonly tokens: Tokens;

@@ -3,7 +3,7 @@
  *
  * Every call of the application passes the boundary of calls.ts.
  */
-import type { Address, BasicCommand, GroupId, Layout, NodeId } from '@kvorum/common';
+import type { Address, BasicCommand, GroupId, Layout, NodeId, Version } from '@kvorum/common';
 import { KvorumError } from '@kvorum/common';
 import type { ConnectionEvent, Operation, Seen } from '../core/index.ts';
 import { clientClosed } from '../core/procedures/errors.ts';
@@ -21,6 +21,9 @@ import { withinCall } from './calls.ts';
 import { catchUp } from './catch-up.ts';
 import type { Client, CloseOptions } from './client.ts';
 import type { ClientContext } from './context.ts';
+import type { HistoryEntry, HistoryOptions, RevertOptions, RevertResult } from './history/history.ts';
+import { readHistory } from './history/read-history.ts';
+import { revert } from './history/revert.ts';
 import type {
   AddResult,
   Bytes,
@@ -232,6 +235,16 @@ export class NetworkClient implements Client {
   ): Promise<Result> {
     if (isPlainWrite(options)) return this.#call(method, key, create, options, convert);
     return this.#boundary.run(method, key, () => writeWithOptions(this.#context, create, options, convert));
+  }
+
+  // ---- history ----
+
+  history(options: HistoryOptions): AsyncIterableIterator<HistoryEntry> {
+    return this.#boundary.iterate('history', options?.key ?? options?.prefix, readHistory(this.#context, options));
+  }
+
+  revert(key: Bytes, version: Version, options: RevertOptions = {}): Promise<RevertResult> {
+    return this.#boundary.run('revert', key, () => revert(this.#context, key, version, options));
   }
 
   // ---- coordination ----

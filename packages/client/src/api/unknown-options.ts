@@ -8,6 +8,7 @@ import type { BackupOptions, BackupTokenOptions, TakeBackupOptions } from './bac
 import type { SchemaBucketOptions, UpdateOptions } from './buckets/buckets.ts';
 import type { CloseOptions, ConnectOptions } from './client.ts';
 import type { ChangeOptions, ClusterOptions } from './cluster/cluster.ts';
+import type { HistoryChange, HistoryOptions, RevertOptions } from './history/history.ts';
 import type { LeaseOptions, RequestOptions } from './leases/leases.ts';
 import type { BreakLockOptions, ListLocksOptions } from './locks/lock-directory.ts';
 import type { LockOptions } from './locks/locks.ts';
@@ -61,6 +62,9 @@ const lease: Names<LeaseOptions> = { ...request, ttlMs: true, renew: true };
 const lock: Names<LockOptions> = { ttlMs: true, label: true };
 const listLocks: Names<ListLocksOptions> = { prefix: true, limit: true, cursor: true, ...request };
 const breakLock: Names<BreakLockOptions> = { token: true, ...request };
+const history: Names<HistoryOptions> = { key: true, prefix: true, since: true, limit: true, cursor: true, ...call };
+const revert: Names<RevertOptions> = { expectedVersion: true, ...call };
+const historyChange: Names<HistoryChange> = { enabled: true, ageMs: true, bytes: true, keepPrevious: true };
 const close: Names<CloseOptions> = { timeoutMs: true, force: true };
 const connect: Names<ConnectOptions> = {
   servers: true,
@@ -187,6 +191,11 @@ export const refuseUnknownOptions = {
   listLocks: refusalOf('locks.list', listLocks),
   getLock: refusalOf('locks.get', request),
   breakLock: refusalOf('locks.break', breakLock),
+  history: refusalOf('history', history),
+  revert: refusalOf('revert', revert),
+  historyChange: refusalOf('cluster.setHistory', historyChange),
+  setHistory: refusalOf('cluster.setHistory', cluster),
+  purgeHistory: refusalOf('cluster.purgeHistory', cluster),
   observe: refusalOf('observe', { signal: true }),
   watch: refusalOf('watch', watch),
   mirror: refusalOf('mirror', wait),

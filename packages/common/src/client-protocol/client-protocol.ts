@@ -60,6 +60,8 @@ export interface ExecuteRequest {
   readonly commands: CommandBlock;
   /** Who sent the request; absent for an anonymous client. The node that authenticated the client sets it, and only peers encode it. */
   readonly principal?: number;
+  /** The name of the principal's token, for the history. It needs cluster version 3. @internal */
+  readonly author?: string;
 }
 
 export interface LocalRead {

@@ -49,6 +49,7 @@ const replyKinds = [
   'lock-list',
   'snapshot',
   'removals',
+  'history',
 ] as const;
 
 export function encodeReplies(replies: readonly Reply[]): Uint8Array {

@@ -23,6 +23,8 @@ import { failedResult } from './failure.ts';
 import type { FenceCommand, Fenced } from './fence.ts';
 import { fenceCommand, fencedResult } from './fence.ts';
 import { anyBytes, byTag, readKind, readTag } from './fields.ts';
+import type { HistoryPolicyResult, HistorySetCommand } from './history.ts';
+import { historyPolicyResult, historySetCommand } from './history.ts';
 import type { IdempotentCommand } from './idempotency.ts';
 import { idempotentCommand } from './idempotency.ts';
 import type { LeaseCommand, LeaseResult } from './leases.ts';
@@ -43,7 +45,8 @@ export type Command =
   | LockCommand
   | FenceCommand
   | IdempotentCommand
-  | TwoPhaseCommand;
+  | TwoPhaseCommand
+  | HistorySetCommand;
 
 export const commands: CommandDefinitions<Command> = {
   ...basicCommands,
@@ -54,6 +57,7 @@ export const commands: CommandDefinitions<Command> = {
   fence: fenceCommand,
   idempotent: idempotentCommand,
   ...twoPhaseCommands,
+  'history-set': historySetCommand,
 };
 
 export type CommandResult =
@@ -67,7 +71,8 @@ export type CommandResult =
   | AcquiredResult
   | Fenced
   | Verdict
-  | Settled;
+  | Settled
+  | HistoryPolicyResult;
 
 const results: ResultDefinitions<CommandResult> = {
   ...basicResults,
@@ -78,6 +83,7 @@ const results: ResultDefinitions<CommandResult> = {
   ...lockResults,
   fenced: fencedResult,
   ...twoPhaseResults,
+  'history-policy': historyPolicyResult,
 };
 
 const commandsByTag = byTag(commands);

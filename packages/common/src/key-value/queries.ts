@@ -7,6 +7,8 @@ import { ttlAnswer, ttlQuery } from './expiry.ts';
 import { anyBytes, byTag, readTag } from './fields.ts';
 import type { GetQuery, ValueAnswer } from './get.ts';
 import { getQuery, valueAnswer } from './get.ts';
+import type { HistoryAnswer, HistoryQuery } from './history.ts';
+import { historyAnswer, historyQuery } from './history.ts';
 import type { LockListAnswer, LockListQuery } from './lock-list.ts';
 import { lockListAnswer, lockListQuery } from './lock-list.ts';
 import type { LockStateAnswer, LockStateQuery } from './locks.ts';
@@ -17,12 +19,12 @@ import { removalsAnswer, removalsQuery } from './removals.ts';
 import type { Page, ScanQuery } from './scan.ts';
 import { pageAnswer, pageOf, scanQuery } from './scan.ts';
 
-export type Query = GetQuery | ScanQuery | TtlQuery | LockStateQuery | LockListQuery | RemovalsQuery;
+export type Query = GetQuery | ScanQuery | TtlQuery | LockStateQuery | LockListQuery | RemovalsQuery | HistoryQuery;
 
 /** The answer to a get or a scan. */
 export type BasicAnswer = ValueAnswer | ({ readonly type: 'page' } & Page);
 
-export type Answer = BasicAnswer | TtlAnswer | LockStateAnswer | LockListAnswer | RemovalsAnswer;
+export type Answer = BasicAnswer | TtlAnswer | LockStateAnswer | LockListAnswer | RemovalsAnswer | HistoryAnswer;
 
 export const queries: { readonly [Each in Query as Each['type']]: Definition<Each> } = {
   get: getQuery,
@@ -31,6 +33,7 @@ export const queries: { readonly [Each in Query as Each['type']]: Definition<Eac
   'lock-state': lockStateQuery,
   'lock-list': lockListQuery,
   removals: removalsQuery,
+  history: historyQuery,
 };
 
 const answers: { readonly [Each in Answer as Each['type']]: AnswerDefinition<Each> } = {
@@ -40,6 +43,7 @@ const answers: { readonly [Each in Answer as Each['type']]: AnswerDefinition<Eac
   'lock-state': lockStateAnswer,
   'lock-list': lockListAnswer,
   removals: removalsAnswer,
+  history: historyAnswer,
 };
 
 const queriesByTag = byTag(queries);

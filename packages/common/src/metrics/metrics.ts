@@ -25,7 +25,10 @@ export interface MetricFamily {
 
 /** What a group is asked: the metric labels of the operations. An idempotency wrapper counts as its command. */
 export type RequestOperation =
-  | Exclude<OperationType, `lease-${string}` | 'idempotent' | 'lock-list' | 'removals' | TwoPhaseCommand['type']>
+  | Exclude<
+      OperationType,
+      `lease-${string}` | 'idempotent' | 'lock-list' | 'removals' | 'history-set' | TwoPhaseCommand['type']
+    >
   | 'lease'
   | 'open-session'
   | 'revision';
@@ -370,6 +373,12 @@ export const metricFamilies = {
     labels: { reason: ['expired', 'queue-full', 'abandoned'] },
   },
   watches: { kind: 'gauge', unit: 'none', help: 'Open watches that this node serves.', labels: {} },
+  history_bytes: {
+    kind: 'gauge',
+    unit: 'bytes',
+    help: 'Past changes that the groups on this node keep on disk.',
+    labels: {},
+  },
   watch_history_bytes: {
     kind: 'gauge',
     unit: 'bytes',

@@ -33,6 +33,7 @@ const totals = [
   ['lock_claims', 'lockClaims'],
   ['intents', 'intents'],
   ['commit_records', 'commitRecords'],
+  ['history_bytes', 'historyBytes'],
 ] as const;
 
 interface Figures {

@@ -40,6 +40,7 @@ import { Router } from './requests/router.ts';
 import { ClusterSnapshots } from './snapshots/cluster-snapshots.ts';
 import { fitToVolume } from './storage/fit-to-volume.ts';
 import { Coordinator } from './transactions/coordinator.ts';
+import type { Stamp } from './state/batch.ts';
 import { WatchHub } from './watch/watch-hub.ts';
 
 /** Each incarnation numbers its snapshot transfers and its disk shortages within its own range of this size. */
@@ -268,6 +269,7 @@ export class HostedGroups implements Member {
       protocols,
       layout,
       metrics: measures.metrics,
+      stateStorage,
       sendToLeader: (request, waiter) => this.router.submitInternal(request, waiter),
       schedule: () => loop.schedule(),
       onWatched: (group) => loop.wake(group),
@@ -470,15 +472,23 @@ export class HostedGroups implements Member {
     };
     const isObserved = (): boolean => this.watches.isWatched(group);
     const shouldPaceExpiry = (): boolean => this.#diskGuard.shouldPaceDeletes(group);
+    const stamp = (): Stamp | undefined => this.#stampOf(group);
     const replica =
       group === METADATA_GROUP
         ? new GroupReplica(protocol, context, host)
         : this.watches.openGroup(
             group,
-            (changes) => new GroupReplica(protocol, { ...context, changes, isObserved, shouldPaceExpiry }, host),
+            (changes) => new GroupReplica(protocol, { ...context, changes, isObserved, shouldPaceExpiry, stamp }, host),
           );
     this.#balancer.onOpened(replica);
     return replica;
+  }
+
+  #stampOf(group: GroupId): Stamp | undefined {
+    const { layout } = this;
+    if (clusterVersionOf(layout) < 3) return undefined;
+    const wallMs = Math.max(0, Math.floor(this.#ports.clock.wallMs()));
+    return { wallMs, shares: layout.groups.length - 1, spareBytes: this.#diskGuard.spareForHistory(group) };
   }
 
   #onClosed(group: GroupId): void {

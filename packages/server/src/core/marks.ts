@@ -35,4 +35,5 @@ export const mark = declareMarks('server', [
   'transaction-aborted',
   'transaction-conflict',
   'waited-for-intent',
+  'watch-from-history',
 ]);

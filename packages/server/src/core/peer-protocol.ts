@@ -22,6 +22,7 @@ import {
   writeGroupRequest,
   writeLayout,
 } from '@kvorum/common';
+import { AUTHOR_BYTES_MAX } from '@kvorum/common/internal';
 import { extended } from './extended.ts';
 import type { PinMessage } from './pin-protocol.ts';
 import { readPinMessage, writePinMessage } from './pin-protocol.ts';
@@ -179,6 +180,8 @@ const kinds = [
   'pin',
   // A `snapshot-part` that `isChanges`.
   'snapshot-changes',
+  // A `forward-as` whose request also has an author. It needs cluster version 3.
+  'forward-by',
 ] as const;
 
 /** How often a node can be started, far beyond any that is. */
@@ -199,9 +202,11 @@ export function beginReplicaMessage(writer: Writer, group: GroupId): number {
 export function writePeerMessage(writer: Writer, message: PeerMessage): void {
   const principal =
     message.type === 'forward' && 'principal' in message.request ? message.request.principal : undefined;
+  const author = message.type === 'forward' && message.request.type === 'execute' ? message.request.author : undefined;
   const isChanges = message.type === 'snapshot-part' && message.isChanges === true;
   if (principal === undefined) writer.u8(kinds.indexOf(isChanges ? 'snapshot-changes' : message.type));
-  else writer.u8(kinds.indexOf('forward-as')).uint(principal);
+  else if (author === undefined) writer.u8(kinds.indexOf('forward-as')).uint(principal);
+  else writer.u8(kinds.indexOf('forward-by')).uint(principal).text(author);
   switch (message.type) {
     case 'heartbeat-request':
       writer.uint(message.round);
@@ -317,6 +322,12 @@ function readPeerMessage(reader: Reader, before: readonly GroupHeartbeat[]): Pee
       if (request.type !== 'execute' && request.type !== 'open-session')
         throw new DecodeError('a read has no principal');
       return { ...forward, request: extended(request, { principal }) };
+    }
+    case 'forward-by': {
+      const sender = { principal: reader.uint(), author: reader.text(AUTHOR_BYTES_MAX) };
+      const forward = readForward(reader);
+      if (forward.request.type !== 'execute') throw new DecodeError('only commands have an author');
+      return { ...forward, request: extended(forward.request, sender) };
     }
     case 'forwarded':
       return { type, id: reader.uint(), reply: readGroupReply(reader) };

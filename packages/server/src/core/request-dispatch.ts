@@ -53,8 +53,7 @@ export class RequestDispatcher {
           const invalid = groups.router.check(body.request);
           if (invalid === undefined) groups.snapshots.read(body.request, responder, link);
           else responder.reply(invalid);
-        } else
-          groups.router.submit(withPrincipal(body.request, link.principal, groups.layout), body.forward, responder);
+        } else groups.router.submit(this.#withSender(body.request, link, groups.layout), body.forward, responder);
         return;
       case 'export':
       case 'snapshot':
@@ -89,10 +88,14 @@ export class RequestDispatcher {
   endTurn(): void {
     this.#statusJson = undefined;
   }
-}
 
-/** Binds a request that uses a session to its sender. The log of cluster version 1 cannot hold a principal. */
-function withPrincipal(request: GroupRequest, principal: number, layout: Layout): GroupRequest {
-  if (principal === 0 || clusterVersionOf(layout) < 2) return request;
-  return request.type === 'execute' || request.type === 'open-session' ? extended(request, { principal }) : request;
+  /** Binds a request that uses a session to its sender. The log holds a principal from cluster version 2 on, and its name from 3 on. */
+  #withSender(request: GroupRequest, { principal, credential }: ClientLink, layout: Layout): GroupRequest {
+    const version = clusterVersionOf(layout);
+    if (principal === 0 || version < 2 || (request.type !== 'execute' && request.type !== 'open-session'))
+      return request;
+    const author =
+      request.type === 'execute' && version >= 3 ? this.#handlers.access.tokenNameOf(credential) : undefined;
+    return extended(request, author === undefined ? { principal } : { principal, author });
+  }
 }

@@ -177,6 +177,11 @@ export class AccessControl {
     return link.dialect.supports(MANAGING) ? refused : { ...refused, code: 'unavailable' };
   }
 
+  /** @internal */
+  tokenNameOf(credential: Credential): string | undefined {
+    return this.#authorizer.tokenNameOf(credential);
+  }
+
   onAccessRequest(link: ClientLink, request: AccessRequest, reply: (body: ReplyBody) => void): void {
     this.#requests.serve(
       request,

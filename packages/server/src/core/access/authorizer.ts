@@ -88,6 +88,10 @@ export class Authorizer {
     return revoked === undefined ? 'invalid token' : `revoked token ${revoked}`;
   }
 
+  tokenNameOf(credential: Credential): string | undefined {
+    return credential.type === 'token' ? this.#find(credential.hash)?.name : undefined;
+  }
+
   #find(hash: string): Token | undefined {
     if (this.#copy.table.version > 0) return this.#copy.find(hash);
     return hash === this.#initialAdmin?.hash ? this.#initialAdmin : undefined;

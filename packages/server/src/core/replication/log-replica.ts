@@ -487,9 +487,10 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
     const hasQueued = this.#hasProposals;
     if (!hasQueued && this.#tickInMs(nowMs) > 0) return;
     const tombstoneLimit = this.#tombstoneLimit(passed, nowMs);
+    const stamp = this.#seat.stamp?.();
     const proposals = hasQueued
-      ? this.#proposals.propose(passed, nowMs, this.#state.applied.revision, tombstoneLimit)
-      : [this.#proposals.tick(passed, nowMs, tombstoneLimit)];
+      ? this.#proposals.propose(passed, nowMs, this.#state.applied.revision, tombstoneLimit, stamp)
+      : [this.#proposals.tick(passed, nowMs, tombstoneLimit, stamp)];
     for (const { ticket, payload } of proposals) {
       this.#inputs.push({ type: 'propose', ticket, entry: { kind: 'command', payload } });
     }
@@ -517,7 +518,10 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
     const mayTick = this.serves && this.#log.hasQuorum && !this.#isParking && !isBeingReplaced;
     if (!mayTick || this.isPaused || applied.index < this.#log.logLength) return Infinity;
     if (this.#clock.isUnshared && this.#hasDeadlines) return 0;
-    return tickInMs(machine, applied, this.#clock.peek(nowMs), this.#pace);
+    const passed = this.#clock.peek(nowMs);
+    const stamp = this.#seat.stamp?.();
+    const historyMs = stamp && this.tables?.history.tickInMs(applied.logMs, passed.elapsedMs, stamp);
+    return Math.min(tickInMs(machine, applied, passed, this.#pace), historyMs ?? Infinity);
   }
 
   /** Restarts the clock if the log got an entry that tells the time. A refused proposal leaves its time to the next one. */

@@ -6,7 +6,7 @@
  */
 import type { Arena, Histogram, Limits, Metrics, Version } from '@kvorum/common';
 import { NumberMap } from '@kvorum/common';
-import type { Elapsed, LoggedCommand } from '../state/batch.ts';
+import type { Elapsed, LoggedCommand, Stamp } from '../state/batch.ts';
 import { encodeBatch, loggedBytes, loggedCount } from '../state/batch.ts';
 import { hasRevocation } from '../state/growing-commands.ts';
 
@@ -93,7 +93,13 @@ export class Proposals {
   }
 
   /** What was taken, as few entries, for a group that has reached this revision. The first one gets all of `tombstoneLimit`. */
-  propose(passed: Elapsed, nowMs: number, revision: Version, tombstoneLimit?: number): readonly Proposal[] {
+  propose(
+    passed: Elapsed,
+    nowMs: number,
+    revision: Version,
+    tombstoneLimit?: number,
+    stamp?: Stamp,
+  ): readonly Proposal[] {
     if (this.#queue.length === 0) return none;
     const proposals: Proposal[] = [];
     // All that passed belongs to the first of them.
@@ -114,7 +120,7 @@ export class Proposals {
       const { elapsedMs, outageMs } = elapsed;
       const tombstoneBytesMax = tombstoneLimit === undefined || proposals.length === 0 ? tombstoneLimit : 0;
       const expiredKeysMax = this.#expiryLimitOf(elapsedMs, logged);
-      const batch = { elapsedMs, outageMs, commands: logged, tombstoneBytesMax, expiredKeysMax };
+      const batch = { elapsedMs, outageMs, commands: logged, tombstoneBytesMax, expiredKeysMax, stamp };
       const payload = encodeBatch(batch, revision, this.#arena);
       elapsed = noTime;
       this.#lastProposal += 1;
@@ -128,9 +134,13 @@ export class Proposals {
   }
 
   /** An entry without commands, which only advances log time. */
-  tick(passed: Elapsed, nowMs: number, tombstoneBytesMax?: number): Proposal {
+  tick(passed: Elapsed, nowMs: number, tombstoneBytesMax?: number, stamp?: Stamp): Proposal {
     const expiredKeysMax = this.#expiryLimitOf(passed.elapsedMs, none);
-    const payload = encodeBatch({ ...passed, commands: none, tombstoneBytesMax, expiredKeysMax }, 0, this.#arena);
+    const payload = encodeBatch(
+      { ...passed, commands: none, tombstoneBytesMax, expiredKeysMax, stamp },
+      0,
+      this.#arena,
+    );
     this.#lastProposal += 1;
     this.#proposed.set(this.#lastProposal, {
       proposedMs: nowMs,

@@ -20,7 +20,7 @@ import type {
   Version,
   Versioned,
 } from '@kvorum/common';
-import { GetCursor, NumberMap, PAGE_BYTES_MAX } from '@kvorum/common';
+import { GetCursor, NumberMap, PAGE_BYTES_MAX, PAGE_BYTES_READ_MAX } from '@kvorum/common';
 import { invariant } from '@kvorum/consensus';
 import { mark } from '../marks.ts';
 import { OVER_BUDGET, payloadBytes } from '../read-budget.ts';
@@ -60,6 +60,12 @@ interface ColdRead {
 
 /** What a cold get counts against the budget of a turn. */
 const COLD_GET_BYTES = 1024;
+/** A short or cold page may have read much, and a TTL is read with its value. */
+const READ_BYTES_MIN: Partial<Record<Query['type'], number>> = {
+  scan: PAGE_BYTES_MAX,
+  ttl: PAGE_BYTES_MAX,
+  history: PAGE_BYTES_READ_MAX,
+};
 
 export class ReadQueue {
   readonly #seat: ReplicaSeat;
@@ -279,8 +285,7 @@ export class ReadQueue {
   }
 
   #query(query: Query): Answer {
-    // A short or cold page may have read much, and a TTL is read with its value.
-    const bytesMin = query.type === 'scan' || query.type === 'ttl' ? PAGE_BYTES_MAX : 0;
+    const bytesMin = READ_BYTES_MIN[query.type] ?? 0;
     this.#bytesThisTurn += bytesMin;
     const answer = this.#state.query(query, this.#now);
     this.#bytesThisTurn += Math.max(0, payloadBytes(answer) - bytesMin);

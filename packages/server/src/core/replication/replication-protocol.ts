@@ -31,6 +31,7 @@ import type { StateMachineFactory } from '../state/state-machine.ts';
 import type { Tables } from '../state/tables.ts';
 import type { Flush } from '../storage/record-span.ts';
 import type { AppliedStateStorage, LogWrite, ReplicatedLogStorage, StateRecord } from '../storage/storage-ports.ts';
+import type { Stamp } from '../state/batch.ts';
 import type { ChangeSink } from '../state/change-sink.ts';
 import type { ExpiryBudget } from './expiry-budget.ts';
 import type { WorkBudget } from './work-budget.ts';
@@ -143,6 +144,8 @@ export interface ReplicaSeat {
   budgetOf?(ticket: number): ReadBudget | undefined;
   /** Whether the tombstones of a mass expiry would use up a disk reserve. @internal */
   readonly shouldPaceExpiry?: () => boolean;
+  /** What an entry that is proposed now tells the history. Without a stamp, the group keeps none. @internal */
+  readonly stamp?: () => Stamp | undefined;
   /** Limits what the entries of this replica expire. Default: they have no limit of their own. @internal */
   readonly expiryBudget?: Pick<ExpiryBudget, 'limitOf' | 'intervalMs'>;
   /** Spreads costly entries of the node's groups over turns. Default: nothing is postponed. @internal */

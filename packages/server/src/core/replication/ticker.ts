@@ -2,7 +2,7 @@
  * Decides when a leader proposes a tick: an entry without commands, which only advances log time. Expiry happens when an entry is
  * applied, so without ticks nothing would expire in an idle group. Stateless.
  *
- * 1. A group without deadlines never ticks.
+ * 1. A group without deadlines ticks only for its history, which has a schedule of its own.
  * 2. The leader ticks when a deadline has passed, and at the pace of expiry if the last entry left overdue ones behind.
  * 3. It also ticks at an interval, which bounds the log time that a restart or an election can lose.
  */

@@ -10,6 +10,7 @@
  *    also holds for earlier attempts.
  * 6. Deletes are delayed as `busy` while their tombstones would take the space that a member needs for its compaction.
  *    Expiry and revocations pause likewise, and proceed in small steps while a member has little to spare (expiry-pacer.ts).
+ * 7. History gives way first: a group's budget shrinks with the space of its fullest member, and ends before any other rule applies.
  *
  * State: the peers' last reports, and the bytes of the growing writes that were admitted and that have completed.
  */
@@ -75,6 +76,7 @@ const BRIEF_SUSPICION_MS = 2000;
 export class DiskGuard {
   readonly #host: DiskGuardHost;
   readonly #reports = new Map<NodeId, PeerSpace>();
+  readonly #spareForHistory = new Map<GroupId, number>();
   #admittedBytes = 0;
   #completedBytes = 0;
   #isAmple = false;
@@ -87,6 +89,11 @@ export class DiskGuard {
 
   get isLow(): boolean {
     return this.#host.space?.isLow === true;
+  }
+
+  /** Rule 7. Undefined while every member has ample space. */
+  spareForHistory(group: GroupId): number | undefined {
+    return this.#spareForHistory.get(group);
   }
 
   /** Rule 3. */
@@ -152,7 +159,7 @@ export class DiskGuard {
     if (spareBytes === 0 && this.#hadSpace) this.#host.flusher.trimLogs();
     this.#hadSpace = spareBytes > 0;
     this.#isAmple = spareBytes >= AMPLE_BYTES;
-    this.#limitTombstones(spareBytes);
+    this.#limitEntries(spareBytes);
     if (this.#isAmple) return;
     if ((spareBytes === 0 && !isLow) || this.#isCrowded(0)) this.#flush();
     if (clusterVersionOf(this.#host.layout()) < 3) return;
@@ -183,8 +190,9 @@ export class DiskGuard {
     );
   }
 
-  /** Rule 6. Every member may lead groups, so each takes only its share of the space. */
-  #limitTombstones(spareBytes: number): void {
+  /** Rules 6 and 7. Every member may lead groups, so each takes only its share of the space for tombstones. */
+  #limitEntries(spareBytes: number): void {
+    this.#spareForHistory.clear();
     const canLimit = clusterVersionOf(this.#host.layout()) >= 3;
     for (const { group, members, applied } of this.#host.replicas.values()) {
       if (applied?.expiryPacer === undefined || group === METADATA_GROUP) continue;
@@ -193,8 +201,9 @@ export class DiskGuard {
         peerBytes = Math.min(peerBytes, this.#reports.get(node)?.report.spareBytes ?? Infinity);
       const ownBytes = this.#host.isDiskFull?.() === true ? 0 : this.#flushableBytes / 2 / members.length;
       const bytes = Math.min(ENTRY_TOMBSTONE_BYTES, ownBytes, Math.max(LOW_PEER_TOMBSTONE_BYTES, peerBytes));
-      const isShort = Math.min(spareBytes, peerBytes) < LIMITED_BELOW_BYTES;
-      applied.expiryPacer.bytesMax = canLimit && isShort ? Math.floor(bytes) : undefined;
+      const leastBytes = Math.min(spareBytes, peerBytes);
+      applied.expiryPacer.bytesMax = canLimit && leastBytes < LIMITED_BELOW_BYTES ? Math.floor(bytes) : undefined;
+      if (leastBytes < AMPLE_BYTES) this.#spareForHistory.set(group, Math.max(0, leastBytes - LIMITED_BELOW_BYTES));
     }
   }
 

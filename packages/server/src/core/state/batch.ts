@@ -1,8 +1,9 @@
 /**
  * What a log entry of a group holds: the commands of one turn, and how much time had passed since the entry before it.
  */
-import type { Arena, CommandBlock, Version } from '@kvorum/common';
+import type { Arena, CommandBlock, Reader, Version } from '@kvorum/common';
 import { decodeAll, OtherFormat, readCommandBlock, writeCommandBlock, Writer } from '@kvorum/common';
+import { AUTHOR_BYTES_MAX } from '@kvorum/common/internal';
 
 /** `principal` is the authenticated sender, who must own the session. It is absent for an anonymous client, and needs cluster version 2. */
 export type LoggedCommand =
@@ -16,6 +17,8 @@ export type LoggedCommand =
       readonly after: Version;
       readonly commands: CommandBlock;
       readonly principal?: number;
+      /** The name of the principal's token. It needs cluster version 3. @internal */
+      readonly author?: string;
     }
   /** Changes nothing but the revision, which is above this one then. */
   | { readonly type: 'advance'; readonly after: Version }
@@ -29,12 +32,24 @@ export interface Elapsed {
   readonly outageMs: number;
 }
 
+/** What the proposer of an entry tells the group's history. @internal */
+export interface Stamp {
+  /** Annotates the entry's changes, and decides nothing. */
+  readonly wallMs: number;
+  /** The number of groups that share the budget. */
+  readonly shares: number;
+  /** The disk space that the fullest member can spare for history; undefined if all have ample space. */
+  readonly spareBytes: number | undefined;
+}
+
 export interface Batch extends Elapsed {
   readonly commands: readonly LoggedCommand[];
   /** Bounds the tombstones of the entry's expiry and revocations. It follows the commands, and needs cluster version 3. @internal */
   readonly tombstoneBytesMax?: number | undefined;
-  /** Lowers the number of keys, and of idempotency results, that the entry expires. It comes last, and needs cluster version 3. @internal */
+  /** Lowers the number of keys, and of idempotency results, that the entry expires. It comes next, and needs cluster version 3. @internal */
   readonly expiredKeysMax?: number | undefined;
+  /** It comes last, and needs cluster version 3. @internal */
+  readonly stamp?: Stamp | undefined;
 }
 
 const kinds = [
@@ -45,6 +60,7 @@ const kinds = [
   'recover',
   'open-session-as',
   'execute-as',
+  'execute-by',
 ] as const;
 /** More than any cluster lives; keeps the sum of all a whole number. */
 const ELAPSED_MS_MAX = 2 ** 42;
@@ -54,6 +70,28 @@ const AFTER_MAX = 2 ** 52;
 const COMMANDS_MAX = 2 ** 31;
 /** Takes the place of an absent `tombstoneBytesMax` before an `expiredKeysMax`. No entry can reach it. */
 const NO_TOMBSTONE_LIMIT = 2 ** 34;
+/** Likewise for an absent `expiredKeysMax` before a stamp. */
+const NO_EXPIRY_LIMIT = 2 ** 14 - 1;
+/** The latest time that a `Date` can hold. */
+const WALL_MS_MAX = 8.64e15;
+
+/** @internal */
+export function writeStamp(writer: Writer, { wallMs, shares, spareBytes }: Stamp): void {
+  writer
+    .uint(Math.min(wallMs, WALL_MS_MAX))
+    .uint(shares)
+    .bool(spareBytes !== undefined);
+  if (spareBytes !== undefined) writer.uint(spareBytes);
+}
+
+/** @internal */
+export function readStamp(reader: Reader): Stamp {
+  return {
+    wallMs: reader.uint(WALL_MS_MAX),
+    shares: reader.uint(),
+    spareBytes: reader.bool() ? reader.uint() : undefined,
+  };
+}
 
 function writeLoggedCommand(writer: Writer, logged: LoggedCommand, revision: Version): void {
   if (logged.type === 'open-session') {
@@ -68,9 +106,10 @@ function writeLoggedCommand(writer: Writer, logged: LoggedCommand, revision: Ver
   }
   if (logged.principal !== undefined) {
     writer
-      .u8(kinds.indexOf('execute-as'))
+      .u8(kinds.indexOf(logged.author === undefined ? 'execute-as' : 'execute-by'))
       .uint(after <= revision ? 0 : after)
       .uint(logged.principal);
+    if (logged.author !== undefined) writer.text(logged.author);
   } else if (after <= revision) writer.u8(kinds.indexOf('execute'));
   else writer.u8(kinds.indexOf('execute-after')).uint(after);
   writer.uint(logged.session).uint(logged.floor);
@@ -89,13 +128,15 @@ export function loggedCount(logged: LoggedCommand): number {
 
 /** `revision` is one that the group has reached: what comes after that anyway need not say so. */
 export function encodeBatch(
-  { elapsedMs, outageMs, commands, tombstoneBytesMax, expiredKeysMax }: Batch,
+  { elapsedMs, outageMs, commands, tombstoneBytesMax, expiredKeysMax, stamp }: Batch,
   revision: Version = 0,
   arena?: Arena,
 ): Uint8Array {
   const writer = new Writer().uint(elapsedMs, ELAPSED_MS_MAX).uint(outageMs, elapsedMs).uint(commands.length);
   for (const command of commands) writeLoggedCommand(writer, command, revision);
-  if (expiredKeysMax !== undefined) writer.uint(tombstoneBytesMax ?? NO_TOMBSTONE_LIMIT).uint(expiredKeysMax);
+  if (stamp !== undefined)
+    writeStamp(writer.uint(tombstoneBytesMax ?? NO_TOMBSTONE_LIMIT).uint(expiredKeysMax ?? NO_EXPIRY_LIMIT), stamp);
+  else if (expiredKeysMax !== undefined) writer.uint(tombstoneBytesMax ?? NO_TOMBSTONE_LIMIT).uint(expiredKeysMax);
   else if (tombstoneBytesMax !== undefined) writer.uint(tombstoneBytesMax);
   return writer.finish(arena);
 }
@@ -131,14 +172,20 @@ export function decodeBatch(payload: Uint8Array): Batch {
             principal,
           };
         }
+        if (type === 'execute-by') {
+          const [principal, author, session, floor] = [r.uint(), r.text(AUTHOR_BYTES_MAX), r.uint(), r.uint()];
+          return { type: 'execute', session, floor, after, commands: readCommandBlock(r), principal, author };
+        }
         return { type: 'execute', session: r.uint(), floor: r.uint(), after, commands: readCommandBlock(r) };
       }),
     };
     if (reader.remaining === 0) return batch;
     const bytes = reader.uint();
     const tombstoneBytesMax = bytes === NO_TOMBSTONE_LIMIT ? undefined : bytes;
-    const expiredKeysMax = reader.remaining === 0 ? undefined : reader.uint();
-    return { elapsedMs, outageMs: batch.outageMs, commands: batch.commands, tombstoneBytesMax, expiredKeysMax };
+    const keys = reader.remaining === 0 ? NO_EXPIRY_LIMIT : reader.uint();
+    const expiredKeysMax = keys === NO_EXPIRY_LIMIT ? undefined : keys;
+    const stamp = reader.remaining === 0 ? undefined : readStamp(reader);
+    return { elapsedMs, outageMs: batch.outageMs, commands: batch.commands, tombstoneBytesMax, expiredKeysMax, stamp };
   });
 }
 

@@ -15,14 +15,16 @@ const SHORT_COMMAND_BYTES = 512;
 
 export function probeCommand(tables: Tables, cursor: CommandCursor, principal: number, probe: Probe): void {
   const { type } = cursor;
-  if (type === 'put') return;
+  if (type === 'put' && !tables.history.hasPrefixes) return;
   const readsMany = type === 'delete-range' || (!isBasicType(type) && cursor.end - cursor.start > SHORT_COMMAND_BYTES);
   if (readsMany || probe.takeSample()) probeDecoded(tables, cursor.decode(), principal, probe);
 }
 
 function probeDecoded(tables: Tables, command: Command, principal: number, probe: Probe): void {
-  const { keys, intents, results } = tables;
+  const { keys, intents, results, history } = tables;
   switch (command.type) {
+    case 'put':
+      return history.willKeepPrevious(command.key) ? probe.read(() => keys.get(command.key)) : undefined;
     case 'cas':
     case 'cas-version':
       return probe.read(() => keys.get(command.key));
@@ -43,6 +45,7 @@ function probeDecoded(tables: Tables, command: Command, principal: number, probe
       probe.read(() => results.get(resultName(principal, command.idempotency.key)));
       return probeDecoded(tables, command.command, principal, probe);
     case 'finish':
+      for (const revision of command.abort) probe.read(() => history.probeAbort(revision));
       for (const revision of command.commit)
         for (const { key, record } of intents.get(revision)?.writes ?? [])
           keys.probe(key, record?.version !== revision, probe);
@@ -50,7 +53,7 @@ function probeDecoded(tables: Tables, command: Command, principal: number, probe
         for (const locked of intents.get(revision)?.overdue.map(lockedBy) ?? [])
           if (typeof locked !== 'number') keys.probe(locked, true, probe);
       return;
-    case 'put':
+    case 'history-set':
     case 'lease-grant':
     case 'lease-link':
     case 'lease-renew':

@@ -1,6 +1,6 @@
 /**
- * The state machine of a group with a log: a list of tables for keys with TTLs, restores, leases, locks, idempotency keys and
- * transactions across groups. executors.ts says what commands and queries do with them, and docs/internals/state.md describes the rules.
+ * The state machine of a group with a log: a list of tables for keys with TTLs, restores, leases, locks, idempotency keys,
+ * transactions across groups and history. executors.ts says what commands and queries do with them, and docs/internals/state.md describes the rules.
  */
 import type {
   Answer,
@@ -22,6 +22,7 @@ import type { ChangeSink } from './change-sink.ts';
 import { unwatched } from './change-sink.ts';
 import { probeCommand } from './command-reads.ts';
 import { answer, execute } from './executors.ts';
+import { HistoryTable } from './history/history-table.ts';
 import { ResultTable } from './idempotency/result-table.ts';
 import { DecisionTable } from './intents/decision-table.ts';
 import { IntentTable } from './intents/intent-table.ts';
@@ -51,13 +52,24 @@ export interface LoadedTables extends Tables {
 
 export function loadTables(place: GroupStorage, { cache, metrics, changes = unwatched }: MachineOptions): LoadedTables {
   const intents = new IntentTable(place);
-  const keys = new Keyspace(place, cache, metrics, changes, intents);
+  const history = new HistoryTable(place);
+  const keys = new Keyspace(place, cache, metrics, changes, { intents, history });
   const leases = new LeaseTable(place, keys, metrics, intents);
   const decisions = new DecisionTable(place);
   const results = new ResultTable(place);
-  const all: Table[] = [keys.table, keys.restore, keys.leased, leases, keys.timers, results, intents, decisions];
+  const all: Table[] = [
+    keys.table,
+    keys.restore,
+    keys.leased,
+    leases,
+    keys.timers,
+    results,
+    intents,
+    decisions,
+    history,
+  ];
   const timed = all.filter((table) => 'expire' in table);
-  return { group: place.group, keys, leases, results, intents, decisions, all, timed };
+  return { group: place.group, keys, leases, results, intents, decisions, history, all, timed };
 }
 
 /** The work of an entry beyond which a command of this type is not executed. No other command can crowd out renewals. */
@@ -82,7 +94,8 @@ export class CoordinationMachine implements StateMachine {
 
   apply(cursor: CommandCursor, version: Version, context: ApplyContext): Execution {
     // A put is not decoded, so that it allocates nothing.
-    const { keys, intents } = this.#tables;
+    const { keys, intents, history } = this.#tables;
+    history.author = context.author;
     if (cursor.type === 'put' && intents.size === 0) return applyEncodedCommand(keys, cursor, version);
     if (context.workBytes > workBytesMax(cursor.type)) return { type: 'not-executed', ...tooMuchWork };
     return execute(this.#tables, cursor.decode(), version, context);
@@ -117,6 +130,7 @@ export class CoordinationMachine implements StateMachine {
   }
 
   expire(context: ApplyContext): void {
+    this.#tables.history.begin(context);
     for (const table of this.#tables.timed) table.expire?.(context);
   }
 
@@ -132,6 +146,10 @@ export class CoordinationMachine implements StateMachine {
 
   endLeases(revision = 0): void {
     this.#tables.leases.endAll(revision);
+  }
+
+  onRecovered(revision: Version): void {
+    this.#tables.history.reset(revision, 'recovered');
   }
 
   hasResult(name: string): boolean {

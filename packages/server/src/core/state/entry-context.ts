@@ -3,7 +3,7 @@
  */
 import type { Version } from '@kvorum/common';
 import { FENCE_REVISION_JUMP } from '@kvorum/common';
-import type { Batch } from './batch.ts';
+import type { Batch, Stamp } from './batch.ts';
 import type { ApplyContext } from './state-machine.ts';
 import { EXPIRED_KEYS_MAX } from './state-machine.ts';
 
@@ -11,6 +11,8 @@ export class EntryContext implements ApplyContext {
   logMs = 0;
   leaseMs = 0;
   principal = 0;
+  author = '';
+  stamp: Stamp | undefined;
   workBytes = 0;
   tombstoneBytesLeft = Infinity;
   expiredKeys = 0;
@@ -25,12 +27,13 @@ export class EntryContext implements ApplyContext {
     revision: Version,
     logMs: number,
     leaseMs: number,
-    limits?: Pick<Batch, 'tombstoneBytesMax' | 'expiredKeysMax'>,
+    limits?: Pick<Batch, 'tombstoneBytesMax' | 'expiredKeysMax' | 'stamp'>,
   ): void {
     this.#revision = revision;
     this.logMs = logMs;
     this.leaseMs = leaseMs;
     this.workBytes = 0;
+    this.stamp = limits?.stamp;
     this.expiredKeysMax = Math.min(limits?.expiredKeysMax ?? Infinity, EXPIRED_KEYS_MAX);
     this.expiredKeys = 0;
     this.tombstoneBytesLeft = limits?.tombstoneBytesMax ?? Infinity;

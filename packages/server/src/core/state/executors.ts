@@ -1,6 +1,7 @@
 /** What each command and query does with the tables of a group. The compiler demands an entry for every type. Stateless. */
 import type { Answer, Command, CommandResult, FenceCommand, KeyLifetime, Query, Version } from '@kvorum/common';
 import { answerQuery, applyCommand, FENCE_REVISION_JUMP } from '@kvorum/common';
+import { historyPage } from './history/history-page.ts';
 import { executeOnce } from './idempotency/execute-once.ts';
 import { CONFLICT, conflictOfCommand } from './intents/conflicts.ts';
 import { decide, finish, forget, prepareShare, resolve } from './intents/two-phase-commands.ts';
@@ -42,6 +43,10 @@ const executors: { readonly [T in Command['type']]: Executor<Extract<Command, { 
   finish: (tables, command, _, context) => finish(tables, command, context),
   resolve,
   forget,
+  'history-set': ({ history, keys }, command, revision) => {
+    if (command.purges) keys.changes.purged?.();
+    return history.configure(command, revision);
+  },
 };
 
 export function execute(tables: Tables, command: Command, revision: Version, context: ApplyContext): Execution {
@@ -67,6 +72,8 @@ export function answer(tables: Tables, query: Query, now: LogTime): Answer {
       return listLocks(leases, query, now);
     case 'removals':
       return { type: 'removals', versionMax: keys.removedVersionMax };
+    case 'history':
+      return historyPage(tables.history, query);
   }
 }
 
@@ -79,6 +86,7 @@ function fence(tables: Tables, { after, force }: FenceCommand, context: ApplyCon
   const version = context.nextRevision(after + FENCE_REVISION_JUMP);
   tables.leases.endAll(version);
   tables.keys.changes.reset(version, 'fenced');
+  tables.history.reset(version, 'fenced');
   return { type: 'fenced', version };
 }
 

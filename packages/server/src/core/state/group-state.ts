@@ -225,10 +225,12 @@ export class GroupState {
         this.#sessions.dropAll();
         this.machine.endLeases?.(this.#context.revision);
         this.#changes.reset(this.#context.jump(logged.after), 'recovered');
+        this.machine.onRecovered?.(this.#context.revision);
         return { type: 'revision' };
       case 'execute': {
         const { after, commands } = logged;
         this.#context.principal = logged.principal ?? 0;
+        this.#context.author = logged.author ?? '';
         const results = new Array<CommandOutcome>(commands.length);
         const command = new CommandCursor(commands);
         for (let place = 0; command.next(); place += 1)

@@ -28,6 +28,8 @@ export const sideKinds = {
   intent: 9,
   commit: 10,
   watermark: 11,
+  historySummary: 12,
+  historySegment: 13,
 } as const;
 
 const readOnDemand: readonly unknown[] = [
@@ -35,6 +37,7 @@ const readOnDemand: readonly unknown[] = [
   sideKinds.timer,
   sideKinds.result,
   sideKinds.resultDeadline,
+  sideKinds.historySegment,
 ];
 
 /** Whether a replica reads this record only when it needs it, and not when it opens. */

@@ -20,6 +20,7 @@ import type {
 } from '@kvorum/common';
 import type { Flush } from '../storage/record-span.ts';
 import type { AppliedStateStorage, StateRecord } from '../storage/storage-ports.ts';
+import type { Stamp } from './batch.ts';
 import type { ChangeSink } from './change-sink.ts';
 import type { Probe } from './probe.ts';
 
@@ -45,6 +46,12 @@ export interface LogTime {
 export interface ApplyContext extends LogTime {
   /** The authenticated sender of the command; 0 for an anonymous client. */
   readonly principal: number;
+  /** The name of the sender's token, or empty. @internal */
+  readonly author: string;
+  /** @internal */
+  readonly stamp: Stamp | undefined;
+  /** The last revision that was taken. @internal */
+  readonly revision: Version;
   /**
    * The work that this entry has caused beyond its size, in bytes of log that take as long to apply. The machine adds to it, by
    * amounts that are the same on every replica.
@@ -101,6 +108,8 @@ export interface StateMachine extends Table {
   query(query: Query, now?: LogTime): Answer;
   /** The group was recovered and may have lost commands: ends every lease, and reports no change. No key is newer than `revision`. */
   endLeases?(revision?: Version): void;
+  /** After a recovery, the group goes on from this revision. @internal */
+  onRecovered?(revision: Version): void;
   /** Whether a result is stored under this name of an idempotency key. @internal */
   hasResult?(name: string): boolean;
   /** What a stored record of this machine says, as clients know it. Throws CorruptRecord when it cannot be read. */

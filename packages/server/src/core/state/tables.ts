@@ -1,5 +1,6 @@
 /** The tables of a group with a log, as commands and queries see them. */
 import type { GroupId } from '@kvorum/common';
+import type { HistoryTable } from './history/history-table.ts';
 import type { ResultTable } from './idempotency/result-table.ts';
 import type { DecisionTable } from './intents/decision-table.ts';
 import type { IntentTable } from './intents/intent-table.ts';
@@ -13,4 +14,5 @@ export interface Tables {
   readonly results: ResultTable;
   readonly intents: IntentTable;
   readonly decisions: DecisionTable;
+  readonly history: HistoryTable;
 }

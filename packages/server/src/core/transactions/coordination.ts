@@ -117,12 +117,13 @@ export class Coordination {
   /** A prepare is never sent again. If its reply is lost, the participant resolves the intent. */
   #prepare(share: Share, ageMs: number | undefined, done: (problem?: Problem) => void): void {
     const { group, checks, operations } = share;
-    const { after, principal } = this.#transaction.request;
+    const { after, principal, author } = this.#transaction.request;
     const { key } = this.#transaction.command;
     const home = this.#home.group;
     const command = { type: 'prepare', key, home, base: this.#base, ageMs, checks, operations } as const;
     const request = nodeRequest(group, command, after);
-    this.#parts.host.sendToLeader(principal === undefined ? request : extended(request, { principal }), {
+    const sender = author === undefined ? { principal } : { principal, author };
+    this.#parts.host.sendToLeader(principal === undefined ? request : extended(request, sender), {
       reply: (reply) => {
         const vote = voteIn(soleOutcome(reply), share);
         if ('code' in vote) return done(vote);

@@ -1,15 +1,18 @@
 /**
- * One group of one watch: a cursor into a feed. It holds no changes, so a watcher that reads nothing costs only this object.
+ * One group of one watch: a cursor into a feed, or below it into the durable history. It holds no changes, so a watcher that reads nothing costs only this object.
  *
  * State: `#sent`, the `to` of its last part, and `#scanned`, up to which nothing is left to send. Invariant: it rests at its feed,
- * or an intent holds it, or its owner knows that it is due.
+ * or an intent or a load holds it, or its owner knows that it is due.
  */
-import type { Arena, GroupId, Version, WatchEnd, WatchProgress, WatchTarget } from '@kvorum/common';
+import type { Arena, FloorReason, GroupId, Version, WatchEnd, WatchProgress, WatchTarget } from '@kvorum/common';
 import { isCaughtUp } from '@kvorum/common/internal';
 import type { Instant } from '../instant.ts';
+import type { HistoryTable } from '../state/history/history-table.ts';
 import type { Confirmations } from './confirmations.ts';
 import type { Batch, Feed, FeedReader } from './feed.ts';
 import type { GroupFeeds } from './group-feeds.ts';
+import { rangeOf } from './group-feeds.ts';
+import type { HistoryPlace, HistoryReader } from './history-reader.ts';
 import { PART_COST } from './work.ts';
 
 /** What the subscriptions share in one turn of the node. */
@@ -27,6 +30,10 @@ export interface SubscribedGroup {
   readonly id: GroupId;
   readonly feeds: GroupFeeds;
   readonly confirmations: Confirmations;
+  readonly history: HistoryTable | undefined;
+  readonly historyReader: HistoryReader;
+  /** Then the storage may hold another state than the history describes. */
+  readonly isBeingReplaced: boolean;
 }
 
 const NO_CHANGES = new Uint8Array(0);
@@ -37,6 +44,8 @@ export class Subscription implements FeedReader {
   readonly #onDue: (subscription: Subscription) => void;
   #sent: Version;
   #scanned: Version;
+  /** Undefined while it reads the ring. */
+  #place: HistoryPlace | undefined;
   #isHeld = false;
   #hasSent = false;
   #wasCaughtUp = false;
@@ -72,11 +81,15 @@ export class Subscription implements FeedReader {
 
   /** The next changes, undefined if there is nothing to report yet, or the end. Unless it is still due, it waits to be woken. */
   read(turn: Turn, bytesMax: number): WatchProgress | WatchEnd | undefined {
-    const batch = this.#batch(turn, bytesMax);
-    if (batch === undefined) {
-      const { floor, floorReason } = this.#group.feeds.ring;
-      return { type: 'compacted', floor, reason: floorReason };
+    const recent = this.#batch(turn, bytesMax);
+    if (recent !== undefined) this.#place = undefined;
+    const batch = recent ?? this.#catchUp(turn, bytesMax);
+    if (batch === 'cold') {
+      this.#isHeld = true;
+      this.#group.historyReader.wait(this);
+      return undefined;
     }
+    if ('type' in batch) return batch;
     this.#scanned = batch.to;
     this.#isHeld = batch.isHeld;
     if (batch.isHeld) this.#group.feeds.hold(this, batch.to + 1);
@@ -94,6 +107,7 @@ export class Subscription implements FeedReader {
 
   close(): void {
     this.#group.feeds.leave(this.#feed, this);
+    this.#group.historyReader.leave(this);
   }
 
   get #isBehind(): boolean {
@@ -110,6 +124,20 @@ export class Subscription implements FeedReader {
     return batch;
   }
 
+  /** The history has no changes of locks. */
+  #catchUp(turn: Turn, bytesMax: number): Batch | WatchEnd | 'cold' {
+    const { history, historyReader, feeds, isBeingReplaced } = this.#group;
+    const { ring } = feeds;
+    const { target } = this.#feed;
+    if (history === undefined || target.type === 'lock' || history.floor >= ring.floor) return compactedAt(ring);
+    if (isBeingReplaced) return { type: 'unavailable' };
+    this.#place ??= { low: 0, high: Infinity };
+    const read = { range: rangeOf(target), from: this.#scanned, through: ring.floor, bytesMax };
+    const batch = historyReader.read(history, this.#place, read, turn.arena);
+    if (typeof batch === 'object') turn.cost += batch.cost;
+    return batch ?? compactedAt(history);
+  }
+
   #part(turn: Turn, changes: Uint8Array): WatchProgress {
     const { id: group, confirmations } = this.#group;
     const from = this.#sent;
@@ -121,4 +149,8 @@ export class Subscription implements FeedReader {
     this.#wasCaughtUp = isCaughtUp(part);
     return part;
   }
+}
+
+function compactedAt({ floor, floorReason }: { floor: Version; floorReason: FloorReason }): WatchEnd {
+  return { type: 'compacted', floor, reason: floorReason };
 }

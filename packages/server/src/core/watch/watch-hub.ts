@@ -30,7 +30,9 @@ import { refusal } from '../replies.ts';
 import type { Responder } from '../requests/responder.ts';
 import { ChangeRing } from './change-ring.ts';
 import type { ChangeSink } from '../state/change-sink.ts';
+import type { AppliedStateStorage } from '../storage/storage-ports.ts';
 import { checkWatch, isLeaseFeed } from './check-watch.ts';
+import { HistoryReader } from './history-reader.ts';
 import { ProgressRound } from './progress-round.ts';
 import { RingBudget } from './ring-budget.ts';
 import { SendQueue } from './send-queue.ts';
@@ -49,6 +51,8 @@ export interface WatchHost {
   readonly settings: Settings;
   readonly metrics: Metrics;
   readonly protocols: ProtocolTable;
+  /** @internal */
+  readonly stateStorage?: Pick<AppliedStateStorage, 'prefetch'>;
   layout(): Layout;
   sendToLeader(request: GroupRequest, waiter: Waiter): void;
   /** Has `endTurn` called, unless a turn is running. */
@@ -96,7 +100,8 @@ export class WatchHub implements WatchOwner {
     const replica = create(ring);
     if (replica.applied === undefined) return replica;
     ring.reset(replica.applied.revision, 'restarted');
-    this.#groups.set(id, new WatchedGroup(id, ring, replica.applied, (done) => this.#queryRevision(id, done)));
+    const reader = new HistoryReader(this.#host.stateStorage ?? {});
+    this.#groups.set(id, new WatchedGroup(id, ring, reader, replica.applied, (done) => this.#queryRevision(id, done)));
     return replica;
   }
 

@@ -8,19 +8,22 @@
 import type { GroupId, Version, WatchEnd, WatchTarget } from '@kvorum/common';
 import { WATCH_PROGRESS_MS } from '@kvorum/common';
 import type { Instant } from '../instant.ts';
+import type { HistoryTable } from '../state/history/history-table.ts';
 import type { IntentTable } from '../state/intents/intent-table.ts';
 import { rangeLock } from '../state/intents/lock-set.ts';
 import type { ChangeRing } from './change-ring.ts';
 import type { RevisionQuery } from './confirmations.ts';
 import { Confirmations } from './confirmations.ts';
 import { GroupFeeds, rangeOf } from './group-feeds.ts';
+import type { HistoryReader } from './history-reader.ts';
 import type { SubscribedGroup } from './subscription.ts';
 import type { Watch } from './watch.ts';
 
 /** What watches need of a replica's applied state. */
 export interface WatchedState {
   readonly revision: Version;
-  readonly tables?: { readonly intents: Pick<IntentTable, 'blockerOf'> } | undefined;
+  readonly tables?: { readonly intents: Pick<IntentTable, 'blockerOf'>; readonly history?: HistoryTable } | undefined;
+  readonly isBeingReplaced?: boolean;
 }
 
 interface Start {
@@ -34,16 +37,32 @@ export class WatchedGroup implements SubscribedGroup {
   readonly id: GroupId;
   readonly feeds: GroupFeeds;
   readonly confirmations: Confirmations;
+  readonly historyReader: HistoryReader;
   readonly #applied: WatchedState;
   readonly #watches = new Set<Watch>();
   readonly #starts = new Map<Watch, Start>();
   #needsQuery = false;
 
-  constructor(id: GroupId, ring: ChangeRing, applied: WatchedState, query: RevisionQuery) {
+  constructor(
+    id: GroupId,
+    ring: ChangeRing,
+    historyReader: HistoryReader,
+    applied: WatchedState,
+    query: RevisionQuery,
+  ) {
     this.id = id;
     this.feeds = new GroupFeeds(ring, applied);
     this.confirmations = new Confirmations(query);
+    this.historyReader = historyReader;
     this.#applied = applied;
+  }
+
+  get history(): HistoryTable | undefined {
+    return this.#applied.tables?.history;
+  }
+
+  get isBeingReplaced(): boolean {
+    return this.#applied.isBeingReplaced === true;
   }
 
   get isWatched(): boolean {

@@ -99,6 +99,7 @@ function locksOfCommand(tables: Tables, command: Command, entry: Work): Locks | 
     case 'finish':
     case 'resolve':
     case 'forget':
+    case 'history-set':
       return undefined;
   }
 }
@@ -119,6 +120,9 @@ function locksOfRead(query: Query | GetBlock, reply: ReadReply): Locks | undefin
       const next = reply.type === 'page' ? reply.next : undefined;
       return rangeLock(reverse ? { start: next ?? start, end } : { start, end: next ?? end }, false);
     }
+    case 'history':
+      // Later pages lie before the first, which has waited for the intents among them.
+      return query.before === undefined ? rangeLock({ start: query.key, end: query.end }, false) : undefined;
     case 'lock-state':
     case 'lock-list':
     case 'removals':

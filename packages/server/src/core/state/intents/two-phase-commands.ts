@@ -100,6 +100,7 @@ function finishIntent(tables: Tables, revision: Version, isCommitted: boolean, c
   if (intent === undefined) return;
   if (isCommitted) applyWrites(tables, intent, context);
   keys.changes.finished(revision, isCommitted);
+  tables.history.finished(revision, isCommitted);
   for (const locked of intent.overdue.map(lockedBy)) {
     if (typeof locked === 'number') leases.resumeExpiry(locked, context);
     else keys.resumeExpiry(locked, context);

@@ -1,15 +1,17 @@
 /**
  * The keys of a group with the tables that follow them. Every change of a key passes through `#change`, which updates those tables and
- * reports the change to watches.
+ * reports the change to watches and to the history.
  *
  * Invariants: a key's own record says what ends it; a key with a deadline has a timer for that deadline, unless its expiry waits for an
  * intent. A plain put reads nothing, so it may leave one stale timer, which is discarded when it fires.
  */
 import type { Counter, Metrics, Records, Version } from '@kvorum/common';
-import { bytesToMapKey, mapKeyToBytes } from '@kvorum/common';
+import { bytesToMapKey, mapKeyToBytes, NO_KEY } from '@kvorum/common';
 import type { ChangeSink } from '../change-sink.ts';
 import { TimerIndex } from '../expiry/timer-index.ts';
 import type { Timer } from '../expiry/timer-records.ts';
+import type { HistoryTable } from '../history/history-table.ts';
+import { DELETE, EXPIRED, PUT } from '../history/segment.ts';
 import type { Write } from '../intents/intent-record.ts';
 import type { IntentTable } from '../intents/intent-table.ts';
 import { keyLock } from '../intents/lock-set.ts';
@@ -29,6 +31,11 @@ type Cause = 'put' | 'touch' | Removal;
 
 const NO_LIFETIME: Lifetime = {};
 
+interface Neighbours {
+  readonly intents: IntentTable;
+  readonly history: HistoryTable;
+}
+
 export class Keyspace implements Records {
   readonly table: KeyTable;
   readonly restore: RestoreTable;
@@ -36,16 +43,24 @@ export class Keyspace implements Records {
   readonly timers: TimerIndex;
   readonly changes: ChangeSink;
   readonly #intents: IntentTable;
+  readonly #history: HistoryTable;
   readonly #expirations: Counter;
   #removedVersionMax: Version = 0;
 
-  constructor(place: GroupStorage, cache: RecordCache, metrics: Metrics, changes: ChangeSink, intents: IntentTable) {
+  constructor(
+    place: GroupStorage,
+    cache: RecordCache,
+    metrics: Metrics,
+    changes: ChangeSink,
+    { intents, history }: Neighbours,
+  ) {
     this.table = new KeyTable(place, cache);
     this.restore = new RestoreTable(place);
     this.leased = new LeasedKeys(place);
     this.timers = new TimerIndex(place, (timer, context) => this.#onTimer(timer, context));
     this.changes = changes;
     this.#intents = intents;
+    this.#history = history;
     this.#expirations = metrics.counter('expirations_total', { kind: 'key' });
   }
 
@@ -60,7 +75,7 @@ export class Keyspace implements Records {
 
   /** Reads what a change of the key reads, unless it is a plain put. */
   probe(key: Uint8Array, readsRecord: boolean, probe: Probe): void {
-    if (readsRecord) probe.read(() => this.get(key));
+    if (readsRecord || this.#history.willKeepPrevious(key)) probe.read(() => this.get(key));
     if (this.timers.size > 0) probe.read(() => this.timers.deadlineOf(bytesToMapKey(key)));
   }
 
@@ -94,7 +109,7 @@ export class Keyspace implements Records {
     this.#change(version === revision ? 'put' : 'touch', version, key, 0, key.length, value, 0, value.length, record);
   }
 
-  /** Reports the writes of an intent to watches, which hold them back until it has finished. */
+  /** Reports the writes of an intent to watches and to the history, which hold them back until it has finished. */
   announce(writes: readonly Write[], revision: Version): void {
     const changes = writes.filter(({ key, record }) =>
       record ? record.version === revision : this.get(key) !== undefined,
@@ -103,6 +118,11 @@ export class Keyspace implements Records {
       revision,
       changes.map(({ key, record }) => ({ key, value: record?.value })),
     );
+    for (const { key, record } of changes) {
+      const value = record?.value ?? NO_KEY;
+      this.#record(record ? PUT : DELETE, revision, key, 0, key.length, value, 0, value.length);
+    }
+    this.#history.prepared(revision);
   }
 
   /** Like `write`, without an event. */
@@ -140,6 +160,11 @@ export class Keyspace implements Records {
     valueEnd: number,
     lifetime: Lifetime | undefined,
   ): void {
+    if (cause !== 'touch' && cause !== 'dropped') {
+      const kind = cause === 'put' ? PUT : cause === 'delete' ? DELETE : EXPIRED;
+      this.#record(kind, version, key, keyStart, keyEnd, value ?? NO_KEY, valueStart, valueEnd);
+    }
+
     if (value === undefined) {
       this.table.remove(key);
       this.restore.onRemoved(key, cause === 'expired');
@@ -153,6 +178,24 @@ export class Keyspace implements Records {
 
     if (cause === 'put') this.changes.put(key, keyStart, keyEnd, version, value as Uint8Array, valueStart, valueEnd);
     else if (cause === 'delete' || cause === 'expired') this.changes[cause](key, version);
+  }
+
+  /** Must precede the change. The removal of a leased key keeps no previous value, so that the end of a lease reads nothing. */
+  #record(
+    kind: number,
+    revision: Version,
+    key: Uint8Array,
+    keyStart: number,
+    keyEnd: number,
+    value: Uint8Array,
+    valueStart: number,
+    valueEnd: number,
+  ): void {
+    const keepsPrevious =
+      this.#history.keepsPrevious(key, keyStart, keyEnd) &&
+      (kind === PUT || this.leased.leaseOf(bytesToMapKey(key)) === undefined);
+    const previous = keepsPrevious ? this.get(key.subarray(keyStart, keyEnd)) : undefined;
+    this.#history.add(kind, revision, key, keyStart, keyEnd, value, valueStart, valueEnd, previous);
   }
 
   /** A leased key has no timer, so the end of a lease reads nothing. */

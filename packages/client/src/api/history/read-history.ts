@@ -1,0 +1,130 @@
+/** Implements `client.history`: merges the pages of the groups by time, and holds one page of each. */
+import type { GroupId, KeyRange, Layout, Version } from '@kvorum/common';
+import { groupOfKey, KvorumError, PAGE_KEYS_MAX } from '@kvorum/common';
+import type { HistoryPosition, HistoryQuery, PastChange } from '@kvorum/common/internal';
+import { dataGroups } from '@kvorum/common/internal';
+import { checkLimit, describe, keyBytes, keyRange } from '../arguments.ts';
+import type { ClientContext } from '../context.ts';
+import type { CallOptions } from '../key-value.ts';
+import { unexpected, withGetter, withKeyText, withText } from '../results.ts';
+import { timeSlice } from '../time-slices.ts';
+import { refuseUnknownOptions } from '../unknown-options.ts';
+import type { HistoryEntry, HistoryOptions } from './history.ts';
+
+/** Where a group's remaining changes end. */
+type Place = HistoryPosition & { readonly group: GroupId };
+type Start = Pick<Place, 'group'> & Partial<Place>;
+type Filter = Omit<HistoryQuery, 'before'>;
+
+/** One group's part of the history, page by page. */
+export class GroupHistory {
+  /** Undefined if no change is left. It is known after the first `fill`. */
+  place: Place | undefined;
+  readonly #context: ClientContext;
+  readonly #options: CallOptions;
+  readonly #group: GroupId;
+  #query: HistoryQuery | undefined;
+  /** The oldest first. */
+  #changes: PastChange[] = [];
+
+  constructor(context: ClientContext, options: CallOptions, filter: Filter, { group, segment, offset = 0 }: Start) {
+    this.#context = context;
+    this.#options = options;
+    this.#group = group;
+    this.#query = { ...filter, before: segment === undefined ? undefined : { segment, offset } };
+  }
+
+  get newest(): PastChange | undefined {
+    return this.#changes.at(-1);
+  }
+
+  /** Reads pages until it has a change, or none is left. */
+  async fill(): Promise<void> {
+    while (this.#changes.length === 0 && this.#query !== undefined) {
+      const { reply } = await this.#context.submit(this.#query, this.#options, undefined, this.#group);
+      if (reply.type !== 'history') throw unexpected(reply);
+      this.#changes = reply.changes.toReversed();
+      this.#query = reply.next && { ...this.#query, before: reply.next };
+    }
+    const position = this.newest?.position;
+    this.place = position && { group: this.#group, segment: position.segment, offset: position.offset + 1 };
+  }
+
+  take(): PastChange {
+    const change = this.#changes.pop() as PastChange;
+    this.place = { group: this.#group, ...change.position };
+    return change;
+  }
+}
+
+export function filterOf({ start, end }: KeyRange, limit: number, sinceWallMs = 0, version?: Version): Filter {
+  return { type: 'history', key: start, end, sinceWallMs, version, changesMax: Math.min(limit, PAGE_KEYS_MAX) };
+}
+
+export function rangeOfKey(key: Uint8Array): KeyRange {
+  return { start: key, end: Uint8Array.of(...key, 0) };
+}
+
+export async function* readHistory(
+  context: ClientContext,
+  options: HistoryOptions,
+): AsyncGenerator<HistoryEntry, void, undefined> {
+  refuseUnknownOptions.history(options);
+  const { key: givenKey, prefix, since, cursor } = options ?? {};
+  if ((givenKey === undefined) === (prefix === undefined))
+    throw new KvorumError('bad-request', 'history() needs either a key or a prefix, as in history({ key })');
+  const key = givenKey === undefined ? undefined : keyBytes(givenKey).slice();
+  const limit = checkLimit(options.limit);
+  const filter = filterOf(key ? rangeOfKey(key) : keyRange({ prefix }), limit, checkSince(since));
+  const layout = context.core.layout ?? (await context.ready(options));
+  const parts = startsOf(layout, key, cursor).map((start) => new GroupHistory(context, options, filter, start));
+  for (let left = limit, spent = parts; left > 0; left -= 1) {
+    await Promise.all(spent.map((part) => part.fill()));
+    let next: GroupHistory | undefined;
+    for (const part of parts) if ((part.newest?.wallMs ?? -1) > (next?.newest?.wallMs ?? -1)) next = part;
+    if (next === undefined) return;
+    const change = next.take();
+    spent = [next];
+    await timeSlice();
+    yield entryOf(
+      change,
+      parts.map(({ place }) => place),
+    );
+  }
+}
+
+function checkSince(since: unknown): number {
+  if (since === undefined) return 0;
+  if (since instanceof Date && !Number.isNaN(since.getTime())) return Math.max(0, since.getTime());
+  const message = `since must be a valid Date, such as new Date(Date.now() - 3_600_000); got ${describe(since)}`;
+  throw new KvorumError('bad-request', message);
+}
+
+/** A cursor lists `group.segment.offset` for each group that has changes left. */
+function startsOf(layout: Layout, key: Uint8Array | undefined, cursor: unknown): readonly Start[] {
+  const groups = key === undefined ? dataGroups(layout) : [groupOfKey(layout, key)];
+  if (cursor === undefined) return groups.map((group) => ({ group }));
+  const unnamed = new Set(groups);
+  return (typeof cursor === 'string' ? cursor.split('_', groups.length + 1) : ['']).map((text) => {
+    const [group = 0, segment = 0, offset = 0] = text.split('.').map(Number);
+    if (/^\d{1,5}\.\d{1,15}\.\d{1,15}$/.test(text) && unnamed.delete(group)) return { group, segment, offset };
+    const message = 'the cursor does not belong to this history; pass that of an entry for the same key or prefix';
+    throw new KvorumError('bad-cursor', message);
+  });
+}
+
+function entryOf(change: PastChange, places: readonly (Place | undefined)[]): HistoryEntry {
+  const { type, key, revision, wallMs, author, value, previous } = change;
+  const entry = {
+    type,
+    key: new Uint8Array(key),
+    version: revision,
+    time: new Date(wallMs),
+    author: author === '' ? undefined : author,
+    value: value && new Uint8Array(value),
+    previous: previous && withText({ version: previous.version, value: new Uint8Array(previous.value) }),
+  };
+  const cursor = (): string =>
+    places.flatMap((place) => (place ? `${place.group}.${place.segment}.${place.offset}` : [])).join('_');
+  return withGetter(withKeyText(withText(entry)), 'cursor', cursor) as HistoryEntry;
+}

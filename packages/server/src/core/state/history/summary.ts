@@ -1,0 +1,114 @@
+/** The record that describes a group's history, and holds its open segment. A replica reads it when it opens. */
+import type { FloorReason, Reader, Version } from '@kvorum/common';
+import { DecodeError, FRAME_BYTES_MAX, Writer } from '@kvorum/common';
+import type { HistoryPolicy } from '@kvorum/common/internal';
+import {
+  floorReasons,
+  HISTORY_AGE_MS_DEFAULT,
+  HISTORY_BYTES_DEFAULT,
+  readHistoryPolicy,
+  writeHistoryPolicy,
+} from '@kvorum/common/internal';
+import type { Stamp } from '../batch.ts';
+import { readStamp, writeStamp } from '../batch.ts';
+import type { RecordKind } from '../side-records.ts';
+import { SIDE_RECORD, sideKinds } from '../side-records.ts';
+import { checkSegment } from './segment.ts';
+
+/** Consecutive segments, which are trimmed together. */
+export interface Span {
+  /** The number of its first segment. It ends where the next span begins, and the last span with the open segment. */
+  readonly first: number;
+  /** The log times of its first and last changes. */
+  readonly fromLogMs: number;
+  toLogMs: number;
+  /** The revision of its last change. */
+  through: Version;
+  /** No change in it has a later wall-clock time. */
+  wallMsMax: number;
+  bytes: number;
+}
+
+export interface Summary {
+  policy: HistoryPolicy;
+  /** That of the last entry that had one. */
+  stamp: Stamp;
+  isRecording: boolean;
+  /** While the group is recording, it has every change above this revision. */
+  floor: Version;
+  floorReason: FloorReason;
+  /** Oldest first. */
+  readonly spans: Span[];
+  /** The segments from this number to the first span are trimmed, and still stored. */
+  firstStored: number;
+  openNumber: number;
+  openSinceLogMs: number;
+  readonly open: Writer;
+  /** The segment of each open intent that has changes, by the intent's revision. */
+  readonly pending: Map<Version, number>;
+}
+
+export function emptySummary(): Summary {
+  return {
+    policy: { isEnabled: true, ageMs: HISTORY_AGE_MS_DEFAULT, bytes: HISTORY_BYTES_DEFAULT, prefixes: [] },
+    stamp: { wallMs: 0, shares: 0, spareBytes: undefined },
+    isRecording: false,
+    floor: 0,
+    floorReason: 'overtaken',
+    spans: [],
+    firstStored: 0,
+    openNumber: 0,
+    openSinceLogMs: 0,
+    open: new Writer(new Uint8Array(0)),
+    pending: new Map(),
+  };
+}
+
+/** Leaves room to count on. */
+const NUMBER_MAX = 2 ** 48;
+
+export const summaryRecord: RecordKind<Summary> = {
+  prefix: [SIDE_RECORD, sideKinds.historySummary],
+  what: (group) => `the summary of the history of group ${group}`,
+  write: (writer, summary) => {
+    writeHistoryPolicy(writer, summary.policy);
+    writeStamp(writer, summary.stamp);
+    writer.bool(summary.isRecording).uint(summary.floor).u8(floorReasons.indexOf(summary.floorReason));
+    writer.list(summary.spans, (w, { first, fromLogMs, toLogMs, through, wallMsMax, bytes }) =>
+      w.uint(first).uint(fromLogMs).uint(toLogMs).uint(through).uint(wallMsMax).uint(bytes),
+    );
+    writer.uint(summary.firstStored).uint(summary.openNumber).uint(summary.openSinceLogMs).bytes(summary.open.written);
+    writer.list([...summary.pending], (w, [revision, segment]) => w.uint(revision).uint(segment));
+  },
+  read: (reader) => {
+    const summary = {
+      policy: readHistoryPolicy(reader),
+      stamp: readStamp(reader),
+      isRecording: reader.bool(),
+      floor: reader.uint(),
+      floorReason: floorReasons[reader.uint(floorReasons.length - 1)] as FloorReason,
+      spans: reader.list(FRAME_BYTES_MAX, readSpan),
+      firstStored: reader.uint(NUMBER_MAX),
+      openNumber: reader.uint(NUMBER_MAX),
+      openSinceLogMs: reader.uint(),
+      open: new Writer(new Uint8Array(0)).raw(reader.bytes(FRAME_BYTES_MAX)),
+      pending: new Map(reader.list(FRAME_BYTES_MAX, (r) => [r.uint(), r.uint(NUMBER_MAX)] as const)),
+    };
+    checkSegment(summary.open.written);
+    const numbers = [summary.firstStored, ...summary.spans.map(({ first }) => first), summary.openNumber];
+    if (numbers.some((number, place) => number < (numbers[place - 1] ?? 0)))
+      throw new DecodeError('its segments are out of order');
+    return summary;
+  },
+};
+
+function readSpan(reader: Reader): Span {
+  return {
+    first: reader.uint(),
+    fromLogMs: reader.uint(),
+    toLogMs: reader.uint(),
+    through: reader.uint(),
+    wallMsMax: reader.uint(),
+    bytes: reader.uint(NUMBER_MAX),
+  };
+}
