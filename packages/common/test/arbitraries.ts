@@ -92,6 +92,7 @@ const stepResult = fc.oneof(
   tagged('touched', { existed: fc.boolean() }),
 );
 const part = fc.record({ group, grantedAt: uint });
+const position = fc.record({ segment: uint, offset: uint });
 const leaseStatus = { lease: uint, ttlMs: uint, remainingMs: uint, grantedAt: uint, parts: few(part), keyCount: uint };
 
 const failureCode = fc.constantFrom<FailureCode>(
@@ -139,6 +140,14 @@ const plainCommand: fc.Arbitrary<Command> = fc.oneof(
   tagged('lease-revoke', { key: bytes, lease: uint }),
   tagged('lease-break', { key: bytes, lease: uint }),
   tagged('lease-list', { key: bytes, after: uint }),
+  tagged('history-set', {
+    key: bytes,
+    purges: fc.boolean(),
+    isEnabled: optional(fc.boolean()),
+    ageMs: optional(uint),
+    bytes: optional(uint),
+    prefixes: optional(few(bytes)),
+  }),
   tagged('lock', { key: bytes, lease: uint, ttlMs: uint, permits: uint, value: bytes, waits: fc.boolean() }),
   tagged('lock', {
     key: bytes,
@@ -169,6 +178,13 @@ export const commandResult: fc.Arbitrary<CommandResult> = fc.oneof(
   ...outcomes,
   verdict,
   tagged('settled', fates),
+  tagged('history-policy', {
+    isEnabled: fc.boolean(),
+    ageMs: uint,
+    bytes: uint,
+    prefixes: few(bytes),
+    retainedBytes: uint,
+  }),
   tagged('range-deleted', { count: uint, next: expected }),
   tagged('lease', leaseStatus),
   tagged('renewed', { leases: few(optional(fc.record({ grantedAt: uint, parts: few(part) }))) }),
@@ -184,6 +200,14 @@ const query = fc.oneof(
   fc.record({ type: fc.constant('get' as const), key: bytes }),
   tagged('ttl', { key: bytes }),
   tagged('removals', { key: bytes }),
+  tagged('history', {
+    key: bytes,
+    end: expected,
+    before: optional(position),
+    sinceWallMs: uint,
+    version: optional(uint),
+    changesMax: uint,
+  }),
   tagged('lock-state', { key: bytes, token: uint }),
   tagged('lock-list', { key: bytes, end: expected, locksMax: uint }),
   fc.record({
@@ -237,6 +261,22 @@ export const groupReply: fc.Arbitrary<GroupReply> = fc.oneof(
     served,
   }),
   tagged('removals', { versionMax: uint, served }),
+  tagged('history', {
+    changes: few(
+      fc.record({
+        position,
+        type: fc.constantFrom('put', 'delete', 'expired'),
+        key: bytes,
+        revision: uint,
+        wallMs: uint,
+        author: fc.string(),
+        value: expected,
+        previous: optional(fc.record({ version: uint, value: bytes })),
+      }),
+    ),
+    next: optional(position),
+    served,
+  }),
   tagged('lock-state', {
     permits: uint,
     holders: few(fc.record({ token: uint, value: bytes })),

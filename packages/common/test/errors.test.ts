@@ -33,6 +33,7 @@ const table: readonly (readonly [ErrorCode, retryable: boolean, Outcome])[] = [
   ['bad-cursor', false, 'not-applied'],
   ['idempotency-conflict', false, 'not-applied'],
   ['snapshot-expired', true, 'not-applied'],
+  ['not-in-history', false, 'not-applied'],
 ];
 
 describe('errors', () => {

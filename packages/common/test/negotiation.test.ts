@@ -44,7 +44,18 @@ it('sends protocol 10 only the basic operations, wherever they are in a batch', 
     expect(dialectOf(10).supports(body)).toBe(types.every((type) => known.includes(type)));
     const steps = commands.map(unwrapped).flatMap((command) => (command.type === 'atomic' ? command.operations : []));
     const hasInitialTtl = steps.some((step) => 'expiry' in step && step.expiry.type === 'initial-ttl');
-    const newer = ['lock-list', 'removals', 'distributed', 'prepare', 'decide', 'finish', 'resolve', 'forget'];
+    const newer = [
+      'lock-list',
+      'removals',
+      'distributed',
+      'prepare',
+      'decide',
+      'finish',
+      'resolve',
+      'forget',
+      'history',
+      'history-set',
+    ];
     const isNewer = [...types, ...commands.map((command) => unwrapped(command).type)].some((type) =>
       newer.includes(type),
     );

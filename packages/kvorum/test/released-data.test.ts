@@ -69,6 +69,38 @@ it.concurrent.for([4, 5, 6])(
   },
 );
 
+it.concurrent('opens directories with a history, and resumes a watch from it', async ({ at }) => {
+  const expected = unpack('format-6-history', at('.'));
+  const { cursor, entries } = JSON.parse(readFileSync(at('history.json'), 'utf8')) as {
+    cursor: string;
+    entries: { keyText: string; type: string; version: number }[];
+  };
+  const prepare = async (client: Client): Promise<void> => {
+    const found = [];
+    for await (const { key, type, version, time, value, previous } of client.history({ prefix: 'past/' }))
+      found.push({
+        keyText: Buffer.from(key).toString(),
+        type,
+        version,
+        time,
+        bytes: value?.length,
+        previous: previous?.version,
+      });
+    expect(JSON.parse(JSON.stringify(found))).toEqual(entries);
+    expect(await client.cluster.setHistory({})).toMatchObject({ keepPrevious: ['past/'] });
+
+    const resumed = [];
+    await using watch = client.watch({ prefix: 'past/', from: cursor });
+    for await (const event of watch) {
+      if (event.type !== 'stale' && event.type !== 'resumed')
+        resumed.push('key' in event ? `${event.keyText} ${event.version}` : event.type);
+      if (resumed.length === entries.length) break;
+    }
+    expect(resumed.sort()).toEqual(entries.map(({ keyText, version }) => `${keyText} ${version}`).sort());
+  };
+  expect(await served(at('.'), { prepare })).toEqual(expected);
+});
+
 it.concurrent('opens directories with value files', async ({ at }) => {
   const expected = unpack('format-6-values', at('.'));
   expect(readdirSync(at('n1/state')).join()).toContain('values-');

@@ -230,6 +230,7 @@ describe.concurrent('under faults', () => {
   it('a watch resets when the history has moved on at every member, and a mirror reports the differences', async () => {
     await using cluster = await startTestCluster({ nodes: 1, partitions: 2 });
     const client = await cluster.connect();
+    await client.cluster.setHistory({ bytes: 4 * 1024 * 1024 });
     await Promise.all([client.put('kept', '1'), client.put('gone', '1')]);
     await using watch = client.watch({ prefix: '' });
     await using mirror = await client.mirror('');

@@ -98,11 +98,12 @@ export interface HistoryPolicyResult extends HistoryPolicy {
   readonly version?: undefined;
 }
 
-const feature = { clusterVersion: 3, displayName: 'history', metricLabel: 'history', isGroupAddressed: true } as const;
+const feature = { clusterVersion: 3, displayName: 'history', isGroupAddressed: true } as const;
 
 export const historyQuery: Definition<HistoryQuery> = {
   ...feature,
   tag: 6,
+  metricLabel: 'scan',
   scope: rangeScope,
   write: (writer, { end, before, sinceWallMs, version, changesMax }) => {
     writeOptionalBytes(writer, end);
@@ -144,6 +145,7 @@ export const historyAnswer: AnswerDefinition<HistoryAnswer> = {
 export const historySetCommand: CommandDefinition<HistorySetCommand> = {
   ...feature,
   tag: 22,
+  metricLabel: 'delete-range',
   scope: 'group',
   write: (writer, { purges, isEnabled, ageMs, bytes, prefixes }) => {
     writeOptionalUint(writer.bool(purges), isEnabled === undefined ? undefined : Number(isEnabled));

@@ -27,7 +27,7 @@ export interface MetricFamily {
 export type RequestOperation =
   | Exclude<
       OperationType,
-      `lease-${string}` | 'idempotent' | 'lock-list' | 'removals' | 'history-set' | TwoPhaseCommand['type']
+      `lease-${string}` | 'idempotent' | 'lock-list' | 'removals' | `history${string}` | TwoPhaseCommand['type']
     >
   | 'lease'
   | 'open-session'

@@ -1,5 +1,6 @@
 /** Values that many tests of the core need. */
 import type { Command, GroupId, Layout, NodeId, OperationType, Writer } from '@kvorum/common';
+import type { HistoryQuery, HistorySetCommand } from '@kvorum/common/internal';
 import {
   decodeUtf8,
   defaultSettings,
@@ -137,6 +138,16 @@ export class ScriptedProtocol implements ReplicationProtocol {
 }
 
 /** The machine that servers run, with a small cache. */
+export function setHistory(change: Partial<HistorySetCommand>): HistorySetCommand {
+  const unchanged = { isEnabled: undefined, ageMs: undefined, bytes: undefined, prefixes: undefined };
+  return { type: 'history-set', key: b(''), purges: false, ...unchanged, ...change };
+}
+
+export function historyOf(start: string, end?: string, more: Partial<HistoryQuery> = {}): HistoryQuery {
+  const page = { before: undefined, sinceWallMs: 0, version: undefined, changesMax: 1000, ...more };
+  return { type: 'history', key: b(start), end: end === undefined ? undefined : b(end), ...page };
+}
+
 export const createMachine: StateMachineFactory = (group, storage, changes) =>
   new CoordinationMachine(group, storage, { cache: new RecordCache(4096), metrics: new MetricsRegistry(), changes });
 

@@ -154,6 +154,7 @@ function command(target: Target): Command {
     'lease-renew': () => ({ key: NO_KEY, leases: [lease, lease] }),
     'lease-revoke': () => ({ key: NO_KEY, lease }),
     'lease-break': () => ({ key: NO_KEY, lease }),
+    'history-set': () => ({ key: NO_KEY, purges: false, isEnabled: true, ageMs: 1000, bytes: 1000, prefixes: [key] }),
     'lease-list': () => ({ key: NO_KEY, after: 0 }),
     lock: () => ({
       key,
@@ -191,6 +192,15 @@ function groupRequest(target: Target): GroupRequest {
     { ...ANY_PAGE, end: key },
     { type: 'ttl', key } as const,
     { type: 'removals', key } as const,
+    {
+      type: 'history',
+      key: NO_KEY,
+      end: key,
+      before: { segment: 1, offset: 9 },
+      sinceWallMs: 0,
+      version: 1,
+      changesMax: 2,
+    } as const,
     { type: 'lock-state', key, token: 1 } as const,
     { type: 'lock-list', key: NO_KEY, end: key, locksMax: 2 } as const,
   ]);

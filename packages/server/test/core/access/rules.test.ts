@@ -21,7 +21,7 @@ import { hasKey, hasRange } from '../../../src/core/access/prefixes.ts';
 import { isWithin } from '../../../src/core/access/rules.ts';
 import type { MemoryCluster } from '../changes/memory-cluster.ts';
 import { at, NODE_CERTIFICATE } from '../changes/memory-cluster.ts';
-import { add, b, cas, casVersion, put, remove } from '../values.ts';
+import { add, b, cas, casVersion, historyOf, put, remove, setHistory } from '../values.ts';
 import {
   access,
   ANONYMOUS,
@@ -145,6 +145,7 @@ const groupWide: Record<GroupWide, (readonly [Command, readonly string[]])[]> = 
   'lease-link': [[{ type: 'lease-link', key: NO_KEY, lease: LEASE, part: undefined }, WRITERS]],
   'lease-renew': [[{ type: 'lease-renew', key: NO_KEY, leases: [LEASE] }, WRITERS]],
   'lease-revoke': [[{ type: 'lease-revoke', key: NO_KEY, lease: LEASE }, WRITERS]],
+  'history-set': [[setHistory({}), ADMINS]],
   'lease-break': [[{ type: 'lease-break', key: NO_KEY, lease: LEASE }, ADMINS]],
   'lease-list': [[{ type: 'lease-list', key: NO_KEY, after: 0 }, WRITERS]],
   fence: [
@@ -195,6 +196,11 @@ const queries: Record<(Query | GetBlock)['type'], (readonly [string, Query | Get
     { type: 'removals', key: b(key) },
     INSIDE.includes(key) ? READERS : ALL_READERS,
   ]),
+  history: [
+    ['the history of a prefix', historyOf('app/', 'app0'), READERS],
+    ['the history past a prefix', historyOf('app/'), ALL_READERS],
+    ['the history before a prefix', historyOf('', 'app0'), ALL_READERS],
+  ],
   'lock-list': [
     ['locks in a prefix', { type: 'lock-list', key: b('app/'), end: b('app0'), locksMax: 1 }, READERS],
     ['locks past a prefix', { type: 'lock-list', key: b('app/'), end: undefined, locksMax: 1 }, ALL_READERS],

@@ -15,7 +15,7 @@ import { MACHINE_RECORD } from '../../../src/core/state/state-machine.ts';
 import { spansOf } from '../../../src/core/storage/record-span.ts';
 import { toGroup } from '../access/secured-cluster.ts';
 import { at, MemoryCluster } from '../changes/memory-cluster.ts';
-import { b, put } from '../values.ts';
+import { b, put, setHistory } from '../values.ts';
 
 const GROUP = 1;
 const TOMBSTONE = new Uint8Array();
@@ -181,33 +181,45 @@ it('a transfer stays at its position once the queued changes would exceed their 
   expect(transfer.installed.index).toBe(1 + 3);
 });
 
-it('a move finishes with a short log, although its copy outlasts the retention many times', () => {
-  expectMark('snapshot-followed-flush');
-  const log = { retainedEntriesMax: 2, retainedBytesMax: 1000, retainedForSnapshotBytesMax: 30_000, flushBytes: 2000 };
-  const limits = { ...log, snapshotChunkBytes: 1000, snapshotBytesPerSecond: 10_000 };
-  const cluster = MemoryCluster.form(3, { partitions: 1, settings: settingsWith({ limits }) });
-  const opened = cluster.ask(1, toGroup({ type: 'open-session', group: GROUP }));
-  const session = opened?.type === 'session' ? opened.session : 0;
-  let sequence = 0;
-  const write = (): void => {
-    const command = put(`key ${((sequence += 1) * 7) % 60}`, `${sequence}`.repeat(1000).slice(0, 1000));
-    const commands = encodeCommands([{ sequence, command }]);
-    cluster.ask(1, toGroup({ type: 'execute', group: GROUP, session, floor: sequence, after: 0, commands }));
-  };
-  while (sequence < 70) write();
-  const { node, metrics, stateStorage } = cluster.startSpare(4);
-  cluster.request(1, { type: 'add', addresses: [at(4)] });
-  cluster.request(1, { type: 'drain', nodes: [3] });
-  const copiedBytes = (): number => metrics.value('snapshot_bytes_total', { direction: 'received' }) ?? 0;
-  let entriesMax = 0;
-  while (!cluster.layout.groups[GROUP]?.members.includes(node.id) && sequence < 600) {
-    write();
-    const { logLength = 0, compactedIndex = 0 } = cluster.server(1).node.group(GROUP)?.log ?? {};
-    entriesMax = Math.max(entriesMax, logLength - compactedIndex);
-  }
-  expect(sequence).toSatisfy((writes: number) => writes > 70 + 3 * 30 && writes < 600);
-  expect(entriesMax).toBeLessThan(30);
-  expect(copiedBytes()).toBeLessThan(1.2 * 60_000);
-  cluster.run(2000);
-  expect(linesOf(stateStorage.dump(GROUP))).toEqual(linesOf(cluster.server(1).stateStorage.dump(GROUP)));
-});
+it.each([
+  ['no history', { isEnabled: false }, { writesMax: 600, bytesMax: 1.2 * 60_000 }],
+  // Only what was written before the copy reached the history is copied at its pace.
+  ['a history that grows faster than it', {}, { writesMax: 1000, bytesMax: 300_000 }],
+])(
+  'a move finishes with a short log, although its copy outlasts the retention many times, with %s',
+  (_, history, { writesMax, bytesMax }) => {
+    expectMark('snapshot-followed-flush');
+    const log = {
+      retainedEntriesMax: 2,
+      retainedBytesMax: 1000,
+      retainedForSnapshotBytesMax: 30_000,
+      flushBytes: 2000,
+    };
+    const limits = { ...log, snapshotChunkBytes: 1000, snapshotBytesPerSecond: 10_000 };
+    const cluster = MemoryCluster.form(3, { partitions: 1, settings: settingsWith({ limits }) });
+    const opened = cluster.ask(1, toGroup({ type: 'open-session', group: GROUP }));
+    const session = opened?.type === 'session' ? opened.session : 0;
+    let sequence = 0;
+    const write = (command = put(`key ${(sequence * 7) % 60}`, `${sequence}`.repeat(1000).slice(0, 1000))): void => {
+      const commands = encodeCommands([{ sequence: (sequence += 1), command }]);
+      cluster.ask(1, toGroup({ type: 'execute', group: GROUP, session, floor: sequence, after: 0, commands }));
+    };
+    write(setHistory(history));
+    while (sequence < 70) write();
+    const { node, metrics, stateStorage } = cluster.startSpare(4);
+    cluster.request(1, { type: 'add', addresses: [at(4)] });
+    cluster.request(1, { type: 'drain', nodes: [3] });
+    const copiedBytes = (): number => metrics.value('snapshot_bytes_total', { direction: 'received' }) ?? 0;
+    let entriesMax = 0;
+    while (!cluster.layout.groups[GROUP]?.members.includes(node.id) && sequence < writesMax) {
+      write();
+      const { logLength = 0, compactedIndex = 0 } = cluster.server(1).node.group(GROUP)?.log ?? {};
+      entriesMax = Math.max(entriesMax, logLength - compactedIndex);
+    }
+    expect(sequence).toSatisfy((writes: number) => writes > 70 + 3 * 30 && writes < writesMax);
+    expect(entriesMax).toBeLessThan(30);
+    expect(copiedBytes()).toBeLessThan(bytesMax);
+    cluster.run(2000);
+    expect(linesOf(stateStorage.dump(GROUP))).toEqual(linesOf(cluster.server(1).stateStorage.dump(GROUP)));
+  },
+);

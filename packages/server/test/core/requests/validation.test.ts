@@ -12,7 +12,7 @@ import {
 import { expect, it } from 'vitest';
 import type { RouterHost } from '../../../src/core/requests/router.ts';
 import { RequestValidator } from '../../../src/core/requests/validation.ts';
-import { b, keyIn, layoutOf, ScriptedProtocol, text } from '../values.ts';
+import { b, historyOf, keyIn, layoutOf, ScriptedProtocol, setHistory, text } from '../values.ts';
 
 const released = layoutOf(4);
 const finalized = { ...released, clusterVersion: 2 };
@@ -95,6 +95,8 @@ it.each([
 
 it.each<[string, GroupRequest, ErrorCode]>([
   ['a listing of locks', read({ type: 'lock-list', key: NO_KEY, end: undefined, locksMax: 1 }), 'unsupported-version'],
+  ['a read of the history', read(historyOf('')), 'unsupported-version'],
+  ['a change of the history', execute(setHistory({})), 'unsupported-version'],
   ['a break', execute({ type: 'lease-break', key: NO_KEY, lease }), 'unsupported-version'],
   ['a labelled claim', execute({ ...lock, label: 'host' }), 'unavailable'],
   ['a wrapped claim with an empty label', execute(once({ ...lock, label: '' })), 'unavailable'],

@@ -16,8 +16,8 @@ import {
   token,
 } from '../access/secured-cluster.ts';
 import { at, MemoryCluster } from '../changes/memory-cluster.ts';
-import { atomic, step, ttl } from '../state/coordination/rig.ts';
-import { b, createMachine, put, text } from '../values.ts';
+import { atomic, names, step, ttl } from '../state/coordination/rig.ts';
+import { b, createMachine, put, setHistory, text } from '../values.ts';
 import type { Stream } from './wire-client.ts';
 import { prefix, WireClient } from './wire-client.ts';
 
@@ -74,8 +74,9 @@ describe('a watch', () => {
     expect([stream.keys, watch(cluster, other, stream.of().cursor).keys]).toEqual([['a'], ['b']]);
   });
 
-  it('cannot resume from before a restart at the restarted member, but can at another', () => {
+  it('without history cannot resume from before a restart at the restarted member, but can at another', () => {
     const { cluster, leader, follower } = form();
+    write(cluster, leader, setHistory({ isEnabled: false }));
     const { cursor } = watch(cluster, follower).of();
     write(cluster, leader, put('a', ''));
     cluster.run(1500);
@@ -86,8 +87,9 @@ describe('a watch', () => {
     expect(watch(cluster, leader, cursor).keys).toEqual(['a']);
   });
 
-  it('ends at a member that installs a snapshot', () => {
+  it('without history ends at a member that installs a snapshot', () => {
     const { cluster, leader, follower } = form({ retainedEntriesMax: 0 });
+    write(cluster, leader, setHistory({ isEnabled: false }));
     const stream = watch(cluster, follower);
     cluster.isolate(follower);
     write(cluster, leader, put('a', ''));
@@ -95,6 +97,53 @@ describe('a watch', () => {
     cluster.isolate(follower, false);
     cluster.until(() => stream.isOver || stream.keys.length > 0);
     expect(stream.of().end).toMatchObject({ type: 'compacted', reason: 'snapshot' });
+  });
+
+  it('resumes from the history after all members were killed, and goes on live', () => {
+    const { cluster, leader, follower } = form();
+    const { cursor } = watch(cluster, follower).of();
+    const keys = names(40);
+    for (const name of keys) write(cluster, leader, put(name, 'v'.repeat(10_000)));
+    cluster.run(1500);
+    for (const port of [1, 2, 3]) cluster.kill(port);
+    for (const port of [1, 2, 3]) cluster.start(port);
+    cluster.run(2000);
+    const stream = watch(cluster, follower, cursor);
+    write(cluster, leader, put('live', ''));
+    expect(stream.keys).toEqual([...keys, 'live']);
+  });
+
+  it('goes on from the history at a member that installs a snapshot', () => {
+    const { cluster, leader, follower } = form({ retainedEntriesMax: 0 });
+    const stream = watch(cluster, follower);
+    cluster.isolate(follower);
+    write(cluster, leader, put('a', ''));
+    cluster.run(2000);
+    cluster.isolate(follower, false);
+    cluster.until(() => stream.isOver || stream.keys.length > 0);
+    expect([stream.keys, stream.isOver]).toEqual([['a'], false]);
+  });
+
+  it('cannot resume from before a purge, and is not disturbed by one', () => {
+    const { cluster, leader, follower } = form();
+    const live = watch(cluster, follower);
+    const { cursor } = live.of();
+    write(cluster, leader, put('secret', ''));
+    write(cluster, leader, setHistory({ purges: true }));
+    write(cluster, leader, put('b', ''));
+    expect(live.keys).toEqual(['secret', 'b']);
+    expect(watch(cluster, follower, cursor).of().end).toMatchObject({ type: 'compacted', reason: 'overtaken' });
+  });
+
+  it('cannot resume from before a fence, also after a restart', () => {
+    const { cluster, leader, follower } = form();
+    const { cursor } = watch(cluster, follower).of();
+    write(cluster, leader, { type: 'fence', key: NO_KEY, after: 0, force: true });
+    write(cluster, leader, put('a', ''));
+    cluster.run(1500);
+    restart(cluster, follower);
+    cluster.run(1000);
+    expect(watch(cluster, follower, cursor).of().end).toMatchObject({ type: 'compacted', reason: 'fenced' });
   });
 
   it('ends at a fence, and at a cursor that the group never issued', () => {
@@ -204,13 +253,13 @@ describe('an intent', () => {
     if (source === 'snapshot') cluster.isolate(follower, false);
     else restart(cluster, follower);
     cluster.run(1000);
-    expect(watch(cluster, follower, revision - 1).of().end?.type).toBe('compacted');
+    const resumed = watch(cluster, follower, revision - 1);
 
     const stream = connect(cluster, follower).watch(prefix(''), { 1: undefined });
     cluster.run(300);
-    expect(stream.of().start).toBeUndefined();
+    expect([stream.of().start, resumed.keys]).toEqual([undefined, []]);
     submit(cluster, leader, commit(revision));
     write(cluster, leader, put('b', ''));
-    expect(stream.keys).toEqual(['b']);
+    expect([stream.keys, resumed.keys]).toEqual([['b'], ['a', 'b']]);
   });
 });

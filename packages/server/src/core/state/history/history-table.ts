@@ -12,10 +12,10 @@ import type { Flush } from '../../storage/record-span.ts';
 import type { StateRecord } from '../../storage/storage-ports.ts';
 import type { Stamp } from '../batch.ts';
 import type { GroupStorage } from '../side-records.ts';
-import { flushAll, numberToName, SideRecords, SingleRecord } from '../side-records.ts';
+import { flushAll, SideRecords, SingleRecord } from '../side-records.ts';
 import type { ApplyContext, Table } from '../state-machine.ts';
 import type { Segment } from './segment.ts';
-import { EXPIRED, PUT, segmentRecord, voidRevision, writeOrigin, writePrevious } from './segment.ts';
+import { EXPIRED, PUT, segmentName, segmentRecord, voidRevision, writeOrigin, writePrevious } from './segment.ts';
 import type { Span, Summary } from './summary.ts';
 import { emptySummary, summaryRecord } from './summary.ts';
 
@@ -82,7 +82,7 @@ export class HistoryTable implements Table {
   segment(number: number): Segment | undefined {
     const { openNumber, open, spans } = this.#summary;
     if (number < (spans[0]?.first ?? Infinity) || number > openNumber) return undefined;
-    if (number < openNumber) return this.#segments.get(numberToName(number));
+    if (number < openNumber) return this.#segments.get(segmentName(number));
     return { through: (spans.at(-1) as Span).through, bytes: open.written };
   }
 
@@ -191,8 +191,8 @@ export class HistoryTable implements Table {
     if (number === openNumber) return voidRevision(segment.bytes, revision);
     const bytes = copyBytes(segment.bytes);
     voidRevision(bytes, revision);
-    if (!this.#segments.isChanged(numberToName(number))) this.#unflushedBytes += bytes.length;
-    this.#segments.set(numberToName(number), { through: segment.through, bytes });
+    if (!this.#segments.isChanged(segmentName(number))) this.#unflushedBytes += bytes.length;
+    this.#segments.set(segmentName(number), { through: segment.through, bytes });
   }
 
   /** The changes so far stay readable, but they do not lead to the state at `revision`, so no watch may resume from them. */
@@ -234,7 +234,7 @@ export class HistoryTable implements Table {
     const { open, spans } = summary;
     if (open.length === 0) return;
     const through = spans.at(-1)?.through ?? 0;
-    this.#segments.create(numberToName(summary.openNumber), { through, bytes: open.memory.slice(0, open.length) });
+    this.#segments.create(segmentName(summary.openNumber), { through, bytes: open.memory.slice(0, open.length) });
     summary.openNumber += 1;
     open.truncate(0);
     this.#writtenAuthor = undefined;
@@ -264,8 +264,7 @@ export class HistoryTable implements Table {
   #removeTrimmed(): void {
     const summary = this.#summary;
     const end = Math.min(summary.spans[0]?.first ?? summary.openNumber, summary.firstStored + REMOVALS_PER_ENTRY_MAX);
-    for (; summary.firstStored < end; summary.firstStored += 1)
-      this.#segments.remove(numberToName(summary.firstStored));
+    for (; summary.firstStored < end; summary.firstStored += 1) this.#segments.remove(segmentName(summary.firstStored));
   }
 
   // ---- Table ----

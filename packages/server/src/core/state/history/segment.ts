@@ -9,7 +9,7 @@ import { AUTHOR_BYTES_MAX, pastKinds } from '@kvorum/common/internal';
 import { compareKey } from '../../storage/key-order.ts';
 import { CorruptRecord } from '../../storage/storage-ports.ts';
 import type { RecordKind } from '../side-records.ts';
-import { SIDE_RECORD, sideKinds } from '../side-records.ts';
+import { numberToName, SIDE_RECORD, sideKinds } from '../side-records.ts';
 
 export const PUT = pastKinds.indexOf('put');
 export const DELETE = pastKinds.indexOf('delete');
@@ -38,6 +38,11 @@ export const segmentRecord: RecordKind<Segment> = {
     }
   },
 };
+
+/** The newest segment sorts first. A snapshot transfer goes in key order, and would otherwise chase the new segments of a busy group. */
+export function segmentName(number: number): string {
+  return numberToName(Number.MAX_SAFE_INTEGER - number);
+}
 
 /** Throws a DecodeError unless every change can be read. */
 export function checkSegment(bytes: Uint8Array): void {

@@ -12,6 +12,7 @@ import { defaultSettings, encodeCommands, MetricsRegistry, NO_EXPIRY, NO_KEY } f
 import { MemoryStateStorage } from '@kvorum/testing';
 import type { AppliedStateStorage, LoggedCommand } from '../../../../src/core/index.ts';
 import { encodeBatch } from '../../../../src/core/index.ts';
+import type { Stamp } from '../../../../src/core/state/batch.ts';
 import { CoordinationMachine } from '../../../../src/core/state/coordination-machine.ts';
 import type { AppliedReply } from '../../../../src/core/state/group-state.ts';
 import { GroupState } from '../../../../src/core/state/group-state.ts';
@@ -109,6 +110,8 @@ export class Replica<Storage extends AppliedStateStorage> {
   readonly storage: Storage;
   readonly metrics = new MetricsRegistry();
   state: GroupState;
+  /** Of the following entries. Without one, no history is kept. */
+  stamp: Stamp | undefined;
   #events: string[] = [];
 
   constructor(storage: Storage) {
@@ -148,7 +151,10 @@ export class Replica<Storage extends AppliedStateStorage> {
   }
 
   apply(commands: readonly LoggedCommand[], elapsedMs = 0, outageMs = 0): AppliedReply[] {
-    return this.state.apply(this.state.applied.index, encodeBatch({ elapsedMs, outageMs, commands }));
+    return this.state.apply(
+      this.state.applied.index,
+      encodeBatch({ elapsedMs, outageMs, commands, stamp: this.stamp }),
+    );
   }
 
   /** Applies an entry without commands, and returns its events. */

@@ -1,0 +1,147 @@
+import { startTestCluster } from '@kvorum/testing';
+import { describe, expect, it } from 'vitest';
+import type { HistoryChange, HistoryOptions } from '../src/index.ts';
+import { collect, refusal, sharedCluster } from './shared-cluster.ts';
+
+const { client } = await sharedCluster();
+const shown = async (options: HistoryOptions): Promise<string[]> =>
+  (await collect(client.history(options))).map(({ type, keyText, text }) => `${type} ${keyText} ${text ?? '-'}`);
+
+describe('history', () => {
+  it('lists the puts, deletions and expiries of a key, newest first', async () => {
+    const startMs = Date.now();
+    const { version } = await client.put('one', 'a');
+    await client.put('one-more', 'x');
+    await client.delete('one');
+    await client.put('one', 'b', { ttlMs: 100 });
+    await client.waitFor('one', (found) => found === undefined);
+    expect(await shown({ key: 'one' })).toEqual(['expired one -', 'put one b', 'delete one -', 'put one a']);
+    const first = (await collect(client.history({ key: 'one' }))).at(-1);
+    expect(first).toMatchObject({ version, author: undefined, previous: undefined });
+    expect(first?.time.getTime()).toSatisfy((ms: number) => ms >= startMs && ms <= Date.now());
+    expect(await shown({ key: 'one', since: new Date(Date.now() + 60_000) })).toEqual([]);
+    expect(await shown({ key: 'one', since: new Date(startMs), limit: 1 })).toEqual(['expired one -']);
+  });
+
+  it('continues from any cursor without gap or duplicate, while the prefix is written', async () => {
+    const keys = Array.from({ length: 12 }, (_, number) => `paged/${number}`);
+    await keys.reduce((atomic, key) => atomic.put(key, 'first'), client.atomic()).commit();
+    await Promise.all(keys.map((key) => client.put(key, 'v'.repeat(30_000))));
+    await client.deletePrefix('paged/');
+    const all = await collect(client.history({ prefix: 'paged/' }));
+    expect(all).toHaveLength(36);
+    for (const [place, { cursor }] of all.entries()) {
+      await client.put(`paged/${place}`, 'later');
+      const rest = await collect(client.history({ prefix: 'paged/', cursor }));
+      expect(rest.map((entry) => entry.keyText + entry.version)).toEqual(
+        all.slice(place + 1).map((entry) => entry.keyText + entry.version),
+      );
+    }
+  });
+
+  it('leaves out a transaction that was rejected', async () => {
+    const puts = ['a', 'b', 'c', 'd', 'e'].reduce((atomic, key) => atomic.put(`rejected/${key}`, ''), client.atomic());
+    expect(await puts.check('rejected/a', { exists: true }).commit()).toMatchObject({ applied: false });
+    expect(await shown({ prefix: 'rejected/' })).toEqual([]);
+  });
+
+  it.each([
+    [undefined, 'bad-request'],
+    ['key', 'bad-request'],
+    [{ key: 'a', prefix: 'a' }, 'bad-request'],
+    [{ key: '' }, 'bad-request'],
+    [{ key: 'a', since: '1h' }, 'bad-request'],
+    [{ key: 'a', since: new Date(NaN) }, 'bad-request'],
+    [{ key: 'a', limit: -1 }, 'bad-request'],
+    [{ key: 'a', reverse: true }, 'bad-request'],
+    [{ prefix: '', cursor: '' }, 'bad-cursor'],
+    [{ prefix: '', cursor: '9.0.0' }, 'bad-cursor'],
+    [{ prefix: '', cursor: '1.0.0_1.0.0' }, 'bad-cursor'],
+    [{ prefix: '', cursor: 5 }, 'bad-cursor'],
+  ])('refuses %j', async (options, code) => {
+    await expect(collect(client.history(options as HistoryOptions))).rejects.toMatchObject(refusal(code));
+  });
+});
+
+describe('revert', () => {
+  it('writes an earlier value again, keeps the TTL, and can undo or redo a deletion', async () => {
+    const good = await client.put('config', 'good');
+    await client.put('config', 'bad', { ttlMs: 600_000 });
+    const reverted = await client.revert('config', good.version);
+    expect(await client.get('config')).toMatchObject({ text: 'good', version: reverted.version });
+    expect((await client.ttl('config'))?.expiresInMs).toBeGreaterThan(0);
+    const deleted = await client.delete('config');
+    expect(await client.revert('config', good.version, { expectedVersion: 0 })).toMatchObject({ type: 'put' });
+    expect(await client.revert('config', deleted.version)).toMatchObject({ type: 'delete' });
+    expect(await client.get('config')).toBeUndefined();
+  });
+
+  it('changes nothing after another write, or for a version that the key never had', async () => {
+    const first = await client.put('raced', '1');
+    const second = await client.put('raced', '2');
+    const foreign = await client.put('{raced}other', 'x');
+    const third = await client.put('raced', '3');
+    await expect(client.revert('raced', first.version, { expectedVersion: second.version })).rejects.toMatchObject(
+      refusal('conflict', /revert again/),
+    );
+    await expect(client.revert('raced', foreign.version)).rejects.toMatchObject(refusal('not-in-history'));
+    await expect(client.revert('raced', 0)).rejects.toMatchObject(refusal('bad-request'));
+    expect(await client.get('raced')).toMatchObject({ version: third.version });
+  });
+
+  it('lets one of several concurrent calls win', async () => {
+    const { version } = await client.put('contended', '1');
+    await client.put('contended', '2');
+    const calls = await Promise.allSettled([1, 2, 3].map(() => client.revert('contended', version)));
+    expect(calls.map(({ status }) => status).sort()).toEqual(['fulfilled', 'rejected', 'rejected']);
+  });
+});
+
+describe('the settings', () => {
+  it('keep previous values, purge, and turn the history off and on', async () => {
+    await using cluster = await startTestCluster({ nodes: 1, partitions: 2 });
+    const own = cluster.client;
+    const [kept, lost] = [await own.put('config/a', 'old'), await own.put('other', 'old')];
+    const defaults = { enabled: true, ageMs: 86_400_000, bytes: 2 ** 30, isUniform: true };
+    expect(await own.cluster.setHistory({ keepPrevious: ['config/'] })).toMatchObject({
+      ...defaults,
+      keepPrevious: ['config/'],
+    });
+    expect(await own.cluster.purgeHistory()).toMatchObject({ ...defaults, retainedBytes: 0 });
+    await Promise.all([own.put('config/a', 'new'), own.put('other', 'new')]);
+    expect(await collect(own.history({ key: 'config/a' }))).toMatchObject([
+      { text: 'new', previous: { version: kept.version, text: 'old' } },
+    ]);
+    await own.revert('config/a', kept.version);
+    expect((await own.get('config/a'))?.text).toBe('old');
+    await expect(own.revert('other', lost.version)).rejects.toMatchObject(refusal('not-in-history'));
+
+    expect(await own.cluster.setHistory({ enabled: false })).toMatchObject({ enabled: false, retainedBytes: 0 });
+    await own.put('other', 'unrecorded');
+    await own.cluster.setHistory({ enabled: true });
+    await own.put('other', 'recorded');
+    expect(await collect(own.history({ prefix: '' }))).toMatchObject([{ text: 'recorded' }]);
+  });
+
+  it('let the history of an idle cluster end', async () => {
+    await using cluster = await startTestCluster({ nodes: 1, partitions: 1 });
+    await cluster.client.put('k', 'v');
+    await cluster.client.cluster.setHistory({ ageMs: 1000 });
+    await expect.poll(() => collect(cluster.client.history({ key: 'k' })), { timeout: 30_000 }).toEqual([]);
+  });
+
+  it.each([
+    undefined,
+    { ageMs: 0 },
+    { ageMs: '1h' },
+    { ageMs: 1e12 },
+    { bytes: 100 },
+    { bytes: NaN },
+    { enabled: 'no' },
+    { keepPrevious: 'a/' },
+    { size: 1 },
+  ])('refuse %j', async (change) => {
+    await expect(client.cluster.setHistory(change as HistoryChange)).rejects.toMatchObject(refusal('bad-request'));
+    expect(await client.cluster.setHistory({})).toMatchObject({ enabled: true, ageMs: 86_400_000, bytes: 2 ** 30 });
+  });
+});

@@ -1,0 +1,249 @@
+import type { Command } from '@kvorum/common';
+import { bytesToMapKey, decodeChanges, Arena, keysWith } from '@kvorum/common';
+import type { HistoryQuery, PastChange } from '@kvorum/common/internal';
+import fc from 'fast-check';
+import { describe, expect, it } from 'vitest';
+import { decodeBatch, encodeBatch } from '../../../../src/core/state/batch.ts';
+import { tablesOf } from '../../../../src/core/state/coordination-machine.ts';
+import type { HistoryTable } from '../../../../src/core/state/history/history-table.ts';
+import { SIDE_RECORD, sideKinds } from '../../../../src/core/state/side-records.ts';
+import { HistoryReader } from '../../../../src/core/watch/history-reader.ts';
+import { abort, commit, intentOf, prepare } from '../../transactions/commands.ts';
+import { b, historyOf, put, remove, setHistory, text } from '../../values.ts';
+import { deleteRange, execute, grant, GROUP, leased, putWith, revoke, Rig, step, ttl } from './rig.ts';
+
+const HOUR_MS = 3_600_000;
+const STAMP = { wallMs: 5, shares: 1, spareBytes: undefined };
+
+function recording(): Rig {
+  const rig = new Rig();
+  rig.stamp = STAMP;
+  return rig;
+}
+
+const tableOf = (rig: Rig): HistoryTable => tablesOf(rig.state.machine)?.history as HistoryTable;
+const bytesOf = (rig: Rig): number => Number(tableOf(rig).describe().historyBytes ?? 0);
+const storedOf = (rig: Rig, kind: number) =>
+  rig
+    .flush()
+    .storage.dump(GROUP)
+    .filter(({ key }) => key[0] === SIDE_RECORD && key[1] === kind);
+
+function changesOf(rig: Rig, query: HistoryQuery = historyOf('')): PastChange[] {
+  const answer = rig.state.query(query);
+  if (answer.type !== 'history') throw new Error(`got ${answer.type}`);
+  return [...answer.changes, ...(answer.next ? changesOf(rig, { ...query, before: answer.next }) : [])];
+}
+
+const lineOf = ({
+  type,
+  key,
+  revision,
+  value,
+}: {
+  type: string;
+  key: Uint8Array;
+  revision: number;
+  value?: Uint8Array | undefined;
+}): string => `${revision} ${type} ${text(key)}${value ? `=${text(value)}` : ''}`;
+
+/** What a watch gets from the history alone; undefined if it is reset. */
+function resume(rig: Rig, prefix: string, from: number, bytesMax: number): string[] | undefined {
+  const [reader, place, lines] = [new HistoryReader({}), { low: 0, high: Infinity }, new Array<string>()];
+  const read = { range: keysWith(b(prefix)), from, through: rig.state.applied.revision, bytesMax };
+  while (read.from < read.through) {
+    const batch = reader.read(tableOf(rig), place, read, new Arena());
+    if (typeof batch !== 'object') return undefined;
+    lines.push(...decodeChanges(batch.changes).map(lineOf));
+    if (batch.isHeld) break;
+    read.from = batch.to;
+  }
+  return lines;
+}
+
+it('stores nothing before the first entry with a stamp, and keeps recording without one', () => {
+  const rig = new Rig();
+  rig.run(put('before', ''));
+  expect([storedOf(rig, sideKinds.historySummary), tableOf(rig).floor]).toEqual([[], Infinity]);
+  rig.stamp = STAMP;
+  rig.run(put('a', ''));
+  rig.stamp = undefined;
+  rig.reopen().run(put('b', ''));
+  expect(changesOf(rig).map(lineOf)).toEqual(['3 put b=', '2 put a=']);
+  expect([resume(rig, '', 0, 1), resume(rig, '', 1, 1)]).toEqual([undefined, ['2 put a=', '3 put b=']]);
+});
+
+it('has the author and time of each change, and no author for an expiry', () => {
+  const rig = recording();
+  const by = (author: string, command: Command) => ({ ...execute([command], 7), author });
+  rig.apply([by('app', putWith('k', ttl(10))), execute([put('open', '')]), by('ops', put('other', ''))]);
+  rig.stamp = { ...STAMP, wallMs: 99 };
+  rig.apply([by('ops', remove('other'))], 20);
+  expect(changesOf(rig.reopen()).map(({ type, author, wallMs }) => `${type} ${author} ${wallMs}`)).toEqual([
+    'delete ops 99',
+    'expired  99',
+    'put ops 5',
+    'put  5',
+    'put app 5',
+  ]);
+  expect(changesOf(rig, historyOf('', undefined, { sinceWallMs: 6 }))).toHaveLength(2);
+});
+
+it('keeps the encoding of an entry with an author and a stamp', () => {
+  const batch = {
+    elapsedMs: 1,
+    outageMs: 0,
+    commands: [{ ...execute([put('k', 'v')], 7), author: 'app' }],
+    stamp: { ...STAMP, spareBytes: 9 },
+  };
+  const payload = encodeBatch(batch);
+  expect(decodeBatch(payload)).toMatchObject({
+    commands: [{ principal: 7, author: 'app' }],
+    stamp: batch.stamp,
+    tombstoneBytesMax: undefined,
+    expiredKeysMax: undefined,
+  });
+  expect(Buffer.from(payload).toString('hex')).toMatchInlineSnapshot(`"010001070007036170700000010100016b01768080808040ff7f05010109"`);
+});
+
+it('keeps previous values under the chosen prefixes, after their own change has gone', () => {
+  const rig = recording();
+  rig.runAll([
+    put('app/a', 'old'),
+    put('app/b', 'old'),
+    put('other', 'old'),
+    grant(1, 2 * HOUR_MS),
+    putWith('app/leased', leased(1)),
+  ]);
+  rig.run(setHistory({ prefixes: [b('app/')], purges: true }));
+  rig.runAll([put('app/a', 'new'), put('other', 'new'), revoke(1), deleteRange('app/b'), put('app/c', 'new')]);
+  const previous = changesOf(rig.reopen()).map(
+    ({ key, previous }) => `${text(key)} ${previous ? `${previous.version} ${text(previous.value)}` : '-'}`,
+  );
+  expect(previous).toEqual(['app/c -', 'other -', 'app/b 2 old', 'app/leased -', 'other -', 'app/a 1 old']);
+  expect(changesOf(rig, historyOf('', undefined, { version: 1 })).map(lineOf)).toEqual(['7 put app/a=new']);
+});
+
+describe('trimming', () => {
+  it('keeps a change for its age, and has an idle group tick until the history is gone', () => {
+    const rig = recording();
+    rig.run(put('a', ''));
+    let ticks = 0;
+    for (; ticks < 100 && bytesOf(rig) > 0; ticks += 1)
+      rig.tick(tableOf(rig).tickInMs(rig.state.applied.logMs, 0, STAMP));
+    expect([ticks, rig.state.applied.logMs]).toEqual([64, 24 * HOUR_MS]);
+    expect([tableOf(rig).tickInMs(24 * HOUR_MS, 0, STAMP), storedOf(rig, sideKinds.historySegment)]).toEqual([
+      Infinity,
+      [],
+    ]);
+    expect([resume(rig, '', 0, 1), tableOf(rig).floor]).toEqual([undefined, 1]);
+  });
+
+  it("stays within the group's share, and keeps most of it", () => {
+    const rig = recording();
+    rig.stamp = { ...STAMP, shares: 4 };
+    rig.run(setHistory({ bytes: 4_000_000 }));
+    for (let count = 0; count < 10_000; count += 1) rig.run(put('k', 'v'.repeat(1000)));
+    rig.tick(0);
+    const stored = storedOf(rig, sideKinds.historySegment).reduce((sum, { value }) => sum + (value?.length ?? 0), 0);
+    expect(stored).toSatisfy((bytes: number) => bytes > 950_000 && bytes <= 1_000_000);
+  });
+
+  it('gives way on a short disk, and starts again with a new floor', () => {
+    const rig = recording();
+    for (let count = 0; count < 100; count += 1) rig.runAll([put('k', 'v'.repeat(1000))], 0, HOUR_MS / 10);
+    const short = { ...STAMP, spareBytes: 50_000 };
+    expect(tableOf(rig).tickInMs(rig.state.applied.logMs, 100, short)).toBeLessThan(0);
+    rig.stamp = short;
+    rig.tick(0);
+    expect(bytesOf(rig)).toSatisfy((bytes: number) => bytes > 40_000 && bytes <= 50_000);
+    rig.stamp = { ...STAMP, spareBytes: 0 };
+    rig.run(put('unrecorded', ''));
+    expect([bytesOf(rig), storedOf(rig, sideKinds.historySegment)]).toEqual([0, []]);
+    rig.stamp = STAMP;
+    rig.run(put('a', ''));
+    expect([resume(rig, '', 100, 1), resume(rig, '', 101, 1)]).toEqual([undefined, ['102 put a=']]);
+  });
+
+  it('removes a purged history over several entries, and hides it at once', () => {
+    const rig = recording();
+    for (let count = 0; count < 600; count += 1) rig.runAll([put('k', '')], 0, 10_000);
+    rig.flush().run(setHistory({ purges: true }));
+    expect(changesOf(rig)).toEqual([]);
+    const left = [1, 2, 3].map(() => (rig.tick(0), storedOf(rig, sideKinds.historySegment).length));
+    expect(left).toEqual([344, 88, 0]);
+  });
+});
+
+it('matches a model, and is the same on replicas that flush and restart at different times', () => {
+  const key = fc.constantFrom('a/1', 'a/2', 'b/1');
+  const action = fc.oneof(
+    {
+      weight: 6,
+      arbitrary: fc.record({
+        type: fc.constantFrom('put', 'put', 'prepare'),
+        key,
+        bytes: fc.constantFrom(1, 300, 20_000),
+      }),
+    },
+    { weight: 2, arbitrary: fc.record({ type: fc.constantFrom('delete', 'commit', 'abort', 'abort'), key }) },
+    fc.record({ type: fc.constant('wait'), ms: fc.constantFrom(1, 11_000, HOUR_MS, 12 * HOUR_MS) }),
+    fc.record({ type: fc.constantFrom('flush', 'reopen') }),
+  );
+  const size = fc.constantFrom(50_000, 10_000_000);
+  const property = fc.property(
+    fc.array(action, { maxLength: 120, size: 'max' }),
+    size,
+    fc.nat(),
+    fc.integer({ min: 1, max: 5 }),
+    (actions, bytes, pick, changesMax) => {
+      const [one, other] = [recording(), recording()];
+      const run = (command: Command) => (other.run(command), one.run(command));
+      run(setHistory({ bytes }));
+      let model: { revision: number; key: string; line: string; isPending: boolean }[] = [];
+      for (const each of actions) {
+        if (each.type === 'wait') for (const rig of [one, other]) rig.tick(each.ms);
+        else if (!('key' in each)) one[each.type]();
+        else {
+          const pending = model.find(({ key, isPending }) => isPending && key === each.key);
+          if (pending !== undefined) {
+            if (each.type !== 'commit' && each.type !== 'abort') continue;
+            run((each.type === 'commit' ? commit : abort)(pending.revision));
+            pending.isPending = false;
+            if (each.type === 'abort') model = model.filter((change) => change !== pending);
+          } else if ('bytes' in each) {
+            const value = 'v'.repeat(each.bytes);
+            const isPending = each.type === 'prepare';
+            const result = run(isPending ? prepare([step.put(each.key, value)]) : put(each.key, value));
+            const revision = isPending ? intentOf(result) : one.state.applied.revision;
+            model.push({ revision, key: each.key, line: `${revision} put ${each.key}=${value}`, isPending });
+          } else if (each.type === 'delete' && one.get(each.key) !== undefined) {
+            run(remove(each.key));
+            const { revision } = one.state.applied;
+            model.push({ revision, key: each.key, line: `${revision} delete ${each.key}`, isPending: false });
+          }
+        }
+      }
+      const { floor } = tableOf(one);
+      if (bytes > 3_000_000 && one.state.applied.logMs < 24 * HOUR_MS) expect(floor).toBe(0);
+      const retained = model.filter(({ revision, key }) => revision > floor && key.startsWith('a/'));
+      const listed = changesOf(one, historyOf('a/', 'a0', { changesMax })).map(lineOf);
+      expect(listed).toEqual(retained.flatMap(({ line, isPending }) => (isPending ? [] : line)).reverse());
+
+      const from = floor + (pick % (one.state.applied.revision - floor + 1));
+      const due = retained.filter(({ revision }) => revision > from);
+      const held = due.findIndex(({ isPending }) => isPending);
+      expect(resume(one, 'a/', from, changesMax * 300)).toEqual(
+        due.slice(0, held < 0 ? undefined : held).map(({ line }) => line),
+      );
+
+      const dumpOf = (rig: Rig) =>
+        rig
+          .flush()
+          .storage.dump(GROUP)
+          .map(({ key, value }) => `${bytesToMapKey(key)} ${Buffer.from(value ?? []).toString('base64')}`);
+      expect(dumpOf(one)).toEqual(dumpOf(other));
+    },
+  );
+  fc.assert(property, { seed: 1, numRuns: 200 });
+});
