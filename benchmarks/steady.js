@@ -1,10 +1,8 @@
 /** Whether three servers are stable under sustained puts to random keys. Prints a row per minute; costs are per put and server. */
-import { readdirSync, statSync } from 'node:fs';
-import path from 'node:path';
 import { Cluster } from './lib/cluster.js';
 import { benchmark, positiveInteger } from './lib/flags.js';
 import { closedLoop, during, randomKey, summarize, withoutFailures } from './lib/load.js';
-import { meter, MIB, usageOf } from './lib/processes.js';
+import { bytesIn, meter, MIB, usageOf } from './lib/processes.js';
 import { mean, sum } from './lib/statistics.js';
 import { table } from './lib/table.js';
 
@@ -31,10 +29,3 @@ for (let minute = 1; minute <= flags.minutes; minute += 1) {
   row(minute, perSecond, [medianMs, p99Ms], written, cpu, memory, disk);
 }
 await cluster.stop();
-
-/** The disk space of all files. A file may be removed while they are counted. */
-function bytesIn(directory) {
-  const stat = (name) => statSync(path.join(directory, name), { throwIfNoEntry: false });
-  const files = readdirSync(directory, { recursive: true }).map(stat);
-  return sum(files.map((file) => (file?.isFile() ? file.blocks * 512 : 0)));
-}

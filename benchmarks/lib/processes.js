@@ -5,7 +5,7 @@
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
@@ -114,4 +114,11 @@ export async function untilQuiet(pids, atLeastMs = 0) {
 /** Bytes that went through this machine's loopback device, headers included. */
 export function loopbackBytes() {
   return Number(/^\s*lo:\s*(\d+)/m.exec(readFileSync('/proc/net/dev', 'utf8'))[1]);
+}
+
+/** The disk space of all files. A file may be removed while they are counted. */
+export function bytesIn(directory) {
+  const stat = (name) => statSync(path.join(directory, name), { throwIfNoEntry: false });
+  const files = readdirSync(directory, { recursive: true }).map(stat);
+  return sum(files.map((file) => (file?.isFile() ? file.blocks * 512 : 0)));
 }
