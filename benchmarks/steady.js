@@ -3,7 +3,7 @@ import { Cluster } from './lib/cluster.js';
 import { benchmark, positiveInteger } from './lib/flags.js';
 import { closedLoop, during, randomKey, summarize, withoutFailures } from './lib/load.js';
 import { bytesIn, meter, MIB, usageOf } from './lib/processes.js';
-import { mean, sum } from './lib/statistics.js';
+import { mean } from './lib/statistics.js';
 import { table } from './lib/table.js';
 
 const flags = benchmark('steady', 'Measures memory, disk space and write amplification under sustained load.')
