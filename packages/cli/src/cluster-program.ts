@@ -9,6 +9,8 @@ import { runAdminProgram } from './admin-program.ts';
 import { runCanStop } from './cluster/can-stop-command.ts';
 import type { ChangeFlags } from './cluster/change-commands.ts';
 import { runChange, runRecover } from './cluster/change-commands.ts';
+import type { HistoryFlags } from './cluster/history-commands.ts';
+import { runPurgeHistory, runSetHistory } from './cluster/history-commands.ts';
 import type { ClusterCommandContext } from './cluster/run-command.ts';
 import { runStatus } from './cluster/status-command.ts';
 import { collectServers } from './flag-values.ts';
@@ -31,10 +33,13 @@ Examples:
   kvorum cluster status -s 10.0.0.1:45678
   kvorum cluster add 10.0.0.4:45678 10.0.0.5:45678 -s 10.0.0.1:45678
   kvorum cluster set replication 5 --dry-run
+  kvorum cluster set history --age 7d --size 4GiB --keep-previous config/
   kvorum cluster drain n2 --yes
   kvorum cluster can-stop n3 --wait
   kvorum cluster finalize -s 10.0.0.1:45678
 `;
+
+const REPEAT = 'Some partitions may have applied the command; repeat it.';
 
 export function clusterMain(argv: readonly string[]): Promise<number> {
   const description = 'Administers a running Kvorum cluster.';
@@ -72,10 +77,30 @@ function addCommands(program: Command, run: RunAction): void {
   changeCommand('rebalance', 'even out replicas and leaders, and spread each group over the zones').action(
     (flags: ChangeFlags) => change({ type: 'rebalance' }, flags),
   );
-  changeCommand('set', '"set replication N" gives every group N replicas')
-    .addArgument(new Argument('<SETTING>', 'the setting to change').choices(['replication']))
+  const set = changeCommand('set', 'change a setting: "set replication N" or "set history"');
+  set
+    .command('replication')
+    .description('give every group N replicas')
     .argument('<N>', 'an odd number, at most the number of nodes', parseFactor)
-    .action((_setting: string, factor: number, flags: ChangeFlags) => change({ type: 'replication', factor }, flags));
+    .action((factor: number) => change({ type: 'replication', factor }, set.opts()));
+  set
+    .command('history')
+    .description('show or change how many past changes the cluster keeps; asks first if that can drop some')
+    .addArgument(new Argument('[STATE]', '"off" stops recording and drops the history').choices(['on', 'off']))
+    .option('--age <DURATION>', 'how long a change is kept, such as 12h or 7d (initially 24h)')
+    .option('--size <SIZE>', 'the size for all partitions together, such as 512MiB or 10GB (initially 1GiB)')
+    .option(
+      '--keep-previous <PREFIX>',
+      'under this prefix, also keep the value that a change replaces; repeatable; replaces the list; \\xHH is a byte',
+      (text, before?: string[] | false) => [...(before || []), text],
+    )
+    .option('--no-keep-previous', 'clear the list of those prefixes')
+    .action((state: HistoryFlags['state'], flags: HistoryFlags) =>
+      run((context) => runSetHistory(context, { ...set.opts(), ...flags, state }), REPEAT),
+    );
+  changeCommand('purge', '"purge history" drops all past changes, including deleted values; recording goes on')
+    .addArgument(new Argument('<WHAT>', 'what to purge').choices(['history']))
+    .action((_what: string, flags: ChangeFlags) => run((context) => runPurgeHistory(context, flags), REPEAT));
   changeCommand('cancel', 'stop the change in progress; completed moves stay').action((flags: ChangeFlags) =>
     change({ type: 'cancel' }, flags),
   );

@@ -21,7 +21,7 @@ export interface ChangeFlags {
 
 /** Without a terminal, each update of the progress is a line, and lines come at most this often. */
 const PROGRESS_LINE_MS = 1000;
-const DRY_RUN = 'Dry run: nothing was changed.';
+export const DRY_RUN = 'Dry run: nothing was changed.';
 
 export async function runChange(
   context: ClusterCommandContext,
@@ -76,7 +76,7 @@ export async function runRecover(context: ClusterCommandContext, flags: ChangeFl
 }
 
 /** With --json the plan is part of the result, and is shown beforehand only if a question about it follows. */
-function showPlan({ output, isJson }: ClusterCommandContext, lines: readonly string[], willAsk: boolean): void {
+export function showPlan({ output, isJson }: ClusterCommandContext, lines: readonly string[], willAsk: boolean): void {
   for (const line of lines) {
     if (!isJson) output.printLine(line);
     else if (willAsk) output.notice(line);
