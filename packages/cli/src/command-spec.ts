@@ -39,7 +39,7 @@ export interface CommandSpec {
 export const sections = {
   data: 'Keys and values',
   transactions: 'Transactions',
-  watch: 'Watching',
+  watch: 'Watching and history',
   expiry: 'Expiry and leases',
   locks: 'Locks and elections',
   cluster: 'The cluster',

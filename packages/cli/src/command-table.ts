@@ -9,6 +9,7 @@ import type { Command, CommandContext, ParsedCommand } from './command.ts';
 import { defineCommand } from './command.ts';
 import { backupCommands } from './commands/backup.ts';
 import { clusterCommands } from './commands/cluster.ts';
+import { historyCommands } from './commands/history.ts';
 import { lease } from './commands/leases.ts';
 import { locks } from './commands/lock-admin.ts';
 import { lockCommands } from './commands/locks.ts';
@@ -55,6 +56,7 @@ export const commandTable: readonly Command[] = [
   ...transferCommands,
   ...transactionCommands,
   watch,
+  ...historyCommands,
   ...ttlCommands,
   lease,
   ...lockCommands,

@@ -53,6 +53,7 @@ export function statusOfError(error: KvorumError): number {
     case 'not-a-number':
     case 'out-of-range':
     case 'conflict':
+    case 'not-in-history':
     case 'lease-expired':
     case 'lock-lost':
       return exitStatus.mismatch;

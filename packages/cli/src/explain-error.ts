@@ -13,12 +13,12 @@ export function explainError(error: unknown, command: ParsedCommand | undefined,
     return { code: 'usage', message: error.message, outcome: 'not-applied' } satisfies ShownError;
   }
   if (!(error instanceof KvorumError)) return undefined;
-  const { code, detail, outcome } = error;
+  const { code, outcome } = error;
   return {
     code,
     message: sentence(error, command),
     outcome,
-    hint: hintFor(error, detail, servers),
+    hint: hintFor(error, command, servers),
   } satisfies ShownError;
 }
 
@@ -46,9 +46,15 @@ export function ownDetail({ detail }: KvorumError): string {
   return detail;
 }
 
-function hintFor(error: KvorumError, message: string, servers: readonly Address[]): string | undefined {
+function hintFor(
+  error: KvorumError,
+  command: ParsedCommand | undefined,
+  servers: readonly Address[],
+): string | undefined {
+  const message = error.detail;
   if (error.code === 'unauthenticated')
     return 'A secured cluster needs --ca-file and --token-file (or KVORUM_CA_FILE and KVORUM_TOKEN_FILE) with a valid token.';
+  if (error.code === 'bad-cursor' && command?.name === 'history') return 'Start again without --cursor.';
   if (error.code === 'bad-cursor') return 'Start again without --from; --state begins with the current keys.';
   if (error.code === 'permits-mismatch') return 'Every contender for a lock must give the same --permits.';
   if (error.code !== 'unavailable' || error.outcome === 'unknown') return undefined;

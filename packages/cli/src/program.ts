@@ -64,7 +64,7 @@ A value that is not UTF-8 is base64 and marked "encoding":"base64" (a key: "keyE
 of the TypeScript client, and "usage"; the outcome "unknown" means that a write may still take effect.
 
 Exit status: 0 success; 1 usage error; 2 no server or no majority answers; 3 not found, a comparison, check or guard
-failed, a lease has ended, add could not add, or verify found keys that differ;
+failed, a lease has ended, add could not add, revert found no such version or lost a race, or verify found keys that differ;
 4 the outcome of a write is unknown; 5 access denied. A script continues after a
 failed line, and exits with the status of the first failure. If one command on a line cannot be parsed, no command on
 that line runs. Lost output stops a script: the status is 1 if the
@@ -82,6 +82,7 @@ Examples (in a checkout: npx kvorum client ...):
   kvorum client --json get city < /dev/null
   kvorum client put session:7 anna --ttl 30m
   kvorum client watch config/ --prefix --state
+  kvorum client history config/ --prefix --since 1h
   kvorum client lock nightly -- ./report.sh
   kvorum client put logo @logo.png && kvorum client get logo --raw > copy.png
   printf 'put a 1\\nget a\\n' | kvorum client

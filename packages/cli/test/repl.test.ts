@@ -130,6 +130,17 @@ test('what is typed while a command runs is kept', async () => {
   expect(calls).toEqual(['get a', 'get b']);
 });
 
+test('"history" lists the typed commands, and with a word also the changes of that key', async () => {
+  const { terminal } = await start();
+  terminal.type('put city Oslo\rget other\rhistory\r');
+  await terminal.see('\nput city Oslo\nget other\nhistory\n');
+  terminal.type('history city\r');
+  await terminal.see('\nput city Oslo\n');
+  await terminal.see('\t-\tput\tcity\tOslo\n');
+  terminal.type('txn\rhistory oth\r');
+  await terminal.see('\nget other\nhistory oth\n');
+});
+
 test('the history is kept, and searched with Ctrl-R', async () => {
   const first = await start();
   first.terminal.type('put city 1\rget other\rexit\r');

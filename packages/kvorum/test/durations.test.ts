@@ -10,6 +10,7 @@ import { simulateCommand } from '../../../simulations/src/cli/flags.ts';
 import { longRunCommand } from '../../../simulations/src/cli/long-run-flags.ts';
 import { labCommand } from '../../../simulations/src/lab/flags.ts';
 import { parseExpiry } from '../../cli/src/access/expiry.ts';
+import { parseHistoryChange } from '../../cli/src/cluster/history-commands.ts';
 import { commandTable, parseCommand } from '../../cli/src/command-table.ts';
 import { parseTimeout } from '../../cli/src/flag-values.ts';
 import { parseInvocation } from '../../cli/src/program.ts';
@@ -119,6 +120,8 @@ const settings: [string, Read, Rule][] = [
     {},
   ]),
   ['touch', command('touch k %', 'ttlMs'), {}],
+  ['history --since', command('history k --since %', 'sinceMs'), {}],
+  ['cluster set history --age', (age) => parseHistoryChange({ age }).ageMs, { min: SECOND }],
   ['lease grant', command('lease grant %', 'ttlMs'), lease],
   ['lock --ttl', command('lock l --ttl %', 'ttlMs'), lease],
   ['lock --wait', command('lock l --wait %', 'waitMs'), {}],

@@ -86,22 +86,7 @@ const timing = defineCommand({
   },
 });
 
-const history = defineCommand({
-  name: 'history',
-  section: sections.session,
-  summary: 'list the commands of this and earlier sessions',
-  arguments: [{ name: 'TEXT', kind: 'text', optional: true }],
-  example: 'history city',
-  details: ['With TEXT, lists only the commands that contain it. Ctrl-R searches as you type.'],
-  mode: 'session',
-  parse: (_given, word?: Word) => ({ search: word?.text ?? '' }),
-  run({ search }, { session }) {
-    if (session.history === undefined) throw new UsageError('only the prompt on a terminal keeps a history');
-    return { lines: session.history().filter((line) => line.includes(search)) };
-  },
-});
-
-export const sessionCommands = [dashboard, level, token, timing, history];
+export const sessionCommands = [dashboard, level, token, timing];
 
 export const exit = defineCommand({
   name: 'exit',
