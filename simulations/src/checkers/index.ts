@@ -26,6 +26,8 @@ export { expiryComplaints, latenessMs, tenureComplaints } from './expiry.ts';
 export type { CalmPeriod, Countdown, Tenure } from './expiry.ts';
 export { fencingComplaints } from './fencing.ts';
 export type { Claim, LockHistory } from './fencing.ts';
+export { historyComplaints, resetComplaints } from './history-reads.ts';
+export type { HistoryRead, PastChange, RecordedChange, Trim, WatchReset } from './history-reads.ts';
 export { intentComplaints } from './intent-fates.ts';
 export type { GroupIntents, IntentFate } from './intent-fates.ts';
 export type { LogMoment } from './log-moment.ts';

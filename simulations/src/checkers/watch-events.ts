@@ -43,15 +43,15 @@ export function watchComplaints({ name, readyMs, steps }: WatchHistory, changes:
     if (step.type === 'state') {
       positions = positionsOfState(step, changes).filter((position) => position >= earliest);
       if (positions.length > 0) continue;
-      const puts = step.puts.map(describe).join(', ');
-      return [`watch ${name}: the state [${puts}] did not exist at or after ${describe(changes[earliest - 1])}`];
+      const puts = step.puts.map(describeChange).join(', ');
+      return [`watch ${name}: the state [${puts}] did not exist at or after ${describeChange(changes[earliest - 1])}`];
     }
-    positions = positions.filter((position) => isSame(step, changes[position])).map((position) => position + 1);
+    positions = positions.filter((position) => isSameChange(step, changes[position])).map((position) => position + 1);
     if (positions.length === 0)
-      return [`watch ${name}: received ${describe(step)}, expected ${describe(changes[latest])}`];
+      return [`watch ${name}: received ${describeChange(step)}, expected ${describeChange(changes[latest])}`];
   }
   const missed = changes[positions.at(-1) ?? 0];
-  return missed === undefined ? [] : [`stalled watch ${name}: never received ${describe(missed)}`];
+  return missed === undefined ? [] : [`stalled watch ${name}: never received ${describeChange(missed)}`];
 }
 
 /** The lengths of the prefixes of `changes` that result in the state, ascending. */
@@ -62,7 +62,7 @@ function positionsOfState({ puts }: WatchedState, changes: readonly KeyChange[])
   for (let position = 0; position <= changes.length; position += 1) {
     const next = changes[position];
     const splitsRevision = next !== undefined && next.revision === changes[position - 1]?.revision;
-    if (!splitsRevision && state.size === puts.length && puts.every((put) => isSame(put, state.get(put.key))))
+    if (!splitsRevision && state.size === puts.length && puts.every((put) => isSameChange(put, state.get(put.key))))
       positions.push(position);
     if (next?.type === 'put') state.set(next.key, next);
     else if (next !== undefined) state.delete(next.key);
@@ -70,12 +70,12 @@ function positionsOfState({ puts }: WatchedState, changes: readonly KeyChange[])
   return positions;
 }
 
-function isSame(a: KeyChange, b: KeyChange | undefined): boolean {
+export function isSameChange(a: KeyChange, b: KeyChange | undefined): boolean {
   return a.revision === b?.revision && a.type === b.type && a.key === b.key && a.value === b.value;
 }
 
-function describe(change: KeyChange | undefined): string {
+export function describeChange(change: KeyChange | undefined): string {
   if (change === undefined) return 'no change';
   const { type, key, value, revision } = change;
-  return `${type} ${key}${value === undefined ? '' : `=${value}`} at revision ${revision}`;
+  return `${type} ${key}${value === undefined ? '' : `=${value.trimEnd()}`} at revision ${revision}`;
 }

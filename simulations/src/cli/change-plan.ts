@@ -47,6 +47,9 @@ const SLOW_READ_MARKS = ['cold-read', 'entry-waits-for-reads', 'follower-waits-f
 /** Only membership changes reach these. */
 const MOVE_MARKS = ['entered-by-catch-up', 'entered-by-snapshot'];
 
+/** Only scenarios with watchers reach these. */
+const WATCH_MARKS = ['watch-from-history'];
+
 /** Only transactions across groups and cluster snapshots reach these. */
 const TRANSACTION_MARKS = [
   'blocked-by-intent',
@@ -63,6 +66,7 @@ const TRANSACTION_EVENTS = [
   'cluster snapshots read',
   'expiries deferred',
   'groups moved',
+  'histories read',
   'intents applied',
   'intents dropped',
   'invariants checked',
@@ -74,8 +78,11 @@ const TRANSACTION_EVENTS = [
 /** The coordination checkers prove little unless these happen. */
 const COORDINATION_EVENTS = [
   'groups moved',
+  'histories read',
+  'histories read by version',
   'keys expired',
   'leases expired',
+  'previous values read',
   'stale writes refused',
   'transactions rejected',
   'watch events: reset',
@@ -86,7 +93,14 @@ const COORDINATION_EVENTS = [
 
 /** The marks that no run has hit, except those that a scripted test or another stage requires. */
 function missingMarks(tally: Tally, requiredElsewhere: readonly string[]): string[] {
-  const exempt = [...SCRIPTED_MARKS, ...SLOW_READ_MARKS, ...MOVE_MARKS, ...TRANSACTION_MARKS, ...requiredElsewhere];
+  const exempt = [
+    ...SCRIPTED_MARKS,
+    ...SLOW_READ_MARKS,
+    ...MOVE_MARKS,
+    ...WATCH_MARKS,
+    ...TRANSACTION_MARKS,
+    ...requiredElsewhere,
+  ];
   return marksNeverHit(tally).filter((name) => !exempt.includes(name));
 }
 
@@ -143,7 +157,11 @@ export const CHANGE_PLAN: readonly Stage[] = [
       ...uncounted(counts, ['returns after a removal']),
     ],
   },
-  { scenarios: ['chaos-coordination'], seeds: 12, missing: ({ counts }) => uncounted(counts, COORDINATION_EVENTS) },
+  {
+    scenarios: ['chaos-coordination'],
+    seeds: 12,
+    missing: ({ marks, counts }) => [...uncounted(marks, WATCH_MARKS), ...uncounted(counts, COORDINATION_EVENTS)],
+  },
   { scenarios: ['chaos-coordination'], seeds: 2, overrides: { protocol: 'raft' } },
   { scenarios: ['chaos-coordination'], seeds: 2, overrides: { protocol: 'multi-paxos' } },
   {

@@ -84,8 +84,9 @@ function apply(model: GroupModel, command: Exclude<Command, { type: 'idempotent'
     case 'lease-break':
       return model.endLease(command.lease, 'delete');
     case 'lease-list':
-    case 'history-set':
       return;
+    case 'history-set':
+      return model.retention.configure(command, model.revision);
     case 'lock':
       return claim(model, command);
     case 'fence':

@@ -7,9 +7,16 @@
 import type { GroupId, LeaseId, Version } from '@kvorum/common';
 import { formatLeaseId } from '@kvorum/common';
 import type { Batch } from '@kvorum/server/core';
-import type { Claim, Countdown, DecidedChange, LogMoment } from '../checkers/index.ts';
+import type { Claim, Countdown, DecidedChange, LogMoment, RecordedChange } from '../checkers/index.ts';
 import type { Locks, Resource } from './intents.ts';
 import { Intents } from './intents.ts';
+import type { Origin } from './retention.ts';
+import { Retention } from './retention.ts';
+
+/** No transaction across groups writes a longer value. */
+const INTENT_VALUE_BYTES_MAX = 32;
+
+type ModelChange = DecidedChange & RecordedChange;
 
 type Mutable<T> = { -readonly [Field in keyof T]: T[Field] };
 
@@ -56,10 +63,11 @@ export class GroupModel {
   /** They never expire here: a load repeats a request at once. */
   readonly idempotencyKeys = new Set<string>();
   readonly intents = new Intents();
+  readonly retention = new Retention();
   readonly countdowns: Countdown[] = [];
   readonly claims: ModelClaim[] = [];
   readonly leaseEnds: LeaseEnd[] = [];
-  readonly #changes: DecidedChange[] = [];
+  readonly #changes: ModelChange[] = [];
   readonly #keyTimers = new Map<string, Timer>();
   /** The timers that a plain put has left behind. They expire nothing, but count against an entry's limit. */
   readonly #staleTimers = new Map<string, Timer>();
@@ -70,23 +78,32 @@ export class GroupModel {
   #logMs = 0;
   #leaseMs = 0;
   #at: LogMoment = { proposedMs: 0, decidedMs: 0 };
+  /** That of its prepare, while an intent is being applied. */
+  #intentOrigin: Origin | undefined;
+
+  get revision(): Version {
+    return this.#revision;
+  }
 
   /** In the order of revisions. An intent's changes have the revision of its prepare. */
-  get changes(): readonly DecidedChange[] {
+  get changes(): readonly ModelChange[] {
     return this.#changes.toSorted((a, b) => a.revision - b.revision);
   }
 
   nextRevision(after = 0): Version {
     this.#revision = Math.max(this.#revision, after) + 1;
+    this.retention.onRevision(this.#revision);
     return this.#revision;
   }
 
   /** Advances time, then expires the leases and the keys that are due, up to the entry's limit, each at a revision of its own. */
-  beginEntry({ elapsedMs, outageMs, expiredKeysMax = Infinity }: Batch, at: LogMoment): void {
+  beginEntry(batch: Batch, at: LogMoment): void {
+    const { elapsedMs, outageMs, expiredKeysMax = Infinity } = batch;
     this.#at = at;
     this.#logMs += elapsedMs;
     this.#leaseMs += elapsedMs - outageMs;
     this.#expiriesLeft = expiredKeysMax;
+    this.retention.beginEntry(batch, this.#logMs, at);
     this.#expireLeases();
     for (const [key] of due([...this.#keyTimers, ...this.#staleTimers], this.#logMs)) {
       if (this.#expiriesLeft <= 0) return;
@@ -120,13 +137,18 @@ export class GroupModel {
 
   // ---- intents ----
 
-  /** If the intent commits, `write` runs at the revision and the log time of this prepare. */
+  /** If the intent commits, `write` runs at the revision and the log time of this prepare. Its changes take space in the history either way. */
   prepare(locks: Locks, write: () => void): void {
     const [revision, logMs, { proposedMs }] = [this.#revision, this.#logMs, this.#at];
+    const { origin } = this.retention;
+    for (const key of locks.exclusive)
+      if (typeof key === 'string') this.retention.add(revision, key.length + 2 * INTENT_VALUE_BYTES_MAX);
     this.intents.add(revision, locks, () => {
       const now = [this.#revision, this.#logMs, this.#at] as const;
       [this.#revision, this.#logMs, this.#at] = [revision, logMs, { proposedMs, decidedMs: this.#at.decidedMs }];
+      this.#intentOrigin = origin;
       write();
+      this.#intentOrigin = undefined;
       [this.#revision, this.#logMs, this.#at] = now;
     });
   }
@@ -146,8 +168,8 @@ export class GroupModel {
 
   /** The key keeps its lifetime. */
   put(key: string, value: string): void {
+    this.#record('put', key, value);
     this.values.set(key, { value, version: this.#revision });
-    this.#changes.push({ type: 'put', key, value, revision: this.#revision, at: this.#at });
   }
 
   /** Ends the key's lifetime without reading it, and so leaves its timer behind. */
@@ -163,9 +185,21 @@ export class GroupModel {
   }
 
   remove(key: string, type: 'delete' | 'expired'): void {
-    if (!this.values.delete(key)) return;
+    if (!this.values.has(key)) return;
+    this.#record(type, key, undefined);
+    this.values.delete(key);
     this.setLifetime(key, { type: 'none' });
-    this.#changes.push({ type, key, value: undefined, revision: this.#revision, at: this.#at });
+  }
+
+  /** Precedes the change. The removal of a leased key keeps no previous value. */
+  #record(type: ModelChange['type'], key: string, value: string | undefined): void {
+    const revision = this.#revision;
+    const { wallMs, decidedMs, prefixes } = this.#intentOrigin ?? this.retention.origin;
+    const isChosen = prefixes.some((prefix) => key.startsWith(prefix));
+    const previous = isChosen && (type === 'put' || !this.#leaseOfKey.has(key)) ? this.values.get(key) : undefined;
+    this.#changes.push({ type, key, value, revision, at: this.#at, wallMs, decidedMs, previous });
+    if (this.#intentOrigin === undefined)
+      this.retention.add(revision, key.length + (value?.length ?? 0) + (previous?.value.length ?? 0));
   }
 
   leaseOf(key: string): LeaseId | undefined {

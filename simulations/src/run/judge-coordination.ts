@@ -5,8 +5,10 @@ import type { CalmPeriod, LogMoment, Transaction } from '../checkers/index.ts';
 import {
   expiryComplaints,
   fencingComplaints,
+  historyComplaints,
   intentComplaints,
   latenessMs,
+  resetComplaints,
   serializabilityComplaints,
   tenureComplaints,
   watchComplaints,
@@ -15,6 +17,7 @@ import type { GroupModel } from '../model/group-model.ts';
 import { replay } from '../model/replay.ts';
 import type { CoordinationLoad } from '../workload/coordination/coordination-load.ts';
 import type { WatchLoad } from '../workload/coordination/watch-load.ts';
+import { selects } from '../workload/coordination/watch-load.ts';
 import type { World } from '../world/world.ts';
 import type { LogRecorder } from './log-recorder.ts';
 import type { Run } from './run.ts';
@@ -43,6 +46,7 @@ export function judgeCoordination(
     ...tenureComplaints(tenures),
     ...expiryComplaints(countdowns, calm),
     ...load.watchers.flatMap((watcher) => complaintsOf(watcher, models)),
+    ...[...models].flatMap(([group, model]) => retentionComplaints(load, group, model)),
   ];
   for (const complaint of complaints) run.expect(false, complaint);
 
@@ -82,9 +86,21 @@ function complaintsOf(watcher: WatchLoad, models: Models): string[] {
   return [...models].flatMap(([group, { changes }]) =>
     watchComplaints(
       watcher.historyOf(group),
-      changes.filter(({ key }) => watcher.selects(key)),
+      changes.filter(({ key }) => selects(watcher.selection, key)),
     ),
   );
+}
+
+function retentionComplaints(load: CoordinationLoad, group: number, { changes, retention }: GroupModel): string[] {
+  const resets = load.watchers.flatMap((watcher) => watcher.resets).filter((reset) => reset.group === group);
+  const reads = load.history.reads.filter((read) => read.group === group);
+  return [
+    ...resets.flatMap((reset) => resetComplaints(reset, retention.trims)),
+    ...reads.flatMap((read) => {
+      const selected = changes.filter(({ key }) => selects(read.selection, key));
+      return historyComplaints(read, selected, retention.trims);
+    }),
+  ];
 }
 
 /** A part without keys may end before its lease does, if it was never linked. */

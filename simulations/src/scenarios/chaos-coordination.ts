@@ -1,5 +1,5 @@
 /**
- * Transactions, watches, TTLs, leases and locks amid all faults and membership changes. Rounds of faults alternate with calm periods, in
+ * Transactions, watches, history, TTLs, leases and locks amid all faults and membership changes. Rounds of faults alternate with calm periods, in
  * which expiry must be punctual. At the end nothing is written any more: every deadline must pass, and every watcher catch up.
  *
  * In `chaos-coordination` the keys of each transaction share a tag. In `chaos-transactions` they are in any groups, and a burst of
@@ -12,6 +12,7 @@ import { judgeCoordination } from '../run/judge-coordination.ts';
 import { LogRecorder } from '../run/log-recorder.ts';
 import type { Run, Scenario } from '../run/run.ts';
 import { CoordinationLoad } from '../workload/coordination/coordination-load.ts';
+import { restoreHistoryAge } from '../workload/coordination/history-load.ts';
 import { TTL_MS_MAX } from '../workload/coordination/ttl-load.ts';
 import type { LevelLoadOptions } from '../workload/level-load.ts';
 import { LevelLoad } from '../workload/level-load.ts';
@@ -43,7 +44,7 @@ const transactionsAtLevels: LevelLoadOptions = {
 
 export const chaosCoordination: Scenario = {
   name: 'chaos-coordination',
-  summary: 'transactions, watches, TTLs, leases and locks amid all faults and membership changes',
+  summary: 'transactions, watches, history, TTLs, leases and locks amid all faults and membership changes',
   nodes: 3,
   seconds: 12,
   mixed: true,
@@ -71,7 +72,7 @@ function coordinate(run: Run, spansGroups: boolean): void {
   driftClocks(run);
   run.form();
   run.startLoad({ clients: 2, pauseMs: [0, 1000] });
-  const load = new CoordinationLoad(world, spansGroups, (name) => run.count(name));
+  const load = new CoordinationLoad(world, spansGroups, (name, by) => run.count(name, by));
   const levels = spansGroups ? new LevelLoad(world, transactionsAtLevels) : undefined;
   const inflictSome = faultsOf(run, load);
 
@@ -81,13 +82,18 @@ function coordinate(run: Run, spansGroups: boolean): void {
     const fromMs = world.nowMs;
     world.runFor(random.int(200, spansGroups ? 1000 : 2500));
     calm.push({ fromMs, toMs: world.nowMs });
-    for (let rounds = random.int(1, spansGroups ? 2 : 4); rounds > 0; rounds -= 1) inflictSome();
+    for (let rounds = random.int(1, spansGroups ? 2 : 4); rounds > 0; rounds -= 1) {
+      if (random.chance(0.3)) load.resumeStoredCursor();
+      load.storeCursor();
+      inflictSome();
+    }
     run.nemesis.heal();
     run.requireProgress(RECOVERY_MS_MAX, 'between faults');
   }
 
   run.heal();
   const fromMs = world.nowMs;
+  load.resumeStoredCursor();
   run.load.burst(BURST_OPERATIONS);
   run.load.stop();
   load.applications.isStopping = true;
@@ -96,6 +102,7 @@ function coordinate(run: Run, spansGroups: boolean): void {
   run.require(isIdle, `no progress of an application within ${IDLE_MS_MAX} ms`);
   world.runFor(TTL_MS_MAX + CATCH_UP_MS);
   judgeCoordination(run, load, logs, [...calm, { fromMs, toMs: world.nowMs }]);
+  run.require(restoreHistoryAge(world), 'no progress in restoring the age of the history');
   run.finish({ okShareMin: 0.2, faultyShareMin: 0.05, okRateMin: 0.35 });
 }
 

@@ -25,7 +25,7 @@ export interface ApplicationHost {
   readonly isStopping: boolean;
   /** A value that nobody has written yet. */
   freshValue(): string;
-  count(name: string): void;
+  count(name: string, by?: number): void;
   complain(complaint: string): void;
 }
 

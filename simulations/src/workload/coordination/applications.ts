@@ -30,7 +30,7 @@ export class Applications implements ApplicationHost {
   readonly timeoutMs: number;
   readonly pauseMsMax: number;
   readonly spansGroups: boolean;
-  readonly count: (name: string) => void;
+  readonly count: (name: string, by?: number) => void;
   readonly complaints = new Complaints();
   isStopping = false;
   readonly #timings: ClientTimings;
@@ -41,7 +41,7 @@ export class Applications implements ApplicationHost {
   constructor(
     world: World,
     { timings, spansGroups, timeoutMs, pauseMsMax }: ApplicationOptions,
-    count: (name: string) => void,
+    count: (name: string, by?: number) => void,
   ) {
     this.world = world;
     this.random = world.random.stream('workload steps');

@@ -3,6 +3,7 @@ import { defaultClientTimings } from '@kvorum/client/core';
 import type { ProcessId } from '../../world/network.ts';
 import type { World } from '../../world/world.ts';
 import { Applications } from './applications.ts';
+import { HistoryLoad } from './history-load.ts';
 import { bankLoad, onCallLoad } from './invariant-loads.ts';
 import { LeaseLoad } from './lease-load.ts';
 import { LockLoad } from './lock-load.ts';
@@ -28,10 +29,12 @@ export class CoordinationLoad {
   readonly transactions = new TransactionLoad();
   readonly leases = new LeaseLoad();
   readonly lock: LockLoad;
-  readonly watchers: readonly WatchLoad[];
+  readonly history: HistoryLoad;
+  readonly watchers: WatchLoad[];
+  readonly #stoppedWatchers: WatchLoad[] = [];
   readonly #writers: ProcessId[] = [];
 
-  constructor(world: World, spansGroups: boolean, count: (name: string) => void) {
+  constructor(world: World, spansGroups: boolean, count: (name: string, by?: number) => void) {
     const random = world.random.stream('workload shape');
     const timings = { ...defaultClientTimings, ...(random.chance(0.5) && smallBuffers) };
     this.applications = new Applications(world, { timings, spansGroups }, count);
@@ -55,6 +58,21 @@ export class CoordinationLoad {
       const client = this.applications.start({ run: (app) => watchers.forEach((watcher) => watcher.run(app)) });
       onResumption(world.network, client, () => count('watches resumed at another member'));
     }
+    this.history = new HistoryLoad(random);
+    this.applications.start(this.history);
+  }
+
+  /** Stores the cursor of a random watcher. */
+  storeCursor(): void {
+    this.#stoppedWatchers.push(this.applications.random.pick(this.watchers).copy());
+  }
+
+  /** Starts a client that resumes from the oldest stored cursor. */
+  resumeStoredCursor(): void {
+    const watcher = this.#stoppedWatchers.shift();
+    if (watcher === undefined) return;
+    this.watchers.push(watcher);
+    this.applications.start(watcher);
   }
 
   /** Each writer starts this many steps at once, so that transactions conflict, and faults meet them in flight. */

@@ -2,12 +2,12 @@
  * Watchers and what they receive. A watcher consumes at an uneven pace, and sometimes not at all for seconds. It reopens its watch from
  * the last cursor at random moments, which may lie within a transaction or a state, and after a crash of its process.
  *
- * State of a watcher, which outlives crashes as if it were saved atomically: its cursor, its history, and the state being loaded.
+ * State of a watcher, which outlives crashes as if it were saved atomically: its cursor, its history, its resets, and the state being loaded.
  */
 import type { GroupId } from '@kvorum/common';
 import { decodeUtf8, encodeUtf8 } from '@kvorum/common';
 import type { ChangeItem, Cursor, Watcher, WatchItem } from '@kvorum/client/core';
-import type { KeyChange, WatchedState, WatchHistory } from '../../checkers/index.ts';
+import type { KeyChange, WatchedState, WatchHistory, WatchReset } from '../../checkers/index.ts';
 import type { Application } from './application.ts';
 import type { Program } from './applications.ts';
 
@@ -16,12 +16,21 @@ export interface Selection {
   readonly text: string;
 }
 
+export function nameOf({ type, text }: Selection): string {
+  return `of ${type} "${text}"`;
+}
+
+export function selects({ type, text }: Selection, key: string): boolean {
+  return type === 'key' ? key === text : key.startsWith(text);
+}
+
 const REOPEN_RATE = 0.03;
 const STALL_RATE = 0.02;
 const STALL_MS_MAX = 4000;
 
 export class WatchLoad implements Program {
-  readonly #selection: Selection;
+  readonly selection: Selection;
+  readonly resets: (WatchReset & { readonly group: GroupId })[] = [];
   readonly #start: 'now' | 'state';
   readonly #steps: { readonly group: GroupId; readonly step: KeyChange | WatchedState }[] = [];
   #cursor: Cursor | undefined;
@@ -30,13 +39,13 @@ export class WatchLoad implements Program {
   #readyMs = Infinity;
 
   constructor(selection: Selection, start: 'now' | 'state') {
-    this.#selection = selection;
+    this.selection = selection;
     this.#start = start;
     if (start === 'state') this.#loading = new Map();
   }
 
   get name(): string {
-    return `of ${this.#selection.type} "${this.#selection.text}"`;
+    return nameOf(this.selection);
   }
 
   /** Whether it has a starting point and no state is being loaded. */
@@ -44,9 +53,14 @@ export class WatchLoad implements Program {
     return this.#readyMs < Infinity && this.#loading === undefined;
   }
 
-  selects(key: string): boolean {
-    const { type, text } = this.#selection;
-    return type === 'key' ? key === text : key.startsWith(text);
+  /** A watcher that has received the same so far, and resumes from the present cursor whenever it is run. */
+  copy(): WatchLoad {
+    const copy = new WatchLoad(this.selection, this.#start);
+    copy.#steps.push(...this.#steps);
+    copy.#cursor = this.#cursor;
+    copy.#loading = this.#loading && new Map(this.#loading);
+    copy.#readyMs = this.#readyMs;
+    return copy;
   }
 
   historyOf(group: GroupId): WatchHistory {
@@ -60,6 +74,7 @@ export class WatchLoad implements Program {
     const consume = (): void => {
       while (!isStalled) {
         const item = watcher.take();
+        if (item?.type === 'reset') this.#recordReset(app, item.group);
         this.#cursor = item?.trail.cursor ?? watcher.cursor ?? this.#cursor;
         if (item === undefined) return;
         this.#record(app, item);
@@ -80,7 +95,7 @@ export class WatchLoad implements Program {
         consume();
       });
     };
-    const keys = { type: this.#selection.type, bytes: encodeUtf8(this.#selection.text) };
+    const keys = { type: this.selection.type, bytes: encodeUtf8(this.selection.text) };
     const watcher: Watcher = app.core.watches.watch(
       { keys, start: this.#cursor ?? this.#start },
       {
@@ -106,6 +121,13 @@ export class WatchLoad implements Program {
       this.#steps.push({ group, step: { type: 'state', puts } });
     }
     this.#loading = undefined;
+  }
+
+  /** Precedes the move of the cursor. A cursor without a starting point in the group always resumes with a reset. */
+  #recordReset(app: Application, group: GroupId): void {
+    const revision = this.#cursor?.groups.find((position) => position.group === group)?.revision;
+    if (revision === undefined) return;
+    this.resets.push({ name: `${this.name} in group ${group}`, group, revision, atMs: app.host.world.nowMs });
   }
 
   #recordChange(app: Application, { group, change }: ChangeItem): void {

@@ -1,0 +1,96 @@
+/**
+ * What a group's history must show. A read returns consecutive decided changes of its keys, newest first. It leaves out only changes that
+ * were decided after it began, and changes that the retention allows to be gone. A watch is reset only if such changes follow its cursor.
+ */
+import type { LogMoment } from './log-moment.ts';
+import type { KeyChange } from './watch-events.ts';
+import { describeChange, isSameChange } from './watch-events.ts';
+
+export interface PastChange extends KeyChange {
+  readonly wallMs: number;
+  readonly previous: { readonly version: number; readonly value: string } | undefined;
+}
+
+export interface RecordedChange extends PastChange {
+  /** When its revision was decided. For an intent that is the prepare, because a read waits for the intents on its keys. */
+  readonly decidedMs: number;
+}
+
+/** From this entry on, the changes up to `mayLack` may be gone, and those up to `mustLack` must be. */
+export interface Trim {
+  readonly at: LogMoment;
+  readonly mayLack: number;
+  readonly mustLack: number;
+}
+
+/** The pages of one query to one group. The times are true times. */
+export interface HistoryRead {
+  readonly name: string;
+  readonly startMs: number;
+  readonly endMs: number;
+  readonly sinceWallMs: number;
+  readonly version: number | undefined;
+  readonly changes: readonly PastChange[];
+  /** Whether it has reached the last page. */
+  readonly isComplete: boolean;
+}
+
+export interface WatchReset {
+  readonly name: string;
+  /** The watcher had received everything up to here. */
+  readonly revision: number;
+  readonly atMs: number;
+}
+
+/** `recorded` are the group's committed changes of the keys that were read, oldest first. */
+export function historyComplaints(
+  read: HistoryRead,
+  recorded: readonly RecordedChange[],
+  trims: readonly Trim[],
+): string[] {
+  const { name, startMs, endMs, sinceWallMs, version, changes, isComplete } = read;
+  const hasVersion = ({ revision, previous }: PastChange): boolean =>
+    version === undefined || version === revision || version === previous?.version;
+  const matching = recorded.filter((change) => change.wallMs >= sinceWallMs && hasVersion(change)).reverse();
+  const [newest] = changes;
+  const first = newest === undefined ? 0 : matching.findIndex((change) => isSameChange(newest, change));
+  if (first < 0) return [`history ${name}: returned ${describe(newest)}, which is no committed change that matches`];
+  for (const [place, change] of changes.entries()) {
+    const expected = matching[first + place];
+    if (!isSame(change, expected))
+      return [`history ${name}: returned ${describe(change)}, expected ${describe(expected)}`];
+  }
+
+  const mayLack = mayLackAt(trims, endMs);
+  const absent = [...matching.slice(0, first), ...(isComplete ? matching.slice(first + changes.length) : [])];
+  const missing = absent.find(({ revision, decidedMs }) => revision > mayLack && decidedMs < startMs);
+  if (missing !== undefined) return [`history ${name}: lacks ${describe(missing)}, which must be retained`];
+  const mustLack = trims.findLast(({ at }) => at.decidedMs < startMs)?.mustLack ?? 0;
+  const kept = changes.find(({ revision }) => revision <= mustLack);
+  return kept === undefined ? [] : [`history ${name}: returned ${describe(kept)}, which must be gone`];
+}
+
+export function resetComplaints({ name, revision, atMs }: WatchReset, trims: readonly Trim[]): string[] {
+  if (revision < mayLackAt(trims, atMs)) return [];
+  return [`watch ${name}: reset at revision ${revision}, although the history must have every later change`];
+}
+
+function mayLackAt(trims: readonly Trim[], atMs: number): number {
+  return trims.findLast(({ at }) => at.proposedMs <= atMs)?.mayLack ?? 0;
+}
+
+function isSame(a: PastChange, b: PastChange | undefined): boolean {
+  return (
+    a.wallMs === b?.wallMs &&
+    isSameChange(a, b) &&
+    a.previous?.version === b.previous?.version &&
+    a.previous?.value === b.previous?.value
+  );
+}
+
+function describe(change: PastChange | undefined): string {
+  if (change === undefined) return describeChange(change);
+  const { wallMs, previous } = change;
+  const replaced = previous && `, replacing ${previous.value.trimEnd()} of version ${previous.version}`;
+  return `${describeChange(change)} (time ${wallMs}${replaced ?? ''})`;
+}

@@ -1,0 +1,101 @@
+/**
+ * Bounds on what a group's history holds. The model has no segments: it knows that a group trims whole revisions, oldest first, in steps
+ * of a 64th of the age or of the budget. Simulated disks report no shortage, so the budget is the group's share of the policy's size.
+ *
+ * State: the policy, the recorded changes, and every move of the two bounds. Invariant: the bounds only rise.
+ */
+import type { Version } from '@kvorum/common';
+import { decodeUtf8 } from '@kvorum/common';
+import type { HistoryPolicy, HistorySetCommand } from '@kvorum/common/internal';
+import { HISTORY_AGE_MS_DEFAULT, HISTORY_BYTES_DEFAULT } from '@kvorum/common/internal';
+import type { Batch } from '@kvorum/server/core';
+import type { LogMoment, Trim } from '../checkers/index.ts';
+
+const STEPS = 64;
+/** What a change costs at most besides its key and values. It may begin a segment. */
+const OVERHEAD_BYTES_MAX = 100;
+
+/** What the changes of one entry share. */
+export interface Origin {
+  readonly wallMs: number;
+  readonly decidedMs: number;
+  /** The keys that keep their previous values. */
+  readonly prefixes: readonly string[];
+}
+
+/** The bounds on the step that trims a change. */
+interface Step {
+  readonly revision: Version;
+  /** In the count of `#bytes`. */
+  readonly earliestByte: number;
+  readonly logMs: number;
+  readonly latestLogMs: number;
+}
+
+export class Retention {
+  readonly trims: Trim[] = [];
+  origin: Origin = { wallMs: 0, decidedMs: 0, prefixes: [] };
+  #policy: HistoryPolicy = {
+    isEnabled: true,
+    ageMs: HISTORY_AGE_MS_DEFAULT,
+    bytes: HISTORY_BYTES_DEFAULT,
+    prefixes: [],
+  };
+  /** The oldest first, without those that must be gone. */
+  #steps: Step[] = [];
+  /** At least the size of all changes so far. */
+  #bytes = 0;
+  /** 0 until an entry has had a stamp. */
+  #shares = 0;
+  #logMs = 0;
+  #at: LogMoment = { proposedMs: 0, decidedMs: 0 };
+
+  get #budget(): number {
+    return this.#policy.isEnabled && this.#shares > 0 ? Math.floor(this.#policy.bytes / this.#shares) : 0;
+  }
+
+  beginEntry({ stamp }: Batch, logMs: number, at: LogMoment): void {
+    const prefixes = this.#policy.prefixes.map((prefix) => decodeUtf8(prefix));
+    this.origin = { wallMs: stamp?.wallMs ?? this.origin.wallMs, decidedMs: at.decidedMs, prefixes };
+    this.#shares = stamp?.shares ?? this.#shares;
+    this.#logMs = logMs;
+    this.#at = at;
+    this.#trim();
+  }
+
+  onRevision(revision: Version): void {
+    if (this.#budget === 0) this.#raise(revision, revision);
+  }
+
+  /** `bytes` is at least the size of the key, the value and the previous value. */
+  add(revision: Version, bytes: number): void {
+    const earliestByte = Math.max(0, this.#bytes - this.#budget / STEPS);
+    const latestLogMs = this.#logMs + this.#policy.ageMs / STEPS;
+    this.#steps.push({ revision, earliestByte, logMs: this.#logMs, latestLogMs });
+    this.#bytes += bytes + OVERHEAD_BYTES_MAX;
+  }
+
+  configure(command: HistorySetCommand, revision: Version): void {
+    const old = this.#policy;
+    const { isEnabled = old.isEnabled, ageMs = old.ageMs, bytes = old.bytes, prefixes = old.prefixes } = command;
+    this.#policy = { isEnabled, ageMs, bytes, prefixes };
+    if (command.purges || this.#budget === 0) this.#raise(revision, revision);
+    this.#trim();
+  }
+
+  #trim(): void {
+    const oldMs = this.#logMs - this.#policy.ageMs;
+    const oldByte = this.#bytes - this.#budget;
+    const mayLack = this.#steps.findLast(({ logMs, earliestByte }) => logMs <= oldMs || earliestByte < oldByte);
+    const firstKept = this.#steps.findIndex(({ latestLogMs }) => latestLogMs > oldMs);
+    const mustLack = this.#steps[(firstKept < 0 ? this.#steps.length : firstKept) - 1];
+    this.#raise(mayLack?.revision ?? 0, mustLack?.revision ?? 0);
+  }
+
+  #raise(may: Version, must: Version): void {
+    const { mayLack = 0, mustLack = 0 } = this.trims.at(-1) ?? {};
+    if (may <= mayLack && must <= mustLack) return;
+    this.trims.push({ at: this.#at, mayLack: Math.max(may, mayLack), mustLack: Math.max(must, mustLack) });
+    this.#steps = this.#steps.filter(({ revision }) => revision > must);
+  }
+}

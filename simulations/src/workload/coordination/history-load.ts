@@ -1,0 +1,141 @@
+/**
+ * Pages through the history of keys and prefixes. In some runs it also changes the groups' retention, and in some it writes large values,
+ * which fill segments and push other changes out of the rings.
+ *
+ * State: every read, and the changes that were returned, from which later reads take versions and times.
+ */
+import type { GroupId } from '@kvorum/common';
+import { decodeUtf8, encodeUtf8, keysWith, NO_KEY } from '@kvorum/common';
+import type { HistoryPosition, HistorySetCommand, PastChange as EncodedChange } from '@kvorum/common/internal';
+import { HISTORY_AGE_MS_DEFAULT, HISTORY_BYTES_DEFAULT } from '@kvorum/common/internal';
+import type { HistoryRead, PastChange } from '../../checkers/index.ts';
+import type { RandomStream } from '../../world/random-stream.ts';
+import type { World } from '../../world/world.ts';
+import type { Application, Reply } from './application.ts';
+import type { Program } from './applications.ts';
+import type { Selection } from './watch-load.ts';
+import { nameOf } from './watch-load.ts';
+
+const PREFIXES = ['', 'ttl/', 'ttl/{a}', 'lease/', 'txn/'];
+const REQUESTS_PER_READ_MAX = 12;
+const LARGE_VALUE_BYTES = 12_000;
+const RESTORE_MS_MAX = 5000;
+
+const noChange: HistorySetCommand = {
+  type: 'history-set',
+  key: NO_KEY,
+  purges: false,
+  isEnabled: undefined,
+  ageMs: undefined,
+  bytes: undefined,
+  prefixes: undefined,
+};
+
+interface GroupRead extends HistoryRead {
+  readonly group: GroupId;
+  readonly selection: Selection;
+}
+
+export class HistoryLoad implements Program {
+  readonly reads: GroupRead[] = [];
+  /** The share of the steps that change the retention. */
+  readonly #changeRate: number;
+  readonly #writesLargeValues: boolean;
+
+  constructor(random: RandomStream) {
+    this.#changeRate = random.pick([0, 0, 0.1, 0.3, 0.6]);
+    this.#writesLargeValues = random.chance(0.3);
+  }
+
+  run(app: Application): void {
+    const { random } = app.host;
+    const configure = (group: GroupId, done: () => void): void => app.submit(randomSetting(random), done, group);
+    if (this.#changeRate > 0) for (const group of app.groups) configure(group, () => undefined);
+    for (let readers = 0; readers < 2; readers += 1) app.repeat((done) => this.#read(app, done));
+    app.repeat((done) => (random.chance(this.#changeRate) ? configure(random.pick(app.groups), done) : done()));
+    if (!this.#writesLargeValues) return;
+    app.repeat((done) => {
+      const value = encodeUtf8(app.host.freshValue().padEnd(LARGE_VALUE_BYTES));
+      app.submit({ type: 'put', key: encodeUtf8('large'), value }, done);
+    });
+  }
+
+  /** A page that fails is asked for again, so a read can continue at another member. */
+  #read(app: Application, done: () => void): void {
+    const { random, world } = app.host;
+    const earlier = this.reads.length > 0 && random.chance(0.6) ? random.pick(this.reads) : undefined;
+    const known = earlier !== undefined && earlier.changes.length > 0 ? random.pick(earlier.changes) : undefined;
+    const group = earlier?.group ?? random.pick(app.groups);
+    const selection: Selection =
+      known && random.chance(0.7) ? { type: 'key', text: known.key } : { type: 'prefix', text: random.pick(PREFIXES) };
+    const version = known && random.chance(0.4) ? (known.previous?.version ?? known.revision) : undefined;
+    const sinceWallMs = known && random.chance(0.3) ? known.wallMs : 0;
+    const key = encodeUtf8(selection.text);
+    const end = selection.type === 'key' ? Uint8Array.of(...key, 0) : keysWith(key).end;
+    const changesMax = random.pick([1, 3, 20, 1000]);
+    const query = { type: 'history', key, end, sinceWallMs, version, changesMax } as const;
+    const name = `${nameOf(selection)} in group ${group}`;
+    const read = { name, group, selection, sinceWallMs, version, startMs: world.nowMs, changes: [] as PastChange[] };
+
+    const finish = (isComplete: boolean): void => {
+      this.reads.push({ ...read, endMs: world.nowMs, isComplete });
+      app.host.count('past changes read', read.changes.length);
+      app.host.count('previous values read', read.changes.filter(({ previous }) => previous).length);
+      if (isComplete) app.host.count(version === undefined ? 'histories read' : 'histories read by version');
+      done();
+    };
+    const ask = (before: HistoryPosition | undefined, requestsLeft: number): void => {
+      if (requestsLeft === 0) return finish(false);
+      const proceed = (from: HistoryPosition | undefined): void =>
+        app.after(random.int(0, 50), () => ask(from, requestsLeft - 1));
+      app.submit(
+        { ...query, before },
+        (reply) => {
+          if (reply instanceof Error && ['timeout', 'unavailable'].includes(reply.code)) return proceed(before);
+          if (reply instanceof Error || reply.type !== 'history') {
+            app.host.complain(`history ${name}: answered with ${reply instanceof Error ? reply.code : reply.type}`);
+            return finish(false);
+          }
+          read.changes.push(...reply.changes.map(decoded));
+          return reply.next === undefined ? finish(true) : proceed(reply.next);
+        },
+        group,
+      );
+    };
+    ask(undefined, REQUESTS_PER_READ_MAX);
+  }
+}
+
+/** With a short age a group keeps ticking, and its replicas are seldom stored at the same index. Returns true on success. */
+export function restoreHistoryAge(world: World): boolean {
+  const { core } = world.client();
+  const command = { ...noChange, ageMs: HISTORY_AGE_MS_DEFAULT };
+  let restored = 0;
+  const done = (reply: Reply): void => void (restored += reply instanceof Error ? 0 : 1);
+  for (let group = 1; group <= world.options.partitions; group += 1)
+    core.submit(command, RESTORE_MS_MAX, done, undefined, group);
+  return world.runUntil(() => restored === world.options.partitions, RESTORE_MS_MAX);
+}
+
+function randomSetting(random: RandomStream): HistorySetCommand {
+  const sometimes = <T>(values: readonly T[]): T | undefined => (random.chance(0.5) ? random.pick(values) : undefined);
+  return {
+    ...noChange,
+    purges: random.chance(0.15),
+    isEnabled: sometimes([true, true, true, false]),
+    ageMs: sometimes([1000, 3000, 8000, HISTORY_AGE_MS_DEFAULT]),
+    bytes: sometimes([1, 500, 5000, 20_000, 100_000, 100_000, HISTORY_BYTES_DEFAULT]),
+    prefixes: sometimes([0, 1, 2, 3].map((count) => random.shuffle(PREFIXES).slice(0, count).map(encodeUtf8))),
+  };
+}
+
+function decoded({ type, key, value, revision, wallMs, previous }: EncodedChange): PastChange {
+  return {
+    type,
+    key: decodeUtf8(key),
+    value: value && decodeUtf8(value),
+    revision,
+    wallMs,
+    previous: previous && { version: previous.version, value: decodeUtf8(previous.value) },
+  };
+}

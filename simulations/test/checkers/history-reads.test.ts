@@ -1,0 +1,53 @@
+import { describe, expect, it } from 'vitest';
+import type { HistoryRead, RecordedChange, Trim } from '../../src/checkers/index.ts';
+import { historyComplaints, resetComplaints } from '../../src/checkers/index.ts';
+
+/** Revision n is decided at 10n ms. */
+function put(revision: number, previous?: RecordedChange['previous']): RecordedChange {
+  const [wallMs, decidedMs] = [1000 + revision, 10 * revision];
+  return { type: 'put', key: 'a', value: `v${revision}`, revision, wallMs, previous, decidedMs };
+}
+
+const [a1, a2, a3, a4] = [put(1), put(2), put(3, { version: 2, value: 'v2' }), put(4)];
+const trim: Trim = { at: { proposedMs: 200, decidedMs: 205 }, mayLack: 2, mustLack: 1 };
+const afterTrim = { startMs: 300, endMs: 310 };
+
+function check(read: Partial<HistoryRead>): string[] {
+  const whole = { name: 'h', startMs: 100, endMs: 110, sinceWallMs: 0, version: undefined, isComplete: true };
+  return historyComplaints({ ...whole, changes: [], ...read }, [a1, a2, a3, a4], [trim]);
+}
+
+describe('the history checker', () => {
+  it.each<[string, Partial<HistoryRead>]>([
+    ['every change, newest first', { changes: [a4, a3, a2, a1] }],
+    ['the first pages of a read', { changes: [a4, a3], isComplete: false }],
+    ['a read that began before the last change', { changes: [a3, a2, a1], startMs: 39 }],
+    ['a read that a trim has overtaken', { changes: [a4, a3], endMs: 200 }],
+    ['a change that may be gone', { changes: [a4, a3, a2], ...afterTrim }],
+    ['the changes that made and replaced a version', { changes: [a3, a2], version: 2 }],
+    ['the changes since a time', { changes: [a4, a3], sinceWallMs: 1003 }],
+  ])('accepts %s', (_, read) => {
+    expect(check(read)).toEqual([]);
+  });
+
+  it.each<[string, Partial<HistoryRead>, RegExp]>([
+    ['a gap', { changes: [a4, a2, a1] }, /expected put a=v3/],
+    ['a duplicate', { changes: [a4, a4, a3, a2, a1] }, /expected put a=v3/],
+    ['a change that was not committed', { changes: [put(5), a4, a3, a2, a1] }, /no committed change/],
+    ['a missing previous value', { changes: [a4, put(3), a2, a1] }, /replacing v2/],
+    ['a wrong time', { changes: [{ ...a4, wallMs: 7 }, a3, a2, a1] }, /time 7/],
+    ['a stale read', { changes: [a3, a2, a1] }, /lacks put a=v4/],
+    ['an empty answer', {}, /lacks put a=v4/],
+    ['an early trim', { changes: [a4, a3, a2] }, /lacks put a=v1/],
+    ['a trim of too much', { changes: [a4], ...afterTrim }, /lacks put a=v3/],
+    ['a change that must be gone', { changes: [a4, a3, a2, a1], ...afterTrim }, /must be gone/],
+  ])('rejects %s', (_, read, complaint) => {
+    expect(check(read)).toEqual([expect.stringMatching(complaint)]);
+  });
+
+  it('accepts a reset only from a cursor beyond the retention', () => {
+    expect(resetComplaints({ name: 'w', revision: 1, atMs: 200 }, [trim])).toEqual([]);
+    expect(resetComplaints({ name: 'w', revision: 1, atMs: 199 }, [trim])).toHaveLength(1);
+    expect(resetComplaints({ name: 'w', revision: 2, atMs: 200 }, [trim])).toHaveLength(1);
+  });
+});
