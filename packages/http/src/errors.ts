@@ -42,6 +42,7 @@ const statuses: Partial<Record<ErrorCode, number>> = {
   'invalid-value': 400,
   unauthenticated: 401,
   forbidden: 403,
+  'not-in-history': 404,
   conflict: 409,
   'lease-expired': 409,
   'limit-exceeded': 409,

@@ -18,7 +18,7 @@ export function idempotencyOf(route: Route, call: Request): Idempotency | undefi
   if (header === undefined || route.method === 'GET') return undefined;
   if (route.takesIdempotencyKey !== true) {
     throw badRequest(
-      `${route.method} ${route.path} can write to several partitions, and an Idempotency-Key is stored in one; omit the header`,
+      `${route.method} ${route.path} takes several steps or writes to several partitions, and an Idempotency-Key covers one write in one; omit the header`,
     );
   }
   const key = Buffer.from(String(header), 'latin1');

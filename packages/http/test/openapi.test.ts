@@ -1,12 +1,13 @@
 /**
  * The served document is valid OpenAPI, and describes real requests and responses: every status that a route lists occurs here.
  */
+import { KvorumError } from '@kvorum/common';
 import type { TestCluster } from '@kvorum/testing/cluster';
 import { startTestCluster } from '@kvorum/testing/cluster';
 import { Validator } from '@seriousme/openapi-schema-validator';
 import { Ajv2020 } from 'ajv/dist/2020.js';
 import { readFileSync } from 'node:fs';
-import { afterAll, beforeAll, expect, it } from 'vitest';
+import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 import type { Sent, TestApi } from './support/test-api.ts';
 import { serveApi } from './support/test-api.ts';
 
@@ -195,6 +196,18 @@ it('describes the responses of every route', async () => {
   await check(`DELETE /v1/locks/named?token=${holder?.token}`, 200);
   await check('GET /v1/watch?prefix=&start=state', 200);
   await check('GET /v1/watch?key=a', 400, { headers: { 'Last-Event-ID': 'nonsense' } });
+
+  await cluster.client.cluster.setHistory({ keepPrevious: ['h'] });
+  const old = await check('PUT /v1/kv/h', 200, { body: Uint8Array.of(0xff) });
+  await check('DELETE /v1/kv/h', 200);
+  await check(`POST /v1/revert/h?version=${old['version']}`, 200, { headers: { 'If-None-Match': '*' } });
+  await check('POST /v1/revert/h?version=999999', 404);
+  await check('POST /v1/revert/h?version=1', 412, never);
+  vi.spyOn(api.client, 'revert').mockRejectedValueOnce(new KvorumError('conflict', 'the key has changed'));
+  await check('POST /v1/revert/h?version=1', 409);
+  await check('GET /v1/history?prefix=&since=1h', 200);
+  const { next } = await check('GET /v1/history?key=h&limit=1', 200);
+  await check(`GET /v1/history?key=h&page=${next}`, 200);
 
   const reused = { headers: { 'Idempotency-Key': 'reused' } };
   await check('PUT /v1/kv/r', 200, reused);

@@ -28,6 +28,14 @@ export type VersionCheck = Extract<Check, { version: Version } | { exists: true 
 
 const ATTEMPTS_MAX = 16;
 
+export const conditionHeaders = {
+  'If-Match': 'Requires one of these versions, each in double quotes; `*` requires that the key exists.',
+  'If-None-Match': 'Requires none of these versions; `*` requires that the key is absent.',
+};
+export const failedPrecondition = {
+  description: "A condition does not hold. `ETag` has the key's version, if it exists.",
+};
+
 export function preconditionFailed(
   { hasWeakMatch }: Preconditions,
   header: string,

@@ -5,9 +5,11 @@ import type { Settings } from '@kvorum/common';
 import { openApiRoute } from '../openapi.ts';
 import type { Route } from '../route.ts';
 import { counterRoutes } from './counters.ts';
+import { historyRoute } from './history.ts';
 import { keyRoutes } from './keys.ts';
 import { mgetRoute } from './mget.ts';
 import { prefixRoutes } from './prefixes.ts';
+import { revertRoute } from './revert.ts';
 import { transactionRoutes } from './transactions.ts';
 import { ttlRoutes } from './ttl.ts';
 import { leaseRoutes } from './leases.ts';
@@ -25,6 +27,8 @@ export function apiRoutes(settings: Settings): Route[] {
     ...leaseRoutes,
     ...lockRoutes,
     watchRoute(settings),
+    historyRoute,
+    revertRoute,
   ];
   return [...routes, openApiRoute(routes)];
 }

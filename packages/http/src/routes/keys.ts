@@ -9,17 +9,11 @@ import { route } from '../route.ts';
 import { boolean, integer, object } from '../schema.ts';
 import { beforeRead, beforeWrite, keyHeaders, Session, sessionHeader } from '../session.ts';
 import type { Attempted, VersionCheck } from './conditional-write.ts';
-import { preconditionFailed, writeIf } from './conditional-write.ts';
+import { conditionHeaders, failedPrecondition, preconditionFailed, writeIf } from './conditional-write.ts';
 import { expiryOptions, expiryQuery, guardOptions, readQuery, versionHeaders, writeQuery } from './options.ts';
 
 const path = '/v1/kv/{key*}';
 const VALUE_TYPE = 'application/octet-stream';
-
-const headers = {
-  'If-Match': 'Requires one of these versions, each in double quotes; `*` requires that the key exists.',
-  'If-None-Match': 'Requires none of these versions; `*` requires that the key is absent.',
-};
-const failedPrecondition = { description: "A condition does not hold. `ETag` has the key's version, if it exists." };
 
 const getKey = route({
   method: 'GET',
@@ -27,7 +21,7 @@ const getKey = route({
   id: 'getKey',
   summary: 'Read a key',
   query: readQuery,
-  headers,
+  headers: conditionHeaders,
   responses: {
     200: { description: 'The value.', contentType: VALUE_TYPE, headers: versionHeaders },
     304: { description: 'The key has a version that `If-None-Match` names.', headers: versionHeaders },
@@ -59,7 +53,7 @@ const putKey = route({
   takesIdempotencyKey: true,
   description: 'The body is the value, whatever its content type.',
   query: { ...expiryQuery, ...writeQuery },
-  headers,
+  headers: conditionHeaders,
   body: 'bytes',
   responses: {
     200: { description: 'The key was written.', schema: object({ version: integer() }).json, headers: versionHeaders },
@@ -90,7 +84,7 @@ const deleteKey = route({
   summary: 'Delete a key',
   takesIdempotencyKey: true,
   query: writeQuery,
-  headers,
+  headers: conditionHeaders,
   responses: {
     200: { description: 'The key is absent now.', schema: object({ existed: boolean }).json, headers: sessionHeader },
     412: failedPrecondition,

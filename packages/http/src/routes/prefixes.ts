@@ -15,7 +15,7 @@ const path = '/v1/kv';
 export const LIMIT_DEFAULT = 100;
 export const LIMIT_MAX = 1000;
 /** A page ends with the entry that reaches this size. */
-const PAGE_BYTES = 1024 * 1024;
+export const PAGE_BYTES = 1024 * 1024;
 
 export const page = parameters.parsed('The `next` of the previous page.', string.json, (token) => {
   const key = Buffer.from(token, 'base64url');
