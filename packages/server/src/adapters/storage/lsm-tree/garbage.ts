@@ -12,6 +12,8 @@ export interface Garbage {
   /** Of tombstones, shadowed values and obsolete records, with the values that they refer to. */
   readonly bytes: number;
   readonly tombstones: number;
+  /** The size of the tables without the value files: at most this much is rewritten to drop the garbage in them. */
+  readonly tableBytes: number;
 }
 
 /** On a volume that is filling up, a compaction leaves a file alone that has a smaller share of garbage. */
@@ -53,7 +55,7 @@ export async function estimateGarbage(
       await setImmediate();
     }
   }
-  return { bytes, tombstones };
+  return { bytes, tombstones, tableBytes: bytesOf(tables) };
 }
 
 export function referencedBytesOf(tables: readonly SortedTable[]): number {

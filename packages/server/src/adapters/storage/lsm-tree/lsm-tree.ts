@@ -224,11 +224,11 @@ export class LsmTree {
     const { all, tables, values } = this.#version;
     const release = this.#version.retain();
     try {
-      const { bytes, tombstones } = await estimateGarbage(all, this.#options.isObsolete, onLive);
+      const garbage = await estimateGarbage(all, this.#options.isObsolete, onLive);
       // Negative while shadowed records refer to values that a collection has freed.
       const unreferencedBytes = values.bytes - referencedBytesOf(tables);
       const unusedBytes = tables.reduce((sum, { gapBytes }) => sum + gapBytes, unreferencedBytes);
-      return { bytes: Math.max(0, bytes + unusedBytes), tombstones };
+      return { ...garbage, bytes: Math.max(0, garbage.bytes + unusedBytes) };
     } finally {
       release();
     }

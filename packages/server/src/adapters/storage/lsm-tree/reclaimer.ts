@@ -19,6 +19,11 @@ const IDLE_BYTES_MAX = MIB / 4;
 /** The garbage that is worth a compaction: both this share of the tree and this size. */
 const WHEN_IDLE = { share: 1 / 5, bytes: 4 * MIB };
 const WHEN_BUSY = { share: 2 / 3, bytes: 256 * MIB };
+/**
+ * Value files that are almost all garbage, as those of a trimmed history are, cost little to drop. So under write load a sweep drops them
+ * each time this much was written and is garbage: a share of the tree, a size, and a multiple of the tables, which it must rewrite.
+ */
+const SWEEP = { share: 1 / 16, bytes: 32 * MIB, timesTables: 4, toleratedShare: 7 / 8 };
 /** A compaction leaves a value file alone whose share of garbage is so much of that threshold, or less. */
 const TOLERATED_OF_THRESHOLD = 3 / 4;
 /** Tombstones are small but slow scans down. From this number on, each is worth rewriting so many bytes of an idle tree. */
@@ -52,6 +57,8 @@ export class Reclaimer {
   #relievedAt = -Infinity;
   /** Of the tree at the last tick. */
   #committedBytes: number;
+  /** Of the tree when the last compaction began. */
+  #compactedAt = 0;
   /** The tree has not changed since it was last checked while idle. */
   #isChecked = false;
   #isWorking = false;
@@ -120,7 +127,7 @@ export class Reclaimer {
     if (this.#isChecked || this.#isWorking || this.#intervalsToWait > 0) return;
     const isIdle = committed < IDLE_BYTES_MAX;
     this.#isChecked = isIdle;
-    if (isIdle || this.#tree.bytes >= Math.min(WHEN_BUSY.bytes, this.#scarceBytes)) await this.#reclaim(isIdle);
+    if (isIdle || this.#tree.bytes >= Math.min(SWEEP.bytes, this.#scarceBytes)) await this.#reclaim(isIdle);
   }
 
   /** Like `tick`, for a volume that is filling up. The owner calls it after each measurement of the free space. */
@@ -143,17 +150,19 @@ export class Reclaimer {
     this.#isWorking = true;
     const tombstoneBytes = this.#tombstoneBytes;
     const garbage = await this.#tree.estimateGarbage();
-    if (this.#isWorthCompacting(garbage, isIdle)) await this.#compact(garbage.bytes, isIdle);
+    if (this.#isWorthCompacting(garbage, isIdle))
+      await this.#compact(garbage.bytes, TOLERATED_OF_THRESHOLD * (isIdle ? WHEN_IDLE : WHEN_BUSY).share);
+    else if (this.#isWorthSweeping(garbage)) await this.#compact(garbage.bytes, SWEEP.toleratedShare);
     this.#failures = this.#intervalsToWait > 0 ? this.#failures + 1 : 0;
     this.#tombstoneBytes -= tombstoneBytes;
     this.#mayHaveOldBacklog = false;
     this.#isWorking = false;
   }
 
-  async #compact(garbageBytes: number, isIdle: boolean): Promise<void> {
+  async #compact(garbageBytes: number, toleratedShare: number): Promise<void> {
     const { bytes, committedBytes } = this.#tree;
     const isScarce = garbageBytes >= this.#scarceBytes;
-    const toleratedShare = TOLERATED_OF_THRESHOLD * (isIdle ? WHEN_IDLE : WHEN_BUSY).share;
+    this.#compactedAt = committedBytes;
     this.#host?.onStarted(garbageBytes);
     try {
       await this.#tree.compact(bytes - garbageBytes, isScarce ? GARBAGE_SHARE_MIN : toleratedShare);
@@ -162,10 +171,16 @@ export class Reclaimer {
       if (!(error instanceof NoRoom)) throw error;
       this.onObsolete();
       // The retry begins at once, before a waiting commit can take the freed space.
-      if ((await this.#host?.makeRoom()) === true) return this.#compact(garbageBytes, isIdle);
+      if ((await this.#host?.makeRoom()) === true) return this.#compact(garbageBytes, toleratedShare);
       this.#host?.onNoRoom(garbageBytes);
       this.#intervalsToWait = isScarce ? 1 : INTERVALS_AFTER_NO_ROOM;
     }
+  }
+
+  #isWorthSweeping(garbage: Garbage): boolean {
+    const { bytes, committedBytes } = this.#tree;
+    const bytesMin = Math.max(SWEEP.share * bytes, SWEEP.bytes, SWEEP.timesTables * garbage.tableBytes);
+    return Math.min(garbage.bytes, committedBytes - this.#compactedAt) >= bytesMin;
   }
 
   #isWorthCompacting(garbage: Garbage, isIdle: boolean): boolean {
