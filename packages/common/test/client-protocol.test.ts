@@ -45,7 +45,7 @@ class Kinds {
 }
 
 /** Enough runs to generate the rarest kind. */
-const everyKind = { ...fixed, numRuns: 1500 };
+const everyKind = { ...fixed, numRuns: 2500 };
 
 describe('requests', () => {
   it('of every kind survive a frame', () => {
