@@ -131,7 +131,7 @@ export class ThreadedTree implements Tree {
 
   /** `onLive` gets only the keys. A closed tree counts as empty. */
   async estimateGarbage(onLive?: (record: RecordSpan, bytes: number) => void): Promise<Garbage> {
-    if (this.#closing !== undefined) return { bytes: 0, tombstones: 0 };
+    if (this.#closing !== undefined) return { bytes: 0, tombstones: 0, tableBytes: 0 };
     const { garbage, live } = await this.#call('estimateGarbage');
     for (const { key, bytes } of live) onLive?.(new RecordSpan().moveTo(key, 0, key.length, key.length, false), bytes);
     return garbage;
