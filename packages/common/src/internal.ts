@@ -59,8 +59,11 @@ export { dataGroups, rangeOf } from './layout/partitions.ts';
 export { computePlacement } from './layout/planner.ts';
 export {
   HISTORY_AGE_MS_DEFAULT,
+  HISTORY_AGE_MS_MAX,
+  HISTORY_AGE_MS_MIN,
   HISTORY_BYTES_DEFAULT,
   HISTORY_BYTES_MAX,
+  HISTORY_BYTES_MIN,
   INTENT_BYTES_PER_GROUP_MAX,
   INTENTS_PER_GROUP_MAX,
   LOCK_LABEL_BYTES_MAX,

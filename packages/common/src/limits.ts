@@ -66,6 +66,8 @@ export const HISTORY_AGE_MS_MIN = 1000;
 export const HISTORY_AGE_MS_MAX = 366 * 24 * 60 * 60 * 1000;
 /** The history of all partitions together, unless an admin has set another size. */
 export const HISTORY_BYTES_DEFAULT = 1024 * 1024 * 1024;
+/** The smallest size that a client sets for the history. A smaller one is more likely meant in another unit. */
+export const HISTORY_BYTES_MIN = 1024 * 1024;
 /** The largest size that an admin can set for the history. */
 export const HISTORY_BYTES_MAX = 1024 * 1024 * 1024 * 1024;
 /** Prefixes under which the history also keeps the value that a change replaces. */

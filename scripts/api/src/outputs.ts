@@ -48,6 +48,7 @@ export async function listOutputs(kvorum: Program, { commandTable }: ClientComma
     return [
       ...jsonFields('json cluster finalize', JSON.parse(run(kvorum, ['cluster', 'finalize', '-s', address, '--json']))),
       ...clientFields(kvorum, address, script),
+      ...revertFields(kvorum, address),
       ...(await httpSurface(address)),
       ...listOperations((await (await fetch(`http://${address}/v1/openapi.json`)).json()) as OpenApiDocument),
       ...inspectFields(kvorum, 'formed').filter((field) => field.endsWith('.usedBy')),
@@ -89,6 +90,8 @@ function changeFields(kvorum: Program, member: string): Promise<string[]> {
       `cluster can-stop ${spare} --wait`,
       `cluster add ${spare} --yes`,
       'cluster set replication 1 --dry-run',
+      'cluster set history --age 1h --keep-previous config/ --yes',
+      'cluster purge history --dry-run',
       'cluster drain n2 --dry-run',
       'cluster rebalance --dry-run',
       'cluster cancel --dry-run',
@@ -135,6 +138,16 @@ function* clientFields(kvorum: Program, address: string, script: string): Iterab
     // The lines of an export name no command.
     yield* jsonFields(`json client ${result.command ?? ('error' in result ? 'error' : 'export')}`, result);
   }
+}
+
+function revertFields(kvorum: Program, address: string): Iterable<string> {
+  const written = run(kvorum, ['client', '-s', address, '--json', 'put', 'reverted', '1']);
+  const { version } = JSON.parse(written) as { version: number };
+  return clientFields(
+    kvorum,
+    address,
+    `put reverted \\xff\ndelete reverted\nrevert reverted ${version}\nhistory reverted`,
+  );
 }
 
 function inspectFields(kvorum: Program, directory: string): string[] {

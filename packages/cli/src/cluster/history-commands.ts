@@ -5,7 +5,7 @@
  */
 import type { HistoryChange, HistorySettings } from '@kvorum/client';
 import { encodeUtf8, showDuration } from '@kvorum/common';
-import { HISTORY_BYTES_MAX } from '@kvorum/common/internal';
+import { HISTORY_AGE_MS_MAX, HISTORY_AGE_MS_MIN, HISTORY_BYTES_MAX, HISTORY_BYTES_MIN } from '@kvorum/common/internal';
 import { parseDuration } from '../duration.ts';
 import type { Report } from '../report.ts';
 import { ok } from '../report.ts';
@@ -26,9 +26,8 @@ export interface HistoryFlags extends ChangeFlags {
   readonly keepPrevious?: readonly string[] | false;
 }
 
-/** The library's ranges. They are checked here too, so that a bad value is refused before the plan. */
-const ageRange = { minMs: 1000, maxMs: 366 * 24 * 60 * 60 * 1000 };
-const BYTES_MIN = 1024 * 1024;
+/** The library's ranges are checked here too, so that a bad value is refused before the plan. */
+const ageRange = { minMs: HISTORY_AGE_MS_MIN, maxMs: HISTORY_AGE_MS_MAX };
 
 const NOT_UNIFORM = 'the partitions have different settings, because a change was interrupted; repeat that change';
 
@@ -36,7 +35,7 @@ export function parseHistoryChange({ state, age, size, keepPrevious }: HistoryFl
   return {
     enabled: state && state === 'on',
     ageMs: age === undefined ? undefined : parseDuration('--age', shellWord(age), ageRange),
-    bytes: size === undefined ? undefined : parseSize('--size', shellWord(size), BYTES_MIN, HISTORY_BYTES_MAX),
+    bytes: size === undefined ? undefined : parseSize('--size', shellWord(size), HISTORY_BYTES_MIN, HISTORY_BYTES_MAX),
     keepPrevious: keepPrevious === false ? [] : keepPrevious?.map((text) => shellWord(text).bytes),
   };
 }

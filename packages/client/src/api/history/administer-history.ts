@@ -1,7 +1,7 @@
 /** Implements `cluster.setHistory` and `cluster.purgeHistory`, which send one command to every data group. Stateless. */
 import { KvorumError, NO_KEY, operationProblem, defaultLimits } from '@kvorum/common';
 import type { HistoryPolicyResult, HistorySetCommand } from '@kvorum/common/internal';
-import { HISTORY_BYTES_MAX } from '@kvorum/common/internal';
+import { HISTORY_BYTES_MAX, HISTORY_BYTES_MIN } from '@kvorum/common/internal';
 import { withOutcome } from '../../core/procedures/errors.ts';
 import { describe, rangeBytes } from '../arguments.ts';
 import type { ClusterOptions } from '../cluster/cluster.ts';
@@ -10,9 +10,6 @@ import { checkInteger } from '../leases/lease-arguments.ts';
 import { resultIn, textDecoder, unexpected } from '../results.ts';
 import { refuseUnknownOptions } from '../unknown-options.ts';
 import type { HistoryAdministration, HistoryChange, HistorySettings } from './history.ts';
-
-/** A smaller size is more likely meant in another unit, and would drop the whole history. */
-const BYTES_MIN = 1024 * 1024;
 
 export function historyAdministration(context: ClientContext): HistoryAdministration {
   return {
@@ -33,7 +30,8 @@ function commandOf({ enabled, ageMs, bytes, keepPrevious }: HistoryChange): Hist
     throw new KvorumError('bad-request', `enabled must be true or false; got ${describe(enabled)}`);
   const isList: boolean = Array.isArray(keepPrevious ?? []);
   if (!isList) throw new KvorumError('bad-request', `keepPrevious must be an array; got ${describe(keepPrevious)}`);
-  if (bytes !== undefined) checkInteger('the size of the history in bytes', bytes, BYTES_MIN, HISTORY_BYTES_MAX);
+  if (bytes !== undefined)
+    checkInteger('the size of the history in bytes', bytes, HISTORY_BYTES_MIN, HISTORY_BYTES_MAX);
   const prefixes = keepPrevious?.map((prefix) => rangeBytes(prefix, 'a prefix').slice());
   const command = {
     type: 'history-set',
