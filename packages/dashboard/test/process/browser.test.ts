@@ -7,7 +7,7 @@ import { createRequire } from 'node:module';
 import type { Client, TokenRequest } from '@kvorum/client';
 import type { Browser, Page } from 'puppeteer-core';
 import { launch } from 'puppeteer-core';
-import { afterAll, afterEach, beforeAll, expect, it } from 'vitest';
+import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { CHROMIUM, describePage } from '../../../../simulations/test/report/chromium.ts';
 import { sharedBench } from '../../../server/test/process/support/bench.ts';
 import { Cluster } from '../../../server/test/process/support/cluster.ts';
@@ -158,6 +158,115 @@ describePage('the dashboard', () => {
     await press('Confirm deletion');
     await shows('.keys', 'No more keys');
     expect(await client.count({ prefix: 'p/' })).toBe(10);
+  });
+
+  describe("a key's history", () => {
+    const NEWEST = '.changes li:first-child';
+    const textOf = async (key: string) => (await client.get(key))?.text;
+    const choose = (version: number) => page.locator(`[aria-label="Revert to version ${version}"]`).click();
+
+    async function openHistory(key: string): Promise<void> {
+      await fill(FILTER, key);
+      await press('History of the key');
+      await shows('dialog h2', key);
+    }
+
+    afterEach(() => page.keyboard.press('Escape'));
+
+    it('shows differences and authors as text, and reverts only from the change that the user has seen', async () => {
+      const { version } = await client.put('h/pool', 'size: 10\nname: <b>main</b>');
+      const deploy = await cluster.connectWith(await createToken({ name: 'deploy', role: 'writer' }));
+      await deploy.put('h/pool', 'size: 0\nname: <b>main</b>');
+      await fill(FILTER, 'h/');
+      await shows('.keys tbody th', /^h\/pool$/);
+      await page.locator('.keys td button').click();
+      await shows(NEWEST, /Version \d+.*\d\d:\d\d:\d\d.*by deploy.*current.*name: <b>main<\/b>/s);
+      expect([await texts('.changes del'), await texts('.changes ins')]).toEqual([['10'], ['0']]);
+      expect(await texts('.changes b')).toEqual([]);
+
+      await choose(version);
+      await shows('dialog', `Revert to version ${version}? This writes its value again.`);
+      await expectAccessible();
+      await client.put('h/pool', 'theirs');
+      await press('Confirm revert');
+      await shows('dialog [role=alert]', /Conflict: the key has changed.*Nothing was written/);
+      await shows(`${NEWEST} ins`, 'theirs');
+      expect(await textOf('h/pool')).toBe('theirs');
+
+      await choose(version);
+      await press('Confirm revert');
+      await shows('dialog [role=alert]', `Reverted to version ${version}.`);
+      await shows(`${NEWEST} del`, 'theirs');
+      expect(await textOf('h/pool')).toBe('size: 10\nname: <b>main</b>');
+    });
+
+    it('loads older changes of an expired key, and restores it', async () => {
+      const { version } = await client.put('h/gone', 'first');
+      for (let i = 0; i < 10; i += 1) await client.put('h/gone', `${i}`);
+      await client.put('h/gone', 'last', { ttlMs: 1000 });
+      await expect.poll(() => client.get('h/gone'), { timeout: 20_000 }).toBeUndefined();
+      await openHistory('h/gone');
+      await shows(NEWEST, 'expired');
+      expect(await texts('.changes li')).toHaveLength(10);
+      await press('Older changes');
+      await choose(version);
+      expect(await texts('.changes li')).toHaveLength(13);
+      await press('Confirm revert');
+      await shows(NEWEST, 'first');
+      expect(await textOf('h/gone')).toBe('first');
+    });
+
+    it('shows only the start of large and binary values', async () => {
+      await client.put('h/large', new Uint8Array(1024 * 1024).fill(0xff));
+      await client.put('h/large', 'word '.repeat(200_000));
+      await openHistory('h/large');
+      await shows('.changes li', /1 MB, too large to compare.*hex ff ff/);
+      expect((await texts('.changes')).join().length).toBeLessThan(2000);
+    });
+
+    it('restores a deleted value from before the retained history, and says when a version is gone', async () => {
+      await client.cluster.setHistory({ keepPrevious: ['h/kept'] });
+      const { version } = await client.put('h/kept', 'ancient');
+      await client.cluster.purgeHistory();
+      await client.delete('h/kept');
+      await openHistory('h/kept');
+      await shows('.changes li', /deleted.*from before the retained history.*ancient/);
+      await choose(version);
+      await press('Confirm revert');
+      await shows(NEWEST, 'ancient');
+      expect(await textOf('h/kept')).toBe('ancient');
+
+      await client.cluster.purgeHistory();
+      await choose(version);
+      await press('Confirm revert');
+      await shows('dialog [role=alert]', /Nothing was written.*no longer retained/);
+      await press('Refresh');
+      await shows('dialog', 'No change of this key is retained');
+    });
+
+    it('opens for another key before the browser has reported the last dialog closed', async () => {
+      await client.put('h/quick/1', 'of the other key');
+      await openHistory('h/quick');
+      await shows('.keys tbody th', /^h\/quick\/1$/);
+      await page.evaluate(
+        `document.querySelector('dialog').close(); document.querySelector('.keys td button').click()`,
+      );
+      await shows('dialog[open] .changes', 'of the other key');
+    });
+
+    it('shows a reader only its prefix, and offers it no revert', async () => {
+      for (const value of ['1', '2']) await client.put('shop/stock', value);
+      await signIn(await createToken({ name: 'auditor', role: 'reader', prefixes: ['shop/'] }));
+      await openHistory('shop/stock');
+      await shows('.changes ins', '2');
+      expect(await texts('dialog button')).toEqual(['Refresh', 'Close']);
+      await press('Close');
+      await openHistory('h/pool');
+      await shows('dialog [role=alert]', /The history cannot be listed: .*auditor/);
+      await press('Close');
+      await signIn(cluster.security.adminToken);
+      await shows('.keys tbody', 'h/pool');
+    });
   });
 
   it('shows a killed node without a reload', async () => {

@@ -48,9 +48,12 @@ export function percentEncode(bytes: Bytes): string {
 /** One line of at most `lengthMax` characters and an ellipsis: text with invisible characters escaped, or else hex. */
 export function preview(bytes: Bytes, lengthMax: number): { readonly text: string; readonly isHex: boolean } {
   const text = toText(bytes);
-  const line =
-    text === undefined ? toHex(bytes.subarray(0, lengthMax)) : text.slice(0, lengthMax + 1).replace(INVISIBLE, escape);
+  const line = text === undefined ? toHex(bytes.subarray(0, lengthMax)) : escapeInvisible(text.slice(0, lengthMax + 1));
   return { text: line.length > lengthMax ? `${line.slice(0, lengthMax)}…` : line, isHex: text === undefined };
+}
+
+export function escapeInvisible(text: string): string {
+  return text.replace(INVISIBLE, escape);
 }
 
 function escape(character: string): string {

@@ -6,7 +6,7 @@ import { fromBase64, fromText, percentEncode } from './bytes.ts';
 
 const PAGE_KEYS = 10;
 /** Enough to transfer the largest value at 150 kbit/s. The node answers sooner if the cluster is unavailable. */
-const TIMEOUT_MS = 60_000;
+export const TIMEOUT_MS = 60_000;
 
 export interface Stored {
   readonly value: Bytes;
@@ -51,7 +51,7 @@ export async function listKeys(prefix: string, page: string | undefined, signal:
 /** Returns `undefined` if the key is absent. */
 export async function readKey(key: Bytes): Promise<Stored | undefined> {
   try {
-    const response = await requestKey(key, {});
+    const response = await send(`/v1/kv/${keyPath(key)}`, {});
     const version = response.headers.get('etag')?.replace(/\D/g, '') ?? '';
     return { value: new Uint8Array(await response.arrayBuffer()), version };
   } catch (error) {
@@ -66,10 +66,10 @@ export async function readKey(key: Bytes): Promise<Stored | undefined> {
  * @returns false if the key was in another state, and so is unchanged.
  */
 export async function swapKey(key: Bytes, version: string | undefined, value: Bytes | undefined): Promise<boolean> {
-  const headers = version === undefined ? { 'if-none-match': '*' } : { 'if-match': `"${version}"` };
+  const headers = conditionOf(version);
   try {
-    await requestKey(
-      key,
+    await send(
+      `/v1/kv/${keyPath(key)}`,
       value === undefined ? { method: 'DELETE', headers } : { method: 'PUT', headers, body: value },
     );
     return true;
@@ -79,14 +79,24 @@ export async function swapKey(key: Bytes, version: string | undefined, value: By
   }
 }
 
-function requestKey(key: Bytes, init: RequestInit): Promise<Response> {
+/** The headers that require the key to be at `version`, or absent if there is none. */
+export function conditionOf(version: string | undefined): Record<string, string> {
+  return version === undefined ? { 'if-none-match': '*' } : { 'if-match': `"${version}"` };
+}
+
+/** The key as the end of a path. */
+export function keyPath(key: Bytes): string {
   const name = percentEncode(key);
   // Browsers resolve these path segments even if they are percent-encoded.
   if (name === '.' || name === '..')
     throw new ApiError(400, `a browser cannot address the key "${name}"; use the command line`);
-  return request(`/v1/kv/${name}`, { ...init, signal: AbortSignal.timeout(TIMEOUT_MS) });
+  return name;
 }
 
-function bytesOf(text: string | undefined, base64 = ''): Bytes {
+export function send(path: string, init: RequestInit): Promise<Response> {
+  return request(path, { ...init, signal: AbortSignal.timeout(TIMEOUT_MS) });
+}
+
+export function bytesOf(text: string | undefined, base64 = ''): Bytes {
   return text === undefined ? fromBase64(base64) : fromText(text);
 }

@@ -1,12 +1,14 @@
-/** Keys by prefix, a page at a time. State: the prefix, the names of the pages up to the shown one, and the key being edited. */
+/** Keys by prefix, a page at a time. State: the prefix, the names of the pages up to the shown one, and the key of the open dialog. */
 import type { JSX } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import { ApiError, ProxyError, statusOf } from '../api-errors.ts';
 import { Badge } from '../badge.tsx';
 import { formatBytes } from '../format.ts';
+import { KeyHistory } from '../key-history/key-history.tsx';
 import { Pager } from '../pager.tsx';
 import { BytesText } from './bytes-text.tsx';
-import { percentEncode } from './bytes.ts';
+import type { Bytes } from './bytes.ts';
+import { fromText, percentEncode } from './bytes.ts';
 import type { Entry } from './key-api.ts';
 import { KeyEditor } from './key-editor.tsx';
 import { useKeyPage } from './use-key-page.ts';
@@ -17,8 +19,11 @@ export function KeyBrowser({ isReadOnly }: { readonly isReadOnly: boolean }): JS
   const [typed, setTyped] = useState('');
   const [{ prefix, pages }, setQuery] = useState({ prefix: '', pages: [] as string[] });
   const [editing, setEditing] = useState<{ readonly entry?: Entry }>();
+  const [historyKey, setHistoryKey] = useState<Bytes>();
   const { page, error, isCurrent } = useKeyPage(prefix, pages.at(-1));
   const next = isCurrent ? page?.next : undefined;
+  // A dialog's close event can arrive after the next dialog has opened.
+  const closeHistory = (): void => setHistoryKey((open) => (open === historyKey ? undefined : open));
 
   useEffect(() => {
     if (typed === prefix) return undefined;
@@ -61,8 +66,17 @@ export function KeyBrowser({ isReadOnly }: { readonly isReadOnly: boolean }): JS
         </p>
       )}
       {page !== undefined && page.entries.length > 0 && (
-        <KeyTable entries={page.entries} onOpen={(entry) => setEditing({ entry })} />
+        <KeyTable entries={page.entries} onOpen={(entry) => setEditing({ entry })} onHistory={setHistoryKey} />
       )}
+      <p class="by-name muted">
+        {typed === '' ? (
+          'For the history of a deleted key, enter its name as the filter.'
+        ) : (
+          <button class="link" onClick={() => setHistoryKey(fromText(typed))}>
+            History of the key <BytesText bytes={fromText(typed)} />
+          </button>
+        )}
+      </p>
       <Pager
         page={pages.length + 1}
         onPrevious={pages.length === 0 ? undefined : () => setQuery({ prefix, pages: pages.slice(0, -1) })}
@@ -76,6 +90,7 @@ export function KeyBrowser({ isReadOnly }: { readonly isReadOnly: boolean }): JS
           onClose={() => setEditing(undefined)}
         />
       )}
+      {historyKey && <KeyHistory key={historyKey} name={historyKey} isReadOnly={isReadOnly} onClose={closeHistory} />}
     </section>
   );
 }
@@ -83,9 +98,11 @@ export function KeyBrowser({ isReadOnly }: { readonly isReadOnly: boolean }): JS
 function KeyTable({
   entries,
   onOpen,
+  onHistory,
 }: {
   readonly entries: readonly Entry[];
   readonly onOpen: (entry: Entry) => void;
+  readonly onHistory: (key: Bytes) => void;
 }): JSX.Element {
   return (
     <table>
@@ -94,7 +111,10 @@ function KeyTable({
           <th>Key</th>
           <th>Value</th>
           <th class="number wide-only">Size</th>
-          <th class="number wide-only">Version</th>
+          <th class="number wide-only version">Version</th>
+          <th class="number">
+            <span class="visually-hidden">History</span>
+          </th>
         </tr>
       </thead>
       <tbody>
@@ -110,6 +130,11 @@ function KeyTable({
             </td>
             <td class="number muted wide-only">{formatBytes(entry.value.length)}</td>
             <td class="number muted wide-only">{entry.version}</td>
+            <td class="number">
+              <button class="link" onClick={() => onHistory(entry.key)}>
+                History
+              </button>
+            </td>
           </tr>
         ))}
       </tbody>

@@ -1,0 +1,56 @@
+/** A key's changes, newest first, each with its difference from the one below. Stateless. */
+import type { ComponentChildren, JSX } from 'preact';
+import type { Change, ChangePage, KeyVersion } from './history-api.ts';
+import { ValueChange } from './value-change.tsx';
+
+const TIME = new Intl.DateTimeFormat('en-GB', { dateStyle: 'medium', timeStyle: 'medium' });
+const REMOVALS = { delete: 'deleted', expired: 'expired' };
+
+interface Props extends ChangePage {
+  /** The controls of a version that is not the current one. */
+  readonly controlsOf: (version: KeyVersion) => ComponentChildren;
+}
+
+export function ChangeList({ changes, next, controlsOf }: Props): JSX.Element {
+  const replaced = next === undefined ? changes.at(-1)?.previous : undefined;
+  return (
+    <ol class="changes">
+      {changes.map((change, place) => (
+        <li>
+          <div class="row">
+            <Summary change={change} />
+            {place === 0 ? <span class="badge good">current</span> : controlsOf(change)}
+          </div>
+          {change.value && <ValueChange before={(change.previous ?? changes[place + 1])?.value} after={change.value} />}
+        </li>
+      ))}
+      {replaced?.value && (
+        <li>
+          <div class="row">
+            <strong>Version {replaced.version}</strong>
+            <span class="muted">from before the retained history</span>
+            {controlsOf(replaced)}
+          </div>
+          <ValueChange before={undefined} after={replaced.value} />
+        </li>
+      )}
+    </ol>
+  );
+}
+
+function Summary({ change: { type, version, time, author } }: { readonly change: Change }): JSX.Element {
+  return (
+    <>
+      <strong>Version {version}</strong>
+      <time class="muted" dateTime={time} title={time}>
+        {TIME.format(new Date(time))}
+      </time>
+      {author !== undefined && (
+        <span>
+          by <bdi>{author}</bdi>
+        </span>
+      )}
+      {type !== 'put' && <span class="badge warn">{REMOVALS[type]}</span>}
+    </>
+  );
+}

@@ -1,0 +1,75 @@
+/** The calls to /v1 that list and revert a key's changes. Stateless. */
+import { statusOf } from '../api-errors.ts';
+import { getJson } from '../api.ts';
+import type { Bytes } from '../keys/bytes.ts';
+import { percentEncode } from '../keys/bytes.ts';
+import { bytesOf, conditionOf, keyPath, send, TIMEOUT_MS } from '../keys/key-api.ts';
+
+const PAGE_CHANGES = 10;
+
+export interface KeyVersion {
+  readonly version: number;
+  /** Undefined for a deletion or an expiry. */
+  readonly value: Bytes | undefined;
+}
+
+export interface Change extends KeyVersion {
+  readonly type: 'put' | 'delete' | 'expired';
+  readonly time: string;
+  readonly author: string | undefined;
+  /** What the change replaced, if the cluster has kept it. */
+  readonly previous: KeyVersion | undefined;
+}
+
+export interface ChangePage {
+  /** Newest first. */
+  readonly changes: readonly Change[];
+  /** Names the page of older changes, if there is one. */
+  readonly next: string | undefined;
+}
+
+interface ListedVersion {
+  readonly version: number;
+  readonly value?: string;
+  readonly valueBase64?: string;
+}
+
+interface Listing {
+  readonly entries: readonly (ListedVersion &
+    Pick<Change, 'type' | 'time' | 'author'> & { readonly previous?: ListedVersion })[];
+  readonly next?: string;
+}
+
+export async function listChanges(key: Bytes, page: string | undefined, signal: AbortSignal): Promise<ChangePage> {
+  const query = `key=${percentEncode(key)}&limit=${PAGE_CHANGES}`;
+  const path = `/v1/history?${query}${page === undefined ? '' : `&page=${encodeURIComponent(page)}`}`;
+  const { entries, next } = await getJson<Listing>(path, TIMEOUT_MS, signal);
+  const changes = entries.map(({ type, time, author, previous, ...listed }) => ({
+    ...versionOf(listed),
+    type,
+    time,
+    author,
+    previous: previous && versionOf(previous),
+  }));
+  return { changes, next };
+}
+
+/**
+ * Writes `version` again, provided that the key is still as `newest` left it.
+ *
+ * @returns false if the key has changed since, and so nothing was written.
+ */
+export async function revertKey(key: Bytes, version: number, newest: KeyVersion): Promise<boolean> {
+  const headers = conditionOf(newest.value && String(newest.version));
+  try {
+    await send(`/v1/revert/${keyPath(key)}?version=${version}`, { method: 'POST', headers });
+    return true;
+  } catch (error) {
+    if (statusOf(error) === 409 || statusOf(error) === 412) return false;
+    throw error;
+  }
+}
+
+function versionOf({ version, value, valueBase64 }: ListedVersion): KeyVersion {
+  return { version, value: (value ?? valueBase64) === undefined ? undefined : bytesOf(value, valueBase64) };
+}
