@@ -7,12 +7,12 @@
  */
 import type { Limits } from '@kvorum/common';
 import { METADATA_PROTOCOL } from '@kvorum/common';
+import { HISTORY_AGE_MS_DEFAULT } from '@kvorum/common/internal';
 import type { CalmPeriod } from '../checkers/index.ts';
 import { judgeCoordination } from '../run/judge-coordination.ts';
 import { LogRecorder } from '../run/log-recorder.ts';
 import type { Run, Scenario } from '../run/run.ts';
 import { CoordinationLoad } from '../workload/coordination/coordination-load.ts';
-import { restoreHistoryAge } from '../workload/coordination/history-load.ts';
 import { TTL_MS_MAX } from '../workload/coordination/ttl-load.ts';
 import type { LevelLoadOptions } from '../workload/level-load.ts';
 import { LevelLoad } from '../workload/level-load.ts';
@@ -22,6 +22,7 @@ import type { Strike } from './chaos.ts';
 import { BURST_OPERATIONS, driftClocks, endSomeFaults, inflict, passingStrikes, shrunkLimits } from './chaos.ts';
 import { loseData, randomChange } from './chaos-elastic.ts';
 import { everyLevel, judgeLevels } from './levels.ts';
+import { setHistory } from './set-history.ts';
 
 const RECOVERY_MS_MAX = 5000;
 /** Every contender that waits gets its lock within this time. */
@@ -102,7 +103,8 @@ function coordinate(run: Run, spansGroups: boolean): void {
   run.require(isIdle, `no progress of an application within ${IDLE_MS_MAX} ms`);
   world.runFor(TTL_MS_MAX + CATCH_UP_MS);
   judgeCoordination(run, load, logs, [...calm, { fromMs, toMs: world.nowMs }]);
-  run.require(restoreHistoryAge(world), 'no progress in restoring the age of the history');
+  // With a short age a group keeps ticking, and its replicas are seldom stored at the same index.
+  setHistory(run, { ageMs: HISTORY_AGE_MS_DEFAULT });
   run.finish({ okShareMin: 0.2, faultyShareMin: 0.05, okRateMin: 0.35 });
 }
 

@@ -3,6 +3,7 @@ import type { ClientCore, Operation } from '@kvorum/client/core';
 import { encodeUtf8, KvorumError, METADATA_PROTOCOL } from '@kvorum/common';
 import type { Run, Scenario } from '../run/run.ts';
 import type { ProcessId } from '../world/network.ts';
+import { setHistory } from './set-history.ts';
 
 const BYTES_PER_SECOND = 50_000;
 /** Two seconds of a link: longer than a client's attempt, and than any heartbeat round. */
@@ -23,6 +24,8 @@ export const lowBandwidth: Scenario = {
   run(run) {
     const { world, nemesis, random } = run;
     run.form();
+    // A snapshot would hold each value twice.
+    setHistory(run, { isEnabled: false });
     run.awaitLeadersAtHome();
     const { core, process: client } = world.client();
     const leader = run.leaderOf(1);

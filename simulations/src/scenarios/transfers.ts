@@ -1,5 +1,9 @@
 /** A state that is fetched slowly, while those who send it come and go. */
 import type { Scenario } from '../run/run.ts';
+import { setHistory } from './set-history.ts';
+
+/** Keeps the state small enough for the throttled transfer, and makes the group trim during it. */
+const HISTORY_BYTES = 1500;
 
 export const interruptedTransfer: Scenario = {
   name: 'interrupted-transfer',
@@ -12,6 +16,7 @@ export const interruptedTransfer: Scenario = {
   run(run) {
     const { world, nemesis, random } = run;
     run.form();
+    setHistory(run, { bytes: HISTORY_BYTES });
     // So many that what a transfer gets wrong is not written over before anybody looks.
     run.startLoad({ pauseMs: [0, 30], keys: 60 });
     for (const endMs = world.nowMs + run.durationMs; world.nowMs < endMs;) {

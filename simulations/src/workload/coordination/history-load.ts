@@ -10,8 +10,7 @@ import type { HistoryPosition, HistorySetCommand, PastChange as EncodedChange } 
 import { HISTORY_AGE_MS_DEFAULT, HISTORY_BYTES_DEFAULT } from '@kvorum/common/internal';
 import type { HistoryRead, PastChange } from '../../checkers/index.ts';
 import type { RandomStream } from '../../world/random-stream.ts';
-import type { World } from '../../world/world.ts';
-import type { Application, Reply } from './application.ts';
+import type { Application } from './application.ts';
 import type { Program } from './applications.ts';
 import type { Selection } from './watch-load.ts';
 import { nameOf } from './watch-load.ts';
@@ -19,9 +18,8 @@ import { nameOf } from './watch-load.ts';
 const PREFIXES = ['', 'ttl/', 'ttl/{a}', 'lease/', 'txn/'];
 const REQUESTS_PER_READ_MAX = 12;
 const LARGE_VALUE_BYTES = 12_000;
-const RESTORE_MS_MAX = 5000;
 
-const noChange: HistorySetCommand = {
+export const noChange: HistorySetCommand = {
   type: 'history-set',
   key: NO_KEY,
   purges: false,
@@ -104,17 +102,6 @@ export class HistoryLoad implements Program {
     };
     ask(undefined, REQUESTS_PER_READ_MAX);
   }
-}
-
-/** With a short age a group keeps ticking, and its replicas are seldom stored at the same index. Returns true on success. */
-export function restoreHistoryAge(world: World): boolean {
-  const { core } = world.client();
-  const command = { ...noChange, ageMs: HISTORY_AGE_MS_DEFAULT };
-  let restored = 0;
-  const done = (reply: Reply): void => void (restored += reply instanceof Error ? 0 : 1);
-  for (let group = 1; group <= world.options.partitions; group += 1)
-    core.submit(command, RESTORE_MS_MAX, done, undefined, group);
-  return world.runUntil(() => restored === world.options.partitions, RESTORE_MS_MAX);
 }
 
 function randomSetting(random: RandomStream): HistorySetCommand {
