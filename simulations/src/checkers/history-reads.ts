@@ -8,6 +8,8 @@ import { describeChange, isSameChange } from './watch-events.ts';
 
 export interface PastChange extends KeyChange {
   readonly wallMs: number;
+  /** The name of the token. Empty for an anonymous client and for an expiry. */
+  readonly author: string;
   readonly previous: { readonly version: number; readonly value: string } | undefined;
 }
 
@@ -82,6 +84,7 @@ function mayLackAt(trims: readonly Trim[], atMs: number): number {
 function isSame(a: PastChange, b: PastChange | undefined): boolean {
   return (
     a.wallMs === b?.wallMs &&
+    a.author === b.author &&
     isSameChange(a, b) &&
     a.previous?.version === b.previous?.version &&
     a.previous?.value === b.previous?.value
@@ -90,7 +93,7 @@ function isSame(a: PastChange, b: PastChange | undefined): boolean {
 
 function describe(change: PastChange | undefined): string {
   if (change === undefined) return describeChange(change);
-  const { wallMs, previous } = change;
+  const { wallMs, author, previous } = change;
   const replaced = previous && `, replacing ${previous.value.trimEnd()} of version ${previous.version}`;
-  return `${describeChange(change)} (time ${wallMs}${replaced ?? ''})`;
+  return `${describeChange(change)} (time ${wallMs}, author "${author}"${replaced ?? ''})`;
 }

@@ -77,6 +77,7 @@ const TRANSACTION_EVENTS = [
 
 /** The coordination checkers prove little unless these happen. */
 const COORDINATION_EVENTS = [
+  'authors read',
   'groups moved',
   'histories read',
   'histories read by version',

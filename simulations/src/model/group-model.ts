@@ -16,7 +16,7 @@ import { Retention } from './retention.ts';
 /** No transaction across groups writes a longer value. */
 const INTENT_VALUE_BYTES_MAX = 32;
 
-type ModelChange = DecidedChange & RecordedChange;
+type ModelChange = DecidedChange & Omit<RecordedChange, 'author'>;
 
 type Mutable<T> = { -readonly [Field in keyof T]: T[Field] };
 

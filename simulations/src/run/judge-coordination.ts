@@ -16,6 +16,7 @@ import {
 import type { GroupModel } from '../model/group-model.ts';
 import { replay } from '../model/replay.ts';
 import type { CoordinationLoad } from '../workload/coordination/coordination-load.ts';
+import { authorOf } from '../workload/coordination/token-load.ts';
 import type { WatchLoad } from '../workload/coordination/watch-load.ts';
 import { selects } from '../workload/coordination/watch-load.ts';
 import type { World } from '../world/world.ts';
@@ -94,10 +95,11 @@ function complaintsOf(watcher: WatchLoad, models: Models): string[] {
 function retentionComplaints(load: CoordinationLoad, group: number, { changes, retention }: GroupModel): string[] {
   const resets = load.watchers.flatMap((watcher) => watcher.resets).filter((reset) => reset.group === group);
   const reads = load.history.reads.filter((read) => read.group === group);
+  const recorded = changes.map((change) => ({ ...change, author: authorOf(change.key) }));
   return [
     ...resets.flatMap((reset) => resetComplaints(reset, retention.trims)),
     ...reads.flatMap((read) => {
-      const selected = changes.filter(({ key }) => selects(read.selection, key));
+      const selected = recorded.filter(({ key }) => selects(read.selection, key));
       return historyComplaints(read, selected, retention.trims);
     }),
   ];

@@ -123,6 +123,8 @@ export interface Scenario {
   /** What the groups that hold keys run, and what nodes know. Default: as in production. */
   readonly protocol?: string;
   readonly protocols?: ProtocolTable;
+  /** The hash of the token `admin`, if a client uses it. */
+  readonly adminHash?: string;
   /** Why it tells nothing of that protocol; undefined: it does. */
   unsuited?(protocol: ReplicationProtocol): string | undefined;
   run(run: Run): void;
@@ -228,6 +230,7 @@ export class Run {
       settings,
       protocol: this.protocol,
       protocols,
+      adminHash: scenario.adminHash,
       partitions: shape.partitions ?? 4,
       replication: Math.min(shape.replication ?? 3, nodes),
       ...(scenario.seeds === true ? { seeds: nodes } : {}),

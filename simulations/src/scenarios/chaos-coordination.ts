@@ -13,6 +13,7 @@ import { judgeCoordination } from '../run/judge-coordination.ts';
 import { LogRecorder } from '../run/log-recorder.ts';
 import type { Run, Scenario } from '../run/run.ts';
 import { CoordinationLoad } from '../workload/coordination/coordination-load.ts';
+import { ADMIN_HASH } from '../workload/coordination/token-load.ts';
 import { TTL_MS_MAX } from '../workload/coordination/ttl-load.ts';
 import type { LevelLoadOptions } from '../workload/level-load.ts';
 import { LevelLoad } from '../workload/level-load.ts';
@@ -49,6 +50,7 @@ export const chaosCoordination: Scenario = {
   nodes: 3,
   seconds: 12,
   mixed: true,
+  adminHash: ADMIN_HASH,
   timings: elastic.timings,
   unsuited: ({ traits }) => (traits.order === 'log' ? undefined : 'it has no log'),
   limits: coordinationLimits,

@@ -67,8 +67,10 @@ export class ClientConnection {
     } else if (acceptor === undefined) {
       this.break('connection refused');
     } else {
+      const hash = this.#network.tokenHashes.get(this.#from);
       const connection: Connection = {
         remote: processName(this.#from),
+        ...(hash !== undefined && { isEncrypted: true, credential: { type: 'token', hash } }),
         send: (frame) => this.#transmit(this.#to, this.#from, frame, (sentUs) => this.#toDialer(frame, sentUs)),
         backlogBytes: () => (this.#network.slowReaders.has(this.#from) ? this.#unreadBytes : 0),
         reportDelay: () => this.#reportProgress(true),

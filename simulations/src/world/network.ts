@@ -76,6 +76,8 @@ export class Network {
   readonly slowReaders = new Map<ProcessId, number>();
   /** How long such a client has let a frame wait, microseconds, the longest. */
   readonly slowestReads = new Map<ProcessId, number>();
+  /** The hash of the token that a client presents. Other clients are anonymous. */
+  readonly tokenHashes = new Map<ProcessId, string>();
   readonly #acceptors = new Map<ProcessId, Acceptor>();
   readonly #connections = new Set<ClientConnection>();
   /** Directions in which the present links between nodes carry nothing. */

@@ -68,6 +68,11 @@ export class SimulatedPeerTransport implements PeerTransport {
     this.#clock = world.fence.clock();
   }
 
+  /** Every link counts as authenticated, so that members can read the token table. */
+  isSecure(): boolean {
+    return true;
+  }
+
   get id(): NodeId | undefined {
     return this.#identity?.id;
   }

@@ -48,6 +48,8 @@ export interface WorldOptions {
   /** What the groups that hold keys run, and what nodes know. Default: as in production. */
   readonly protocol?: string;
   readonly protocols?: ProtocolTable;
+  /** The hash of the token `admin`. Nodes then serve it as well as anonymous clients. Default: no security. */
+  readonly adminHash?: string | undefined;
 }
 
 /** From turns with hardly ever more than one input to those of a process that is short of processor time. */
@@ -473,6 +475,7 @@ export class World {
   #createNode(machine: Machine, fence: Fence): Node {
     const { process } = machine;
     const zone = this.zoneOf(process);
+    const { adminHash } = this.options;
     machine.metrics = new MetricsRegistry();
     const onPoint = (what: string): void => this.onPoint?.(process, what);
     const disk = {
@@ -510,6 +513,9 @@ export class World {
         ...(this.options.protocol === undefined ? {} : { protocol: this.options.protocol }),
         ...(zone === undefined ? {} : { zone }),
         ...(machine.replaces === undefined ? {} : { replaces: machine.replaces }),
+        ...(adminHash !== undefined && {
+          security: { mode: 'transitional', initialAdminHash: adminHash, onEnforced: () => undefined },
+        }),
         onRejected: (reason) => {
           // Any other reason may be gone at its next start.
           if (machine.disk.damaged) machine.broken = reason;

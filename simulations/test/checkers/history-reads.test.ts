@@ -5,7 +5,7 @@ import { historyComplaints, resetComplaints } from '../../src/checkers/index.ts'
 /** Revision n is decided at 10n ms. */
 function put(revision: number, previous?: RecordedChange['previous']): RecordedChange {
   const [wallMs, decidedMs] = [1000 + revision, 10 * revision];
-  return { type: 'put', key: 'a', value: `v${revision}`, revision, wallMs, previous, decidedMs };
+  return { type: 'put', key: 'a', value: `v${revision}`, revision, wallMs, author: '', previous, decidedMs };
 }
 
 const [a1, a2, a3, a4] = [put(1), put(2), put(3, { version: 2, value: 'v2' }), put(4)];
@@ -36,6 +36,7 @@ describe('the history checker', () => {
     ['a change that was not committed', { changes: [put(5), a4, a3, a2, a1] }, /no committed change/],
     ['a missing previous value', { changes: [a4, put(3), a2, a1] }, /replacing v2/],
     ['a wrong time', { changes: [{ ...a4, wallMs: 7 }, a3, a2, a1] }, /time 7/],
+    ['a wrong author', { changes: [{ ...a4, author: 'admin' }, a3, a2, a1] }, /author "admin"/],
     ['a stale read', { changes: [a3, a2, a1] }, /lacks put a=v4/],
     ['an empty answer', {}, /lacks put a=v4/],
     ['an early trim', { changes: [a4, a3, a2] }, /lacks put a=v1/],

@@ -8,6 +8,7 @@ import { bankLoad, onCallLoad } from './invariant-loads.ts';
 import { LeaseLoad } from './lease-load.ts';
 import { LockLoad } from './lock-load.ts';
 import { onResumption } from './resumptions.ts';
+import { tokenLoad } from './token-load.ts';
 import { TransactionLoad } from './transaction-load.ts';
 import { ttlLoad } from './ttl-load.ts';
 import type { Selection } from './watch-load.ts';
@@ -53,6 +54,7 @@ export class CoordinationLoad {
     ];
     for (let twice = 0; twice < 2; twice += 1)
       this.#writers.push(this.applications.start({ run: (app) => writers.forEach((program) => program.run(app)) }));
+    this.#writers.push(this.applications.start(tokenLoad));
     for (let contenders = this.lock.permits + 2; contenders > 0; contenders -= 1) this.applications.start(this.lock);
     for (const watchers of watchersByClient) {
       const client = this.applications.start({ run: (app) => watchers.forEach((watcher) => watcher.run(app)) });

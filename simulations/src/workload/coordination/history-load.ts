@@ -79,6 +79,7 @@ export class HistoryLoad implements Program {
       this.reads.push({ ...read, endMs: world.nowMs, isComplete });
       app.host.count('past changes read', read.changes.length);
       app.host.count('previous values read', read.changes.filter(({ previous }) => previous).length);
+      app.host.count('authors read', read.changes.filter(({ author }) => author !== '').length);
       if (isComplete) app.host.count(version === undefined ? 'histories read' : 'histories read by version');
       done();
     };
@@ -116,13 +117,14 @@ function randomSetting(random: RandomStream): HistorySetCommand {
   };
 }
 
-function decoded({ type, key, value, revision, wallMs, previous }: EncodedChange): PastChange {
+function decoded({ type, key, value, revision, wallMs, author, previous }: EncodedChange): PastChange {
   return {
     type,
     key: decodeUtf8(key),
     value: value && decodeUtf8(value),
     revision,
     wallMs,
+    author,
     previous: previous && { version: previous.version, value: decodeUtf8(previous.value) },
   };
 }
