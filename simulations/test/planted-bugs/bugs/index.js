@@ -11,6 +11,7 @@ import { boundBugs } from './bounds.js';
 import { coordinationBugs } from './coordination.js';
 import { deadlineBugs } from './deadlines.js';
 import { electionBugs } from './elections.js';
+import { historyBugs } from './history.js';
 import { labBugs } from './lab.js';
 import { leaderBugs } from './leaders.js';
 import { levelBugs } from './levels.js';
@@ -47,6 +48,7 @@ export const bugs = [
   ...levelBugs,
   ...coordinationBugs,
   ...transactionBugs,
+  ...historyBugs,
   ...boundBugs,
   ...labBugs,
 ];
