@@ -39,6 +39,16 @@ describe('history', () => {
     }
   });
 
+  it('refuses the cursor of another prefix, and one that is cut short', async () => {
+    await client.put('tied/a', '');
+    const cursor = (await collect(client.history({ prefix: 'tied/' })))[0]?.cursor;
+    for (const options of [
+      { prefix: 'tied', cursor },
+      { prefix: 'tied/', cursor: cursor?.slice(0, -1) },
+    ])
+      await expect(collect(client.history(options))).rejects.toMatchObject(refusal('bad-cursor'));
+  });
+
   it('leaves out a transaction that was rejected', async () => {
     const puts = ['a', 'b', 'c', 'd', 'e'].reduce((atomic, key) => atomic.put(`rejected/${key}`, ''), client.atomic());
     expect(await puts.check('rejected/a', { exists: true }).commit()).toMatchObject({ applied: false });

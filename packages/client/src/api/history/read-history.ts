@@ -1,6 +1,6 @@
 /** Implements `client.history`: merges the pages of the groups by time, and holds one page of each. */
 import type { GroupId, KeyRange, Layout, Version } from '@kvorum/common';
-import { groupOfKey, KvorumError, PAGE_KEYS_MAX } from '@kvorum/common';
+import { encodeUtf8, fnv1a, groupOfKey, KvorumError, PAGE_KEYS_MAX } from '@kvorum/common';
 import type { HistoryPosition, HistoryQuery, PastChange } from '@kvorum/common/internal';
 import { dataGroups } from '@kvorum/common/internal';
 import { checkLimit, describe, keyBytes, keyRange } from '../arguments.ts';
@@ -75,9 +75,13 @@ export async function* readHistory(
     throw new KvorumError('bad-request', 'history() needs either a key or a prefix, as in history({ key })');
   const key = givenKey === undefined ? undefined : keyBytes(givenKey).slice();
   const limit = checkLimit(options.limit);
-  const filter = filterOf(key ? rangeOfKey(key) : keyRange({ prefix }), limit, checkSince(since));
+  const range = key ? rangeOfKey(key) : keyRange({ prefix });
+  const filter = filterOf(range, limit, checkSince(since));
   const layout = context.core.layout ?? (await context.ready(options));
-  const parts = startsOf(layout, key, cursor).map((start) => new GroupHistory(context, options, filter, start));
+  const subject = `${layout.clusterId} ${range.start.join()} ${key !== undefined}`;
+  const parts = startsOf(layout, key, subject, cursor).map(
+    (start) => new GroupHistory(context, options, filter, start),
+  );
   for (let left = limit, spent = parts; left > 0; left -= 1) {
     await Promise.all(spent.map((part) => part.fill()));
     let next: GroupHistory | undefined;
@@ -88,6 +92,7 @@ export async function* readHistory(
     await timeSlice();
     yield entryOf(
       change,
+      subject,
       parts.map(({ place }) => place),
     );
   }
@@ -100,12 +105,17 @@ function checkSince(since: unknown): number {
   throw new KvorumError('bad-request', message);
 }
 
-/** A cursor lists `group.segment.offset` for each group that has changes left. */
-function startsOf(layout: Layout, key: Uint8Array | undefined, cursor: unknown): readonly Start[] {
+/** A cursor lists `group.segment.offset` for each group that has changes left. Its checksum ties it to the listing's `subject`. */
+function cursorOf(subject: string, places: string): string {
+  return `${places}-${fnv1a(encodeUtf8(`${subject} ${places}`)).toString(36)}`;
+}
+
+function startsOf(layout: Layout, key: Uint8Array | undefined, subject: string, cursor: unknown): readonly Start[] {
   const groups = key === undefined ? dataGroups(layout) : [groupOfKey(layout, key)];
   if (cursor === undefined) return groups.map((group) => ({ group }));
   const unnamed = new Set(groups);
-  return (typeof cursor === 'string' ? cursor.split('_', groups.length + 1) : ['']).map((text) => {
+  const places = typeof cursor === 'string' ? cursor.slice(0, cursor.indexOf('-')) : '';
+  return (cursor === cursorOf(subject, places) ? places.split('_', groups.length + 1) : ['']).map((text) => {
     const [group = 0, segment = 0, offset = 0] = text.split('.').map(Number);
     if (/^\d{1,5}\.\d{1,15}\.\d{1,15}$/.test(text) && unnamed.delete(group)) return { group, segment, offset };
     const message = 'the cursor does not belong to this history; pass that of an entry for the same key or prefix';
@@ -113,7 +123,7 @@ function startsOf(layout: Layout, key: Uint8Array | undefined, cursor: unknown):
   });
 }
 
-function entryOf(change: PastChange, places: readonly (Place | undefined)[]): HistoryEntry {
+function entryOf(change: PastChange, subject: string, places: readonly (Place | undefined)[]): HistoryEntry {
   const { type, key, revision, wallMs, author, value, previous } = change;
   const entry = {
     type,
@@ -125,6 +135,9 @@ function entryOf(change: PastChange, places: readonly (Place | undefined)[]): Hi
     previous: previous && withText({ version: previous.version, value: new Uint8Array(previous.value) }),
   };
   const cursor = (): string =>
-    places.flatMap((place) => (place ? `${place.group}.${place.segment}.${place.offset}` : [])).join('_');
+    cursorOf(
+      subject,
+      places.flatMap((place) => (place ? `${place.group}.${place.segment}.${place.offset}` : [])).join('_'),
+    );
   return withGetter(withKeyText(withText(entry)), 'cursor', cursor) as HistoryEntry;
 }

@@ -31,7 +31,9 @@ export async function revert(
   if (result.applied) return { type: value ? 'put' : 'delete', version: result.version, served: result.served };
   const found = result.failed[0]?.version ?? 0;
   const state = found === 0 ? 'is absent' : `has version ${found}`;
-  const message = `the key has changed and now ${state}, so nothing was reverted; check its history, and revert again`;
+  const cause =
+    expectedVersion === undefined ? `has changed and now ${state}` : `${state}, which is not the expected version`;
+  const message = `the key ${cause}, so nothing was reverted; check its history, and revert again`;
   throw new KvorumError('conflict', message);
 }
 
@@ -54,7 +56,7 @@ async function lookUp(
   if (change !== undefined)
     return { currentVersion, value: change.revision === version ? change.value : change.previous?.value };
   const message =
-    `the history has no version ${version} of this key: it is no longer retained, or the key never had it; ` +
-    "list the key's history to see its versions";
+    `the history has no version ${version} of this key: it is no longer retained, history is off, or the key never had it; ` +
+    `list the key's history to see its versions; "kvorum cluster set history --keep-previous" also keeps old values that later writes replace`;
   throw new KvorumError('not-in-history', message);
 }

@@ -39,8 +39,6 @@ export interface ChangeSink {
   finished(revision: Version, isCommitted: boolean): void;
   /** The state jumped to `revision`, and the changes so far do not lead there. Only changes above it will be delivered. */
   reset(revision: Version, reason: Extract<FloorReason, 'snapshot' | 'fenced' | 'recovered'>): void;
-  /** An admin has purged the history: the changes so far must not be delivered any more. */
-  purged?(): void;
 }
 
 const ignore = (): void => undefined;

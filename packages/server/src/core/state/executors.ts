@@ -43,10 +43,7 @@ const executors: { readonly [T in Command['type']]: Executor<Extract<Command, { 
   finish: (tables, command, _, context) => finish(tables, command, context),
   resolve,
   forget,
-  'history-set': ({ history, keys }, command, revision) => {
-    if (command.purges) keys.changes.purged?.();
-    return history.configure(command, revision);
-  },
+  'history-set': ({ history }, command, revision) => history.configure(command, revision),
 };
 
 export function execute(tables: Tables, command: Command, revision: Version, context: ApplyContext): Execution {

@@ -130,10 +130,6 @@ export class ChangeRing implements ChangeSink {
     this.#onReset();
   }
 
-  purged(): void {
-    this.trim(0);
-  }
-
   /** Drops the oldest changes until the ring holds at most so many bytes. */
   trim(bytesMax: number): void {
     if (this.bytes <= bytesMax) return;

@@ -81,6 +81,9 @@ export class Subscription implements FeedReader {
 
   /** The next changes, undefined if there is nothing to report yet, or the end. Unless it is still due, it waits to be woken. */
   read(turn: Turn, bytesMax: number): WatchProgress | WatchEnd | undefined {
+    const floor = this.#group.history?.endedThrough ?? 0;
+    if (!this.#hasSent && this.#sent < floor && this.#feed.target.type !== 'lock')
+      return compactedAt({ floor, floorReason: this.#group.history?.floorReason ?? 'overtaken' });
     const recent = this.#batch(turn, bytesMax);
     if (recent !== undefined) this.#place = undefined;
     const batch = recent ?? this.#catchUp(turn, bytesMax);

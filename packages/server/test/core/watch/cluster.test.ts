@@ -124,16 +124,22 @@ describe('a watch', () => {
     expect([stream.keys, stream.isOver]).toEqual([['a'], false]);
   });
 
-  it('cannot resume from before a purge, and is not disturbed by one', () => {
-    const { cluster, leader, follower } = form();
-    const live = watch(cluster, follower);
-    const { cursor } = live.of();
-    write(cluster, leader, put('secret', ''));
-    write(cluster, leader, setHistory({ purges: true }));
-    write(cluster, leader, put('b', ''));
-    expect(live.keys).toEqual(['secret', 'b']);
-    expect(watch(cluster, follower, cursor).of().end).toMatchObject({ type: 'compacted', reason: 'overtaken' });
-  });
+  it.each([{ purges: true }, { isEnabled: false }, { ageMs: 1000 }])(
+    'cannot resume from before %j, and is not disturbed by it',
+    (change) => {
+      const { cluster, leader, follower } = form();
+      const live = watch(cluster, follower);
+      const { cursor } = live.of();
+      write(cluster, leader, put('secret', ''));
+      const caller = new Caller(cluster, leader, ANONYMOUS);
+      const sameEntry = execute(caller.openSession(), [put('same-turn', ''), setHistory(change)]);
+      expect(caller.outcome(sameEntry)).toBe('results');
+      cluster.run(1500);
+      write(cluster, leader, put('b', ''));
+      expect(live.keys).toEqual(['secret', 'same-turn', 'b']);
+      expect(watch(cluster, follower, cursor).of().end).toMatchObject({ type: 'compacted', reason: 'overtaken' });
+    },
+  );
 
   it('cannot resume from before a fence, also after a restart', () => {
     const { cluster, leader, follower } = form();

@@ -42,6 +42,7 @@ export class HistoryTable implements Table {
   readonly #record: SingleRecord<Summary>;
   readonly #segments: SideRecords<Segment>;
   #unflushedBytes = 0;
+  #endedThrough: Version = 0;
   #bytes: number;
 
   // Of the entry that is being applied.
@@ -68,6 +69,11 @@ export class HistoryTable implements Table {
 
   get floorReason(): FloorReason {
     return this.#summary.floorReason;
+  }
+
+  /** The changes up to it were purged, or have reached the age, since the state was loaded. No new watch may get them from memory. */
+  get endedThrough(): Version {
+    return this.#endedThrough;
   }
 
   get spans(): readonly Readonly<Span>[] {
@@ -210,7 +216,11 @@ export class HistoryTable implements Table {
       prefixes: command.prefixes ?? summary.policy.prefixes,
     };
     this.#record.set(summary);
-    if (command.purges) while (summary.spans.length > 0) this.#dropOldest();
+    if (command.purges || command.isEnabled === false) {
+      while (summary.spans.length > 0) this.#dropOldest();
+      // The memory may hold changes that were never recorded.
+      this.#endedThrough = summary.isRecording ? summary.floor : revision - 1;
+    }
     this.#trim(revision);
     return { type: 'history-policy', ...summary.policy, retainedBytes: this.#bytes };
   }
@@ -245,8 +255,11 @@ export class HistoryTable implements Table {
     const summary = this.#summary;
     const { spans, policy } = summary;
     const budget = budgetOf(policy, summary.stamp);
-    while (spans[0] !== undefined && (this.#bytes > budget || this.#logMs - spans[0].toLogMs >= policy.ageMs))
+    while (spans[0] !== undefined && this.#logMs - spans[0].toLogMs >= policy.ageMs) {
       this.#dropOldest();
+      this.#endedThrough = summary.floor;
+    }
+    while (this.#bytes > budget) this.#dropOldest();
     if (budget > 0 && !summary.isRecording) this.reset(revision, 'overtaken');
     summary.isRecording = budget > 0;
     this.#spanBytes = budget / SPANS;
