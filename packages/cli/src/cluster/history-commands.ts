@@ -53,7 +53,8 @@ export async function runSetHistory(context: ClusterCommandContext, flags: Histo
 
   if (!(await approve(context, flags, lossesOf(change, before)))) return report(before, [DRY_RUN]);
   const after = await client.cluster.setHistory(change, { signal });
-  const outcome = after.enabled ? 'the history settings are changed' : 'history is off, and its changes are dropped';
+  const outcome =
+    change.enabled === false ? 'history is off, and its changes are dropped' : 'the history settings are changed';
   return report(after, [ok(output, outcome), ...settingLines(after)]);
 }
 

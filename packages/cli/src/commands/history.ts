@@ -134,6 +134,7 @@ function whyEmpty({ bytes, isPrefix, sinceMs, cursor }: Listing): string {
   const causes = [
     ...(sinceMs === undefined ? [] : ['they may be older than --since']),
     'they may have been trimmed or purged, or history is off ("kvorum cluster set history" shows the settings)',
+    'a disk that is nearly full stops the history',
     ...(isPrefix ? [] : ['for the keys that begin with it, add --prefix']),
   ];
   return pattern ?? `no changes of this ${isPrefix ? 'prefix' : 'key'} were found: ${causes.join('; ')}`;

@@ -150,6 +150,16 @@ it('slows a mass expiry to one tick a second while its tombstones crowd the rese
   expect([100, 999, 1000].map(nextTickMs)).toEqual([25, 1, 0]);
 });
 
+it('leaves the history what the fullest member has to spare above 64 MiB', () => {
+  const spareWith = (low: readonly number[], freeBytes: number): number | undefined => {
+    const { guard, space } = rig(low);
+    Object.assign(space, { freeBytes, reserveBytes: 0 });
+    guard.onHeartbeatRound();
+    return guard.spareForHistory(1);
+  };
+  expect([spareWith([], 2 ** 31), spareWith([], 2 ** 27), spareWith([2], 2 ** 31)]).toEqual([undefined, 2 ** 26, 0]);
+});
+
 it('limits the tombstones of entries only at cluster version 3, and only while a member is short of space', () => {
   const limitWith = (low: readonly number[], freeBytes: number, clusterVersion = 3): number | undefined => {
     const { guard, space, expiryPacer } = rig(low, [], clusterVersion);

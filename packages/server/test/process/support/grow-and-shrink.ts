@@ -20,6 +20,13 @@ export async function growAndShrink(
   clients: readonly Client[],
 ): Promise<void> {
   const expectBulk = await writeBulk(await founder.connect(), SNAPSHOT_BULK_MIB);
+  const before = await founder.connect();
+  const watch = before.watch({ key: 'watched' });
+  await watch.ready;
+  const { cursor } = watch;
+  await watch.close();
+  await before.put('watched', 'early');
+  await before.delete('watched');
   const load = Load.withCounters(cluster.bench, clients);
   await load.progressOfEach();
 
@@ -56,6 +63,11 @@ export async function growAndShrink(
   const reader = await contact.connect();
   await load.check(loadClient(reader));
   await expectBulk(reader);
+  await reader.put('watched', 'late');
+  const events: string[] = [];
+  for await (const { type } of reader.watch({ key: 'watched', from: cursor }))
+    if (type !== 'synced' && events.push(type) === 3) break;
+  expect(events).toEqual(['put', 'delete', 'put']);
   expect(await reader.verify()).toMatchObject({ differing: 0 });
   for (const { server } of late) expect(await server.status()).toMatchObject({ badFrames: 0 });
 }

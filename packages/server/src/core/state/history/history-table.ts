@@ -26,8 +26,9 @@ const SEGMENT_MS = 10_000;
 const SEGMENT_HEAD_BYTES = 64;
 /** A span is closed at one such part of the budget, or of the age. */
 const SPANS = 64;
-/** A previous value is left out if its segment would exceed this. Only a transaction that replaces several large values can. */
-const PREVIOUS_BYTES_MAX = 2 * 1024 * 1024;
+/** A previous value is left out if its segment would exceed this. Only a transaction that replaces several large values can:
+ * a batch of a delete by prefix has less than 2 MiB, and the segment a little before it. */
+const PREVIOUS_BYTES_MAX = 2.25 * 1024 * 1024;
 const REMOVALS_PER_ENTRY_MAX = 256;
 /** With less disk space to spare than this, even a larger budget shrinks. */
 const AMPLE_BYTES = 2 ** 30;
@@ -203,6 +204,8 @@ export class HistoryTable implements Table {
 
   /** The changes so far stay readable, but they do not lead to the state at `revision`, so no watch may resume from them. */
   reset(revision: Version, reason: FloorReason): void {
+    // Nothing is stored before the first stamp, so a replica that restarts would forget it.
+    if (this.#summary.stamp.shares === 0) return;
     this.#summary.floor = revision;
     this.#summary.floorReason = reason;
   }

@@ -103,7 +103,9 @@ it('keeps the encoding of an entry with an author and a stamp', () => {
     tombstoneBytesMax: undefined,
     expiredKeysMax: undefined,
   });
-  expect(Buffer.from(payload).toString('hex')).toMatchInlineSnapshot(`"010001070007036170700000010100016b01768080808040ff7f05010109"`);
+  expect(Buffer.from(payload).toString('hex')).toMatchInlineSnapshot(
+    `"010001070007036170700000010100016b01768080808040ff7f05010109"`,
+  );
 });
 
 it('keeps previous values under the chosen prefixes, after their own change has gone', () => {
@@ -122,6 +124,14 @@ it('keeps previous values under the chosen prefixes, after their own change has 
   );
   expect(previous).toEqual(['app/c -', 'other -', 'app/b 2 old', 'app/leased -', 'other -', 'app/a 1 old']);
   expect(changesOf(rig, historyOf('', undefined, { version: 1 })).map(lineOf)).toEqual(['7 put app/a=new']);
+});
+
+it('keeps the previous values of the largest batch of a delete by prefix', () => {
+  const rig = recording();
+  rig.runAll([put('app/a', 'a'.repeat(1_048_000)), put('app/b', 'b'.repeat(1_048_576))]);
+  rig.run(setHistory({ prefixes: [b('app/')], purges: true }));
+  rig.runAll([put('other', 'x'.repeat(30_000)), deleteRange('app/')]);
+  expect(changesOf(rig).map(({ previous }) => previous?.value.length)).toEqual([1_048_576, 1_048_000, undefined]);
 });
 
 describe('trimming', () => {
