@@ -97,7 +97,7 @@ export class IntentWaits {
     if (tables === undefined) return;
     this.#reserved = new Reservations();
     for (const wait of this.#waits) {
-      if (!tables.intents.has(wait.blocker)) findBlocker(tables, wait);
+      if (!tables.intents.has(wait.blocker)) findBlocker(tables, wait, !this.#host.isDiskSlow());
       const { request, prepare, wanted, blocker } = wait;
       const isStale = blocker <= this.staleUpTo;
       // The other gets of a batch must not wait with the blocked one.
@@ -179,9 +179,10 @@ class Reservations {
 }
 
 /** For a range this looks at every lock of the group, so it is not repeated while the blocker lasts. */
-function findBlocker(tables: Tables, wait: Wait): void {
+function findBlocker(tables: Tables, wait: Wait, mayRead: boolean): void {
   // The intent that has finished may have made the checks fail, or pass.
-  if (wait.prepare !== undefined && wait.blocker !== Infinity) wait.wanted = [locksOfSteps(tables, wait.prepare)];
+  if (wait.prepare !== undefined && wait.blocker !== Infinity)
+    wait.wanted = [locksOfSteps(tables, wait.prepare, undefined, mayRead)];
   wait.blocker = blockerOf(tables, wait.wanted);
 }
 

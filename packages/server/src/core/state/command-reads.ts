@@ -42,7 +42,7 @@ function probeDecoded(tables: Tables, command: Command, principal: number, probe
     case 'fence':
       return probe.read(() => hasKeys(keys));
     case 'idempotent':
-      probe.read(() => results.get(resultName(principal, command.idempotency.key)));
+      probe.read(() => results.probe(resultName(principal, command.idempotency.key)));
       return probeDecoded(tables, command.command, principal, probe);
     case 'finish':
       for (const revision of command.abort) probe.read(() => history.probeAbort(revision));

@@ -50,6 +50,11 @@ export class ResultTable implements Table {
     return this.size === 0 ? undefined : this.#results.get(name);
   }
 
+  /** Reads what `get` may read. An earlier command of the same entry may add to an empty table. */
+  probe(name: string): void {
+    this.#results.get(name);
+  }
+
   /** The name must have no result. Also removes one overdue result, so that expiry keeps up with any rate of writes. */
   add(name: string, stored: StoredResult, { leaseMs }: LogTime): void {
     this.#removeDue(leaseMs);

@@ -1,4 +1,5 @@
 /** After a probe has found its records in memory, an entry must not wait for the disk. */
+import { withIdempotency } from '@kvorum/common';
 import { describe, expect, it } from 'vitest';
 import { encodeBatch } from '../../../../src/core/index.ts';
 import { IntentWaits } from '../../../../src/core/replication/intent-waits.ts';
@@ -64,6 +65,12 @@ describe('an entry waits for no record', () => {
     expect(new ColdRig().waitsOf([execute([command])])).toEqual([]);
   });
 
+  it('of an idempotency key, after the same entry has stored the first result', () => {
+    const digests = [1, 2].map((byte) => new Uint8Array(16).fill(byte));
+    const commands = digests.map((key) => withIdempotency(add('plain', 1n), { key, fingerprint: key }));
+    expect(new ColdRig().waitsOf([execute(commands)])).toEqual([]);
+  });
+
   it('of a recovery', () => {
     expect(new ColdRig().waitsOf([{ type: 'recover', after: 0 }])).toEqual([]);
   });
@@ -124,4 +131,21 @@ it('a prepare is compared with the waiting requests without a read of a slow dis
   storage.evictAll();
   const request = execute([prepare([step.put('plain', '3')], [exists('later')])]);
   expect([waits.holdBack(request, waiter), storage.waits]).toEqual([true, []]);
+});
+
+it('a waiting prepare is released without a read of a slow disk', () => {
+  const { storage, state } = new ColdRig();
+  const released = [];
+  const waits = new IntentWaits({
+    monotonicMs: () => 0,
+    applied: () => state.machine,
+    isDiskSlow: () => storage.isSlow,
+    run: (request) => released.push(request),
+  });
+  const request = execute([prepare([step.put('plain', '3')], [exists('later')])]);
+  const wanted = { shared: [], exclusive: [keyLock(b('plain'))] };
+  waits.answer(request, { reply: () => undefined }, { type: 'refused', code: 'busy', message: '', wanted });
+  storage.evictAll();
+  waits.release();
+  expect([released, storage.waits]).toEqual([[request], []]);
 });
