@@ -79,6 +79,13 @@ export class Retention {
     const old = this.#policy;
     const { isEnabled = old.isEnabled, ageMs = old.ageMs, bytes = old.bytes, prefixes = old.prefixes } = command;
     this.#policy = { isEnabled, ageMs, bytes, prefixes };
+    // The newest step can go on under a higher age.
+    const newestMs = this.#steps.at(-1)?.logMs ?? 0;
+    this.#steps = this.#steps.map((step) =>
+      step.latestLogMs < newestMs
+        ? step
+        : { ...step, latestLogMs: Math.max(step.latestLogMs, step.logMs + ageMs / STEPS) },
+    );
     if (command.purges || this.#budget === 0) this.#raise(revision, revision);
     this.#trim();
   }

@@ -76,10 +76,10 @@ export function transactionComplaints(history: readonly Transaction[], models: M
   return [...serializabilityComplaints(history, changes), ...intentComplaints(intents)];
 }
 
-/** Whether a replica reports an intent or a commit record. */
+/** Whether a voter reports an intent or a commit record. A learner may just have installed an older state. */
 export function hasOpenTransactions(world: World): boolean {
   const groups = world.up.flatMap((process) => world.node(process)?.report().groups ?? []);
-  return groups.some((group) => 'intents' in group || 'commitRecords' in group);
+  return groups.some((group) => group['voting'] !== false && ('intents' in group || 'commitRecords' in group));
 }
 
 function complaintsOf(watcher: WatchLoad, models: Models): string[] {
