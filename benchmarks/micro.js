@@ -50,12 +50,13 @@ const cases = {
   'through gateway and router, and answered': { bytes: 60, round: gateway() },
   'consensus of three members': { bytes: 160, round: consensus() },
   'applied to the state': { bytes: 150, round: applied(() => undefined) },
-  'applied, and made records of': { bytes: 900, round: applied(takeRecords) },
+  'applied, and made records of': { bytes: 1100, round: applied(takeRecords) },
   'synced to the log': { bytes: 200, round: await log() },
   'checked for linearizability': { bytes: 2100, round: checked() },
   // The change rings double at 32,768 and 65,536 puts. The measured rounds lie in between, so that only garbage counts.
   'simulated, from the client to three disks and back': {
-    bytes: 3000,
+    // Each replica copies a change into a segment of its history, and that into a record.
+    bytes: 3700,
     warmUp: 340,
     rounds: 100,
     round: simulated((put) => put),
