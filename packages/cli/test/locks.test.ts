@@ -41,8 +41,8 @@ test('an outage is told apart from a held lock', async () => {
 });
 
 test.each([
-  ['put k v --ttl 50ms', '--ttl must be from 100ms to 365d, not "50ms"; nothing was applied'],
-  ['touch k 366d', 'the TTL must be from 100ms to 365d, not "366d"; nothing was applied'],
+  ['put k v --ttl 50ms', '--ttl must be from 100ms to 3650000d, not "50ms"; nothing was applied'],
+  ['touch k 3650001d', 'the TTL must be from 100ms to 3650000d, not "3650001d"; nothing was applied'],
   ['lease grant 2d', 'the TTL must be from 1s to 1d, not "2d"; nothing was applied'],
   ['lock k --ttl 10ms', '--ttl must be from 1s to 1d, not "10ms"; nothing was applied'],
   ['lock k --permits 1001', '--permits must be from 1 to 1000, not "1001"; nothing was applied'],

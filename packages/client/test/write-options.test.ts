@@ -78,7 +78,7 @@ it('refuses every kind of write with an outdated guard', async () => {
 });
 
 it.each<unknown>([
-  ...[0, -1, 99, 100.5, NaN, Infinity, 2 ** 40, '2s', null].map((ttlMs) => ({ ttlMs })),
+  ...[0, -1, 99, 100.5, NaN, Infinity, 2 ** 50, '2s', null].map((ttlMs) => ({ ttlMs })),
   { ttl: 5 },
   { keepTtl: 'yes' },
   { ttlMs: 1000, keepTtl: true },

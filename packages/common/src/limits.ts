@@ -42,8 +42,8 @@ export const DELETE_RANGE_KEYS_MAX = 1000;
 export const DELETE_RANGE_BYTES_MAX = 1024 * 1024;
 /** Shortest TTL of a key. @internal */
 export const KEY_TTL_MS_MIN = 100;
-/** Longest TTL of a key: 365 days. @internal */
-export const KEY_TTL_MS_MAX = 365 * 24 * 60 * 60 * 1000;
+/** Longest TTL of a key: 10,000 years, or 365 days before cluster version 3. @internal */
+export const KEY_TTL_MS_MAX = 10_000 * 365 * 24 * 60 * 60 * 1000;
 /** Shortest TTL of a lease or lock. @internal */
 export const LEASE_TTL_MS_MIN = 1000;
 /** Longest TTL of a lease or lock: one day. @internal */
@@ -116,7 +116,7 @@ export const defaultLimits = {
   httpJsonBytesMax: 4 * 1024 * 1024,
   /** Large request bodies that the HTTP API of a node holds, and likewise its large unread replies. Further ones get HTTP status 503. */
   httpBufferedBytesMax: 64 * 1024 * 1024,
-  /** Tokens that the HTTP API of a node serves at once. Further ones get HTTP status 503. */
+  /** Tokens that the HTTP API of a node serves at once, and as many for its Redis port. Further ones get HTTP status 503, or `TRYAGAIN`. */
   httpClientsMax: 128,
   /** Open watches in the HTTP API of a node. A token may take half of those that others leave free. Further ones get HTTP status 503. */
   httpEventStreamsMax: 512,

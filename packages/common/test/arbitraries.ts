@@ -83,6 +83,7 @@ const step = fc.oneof(
   tagged('add', { key: bytes, delta: int64, min: optional(int64), max: optional(int64), expiry }),
   tagged('get', { key: bytes }),
   tagged('touch', { key: bytes, expiry }),
+  tagged('expire', { key: bytes, expiry }),
 );
 const stepResult = fc.oneof(
   tagged('written', { version: uint }),
@@ -200,6 +201,7 @@ const query = fc.oneof(
   fc.record({ type: fc.constant('get' as const), key: bytes }),
   tagged('ttl', { key: bytes }),
   tagged('removals', { key: bytes }),
+  tagged('record', { key: bytes }),
   tagged('history', {
     key: bytes,
     end: expected,
@@ -261,6 +263,11 @@ export const groupReply: fc.Arbitrary<GroupReply> = fc.oneof(
     served,
   }),
   tagged('removals', { versionMax: uint, served }),
+  tagged('record', {
+    found: optional(fc.record({ version: uint, value: bytes })),
+    expiresInMs: optional(uint),
+    served,
+  }),
   tagged('history', {
     changes: few(
       fc.record({

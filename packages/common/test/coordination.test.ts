@@ -119,7 +119,7 @@ describe('the arguments of a command', () => {
       expect(operationProblem(each, defaultLimits)).toBeUndefined();
   });
 
-  it.each([0, -1, 99, 100.5, NaN, Infinity, 2 ** 40])('include no TTL of %d', (ttlMs) => {
+  it.each([0, -1, 99, 100.5, NaN, Infinity, 2 ** 50])('include no TTL of %d', (ttlMs) => {
     expect(operationProblem(withTtl(ttlMs), defaultLimits)?.code).toBe('bad-request');
   });
 

@@ -43,7 +43,13 @@ it('sends protocol 10 only the basic operations, wherever they are in a batch', 
     const body = { type: 'group', forward: false, request } as const;
     expect(dialectOf(10).supports(body)).toBe(types.every((type) => known.includes(type)));
     const steps = commands.map(unwrapped).flatMap((command) => (command.type === 'atomic' ? command.operations : []));
-    const hasInitialTtl = steps.some((step) => 'expiry' in step && step.expiry.type === 'initial-ttl');
+    const hasNewerStep = steps.some(
+      (step) =>
+        step.type === 'expire' ||
+        ('expiry' in step &&
+          'ttlMs' in step.expiry &&
+          (step.expiry.type !== 'ttl' || step.expiry.ttlMs > 365 * 86_400_000)),
+    );
     const newer = [
       'lock-list',
       'removals',
@@ -55,11 +61,12 @@ it('sends protocol 10 only the basic operations, wherever they are in a batch', 
       'forget',
       'history',
       'history-set',
+      'record',
     ];
     const isNewer = [...types, ...commands.map((command) => unwrapped(command).type)].some((type) =>
       newer.includes(type),
     );
-    expect(dialectOf(11).supports(body)).toBe(!isNewer && !hasInitialTtl);
+    expect(dialectOf(11).supports(body)).toBe(!isNewer && !hasNewerStep);
   });
   fc.assert(property, fixed);
 });

@@ -57,7 +57,7 @@ it.each([
   ['PUT /v1/kv/a?ttl=1s&ttl=2s', 400, 'repeated'],
   ['PUT /v1/kv/a?ttl=10', 400, 'with a unit'],
   ['PUT /v1/kv/a?ttl=', 400, 'with a unit'],
-  ['PUT /v1/kv/a?ttl=0', 400, 'from 100ms to 365d'],
+  ['PUT /v1/kv/a?ttl=0', 400, 'from 100ms to 3650000d'],
   ['PUT /v1/kv/a?ttl=1s&keepTtl=true', 400, 'only one of'],
   ['PUT /v1/kv/a?lease=', 400, 'lease'],
   ['PUT /v1/kv/a?lock=l', 400, 'both lock and token'],

@@ -122,6 +122,7 @@ function operate(model: GroupModel, operation: TransactionOperation): void {
   const isNew = !model.values.has(key);
   if (operation.type === 'put') model.put(key, decodeUtf8(operation.value));
   if (operation.type === 'add') model.put(key, `${sumAfter(model, operation)}`);
+  if (operation.type === 'expire' && !isNew) model.put(key, model.values.get(key)?.value ?? '');
   const { expiry } = operation;
   if (!model.values.has(key)) return;
   model.dropStaleTimer(key);

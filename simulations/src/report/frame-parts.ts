@@ -177,6 +177,7 @@ function replyText(reply: GroupReply): string {
     case 'lock-list':
     case 'removals':
     case 'history':
+    case 'record':
       return reply.type;
     case 'revision':
       return `revision ${reply.served.revision}`;

@@ -75,7 +75,7 @@ function ttlOf(line: number, { ttlMs, ttlSeconds, ttl }: Fields): number | undef
   if (!text || text === '-1') return undefined;
   const ms = /^\d+(?:\.0)?$/.test(text) ? Number(text) * (ttlMs ? 1 : 1000) : NaN;
   if (ms >= KEY_TTL_MS_MIN && ms <= KEY_TTL_MS_MAX) return ms;
-  throw new BadInput(line, `the TTL ${quote(text)} is not a whole number, from ${KEY_TTL_MS_MIN} ms to 365 days`);
+  throw new BadInput(line, `the TTL ${quote(text)} is not a whole number, from ${KEY_TTL_MS_MIN} ms to 10,000 years`);
 }
 
 const QUOTED_BYTES_MAX = 80;

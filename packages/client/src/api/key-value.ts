@@ -31,7 +31,7 @@ export interface Guard {
  * `keepTtl`: a new key then gets the TTL, and an existing key keeps its expiry.
  */
 export interface ExpiryOptions {
-  /** Deletes the key this many milliseconds after the write, from 100 ms to one year. */
+  /** Deletes the key this many milliseconds after the write, from 100 ms to 10,000 years. */
   readonly ttlMs?: number | undefined;
   /** Keeps the key's current TTL or lease. Default: true for `add`; false for `put` and `cas`, which clear them. */
   readonly keepTtl?: boolean | undefined;

@@ -29,7 +29,10 @@ export type FellBack = Exclude<Fallback, 'refuse'>;
 
 export type OperationResult =
   | { readonly type: 'result'; readonly result: CommandResult; readonly served: Served; readonly fellBack?: undefined }
-  | (Extract<GroupReply, { type: 'value' | 'page' | 'ttl' | 'lock-state' | 'lock-list' | 'removals' | 'history' }> & {
+  | (Extract<
+      GroupReply,
+      { type: 'value' | 'page' | 'ttl' | 'lock-state' | 'lock-list' | 'removals' | 'history' | 'record' }
+    > & {
       /** Who was asked could not serve the level: the leader answered instead, or a member with what it had. */
       readonly fellBack?: FellBack | undefined;
     });

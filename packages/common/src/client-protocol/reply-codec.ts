@@ -50,6 +50,7 @@ const replyKinds = [
   'snapshot',
   'removals',
   'history',
+  'record',
 ] as const;
 
 export function encodeReplies(replies: readonly Reply[]): Uint8Array {

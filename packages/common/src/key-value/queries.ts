@@ -13,18 +13,22 @@ import type { LockListAnswer, LockListQuery } from './lock-list.ts';
 import { lockListAnswer, lockListQuery } from './lock-list.ts';
 import type { LockStateAnswer, LockStateQuery } from './locks.ts';
 import { lockStateAnswer, lockStateQuery } from './locks.ts';
+import type { RecordAnswer, RecordQuery } from './record-query.ts';
+import { recordAnswer, recordQuery } from './record-query.ts';
 import type { OrderedRecords } from './records.ts';
 import type { RemovalsAnswer, RemovalsQuery } from './removals.ts';
 import { removalsAnswer, removalsQuery } from './removals.ts';
 import type { Page, ScanQuery } from './scan.ts';
 import { pageAnswer, pageOf, scanQuery } from './scan.ts';
 
-export type Query = GetQuery | ScanQuery | TtlQuery | LockStateQuery | LockListQuery | RemovalsQuery | HistoryQuery;
+export type Query =
+  GetQuery | ScanQuery | TtlQuery | LockStateQuery | LockListQuery | RemovalsQuery | HistoryQuery | RecordQuery;
 
 /** The answer to a get or a scan. */
 export type BasicAnswer = ValueAnswer | ({ readonly type: 'page' } & Page);
 
-export type Answer = BasicAnswer | TtlAnswer | LockStateAnswer | LockListAnswer | RemovalsAnswer | HistoryAnswer;
+export type Answer =
+  BasicAnswer | TtlAnswer | LockStateAnswer | LockListAnswer | RemovalsAnswer | HistoryAnswer | RecordAnswer;
 
 export const queries: { readonly [Each in Query as Each['type']]: Definition<Each> } = {
   get: getQuery,
@@ -34,6 +38,7 @@ export const queries: { readonly [Each in Query as Each['type']]: Definition<Eac
   'lock-list': lockListQuery,
   removals: removalsQuery,
   history: historyQuery,
+  record: recordQuery,
 };
 
 const answers: { readonly [Each in Answer as Each['type']]: AnswerDefinition<Each> } = {
@@ -44,6 +49,7 @@ const answers: { readonly [Each in Answer as Each['type']]: AnswerDefinition<Eac
   'lock-list': lockListAnswer,
   removals: removalsAnswer,
   history: historyAnswer,
+  record: recordAnswer,
 };
 
 const queriesByTag = byTag(queries);

@@ -42,7 +42,9 @@ export type TransactionOperation =
     }
   | { readonly type: 'get'; readonly key: Uint8Array }
   /** Changes the expiry of a key, if it exists. The key keeps its version, and watchers get no event. */
-  | { readonly type: 'touch'; readonly key: Uint8Array; readonly expiry: Expiry };
+  | { readonly type: 'touch'; readonly key: Uint8Array; readonly expiry: Expiry }
+  /** Like `touch`, but the key gets a new version, so that a version check notices it. Watchers get a put. */
+  | { readonly type: 'expire'; readonly key: Uint8Array; readonly expiry: Expiry };
 
 /** A transaction, or one group's share of it. @internal */
 export interface Steps {
@@ -88,7 +90,7 @@ export interface Rejected {
 
 // A type's index is its tag on the wire.
 const checkTypes = ['version', 'exists', 'value', 'lock'] as const;
-const operationTypes = ['put', 'delete', 'add', 'get', 'touch'] as const;
+const operationTypes = ['put', 'delete', 'add', 'get', 'touch', 'expire'] as const;
 const stepResultTypes = ['written', 'deleted', 'added', 'value', 'touched'] as const;
 
 /** The largest encoding of a check or an operation, without its key and value. */
@@ -100,7 +102,7 @@ export const stepsDefinition = {
   write: (writer, { checks, operations }) => void writer.list(checks, writeCheck).list(operations, writeOperation),
   payloadBytes: (command) => dataBytes(command) + STEP_BYTES * (command.checks.length + command.operations.length),
   problem: transactionProblem,
-  // A `touch` renews a TTL, or sets one.
+  // `touch` and `expire` renew a TTL, or set one.
   grows: ({ operations }) => operations.some(({ type }) => type === 'put' || type === 'add'),
   deletes: ({ operations }) => operations.some(({ type }) => type === 'delete'),
 } satisfies Partial<CommandDefinition<Steps>>;
@@ -115,11 +117,21 @@ export const atomicCommand: CommandDefinition<AtomicCommand> = {
     return { type: 'atomic', key, checks, operations };
   },
   skip: skipSteps,
-  newerOption: ({ operations }) =>
-    operations.some((step) => 'expiry' in step && step.expiry.type === 'initial-ttl')
-      ? { clusterVersion: 3, displayName: 'an add that both sets and keeps a TTL' }
-      : undefined,
+  newerOption: ({ operations }) => {
+    const displayName = newerUseOf(operations.find(newerUseOf));
+    return displayName === undefined ? undefined : { clusterVersion: 3, displayName };
+  },
 };
+
+const VERSION_2_TTL_MS_MAX = 365 * 24 * 60 * 60 * 1000;
+
+/** Names what the step needs cluster version 3 for. */
+function newerUseOf(step: TransactionOperation | undefined): string | undefined {
+  if (step === undefined || !('expiry' in step)) return undefined;
+  if (step.type === 'expire') return 'a change of a TTL that raises the version';
+  if (step.expiry.type === 'initial-ttl') return 'an add that both sets and keeps a TTL';
+  return step.expiry.type === 'ttl' && step.expiry.ttlMs > VERSION_2_TTL_MS_MAX ? 'a TTL above 365 days' : undefined;
+}
 
 export function readSteps(reader: Reader): Omit<Steps, 'key'> {
   return {
@@ -236,6 +248,7 @@ function readOperation(reader: Reader): TransactionOperation {
         expiry: readExpiry(reader),
       };
     case 'touch':
+    case 'expire':
       return { type, key, expiry: readExpiry(reader) };
     case 'delete':
     case 'get':

@@ -27,7 +27,13 @@ export interface MetricFamily {
 export type RequestOperation =
   | Exclude<
       OperationType,
-      `lease-${string}` | 'idempotent' | 'lock-list' | 'removals' | `history${string}` | TwoPhaseCommand['type']
+      | `lease-${string}`
+      | 'idempotent'
+      | 'lock-list'
+      | 'removals'
+      | 'record'
+      | `history${string}`
+      | TwoPhaseCommand['type']
     >
   | 'lease'
   | 'open-session'
@@ -409,6 +415,37 @@ export const metricFamilies = {
     unit: 'none',
     help: 'Answered requests to the HTTP API and the dashboard. `route` is the operation id in the OpenAPI document, or `none`.',
     labels: { route: OPEN, status: OPEN },
+  },
+  redis_connections: { kind: 'gauge', unit: 'none', help: 'Open connections to the Redis port.', labels: {} },
+  redis_connections_closed_total: {
+    kind: 'counter',
+    unit: 'none',
+    help: 'Redis connections that the node closed: for malformed input, for unread replies, or to bound its memory.',
+    labels: { reason: ['protocol', 'stalled', 'memory'] },
+  },
+  redis_commands_total: {
+    kind: 'counter',
+    unit: 'none',
+    help: 'Commands received on the Redis port. `command` is the name in lower case, or `unsupported`.',
+    labels: { command: OPEN },
+  },
+  redis_errors_total: {
+    kind: 'counter',
+    unit: 'none',
+    help: 'Error replies on the Redis port. `code` is TRYAGAIN, UNKNOWN, NOAUTH, NOPERM, WRONGPASS, OOM or `other`.',
+    labels: { code: OPEN },
+  },
+  redis_commits_total: {
+    kind: 'counter',
+    unit: 'none',
+    help: 'Transactions that the Redis port sent. Each serves one or more commands, which run again after a conflict.',
+    labels: { outcome: ['committed', 'conflict'] },
+  },
+  redis_scripts_stopped_total: {
+    kind: 'counter',
+    unit: 'none',
+    help: 'Redis scripts and transactions that were stopped at their limit of time or memory.',
+    labels: {},
   },
   pending_connections: {
     kind: 'gauge',

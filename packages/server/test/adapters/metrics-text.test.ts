@@ -46,6 +46,12 @@ function filled(): MetricsRegistry {
   metrics.gauge('client_backlog_bytes').set(100);
   metrics.gauge('deferred_reads').set(2);
   metrics.gauge('watches').set(2);
+  metrics.gauge('redis_connections').set(2);
+  metrics.counter('redis_connections_closed_total', { reason: 'stalled' }).add(1);
+  metrics.counter('redis_commands_total', { command: 'get' }).add(1);
+  metrics.counter('redis_errors_total', { code: 'NOPERM' }).add(1);
+  metrics.counter('redis_commits_total', { outcome: 'conflict' }).add(1);
+  metrics.counter('redis_scripts_stopped_total').add(1);
   metrics.gauge('watch_history_bytes').set(4096);
   metrics.counter('watch_changes_sent_total').add(5);
   metrics.counter('watch_subscriptions_ended_total', { reason: 'compacted' }).add(1);

@@ -192,6 +192,7 @@ function groupRequest(target: Target): GroupRequest {
     { ...ANY_PAGE, end: key },
     { type: 'ttl', key } as const,
     { type: 'removals', key } as const,
+    { type: 'record', key } as const,
     {
       type: 'history',
       key: NO_KEY,

@@ -43,7 +43,7 @@ function randomOperation({ host }: Application, name: string): TransactionOperat
   const expiry = random.pick([ttl, ttl, initial, initial, KEEP_EXPIRY, NO_EXPIRY]);
   const dice = random.int(0, 9);
   if (dice === 0) return { type: 'delete', key };
-  if (dice <= 2) return { type: 'touch', key, expiry };
+  if (dice <= 2) return { type: dice === 1 ? 'touch' : 'expire', key, expiry };
   if (name.endsWith('count')) return { type: 'add', key, delta: 1n, expiry };
   return { type: 'put', key, value: encodeUtf8(host.freshValue()), expiry };
 }

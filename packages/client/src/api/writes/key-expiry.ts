@@ -28,7 +28,7 @@ export interface KeyExpiry {
    * Makes a key expire `ttlMs` from now, in place of its current TTL or lease. Its value and version stay, and watchers
    * get no event.
    *
-   * @param ttlMs - From 100 ms to one year.
+   * @param ttlMs - From 100 ms to 10,000 years.
    */
   touch(key: Bytes, ttlMs: number, options?: GuardOptions): Promise<TouchResult>;
   /** Removes the TTL or lease of a key, so that it no longer expires. Its value and version stay. */

@@ -53,7 +53,7 @@ export function checkCounterExpiry(options: ExpiryOptions): Expiry {
 export function ttlExpiry(ttlMs: unknown): Expiry {
   if (typeof ttlMs === 'number' && Number.isInteger(ttlMs) && ttlMs >= KEY_TTL_MS_MIN && ttlMs <= KEY_TTL_MS_MAX)
     return { type: 'ttl', ttlMs };
-  const range = `from ${KEY_TTL_MS_MIN} to ${KEY_TTL_MS_MAX} (365 days)`;
+  const range = `from ${KEY_TTL_MS_MIN} to ${KEY_TTL_MS_MAX} (10,000 years)`;
   throw new KvorumError('bad-request', `ttlMs must be a whole number of milliseconds ${range}; got ${describe(ttlMs)}`);
 }
 

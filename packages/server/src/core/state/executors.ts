@@ -6,6 +6,7 @@ import { executeOnce } from './idempotency/execute-once.ts';
 import { CONFLICT, conflictOfCommand } from './intents/conflicts.ts';
 import { decide, finish, forget, prepareShare, resolve } from './intents/two-phase-commands.ts';
 import { compareVersion, deleteRange, hasKeys, updateKey } from './key-value/key-commands.ts';
+import type { KeyRecord } from './key-value/key-record.ts';
 import { commit, prepare } from './key-value/transaction.ts';
 import { grant, link, list, renew, revoke } from './leases/lease-commands.ts';
 import { claimLock, listLocks, lockState } from './leases/lock-commands.ts';
@@ -62,7 +63,12 @@ export function answer(tables: Tables, query: Query, now: LogTime): Answer {
     case 'scan':
       return answerQuery(keys.table.forQueries, query);
     case 'ttl':
-      return { type: 'ttl', found: lifetimeOf(tables, query.key, now) };
+      return { type: 'ttl', found: lifetimeOf(leases, keys.get(query.key), now) };
+    case 'record': {
+      const found = keys.get(query.key);
+      const { expiresInMs } = lifetimeOf(leases, found, now) ?? {};
+      return { type: 'record', found: found && { version: found.version, value: found.value }, expiresInMs };
+    }
     case 'lock-state':
       return lockState(leases, query);
     case 'lock-list':
@@ -92,8 +98,11 @@ function isInUse({ keys, leases }: Tables, sender: number): boolean {
   return hasKeys(keys) || leases.inOrder(({ principal }) => principal !== sender).length > 0;
 }
 
-function lifetimeOf({ keys, leases }: Tables, key: Uint8Array, { logMs, leaseMs }: LogTime): KeyLifetime | undefined {
-  const found = keys.get(key);
+function lifetimeOf(
+  leases: Tables['leases'],
+  found: KeyRecord | undefined,
+  { logMs, leaseMs }: LogTime,
+): KeyLifetime | undefined {
   if (found === undefined) return undefined;
   const { version, deadlineMs, lease } = found;
   const part = lease === undefined ? undefined : leases.get(lease);

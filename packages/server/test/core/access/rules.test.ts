@@ -191,6 +191,11 @@ const queries: Record<(Query | GetBlock)['type'], (readonly [string, Query | Get
     { type: 'lock-state', key: b(key), token: 0 },
     INSIDE.includes(key) ? READERS : ALL_READERS,
   ]),
+  record: ['etcd', 'app.'].map((key) => [
+    `record "${key}"`,
+    { type: 'record', key: b(key) },
+    INSIDE.includes(key) ? READERS : ALL_READERS,
+  ]),
   removals: ['etcd', 'app.'].map((key) => [
     `removals "${key}"`,
     { type: 'removals', key: b(key) },

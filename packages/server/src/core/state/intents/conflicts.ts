@@ -108,6 +108,7 @@ function locksOfRead(query: Query | GetBlock, reply: ReadReply): Locks | undefin
   switch (query.type) {
     case 'get':
     case 'ttl':
+    case 'record':
       return { shared: [keyLock(query.key)], exclusive: NONE };
     case 'gets': {
       const shared: string[] = [];

@@ -176,8 +176,10 @@ class Transaction {
         if (!this.#takeReplyRoom(found)) return 'too-large';
         return { type: 'value', found: found && { version: found.version, value: found.value } };
       case 'touch':
+      case 'expire':
         // The copy of the value pins no block of the storage.
-        if (found !== undefined) write(copyBytes(found.value), found.version);
+        if (found !== undefined)
+          write(copyBytes(found.value), operation.type === 'touch' ? found.version : this.#version);
         return { type: 'touched', existed: found !== undefined };
     }
   }
