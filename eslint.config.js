@@ -126,7 +126,7 @@ export default tseslint.config(
     rules: forbidImports('@kvorum/*', '!@kvorum/common'),
   },
   {
-    files: ['packages/cli/src/**/*.ts', 'packages/dashboard/src/**/*.{ts,tsx}', 'packages/http/src/**/*.ts'],
+    files: ['packages/cli/src/**/*.ts', 'packages/dashboard/src/**/*.{ts,tsx}', 'packages/{http,redis}/src/**/*.ts'],
     rules: forbidImports('@kvorum/*', '!@kvorum/common', '!@kvorum/client'),
   },
   {

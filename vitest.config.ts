@@ -1,5 +1,5 @@
 import { defineConfig } from 'vitest/config';
-import { bundleTreeThread } from './scripts/bundle/tree-thread.js';
+import { bundleThreads } from './scripts/bundle/threads.js';
 import DurationReporter from './simulations/test/duration-reporter.ts';
 import SampleReporter from './simulations/test/sample-reporter.ts';
 import { sampleSize } from './simulations/test/sample.ts';
@@ -130,8 +130,8 @@ const nativeSource = {
   execArgv: ['--import', STRIP_TYPES, '--enable-source-maps', '--max-semi-space-size=64'],
 };
 
-// The storage thread always runs as a bundle, which must match the source under test.
-await bundleTreeThread();
+// The threads always run as bundles, which must match the source under test.
+await bundleThreads();
 
 export default defineConfig({
   ssr: { resolve: { conditions } },

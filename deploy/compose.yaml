@@ -17,6 +17,8 @@ x-node: &node
     - --data-dir=/data/node
     - --security-dir=/security
     - --seeds=db-1:45678,db-2:45678,db-3:45678
+    # To serve the Redis protocol too; other containers of this project then reach it at db-1:6379.
+    # - --redis-port=6379
   restart: unless-stopped
   stop_grace_period: 60s
   read_only: true

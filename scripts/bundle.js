@@ -1,5 +1,5 @@
 /**
- * The second step of the build, after tsc. It builds the dashboard and the server's storage thread, makes the `kvorum` package
+ * The second step of the build, after tsc. It builds the dashboard and the server's threads, makes the `kvorum` package
  * self-contained, and builds the client in the module formats that Jest and bundlers need.
  */
 import { rmSync } from 'node:fs';
@@ -10,7 +10,7 @@ import { bundlePage, PAGES } from './bundle/page.js';
 import { bundleProgram } from './bundle/program.js';
 import { bundleSimulations } from './bundle/simulations.js';
 import { unlessUpToDate } from './bundle/stamp.js';
-import { bundleTreeThread } from './bundle/tree-thread.js';
+import { bundleThreads } from './bundle/threads.js';
 import { fromRoot } from './bundle/write-bundle.js';
 
 const common = fromRoot('packages/common/dist/bundle');
@@ -22,7 +22,7 @@ const KVORUM_EXPORTS = ['index', 'cluster-file', 'file-source', 'testing'];
 await unlessUpToDate(async () => {
   for (const directory of [common, client, kvorum]) rmSync(directory, { recursive: true, force: true });
 
-  await bundleTreeThread();
+  const threads = await bundleThreads();
   const pages = await Promise.all(Object.values(PAGES).map(bundlePage));
   writeLicenses(common, await bundleLibrary('common', ['index', 'internal'], common));
   // @kvorum/common stays a dependency, so that an application that imports both has one KvorumError class.
@@ -33,6 +33,7 @@ await unlessUpToDate(async () => {
     ...(await bundleSimulations(`${kvorum}/simulations`)),
     ...(await bundleProgram(kvorum)),
     ...pages.flat(),
+    ...threads,
   ]);
   writeDeclarations(KVORUM_EXPORTS, `${kvorum}/library`);
 });

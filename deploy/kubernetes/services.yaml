@@ -23,3 +23,6 @@ spec:
   ports:
     - name: kvorum
       port: 45678
+    # With --redis-port in statefulset.yaml:
+    # - name: redis
+    #   port: 6379

@@ -71,6 +71,8 @@ spec:
             - --security-dir=/security
             # Only while you secure a cluster that already runs:
             # - --security-transition
+            # To serve the Redis protocol too, with the port in services.yaml:
+            # - --redis-port=6379
             # Serves until every proxy has dropped the pod from the Service.
             - --shutdown-delay=5s
             - --advertise=$(POD).$(PEERS)

@@ -18,5 +18,8 @@ function licenseOf(folder) {
   const { name, version, license } = JSON.parse(readFileSync(path.join(folder, 'package.json'), 'utf8'));
   const file = readdirSync(folder).find((each) => /^licen[cs]e/i.test(each));
   const text = file === undefined ? `License: ${license}\n` : readFileSync(path.join(folder, file), 'utf8');
-  return `${name} ${version}\n\n${text}`;
+  const notices = readdirSync(folder).filter((each) => /^third.party.notices/i.test(each));
+  return [`${name} ${version}`, text, ...notices.map((each) => readFileSync(path.join(folder, each), 'utf8'))].join(
+    '\n\n',
+  );
 }

@@ -7,7 +7,7 @@ import path from 'node:path';
 import { setFlagsFromString } from 'node:v8';
 import { scriptOf, writeCode } from '../../packages/kvorum/dist/load-bundle.js';
 import { PAGES } from './page.js';
-import { TREE_THREAD } from './tree-thread.js';
+import { REDIS_THREAD, TREE_THREAD } from './threads.js';
 import { fromRoot, relocate, writeBundle } from './write-bundle.js';
 
 const SERVER = '@kvorum/server/dist/main.js';
@@ -38,7 +38,14 @@ export async function bundleProgram(dir) {
     { ...outputOf('main'), paths: { [SERVER]: './server.cjs' } },
   );
   const server = await writeBundle(
-    { input: fromRoot('packages/server/dist/main.js'), plugins: [includePage(dashboard, dir), includeTreeThread(dir)] },
+    {
+      input: fromRoot('packages/server/dist/main.js'),
+      plugins: [
+        includePage(dashboard, dir),
+        includeThread(TREE_THREAD, '../../..', dir),
+        includeThread(REDIS_THREAD, '..', dir),
+      ],
+    },
     { ...outputOf('server'), codeSplitting: { groups: [{ name: 'node', test: REQUEST_PATH }] } },
   );
   const chunks = [...main, ...server];
@@ -53,11 +60,11 @@ function includePage({ directory }, dir) {
   return relocate(`../dist/bundle/${name}/`, `./${name}/`);
 }
 
-/** The same for the program of the storage thread. */
-function includeTreeThread(dir) {
-  const name = path.basename(TREE_THREAD);
-  cpSync(TREE_THREAD, path.join(dir, name));
-  return relocate(`../../../dist/bundle/${name}`, `./${name}`);
+/** The same for the program of a thread. `toPackage` leads from the module that reads it to the root of its package. */
+function includeThread(file, toPackage, dir) {
+  const name = path.basename(file);
+  cpSync(file, path.join(dir, name));
+  return relocate(`${toPackage}/dist/bundle/${name}`, `./${name}`);
 }
 
 function cacheCode(file) {

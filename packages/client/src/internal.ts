@@ -4,3 +4,8 @@ export { revisionSeenBy } from './core/group-channel.ts';
 export type { TransactionView } from './api/cluster/transaction-view.ts';
 export { stuckIntentText, viewTransactions } from './api/cluster/transaction-view.ts';
 export { checkBackup, warningOf } from './api/backup.ts';
+export type { Caller, PooledClient } from './api/client-pool.ts';
+export { ClientPool } from './api/client-pool.ts';
+export { transactionPartsOf } from './api/connect.ts';
+export type { RecordRead, TransactionParts, WhenStarved } from './api/transactions/transaction-parts.ts';
+export { isSnapshot } from './core/procedures/snapshot-read.ts';

@@ -6,9 +6,9 @@
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { DEFAULT_TIMEOUT_MS } from '@kvorum/client';
+import type { Caller, PooledClient } from '@kvorum/client/internal';
+import { ClientPool } from '@kvorum/client/internal';
 import type { Settings } from '@kvorum/common';
-import type { Caller, PooledClient } from './client-pool.ts';
-import { ClientPool } from './client-pool.ts';
 import { Downloads } from './downloads.ts';
 import type { Refusal } from './errors.ts';
 import { errorReply, isExpected, refusalError } from './errors.ts';

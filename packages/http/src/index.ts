@@ -1,4 +1,4 @@
-export type { Caller } from './client-pool.ts';
+export type { Caller } from '@kvorum/client/internal';
 export type { HttpErrorCode, Refusal } from './errors.ts';
 export { badRequest, HttpError, notFound } from './errors.ts';
 export type { HttpApiOptions } from './http-api.ts';

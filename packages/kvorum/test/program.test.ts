@@ -39,8 +39,8 @@ test.each(['inspect', 'repair'])('the program has "server %s", and its help', as
 });
 
 test('V8 takes the code that it made of the program when that was built', async () => {
-  // A worker compiles the storage thread's program, not load-bundle.ts.
-  const files = readdirSync(path('../bundle')).filter((name) => name.endsWith('.cjs') && name !== 'tree-thread.cjs');
+  // A worker compiles the program of a thread, not load-bundle.ts.
+  const files = readdirSync(path('../bundle')).filter((name) => name.endsWith('.cjs') && !name.endsWith('-thread.cjs'));
   expect(files).toContain('main.cjs');
   const taken = `import { scriptOf } from ${JSON.stringify(path('../dist/load-bundle.js'))};
     console.log(process.argv.slice(1).filter((file) => scriptOf(file).cachedDataRejected === false).length);`;

@@ -35,6 +35,8 @@ const OWNER_ONLY = 0o700;
 export interface LocalClusterOptions {
   /** The servers listen there and on the two ports above it, or elsewhere if one is taken. 0: the system chooses. */
   readonly firstPort?: number;
+  /** The first server also serves the Redis protocol on this port. 0: the system chooses. @internal */
+  readonly redisPort?: number | undefined;
   /** Receives messages for the user about data of an earlier release in the directory. */
   readonly onNotice?: (message: string) => void;
 }
@@ -44,6 +46,7 @@ export class LocalCluster {
   readonly news = new EventStream<string>();
   readonly #directory: string;
   readonly #firstPort: number;
+  readonly #redisPort: number | undefined;
   readonly #servers: ServerProcess[] = [];
   /** Servers that were ended on purpose, and are not restarted. */
   readonly #heldDown = new Set<ServerProcess>();
@@ -51,9 +54,10 @@ export class LocalCluster {
   readonly #restarts = new Map<ServerProcess, number[]>();
   readonly #stopping = new AbortController();
 
-  private constructor(directory: string, firstPort: number) {
+  private constructor(directory: string, firstPort: number, redisPort: number | undefined) {
     this.#directory = directory;
     this.#firstPort = firstPort;
+    this.#redisPort = redisPort;
   }
 
   get servers(): readonly ServerProcess[] {
@@ -63,6 +67,11 @@ export class LocalCluster {
   /** "host:port" of each server. */
   get addresses(): string[] {
     return this.#servers.map((server) => server.address);
+  }
+
+  /** @internal */
+  get redisUrl(): string | undefined {
+    return this.#redisPort === undefined ? undefined : `redis://${HOST}:${this.#redisPort}`;
   }
 
   /** Migrates data of an earlier release and starts the first servers; `ready` starts the others and tells when all of them serve. */
@@ -75,7 +84,7 @@ export class LocalCluster {
         notify: (message) => options.onNotice?.(message),
       });
     }
-    return LocalCluster.#launch(directory, options.firstPort ?? FIRST_PORT);
+    return LocalCluster.#launch(directory, options.firstPort ?? FIRST_PORT, options.redisPort);
   }
 
   static async #withCluster<T>(this: void, directory: string, use: (client: Client) => Promise<T>): Promise<T> {
@@ -89,8 +98,9 @@ export class LocalCluster {
     }
   }
 
-  static async #launch(directory: string, firstPort: number): Promise<LocalCluster> {
-    const cluster = new LocalCluster(directory, firstPort);
+  static async #launch(directory: string, firstPort: number, redisPort?: number): Promise<LocalCluster> {
+    // A server that restarts must keep its port.
+    const cluster = new LocalCluster(directory, firstPort, redisPort === 0 ? await probe(0) : redisPort);
     const added = ADDED_FOLDERS.filter((name) => existsSync(path.join(directory, name)));
     const ports = (
       await Promise.all([freePorts(firstPort), ...added.map((name) => cluster.#portOfAdded(name))])
@@ -165,7 +175,8 @@ export class LocalCluster {
   #create(name: string, port: number, contacts: Pick<ServerProcessOptions, 'join' | 'seeds'>): ServerProcess {
     const dataDir = path.join(this.#directory, name);
     makePrivate(dataDir);
-    const server = new ServerProcess({ name, host: HOST, port, dataDir, ...contacts });
+    const redisPort = this.#servers.length === 0 ? this.#redisPort : undefined;
+    const server = new ServerProcess({ name, host: HOST, port, dataDir, redisPort, ...contacts });
     this.#servers.push(server);
     return server;
   }

@@ -9,9 +9,10 @@ import { connect } from '@kvorum/client';
 import { runSession } from '@kvorum/cli';
 import yoctoSpinner from 'yocto-spinner';
 import type { ControlServer } from './control/control-server.ts';
+import type { LocalClusterOptions } from './local-cluster.ts';
 import { FIRST_PORT, LocalCluster, NODES_MAX, PORT_MAX } from './local-cluster.ts';
 
-const help = `Usage: kvorum local [-p PORT]
+const help = `Usage: kvorum local [-p PORT] [--redis-port PORT]
 
 Starts three servers on this machine and opens a prompt on them; leaving the prompt stops them. Their data and logs stay in
 .kvorum/local of the directory it is started in. A server that dies is restarted. Without a terminal, standard input is
@@ -23,45 +24,60 @@ The link contains a token that is valid until the prompt exits; without a termin
 The command "dashboard" prints it again.
 A node that is killed there stays down until it is restarted. Added nodes start again with the cluster.
 
-  -p, --port PORT  the first of three ports (default: ${FIRST_PORT}, others if they are taken; 0 picks free ports)
-  -h, --help       show this help
+  -p, --port PORT    the first of three ports (default: ${FIRST_PORT}, others if they are taken; 0 picks free ports)
+  --redis-port PORT  the first server also serves the Redis protocol there, and its URL is printed; 0 picks a free port
+  -h, --help         show this help
 
 Examples:
   kvorum local
+  kvorum local --redis-port 6379
   printf 'put a 1\\nget a\\n' | kvorum local
 `;
 
 export async function main(argv: readonly string[]): Promise<number> {
-  let firstPort: number | undefined;
+  let ports: Ports | undefined;
   try {
-    firstPort = parseFlags(argv);
+    ports = parseFlags(argv);
   } catch (error) {
     process.stderr.write(`error: ${(error as Error).message}\n"kvorum local --help" explains the flags\n`);
     return 1;
   }
-  if (firstPort === undefined) {
+  if (ports === undefined) {
     process.stdout.write(help);
     return 0;
   }
-  const status = await run(firstPort, path.resolve('.kvorum', 'local'), process.stdin.isTTY && process.stdout.isTTY);
+  const status = await run(ports, path.resolve('.kvorum', 'local'), process.stdin.isTTY && process.stdout.isTTY);
   // Whatever standard input may still have to say.
   process.stdin.destroy();
   return status;
 }
 
+type Ports = Pick<LocalClusterOptions, 'firstPort' | 'redisPort'>;
+
 /** Undefined: help is asked for. */
-function parseFlags(argv: readonly string[]): number | undefined {
-  const options = { port: { type: 'string', short: 'p' }, help: { type: 'boolean', short: 'h' } } as const;
+function parseFlags(argv: readonly string[]): Ports | undefined {
+  const options = {
+    port: { type: 'string', short: 'p' },
+    'redis-port': { type: 'string' },
+    help: { type: 'boolean', short: 'h' },
+  } as const;
   const { values } = parseArgs({ args: [...argv], options });
   if (values.help === true) return undefined;
-  const { port = String(FIRST_PORT) } = values;
-  if (/^\d+$/.test(port) && Number(port) <= PORT_MAX - 2) return Number(port);
-  throw new Error(`a port is a whole number from 0 to ${PORT_MAX - 2}, not "${port}"`);
+  const { port = String(FIRST_PORT), 'redis-port': redisPort } = values;
+  return {
+    firstPort: parsePort(port, PORT_MAX - 2),
+    redisPort: redisPort === undefined ? undefined : parsePort(redisPort, PORT_MAX),
+  };
+}
+
+function parsePort(text: string, max: number): number {
+  if (/^\d+$/.test(text) && Number(text) <= max) return Number(text);
+  throw new Error(`a port is a whole number from 0 to ${max}, not "${text}"`);
 }
 
 const FINALIZE_TIMEOUT_MS = 20_000;
 
-async function run(firstPort: number, directory: string, interactive: boolean): Promise<number> {
+async function run(ports: Ports, directory: string, interactive: boolean): Promise<number> {
   const spinner = interactive ? yoctoSpinner({ text: 'Starting the servers ...' }).start() : undefined;
   const onNotice = (message: string): void => {
     if (spinner === undefined) process.stderr.write(`${message}\n`);
@@ -69,7 +85,7 @@ async function run(firstPort: number, directory: string, interactive: boolean): 
   };
   let cluster: LocalCluster | undefined;
   try {
-    cluster = await LocalCluster.start(directory, { firstPort, onNotice });
+    cluster = await LocalCluster.start(directory, { ...ports, onNotice });
     await cluster.ready();
     spinner?.success(`The servers listen on ${cluster.addresses.join(', ')}; their data and logs are in ${directory}`);
     return await openSession(cluster, interactive);
@@ -101,7 +117,9 @@ async function openDashboard(cluster: LocalCluster, client: Client, interactive:
   const { startControlServer } = await import('./control/control-server.ts');
   const dashboard = await startControlServer(cluster, client);
   // The standard output of a script holds only its results.
-  (interactive ? process.stdout : process.stderr).write(`Dashboard: ${dashboard.link}\n`);
+  const output = interactive ? process.stdout : process.stderr;
+  if (cluster.redisUrl !== undefined) output.write(`Redis: ${cluster.redisUrl}\n`);
+  output.write(`Dashboard: ${dashboard.link}\n`);
   return dashboard;
 }
 

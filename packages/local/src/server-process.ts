@@ -23,6 +23,8 @@ export interface ServerProcessOptions {
   readonly join: string | undefined;
   /** The addresses of all servers, in place of `join`. */
   readonly seeds?: readonly string[];
+  /** The port of the Redis protocol, if this server serves it. */
+  readonly redisPort?: number | undefined;
 }
 
 /** The part of a server's status that is needed here. */
@@ -77,7 +79,7 @@ export class ServerProcess {
   }
 
   start(): void {
-    const { port, dataDir, join, seeds } = this.#options;
+    const { port, dataDir, join, seeds, redisPort } = this.#options;
     // Another run may be writing to it, to find out that this one is in its way.
     const log = openSync(this.logFile, 'a', OWNER_ONLY);
     fchmodSync(log, OWNER_ONLY);
@@ -90,6 +92,7 @@ export class ServerProcess {
       dataDir,
       ...(join === undefined ? [] : ['-s', join]),
       ...(seeds === undefined ? [] : ['--seeds', seeds.join(',')]),
+      ...(redisPort === undefined ? [] : ['--redis-port', String(redisPort)]),
     ];
     // Detached from the terminal, so that Ctrl-C at the prompt is the prompt's; the channel ends it with this process.
     const child = spawn(process.execPath, args, {

@@ -55,6 +55,8 @@ export interface ServerFlags {
   readonly httpIdleMs?: number;
   /** False with --no-http-api. */
   readonly httpApi?: boolean;
+  /** The port of the Redis protocol; undefined if it is off. */
+  readonly redisPort?: number;
   /** `/metrics` has the coverage marks, too. */
   readonly metricsDebug?: boolean;
   readonly logLevel: LogLevel;
@@ -139,6 +141,8 @@ function combine(command: Command): ServerFlags {
   if (raw.server !== undefined && raw.port !== 0 && raw.server.port === raw.port && raw.server.host === raw.host) {
     throw new ConfigError('-s is the address of this server; name another node, or omit -s on the bootstrap node');
   }
+  if (raw.redisPort === raw.port && raw.port !== 0)
+    throw new ConfigError(`--redis-port and -p are both ${raw.port}; the Redis protocol needs a port of its own`);
   if (raw.replace !== undefined && raw.server === undefined && raw.seeds === undefined) {
     throw new ConfigError('--replace needs -s or --seeds to find the cluster of the lost node');
   }

@@ -2,14 +2,13 @@
  * Assembles the HTTP API of a node. A server with --no-http-api does not load this file.
  */
 import type { IncomingMessage } from 'node:http';
-import { createClientOver } from '@kvorum/client';
 import type { ObservingNode } from '@kvorum/dashboard';
 import type { Counter, Credential, Logger, Metrics, Settings } from '@kvorum/common';
-import type { Caller, Route } from '@kvorum/http';
+import type { Route } from '@kvorum/http';
 import { HttpApi } from '@kvorum/http';
 import type { DialingNode } from './adapters/http/caller-dialer.ts';
-import { callerDialer } from './adapters/http/caller-dialer.ts';
 import type { Admit } from './adapters/http/api-mount.ts';
+import { callerOf } from './callers.ts';
 import { dashboardRoutes } from './dashboard-routes.ts';
 
 export interface NodeApiParts extends DialingNode {
@@ -19,16 +18,8 @@ export interface NodeApiParts extends DialingNode {
   readonly metrics: Metrics;
 }
 
-/** Smaller than an application's, because a node buffers for all its event streams. */
-const WATCH_BUFFERS = { watchBufferBytes: 128 * 1024, watchCreditBytes: 128 * 1024, watchReadsMax: 2 };
-
 export function createNodeApi(parts: NodeApiParts, admit: Admit): HttpApi {
-  const { settings, logger, address } = parts;
-  const callerOf = (request: IncomingMessage, credential: Credential): Caller => ({
-    id: credential.type === 'token' ? credential.hash : credential.type,
-    connect: () =>
-      createClientOver(callerDialer(parts, credential, request.headers.authorization), [address], {}, WATCH_BUFFERS),
-  });
+  const { settings, logger } = parts;
   const isReadOnly = (request: IncomingMessage): boolean => {
     const admitted = admit(request);
     return !('status' in admitted) && parts.node.isReadOnly(admitted);
@@ -38,7 +29,7 @@ export function createNodeApi(parts: NodeApiParts, admit: Admit): HttpApi {
     routes: dashboardRoutes(parts.node, isReadOnly),
     authenticate: (request) => {
       const admitted = admit(request);
-      return 'status' in admitted ? admitted : callerOf(request, admitted);
+      return 'status' in admitted ? admitted : callerOf(parts, admitted, request.headers.authorization);
     },
     onAnswered: requestCounter(parts.metrics),
     onError: (error) => {

@@ -56,6 +56,7 @@ import { NodeMetrics } from './node-metrics.ts';
 import { nodeProbes } from './node-probes.ts';
 import type { NodeSecurity } from './node-security.ts';
 import { loadSecurity } from './node-security.ts';
+import type { RedisPort } from './redis-port.ts';
 import { Shutdown } from './shutdown.ts';
 import { signalActions } from './signals.ts';
 import type { Failure } from './start-failure.ts';
@@ -82,6 +83,9 @@ const metrics = new MetricsRegistry();
 const running: {
   security?: NodeSecurity;
   node?: Node;
+  /** The advertised one. */
+  address?: Address;
+  redis?: RedisPort;
   transport?: WsPeerTransport;
   storages?: Storages;
   storageFailure?: string;
@@ -152,9 +156,13 @@ async function startServer(flags: ServerFlags, logger: ThrottledLogger): Promise
   // The node checks this too, but by then the port is open.
   if (security === undefined) checkMayRunOpen(storages.records);
   const processMetrics = watchProcess(metrics, systemClock, settings.timings, directory.path);
-  const web = await startWeb(flags, security, processMetrics);
+  const budget = socketBudget(flags);
+  const guard = security && new RequestGuard(security.tls, { logger, metrics, node: () => running.node });
+  const redis = await startRedis(flags, budget, guard);
+  const web = await startWeb(flags, security, processMetrics, budget, guard);
   const address = advertisedAddress(flags, web.address);
   logger.info(`listens on ${formatAddress(web.address)}, data in ${directory.path}`);
+  if (redis !== undefined) logger.info(`serves the Redis protocol on ${formatAddress(redis.address)}`);
   const exposed = security === undefined ? exposureWarning(flags.host) : undefined;
   if (exposed !== undefined) logger.warn(exposed);
   const transport = new WsPeerTransport(logger, address, metrics, settings, security?.tls);
@@ -207,10 +215,11 @@ async function startServer(flags: ServerFlags, logger: ThrottledLogger): Promise
   running.storages = storages;
   running.transport = transport;
   running.node = node;
+  running.address = address;
   node.start();
   warnOfIgnoredFlags(flags, node);
   if (security !== undefined) logSecurity(security);
-  shutdown.onStarted({ node, transport, web, storages, directory }, flags.shutdownDelayMs ?? 0);
+  shutdown.onStarted({ node, transport, web, redis, storages, directory }, flags.shutdownDelayMs ?? 0);
 }
 
 function fullDisk(directory: string): string {
@@ -237,10 +246,29 @@ function acceptedHostNames(flags: ServerFlags, security: NodeSecurity | undefine
   return { has: (name) => given.has(name) || isValidFor(security.certificates.current.certificate, name) };
 }
 
+async function startRedis(
+  { host, redisPort: port }: ServerFlags,
+  budget: SocketBudget,
+  guard: RequestGuard | undefined,
+): Promise<RedisPort | undefined> {
+  if (port === undefined) return undefined;
+  const { openRedisPort } = await import('./redis-port.ts');
+  const dialingNode = () => {
+    const { node, address } = running;
+    return node && address && { node, address, tls: guard?.tls };
+  };
+  return (running.redis = await openRedisPort(
+    { host, port },
+    { settings, logger, metrics, budget, guard, dialingNode },
+  ));
+}
+
 async function startWeb(
   flags: ServerFlags,
   security: NodeSecurity | undefined,
   processMetrics: ProcessMetrics,
+  budget: SocketBudget,
+  guard: RequestGuard | undefined,
 ): Promise<WebServer> {
   const nodeMetrics = new NodeMetrics(metrics, packageVersion(), flags.metricsDebug === true);
   // Loaded now, because an upgrade may replace the program's files before the first request comes.
@@ -250,11 +278,11 @@ async function startWeb(
     { host: flags.host, port: flags.port },
     {
       settings,
-      budget: socketBudget(flags),
+      budget,
       identity: () => running.node && { clusterId: running.node.clusterId, node: running.node.id },
       addressOf: (id) => running.node?.addressOf(id),
       hostNames: acceptedHostNames(flags, security),
-      guard: security && new RequestGuard(security.tls, { logger, metrics, node: () => running.node }),
+      guard,
       createApi: api && ((admit) => api.createNodeApi(apiParts(), admit)),
       pages: pageSources(processMetrics, () => {
         processMetrics.collect();
@@ -302,7 +330,12 @@ function socketBudget({ connectionsMax }: ServerFlags): SocketBudget {
 function pageSources(processMetrics: ProcessMetrics, collect: () => void): PageSources {
   return {
     ...nodeProbes(running, processMetrics, settings.timings, () => shutdown.hasBegun),
-    status: () => ({ ...running.node?.report(), pid: process.pid, droppedPeerFrames: running.transport?.dropped }),
+    status: () => ({
+      ...running.node?.report(),
+      pid: process.pid,
+      droppedPeerFrames: running.transport?.dropped,
+      redisPort: running.redis?.address.port,
+    }),
     metrics: () => {
       collect();
       return metricsText(metrics);

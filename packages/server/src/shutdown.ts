@@ -1,5 +1,5 @@
 /**
- * Ends the server process, after a signal or a failure. A signal fails the probes, waits for `--shutdown-delay`, drains the HTTP API,
+ * Ends the server process, after a signal or a failure. A signal fails the probes, waits for `--shutdown-delay`, drains the gateways,
  * transfers leadership, and closes the storage.
  *
  * State: when the first stop signal came, and how to end the delay early. Invariant: the process exits only after the log has been
@@ -12,6 +12,7 @@ import type { DataDirectory } from './adapters/storage/data-directory.ts';
 import type { Storages } from './adapters/storage/storages.ts';
 import type { WsPeerTransport } from './adapters/websocket/ws-peer-transport.ts';
 import type { Node } from './core/index.ts';
+import type { RedisPort } from './redis-port.ts';
 import { releaseStopSignals, signalActions } from './signals.ts';
 import type { Failure } from './start-failure.ts';
 
@@ -19,6 +20,7 @@ export interface RunningServer {
   readonly node: Node;
   readonly transport: WsPeerTransport;
   readonly web: WebServer;
+  readonly redis?: RedisPort | undefined;
   readonly storages: Pick<Storages, 'log' | 'close'>;
   readonly directory: DataDirectory;
 }
@@ -64,7 +66,7 @@ export class Shutdown {
   }
 
   async #shutDown(signal: NodeJS.Signals, server: RunningServer, delayMs: number): Promise<void> {
-    const { node, transport, web, storages, directory } = server;
+    const { node, transport, web, redis, storages, directory } = server;
     const { shutdownMsMax } = this.#timings;
     this.#signalledMs = performance.now();
     node.announceStop();
@@ -77,7 +79,7 @@ export class Shutdown {
       await waitAtMost(delayMs, (end) => (this.#endDelay = end));
     }
     this.#logger.info(`${signal}: shuts down`);
-    await web.drainApi(shutdownMsMax);
+    await Promise.all([web.drainApi(shutdownMsMax), redis?.drain(shutdownMsMax)]);
     await waitAtMost(shutdownMsMax, (end) => node.prepareToStop(end));
     // The rest takes as long as the disk does. Another signal ends that wait.
     releaseStopSignals();

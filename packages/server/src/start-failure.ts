@@ -3,7 +3,7 @@
  * in a field of its own.
  */
 import { statfsSync } from 'node:fs';
-import type { LogFields } from '@kvorum/common';
+import type { Address, LogFields } from '@kvorum/common';
 import { formatAddress, InvalidSettings } from '@kvorum/common';
 import { DirectoryInUse, DirectoryUnusable } from './adapters/storage/data-directory.ts';
 import { mountAdvice } from './adapters/storage/data-parts.ts';
@@ -22,6 +22,13 @@ export interface Failure {
 
 type Where = Pick<ServerFlags, 'host' | 'port' | 'dataDir'>;
 
+export class RedisPortUnusable extends Error {
+  constructor(at: Address, { code, message }: NodeJS.ErrnoException) {
+    const cause = code === 'EADDRINUSE' ? 'it is in use by another program' : message;
+    super(`cannot serve the Redis protocol on ${formatAddress(at)}: ${cause}; choose another port with --redis-port`);
+  }
+}
+
 export function describeFailure(error: unknown, where: Where): Failure {
   if (error instanceof DirectoryInUse || error instanceof DirectoryUnusable) return { message: error.message };
   if (error instanceof UnknownDirectoryFormat || error instanceof UnusableSecurityFile)
@@ -32,6 +39,7 @@ export function describeFailure(error: unknown, where: Where): Failure {
     };
   }
   if (error instanceof InvalidSettings || error instanceof OtherProtocol) return { message: error.message };
+  if (error instanceof RedisPortUnusable) return { message: error.message };
   if (error instanceof ThreadDied) return { message: error.message, fields: { stack: error.causeStack } };
   if (error instanceof CorruptRecord) {
     return {

@@ -11,6 +11,7 @@ import { ClientContext } from './context.ts';
 import { resolveCredentials } from './credentials.ts';
 import { NetworkClient } from './network-client.ts';
 import { parseToken } from './session-token.ts';
+import type { TransactionParts } from './transactions/transaction-parts.ts';
 import type { OpenTransport } from './transport.ts';
 import { dialerTransport, webSocketTransport } from './transport.ts';
 import { warnOfUnknownOptions } from './unknown-options.ts';
@@ -71,6 +72,11 @@ export function catchUpWith(
   options: CallOptions,
 ): Promise<void> {
   return (client as NetworkClient).catchUp(after, groups, options);
+}
+
+/** `client` is a result of `createClientOver`. */
+export function transactionPartsOf(client: Client): TransactionParts {
+  return (client as NetworkClient).transactionParts();
 }
 
 function newClient(options: ConnectOptions): Client {

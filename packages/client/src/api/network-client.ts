@@ -59,6 +59,7 @@ import { getSnapshot, wantsSnapshot } from './snapshot-reads.ts';
 import { statusEvents } from './status-events.ts';
 import { AtomicBuilder } from './transactions/atomic-builder.ts';
 import { runTransaction } from './transactions/run-transaction.ts';
+import { TransactionParts } from './transactions/transaction-parts.ts';
 import type { Atomic, Transaction, TransactionOptions } from './transactions/transactions.ts';
 import { UpdateQueue } from './transactions/update-queue.ts';
 import { refuseUnknownOptions, warnOfUnknownOptions } from './unknown-options.ts';
@@ -330,6 +331,10 @@ export class NetworkClient implements Client {
 
   catchUp(after: Seen, groups: readonly GroupId[], options: CallOptions): Promise<void> {
     return catchUp(this.#context, after, groups, options);
+  }
+
+  transactionParts(): TransactionParts {
+    return new TransactionParts(this.#context);
   }
 
   leaderOf(group: GroupId): NodeId {

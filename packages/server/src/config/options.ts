@@ -226,6 +226,13 @@ export const serverOptions: readonly ServerOption[] = [
     parse: values.keepAlive,
   },
   { name: 'no-http-api', kind: 'switch', help: 'serve neither the HTTP API (/v1) nor the dashboard (/ui/)' },
+  {
+    name: 'redis-port',
+    kind: 'integer',
+    argument: 'port',
+    help: 'also serve the Redis protocol, on this port of --host; 0 picks a free port (default: off)',
+    parse: values.port,
+  },
   { name: 'metrics-debug', kind: 'switch', help: 'for Kvorum developers: also count rare code branches in /metrics' },
   {
     name: 'log-level',

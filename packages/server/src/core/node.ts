@@ -202,7 +202,11 @@ export class NodeCore {
    * Returns the refusal of a credential that may not open a client connection, or read the status and the metrics. It needs no
    * quorum. Denials are logged, with `remote` if it is given.
    */
-  authenticate(credential: Credential, action: 'connect' | 'monitor' | 'http', remote?: string): Refused | undefined {
+  authenticate(
+    credential: Credential,
+    action: 'connect' | 'monitor' | 'http' | 'redis',
+    remote?: string,
+  ): Refused | undefined {
     return this.#access.authenticate(credential, action, remote);
   }
 

@@ -1,5 +1,5 @@
 /**
- * Generates the reference pages for flags, limits, timings, errors and metrics from the built product.
+ * Generates the reference pages for flags, limits, timings, errors, metrics and Redis commands from the built product.
  */
 import { existsSync, readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
@@ -74,7 +74,7 @@ const COORDINATION_LIMITS: readonly ConstantName[] = [
 
 /** The pages whose files differ from what the code says. */
 export function staleReferencePages(root: string): Page[] {
-  const pages = { flags, limits, timings, errors, metrics };
+  const pages = { flags, limits, timings, errors, metrics, 'redis-commands': redisCommands };
   return Object.entries(pages)
     .map(([name, page]) => ({ file: `docs/reference/${name}.md`, text: `${[NOTICE, ...page(root)].join('\n\n')}\n` }))
     .filter(
@@ -196,6 +196,30 @@ function metrics(): string[] {
     '# Metrics',
     '`GET /metrics` serves these in the Prometheus text format. [Monitoring](../operations/monitoring.md) explains how to use them.',
     table(['Name', 'Type', 'Labels', 'Meaning'], rows),
+  ];
+}
+
+/** The part of packages/redis/src/session/table.ts that the reference reads. */
+interface RedisTable {
+  readonly commandGroups: Readonly<
+    Record<string, Readonly<Record<string, { readonly subcommands?: readonly string[] }>>>
+  >;
+}
+
+function redisCommands(root: string): string[] {
+  const file = path.resolve(root, 'packages/redis/dist/session/table.js');
+  const { commandGroups } = createRequire(import.meta.url)(file) as RedisTable;
+  const rows = Object.entries(commandGroups).map(([group, commands]) => [
+    group,
+    Object.entries(commands)
+      .flatMap(([name, { subcommands }]) => subcommands?.map((sub) => `${name} ${sub}`) ?? name)
+      .map((name) => name.toUpperCase())
+      .join(', '),
+  ]);
+  return [
+    '# Redis commands',
+    'The [Redis port](../guide/redis.md) serves these commands, with their options of Redis 7.0.',
+    table(['Group', 'Commands'], rows),
   ];
 }
 

@@ -1,5 +1,5 @@
 /**
- * The dialer of a client that acts for an HTTP caller: it reaches this node in process, and the other nodes over WebSocket.
+ * The dialer of a client that acts for a caller of a gateway: it reaches this node in process, and the other nodes over WebSocket.
  *
  * Invariants: every node sees the caller's own credential; this node's certificate is presented only for a caller who presented a
  * node certificate; a token is never sent in plaintext.

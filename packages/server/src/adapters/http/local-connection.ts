@@ -14,7 +14,7 @@ export interface LocalEndpoint extends ClientHandlers, Authenticator {
   readonly id: NodeId;
 }
 
-const REMOTE = 'the HTTP API';
+const REMOTE = 'the HTTP API or the Redis port';
 
 class Pipe {
   bytes = 0;

@@ -14,7 +14,7 @@ import { readPeerHeaders } from '../websocket/peer-handshake.ts';
 import type { Refusal } from './origin-check.ts';
 import { RELAYED_FOR } from './relay.ts';
 
-type Action = 'connect' | 'monitor' | 'http';
+type Action = 'connect' | 'monitor' | 'http' | 'redis';
 type Cause = 'plaintext' | 'handshake' | 'certificate' | 'header';
 
 export interface Authenticator {
@@ -37,6 +37,10 @@ const HOST_LENGTH_MAX = 253;
 const BEARER = /^Bearer +([\w.~+/=-]+)$/i;
 const TLS_REQUIRED =
   'this server requires TLS; connect with wss:// or https:// and the CA certificate (--ca-file), or start a node with --security-dir';
+
+export function tokenCredential(token: string): Credential {
+  return { type: 'token', hash: createHash('sha256').update(token).digest('hex') };
+}
 
 export class RequestGuard {
   readonly tls: NodeTls;
@@ -79,7 +83,7 @@ export class RequestGuard {
     const { authorization } = request.headersDistinct;
     if (authorization !== undefined) {
       const token = BEARER.exec(authorization.join())?.[1];
-      if (token !== undefined) return { type: 'token', hash: createHash('sha256').update(token).digest('hex') };
+      if (token !== undefined) return tokenCredential(token);
       const reason = 'the Authorization header is malformed; send one header "Authorization: Bearer TOKEN"';
       return this.#refuse(request, 'header', { status: 401, reason });
     }

@@ -159,8 +159,10 @@ export class AccessControl {
     if (refused !== undefined) {
       this.#audit.onDenial({ principal: this.#authorizer.describe(credential), remote }, action, refused);
     }
-    // A client library asks the other nodes before it believes a refusal. An HTTP caller would discard a valid token.
-    return refused === UNVERIFIABLE && action === 'http' ? { ...refused, code: 'unavailable' } : refused;
+    // A client library asks the other nodes before it believes a refusal. A gateway's caller would discard a valid token.
+    return refused === UNVERIFIABLE && (action === 'http' || action === 'redis')
+      ? { ...refused, code: 'unavailable' }
+      : refused;
   }
 
   isReadOnly(credential: Credential): boolean {

@@ -1,11 +1,11 @@
 /**
- * One client per credential, shared by that credential's requests so that they are batched together.
+ * A gateway's clients: one per credential, shared by that credential's requests so that they are batched together.
  *
  * State: the clients, with the requests that use each. Invariants: there are at most `clientsMax`; a client is never closed while
  * it is in use, except by `close`; an empty pool has no timer.
  */
-import type { Client } from '@kvorum/client';
-import { HttpError } from './errors.ts';
+import { KvorumError } from '@kvorum/common';
+import type { Client } from './client.ts';
 
 /** An authenticated caller. @internal */
 export interface Caller {
@@ -32,7 +32,7 @@ export class ClientPool {
     this.#idleMs = idleMs;
   }
 
-  /** `release` must follow. Throws a 503 if the pool is full of clients in use. */
+  /** `release` must follow. Throws `busy` if the pool is full of clients in use. */
   acquire(caller: Caller): PooledClient {
     const entry = this.#entries.get(caller.id) ?? this.#add(caller);
     entry.users += 1;
@@ -53,7 +53,7 @@ export class ClientPool {
       const [oldest] = this.#unused().sort(([, a], [, b]) => a.usedMs - b.usedMs);
       if (oldest === undefined) {
         const message = `this node is serving its limit of ${this.#clientsMax} tokens at once; retry, or use another node`;
-        throw new HttpError(503, 'busy', message);
+        throw new KvorumError('busy', message);
       }
       void this.#remove(oldest);
     }
@@ -78,7 +78,7 @@ export class ClientPool {
       clearInterval(this.#sweeper);
       this.#sweeper = undefined;
     }
-    // The API has had its own grace period.
+    // The gateway has had its own grace period.
     return client.close({ timeoutMs: 0 });
   }
 }

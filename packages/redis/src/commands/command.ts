@@ -1,0 +1,40 @@
+/** The shape of a data command: a synchronous function over a draft, which runs alike alone, in a MULTI and in a script. */
+import type { Draft } from '../data/draft.ts';
+import type { Reply } from '../resp/reply.ts';
+import type { Words } from '../resp/request-parser.ts';
+
+/** The words after the name. The arity guarantees those that a command reads without a check. */
+export type Arguments = readonly [string, string, string, ...string[]];
+
+export interface Command {
+  /** The number of words, including the name. A negative one is a minimum. */
+  readonly arity: number;
+  readonly keys: (args: Arguments) => readonly string[];
+  readonly writes: boolean;
+  /** Whether it reads none of its keys. A wrong answer costs only time. */
+  readonly isBlind?: (args: Arguments) => boolean;
+  /** Checks everything before it changes anything. */
+  readonly run: (draft: Draft, args: Arguments) => Reply;
+}
+
+export type Commands = Readonly<Record<string, Command>>;
+
+export const firstKey: Command['keys'] = (args) => [args[0]];
+export const allKeys: Command['keys'] = (args) => args;
+export const noKeys: Command['keys'] = () => [];
+
+export function reading(arity: number, run: Command['run'], keys = firstKey): Command {
+  return { arity, keys, writes: false, run };
+}
+
+export function writing(arity: number, run: Command['run'], keys = firstKey): Command {
+  return { arity, keys, writes: true, run };
+}
+
+export function argumentsOf(words: Words): Arguments {
+  return words.slice(1) as unknown as Arguments;
+}
+
+export function hasArity(words: Words, arity: number): boolean {
+  return arity < 0 ? words.length >= -arity : words.length === arity;
+}

@@ -1,0 +1,75 @@
+/** The commands on TTLs, and the four ways to give one. */
+import type { Draft } from '../data/draft.ts';
+import { isInt64, parseInt64 } from '../data/numbers.ts';
+import { fail } from '../resp/reply.ts';
+import type { Command, Commands } from './command.ts';
+import { reading, writing } from './command.ts';
+
+const units = {
+  ex: { ms: 1000n, isAbsolute: false },
+  px: { ms: 1n, isAbsolute: false },
+  exat: { ms: 1000n, isAbsolute: true },
+  pxat: { ms: 1n, isAbsolute: true },
+};
+
+export type TimeUnit = keyof typeof units;
+
+export function isTimeUnit(word: string): word is TimeUnit {
+  return Object.hasOwn(units, word);
+}
+
+export const expiryCommands: Commands = {
+  expire: writing(-3, expire('expire', 'ex')),
+  pexpire: writing(-3, expire('pexpire', 'px')),
+  expireat: writing(-3, expire('expireat', 'exat')),
+  pexpireat: writing(-3, expire('pexpireat', 'pxat')),
+  ttl: reading(2, (draft, [key]) => remaining(draft, key, 1000)),
+  pttl: reading(2, (draft, [key]) => remaining(draft, key, 1)),
+  persist: writing(2, (draft, [key]) => {
+    if (remaining(draft, key, 1) < 0) return 0;
+    draft.expire(key, 'none');
+    return 1;
+  }),
+};
+
+/** For the commands that refuse zero and negative times. */
+export function parsePositiveTtl(name: string, text: string, unit: TimeUnit, nowMs: number): number {
+  return parseInt64(text) > 0n ? parseTtl(name, text, unit, nowMs) : invalidTime(name);
+}
+
+/** Returns the milliseconds from now. */
+function parseTtl(name: string, text: string, unit: TimeUnit, nowMs: number): number {
+  const ms = parseInt64(text) * units[unit].ms;
+  const atMs = units[unit].isAbsolute ? ms : ms + BigInt(nowMs);
+  return isInt64(ms) && isInt64(atMs) ? Number(atMs - BigInt(nowMs)) : invalidTime(name);
+}
+
+function invalidTime(name: string): never {
+  return fail(`ERR invalid expire time in '${name}' command`);
+}
+
+const conditions = new Map<string, (next: number, current: number) => boolean>([
+  ['nx', (_, current) => current === Infinity],
+  ['xx', (_, current) => current < Infinity],
+  ['gt', (next, current) => next > current],
+  ['lt', (next, current) => next < current],
+]);
+
+function expire(name: string, unit: TimeUnit): Command['run'] {
+  return (draft, [key, time, ...words]) => {
+    const tests = words.map((word) => conditions.get(word.toLowerCase()) ?? fail(`ERR Unsupported option ${word}`));
+    const given = new Set(words.map((word) => word.toLowerCase()));
+    if (given.has('nx') && given.size > 1) fail('ERR NX and XX, GT or LT options at the same time are not compatible');
+    if (given.has('gt') && given.has('lt')) fail('ERR GT and LT options at the same time are not compatible');
+    const ttl = parseTtl(name, time, unit, draft.nowMs);
+    if (!draft.has(key) || !tests.every((test) => test(ttl, draft.ttlOf(key)))) return 0;
+    draft.expire(key, ttl);
+    return 1;
+  };
+}
+
+function remaining(draft: Draft, key: string, unitMs: number): number {
+  if (!draft.has(key)) return -2;
+  const ms = draft.ttlOf(key);
+  return ms === Infinity ? -1 : Math.round(ms / unitMs);
+}

@@ -1,0 +1,39 @@
+/** EVAL and EVALSHA, as far as they do not need the Lua engine. */
+import { isValidKey } from '../data/draft.ts';
+import { parseInteger } from '../data/numbers.ts';
+import { fail } from '../resp/reply.ts';
+import type { Arguments, Command, Commands } from './command.ts';
+import { writing } from './command.ts';
+
+/** Some libraries pass an empty key as a placeholder. */
+const declaredKeys: Command['keys'] = ([, count, ...rest]) => rest.slice(0, Number(count) || 0).filter(isValidKey);
+
+export const scriptCommands: Commands = {
+  // A batch hands `eval` to its engine, so only a script reaches this function.
+  eval: writing(-3, notInScripts, declaredKeys),
+  // The session turns an `evalsha` of a known script into an `eval`.
+  evalsha: writing(
+    -3,
+    (_, args) => {
+      if (args[0].length === 40) splitScriptArguments(args);
+      return fail('NOSCRIPT No matching script. Please use EVAL.');
+    },
+    () => [],
+  ),
+};
+
+/** A script that has the same syntax errors, on the same lines, and does nothing. */
+export function compilingOnly(source: string): string {
+  return `do return end ${source}`;
+}
+
+export function notInScripts(): never {
+  return fail('ERR This Redis command is not allowed from script');
+}
+
+export function splitScriptArguments([, given, ...rest]: Arguments): [keys: string[], values: string[]] {
+  const count = parseInteger(given);
+  if (count > rest.length) fail("ERR Number of keys can't be greater than number of args");
+  if (count < 0) fail("ERR Number of keys can't be negative");
+  return [rest.slice(0, count), rest.slice(count)];
+}

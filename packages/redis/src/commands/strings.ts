@@ -1,0 +1,134 @@
+/** The commands on strings and counters. */
+import type { Draft, Ttl } from '../data/draft.ts';
+import { addInt64, isInt64, parseInt64 } from '../data/numbers.ts';
+import { VALUE_BYTES_MAX } from '../limits.ts';
+import { inPairs } from '../resp/encode-reply.ts';
+import type { Reply } from '../resp/reply.ts';
+import { arityError, fail, OK, syntaxError } from '../resp/reply.ts';
+import type { Arguments, Command, Commands } from './command.ts';
+import { allKeys, reading, writing } from './command.ts';
+import type { TimeUnit } from './expiry.ts';
+import { isTimeUnit, parsePositiveTtl } from './expiry.ts';
+
+/** The amount that each counter command adds. */
+export const deltas = {
+  incr: () => 1n,
+  decr: () => -1n,
+  incrby: ([, amount]) => parseInt64(amount),
+  decrby: ([, amount]) => {
+    const delta = -parseInt64(amount);
+    return isInt64(delta) ? delta : fail('ERR decrement would overflow');
+  },
+} satisfies Record<string, (args: Arguments) => bigint>;
+
+const everyOtherKey: Command['keys'] = (args) => args.filter((_, index) => index % 2 === 0);
+const always = (): boolean => true;
+
+export const stringCommands: Commands = {
+  get: reading(2, (draft, [key]) => draft.get(key, 'string') ?? null),
+  set: { ...writing(-3, set), isBlind: (args) => args.length === 2 || (args.length === 4 && /^[ep]x/i.test(args[2])) },
+  setnx: writing(3, (draft, [key, value]) => setAllIfAbsent(draft, [[key, value]])),
+  setex: { ...writing(4, setWithTtl('setex', 'ex')), isBlind: always },
+  psetex: { ...writing(4, setWithTtl('psetex', 'px')), isBlind: always },
+  getset: writing(3, (draft, [key, value]) => set(draft, [key, value, 'get'])),
+  getdel: writing(2, (draft, [key]) => {
+    const value = draft.get(key, 'string');
+    if (value !== undefined) draft.delete(key);
+    return value ?? null;
+  }),
+  getex: writing(-2, getWithTtl),
+  mget: reading(
+    -2,
+    (draft, keys) => keys.map((key) => draft.value(key)).map((value) => (typeof value === 'string' ? value : null)),
+    allKeys,
+  ),
+  mset: { ...writing(-3, (draft, args) => setAll(draft, pairsOf('mset', args)), everyOtherKey), isBlind: always },
+  msetnx: writing(-3, (draft, args) => setAllIfAbsent(draft, pairsOf('msetnx', args)), everyOtherKey),
+  append: writing(3, (draft, [key, suffix]) => {
+    const value = (draft.get(key, 'string') ?? '') + suffix;
+    if (value.length > VALUE_BYTES_MAX) fail(`ERR string exceeds maximum allowed size (${VALUE_BYTES_MAX} bytes)`);
+    draft.save(key, value);
+    return value.length;
+  }),
+  strlen: reading(2, (draft, [key]) => draft.get(key, 'string')?.length ?? 0),
+  incr: writing(2, add(deltas.incr)),
+  decr: writing(2, add(deltas.decr)),
+  incrby: writing(3, add(deltas.incrby)),
+  decrby: writing(3, add(deltas.decrby)),
+};
+
+interface Options {
+  condition?: string;
+  /** A unit of time, `keepttl` or `persist`. */
+  lifetime?: string;
+  time?: string;
+  get?: true;
+}
+
+/** An option may be repeated, but not contradicted. */
+function parseOptions(words: readonly string[], flags: readonly string[]): Options {
+  const options: Options = {};
+  for (let at = 0; at < words.length; at += 1) {
+    const word = (words[at] as string).toLowerCase();
+    if (isTimeUnit(word)) options.time = words[(at += 1)] ?? syntaxError();
+    else if (!flags.includes(word)) syntaxError();
+    if (word === 'get') options.get = true;
+    else if ((options[word === 'nx' || word === 'xx' ? 'condition' : 'lifetime'] ??= word) !== word) syntaxError();
+  }
+  return options;
+}
+
+function ttlOf(draft: Draft, name: string, { lifetime, time }: Options): Ttl {
+  if (time !== undefined) return parsePositiveTtl(name, time, lifetime as TimeUnit, draft.nowMs);
+  return lifetime === 'keepttl' ? 'keep' : 'none';
+}
+
+function set(draft: Draft, [key, value, ...words]: Arguments): Reply {
+  const options = parseOptions(words, ['nx', 'xx', 'get', 'keepttl']);
+  const ttl = ttlOf(draft, 'set', options);
+  const previous = options.get && (draft.get(key, 'string') ?? null);
+  const applies = options.condition === undefined || draft.has(key) === (options.condition === 'xx');
+  if (applies) draft.set(key, value, ttl);
+  return previous !== undefined ? previous : applies ? OK : null;
+}
+
+function setWithTtl(name: string, unit: TimeUnit): Command['run'] {
+  return (draft, [key, time, value]) => {
+    draft.set(key, value, parsePositiveTtl(name, time, unit, draft.nowMs));
+    return OK;
+  };
+}
+
+function getWithTtl(draft: Draft, [key, ...words]: Arguments): Reply {
+  const options = parseOptions(words, ['persist']);
+  const value = draft.get(key, 'string');
+  if (value === undefined) return null;
+  const ttl = ttlOf(draft, 'getex', options);
+  if (typeof ttl === 'number') draft.expire(key, ttl);
+  else if (options.lifetime === 'persist' && draft.ttlOf(key) < Infinity) draft.expire(key, 'none');
+  return value;
+}
+
+function pairsOf(name: string, args: Arguments): [string, string][] {
+  return args.length % 2 === 0 ? inPairs(args) : arityError(name);
+}
+
+function setAll(draft: Draft, pairs: readonly [string, string][]): Reply {
+  for (const [key, value] of pairs) draft.set(key, value, 'none');
+  return OK;
+}
+
+function setAllIfAbsent(draft: Draft, pairs: readonly [string, string][]): Reply {
+  if (pairs.some(([key]) => draft.has(key))) return 0;
+  setAll(draft, pairs);
+  return 1;
+}
+
+function add(deltaOf: (args: Arguments) => bigint): Command['run'] {
+  return (draft, args) => {
+    const [key, delta] = [args[0], deltaOf(args)];
+    const sum = addInt64(parseInt64(draft.get(key, 'string') ?? '0'), delta);
+    draft.save(key, String(sum));
+    return sum;
+  };
+}

@@ -1,0 +1,35 @@
+/** All data commands, by their names in lower case. */
+import type { Draft } from '../data/draft.ts';
+import { checkKey } from '../data/draft.ts';
+import type { Reply } from '../resp/reply.ts';
+import type { Arguments, Command } from './command.ts';
+import { expiryCommands } from './expiry.ts';
+import { hashCommands } from './hashes.ts';
+import { keylessCommands } from './keyless.ts';
+import { keyCommands } from './keys.ts';
+import { listCommands } from './lists.ts';
+import { scriptCommands } from './scripts.ts';
+import { setCommands } from './sets.ts';
+import { sortedSetCommands } from './sorted-sets.ts';
+import { stringCommands } from './strings.ts';
+
+export const dataCommandGroups = {
+  Strings: stringCommands,
+  Keys: keyCommands,
+  TTLs: expiryCommands,
+  Hashes: hashCommands,
+  Sets: setCommands,
+  'Sorted sets': sortedSetCommands,
+  Lists: listCommands,
+  Scripts: scriptCommands,
+  Connection: keylessCommands,
+};
+
+export const dataCommands: ReadonlyMap<string, Command> = new Map(
+  Object.values(dataCommandGroups).flatMap((group) => Object.entries(group)),
+);
+
+export function runCommand(draft: Draft, command: Command, args: Arguments): Reply {
+  for (const key of command.keys(args)) checkKey(key);
+  return command.run(draft, args);
+}

@@ -1,0 +1,104 @@
+/**
+ * Runs scripts on a draft. Only the thread's program includes this file, and with it the engine.
+ *
+ * State: the engine, and the script that is running. Invariant: after `evaluate` has thrown anything but a `ReplyError`, the engine is
+ * not used again.
+ */
+import type { LuaEngine, ReplyValue } from 'lua-redis-wasm';
+import { load } from 'lua-redis-wasm';
+import type { Arguments } from '../commands/command.ts';
+import { argumentsOf, hasArity } from '../commands/command.ts';
+import { compilingOnly, notInScripts, splitScriptArguments } from '../commands/scripts.ts';
+import { dataCommands, runCommand } from '../commands/table.ts';
+import type { Draft } from '../data/draft.ts';
+import { ARGUMENT_BYTES, RESULT_BYTES_MAX } from '../limits.ts';
+import type { Protocol } from '../resp/encode-reply.ts';
+import type { Reply } from '../resp/reply.ts';
+import { fail, fromBytes, replyOf, toBytes } from '../resp/reply.ts';
+import { fromLua, toLua } from './lua-values.ts';
+
+/** A script that has met an unread key runs on for so many calls, to find the other keys that it needs. */
+const SPECULATIVE_CALLS_MAX = 2000;
+/** The deadline of the thread stops a script, because `pcall` can catch the engine's own limit. */
+const FUEL = 2 ** 32 - 1;
+
+const redisProps = {
+  REDIS_VERSION: { value: '7.0.0' },
+  REDIS_VERSION_NUM: { value: 0x070000 },
+  REPL_NONE: { value: 0 },
+  REPL_AOF: { value: 1 },
+  REPL_REPLICA: { value: 2 },
+  REPL_SLAVE: { value: 2 },
+  REPL_ALL: { value: 3 },
+  replicate_commands: { returns: true },
+  set_repl: { returns: null },
+};
+
+interface Running {
+  readonly draft: Draft;
+  protocol: Protocol;
+  speculativeCalls: number;
+  /** The arguments of its calls so far, which the draft may hold. */
+  argumentBytes: number;
+}
+
+export class Lua {
+  #engine!: LuaEngine;
+  #running!: Running;
+
+  static async start(): Promise<Lua> {
+    const lua = new Lua();
+    const call = (words: Buffer[]): ReplyValue => lua.#call(words);
+    const module = await load({ profile: 'redis-7.0', limits: { maxFuel: FUEL }, redisProps });
+    lua.#engine = module.create({
+      redisCall: call,
+      redisPcall: call,
+      onSetResp: (protocol) => (lua.#running.protocol = protocol),
+      log: () => undefined,
+    });
+    return lua;
+  }
+
+  evaluate(draft: Draft, args: Arguments): Reply {
+    const [keys, values] = splitScriptArguments(args);
+    const running = (this.#running = { draft, protocol: 2, speculativeCalls: 0, argumentBytes: 0 });
+    const result = this.#engine.evalWithArgs(toBytes(args[0]), keys.map(toBytes), values.map(toBytes));
+    if (running.argumentBytes > RESULT_BYTES_MAX) throw new RangeError('it passed too much data to commands');
+    return fromLua((hasFailed(result) && this.#compileError(args[0])) || result);
+  }
+
+  /** The engine reports a syntax error like any other. */
+  #compileError(source: string): ReplyValue {
+    const result = this.#engine.eval(toBytes(compilingOnly(source)));
+    return hasFailed(result)
+      ? { err: toBytes(`ERR Error compiling script (new function): ${fromBytes(result.err)}`) }
+      : null;
+  }
+
+  /** The engine turns an exception into an error of the call. */
+  #call(words: Buffer[]): ReplyValue {
+    const running = this.#running;
+    for (const { length } of words) running.argumentBytes += ARGUMENT_BYTES + length;
+    if (running.draft.unread.size > 0) running.speculativeCalls += 1;
+    if (running.argumentBytes > RESULT_BYTES_MAX || running.speculativeCalls > SPECULATIVE_CALLS_MAX)
+      fail('ERR the script is being stopped');
+    let replyBytes = 0;
+    return toLua(
+      replyOf(() => callCommand(running.draft, words.map(fromBytes))),
+      running.protocol,
+      (text) => ((replyBytes += text.length) > RESULT_BYTES_MAX ? fail('ERR the reply is too large') : toBytes(text)),
+    );
+  }
+}
+
+function hasFailed(result: ReplyValue): result is Extract<ReplyValue, { err: Buffer }> {
+  return typeof result === 'object' && result !== null && 'meta' in result;
+}
+
+function callCommand(draft: Draft, words: readonly string[]): Reply {
+  const name = words[0]?.toLowerCase() ?? fail('ERR Please specify at least one argument for this redis lib call');
+  if (/^(?:evalsha|script|multi|exec|discard|(?:un)?watch|auth|hello|quit|reset)$/.test(name)) notInScripts();
+  const command = dataCommands.get(name) ?? fail('ERR Unknown Redis command called from script');
+  if (!hasArity(words, command.arity)) fail('ERR Wrong number of args calling Redis command from script');
+  return runCommand(draft, command, argumentsOf(words));
+}

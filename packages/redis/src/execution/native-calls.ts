@@ -1,0 +1,81 @@
+/** The commands that, when they come alone, are one call of the client and need no transaction. Stateless. */
+import type { Client } from '@kvorum/client';
+import { KvorumError } from '@kvorum/common';
+import type { Arguments } from '../commands/command.ts';
+import { argumentsOf } from '../commands/command.ts';
+import { deltas } from '../commands/strings.ts';
+import { checkKey, WRONG_TYPE } from '../data/draft.ts';
+import { decodeValue, encodeValue } from '../data/value.ts';
+import { BATCH_KEYS_MAX } from '../limits.ts';
+import type { Reply } from '../resp/reply.ts';
+import { error, fromBytes, OK, toBytes } from '../resp/reply.ts';
+import type { Request } from './request.ts';
+
+/** Resolves with undefined if it has changed nothing, and a transaction must give the reply. May throw a `ReplyError`. */
+type NativeCall = (client: Client, args: Arguments) => Promise<Reply | undefined>;
+
+const calls = new Map<string, NativeCall>([
+  ['get', get],
+  ['set', (client, [key, value]) => client.put(toBytes(key), toBytes(encodeValue(value))).then(() => OK)],
+  ['del', remove],
+  ['unlink', remove],
+  ...Object.entries(deltas).map(([name, deltaOf]): [string, NativeCall] => [
+    name,
+    async (client, args) => add(client, args[0], deltaOf(args)),
+  ]),
+]);
+
+/** Undefined if the request has no native call. */
+export function callNatively(client: Client, request: Request): Promise<Reply | undefined> | undefined {
+  const words = request.commands[0];
+  if (words === undefined || request.watched !== undefined || request.keys.length === 0) return undefined;
+  if (words[0] === 'set' && words.length > 3) return undefined;
+  return calls.get(words[0] as string)?.(client, argumentsOf(words));
+}
+
+async function get(client: Client, [key]: Arguments): Promise<Reply> {
+  const found = await client.get(toBytes(key));
+  if (found === undefined) return null;
+  const value = decodeValue(fromBytes(found.value));
+  return typeof value === 'string' ? value : error(WRONG_TYPE);
+}
+
+function add(client: Client, key: string, delta: bigint): Promise<Reply | undefined> {
+  return client.add(toBytes(key), delta).then(
+    ({ value }) => value,
+    (cause: unknown) => {
+      if (hasCode(cause, 'not-a-number') || hasCode(cause, 'out-of-range')) return undefined;
+      throw cause;
+    },
+  );
+}
+
+async function remove(client: Client, keys: readonly string[]): Promise<number> {
+  for (const key of keys) checkKey(key);
+  if (keys.length === 1) return Number((await client.delete(toBytes(keys[0] as string))).existed);
+  if (keys.length > BATCH_KEYS_MAX) return removeInHalves(client, keys);
+  try {
+    const result = await keys.reduce((atomic, key) => atomic.delete(toBytes(key)), client.atomic()).commit();
+    return result.applied ? result.results.filter((step) => step.type === 'delete' && step.existed).length : 0;
+  } catch (cause) {
+    if (!hasCode(cause, 'too-large')) throw cause;
+    return removeInHalves(client, keys);
+  }
+}
+
+/** Programs delete the result of KEYS with one command, which may be too much for one transaction. */
+async function removeInHalves(client: Client, keys: readonly string[]): Promise<number> {
+  const half = keys.length >> 1;
+  const removed = await remove(client, keys.slice(0, half));
+  return remove(client, keys.slice(half)).then(
+    (more) => removed + more,
+    (cause: unknown) => {
+      if (!(cause instanceof KvorumError) || removed === 0) throw cause;
+      throw new KvorumError(cause.code, `only some keys were deleted: ${cause.detail}`, { outcome: 'unknown' });
+    },
+  );
+}
+
+function hasCode(cause: unknown, code: KvorumError['code']): boolean {
+  return cause instanceof KvorumError && cause.code === code && cause.outcome === 'not-applied';
+}

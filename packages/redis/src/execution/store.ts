@@ -1,0 +1,67 @@
+/** The cluster as the gateway's transactions use it, with one caller's rights. Stateless. */
+import type { Client } from '@kvorum/client';
+import type { RecordRead, TransactionParts, WhenStarved } from '@kvorum/client/internal';
+import { transactionPartsOf } from '@kvorum/client/internal';
+import type { Expiry, TransactionOperation, Version } from '@kvorum/common';
+import { KEEP_EXPIRY, NO_EXPIRY } from '@kvorum/common';
+import type { Change, Ttl } from '../data/draft.ts';
+import { checkResultBytes } from '../resp/encode-reply.ts';
+import { toBytes } from '../resp/reply.ts';
+
+/** The sizes of values are unknown before they arrive, so only so many are asked for at once. */
+const READS_AT_ONCE = 512;
+/** About the memory of a read, besides its value. */
+const READ_BYTES = 256;
+
+export class Store {
+  readonly client: Client;
+  readonly #parts: TransactionParts;
+
+  constructor(client: Client) {
+    this.client = client;
+    this.#parts = transactionPartsOf(client);
+  }
+
+  /** Each key at some time during the call. Rejects with `too-large`. */
+  read(keys: readonly string[], withTtl: boolean): Promise<RecordRead[]> {
+    return this.#read(keys.map(toBytes), withTtl);
+  }
+
+  /** All keys at one instant. */
+  snapshot(keys: readonly string[], withTtl: boolean, whenStarved: WhenStarved): Promise<RecordRead[]> {
+    return this.#parts.snapshot(keys.map(toBytes), (each) => this.#read(each, withTtl), whenStarved);
+  }
+
+  /** Returns false, and changes nothing, unless the keys have these versions. */
+  async commit(versions: readonly (readonly [string, Version])[], changes: readonly Change[]): Promise<boolean> {
+    const checks = versions.map(([key, version]) => ({ type: 'version', key: toBytes(key), version }) as const);
+    return (await this.#parts.commit(checks, changes.map(operationOf))).type === 'committed';
+  }
+
+  async #read(keys: readonly Uint8Array[], withTtl: boolean): Promise<RecordRead[]> {
+    const reads: RecordRead[] = [];
+    let bytes = 0;
+    const count = (read: RecordRead): RecordRead => {
+      checkResultBytes((bytes += READ_BYTES + (read.found?.value.length ?? 0)));
+      return read;
+    };
+    while (reads.length < keys.length) {
+      const next = keys.slice(reads.length, reads.length + READS_AT_ONCE);
+      reads.push(...(await Promise.all(next.map((key) => this.#parts.read(key, withTtl).then(count)))));
+    }
+    return reads;
+  }
+}
+
+function operationOf(change: Change): TransactionOperation {
+  const key = toBytes(change.key);
+  if (change.type === 'delete') return { type: 'delete', key };
+  const expiry = expiryOf(change.ttl);
+  return change.type === 'put'
+    ? { type: 'put', key, value: toBytes(change.value), expiry }
+    : { type: 'expire', key, expiry };
+}
+
+function expiryOf(ttl: Ttl): Expiry {
+  return ttl === 'none' ? NO_EXPIRY : ttl === 'keep' ? KEEP_EXPIRY : { type: 'ttl', ttlMs: ttl };
+}

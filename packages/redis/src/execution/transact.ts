@@ -1,0 +1,74 @@
+/**
+ * Runs steps as one optimistic transaction.
+ *
+ * 1. Read the keys that the steps name.
+ * 2. Run the steps on a draft. If they need another key, read it and run them again.
+ * 3. Commit the changes, with a version check for each key that was used. After a conflict, start again.
+ * 4. Without changes there is no commit, so the reads themselves must be those of one instant.
+ *
+ * Invariant: the steps run again only after an attempt that certainly wrote nothing.
+ */
+import type { RecordRead } from '@kvorum/client/internal';
+import { isSnapshot } from '@kvorum/client/internal';
+import { KvorumError } from '@kvorum/common';
+import type { Stored } from '../data/draft.ts';
+import { RETRY_MS_MAX } from '../limits.ts';
+import { encodeReply } from '../resp/encode-reply.ts';
+import { error, fromBytes } from '../resp/reply.ts';
+import type { RedisMetrics } from '../redis-metrics.ts';
+import type { Step } from './request.ts';
+import { hasCommand, isRequest } from './request.ts';
+import type { Runners } from './runners.ts';
+import type { Store } from './store.ts';
+
+export interface TransactionHost {
+  readonly store: Store;
+  readonly runners: Runners;
+  readonly metrics: RedisMetrics;
+}
+
+/** The commands that look at no TTL, and that are common enough for the cheaper read to matter. */
+const WITHOUT_TTL = /^(?:m?get|exists|ping)$/;
+
+/** Resolves with one encoded reply per step. Rejects with a `KvorumError`. */
+export async function transact(host: TransactionHost, given: readonly Step[]): Promise<string[]> {
+  const { store, runners, metrics } = host;
+  const deadlineMs = performance.now() + RETRY_MS_MAX;
+  const requests = given.filter(isRequest);
+  const withTtl = hasCommand(given, (name) => !WITHOUT_TTL.test(name));
+  // A pipeline needs no snapshot as a whole, and is split instead of pausing anybody.
+  const whenStarved = requests.length > 1 ? 'fail' : withTtl ? 'repeat' : 'pause';
+  const keys = new Set(requests.flatMap(({ needed }) => needed));
+  let steps = given;
+  let isReadOnly = !requests.some(({ writes }) => writes);
+  do {
+    const names = [...keys];
+    const results = await (isReadOnly && names.length > 1
+      ? store.snapshot(names, withTtl, whenStarved)
+      : store.read(names, withTtl));
+    const reads = new Map(names.map((name, index) => [name, storedOf(results[index] as RecordRead)]));
+    const outcome = await runners.run({ steps, reads, nowMs: Date.now() }, deadlineMs);
+    if (outcome.type === 'too-large') throw new KvorumError('too-large', outcome.message);
+    if (outcome.type === 'out-of-time') throw new KvorumError('too-large', 'the commands take too long together');
+    if (outcome.type === 'unread') for (const key of outcome.keys) keys.add(key);
+    else if (outcome.type === 'stopped') {
+      metrics.stopped.add(1);
+      const text = `ERR the script or transaction was stopped, and wrote nothing: ${outcome.reason}`;
+      steps = steps.with(outcome.index, encodeReply(error(text), 2));
+    } else if (outcome.changes.length === 0) {
+      if (isReadOnly || outcome.used.length <= 1 || isSnapshot(results)) return outcome.replies;
+      isReadOnly = true;
+    } else {
+      const versions = outcome.used.map((key) => [key, reads.get(key)?.version ?? 0] as const);
+      const isCommitted = await store.commit(versions, outcome.changes);
+      metrics.commits[isCommitted ? 'committed' : 'conflict'].add(1);
+      if (isCommitted) return outcome.replies;
+      isReadOnly = false;
+    }
+  } while (performance.now() < deadlineMs);
+  throw new KvorumError('busy', `other clients kept changing the keys for ${RETRY_MS_MAX / 1000} s`);
+}
+
+function storedOf({ found, expiresInMs }: RecordRead): Stored | undefined {
+  return found && { value: fromBytes(found.value), version: found.version, expiresInMs };
+}

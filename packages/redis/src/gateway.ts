@@ -1,0 +1,49 @@
+/** Serves the Redis protocol on the sockets that its host has accepted. docs/internals/redis.md describes the design. */
+import { readFileSync } from 'node:fs';
+import type { Socket } from 'node:net';
+import { Connection } from './connection.ts';
+import { failureReply } from './execution/failures.ts';
+import type { Peer } from './session/session.ts';
+import { Session } from './session/session.ts';
+import type { RedisGatewayOptions } from './shared.ts';
+import { Shared } from './shared.ts';
+
+/** The same path from `src` and from `dist`. */
+const THREAD_PROGRAM = '../dist/bundle/redis-thread.cjs';
+/** A refused client has so long to read the reason. */
+const REFUSAL_MS = 1000;
+
+/** @internal */
+export class RedisGateway {
+  readonly #shared: Shared;
+  #lastId = 0;
+
+  constructor(options: RedisGatewayOptions) {
+    // Read now, because an upgrade may replace the program's files before the first script comes.
+    this.#shared = new Shared(options, readFileSync(new URL(THREAD_PROGRAM, import.meta.url), 'utf8'));
+  }
+
+  /** The socket must allow half-open connections. If `peer` throws at once, the client gets that error. */
+  serve(socket: Socket, peer: Peer): void {
+    try {
+      new Connection(socket, new Session((this.#lastId += 1), this.#shared, peer));
+    } catch (cause) {
+      socket.on('error', () => undefined).resume();
+      socket.end(failureReply(cause, false), 'latin1');
+      setTimeout(() => socket.destroy(), REFUSAL_MS).unref();
+    }
+  }
+
+  /** Gives the commands that have arrived `graceMs` to finish. The host must pass no further socket. */
+  async close(graceMs: number): Promise<void> {
+    const connections = [...this.#shared.connections.keys()];
+    await Promise.race([
+      Promise.all(connections.map((connection) => connection.drain())),
+      new Promise((resolve) => setTimeout(resolve, graceMs).unref()),
+    ]);
+    // The commands that are still running get an error, which says whether they may have been applied.
+    await this.#shared.close();
+    await new Promise((resolve) => setImmediate(resolve));
+    for (const connection of connections) connection.destroy();
+  }
+}

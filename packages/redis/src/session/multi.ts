@@ -1,0 +1,74 @@
+/**
+ * A connection's MULTI and WATCH.
+ *
+ * State: the queued commands, and the watched keys with their versions. Invariants: EXEC and DISCARD clear both, whatever they reply; after
+ * a refused command or a failed WATCH, the EXEC that follows runs nothing.
+ */
+import type { Version } from '@kvorum/common';
+import { checkKey } from '../data/draft.ts';
+import type { Step } from '../execution/request.ts';
+import { requestOf } from '../execution/request.ts';
+import type { Store } from '../execution/store.ts';
+import { BATCH_KEYS_MAX, REQUEST_BYTES_MAX } from '../limits.ts';
+import type { Protocol } from '../resp/encode-reply.ts';
+import { encodeReply } from '../resp/encode-reply.ts';
+import { fail, NO_ARRAY } from '../resp/reply.ts';
+import type { Words } from '../resp/request-parser.ts';
+import { bytesOf } from '../resp/request-parser.ts';
+
+export class Multi {
+  /** Of the queued commands. */
+  bytes = 0;
+  /** Undefined outside a MULTI. */
+  #queued: Words[] | undefined;
+  #isRefused = false;
+  #watched = new Map<string, Version>();
+  #isWatchBroken = false;
+
+  get isOpen(): boolean {
+    return this.#queued !== undefined;
+  }
+
+  open(): void {
+    this.#queued = [];
+  }
+
+  queue(words: Words): void {
+    if (this.#isRefused) return;
+    this.bytes += bytesOf(words);
+    if (this.bytes > REQUEST_BYTES_MAX)
+      fail(`ERR the MULTI exceeds ${REQUEST_BYTES_MAX} bytes; DISCARD it, and split it`);
+    this.#queued?.push(words);
+  }
+
+  /** A command was refused. */
+  onRefused(): void {
+    if (!this.isOpen) return;
+    [this.#queued, this.#isRefused, this.bytes] = [[], true, 0];
+  }
+
+  async watch(store: Store, given: readonly string[]): Promise<void> {
+    const wasBroken = this.#isWatchBroken;
+    this.#isWatchBroken = true;
+    const keys = [...new Set(given)].filter((key) => !this.#watched.has(key));
+    keys.forEach(checkKey);
+    if (this.#watched.size + keys.length > BATCH_KEYS_MAX) fail(`ERR a connection can watch ${BATCH_KEYS_MAX} keys`);
+    const reads = await store.read(keys, false);
+    keys.forEach((key, index) => this.#watched.set(key, reads[index]?.found?.version ?? 0));
+    this.#isWatchBroken = wasBroken;
+  }
+
+  /** Ends the MULTI, and returns what EXEC does. */
+  close(protocol: Protocol): Step {
+    const request = requestOf(this.#queued ?? [], protocol, this.#watched);
+    const [isRefused, isWatchBroken] = [this.#isRefused, this.#isWatchBroken];
+    this.clear();
+    if (isRefused) fail('EXECABORT Transaction discarded because of previous errors.');
+    return isWatchBroken ? encodeReply(NO_ARRAY, protocol) : request;
+  }
+
+  clear(): void {
+    [this.#queued, this.#isRefused, this.bytes] = [undefined, false, 0];
+    [this.#watched, this.#isWatchBroken] = [new Map<string, Version>(), false];
+  }
+}

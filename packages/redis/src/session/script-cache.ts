@@ -1,0 +1,59 @@
+/** The scripts that a node has seen, by their SHA-1, and the SCRIPT command. Libraries send a script again after `NOSCRIPT`. */
+import { createHash } from 'node:crypto';
+import { LRUCache } from 'lru-cache';
+import { compilingOnly } from '../commands/scripts.ts';
+import { requestOf } from '../execution/request.ts';
+import { SCRIPT_CACHE_BYTES_MAX } from '../limits.ts';
+import type { Reply } from '../resp/reply.ts';
+import { error, fail, OK } from '../resp/reply.ts';
+import type { Words } from '../resp/request-parser.ts';
+import type { SessionCommands } from './session-command.ts';
+import { withSubcommands } from './session-command.ts';
+import type { Session } from './session.ts';
+
+const ENTRY_BYTES = 256;
+
+export class ScriptCache {
+  readonly sources = new LRUCache<string, string>({
+    maxSize: SCRIPT_CACHE_BYTES_MAX,
+    sizeCalculation: (source) => ENTRY_BYTES + source.length,
+  });
+
+  /** Returns the SHA-1. */
+  add(source: string): string {
+    const sha = createHash('sha1').update(source, 'latin1').digest('hex');
+    this.sources.set(sha, source);
+    return sha;
+  }
+
+  /** Remembers the script of an `eval`, and turns the `evalsha` of a known script into an `eval`. */
+  resolve(words: Words): Words {
+    const [name, script = ''] = words;
+    if (name === 'eval') this.add(script);
+    const source = name === 'evalsha' ? this.sources.get(script.toLowerCase()) : undefined;
+    return source === undefined ? words : ['eval', source, ...words.slice(2)];
+  }
+}
+
+export const scriptCacheCommands: SessionCommands = {
+  script: withSubcommands('script', {
+    load: { arity: 3, run: (session, [source]) => load(session, source) },
+    exists: {
+      arity: -3,
+      run: ({ shared }, shas) => shas.map((sha) => Number(shared.scripts.sources.has(sha.toLowerCase()))),
+    },
+    flush: {
+      arity: -2,
+      run: ({ shared }, args) => {
+        if (!/^(?:a?sync)?$/i.test(args.join(' '))) fail('ERR SCRIPT FLUSH only support SYNC|ASYNC option');
+        shared.scripts.sources.clear();
+        return OK;
+      },
+    },
+  }),
+};
+
+async function load(session: Session, source: string): Promise<Reply> {
+  const [reply = ''] = await session.execute([requestOf([['eval', compilingOnly(source), '0']], 2)]);
+  return reply.startsWith('-') ? error(reply.slice(1, -2)) : session.shared.scripts.add(source);
+}

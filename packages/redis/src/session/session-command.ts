@@ -1,0 +1,40 @@
+/** The shape of a command that is no function over a draft. It runs alone, after the connection's earlier commands. */
+import type { Arguments } from '../commands/command.ts';
+import { argumentsOf, hasArity } from '../commands/command.ts';
+import type { Reply } from '../resp/reply.ts';
+import { arityError, fail } from '../resp/reply.ts';
+import type { Session } from './session.ts';
+
+export interface SessionCommand {
+  readonly arity: number;
+  /** Whether a failure may have changed keys. */
+  readonly writes?: true;
+  readonly subcommands?: readonly string[];
+  readonly run: (session: Session, args: Arguments) => Reply | Promise<Reply>;
+}
+
+export type SessionCommands = Readonly<Record<string, SessionCommand>>;
+
+export function unsupported(name: string): never {
+  return fail(
+    `ERR unknown command '${name.slice(0, 128)}': it is unsupported in Kvorum; COMMAND LIST shows the others`,
+  );
+}
+
+/** The arity of a subcommand counts the command's own name too. `bare` serves the command without a subcommand. */
+export function withSubcommands(name: string, table: SessionCommands, bare?: SessionCommand['run']): SessionCommand {
+  return {
+    arity: bare === undefined ? -2 : -1,
+    subcommands: Object.keys(table),
+    run: (session, args) => {
+      if (bare !== undefined && args.length === 0) return bare(session, args);
+      const sub = args[0].toLowerCase();
+      const command = Object.hasOwn(table, sub) ? table[sub] : undefined;
+      if (command === undefined)
+        return fail(`ERR unknown subcommand '${args[0].slice(0, 128)}': it is unsupported in Kvorum`);
+      return hasArity([name, ...args], command.arity)
+        ? command.run(session, argumentsOf(args))
+        : arityError(`${name}|${sub}`);
+    },
+  };
+}

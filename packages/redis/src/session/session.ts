@@ -1,0 +1,167 @@
+/**
+ * What a connection's commands mean: who sends them, in which protocol, and whether they are inside a MULTI.
+ *
+ * State: the caller's client, the protocol, and the MULTI. Invariant: only a task changes the caller or the protocol, and the connection
+ * accepts no command while a task is due, so every step is made with the state that the commands before it leave.
+ */
+import type { Client } from '@kvorum/client';
+import type { Caller } from '@kvorum/client/internal';
+import { argumentsOf, hasArity } from '../commands/command.ts';
+import { dataCommands } from '../commands/table.ts';
+import { failureReply, isExpected } from '../execution/failures.ts';
+import type { Step } from '../execution/request.ts';
+import { requestOf } from '../execution/request.ts';
+import type { Store } from '../execution/store.ts';
+import type { Protocol } from '../resp/encode-reply.ts';
+import { encodeReply } from '../resp/encode-reply.ts';
+import { arityError, fail, ReplyError } from '../resp/reply.ts';
+import type { Received, Words } from '../resp/request-parser.ts';
+import type { Login, Shared } from '../shared.ts';
+import { Multi } from './multi.ts';
+import type { SessionCommand } from './session-command.ts';
+import { unsupported } from './session-command.ts';
+import { allCommands, sessionCommands } from './table.ts';
+
+/** What the node knows about the other end of a connection. @internal */
+export interface Peer {
+  /** False on a node without security, which ignores passwords. */
+  readonly takesTokens: boolean;
+  /** Returns undefined for a wrong password, and for none where one is needed. Throws a `KvorumError` for other refusals. */
+  authenticate(password: string | undefined): Caller | undefined;
+}
+
+/** Runs once the earlier steps are answered, and resolves with its encoded reply. */
+export type Task = () => Promise<string>;
+
+const BEFORE_LOGIN = /^(?:auth|hello|quit|reset)$/;
+const [OK, QUEUED] = ['+OK\r\n', '+QUEUED\r\n'];
+
+export class Session {
+  readonly id: number;
+  readonly shared: Shared;
+  readonly peer: Peer;
+  readonly multi = new Multi();
+  protocol: Protocol = 2;
+  name = '';
+  /** After QUIT. */
+  hasEnded = false;
+  #login: Login | undefined;
+
+  /** Throws a `KvorumError` if the node cannot take another client. */
+  constructor(id: number, shared: Shared, peer: Peer) {
+    this.id = id;
+    this.shared = shared;
+    this.peer = peer;
+    this.reset();
+  }
+
+  get isAuthenticated(): boolean {
+    return this.#login !== undefined;
+  }
+
+  get callerId(): string {
+    return this.#loggedIn.callerId;
+  }
+
+  get store(): Store {
+    return this.#loggedIn.executor.host.store;
+  }
+
+  get client(): Client {
+    return this.store.client;
+  }
+
+  logIn(password: string | undefined): void {
+    const caller = this.peer.authenticate(password);
+    if (caller === undefined && password !== undefined)
+      fail('WRONGPASS invalid username-password pair or user is disabled.');
+    const login = caller && this.shared.logIn(caller);
+    this.close();
+    this.#login = login;
+  }
+
+  reset(): void {
+    this.multi.clear();
+    [this.protocol, this.name] = [2, ''];
+    this.logIn(undefined);
+  }
+
+  close(): void {
+    this.#login?.release();
+    this.#login = undefined;
+  }
+
+  /** See `Executor.execute`. */
+  execute(steps: readonly Step[]): Promise<string[]> {
+    return this.#login?.executor.execute(steps) ?? Promise.resolve(steps as string[]);
+  }
+
+  accept(received: Received): Step | Task {
+    try {
+      if (received instanceof ReplyError) throw received;
+      return this.#accept(received);
+    } catch (cause) {
+      if (!(cause instanceof ReplyError)) throw cause;
+      this.multi.onRefused();
+      return failureReply(cause, false);
+    }
+  }
+
+  get #loggedIn(): Login {
+    return this.#login ?? fail('NOAUTH Authentication required.');
+  }
+
+  /** An error that it throws also aborts an open MULTI. */
+  #accept(given: Words): Step | Task {
+    const { multi, shared } = this;
+    const name = (given[0] as string).toLowerCase();
+    const known = allCommands.get(name);
+    shared.metrics.onCommand(known === undefined ? 'unsupported' : name);
+    if (known === undefined) unsupported(given[0] as string);
+    if (!hasArity(given, known.arity)) {
+      if (name !== 'exec') arityError(name);
+      multi.clear();
+      fail("EXECABORT Transaction discarded because of: wrong number of arguments for 'exec' command");
+    }
+    if (this.#login === undefined && !BEFORE_LOGIN.test(name)) fail('NOAUTH Authentication required.');
+    const words = given.with(0, name);
+    if (dataCommands.has(name))
+      return this.#acceptData(name.startsWith('eval') ? shared.scripts.resolve(words) : words);
+    const command = sessionCommands.get(name);
+    if (command === undefined) return this.#acceptMulti(name);
+    if (multi.isOpen && name === 'watch') return '-ERR WATCH inside MULTI is not allowed\r\n';
+    if (multi.isOpen && name !== 'quit' && name !== 'reset')
+      fail(`ERR '${name}' inside MULTI is unsupported in Kvorum`);
+    return () => this.#run(command, words);
+  }
+
+  #acceptData(words: Words): Step {
+    if (!this.multi.isOpen) return requestOf([words], this.protocol);
+    this.multi.queue(words);
+    return QUEUED;
+  }
+
+  #acceptMulti(name: string): Step {
+    const { multi } = this;
+    if (name === 'multi') {
+      if (multi.isOpen) return '-ERR MULTI calls can not be nested\r\n';
+      multi.open();
+      return OK;
+    }
+    // A queued UNWATCH only replies OK.
+    if (name === 'unwatch' && multi.isOpen) return this.#acceptData(['select', '0']);
+    if (name !== 'unwatch' && !multi.isOpen) fail(`ERR ${name.toUpperCase()} without MULTI`);
+    if (name === 'exec') return multi.close(this.protocol);
+    multi.clear();
+    return OK;
+  }
+
+  async #run({ run, writes }: SessionCommand, words: Words): Promise<string> {
+    try {
+      return encodeReply(await run(this, argumentsOf(words)), this.protocol);
+    } catch (cause) {
+      if (!isExpected(cause)) this.shared.onError(cause);
+      return failureReply(cause, writes === true);
+    }
+  }
+}

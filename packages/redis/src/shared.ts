@@ -1,0 +1,101 @@
+/**
+ * What the connections of a gateway share.
+ *
+ * State: the callers' clients, the threads, the caches, and the bytes that each connection holds. Invariants: two callers never share an
+ * executor, and so no batch; the connections together hold at most `BUFFERED_BYTES_MAX`.
+ */
+import type { Worker } from 'node:worker_threads';
+import type { Client } from '@kvorum/client';
+import type { Caller } from '@kvorum/client/internal';
+import { ClientPool } from '@kvorum/client/internal';
+import type { Metrics, Settings } from '@kvorum/common';
+import { LRUCache } from 'lru-cache';
+import { Executor } from './execution/executor.ts';
+import { Runners } from './execution/runners.ts';
+import { Store } from './execution/store.ts';
+import { BUFFERED_BYTES_MAX, SCAN_CURSOR_BYTES_MAX } from './limits.ts';
+import { RedisMetrics } from './redis-metrics.ts';
+import { ScriptCache } from './session/script-cache.ts';
+
+/** @internal */
+export interface RedisGatewayOptions {
+  readonly settings: Settings;
+  readonly metrics: Metrics;
+  /** Kvorum's version. */
+  readonly release: string;
+  /** Starts a thread that runs this CommonJS text. */
+  readonly startThread: (program: string) => Worker;
+  /** A command threw an unexpected error. */
+  readonly onError: (error: unknown) => void;
+}
+
+export interface Login {
+  readonly callerId: string;
+  readonly executor: Executor;
+  release(): void;
+}
+
+export interface Holder {
+  evict(reason: 'memory'): void;
+  drain(): Promise<void>;
+  destroy(): void;
+}
+
+const CURSOR_BYTES = 256;
+
+export class Shared {
+  readonly metrics: RedisMetrics;
+  readonly release: string;
+  readonly onError: (error: unknown) => void;
+  readonly scripts = new ScriptCache();
+  /** The last key of each page of a SCAN, by caller and cursor. */
+  readonly cursors = new LRUCache<string, string>({
+    maxSize: SCAN_CURSOR_BYTES_MAX,
+    sizeCalculation: (key) => CURSOR_BYTES + key.length,
+  });
+  /** With the bytes that each holds. */
+  readonly connections = new Map<Holder, number>();
+  readonly #pool: ClientPool;
+  readonly #runners: Runners;
+  readonly #executors = new WeakMap<Client, Executor>();
+  #bufferedBytes = 0;
+
+  constructor({ settings, metrics, release, startThread, onError }: RedisGatewayOptions, threadProgram: string) {
+    this.metrics = new RedisMetrics(metrics);
+    this.release = release;
+    this.onError = onError;
+    this.#pool = new ClientPool(settings.limits.httpClientsMax, settings.timings.httpIdleMs);
+    this.#runners = new Runners(() => startThread(threadProgram));
+  }
+
+  /** Throws `busy` if too many callers are connected. */
+  logIn(caller: Caller): Login {
+    const pooled = this.#pool.acquire(caller);
+    const { client } = pooled;
+    const executor =
+      this.#executors.get(client) ??
+      new Executor({ store: new Store(client), runners: this.#runners, metrics: this.metrics, onError: this.onError });
+    this.#executors.set(client, executor);
+    return { callerId: caller.id, executor, release: () => this.#pool.release(pooled) };
+  }
+
+  /** The connection must be `remove`d when it closes. This may evict it, or another one. */
+  hold(holder: Holder, bytes: number): void {
+    this.#bufferedBytes += bytes - (this.connections.get(holder) ?? 0);
+    this.metrics.connections.set(this.connections.set(holder, bytes).size);
+    while (this.#bufferedBytes > BUFFERED_BYTES_MAX) {
+      const [largest] = [...this.connections].reduce((most, each) => (each[1] > most[1] ? each : most));
+      largest.evict('memory');
+    }
+  }
+
+  remove(holder: Holder): void {
+    this.#bufferedBytes -= this.connections.get(holder) ?? 0;
+    this.connections.delete(holder);
+    this.metrics.connections.set(this.connections.size);
+  }
+
+  async close(): Promise<void> {
+    await Promise.all([this.#pool.close(), this.#runners.close()]);
+  }
+}

@@ -1,0 +1,145 @@
+/** Order, contention, limits and runaway scripts, on a gateway in this process. */
+import { startTestCluster } from '@kvorum/testing';
+import { afterAll, describe, expect, it } from 'vitest';
+import { serveRedis } from './support/gateway.ts';
+import { frame } from './support/resp-client.ts';
+
+const MIB = 1024 * 1024;
+const DAY_MS = 86_400_000;
+const cluster = await startTestCluster({ nodes: 1, partitions: 4 });
+const { client } = cluster;
+const gateway = await serveRedis(cluster);
+afterAll(async () => {
+  await gateway[Symbol.asyncDispose]();
+  await cluster[Symbol.asyncDispose]();
+});
+
+const upTo = (count: number): number[] => Array.from({ length: count }, (_, index) => index + 1);
+
+describe('keys', () => {
+  it('are those of the native client', async () => {
+    using redis = await gateway.open();
+    await redis.call('set', 'shared', 'from redis', 'px', 400 * DAY_MS);
+    expect((await client.get('shared'))?.text).toBe('from redis');
+    expect((await client.ttl('shared'))?.expiresInMs).toBeGreaterThan(399 * DAY_MS);
+    await client.put('shared', 'native');
+    expect(
+      await redis.pipeline([
+        ['get', 'shared'],
+        ['pttl', 'shared'],
+      ]),
+    ).toEqual(['$6\r\nnative\r\n', ':-1\r\n']);
+  });
+
+  it('get a new version from EXPIRE, which WATCH notices, and none from a touch', async () => {
+    using redis = await gateway.open();
+    using other = await gateway.open();
+    const { version } = await client.put('watched', '1');
+    await client.touch('watched', DAY_MS);
+    expect((await client.get('watched'))?.version).toBe(version);
+    await redis.call('watch', 'watched');
+    await other.call('expire', 'watched', 1000);
+    expect((await redis.pipeline([['multi'], ['incr', 'watched'], ['exec']])).at(-1)).toBe('*-1\r\n');
+  });
+
+  it('are deleted in parts if they are too many for a transaction', async () => {
+    using redis = await gateway.open();
+    const keys = upTo(1500).map((number) => `many/${number}`);
+    await redis.pipeline(keys.map((key) => ['set', key, '']));
+    expect(await redis.call('del', ...keys)).toBe(':1500\r\n');
+  });
+});
+
+describe('a connection', () => {
+  it('keeps the order of a pipeline across partitions', async () => {
+    using redis = await gateway.open();
+    const commands = upTo(300).flatMap((number) => [
+      ['set', `order/${number % 7}`, number],
+      ['incr', `order/${number % 7}`],
+    ]);
+    expect(await redis.pipeline(commands)).toEqual(upTo(300).flatMap((number) => ['+OK\r\n', `:${number + 1}\r\n`]));
+  });
+
+  it('answers a client that has ended its side', async () => {
+    using redis = await gateway.open();
+    redis.socket.end('SET half open\r\nGET half\r\n');
+    expect([await redis.next(), await redis.next(), await redis.next()]).toEqual([
+      '+OK\r\n',
+      '$4\r\nopen\r\n',
+      'closed',
+    ]);
+  });
+
+  it('shares commits with others on a hot key', async () => {
+    const connections = await Promise.all(upTo(32).map(() => gateway.open()));
+    const script = "return redis.call('incr', KEYS[1])";
+    const replies = await Promise.all(connections.map((redis) => redis.call('eval', script, 1, 'hot')));
+    for (const redis of connections) redis[Symbol.dispose]();
+    expect(new Set(replies)).toEqual(new Set(upTo(32).map((count) => `:${count}\r\n`)));
+    let commits = 0;
+    for await (const { type } of client.history({ key: 'hot' })) commits += Number(type === 'put');
+    expect(commits).toBeLessThan(32);
+  });
+});
+
+describe('bad input', () => {
+  it('fails alone in its pipeline', async () => {
+    using redis = await gateway.open();
+    const half = 'x'.repeat(0.6 * MIB);
+    const replies = await redis.pipeline([
+      ['rpush', 'large', half],
+      ['rpush', 'large', half],
+      ['set', 'oversized', 'x'.repeat(MIB + 1)],
+      ['get', ''],
+      ['subscribe', 'news'],
+      ['llen', 'large'],
+    ]);
+    expect(replies.join('')).toMatch(
+      /^:1\r\n-ERR the list would have .*\r\n-ERR an argument has .*\r\n-ERR a key must .*\r\n-ERR .*unsupported.*\r\n:1\r\n$/,
+    );
+  });
+
+  it('aborts an endless MULTI', async () => {
+    using redis = await gateway.open();
+    const sets = upTo(30).map((number) => ['set', `endless/${number}`, 'x'.repeat(100_000)]);
+    const replies = await redis.pipeline([['multi'], ...sets, ['exec'], ['exists', 'endless/1']]);
+    expect(replies.filter((reply) => reply.startsWith('-ERR the MULTI exceeds'))).toHaveLength(1);
+    expect(replies.slice(-2).join('')).toMatch(/^-EXECABORT .*\r\n:0\r\n$/);
+  });
+
+  it.each(['POST / HTTP/1.1\r\n\r\n', 'GET / HTTP/1.1\r\n', '*1\r\n$x\r\n'])(
+    '%j closes the connection',
+    async (head) => {
+      using redis = await gateway.open();
+      redis.write(`${head}SET smuggled 1\r\n`);
+      expect(await redis.next()).toMatch(/^-ERR Protocol error/);
+      expect([await redis.next(), await client.get('smuggled')]).toEqual(['closed', undefined]);
+    },
+  );
+
+  it('stops the commands of a client that reads nothing, and then closes it', async () => {
+    using redis = await gateway.open();
+    using bystander = await gateway.open();
+    await redis.call('set', 'unread', 'x'.repeat(MIB));
+    redis.socket.pause();
+    redis.write(frame(['get', 'unread']).repeat(500) + frame(['set', 'reached', '1']));
+    await expect.poll(() => bystander.call('info', 'clients'), { timeout: 100_000 }).toContain('connected_clients:1\r');
+    expect(await bystander.call('exists', 'reached')).toBe(':0\r\n');
+  });
+});
+
+describe('a runaway script', () => {
+  it.each([
+    'while true do pcall(function() while true do end end) end',
+    "local t = {} while true do t[#t + 1] = string.rep('x', 1e6) .. #t end",
+    'local t = {} t[1] = t return t',
+    "for i = 1, 100 do redis.pcall('rpush', 'grown', string.rep('x', 1e6)) end",
+  ])('writes nothing, and the next one runs: %s', async (loop) => {
+    using redis = await gateway.open();
+    const replies = await redis.pipeline([
+      ['eval', `redis.call('set', KEYS[1], 1) ${loop}`, 1, 'runaway'],
+      ['eval', "return redis.call('exists', 'runaway')", 0],
+    ]);
+    expect(replies.join('')).toMatch(/^-ERR the script or transaction was stopped, and wrote nothing: .*\r\n:0\r\n$/);
+  });
+});

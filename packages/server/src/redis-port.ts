@@ -1,0 +1,114 @@
+/**
+ * The port of the Redis protocol: accepts sockets within the node's budget, runs TLS, and tells the gateway who is calling. A server
+ * without --redis-port does not load this file.
+ */
+import { once } from 'node:events';
+import type { AddressInfo, Socket } from 'node:net';
+import { createServer } from 'node:net';
+import { TLSSocket } from 'node:tls';
+import type { Caller } from '@kvorum/client/internal';
+import type { Address, Logger, Metrics, Settings } from '@kvorum/common';
+import { KvorumError } from '@kvorum/common';
+import type { Peer } from '@kvorum/redis';
+import { RedisGateway } from '@kvorum/redis';
+import type { DialingNode } from './adapters/http/caller-dialer.ts';
+import type { RequestGuard } from './adapters/http/request-guard.ts';
+import { tokenCredential } from './adapters/http/request-guard.ts';
+import type { SocketBudget } from './adapters/http/socket-budget.ts';
+import { startThread } from './adapters/process/start-thread.ts';
+import { TlsAcceptor } from './adapters/tls/tls-acceptor.ts';
+import { callerOf } from './callers.ts';
+import { packageVersion } from './flags.ts';
+import { RedisPortUnusable } from './start-failure.ts';
+
+export interface RedisPortParts {
+  readonly settings: Settings;
+  readonly logger: Logger;
+  readonly metrics: Metrics;
+  readonly budget: SocketBudget;
+  /** Undefined on an open node. */
+  readonly guard: RequestGuard | undefined;
+  /** Undefined while the node is starting. */
+  readonly dialingNode: () => DialingNode | undefined;
+}
+
+export interface RedisPort {
+  readonly address: Address;
+  /** Stops listening, and gives the commands that have arrived `graceMs` to finish. */
+  drain(graceMs: number): Promise<void>;
+}
+
+const YOUNG_GENERATION_MIB = 8;
+const BACKLOG = 4096;
+
+export async function openRedisPort(at: Address, parts: RedisPortParts): Promise<RedisPort> {
+  const { settings, logger, metrics, budget, guard } = parts;
+  const gateway = new RedisGateway({
+    settings,
+    metrics,
+    release: packageVersion(),
+    startThread: (program) => startThread('redis', program, YOUNG_GENERATION_MIB),
+    onError: (error) => {
+      const cause = error instanceof Error ? error.stack : String(error);
+      logger.error(`a Redis command failed unexpectedly: ${cause}`, { event: 'redis.failed' });
+    },
+  });
+  const acceptor =
+    guard &&
+    new TlsAcceptor({
+      certificates: guard.tls.certificates,
+      onFailure: (remote, reason) => guard.onHandshakeFailure(remote, reason),
+    });
+  const keepAlive = { keepAlive: true, keepAliveInitialDelay: settings.timings.keepAliveMs };
+  const server = createServer({ allowHalfOpen: true, noDelay: true, ...keepAlive }, (accepted) => {
+    const serve = (stream: Socket): void => {
+      const node = parts.dialingNode();
+      if (node === undefined || !server.listening) stream.destroy();
+      else gateway.serve(stream, peerOf(parts, node, accepted, stream));
+    };
+    budget.onAccepted(accepted);
+    if (acceptor === undefined) serve(accepted);
+    else acceptor.accept(accepted, serve);
+  });
+  await once(server.listen(at.port, at.host, BACKLOG), 'listening').catch((cause: NodeJS.ErrnoException) => {
+    throw new RedisPortUnusable(at, cause);
+  });
+  return {
+    address: { host: at.host, port: (server.address() as AddressInfo).port },
+    drain: (graceMs) => {
+      server.close();
+      return gateway.close(graceMs);
+    },
+  };
+}
+
+/** A connection counts as a client's from its first login on. Until then it has the deadline of a handshake. */
+function peerOf(parts: RedisPortParts, node: DialingNode, accepted: Socket, stream: Socket): Peer {
+  const { settings, budget } = parts;
+  let isAdmitted = false;
+  return {
+    takesTokens: node.tls !== undefined,
+    authenticate: (password) => {
+      const caller = identify(node, stream, password);
+      if (caller === undefined || isAdmitted) return caller;
+      if (!budget.makeRoomForClient(Math.min(settings.limits.clientConnectionsMax, budget.clientsMax)))
+        throw new KvorumError('limit-exceeded', 'max number of clients reached');
+      budget.onUpgraded(accepted, 1);
+      isAdmitted = true;
+      return caller;
+    },
+  };
+}
+
+function identify(node: DialingNode, stream: Socket, token: string | undefined): Caller | undefined {
+  const { tls } = node;
+  const isOpen = tls?.allowsPlaintext ?? true;
+  if (tls === undefined || (isOpen && token === undefined)) return callerOf(node, { type: 'anonymous' }, undefined);
+  if (!(stream instanceof TLSSocket))
+    throw new KvorumError('bad-request', 'this server requires TLS; connect with rediss:// and the CA certificate');
+  if (token === undefined) return undefined;
+  const credential = tokenCredential(token);
+  const refusal = node.node.authenticate(credential, 'redis', stream.remoteAddress);
+  if (refusal?.code === 'unavailable') throw new KvorumError('unavailable', refusal.message);
+  return refusal === undefined ? callerOf(node, credential, `Bearer ${token}`) : undefined;
+}

@@ -1,0 +1,66 @@
+/**
+ * Bundles the programs of the server's threads. As one small CommonJS file each starts in a fraction of the time and memory that its
+ * modules would take, and needs no loader for TypeScript. They are made from source, so that Vitest can renew them without a build.
+ */
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
+import path from 'node:path';
+import { build } from 'rolldown';
+import { writeLicenses } from './licenses.js';
+import { fromRoot } from './write-bundle.js';
+
+export const TREE_THREAD = fromRoot('packages/server/dist/bundle/tree-thread.cjs');
+export const REDIS_THREAD = fromRoot('packages/redis/dist/bundle/redis-thread.cjs');
+
+/** Returns the chunks. */
+export async function bundleThreads() {
+  const tree = await bundleThread('packages/server/src/adapters/storage/tree-thread/tree-thread.ts', TREE_THREAD);
+  const redis = await bundleThread('packages/redis/src/execution/thread-main.ts', REDIS_THREAD, [embedLua()]);
+  writeLicenses(path.dirname(REDIS_THREAD), [redis]);
+  return [tree, redis];
+}
+
+async function bundleThread(source, file, plugins = []) {
+  const { output } = await build({
+    input: fromRoot(source),
+    cwd: fromRoot(''),
+    platform: 'node',
+    plugins,
+    resolve: { conditionNames: ['kvorum-source', 'node', 'import', 'default'] },
+    transform: { target: 'es2023' },
+    output: { format: 'cjs', strict: true, comments: false, codeSplitting: false, dynamicImportInCjs: false },
+    write: false,
+  });
+  const [chunk] = output;
+  // Servers of another test run may be reading the file.
+  if (existsSync(file) && readFileSync(file, 'utf8') === chunk.code) return chunk;
+  mkdirSync(path.dirname(file), { recursive: true });
+  writeFileSync(file, chunk.code);
+  return chunk;
+}
+
+/** The Lua engine loads its WebAssembly and its glue code from files beside itself. A thread's program is text, and has no such place. */
+function embedLua() {
+  const folder = path.dirname(createRequire(fromRoot('packages/redis/')).resolve('lua-redis-wasm'));
+  const wasm = readFileSync(path.join(folder, 'redis_lua.wasm'), 'base64');
+  const replacements = {
+    'index.node.mjs': [
+      ['await loadGlueFactory(options)', "(await import('./redis_lua.mjs')).default"],
+      ['await loadWasmBinary(options)', `Buffer.from('${wasm}', 'base64')`],
+      ['import.meta.url', 'process.execPath'],
+    ],
+    'redis_lua.mjs': [['import.meta.url', 'process.execPath']],
+  };
+  return {
+    name: 'embed-lua',
+    transform: {
+      filter: { id: /lua-redis-wasm/ },
+      handler(source, id) {
+        return replacements[path.basename(id)].reduce((code, [from, to]) => {
+          if (!code.includes(from)) this.error(`${id} no longer contains ${from}; update scripts/bundle/threads.js`);
+          return code.replaceAll(from, to);
+        }, source);
+      },
+    },
+  };
+}
