@@ -10,14 +10,18 @@ export class Glob {
   /** Every match begins with it. */
   readonly prefix: string;
   readonly #parts: readonly Part[];
+  /** In Redis, `**` does not. */
+  readonly #matchesEmpty: boolean;
 
   constructor(pattern: string) {
     this.#parts = (pattern.match(PART) ?? []).map(partOf);
+    this.#matchesEmpty = pattern === '' || pattern === '*';
     const firstWildcard = this.#parts.findIndex((part) => typeof part !== 'string');
     this.prefix = (this.#parts.slice(0, firstWildcard < 0 ? undefined : firstWildcard) as string[]).join('');
   }
 
   matches(text: string): boolean {
+    if (text === '') return this.#matchesEmpty;
     const parts = this.#parts;
     let [next, afterStar, starEnd] = [0, -1, 0];
     for (let at = 0; at < text.length;) {
