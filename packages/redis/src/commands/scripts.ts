@@ -1,4 +1,5 @@
 /** EVAL and EVALSHA, as far as they do not need the Lua engine. */
+import { createHash } from 'node:crypto';
 import { isValidKey } from '../data/draft.ts';
 import { parseInteger } from '../data/numbers.ts';
 import { fail } from '../resp/reply.ts';
@@ -21,6 +22,10 @@ export const scriptCommands: Commands = {
     () => [],
   ),
 };
+
+export function shaOf(source: string): string {
+  return createHash('sha1').update(source, 'latin1').digest('hex');
+}
 
 /** A script that has the same syntax errors, on the same lines, and does nothing. */
 export function compilingOnly(source: string): string {

@@ -1,10 +1,11 @@
 /** Converts between replies and the values of the Lua engine. Stateless. */
 import type { ReplyValue } from 'lua-redis-wasm';
-import { formatDouble } from '../data/numbers.ts';
+import { shaOf } from '../commands/scripts.ts';
+import { formatDouble, readDouble } from '../data/numbers.ts';
 import type { Protocol } from '../resp/encode-reply.ts';
 import { inPairs } from '../resp/encode-reply.ts';
 import type { Reply } from '../resp/reply.ts';
-import { double, error, fromBytes, map, status, toBytes } from '../resp/reply.ts';
+import { double, error, fromBytes, status, toBytes } from '../resp/reply.ts';
 
 /** `toBuffer` converts each bulk string, and may count it. */
 export function toLua(reply: Reply, protocol: Protocol, toBuffer: (text: string) => Buffer): ReplyValue {
@@ -30,28 +31,44 @@ export function toLua(reply: Reply, protocol: Protocol, toBuffer: (text: string)
   }
 }
 
-export function fromLua(value: ReplyValue): Reply {
-  if (value === null || typeof value !== 'object') return value;
+/** Takes what the prelude makes of the result of the script `source`. */
+export function fromLua(value: ReplyValue, source: string): Reply {
   if (Buffer.isBuffer(value)) return fromBytes(value);
-  if (Array.isArray(value)) return value.map(fromLua);
-  if ('ok' in value) return status(fromBytes(value.ok));
-  if ('err' in value) return error(errorText(value));
-  if ('double' in value) return double(value.double);
-  if ('map' in value) return map(value.map.flatMap((pair) => pair.map(fromLua)));
-  if ('set' in value) return { type: 'set', items: value.set.map(fromLua) };
-  if ('big_number' in value) return { type: 'big-number', text: fromBytes(value.big_number) };
-  const { format, string } = value.verbatim_string;
-  return { type: 'verbatim', text: `${fromBytes(format).padEnd(3).slice(0, 3)}:${fromBytes(string)}` };
+  if (!Array.isArray(value)) return value === false ? null : (value as null | number | bigint);
+  const [marker, ...items] = value.map((item) => fromLua(item, source));
+  const [text, second] = items as [string, string?];
+  switch (marker) {
+    case '#':
+      return items[0] === 1;
+    case '+':
+      return status(untilNul(text));
+    case '-':
+      return error(untilNul(text).replace(/(?<![\r\n])[\r\n]+$/, ''));
+    case '!':
+      return error(failureText(untilNul(text), source, second));
+    case ',':
+      return double(readDouble(text));
+    case '(':
+      return { type: 'big-number', text };
+    case '=':
+      return { type: 'verbatim', text: `${text.padEnd(3).slice(0, 3)}:${second}` };
+    default:
+      return marker === '*' ? items : { type: marker === '%' ? 'map' : 'set', items };
+  }
 }
 
-/** The engine leaves the wording of its own errors to its host. */
-function errorText({ err, code, meta }: Extract<ReplyValue, { err: Buffer }>): string {
-  const head = code === undefined ? '' : `${fromBytes(code)} `;
-  if (meta === undefined) return head + fromBytes(err);
-  const { kind = '', name, line, sha } = meta;
-  const texts: Partial<Record<string, string>> = {
-    'global-read': `user_script:${line}: Script attempted to access nonexistent global variable '${name}'`,
-    'command-arg-type': 'Lua redis lib command arguments must be strings or integers',
-  };
-  return `${head}${texts[kind] ?? fromBytes(err)} script: ${sha}, on @user_script:${line}.`;
+function untilNul(text: string): string {
+  return text.split('\0', 1)[0] as string;
+}
+
+function failureText(text: string, source: string, line = firstTailCallLine(source)): string {
+  const placed = text.replace(/^ERR prelude:\d+:/, `ERR user_script:${line}:`);
+  return `${placed} script: ${shaOf(source)}, on @user_script:${line}.`;
+}
+
+/** Lua forgets the line of a tail call to the prelude. */
+function firstTailCallLine(source: string): string {
+  return String(
+    source.slice(0, Math.max(0, source.search(/\breturn\s+(?:redis\.call|string\.format)\b/))).split('\n').length,
+  );
 }

@@ -8,19 +8,22 @@ import type { LuaEngine, ReplyValue } from 'lua-redis-wasm';
 import { load } from 'lua-redis-wasm';
 import type { Arguments } from '../commands/command.ts';
 import { argumentsOf, hasArity } from '../commands/command.ts';
-import { compilingOnly, notInScripts, splitScriptArguments } from '../commands/scripts.ts';
+import { notInScripts, splitScriptArguments } from '../commands/scripts.ts';
 import { dataCommands, runCommand } from '../commands/table.ts';
 import type { Draft } from '../data/draft.ts';
 import { ARGUMENT_BYTES, RESULT_BYTES_MAX } from '../limits.ts';
 import type { Protocol } from '../resp/encode-reply.ts';
 import type { Reply } from '../resp/reply.ts';
 import { fail, fromBytes, replyOf, toBytes } from '../resp/reply.ts';
+import { LOADER, preludeOf } from './lua-prelude.ts';
 import { fromLua, toLua } from './lua-values.ts';
 
 /** A script that has met an unread key runs on for so many calls, to find the other keys that it needs. */
 const SPECULATIVE_CALLS_MAX = 2000;
 /** The deadline of the thread stops a script, because `pcall` can catch the engine's own limit. */
 const FUEL = 2 ** 32 - 1;
+const NOT_IN_SCRIPTS =
+  /^(?:evalsha|script|multi|exec|discard|(?:un)?watch|auth|hello|quit|reset|client|config|info|command|scan|keys|dbsize|flush(?:db|all))$/;
 
 const redisProps = {
   REDIS_VERSION: { value: '7.0.0' },
@@ -62,17 +65,13 @@ export class Lua {
   evaluate(draft: Draft, args: Arguments): Reply {
     const [keys, values] = splitScriptArguments(args);
     const running = (this.#running = { draft, protocol: 2, speculativeCalls: 0, argumentBytes: 0 });
-    const result = this.#engine.evalWithArgs(toBytes(args[0]), keys.map(toBytes), values.map(toBytes));
+    const [source] = args;
+    const passed = [...values, source, preludeOf(source)];
+    const result = this.#engine.evalWithArgs(LOADER, keys.map(toBytes), passed.map(toBytes));
     if (running.argumentBytes > RESULT_BYTES_MAX) throw new RangeError('it passed too much data to commands');
-    return fromLua((hasFailed(result) && this.#compileError(args[0])) || result);
-  }
-
-  /** The engine reports a syntax error like any other. */
-  #compileError(source: string): ReplyValue {
-    const result = this.#engine.eval(toBytes(compilingOnly(source)));
-    return hasFailed(result)
-      ? { err: toBytes(`ERR Error compiling script (new function): ${fromBytes(result.err)}`) }
-      : null;
+    // The prelude catches the script's own errors.
+    if (hasFailed(result)) throw new RangeError('its result is nested too deeply');
+    return fromLua(result, source);
   }
 
   /** The engine turns an exception into an error of the call. */
@@ -91,13 +90,13 @@ export class Lua {
   }
 }
 
-function hasFailed(result: ReplyValue): result is Extract<ReplyValue, { err: Buffer }> {
-  return typeof result === 'object' && result !== null && 'meta' in result;
+function hasFailed(result: ReplyValue): boolean {
+  return typeof result === 'object' && result !== null && 'err' in result;
 }
 
 function callCommand(draft: Draft, words: readonly string[]): Reply {
   const name = words[0]?.toLowerCase() ?? fail('ERR Please specify at least one argument for this redis lib call');
-  if (/^(?:evalsha|script|multi|exec|discard|(?:un)?watch|auth|hello|quit|reset)$/.test(name)) notInScripts();
+  if (NOT_IN_SCRIPTS.test(name)) notInScripts();
   const command = dataCommands.get(name) ?? fail('ERR Unknown Redis command called from script');
   if (!hasArity(words, command.arity)) fail('ERR Wrong number of args calling Redis command from script');
   return runCommand(draft, command, argumentsOf(words));

@@ -1,8 +1,8 @@
 /** The scripts that a node has seen, by their SHA-1, and the SCRIPT command. Libraries send a script again after `NOSCRIPT`. */
-import { createHash } from 'node:crypto';
 import { LRUCache } from 'lru-cache';
-import { compilingOnly } from '../commands/scripts.ts';
-import { requestOf } from '../execution/request.ts';
+import { compilingOnly, shaOf } from '../commands/scripts.ts';
+import type { Step } from '../execution/request.ts';
+import { isRequest, requestOf } from '../execution/request.ts';
 import { SCRIPT_CACHE_BYTES_MAX } from '../limits.ts';
 import type { Reply } from '../resp/reply.ts';
 import { error, fail, OK } from '../resp/reply.ts';
@@ -12,6 +12,7 @@ import { withSubcommands } from './session-command.ts';
 import type { Session } from './session.ts';
 
 const ENTRY_BYTES = 256;
+const NOT_COMPILED = '-ERR Error compiling script';
 
 export class ScriptCache {
   readonly sources = new LRUCache<string, string>({
@@ -21,17 +22,25 @@ export class ScriptCache {
 
   /** Returns the SHA-1. */
   add(source: string): string {
-    const sha = createHash('sha1').update(source, 'latin1').digest('hex');
+    const sha = shaOf(source);
     this.sources.set(sha, source);
     return sha;
   }
 
   /** Remembers the script of an `eval`, and turns the `evalsha` of a known script into an `eval`. */
   resolve(words: Words): Words {
-    const [name, script = ''] = words;
-    if (name === 'eval') this.add(script);
+    const [name, script = '', count = ''] = words;
+    if (name === 'eval' && /^\d+$/.test(count) && Number(count) <= words.length - 3) this.add(script);
     const source = name === 'evalsha' ? this.sources.get(script.toLowerCase()) : undefined;
     return source === undefined ? words : ['eval', source, ...words.slice(2)];
+  }
+
+  /** Forgets the scripts that have turned out not to compile. */
+  review(steps: readonly Step[], replies: readonly string[]): void {
+    replies.forEach((reply, index) => {
+      const step = steps[index] as Step;
+      if (reply.startsWith(NOT_COMPILED) && isRequest(step)) this.sources.delete(shaOf(step.commands[0]?.[1] ?? ''));
+    });
   }
 }
 
@@ -45,7 +54,8 @@ export const scriptCacheCommands: SessionCommands = {
     flush: {
       arity: -2,
       run: ({ shared }, args) => {
-        if (!/^(?:a?sync)?$/i.test(args.join(' '))) fail('ERR SCRIPT FLUSH only support SYNC|ASYNC option');
+        if (!/^(?:a?sync)?$/i.test(args.join(' ')) || args.includes(''))
+          fail('ERR SCRIPT FLUSH only support SYNC|ASYNC option');
         shared.scripts.sources.clear();
         return OK;
       },

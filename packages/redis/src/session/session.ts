@@ -92,8 +92,10 @@ export class Session {
   }
 
   /** See `Executor.execute`. */
-  execute(steps: readonly Step[]): Promise<string[]> {
-    return this.#login?.executor.execute(steps) ?? Promise.resolve(steps as string[]);
+  async execute(steps: readonly Step[]): Promise<string[]> {
+    const replies = (await this.#login?.executor.execute(steps)) ?? (steps as string[]);
+    this.shared.scripts.review(steps, replies);
+    return replies;
   }
 
   accept(received: Received): Step | Task {
