@@ -10,7 +10,7 @@ export function frame(words: readonly Word[]): string {
 }
 
 /** The offset behind the reply that begins at `at`; undefined if it is incomplete. */
-function replyEnd(text: string, at: number): number | undefined {
+export function replyEnd(text: string, at: number): number | undefined {
   const lineEnd = text.indexOf('\r\n', at);
   if (lineEnd < 0) return undefined;
   const [marker, count] = [text[at] ?? '', Number(text.slice(at + 1, lineEnd))];

@@ -1,0 +1,64 @@
+/** Removes from replies what Redis leaves open, and keeps all other bytes. */
+import { inPairs } from '../../src/resp/encode-reply.ts';
+import type { Words } from './random-commands.ts';
+import { CALLING_SCRIPTS, TTL_STEP_S } from './random-commands.ts';
+import { replyEnd } from './resp-client.ts';
+
+/** The first line of an aggregate, and its items as they were sent. Any other reply is all head. */
+export function partsOf(reply: string): [head: string, items: string[]] {
+  if (!/^[*~%]/.test(reply)) return [reply, []];
+  const start = reply.indexOf('\r\n') + 2;
+  const items: string[] = [];
+  for (let at = start; at < reply.length;) items.push(reply.slice(at, (at = replyEnd(reply, at) ?? Infinity)));
+  return [reply.slice(0, start), items];
+}
+
+function withItems(reply: string, change: (items: string[]) => string[]): string {
+  const [head, items] = partsOf(reply);
+  return head + change(items).join('');
+}
+
+const sorted = (reply: string): string => withItems(reply, (items) => items.sort());
+const masked = (reply: string): string => (/^\$\d/.test(reply) ? '$?' : withItems(reply, (items) => items.map(masked)));
+const inSteps = (step: number) => (reply: string) =>
+  reply.replace(/^:(\d+)/, (_, left: string) => `:${Math.round(Number(left) / step)} steps`);
+
+const OPEN: Partial<Record<string, (reply: string) => string>> = {
+  smembers: sorted,
+  keys: sorted,
+  sscan: (reply) => withItems(reply, (items) => items.map(sorted)),
+  spop: masked,
+  time: masked,
+  ttl: inSteps(TTL_STEP_S),
+  pttl: inSteps(1000 * TTL_STEP_S),
+  hello: (reply) => reply.replace(/\$\d\r\n7\.0\.\d+/, '7.0').replace(/(\r\nid\r\n:)\d+/, '$1?'),
+};
+
+function comparable([name = '', ...args]: Words, reply: string): string {
+  if (name === 'eval' && CALLING_SCRIPTS.includes(args[0] ?? '')) {
+    const called = args.slice(2 + Number(args[1]));
+    // A Lua table has no order.
+    if (args[0]?.includes('setresp') && called[0]?.toLowerCase() === 'hgetall')
+      return withItems(reply, (items) =>
+        inPairs(items)
+          .map((pair) => pair.join(''))
+          .sort(),
+      );
+    // Lua rounds the largest integers to 2^63, whose conversion C leaves to the processor.
+    return comparable(called, reply.replace(/^:(?:9223372036854775807|-9223372036854775808)\r/, ':2^63\r'));
+  }
+  return OPEN[name.toLowerCase()]?.(reply) ?? reply.replace(/^(-ERR unknown (?:sub)?command '\w*').*/, '$1');
+}
+
+/** Follows one connection, to know which commands an EXEC answers. */
+export class ComparableReplies {
+  #queued: Words[] = [];
+
+  of(words: Words, reply: string): string {
+    const name = words[0]?.toLowerCase();
+    if (name === 'multi' && reply === '+OK\r\n') this.#queued = [];
+    if (reply === '+QUEUED\r\n') this.#queued.push(words);
+    if (name !== 'exec') return comparable(words, reply);
+    return withItems(reply, (items) => items.map((item, index) => comparable(this.#queued[index] ?? [], item)));
+  }
+}

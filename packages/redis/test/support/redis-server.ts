@@ -1,0 +1,36 @@
+/** A real Redis to compare with, on a socket in a temporary directory. */
+import { spawn, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdtemp, rm } from 'node:fs/promises';
+import { connect } from 'node:net';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { RespClient } from './resp-client.ts';
+
+export const hasRedisServer = (): boolean => spawnSync('redis-server', ['--version']).status === 0;
+
+export async function startRedisServer() {
+  const directory = await mkdtemp(path.join(tmpdir(), 'kvorum-redis-'));
+  const address = path.join(directory, 'socket');
+  const flags = ['--port', '0', '--unixsocket', address, '--dir', directory, '--save', '', '--databases', '1'];
+  const child = spawn('redis-server', flags, { stdio: ['ignore', 'pipe', 'inherit'] });
+  const closed = new Promise((resolve) => child.once('close', resolve)).then(() => rm(directory, { recursive: true }));
+  let log = '';
+  await new Promise<void>((resolve, reject) => {
+    child.once('error', reject).once('close', () => reject(new Error(`redis-server has ended: ${log}`)));
+    child.stdout.on('data', (chunk: Buffer) => {
+      if (/ready to accept connections/i.test((log += chunk.toString()))) resolve();
+    });
+  });
+  return {
+    async open() {
+      const socket = connect(address);
+      await once(socket, 'connect');
+      return new RespClient(socket);
+    },
+    async [Symbol.asyncDispose]() {
+      child.kill('SIGKILL');
+      await closed;
+    },
+  };
+}
