@@ -86,7 +86,7 @@ const SLOW_TESTS = [
   ]),
   ...ofPackage('local', ['process/control']),
   ...ofPackage('maelstrom', ['process/workbench', 'workbench/availability', 'workbench/report', 'workbench/spreading']),
-  ...ofPackage('redis', ['process/libraries']),
+  ...ofPackage('redis', ['process/histories', 'process/libraries']),
   ...ofPackage('server', [
     'adapters/lsm-tree/deletes',
     'adapters/lsm-tree/in-parts',
