@@ -43,8 +43,13 @@ export const sortedSetCommands: Commands = {
     const items = withScores(remove(draft, key, () => [0, count]));
     return rest.length > 0 ? { type: 'pairs', items } : items;
   }),
-  zscan: collectionScan('zset', ({ entries }) => entries.map(({ member, score }) => [member, formatDouble(score)])),
+  zscan: collectionScan('zset', ({ entries }) => entries.map(({ member, score }) => [member, scannedScore(score)])),
 };
+
+/** Redis keeps a whole score of a small set as an integer, and only a scan shows that. */
+function scannedScore(score: number): string {
+  return Number.isInteger(score) && Math.abs(score) <= 2 ** 62 ? String(BigInt(score)) : formatDouble(score);
+}
 
 function withScores(entries: readonly Scored[]): Reply[] {
   return entries.flatMap(({ member, score }) => [member, double(score)]);

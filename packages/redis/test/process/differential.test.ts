@@ -127,7 +127,15 @@ describe.runIf(process.env['CI'] !== undefined || hasRedisServer())('the gateway
 
     it.each([
       ['patterns', 'hset h <member> 1 <key> 1 <glob> 1', 'hscan h 0 match <glob>', 'del h'],
-      ['scores', 'zincrby z <score> a', 'zadd z <score> a', 'zscore z a', 'zcount z <bound> <bound>', 'del z'],
+      [
+        'scores',
+        'zincrby z <score> a',
+        'zadd z <score> a',
+        'zscore z a',
+        'zscan z 0',
+        'zcount z <bound> <bound>',
+        'del z',
+      ],
       ['ranges', 'zadd z 1 a 2 b 2 c <score> d', 'zrange z <range> [rev] [limit <integer> <integer>] [withscores]'],
     ])('to many %s', async (_, ...forms) => {
       const random = new RandomCommands(protocol);

@@ -22,7 +22,7 @@ const LARGE = [
 ];
 const FLOATS = split(
   'inf -inf +inf Infinity nan -nan 0.1 -0 -0.0 .5 5. 1e3 1E-7 1e17 1e21 1e308 -1.7976931348623157e308 1e309 1e-400 5e-324 ' +
-    '0x10 -0x.8p1 0x 1e . 3.0000000000000004 123456789012345678 4503599627370496.5 0.30000000000000004 1_0 0b1',
+    '0x10 0x1p62 -0x1p62 5e18 -0x.8p1 0x 1e . 3.0000000000000004 123456789012345678 4503599627370496.5 0.30000000000000004 1_0 0b1',
 );
 const BINARY = ['', '\0', 'a\r\nb', '\xff\xfe', '\xc3\xa5', 'a b', '*', '[a]', 'a\\', '-', '^', '__proto__'];
 const MARKED = [MARKER, `${MARKER}list:1:a`, `${MARKER}string:1:a`, `${MARKER}hash:`, MARKER.slice(0, -1)];
