@@ -118,7 +118,7 @@ describe('the request parser', () => {
       for (const start of ['', '"', "'"])
         for (const end of ['', '"', "'a"]) {
           const line = `${start}${unit.repeat(Math.floor((INLINE_BYTES_MAX - 4) / unit.length))}${end}\n`;
-          // Processor time, which a busy machine does not stretch. A quadratic search takes seconds.
+          // CPU time, which a busy machine does not stretch. A quadratic search takes seconds.
           const before = process.cpuUsage();
           parse(line);
           expect(process.cpuUsage(before).user / 1000).toBeLessThan(500);

@@ -41,7 +41,7 @@ export function checkKey(key: string): void {
 export class Draft {
   readonly used = new Set<string>();
   readonly unread = new Set<string>();
-  /** The wall clock, which stands still during a transaction. */
+  /** The wall-clock time, which is the same for all commands of a transaction. */
   readonly nowMs: number;
   readonly #reads: Reads;
   /** The current values of the keys that were decoded or written. */
