@@ -26,7 +26,7 @@ interface Job extends Queued {
 
 export class Executor {
   readonly host: ExecutorHost;
-  readonly #queues = new KeyQueues<Job>((jobs) => this.#run(jobs));
+  readonly #queues = new KeyQueues<Job>((jobs, onRetry) => this.#run(jobs, onRetry));
 
   constructor(host: ExecutorHost) {
     this.host = host;
@@ -46,7 +46,7 @@ export class Executor {
 
   /** A native write would make the running transaction on its key start again. */
   #mustQueue({ writes, keys }: Request): boolean {
-    return writes && keys.length === 1 && this.#queues.isHeld(keys[0] as string);
+    return writes && keys.length === 1 && this.#queues.isTaken(keys[0] as string);
   }
 
   #submit(steps: readonly Step[]): Promise<string[]> {
@@ -54,17 +54,17 @@ export class Executor {
     const keys = requests.flatMap((request) => (request.writes ? request.keys : []));
     const bytes = requests.reduce((sum, request) => sum + request.bytes, 0);
     return new Promise((answer) => {
-      const job = { steps, keys, bytes, waits: 0, answer };
+      const job = { steps, keys, bytes, answer };
       if (requests.length === 0) answer(steps as string[]);
       else if (keys.length === 0) void this.#run([job]);
       else this.#queues.add(job);
     });
   }
 
-  async #run(jobs: readonly Job[]): Promise<void> {
+  async #run(jobs: readonly Job[], onRetry?: () => void): Promise<void> {
     const steps = jobs.flatMap((job) => job.steps);
     try {
-      const replies = await transact(this.host, steps);
+      const replies = await transact(this.host, steps, onRetry);
       for (const job of jobs) job.answer(replies.splice(0, job.steps.length));
     } catch (cause) {
       const isDefinite = cause instanceof KvorumError && cause.outcome === 'not-applied';

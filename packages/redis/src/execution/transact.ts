@@ -31,7 +31,7 @@ export interface TransactionHost {
 const WITHOUT_TTL = /^(?:m?get|exists|ping)$/;
 
 /** Resolves with one encoded reply per step. Rejects with a `KvorumError`. */
-export async function transact(host: TransactionHost, given: readonly Step[]): Promise<string[]> {
+export async function transact(host: TransactionHost, given: readonly Step[], onRetry?: () => void): Promise<string[]> {
   const { store, runners, metrics } = host;
   const deadlineMs = performance.now() + RETRY_MS_MAX;
   const requests = given.filter(isRequest);
@@ -64,6 +64,7 @@ export async function transact(host: TransactionHost, given: readonly Step[]): P
       metrics.commits[isCommitted ? 'committed' : 'conflict'].add(1);
       if (isCommitted) return outcome.replies;
       isReadOnly = false;
+      onRetry?.();
     }
   } while (performance.now() < deadlineMs);
   throw new KvorumError('busy', `other clients kept changing the keys for ${RETRY_MS_MAX / 1000} s`);
