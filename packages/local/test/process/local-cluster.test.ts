@@ -5,6 +5,7 @@ import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterEach, expect, test } from 'vitest';
 import { until } from '../../../client/test/until.ts';
+import { RespClient } from '../../../redis/test/support/resp-client.ts';
 import { asPlatform, isLinux, isPosix } from '../../../server/test/process/support/platform.ts';
 import { LocalCluster } from '../../src/local-cluster.ts';
 import type { ServerProcess } from '../../src/server-process.ts';
@@ -177,6 +178,25 @@ test('the variables of other servers and clients have no effect', () => {
     timeout: 30_000,
   });
   expect({ status, stdout }).toEqual({ status: 0, stdout: '7\n' });
+});
+
+test('--redis-port prints a URL that serves the keys of the cluster', async () => {
+  const local = spawn(process.execPath, [kvorum, 'local', '-p', '0', '--redis-port', '0'], { cwd: newDirectory() });
+  const ended = new Promise((resolve) => local.once('close', resolve));
+  cleanups.push(async () => {
+    local.stdin.end();
+    await ended;
+  });
+  let [stdout, stderr] = ['', ''];
+  local.stdout.on('data', (chunk: Buffer) => (stdout += chunk.toString()));
+  local.stderr.on('data', (chunk: Buffer) => (stderr += chunk.toString()));
+  await expect.poll(() => stderr, { timeout: 30_000 }).toMatch(/^Redis: redis:\/\/127\.0\.0\.1:\d+\n/m);
+
+  using redis = await RespClient.open(Number(/^Redis: .*:(\d+)$/m.exec(stderr)?.[1]));
+  expect(await redis.call('set', 'city', 'Stockholm')).toBe('+OK\r\n');
+  local.stdin.end('get city\n');
+  expect(await ended, stderr).toBe(0);
+  expect(stdout).toBe('Stockholm\n');
 });
 
 test('a server that cannot start is named, with what it said', async () => {
