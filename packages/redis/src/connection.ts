@@ -29,6 +29,7 @@ export class Connection implements Holder {
   readonly #socket: Socket;
   readonly #session: Session;
   readonly #outbox: Outbox;
+  readonly #closed: Promise<unknown>;
   readonly #parser = new RequestParser((received) => this.#receive(received));
   #inbox: Received[] = [];
   #inboxBytes = 0;
@@ -41,13 +42,13 @@ export class Connection implements Holder {
   /** Further input is ignored, and the connection ends after the last reply. */
   #isEnding = false;
   #stallTimer: NodeJS.Timeout | undefined;
-  #onDrained: (() => void) | undefined;
 
   /** The socket must allow half-open connections: a client may end its side before it reads the replies. */
   constructor(socket: Socket, session: Session) {
     this.#socket = socket;
     this.#session = session;
     this.#outbox = new Outbox(socket);
+    this.#closed = new Promise((resolve) => socket.once('close', resolve));
     socket.on('data', (chunk: Buffer) => this.#onData(chunk));
     socket.on('drain', () => {
       this.#stallTimer?.refresh();
@@ -59,14 +60,17 @@ export class Connection implements Holder {
     this.#advance();
   }
 
-  /** Answers the commands that have arrived, and ends the connection. */
-  drain(): Promise<void> {
+  /** Answers the commands that have arrived, and ends the connection. Resolves when the client has ended it too, and so has the replies. */
+  async drain(): Promise<void> {
     this.#isEnding = true;
-    return new Promise((resolve) => {
-      const before = this.#onDrained;
-      this.#onDrained = () => resolve(before?.());
-      this.#advance();
-    });
+    this.#advance();
+    await this.#closed;
+  }
+
+  /** The commands that have not started get no reply, so a client that resends them repeats nothing. */
+  dropWaiting(): void {
+    this.#dropCommands();
+    this.#advance();
   }
 
   evict(reason: 'stalled' | 'memory'): void {
@@ -82,7 +86,6 @@ export class Connection implements Holder {
     this.#session.shared.remove(this);
     // A job that is running needs the caller's client.
     if (!this.#isWorking) this.#session.close();
-    this.#onDrained?.();
   }
 
   #onData(chunk: Buffer): void {
@@ -130,7 +133,7 @@ export class Connection implements Holder {
     if (!isIdle && !this.#isWorking && !isBlocked) this.#work();
     const hasEnded = isIdle && this.#isEnding;
     // Input is still read then, because closing a socket with unread bytes can discard the replies.
-    if (hasEnded && this.#outbox.bytes === 0 && socket.writable) socket.end(() => this.#onDrained?.());
+    if (hasEnded && this.#outbox.bytes === 0 && socket.writable) socket.end();
     const isFull = session.isAuthenticated ? this.#inboxBytes >= INPUT_BYTES_MAX : !isIdle;
     if (isFull && !this.#isEnding) socket.pause();
     else if (socket.isPaused()) socket.resume();

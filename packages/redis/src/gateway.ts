@@ -34,13 +34,14 @@ export class RedisGateway {
     }
   }
 
-  /** Gives the commands that have arrived `graceMs` to finish. The host must pass no further socket. */
+  /** Gives the commands that have arrived `graceMs` to finish, and starts none in its second half. The host must pass no further socket. */
   async close(graceMs: number): Promise<void> {
     const connections = [...this.#shared.connections.keys()];
-    await Promise.race([
-      Promise.all(connections.map((connection) => connection.drain())),
-      new Promise((resolve) => setTimeout(resolve, graceMs).unref()),
-    ]);
+    const drained = Promise.all(connections.map((connection) => connection.drain()));
+    const waitHalf = () => Promise.race([drained, new Promise((resolve) => setTimeout(resolve, graceMs / 2).unref())]);
+    await waitHalf();
+    for (const connection of connections) connection.dropWaiting();
+    await waitHalf();
     // The commands that are still running get an error, which says whether they may have been applied.
     await this.#shared.close();
     await new Promise((resolve) => setImmediate(resolve));

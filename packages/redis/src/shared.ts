@@ -38,6 +38,7 @@ export interface Login {
 export interface Holder {
   evict(reason: 'memory'): void;
   drain(): Promise<void>;
+  dropWaiting(): void;
   destroy(): void;
 }
 

@@ -63,7 +63,8 @@ export class BatchThread {
         const index = Atomics.load(running, 0);
         // The thread must be gone before the next one shares `running`.
         void worker.terminate().then(() => {
-          if (index >= 0) resolve({ type: 'stopped', index, reason });
+          if (this.#isClosed) reject(new KvorumError('unavailable', 'the node is shutting down'));
+          else if (index >= 0) resolve({ type: 'stopped', index, reason });
           else reject(new KvorumError('unavailable', `the thread for scripts did not start: ${reason}`));
         });
       };

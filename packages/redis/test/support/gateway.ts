@@ -29,6 +29,7 @@ export async function serveRedis(cluster: TestCluster) {
     port,
     metrics,
     open: () => RespClient.open(port),
+    close: (graceMs: number) => gateway.close(graceMs),
     async [Symbol.asyncDispose]() {
       server.close();
       await gateway.close(0);
