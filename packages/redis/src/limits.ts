@@ -13,6 +13,8 @@ export const REQUEST_BYTES_MAX = 2 * MIB;
 /** An unfinished command of a connection that is not authenticated. */
 export const ANONYMOUS_REQUEST_BYTES_MAX = 16 * KIB;
 export const INLINE_BYTES_MAX = 64 * KIB;
+/** The patterns of one command. */
+export const PATTERN_BYTES_MAX = 4 * KIB;
 
 /** What one transaction reads, and what it replies. */
 export const RESULT_BYTES_MAX = 32 * MIB;

@@ -99,6 +99,18 @@ describe('bad input', () => {
     );
   });
 
+  it('cannot stall the node with a pattern', async () => {
+    using redis = await gateway.open();
+    const run = 'a'.repeat(2000);
+    await redis.call('sadd', 'letters', run.repeat(10));
+    const scan = (pattern: string) => redis.call('sscan', 'letters', 0, 'match', pattern);
+    expect(await scan(`*${run}b*`)).toMatch(/^-ERR the pattern takes too long/);
+    expect([await scan(`*${run}b`), await scan(`*[${run}]b*`)]).toEqual(Array(2).fill('*2\r\n$1\r\n0\r\n*0\r\n'));
+    expect(await scan(`*${run}`)).toContain(run);
+    expect(await redis.call('keys', run.repeat(3))).toMatch(/^-ERR the pattern has 6000 bytes/);
+    expect(await redis.call('config', 'get', run, run, run)).toMatch(/^-ERR the pattern has 6000 bytes/);
+  });
+
   it('aborts an endless MULTI', async () => {
     using redis = await gateway.open();
     const sets = upTo(30).map((number) => ['set', `endless/${number}`, 'x'.repeat(100_000)]);

@@ -1,4 +1,10 @@
-/** Redis's patterns: `*`, `?`, `[a-z]`, `[^a]` and `\`. Matching takes at most the product of the two lengths. */
+/**
+ * Redis's patterns: `*`, `?`, `[a-z]`, `[^a]` and `\`. They are matched on the event loop.
+ *
+ * State: the steps that are left. Invariant: the work is linear in the length of the texts; a pattern that needs more is refused.
+ */
+import { PATTERN_BYTES_MAX } from '../limits.ts';
+import { fail } from '../resp/reply.ts';
 
 /** A literal character, or a test of one. Undefined is the star. */
 type Part = string | ((character: string) => boolean) | undefined;
@@ -6,15 +12,27 @@ type Part = string | ((character: string) => boolean) | undefined;
 const PART = /\*+|\\.|\[\^?(?:\\.|[^\]]-.|[^\]])*\]?|./gs;
 const CLASS_ITEM = /\\(.)|([^\]])-(.)|([^\]])/gs;
 
+const STEPS_AT_FIRST = 1_000_000;
+const STEPS_PER_BYTE = 32;
+
+export function checkPattern({ length }: string): void {
+  if (length > PATTERN_BYTES_MAX) fail(`ERR the pattern has ${length} bytes, the limit is ${PATTERN_BYTES_MAX}`);
+}
+
 export class Glob {
   /** Every match begins with it. */
   readonly prefix: string;
   readonly #parts: readonly Part[];
   /** In Redis, `**` does not. */
   readonly #matchesEmpty: boolean;
+  /** The index of the first part behind the last star. */
+  readonly #tail: number;
+  #steps = STEPS_AT_FIRST;
 
   constructor(pattern: string) {
+    checkPattern(pattern);
     this.#parts = (pattern.match(PART) ?? []).map(partOf);
+    this.#tail = this.#parts.lastIndexOf(undefined) + 1;
     this.#matchesEmpty = pattern === '' || pattern === '*';
     const firstWildcard = this.#parts.findIndex((part) => typeof part !== 'string');
     this.prefix = (this.#parts.slice(0, firstWildcard < 0 ? undefined : firstWildcard) as string[]).join('');
@@ -24,9 +42,14 @@ export class Glob {
     if (text === '') return this.#matchesEmpty;
     const parts = this.#parts;
     let [next, afterStar, starEnd] = [0, -1, 0];
+    this.#steps += STEPS_PER_BYTE * text.length;
     for (let at = 0; at < text.length;) {
+      if ((this.#steps -= 1) < 0) fail('ERR the pattern takes too long to match; shorten the parts between its stars');
       const [part, character] = [parts[next], text[at] as string];
-      if (next < parts.length && part === undefined) [afterStar, starEnd] = [(next += 1), at];
+      // What follows the last star can only match the end of the text.
+      if (next + 1 === this.#tail)
+        [next, afterStar, at] = [next + 1, -1, Math.max(at, text.length - parts.length + next + 1)];
+      else if (next < parts.length && part === undefined) [afterStar, starEnd] = [(next += 1), at];
       else if (typeof part === 'function' ? part(character) : part === character) [next, at] = [next + 1, at + 1];
       else if (afterStar < 0) return false;
       else [next, at] = [afterStar, (starEnd += 1)];
@@ -44,5 +67,7 @@ function partOf(source: string): Part {
     const single = escaped ?? plain;
     return [from ?? single, to ?? single].sort() as [string, string];
   });
-  return (character) => ranges.some(([low, high]) => low <= character && character <= high) !== isNegated;
+  const known: Record<string, boolean> = {};
+  return (character) =>
+    (known[character] ??= ranges.some(([low, high]) => low <= character && character <= high) !== isNegated);
 }

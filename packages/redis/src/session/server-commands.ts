@@ -1,5 +1,5 @@
 /** INFO and CONFIG GET, with what libraries and tools look for. */
-import { Glob } from '../data/glob.ts';
+import { checkPattern, Glob } from '../data/glob.ts';
 import type { Reply } from '../resp/reply.ts';
 import { map } from '../resp/reply.ts';
 import type { SessionCommands } from './session-command.ts';
@@ -26,6 +26,7 @@ export const serverCommands: SessionCommands = {
     get: {
       arity: -3,
       run: (_, patterns) => {
+        checkPattern(patterns.join(''));
         const globs = patterns.map((pattern) => new Glob(pattern.toLowerCase()));
         return map(
           Object.entries(SETTINGS).flatMap((pair) => (globs.some((glob) => glob.matches(pair[0])) ? pair : [])),
