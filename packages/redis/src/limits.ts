@@ -35,5 +35,6 @@ export const BUFFERED_BYTES_MAX = 256 * MIB;
 
 /** One script, or one MULTI. */
 export const RUN_MS_MAX = 2000;
+/** For the scripts of EVAL, and again for those of SCRIPT LOAD and EVALSHA. */
 export const SCRIPT_CACHE_BYTES_MAX = 16 * MIB;
 export const SCAN_CURSOR_BYTES_MAX = 8 * MIB;

@@ -1,6 +1,7 @@
 /** Order, contention, limits and runaway scripts, on a gateway in this process. */
 import { startTestCluster } from '@kvorum/testing';
 import { afterAll, describe, expect, it } from 'vitest';
+import { shaOf } from '../src/commands/scripts.ts';
 import { serveRedis } from './support/gateway.ts';
 import { frame } from './support/resp-client.ts';
 
@@ -137,6 +138,16 @@ describe('bad input', () => {
     redis.write(frame(['get', 'unread']).repeat(500) + frame(['set', 'reached', '1']));
     await expect.poll(() => bystander.call('info', 'clients'), { timeout: 100_000 }).toContain('connected_clients:1\r');
     expect(await bystander.call('exists', 'reached')).toBe(':0\r\n');
+  });
+});
+
+describe('a script', () => {
+  it('that was loaded or called by its SHA-1 outlasts any number of EVALs', async () => {
+    using redis = await gateway.open();
+    const calls = ['return 1', 'return 2'].map((source) => ['evalsha', shaOf(source), 0]);
+    await redis.pipeline([['script', 'load', 'return 1'], ['eval', 'return 2', 0], ...calls.slice(1)]);
+    for (const number of upTo(20)) await redis.call('eval', `return ${number} --${'x'.repeat(1_000_000)}`, 0);
+    expect(await redis.pipeline(calls)).toEqual([':1\r\n', ':2\r\n']);
   });
 });
 

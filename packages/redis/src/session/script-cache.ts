@@ -13,33 +13,48 @@ import type { Session } from './session.ts';
 
 const ENTRY_BYTES = 256;
 const NOT_COMPILED = '-ERR Error compiling script';
+const SIZES = { maxSize: SCRIPT_CACHE_BYTES_MAX, sizeCalculation: (source: string) => ENTRY_BYTES + source.length };
 
 export class ScriptCache {
-  readonly sources = new LRUCache<string, string>({
-    maxSize: SCRIPT_CACHE_BYTES_MAX,
-    sizeCalculation: (source) => ENTRY_BYTES + source.length,
-  });
+  /** Loaded, or called by their SHA-1. Programs rely on these, also inside a MULTI, where a NOSCRIPT cannot be retried. */
+  readonly #named = new LRUCache<string, string>(SIZES);
+  /** Sent with EVAL. A program that writes its arguments into the source makes any number of them. */
+  readonly #evaluated = new LRUCache<string, string>(SIZES);
 
   /** Returns the SHA-1. */
-  add(source: string): string {
-    const sha = shaOf(source);
-    this.sources.set(sha, source);
+  add(source: string, sha = shaOf(source)): string {
+    this.#named.set(sha, source);
     return sha;
+  }
+
+  has(sha: string): boolean {
+    return this.#named.has(sha) || this.#evaluated.has(sha);
+  }
+
+  clear(): void {
+    this.#named.clear();
+    this.#evaluated.clear();
   }
 
   /** Remembers the script of an `eval`, and turns the `evalsha` of a known script into an `eval`. */
   resolve(words: Words): Words {
     const [name, script = '', count = ''] = words;
-    if (name === 'eval' && /^\d+$/.test(count) && Number(count) <= words.length - 3) this.add(script);
-    const source = name === 'evalsha' ? this.sources.get(script.toLowerCase()) : undefined;
-    return source === undefined ? words : ['eval', source, ...words.slice(2)];
+    if (name === 'eval' && /^\d+$/.test(count) && Number(count) <= words.length - 3)
+      this.#evaluated.set(shaOf(script), script);
+    if (name !== 'evalsha') return words;
+    const sha = script.toLowerCase();
+    const source = this.#named.get(sha) ?? this.#evaluated.get(sha);
+    if (source === undefined) return words;
+    this.add(source, sha);
+    return ['eval', source, ...words.slice(2)];
   }
 
   /** Forgets the scripts that have turned out not to compile. */
   review(steps: readonly Step[], replies: readonly string[]): void {
     replies.forEach((reply, index) => {
       const step = steps[index] as Step;
-      if (reply.startsWith(NOT_COMPILED) && isRequest(step)) this.sources.delete(shaOf(step.commands[0]?.[1] ?? ''));
+      if (!reply.startsWith(NOT_COMPILED) || !isRequest(step)) return;
+      for (const cache of [this.#named, this.#evaluated]) cache.delete(shaOf(step.commands[0]?.[1] ?? ''));
     });
   }
 }
@@ -49,14 +64,14 @@ export const scriptCacheCommands: SessionCommands = {
     load: { arity: 3, run: (session, [source]) => load(session, source) },
     exists: {
       arity: -3,
-      run: ({ shared }, shas) => shas.map((sha) => Number(shared.scripts.sources.has(sha.toLowerCase()))),
+      run: ({ shared }, shas) => shas.map((sha) => Number(shared.scripts.has(sha.toLowerCase()))),
     },
     flush: {
       arity: -2,
       run: ({ shared }, args) => {
         if (!/^(?:a?sync)?$/i.test(args.join(' ')) || args.includes(''))
           fail('ERR SCRIPT FLUSH only support SYNC|ASYNC option');
-        shared.scripts.sources.clear();
+        shared.scripts.clear();
         return OK;
       },
     },
