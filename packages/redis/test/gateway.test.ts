@@ -142,6 +142,15 @@ describe('bad input', () => {
 });
 
 describe('a script', () => {
+  it('draws different random numbers on each node', async () => {
+    const draw = async () => {
+      await using node = await serveRedis(cluster);
+      using redis = await node.open();
+      return await redis.call('eval', 'return math.random(1e9)', 0);
+    };
+    expect(await draw()).not.toBe(await draw());
+  });
+
   it('that was loaded or called by its SHA-1 outlasts any number of EVALs', async () => {
     using redis = await gateway.open();
     const calls = ['return 1', 'return 2'].map((source) => ['evalsha', shaOf(source), 0]);

@@ -4,6 +4,7 @@
  * State: the engine, and the script that is running. Invariant: after `evaluate` has thrown anything but a `ReplyError`, the engine is
  * not used again.
  */
+import { randomInt } from 'node:crypto';
 import type { LuaEngine, ReplyValue } from 'lua-redis-wasm';
 import { load } from 'lua-redis-wasm';
 import type { Arguments } from '../commands/command.ts';
@@ -59,6 +60,8 @@ export class Lua {
       onSetResp: (protocol) => (lua.#running.protocol = protocol),
       log: () => undefined,
     });
+    // Every engine begins with the same seed, so the nodes would hand out the same numbers.
+    lua.#engine.eval(`math.randomseed(${randomInt(2 ** 31)})`);
     return lua;
   }
 
