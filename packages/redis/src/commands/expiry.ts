@@ -71,5 +71,6 @@ function expire(name: string, unit: TimeUnit): Command['run'] {
 function remaining(draft: Draft, key: string, unitMs: number): number {
   if (!draft.has(key)) return -2;
   const ms = draft.ttlOf(key);
-  return ms === Infinity ? -1 : Math.round(ms / unitMs);
+  // An overdue key exists until the cluster removes it. Rate limiters take 0 for a missing TTL, and would renew it with its old count.
+  return ms === Infinity ? -1 : Math.round(Math.max(1, ms) / unitMs);
 }
