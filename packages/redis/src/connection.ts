@@ -73,6 +73,11 @@ export class Connection implements Holder {
     this.#advance();
   }
 
+  /** Ends the connection if its login is no longer valid. Clients send their password again only on a new connection. */
+  checkLogin(): void {
+    if (!this.#isEnding && this.#session.isRefused) this.dropWaiting();
+  }
+
   evict(reason: 'stalled' | 'memory'): void {
     this.#session.shared.metrics.onEvicted(reason);
     this.destroy();
@@ -138,7 +143,7 @@ export class Connection implements Holder {
     if (isFull && !this.#isEnding) socket.pause();
     else if (socket.isPaused()) socket.resume();
     this.#watchForStall(isBlocked || hasEnded);
-    const inputBytes = this.#parser.bufferedBytes + this.#inboxBytes + this.#stepBytes + session.multi.bytes;
+    const inputBytes = this.#parser.bufferedBytes + this.#inboxBytes + this.#stepBytes + session.multi.heldBytes;
     session.shared.hold(this, inputBytes + this.#outbox.bytes);
   }
 
@@ -161,9 +166,7 @@ export class Connection implements Holder {
       const isSplit = replies.length < job.length;
       this.#window = isSplit ? replies.length : Math.min(2 * this.#window, STEPS_MAX);
       for (const step of this.#steps.splice(0, replies.length)) this.#stepBytes -= isRequest(step) ? step.bytes : 0;
-      // The token has been revoked or has expired. Clients send their password again only on a new connection.
-      const isRefused = this.#session.isAuthenticated && replies.some((reply) => reply.startsWith('-NOAUTH '));
-      this.#onReplies(replies, isRefused);
+      this.#onReplies(replies, false);
     });
   }
 

@@ -18,6 +18,8 @@ export const PATTERN_BYTES_MAX = 4 * KIB;
 
 /** What one transaction reads, and what it replies. */
 export const RESULT_BYTES_MAX = 32 * MIB;
+/** What all running transactions read together, besides one that has waited for its turn. */
+export const READ_BYTES_MAX = 32 * MIB;
 /** Requests join a transaction up to these sizes, which the cluster accepts. */
 export const BATCH_KEYS_MAX = 1000;
 export const BATCH_BYTES_MAX = MIB;

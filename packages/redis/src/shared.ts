@@ -11,6 +11,7 @@ import { ClientPool } from '@kvorum/client/internal';
 import type { Metrics, Settings } from '@kvorum/common';
 import { LRUCache } from 'lru-cache';
 import { Executor } from './execution/executor.ts';
+import { ReadBudget } from './execution/read-budget.ts';
 import { Runners } from './execution/runners.ts';
 import { Store } from './execution/store.ts';
 import { BUFFERED_BYTES_MAX, SCAN_CURSOR_BYTES_MAX } from './limits.ts';
@@ -37,12 +38,14 @@ export interface Login {
 
 export interface Holder {
   evict(reason: 'memory'): void;
+  checkLogin(): void;
   drain(): Promise<void>;
   dropWaiting(): void;
   destroy(): void;
 }
 
 const CURSOR_BYTES = 256;
+const LOGIN_CHECK_MS = 1000;
 
 export class Shared {
   readonly metrics: RedisMetrics;
@@ -59,6 +62,10 @@ export class Shared {
   readonly #pool: ClientPool;
   readonly #runners: Runners;
   readonly #executors = new WeakMap<Client, Executor>();
+  readonly #budget = new ReadBudget();
+  readonly #loginChecks = setInterval(() => {
+    for (const holder of this.connections.keys()) holder.checkLogin();
+  }, LOGIN_CHECK_MS).unref();
   #bufferedBytes = 0;
 
   constructor({ settings, metrics, release, startThread, onError }: RedisGatewayOptions, threadProgram: string) {
@@ -75,7 +82,12 @@ export class Shared {
     const { client } = pooled;
     const executor =
       this.#executors.get(client) ??
-      new Executor({ store: new Store(client), runners: this.#runners, metrics: this.metrics, onError: this.onError });
+      new Executor({
+        store: new Store(client, this.#budget),
+        runners: this.#runners,
+        metrics: this.metrics,
+        onError: this.onError,
+      });
     this.#executors.set(client, executor);
     return { callerId: caller.id, executor, release: () => this.#pool.release(pooled) };
   }
@@ -97,6 +109,7 @@ export class Shared {
   }
 
   async close(): Promise<void> {
+    clearInterval(this.#loginChecks);
     await Promise.all([this.#pool.close(), this.#runners.close()]);
   }
 }

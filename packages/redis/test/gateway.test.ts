@@ -71,6 +71,21 @@ describe('a connection', () => {
     ]);
   });
 
+  it('survives a script that returns NOAUTH', async () => {
+    using redis = await gateway.open();
+    expect(await redis.call('eval', "return redis.error_reply('NOAUTH mine')", 0)).toBe('-NOAUTH mine\r\n');
+    expect(await redis.call('ping')).toBe('+PONG\r\n');
+  });
+
+  it('gets its reply when large reads of several connections exceed their budget', async () => {
+    const keys = upTo(20).map((number) => `budget/${number}`);
+    for (const key of keys) await client.put(key, 'x'.repeat(MIB));
+    const connections = await Promise.all(upTo(4).map(() => gateway.open()));
+    const replies = await Promise.all(connections.map((redis) => redis.call('exists', ...keys)));
+    for (const redis of connections) redis[Symbol.dispose]();
+    expect(replies).toEqual(upTo(4).map(() => ':20\r\n'));
+  });
+
   it('shares commits with others on a hot key', async () => {
     const connections = await Promise.all(upTo(32).map(() => gateway.open()));
     const script = "return redis.call('incr', KEYS[1])";

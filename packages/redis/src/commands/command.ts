@@ -19,7 +19,7 @@ export interface Command {
 
 export type Commands = Readonly<Record<string, Command>>;
 
-export const firstKey: Command['keys'] = (args) => [args[0]];
+const firstKey: Command['keys'] = (args) => [args[0]];
 export const allKeys: Command['keys'] = (args) => args;
 export const noKeys: Command['keys'] = () => [];
 

@@ -1,7 +1,7 @@
 /** Reads and prints numbers as Redis 7.0 does. */
 import { fail } from '../resp/reply.ts';
 
-export const NOT_AN_INTEGER = 'ERR value is not an integer or out of range';
+const NOT_AN_INTEGER = 'ERR value is not an integer or out of range';
 
 export function isInt64(value: bigint): boolean {
   return BigInt.asIntN(64, value) === value;

@@ -7,6 +7,7 @@ import { KEEP_EXPIRY, NO_EXPIRY } from '@kvorum/common';
 import type { Change, Ttl } from '../data/draft.ts';
 import { checkResultBytes } from '../resp/encode-reply.ts';
 import { toBytes } from '../resp/reply.ts';
+import type { Hold, ReadBudget } from './read-budget.ts';
 
 /** The sizes of values are unknown before they arrive, so only so many are asked for at once. */
 const READS_AT_ONCE = 512;
@@ -15,21 +16,23 @@ const READ_BYTES = 256;
 
 export class Store {
   readonly client: Client;
+  readonly budget: ReadBudget;
   readonly #parts: TransactionParts;
 
-  constructor(client: Client) {
+  constructor(client: Client, budget: ReadBudget) {
+    this.budget = budget;
     this.client = client;
     this.#parts = transactionPartsOf(client);
   }
 
   /** Each key at some time during the call. Rejects with `too-large`. */
-  read(keys: readonly string[], withTtl: boolean): Promise<RecordRead[]> {
-    return this.#read(keys.map(toBytes), withTtl);
+  read(keys: readonly string[], withTtl: boolean, hold: Hold): Promise<RecordRead[]> {
+    return this.#read(keys.map(toBytes), withTtl, hold);
   }
 
   /** All keys at one instant. */
-  snapshot(keys: readonly string[], withTtl: boolean, whenStarved: WhenStarved): Promise<RecordRead[]> {
-    return this.#parts.snapshot(keys.map(toBytes), (each) => this.#read(each, withTtl), whenStarved);
+  snapshot(keys: readonly string[], withTtl: boolean, hold: Hold, whenStarved: WhenStarved): Promise<RecordRead[]> {
+    return this.#parts.snapshot(keys.map(toBytes), (each) => this.#read(each, withTtl, hold), whenStarved);
   }
 
   /** Returns false, and changes nothing, unless the keys have these versions. */
@@ -38,11 +41,12 @@ export class Store {
     return (await this.#parts.commit(checks, changes.map(operationOf))).type === 'committed';
   }
 
-  async #read(keys: readonly Uint8Array[], withTtl: boolean): Promise<RecordRead[]> {
+  async #read(keys: readonly Uint8Array[], withTtl: boolean, hold: Hold): Promise<RecordRead[]> {
     const reads: RecordRead[] = [];
     let bytes = 0;
     const count = (read: RecordRead): RecordRead => {
       checkResultBytes((bytes += READ_BYTES + (read.found?.value.length ?? 0)));
+      hold(bytes);
       return read;
     };
     while (reads.length < keys.length) {

@@ -16,6 +16,7 @@ import { RETRY_MS_MAX } from '../limits.ts';
 import { encodeReply } from '../resp/encode-reply.ts';
 import { error, fromBytes } from '../resp/reply.ts';
 import type { RedisMetrics } from '../redis-metrics.ts';
+import type { Hold } from './read-budget.ts';
 import type { Step } from './request.ts';
 import { hasCommand, isRequest } from './request.ts';
 import type { Runners } from './runners.ts';
@@ -31,9 +32,18 @@ export interface TransactionHost {
 const WITHOUT_TTL = /^(?:m?get|exists|ping)$/;
 
 /** Resolves with one encoded reply per step. Rejects with a `KvorumError`. */
-export async function transact(host: TransactionHost, given: readonly Step[], onRetry?: () => void): Promise<string[]> {
+export function transact(host: TransactionHost, steps: readonly Step[], onRetry?: () => void): Promise<string[]> {
+  return host.store.budget.run(performance.now() + RETRY_MS_MAX, (hold) => repeatUntilDone(host, steps, hold, onRetry));
+}
+
+async function repeatUntilDone(
+  host: TransactionHost,
+  given: readonly Step[],
+  hold: Hold,
+  onRetry?: () => void,
+): Promise<string[]> {
   const { store, runners, metrics } = host;
-  const deadlineMs = performance.now() + RETRY_MS_MAX;
+  let deadlineMs = performance.now() + RETRY_MS_MAX;
   const requests = given.filter(isRequest);
   const withTtl = hasCommand(given, (name) => !WITHOUT_TTL.test(name));
   // A pipeline needs no snapshot as a whole, and is split instead of pausing anybody.
@@ -44,8 +54,8 @@ export async function transact(host: TransactionHost, given: readonly Step[], on
   do {
     const names = [...keys];
     const results = await (isReadOnly && names.length > 1
-      ? store.snapshot(names, withTtl, whenStarved)
-      : store.read(names, withTtl));
+      ? store.snapshot(names, withTtl, hold, whenStarved)
+      : store.read(names, withTtl, hold));
     const reads = new Map(names.map((name, index) => [name, storedOf(results[index] as RecordRead)]));
     const outcome = await runners.run({ steps, reads, nowMs: Date.now() }, deadlineMs);
     if (outcome.type === 'too-large') throw new KvorumError('too-large', outcome.message);
@@ -53,6 +63,7 @@ export async function transact(host: TransactionHost, given: readonly Step[], on
     if (outcome.type === 'unread') for (const key of outcome.keys) keys.add(key);
     else if (outcome.type === 'stopped') {
       metrics.stopped.add(1);
+      deadlineMs = performance.now() + RETRY_MS_MAX;
       const text = `ERR the script or transaction was stopped, and wrote nothing: ${outcome.reason}`;
       steps = steps.with(outcome.index, encodeReply(error(text), 2));
     } else if (outcome.changes.length === 0) {

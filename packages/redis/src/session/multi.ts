@@ -9,7 +9,7 @@ import { checkKey } from '../data/draft.ts';
 import type { Step } from '../execution/request.ts';
 import { requestOf } from '../execution/request.ts';
 import type { Store } from '../execution/store.ts';
-import { BATCH_KEYS_MAX, REQUEST_BYTES_MAX } from '../limits.ts';
+import { BATCH_KEYS_MAX, REQUEST_BYTES_MAX, RETRY_MS_MAX } from '../limits.ts';
 import type { Protocol } from '../resp/encode-reply.ts';
 import { encodeReply } from '../resp/encode-reply.ts';
 import { fail, NO_ARRAY } from '../resp/reply.ts';
@@ -18,12 +18,17 @@ import { bytesOf } from '../resp/request-parser.ts';
 
 export class Multi {
   /** Of the queued commands. */
-  bytes = 0;
+  #bytes = 0;
+  #watchedBytes = 0;
   /** Undefined outside a MULTI. */
   #queued: Words[] | undefined;
   #isRefused = false;
   #watched = new Map<string, Version>();
   #isWatchBroken = false;
+
+  get heldBytes(): number {
+    return this.#bytes + this.#watchedBytes;
+  }
 
   get isOpen(): boolean {
     return this.#queued !== undefined;
@@ -35,8 +40,8 @@ export class Multi {
 
   queue(words: Words): void {
     if (this.#isRefused) return;
-    this.bytes += bytesOf(words);
-    if (this.bytes > REQUEST_BYTES_MAX)
+    this.#bytes += bytesOf(words);
+    if (this.#bytes > REQUEST_BYTES_MAX)
       fail(`ERR the MULTI exceeds ${REQUEST_BYTES_MAX} bytes; DISCARD it, and split it`);
     this.#queued?.push(words);
   }
@@ -44,7 +49,7 @@ export class Multi {
   /** A command was refused. */
   onRefused(): void {
     if (!this.isOpen) return;
-    [this.#queued, this.#isRefused, this.bytes] = [[], true, 0];
+    [this.#queued, this.#isRefused, this.#bytes] = [[], true, 0];
   }
 
   async watch(store: Store, given: readonly string[]): Promise<void> {
@@ -53,7 +58,8 @@ export class Multi {
     const keys = [...new Set(given)].filter((key) => !this.#watched.has(key));
     keys.forEach(checkKey);
     if (this.#watched.size + keys.length > BATCH_KEYS_MAX) fail(`ERR a connection can watch ${BATCH_KEYS_MAX} keys`);
-    const reads = await store.read(keys, false);
+    const reads = await store.budget.run(performance.now() + RETRY_MS_MAX, (hold) => store.read(keys, false, hold));
+    this.#watchedBytes += bytesOf(keys);
     keys.forEach((key, index) => this.#watched.set(key, reads[index]?.found?.version ?? 0));
     this.#isWatchBroken = wasBroken;
   }
@@ -68,7 +74,7 @@ export class Multi {
   }
 
   clear(): void {
-    [this.#queued, this.#isRefused, this.bytes] = [undefined, false, 0];
+    [this.#queued, this.#isRefused, this.#bytes, this.#watchedBytes] = [undefined, false, 0, 0];
     [this.#watched, this.#isWatchBroken] = [new Map<string, Version>(), false];
   }
 }

@@ -6,6 +6,7 @@
  */
 import type { Client } from '@kvorum/client';
 import type { Caller } from '@kvorum/client/internal';
+import { KvorumError } from '@kvorum/common';
 import { argumentsOf, hasArity } from '../commands/command.ts';
 import { dataCommands } from '../commands/table.ts';
 import { failureReply, isExpected } from '../execution/failures.ts';
@@ -46,6 +47,7 @@ export class Session {
   /** After QUIT. */
   hasEnded = false;
   #login: Login | undefined;
+  #password: string | undefined;
 
   /** Throws a `KvorumError` if the node cannot take another client. */
   constructor(id: number, shared: Shared, peer: Peer) {
@@ -57,6 +59,15 @@ export class Session {
 
   get isAuthenticated(): boolean {
     return this.#login !== undefined;
+  }
+
+  /** Whether the token has been revoked or has expired since the login, or the cluster has begun to require one. */
+  get isRefused(): boolean {
+    try {
+      return this.isAuthenticated && this.peer.authenticate(this.#password) === undefined;
+    } catch (cause) {
+      return !(cause instanceof KvorumError && cause.retryable);
+    }
   }
 
   get callerId(): string {
@@ -77,7 +88,7 @@ export class Session {
       fail('WRONGPASS invalid username-password pair or user is disabled.');
     const login = caller && this.shared.logIn(caller);
     this.close();
-    this.#login = login;
+    [this.#login, this.#password] = [login, password];
   }
 
   reset(): void {

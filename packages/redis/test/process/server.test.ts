@@ -6,7 +6,7 @@ import { testBench } from '../../../server/test/process/support/bench.ts';
 import { formRedisCluster } from '../support/redis-cluster.ts';
 import { RespClient } from '../support/resp-client.ts';
 
-it('needs TLS and a token, and applies its role and prefixes', async () => {
+it('needs TLS and a token, applies its role and prefixes, and closes an idle connection when it is revoked', async () => {
   const { cluster, ports } = await formRedisCluster(testBench(), 1, { mode: 'secured', partitions: 2 });
   const [port = 0] = ports;
   const admin = await cluster.connectWith(cluster.security.adminToken);
@@ -38,7 +38,6 @@ it('needs TLS and a token, and applies its role and prefixes', async () => {
   );
 
   await admin.tokens.revoke('shop');
-  await expect.poll(() => redis.call('get', 'shop/a'), { timeout: 60_000 }).toMatch(/^-NOAUTH /);
   expect(await redis.next()).toBe('closed');
 });
 

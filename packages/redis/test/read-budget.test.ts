@@ -1,0 +1,30 @@
+/** The bound on what running transactions have read. */
+import { expect, it } from 'vitest';
+import { ReadBudget } from '../src/execution/read-budget.ts';
+import { READ_BYTES_MAX } from '../src/limits.ts';
+
+const turn = () => new Promise((resolve) => setImmediate(resolve));
+
+it('lets large work take turns, and small work pass', async () => {
+  const budget = new ReadBudget();
+  let [running, most] = [0, 0];
+  const large = Array.from({ length: 10 }, (_, index) =>
+    budget.run(Infinity, async (hold) => {
+      hold(READ_BYTES_MAX);
+      most = Math.max(most, (running += 1));
+      await turn();
+      running -= 1;
+      return index;
+    }),
+  );
+  expect(await budget.run(0, (hold) => Promise.resolve(hold(1000)).then(() => running))).toBeGreaterThan(0);
+  expect(await Promise.all(large)).toEqual([0, 1, 2, 3, 4, 5, 6, 7, 8, 9]);
+  expect(most).toBe(2);
+});
+
+it('refuses work whose turn comes too late, and frees its bytes', async () => {
+  const budget = new ReadBudget();
+  const holding = (bytes: number) => budget.run(0, (hold) => turn().then(() => hold(bytes)));
+  await expect(holding(READ_BYTES_MAX + 1)).rejects.toMatchObject({ code: 'busy', outcome: 'not-applied' });
+  await expect(holding(READ_BYTES_MAX)).resolves.toBeUndefined();
+});
