@@ -106,6 +106,7 @@ const SLOW_TESTS = [
     'lab/processors',
     'levels/litmus',
     'nemesis',
+    'playground/page',
     'report/comparison',
     'report/page',
     'report/page-speed',

@@ -31,6 +31,7 @@ const benchmarks = {
   'follower-reads': 'CPU time of reads at the leader and at followers',
   idle: 'frames of an idle node by cluster size, simulated',
   servers: 'write latency by number of servers and protocol',
+  playground: 'size, load time and responsiveness of the playground',
   report: "responsiveness of the simulator's report page",
 };
 const aliases = new Map([['compare', ['headline', '--rows', '5,6,7,9', '--baseline']]]);

@@ -7,6 +7,7 @@ import { writeDeclarations } from './bundle/declarations.js';
 import { bundleLibrary } from './bundle/library.js';
 import { writeLicenses } from './bundle/licenses.js';
 import { bundlePage, PAGES } from './bundle/page.js';
+import { bundlePlayground } from './bundle/playground.js';
 import { bundleProgram } from './bundle/program.js';
 import { bundleSimulations } from './bundle/simulations.js';
 import { unlessUpToDate } from './bundle/stamp.js';
@@ -31,6 +32,7 @@ await unlessUpToDate(async () => {
     // The library comes first: the simulations import it.
     ...(await bundleLibrary('kvorum', KVORUM_EXPORTS, `${kvorum}/library`)),
     ...(await bundleSimulations(`${kvorum}/simulations`)),
+    ...(await bundlePlayground(`${kvorum}/simulations/playground.html`)),
     ...(await bundleProgram(kvorum)),
     ...pages.flat(),
     ...threads,

@@ -1,4 +1,4 @@
-/** Bundles `kvorum simulate`, `lab` and `levels`, their worker process, and the scripts of the report page. */
+/** Bundles `kvorum simulate`, `lab`, `levels` and `playground`, their worker process, and the scripts of the report page. */
 import { cpSync } from 'node:fs';
 import path from 'node:path';
 import { sourceNow } from '../../simulations/dist/cli/source.js';
@@ -13,6 +13,7 @@ export function bundleSimulations(dir) {
         simulate: fromRoot('simulations/dist/main.js'),
         lab: fromRoot('simulations/dist/lab/main.js'),
         levels: fromRoot('simulations/dist/levels/main.js'),
+        playground: fromRoot('simulations/dist/playground/main.js'),
         worker: fromRoot('simulations/dist/cli/worker.js'),
       },
       transform: { define: { BUNDLED_SOURCE: JSON.stringify(sourceNow()) } },

@@ -24,7 +24,13 @@ export async function unlessUpToDate(bundle) {
 }
 
 function inputFiles() {
-  const folders = [...inEveryPackage('src'), ...inEveryPackage('dist'), 'simulations/dist', 'scripts/bundle'];
+  const folders = [
+    ...inEveryPackage('src'),
+    ...inEveryPackage('dist'),
+    'simulations/src/playground',
+    'simulations/dist',
+    'scripts/bundle',
+  ];
   const files = folders.flatMap(filesBelow).filter((file) => !NOT_COMPILED.test(file));
   return [...files, ...['scripts/bundle.js', 'node_modules/.package-lock.json'].map(fromRoot).filter(existsSync)];
 }

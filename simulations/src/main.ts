@@ -6,6 +6,7 @@ import { readFlags, simulateCommand } from './cli/flags.ts';
 import { simulate } from './cli/simulate.ts';
 import { sourceNow, sourceText } from './cli/source.ts';
 import { withWorkers } from './cli/worker-process.ts';
+import { replayLink } from './playground/replay-link.ts';
 import { scenarios } from './scenarios/index.ts';
 
 const flags = readFlags(simulateCommand(scenarios), process.argv.slice(2), scenarios);
@@ -14,6 +15,8 @@ const interrupted = interruption();
 
 if (flags.list) {
   output.print(scenarios.map(({ name, summary }) => `${name.padEnd(24)} ${summary}`));
+} else if (flags.link !== undefined) {
+  process.exitCode = replayLink(flags.link, flags, output);
 } else {
   warnOfJobs(flags.jobs, output);
   const commit = sourceText(sourceNow());

@@ -57,6 +57,7 @@ const programs: Readonly<Record<string, Run>> = {
     await lab(argv, server, importModule);
   },
   levels: (argv, importModule) => simulate('levels', argv, importModule),
+  playground: (argv, importModule) => simulate('playground', argv, importModule),
   simulate: (argv, importModule) => simulate('simulate', argv, importModule),
 };
 
@@ -72,6 +73,7 @@ Commands:
   kvorum security   creates and rotates certificates, and enforces security on a running cluster
   kvorum token      creates, lists and revokes access tokens
   kvorum migrate    turns the data directories of release 0.0 into a backup
+  kvorum playground serves a page on which you break a simulated cluster with the mouse, with seven lessons
   kvorum lab        compares replication protocols, or runs a node of a cluster file with added latency
   kvorum levels     simulates the clients and servers in a file, and checks the consistency level of reads
   kvorum simulate   runs seeded fault scenarios on a simulated cluster and checks every history

@@ -6,7 +6,7 @@
 export type ImportModule = (url: string) => Promise<unknown>;
 
 export async function simulate(
-  name: 'simulate' | 'lab' | 'levels',
+  name: 'simulate' | 'lab' | 'levels' | 'playground',
   argv: readonly string[],
   importModule: ImportModule,
 ): Promise<void> {

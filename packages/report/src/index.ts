@@ -20,6 +20,7 @@ export type {
 export { firstViolationUs } from './report-data.ts';
 export { shiviz, SHIVIZ_PARSER } from './shiviz.ts';
 export type { ShivizOptions } from './shiviz.ts';
+export { electionStory } from './story.ts';
 export { writeComparison } from './write-comparison.ts';
 export type { ComparedRun, Comparison } from './write-comparison.ts';
 export { fragmentOf } from './page/moment.ts';

@@ -2,7 +2,7 @@
  * The run in sentences: faults, leader changes step by step, violations, notes; and where the page opens.
  */
 import type { Canvass, Election, Exchange } from './elections.ts';
-import { canvassesOf } from './elections.ts';
+import { canvassesOf, electionsOf } from './elections.ts';
 import type { NameOf } from './names.ts';
 import { namesOf, wordsOf } from './names.ts';
 import type { Opening, PageFault, PageKey, StoryItem, StoryKind } from './page/page-data.ts';
@@ -52,6 +52,11 @@ export function storyOf(
   }
   for (const { atUs, line } of mergedNotes(notes)) tell(atUs, 'note', NO_GROUP, line);
   return items.sort((a, b) => a.atUs - b.atUs);
+}
+
+/** The story without faults and violations, for a viewer that tells those itself. @internal */
+export function electionStory(recording: Recording): StoryItem[] {
+  return storyOf(recording, [], electionsOf(recording), []);
 }
 
 /** A line about several groups, as one line about each. */

@@ -25,6 +25,8 @@ import {
 
 export interface Flags {
   readonly list: boolean;
+  /** The playground's link, which replaces the scenarios. */
+  readonly link: string | undefined;
   readonly chosen: readonly Scenario[];
   /** Sentences about scenarios that are left out, since they tell nothing of the protocol. */
   readonly unsuited: readonly string[];
@@ -53,6 +55,7 @@ export interface Flags {
 
 interface Parsed {
   readonly list?: true;
+  readonly link?: string;
   readonly scenario?: Scenario[];
   readonly seed: FirstSeed;
   readonly seeds: number;
@@ -93,6 +96,7 @@ Examples:
   ${SIMULATE} --scenario chaos-5 --seed 7 --report run.html
   ${SIMULATE} --scenario chaos-5 --seed 7 --shrink
   ${SIMULATE} --scenario chaos-5 --seed 7 --seconds 12 --nodes 3 --without 0-4,6,9-30 --trace
+  ${SIMULATE} --link 'http://127.0.0.1:8080/#run=...' --report run.html
 
 The exit status is 0 if every run passed, 1 if one failed or a flag is invalid, 130 after Ctrl-C or
 when the output pipe is closed.
@@ -148,6 +152,10 @@ export function simulateCommand(scenarios: readonly Scenario[]): Command {
     )
     .option('--report <file>', 'write an HTML report of one run', outputFile)
     .option('--shiviz <file>', 'write a log of one run for ShiViz', outputFile)
+    .option(
+      '--link <url>',
+      'replay a link of the playground with all checkers; takes only --trace, --report and --shiviz',
+    )
     .allowExcessArguments()
     .addHelpText('after', EXAMPLES);
 }
@@ -156,7 +164,7 @@ export function simulateCommand(scenarios: readonly Scenario[]): Command {
 export function readFlags(command: Command, argv: readonly string[], scenarios: readonly Scenario[]): Flags {
   const parsed = command.parse(argv, { from: 'user' }).opts<Parsed>();
   refuseArguments(command, '--scenario');
-  const problem = contradiction(parsed);
+  const problem = parsed.link === undefined ? contradiction(parsed) : besideLink(command);
   if (problem !== undefined) command.error(`error: ${problem}`);
   const { seconds, nodes, protocol, clients, operations, without, branches } = parsed;
   const named = parsed.scenario ?? scenarios.filter(({ onDemand }) => onDemand !== true);
@@ -171,6 +179,7 @@ export function readFlags(command: Command, argv: readonly string[], scenarios: 
   if (chosen.length === 0) command.error(`error: ${unsuited.join('; ')}`);
   return {
     list: parsed.list === true,
+    link: parsed.link,
     chosen,
     unsuited,
     seed: parsed.seed.seed,
@@ -197,6 +206,14 @@ export function readFlags(command: Command, argv: readonly string[], scenarios: 
     requireCounts: parsed.requireCounts ?? [],
     pictures: { report: parsed.report, shiviz: parsed.shiviz },
   };
+}
+
+function besideLink(command: Command): string | undefined {
+  const other = command.options.find((option) => {
+    const name = option.attributeName();
+    return command.getOptionValueSource(name) === 'cli' && !['link', 'trace', 'report', 'shiviz'].includes(name);
+  });
+  return other && `the link holds the whole run: leave out ${other.long}`;
 }
 
 /** What is wrong with the flags together. */

@@ -49,6 +49,10 @@ export function writePictures(scenario: Scenario, options: RunOptions, commit: s
     calls: callsOf(run),
     verdicts: verdictsOf(result),
   });
+  return { traceHash: result.traceHash, ...writeRecording(recording, files) };
+}
+
+export function writeRecording(recording: Recording, files: PictureFiles): Omit<Drawn, 'traceHash'> {
   const written: string[] = [];
   const problems: string[] = [];
   const write = (file: string | undefined, picture: (recording: Recording) => string): void => {
@@ -63,7 +67,7 @@ export function writePictures(scenario: Scenario, options: RunOptions, commit: s
   };
   write(files.report, writeReport);
   write(files.shiviz, shiviz);
-  return { traceHash: result.traceHash, written, problems };
+  return { written, problems };
 }
 
 function shownOptions(scenario: Scenario, options: RunOptions): Record<string, string | number> {

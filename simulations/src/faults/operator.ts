@@ -37,7 +37,7 @@ export class Operator {
   /** Sends the request once, as a fault, and does not wait for the reply. */
   request(change: RoutineChange): void {
     this.#nemesis.change(change.type, describe(change), (onAccepted) => {
-      this.#send(change, (outcome) => {
+      this.send(change, (outcome) => {
         if (typeof outcome !== 'string') onAccepted();
       });
     });
@@ -50,7 +50,7 @@ export class Operator {
     world.note(`operator: ${describe(change)}`);
     for (;;) {
       const outcomes: ChangeOutcome[] = [];
-      this.#send(change, (outcome) => outcomes.push(outcome));
+      this.send(change, (outcome) => outcomes.push(outcome));
       world.runUntil(() => outcomes.length > 0, 2 * TIMEOUT_MS);
       const [outcome = 'no reply'] = outcomes;
       if (typeof outcome !== 'string' || world.nowMs >= endMs) return outcome;
@@ -58,7 +58,8 @@ export class Operator {
     }
   }
 
-  #send(change: ClusterChange, done: (outcome: ChangeOutcome) => void): void {
+  /** Sends the request once, to a random member that is up. */
+  send(change: ClusterChange, done: (outcome: ChangeOutcome) => void): void {
     const world = this.#world;
     const members = this.#roster.members.filter((process) => world.node(process) !== undefined);
     if (members.length === 0) return done('no member is up');

@@ -45,8 +45,11 @@ export function framePartsOf(frame: Uint8Array, where: Where): Part[] {
   if (channel !== undefined) return decoded(channel, frame, where);
   if (isClient(from)) return decoded('request', frame, where);
   if (isClient(to)) return decoded('reply', frame, where);
-  const readings = (['peer', 'request', 'reply'] as const).map((guess) => decoded(guess, frame, where));
-  return readings.find((parts) => parts.every(({ kind }) => kind !== 'unreadable')) ?? decoded('peer', frame, where);
+  for (const guess of ['peer', 'request', 'reply'] as const) {
+    const parts = decoded(guess, frame, where);
+    if (parts.every(({ kind }) => kind !== 'unreadable')) return parts;
+  }
+  return decoded('peer', frame, where);
 }
 
 /** A frame that does not decode becomes one part that says so: it may be what a fault made of it. */

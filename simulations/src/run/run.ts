@@ -112,6 +112,8 @@ export interface Scenario {
   readonly seconds: number;
   /** The longest turn of an event loop, microseconds. Default: by the seed. */
   readonly turnUsMax?: number;
+  /** How long a disk commit takes, microseconds. */
+  readonly commitUs?: readonly [min: number, max: number];
   /** Its faults are a random mix, some of which may meet nothing. */
   readonly mixed?: boolean;
   /** Limits that are smaller than in production. */
@@ -224,6 +226,7 @@ export class Run {
     this.world = new World({
       seed: options.seed,
       turnUsMax: options.turnUsMax ?? scenario.turnUsMax,
+      ...(scenario.commitUs && { commitUs: scenario.commitUs }),
       nodes,
       spares: shape.spares,
       zones: shape.zones,

@@ -438,7 +438,7 @@ export function sumOf(outcome: Outcome): number | undefined {
 
 type CallFields = Pick<Call, 'client' | 'key' | 'invokedAt' | 'returnedAt' | 'order'>;
 
-function toCall(fields: CallFields, operation: Operation, outcome: Outcome): Call {
+export function toCall(fields: CallFields, operation: Operation, outcome: Outcome): Call {
   // The fields stand last: V8 takes ten times as long for an object that grows after it was copied.
   const failure = isUnknown(outcome) ? 'unknown' : 'failed';
   const result = outcome instanceof KvorumError ? undefined : outcome;

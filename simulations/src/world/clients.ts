@@ -3,6 +3,7 @@
  * they keep nothing: who is started again is another client.
  */
 import type { Address, Clock, Dialer } from '@kvorum/common';
+import { isSameAddress } from '@kvorum/common';
 import type { ClientTimings } from '@kvorum/client/core';
 import { ClientCore, defaultClientTimings } from '@kvorum/client/core';
 import type { Network, ProcessId } from './network.ts';
@@ -23,6 +24,7 @@ export interface SimulatedClient {
 interface ClientMachine {
   readonly host: SimulatedProcess;
   readonly timings: ClientTimings;
+  readonly onlyNode: Address | undefined;
   starts: number;
   crashes: number;
   sent: number;
@@ -54,29 +56,29 @@ export class SimulatedClients {
     return [...this.#machines.keys()];
   }
 
-  /** A new client process, started. */
-  add(timings: ClientTimings = defaultClientTimings): SimulatedClient {
+  /** A new client process, started. With `onlyNode`, it has no route to any other address. */
+  add(timings: ClientTimings = defaultClientTimings, onlyNode?: Address): SimulatedClient {
     const process = FIRST_CLIENT + this.#machines.size;
     const host = new SimulatedProcess(this.#world.schedule);
-    this.#machines.set(process, { host, timings, starts: 0, crashes: 0, sent: 0 });
+    this.#machines.set(process, { host, timings, onlyNode, starts: 0, crashes: 0, sent: 0 });
     return this.start(process);
   }
 
   /** Starts a client that is not running. */
   start(process: ProcessId): SimulatedClient {
     const machine = this.#machine(process);
-    const { host, timings } = machine;
+    const { host, timings, onlyNode } = machine;
     const purpose = machine.starts === 0 ? `client ${process}` : `client ${process} ${machine.starts}`;
     machine.starts += 1;
     host.clockRate = this.clockRate(process);
     const fence = host.fence();
     const clock = fence.clock(undefined, this.#world.turnUs);
     const random = this.#world.random.stream(purpose);
-    const seeds = random.shuffle(this.#world.addresses());
+    const seeds = onlyNode === undefined ? random.shuffle(this.#world.addresses()) : [onlyNode];
     const dialer = this.#world.dialer(process, fence, (what) => {
       if (what === 'request: sent') machine.sent += 1;
     });
-    const core = new ClientCore({ clock, random, dialer, timings }, seeds);
+    const core = new ClientCore({ clock, random, dialer: restricted(dialer, onlyNode, clock), timings }, seeds);
     return { core, process, clock };
   }
 
@@ -125,4 +127,15 @@ export class SimulatedClients {
     if (machine === undefined) throw new RangeError(`no client ${process}`);
     return machine;
   }
+}
+
+function restricted(dialer: Dialer, onlyNode: Address | undefined, clock: Clock): Dialer {
+  if (onlyNode === undefined) return dialer;
+  return {
+    dial: (address, handlers) => {
+      if (isSameAddress(address, onlyNode)) return dialer.dial(address, handlers);
+      clock.defer(() => handlers.onClose('no route to host'));
+      return { remote: address.host, send: () => undefined, backlogBytes: () => 0, close: () => undefined };
+    },
+  };
 }

@@ -393,7 +393,7 @@ export class Disk {
         return isFull();
       },
       readLog: (group) => this.#readLog(group),
-      readRecords: (group) => this.#readRecords(group),
+      readRecords: (group) => this.readRecords(group),
       commit: (writes, done) => {
         // Encoded now: what the caller does to its entries afterwards is not what it asked to be written.
         const prepared = writes.map((each) => this.#prepare(each));
@@ -479,7 +479,7 @@ export class Disk {
     return { hardState, compactedIndex, entries: joinAppends(compactedIndex, segments, what) };
   }
 
-  #readRecords(group: GroupId): readonly StateRecord[] {
+  readRecords(group: GroupId): readonly StateRecord[] {
     const records = [...(this.#logs.get(group)?.records ?? [])].sort(([a], [b]) => (a < b ? -1 : 1));
     return records.map(([name, record]) => {
       const value = unseal(record, `a record of group ${group}`, GROUP_RECORD_FORMAT);

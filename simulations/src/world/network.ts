@@ -119,6 +119,11 @@ export class Network {
     this.cutOneWay(b, a);
   }
 
+  /** Ends the cut of one direction. */
+  repair(from: ProcessId, to: ProcessId): void {
+    this.#cut.delete(linkOf(from, to));
+  }
+
   /** Everything from here to there takes so much longer. */
   slowDown(from: ProcessId, to: ProcessId, byUs: number): void {
     this.#slow.set(linkOf(from, to), byUs);

@@ -1,4 +1,5 @@
 /** The app, for a page that adds to it. */
 export type { AppProps, PanelProps } from './app.tsx';
 export { App, mount } from './app.tsx';
-export { Badge, NodeChip } from './badge.tsx';
+export { Badge, hueOf, NodeChip } from './badge.tsx';
+export { useTheme } from './use-theme.ts';

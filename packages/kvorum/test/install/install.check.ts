@@ -9,6 +9,8 @@ import path from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { formatAddress } from '@kvorum/common';
+import { testPlayground } from '../../../../simulations/test/playground/page-tests.ts';
+import { describePage } from '../../../../simulations/test/report/chromium.ts';
 import { unpack } from '../../../migrate/test/fixture.ts';
 import { sharedBench } from '../../../server/test/process/support/bench.ts';
 import { expectDashboard, testAllTogether, testTarballs } from './every-package.ts';
@@ -38,6 +40,7 @@ describe('from git', () => {
 describe('from the tarball, without optional dependencies', () => {
   const project = bench.directory('from tarball');
   beforeAll(() => install(project, '--omit=optional', tarball('kvorum')));
+  describePage('the playground', () => testPlayground(path.join(project, 'node_modules/.bin/kvorum')));
   testProgram(project, 'node_modules/.bin/kvorum', 'needs the optional package lmdb');
   testBundledFiles(project);
   testClient(project, 'kvorum');

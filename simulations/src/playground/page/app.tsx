@@ -1,0 +1,87 @@
+/** The page. State: the session, the key that is shown, and the selection. The URL's fragment follows the session. */
+import type { JSX } from 'preact';
+import { useEffect, useState } from 'preact/hooks';
+import type { Action, Key } from '../plan.ts';
+import { plansOf } from '../plan.ts';
+import type { Selection } from './controls.tsx';
+import { Faults, Requests } from './controls.tsx';
+import { LessonCard } from './lesson-card.tsx';
+import { Pane } from './pane.tsx';
+import { acted, fragmentOf, movedTo, opened, playedTo, started } from './session.ts';
+import { Setup } from './setup.tsx';
+import { Transport } from './transport.tsx';
+import { useFrames } from './use-frames.ts';
+import { usePlayback } from './use-playback.ts';
+
+/** Browsers limit how often a page may change its URL. */
+const URL_DELAY_MS = 300;
+
+export function App(): JSX.Element {
+  const [session, update] = useState(() =>
+    location.hash.length > 1 ? opened(started(undefined), location.hash) : started(undefined),
+  );
+  const [key, setKey] = useState<Key>('x');
+  const [speed, setSpeed] = useState(1 / 50);
+  const [selection, select] = useState<Selection>({ node: 1, other: 2 });
+  const { run, isPlaying, notice } = session;
+  const shown = useFrames(run, key);
+  const frames = shown?.frames ?? [];
+  const isCurrent = shown?.run === run;
+  usePlayback(run.atMs, isPlaying && isCurrent && frames.length > 0 ? frames : undefined, speed, (atMs) =>
+    update((now) => (now.run === run ? playedTo(now, atMs) : now)),
+  );
+
+  useEffect(() => {
+    const open = (): void => update((now) => opened(now, location.hash));
+    addEventListener('hashchange', open);
+    return () => removeEventListener('hashchange', open);
+  }, []);
+  useEffect(() => {
+    // A link that caused a notice stays in the address bar.
+    if (notice !== undefined) return undefined;
+    const timer = setTimeout(() => history.replaceState(null, '', fragmentOf(run)), URL_DELAY_MS);
+    return () => clearTimeout(timer);
+  }, [run.plan, run.beside, isPlaying || run.atMs, notice]);
+
+  const act = (action: Action): void => update((now) => acted(now, action));
+  return (
+    <>
+      <Setup session={session} update={update} />
+      <main aria-busy={isPlaying ? shown?.run.plan !== run.plan : !isCurrent}>
+        {(notice ?? shown?.failure) !== undefined && (
+          <p class="notice warn" role="alert">
+            {notice ?? `The simulation has failed: ${shown?.failure}. Start over, and report this page's link.`}
+          </p>
+        )}
+        <LessonCard session={session} update={update} />
+        <Transport
+          session={session}
+          frames={isCurrent || isPlaying ? frames : []}
+          speed={speed}
+          onSpeed={setSpeed}
+          onMove={(atMs) => update((now) => movedTo(now, atMs))}
+          onPlaying={(playing) => update((now) => ({ ...now, isPlaying: playing }))}
+        />
+        <section class="card controls" aria-label="Actions">
+          <Requests run={run} frames={frames} shownKey={key} onKey={setKey} act={act} />
+          <Faults run={run} frames={frames} selection={selection} onSelect={select} act={act} />
+        </section>
+        <div class={frames.length > 1 ? 'panes two' : 'panes'}>
+          {shown &&
+            frames.map((frame, index) => (
+              <Pane
+                key={index}
+                protocol={plansOf(shown.run)[index]?.protocol ?? run.plan.protocol}
+                frame={frame}
+                shownKey={shown.key}
+                isPlaying={isPlaying}
+                selection={selection}
+                onSelect={select}
+                onInspect={() => update((now) => ({ ...now, isPlaying: false }))}
+              />
+            ))}
+        </div>
+      </main>
+    </>
+  );
+}

@@ -1,0 +1,93 @@
+/** One protocol's run at the current time. State: the message that is inspected. */
+import type { JSX } from 'preact';
+import { useState } from 'preact/hooks';
+import type { ProtocolName } from '@kvorum/common';
+import type { Frame, Message } from '../frame.ts';
+import type { Key } from '../plan.ts';
+import type { Selection } from './controls.tsx';
+import { Choice, PROTOCOL_TITLES, seconds } from './fields.tsx';
+import { Replicas, RingView } from './replicas.tsx';
+import { Stage } from './stage.tsx';
+import { Operations, Proof, VerdictBadge } from './verdict.tsx';
+
+interface Props {
+  readonly protocol: ProtocolName;
+  readonly frame: Frame;
+  readonly shownKey: Key;
+  readonly isPlaying: boolean;
+  readonly selection: Selection;
+  readonly onSelect: (selection: Selection) => void;
+  readonly onInspect: () => void;
+}
+
+export function Pane({ protocol, frame, shownKey, isPlaying, selection, onSelect, onInspect }: Props): JSX.Element {
+  const [inspectedId, setInspectedId] = useState<number>();
+  const { verdict, ring, events, messages } = frame;
+  const inspected = messages.find(({ id }) => id === inspectedId);
+  const inspect = (id: number | undefined): void => {
+    setInspectedId(id);
+    onInspect();
+  };
+  return (
+    <section class="card pane">
+      <header>
+        <h2>{PROTOCOL_TITLES[protocol]}</h2>
+        <span class="verdict">
+          <VerdictBadge verdict={verdict} />
+        </span>
+      </header>
+      {verdict.type === 'violation' && <Proof proof={verdict.proof} />}
+      <div class="picture">
+        <Stage frame={frame} selection={selection} inspected={inspected?.id} onSelect={onSelect} onInspect={inspect} />
+        <p class="now" aria-live={isPlaying ? 'off' : 'polite'}>
+          {inspected === undefined ? events[0]?.text : <Details message={inspected} />}
+        </p>
+        <div class="row" onFocusIn={onInspect}>
+          <Choice
+            label="Inspect"
+            value={inspected}
+            options={[undefined, ...messages.toSorted((a, b) => Number(a.isBackground) - Number(b.isBackground))]}
+            textOf={(message) =>
+              message === undefined
+                ? `${messages.length} in flight`
+                : `${message.from.name} → ${message.to.name}: ${message.label}`
+            }
+            onChoose={(message) => inspect(message?.id)}
+          />
+          <span class="muted end small">
+            Trace hash <code class="hash">{frame.traceHash}</code>
+          </span>
+        </div>
+      </div>
+      <div class="facts">
+        {ring !== undefined && ring.partitions.length > 1 && <RingView ring={ring} shownKey={shownKey} />}
+        <Replicas frame={frame} />
+        <Operations operations={frame.operations} />
+        <ol class="events" aria-label="Events, newest first" tabIndex={0}>
+          {events.map(({ atMs, kind, text }, index) => (
+            <li key={index} class={kind}>
+              <span class="mono muted">{seconds(atMs)}</span>
+              <span>{text}</span>
+            </li>
+          ))}
+        </ol>
+      </div>
+    </section>
+  );
+}
+
+function Details({
+  message: { from, to, sentMs, arrivesMs, loss, parts, explanation },
+}: {
+  readonly message: Message;
+}): JSX.Element {
+  return (
+    <>
+      <b>
+        {from.name} → {to.name}
+      </b>
+      , sent at {seconds(sentMs)}, {loss === undefined ? `arrives at ${seconds(arrivesMs)}` : `is lost because ${loss}`}
+      : <code>{parts.join('; ')}</code>. {explanation}
+    </>
+  );
+}

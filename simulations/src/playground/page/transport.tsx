@@ -1,0 +1,68 @@
+/** The controls of time. */
+import type { JSX } from 'preact';
+import type { Frame } from '../frame.ts';
+import { END_MS } from '../plan.ts';
+import { Button, Choice, seconds } from './fields.tsx';
+import type { Session } from './session.ts';
+
+interface Props {
+  readonly session: Session;
+  /** Empty while those of the current time are missing. */
+  readonly frames: readonly Frame[];
+  readonly speed: number;
+  readonly onSpeed: (speed: number) => void;
+  readonly onMove: (atMs: number) => void;
+  readonly onPlaying: (isPlaying: boolean) => void;
+}
+
+const SPEEDS = [1 / 200, 1 / 100, 1 / 50, 1 / 20, 1 / 5, 1];
+/** A step when no event is in sight. */
+const STEP_MS = 1000;
+/** The slider grows by this much, so that it does not change under the pointer. */
+const SLIDER_MS = 5000;
+
+export function Transport({
+  session: { run, isPlaying },
+  frames,
+  speed,
+  onSpeed,
+  onMove,
+  onPlaying,
+}: Props): JSX.Element {
+  const { atMs } = run;
+  const previousMs = Math.max(0, ...frames.flatMap((frame) => frame.previousMs ?? []));
+  const nextMs = Math.min(atMs + STEP_MS, ...frames.flatMap((frame) => frame.nextMs ?? []));
+  const electionMs = Math.min(...frames.flatMap((frame) => frame.electionMs ?? []));
+  const lastMs = Math.max(atMs, (run.plan.actions.at(-1)?.atMs ?? 0) + STEP_MS);
+  const whenShown = (toMs: number) => () => frames.length > 0 && onMove(toMs);
+  return (
+    <section class="card row transport" aria-label="Time">
+      <Button onPress={atMs > 0 && whenShown(previousMs)} title="To the previous event">
+        Back
+      </Button>
+      <Button class="primary play" onPress={atMs < END_MS && (() => onPlaying(!isPlaying))}>
+        {isPlaying ? 'Pause' : 'Play'}
+      </Button>
+      <Button onPress={atMs < END_MS && whenShown(nextMs)} title="To the next event">
+        Step
+      </Button>
+      <Button onPress={electionMs < Infinity && whenShown(electionMs)}>Next election</Button>
+      <Choice
+        label="Speed"
+        value={speed}
+        options={SPEEDS}
+        textOf={(each) => (each === 1 ? 'real time' : `1/${Math.round(1 / each)}`)}
+        onChoose={onSpeed}
+      />
+      <input
+        type="range"
+        aria-label="Time"
+        aria-valuetext={seconds(atMs)}
+        max={Math.min(END_MS, Math.ceil(lastMs / SLIDER_MS) * SLIDER_MS)}
+        value={Math.floor(atMs)}
+        onInput={({ currentTarget }) => onMove(currentTarget.valueAsNumber)}
+      />
+      <span class="clock mono">{seconds(atMs)}</span>
+    </section>
+  );
+}

@@ -1,0 +1,52 @@
+/**
+ * Gets the frames of an instant from one worker per protocol.
+ *
+ * State: the workers, and the latest frames. Invariant: one request is in flight, and only the newest of those that came meanwhile follows.
+ */
+import { useLayoutEffect, useRef, useState } from 'preact/hooks';
+import type { Frame, FrameRequest } from '../frame.ts';
+import type { Key, SharedRun } from '../plan.ts';
+import { plansOf } from '../plan.ts';
+
+/** Defined by scripts/bundle/playground.js. */
+declare const WORKER_SOURCE: string;
+
+export interface Frames {
+  /** The run that they show. */
+  readonly run: SharedRun;
+  readonly key: Key;
+  readonly frames: readonly Frame[];
+  readonly failure: string | undefined;
+}
+
+const workers: Worker[] = [];
+
+function frameOf(request: FrameRequest, index: number): Promise<Frame> {
+  return new Promise((resolve, reject) => {
+    const worker = (workers[index] ??= new Worker(
+      URL.createObjectURL(new Blob([WORKER_SOURCE], { type: 'text/javascript' })),
+    ));
+    worker.onmessage = ({ data }: MessageEvent<Frame>) => resolve(data);
+    worker.onerror = (event) => reject(new Error(event.message || 'this browser does not let the page start a worker'));
+    worker.postMessage(request);
+  });
+}
+
+export function useFrames(run: SharedRun, key: Key): Frames | undefined {
+  const [shown, setShown] = useState<Frames>();
+  const isBusy = useRef(false);
+  useLayoutEffect(() => {
+    if (isBusy.current || (shown?.run === run && shown.key === key)) return;
+    isBusy.current = true;
+    void Promise.allSettled(plansOf(run).map((plan, index) => frameOf({ plan, atMs: run.atMs, key }, index))).then(
+      (results) => {
+        isBusy.current = false;
+        const failure = results.find((result) => result.status === 'rejected');
+        const frames =
+          failure === undefined ? results.flatMap((result) => (result.status === 'fulfilled' ? result.value : [])) : [];
+        setShown({ run, key, frames, failure: (failure?.reason as Error | undefined)?.message });
+      },
+    );
+  }, [run, key, shown]);
+  return shown;
+}

@@ -1,0 +1,75 @@
+/** A run of the playground, as plain data. The same plan gives the same run in every browser and in Node.js. */
+import type { ProtocolName } from '@kvorum/common';
+
+export const KEYS = ['x', 'y', 'z'] as const;
+export const LEVELS = [
+  'linearizable',
+  'linearizable:any',
+  'bounded:200',
+  'sequential',
+  'causal',
+  'session',
+  'eventual',
+] as const;
+export const PARTITIONS = [1, 4] as const;
+export const NODES_MIN = 3;
+export const NODES_MAX = 7;
+/** The nodes that can join later. */
+export const SPARES = 2;
+/** The time of one message. */
+export const HOP_MS = 10;
+export const DELAY_MS_MAX = 1000;
+/** The cluster has formed by then. No action is earlier, so that the nodes get their names in order. */
+export const START_MS = 1000;
+export const END_MS = 60_000;
+export const ACTIONS_MAX = 500;
+export const VALUE_LENGTH_MAX = 12;
+/** As `via`: the client that reaches all nodes, and routes its requests itself. */
+export const ANY_NODE = 0;
+
+export type Key = (typeof KEYS)[number];
+export type Level = (typeof LEVELS)[number];
+
+/** `via` is the only node that the request's client can reach. An empty `expected` stands for an absent key. */
+export type Request = { readonly via: number; readonly key: Key } & (
+  | { readonly type: 'put'; readonly value: string }
+  | { readonly type: 'get'; readonly level: Level }
+  | { readonly type: 'cas'; readonly expected: string; readonly value: string }
+);
+
+/** Nodes are numbered from 1, as in their names. */
+export type Intervention =
+  | { readonly type: 'kill' | 'restart' | 'pause' | 'resume' | 'isolate' | 'replace'; readonly node: number }
+  | { readonly type: 'cut' | 'cut-one-way' | 'repair'; readonly node: number; readonly other: number }
+  | { readonly type: 'delay'; readonly node: number; readonly other: number; readonly ms: number }
+  | { readonly type: 'heal' | 'add' };
+
+export type Action = Request | Intervention;
+export type TimedAction = Action & { readonly atMs: number };
+
+export interface Plan {
+  readonly protocol: ProtocolName;
+  readonly nodes: number;
+  /** One partition is on all nodes. Each of several is on three. */
+  readonly partitions: number;
+  readonly seed: number;
+  /** In the order of their times. */
+  readonly actions: readonly TimedAction[];
+}
+
+/** What a link holds. */
+export interface SharedRun {
+  readonly plan: Plan;
+  /** A second protocol under the same plan. */
+  readonly beside: ProtocolName | undefined;
+  readonly atMs: number;
+}
+
+export function isRequest(action: Action): action is Request {
+  return 'via' in action;
+}
+
+/** One for each protocol of the run. */
+export function plansOf({ plan, beside }: Omit<SharedRun, 'atMs'>): Plan[] {
+  return beside === undefined ? [plan] : [plan, { ...plan, protocol: beside }];
+}

@@ -1,0 +1,65 @@
+/** Finds the moment at which a history stops being linearizable, and a few operations that show it. Stateless. */
+import type { Call } from '../checkers/index.ts';
+import { checkHistory, UNTOLD } from '../checkers/index.ts';
+import type { Verdict } from './frame.ts';
+import type { RecordedOperation } from './operations.ts';
+import { callAt } from './operations.ts';
+
+/** The checker runs between two frames. */
+const LIMITS = { stepsMax: 20_000 };
+
+export interface Finding {
+  readonly type: Exclude<Verdict['type'], 'linearizable'>;
+  readonly atUs: number;
+  readonly proof: readonly RecordedOperation[];
+}
+
+/** Undefined if the history is linearizable. A violation never goes away, so a binary search finds its first moment. */
+export function firstFinding(operations: readonly RecordedOperation[]): Finding | undefined {
+  const times = operations.flatMap(({ end }) => end?.atUs ?? []).sort((a, b) => a - b);
+  const invokedBy = (atUs: number) => operations.filter(({ pending }) => pending.invokedAt <= atUs);
+  let finding: Finding | undefined;
+  for (let [low, high, probe] = [0, times.length, times.length - 1]; low < high; probe = (low + high) >> 1) {
+    const atUs = times[probe] as number;
+    const type = verdictAt(invokedBy(atUs), atUs);
+    if (type === 'linearizable') low = probe + 1;
+    else [high, finding] = [probe, { type, atUs, proof: [] }];
+  }
+  return finding?.type === 'violation'
+    ? { ...finding, proof: minimize(invokedBy(finding.atUs), finding.atUs) }
+    : finding;
+}
+
+function verdictAt(operations: readonly RecordedOperation[], atUs: number): Verdict['type'] {
+  return checkHistory(
+    operations.map((each) => withoutVersions(callAt(each, atUs))),
+    LIMITS,
+  ).verdict;
+}
+
+/** A reader can check a proof by its values. One that rests on versions would look legal. */
+function withoutVersions(call: Call): Call {
+  const { result } = call;
+  return typeof result === 'string' || result.version === undefined
+    ? call
+    : ({ ...call, result: { ...result, version: UNTOLD } } as Call);
+}
+
+/** A legal history stays legal without a read, or without a write that nobody has seen. So what remains of an illegal one is a proof. */
+function minimize(operations: readonly RecordedOperation[], atUs: number): readonly RecordedOperation[] {
+  let proof = operations;
+  for (const candidate of [...operations.toReversed(), ...operations]) {
+    const rest = proof.filter((each) => each !== candidate);
+    const write = callAt(candidate, atUs);
+    const isNeeded = rest.length === proof.length || rest.some((each) => hasSeen(callAt(each, atUs), write));
+    if (!isNeeded && verdictAt(rest, atUs) === 'violation') proof = rest;
+  }
+  return proof;
+}
+
+function hasSeen(call: Call, write: Call): boolean {
+  const written = write.kind === 'put' ? write.value : write.kind === 'cas' ? write.next : undefined;
+  if (written === undefined || call.key !== write.key || call.result === 'failed') return false;
+  if (typeof call.result === 'object' && 'value' in call.result) return call.result.value === written;
+  return call.kind === 'cas' && call.expected === written;
+}

@@ -1,0 +1,78 @@
+/** A run as a URL fragment. */
+import { readFileSync } from 'node:fs';
+import { expect, it } from 'vitest';
+import { BadLink, LINK_LENGTH_MAX, readLink, releaseWarning, writeLink } from '../../src/playground/link.ts';
+import { ACTIONS_MAX } from '../../src/playground/plan.ts';
+import { RandomStream } from '../../src/world/random-stream.ts';
+import { seedsUpTo } from '../sample.ts';
+import { randomRun } from './random-run.ts';
+
+const run = randomRun(1);
+const link = writeLink(run, '0.3.0');
+
+it('gives back any run', () => {
+  for (const seed of seedsUpTo(100))
+    expect(readLink(writeLink(randomRun(seed), '1.2.3-rc.1'))).toEqual({ ...randomRun(seed), release: '1.2.3-rc.1' });
+});
+
+it('opens a link of format 1', () => {
+  const fixture = JSON.parse(
+    readFileSync(new URL('../../../fixtures/playground-link-1.json', import.meta.url), 'utf8'),
+  );
+  expect(readLink(fixture.link)).toEqual(fixture.run);
+});
+
+it.each([
+  `http://127.0.0.1:8080/#${link}`,
+  `file:///C:/My%20files/playground.html?x=1#${link}`,
+  ` #${link.slice(0, 70)}\r\n  ${link.slice(70)}\n`,
+  link.replaceAll('~', '%7E').replace('=', '%3D'),
+])('opens a link as it is passed around, %#', (text) => {
+  expect(readLink(text).plan).toEqual(run.plan);
+});
+
+it('has room for the longest run', () => {
+  const action = { atMs: 59_000, type: 'cas', via: 1, key: 'x', expected: '語'.repeat(12), value: '語'.repeat(12) };
+  const plan = { ...run.plan, actions: Array(ACTIONS_MAX).fill(action) };
+  expect(readLink(writeLink({ ...run, plan }, '0.3.0')).plan).toEqual(plan);
+});
+
+it('refuses every truncated link, and every link with changed data', () => {
+  const random = new RandomStream(1, 'damage');
+  for (let at = 0; at < link.length; at += 1) {
+    expect(() => readLink(link.slice(0, at))).toThrow(BadLink);
+    const changed = link.slice(0, at) + random.pick([...'aZ9_-~<%#']) + link.slice(at + 1);
+    if (at > 'run=0.3.0'.length && changed !== link) expect(() => readLink(changed)).toThrow(BadLink);
+  }
+});
+
+it.each([
+  [{ nodes: 8 }, 'number of nodes'],
+  [{ nodes: '3' }, 'number of nodes'],
+  [{ protocol: '<img src=x>' }, 'protocol'],
+  [{ seed: 1.5 }, 'seed'],
+  [{ partitions: 1000 }, 'number of partitions'],
+  [{ actions: [{ atMs: 999, type: 'heal' }] }, 'action 1'],
+  [{ actions: [{ atMs: 60_001, type: 'heal' }] }, 'action 1'],
+  [{ actions: [2000, 1999].map((atMs) => ({ atMs, type: 'heal' })) }, 'action 2'],
+  [{ actions: [{ atMs: 1000, type: 'kill', node: 0 }] }, 'action 1'],
+  [{ actions: [{ atMs: 1000, type: 'put', via: 0, key: 'x', value: '\u001b[2J' }] }, 'action 1'],
+])('refuses %j', (changes, name) => {
+  const bad = writeLink({ ...run, plan: { ...run.plan, ...changes } }, '0.3.0');
+  expect(() => readLink(bad)).toThrow(
+    `The link is damaged: its ${name} is invalid. Copy the whole link again from the playground.`,
+  );
+});
+
+it('names a limit, another format and another release', () => {
+  const actions = Array(ACTIONS_MAX + 1).fill({ atMs: 1000, type: 'heal' });
+  expect(() => readLink(writeLink({ ...run, plan: { ...run.plan, actions } }, '0.3.0'))).toThrow(
+    'more than 500 actions',
+  );
+  expect(() => readLink('a'.repeat(LINK_LENGTH_MAX + 1))).toThrow('more than 131072 characters');
+  expect(() => readLink(link.replace('0.3.0~1~', '0.9.0~2~'))).toThrow('a format of Kvorum 0.9.0');
+  expect([releaseWarning('0.3.0', '0.3.0'), releaseWarning('0.4.0', '0.3.0')]).toEqual([
+    undefined,
+    expect.stringContaining('0.4.0'),
+  ]);
+});

@@ -1,0 +1,241 @@
+/** The playground of a `kvorum` program, in Chromium. The checkout and the installed package both run these tests. */
+import { execFile, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { createRequire } from 'node:module';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { promisify } from 'node:util';
+import { launch } from 'puppeteer-core';
+import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
+import { lessons } from '../../src/playground/lessons.ts';
+import { readLink, writeLink } from '../../src/playground/link.ts';
+import { RELEASE } from '../../src/playground/release.ts';
+import { CHROMIUM } from '../report/chromium.ts';
+import { randomRun } from './random-run.ts';
+
+const AXE = readFileSync(createRequire(import.meta.url).resolve('axe-core/axe.min.js'), 'utf8');
+const LONG = { timeout: 180_000 };
+
+/** For each pane, what it shows when the lesson has ended. */
+const RESULTS = {
+  1: [[/Linearizable/, /n1not in this group.*n2follows.*x=1.*n3follows.*x=1.*n4not in this group.*n5leader.*x=1/]],
+  2: [[/Linearizable/, /n1follows n3/, /c1: get x → 2/]],
+  3: [[/Linearizable/, /(4x=3, decided5x=2, decided.*){5}/, /c1: get x → 2/]],
+  4: [
+    [/Linearizable/, /n1leader/, /put x = 3 → OK/],
+    [/Linearizable/, /(n\dno leader.*){5}/, /put x = 3 → outcome unknown \(timeout\)/],
+  ],
+  '5a': [[/(→ OK60 ms \(6 message delays\).{0,20}){4}/], [/y = 1 → OK60 ms/, /y = 2 → OK40 ms/, /x = 3 → OK120 ms/]],
+  '5b': [[/y = 1 → OK60 ms/], [/y = 1 → OK40 ms/, /x = 4 → OK60 ms/, /x = 3 → OK80 ms/]],
+  '6a': [[/Not linearizable.*before it\.c2: put x = 1 → OKc2: put x = 2 → OKc3: get x \(eventual\) → 1(?!c\d:)/]],
+  '6b': [[/Not linearizable.*before it\.c1: put x = b → OKc2: put x = c → OKc2: get x → b(?!c\d:)/]],
+  7: [[/Linearizable/, /(2stop-sign, decided3x=2, decided.*){3}/, /n3(not in this group|removed|spare)n4follows n2/]],
+};
+
+export function testPlayground(program: string): void {
+  const folder = mkdtempSync(path.join(tmpdir(), 'kvorum-playground-'));
+  const file = path.join(folder, 'my page.html');
+  const kvorum = async (...args: string[]) =>
+    (await promisify(execFile)(process.execPath, [program, ...args], { cwd: folder })).stdout;
+  let browser;
+  beforeAll(async () => {
+    await kvorum('playground', '--out', file);
+    browser = await launch({ executablePath: CHROMIUM, args: ['--no-sandbox'] });
+  }, LONG.timeout);
+  afterAll(async () => {
+    await browser?.close();
+    rmSync(folder, { recursive: true });
+  });
+
+  /** The test fails if the page logs anything or asks for anything. */
+  async function open(fragment = '', url = pathToFileURL(file).href) {
+    const page = await browser.newPage();
+    const complaints = [];
+    page.setDefaultTimeout(60_000);
+    page.on('console', (message) => complaints.push(message.text())).on('pageerror', (error) => complaints.push(error));
+    page.on(
+      'request',
+      (request) =>
+        /^(data|blob):/.test(request.url()) || request.url().split('#')[0] === url || complaints.push(request.url()),
+    );
+    onTestFinished(async () => {
+      await page.close();
+      expect(complaints).toEqual([]);
+    });
+    await page.setViewport({ width: 1280, height: 900 });
+    await page.emulateMediaFeatures([{ name: 'prefers-reduced-motion', value: 'reduce' }]);
+    await page.goto(`${url}#${fragment}`);
+    const settled = () => page.waitForSelector('main[aria-busy=false] .pane');
+    const texts = (selector: string) => page.$$eval(selector, (all) => all.map((each) => each.textContent));
+    /** Reaches a control with the Tab key alone. */
+    const reach = async (name: string) => {
+      const focused = () =>
+        page.evaluate(
+          '(({ name, ariaLabel, textContent }) => name || ariaLabel || textContent)(document.activeElement)',
+        );
+      for (let tabs = 0; (await focused()) !== name; tabs += 1) {
+        expect(tabs, `Tab does not reach ${name}`).toBeLessThan(100);
+        await page.keyboard.press('Tab');
+      }
+    };
+    const press = async (name: string, ...keys: string[]) => {
+      await reach(name);
+      for (const key of keys.length === 0 ? ['Enter'] : keys) await page.keyboard.press(key).then(settled);
+    };
+    await settled();
+    return { page, settled, texts, press, reach };
+  }
+
+  it('ends every lesson in its stated result', LONG, async () => {
+    const { texts, press } = await open();
+    await press('Start lesson 1');
+    for (const [id, panes] of Object.entries(RESULTS).sort()) {
+      expect((await texts('#lesson'))[0]).toContain(`Lesson ${id}:`);
+      while (!(await texts('.lesson p'))[0].startsWith('Result: ')) await press('Skip ahead');
+      const shown = await texts('.pane');
+      expect(shown).toHaveLength(panes.length);
+      panes.forEach((patterns, index) => patterns.forEach((pattern) => expect(shown[index], id).toMatch(pattern)));
+      await press('Next lesson');
+    }
+  });
+
+  it.each([2, 3, 15])('gives link %i the same trace hashes as Node.js', LONG, async (seed) => {
+    const link = writeLink({ ...randomRun(seed), beside: 'abd' }, RELEASE);
+    const { texts } = await open(link);
+    const printed = await kvorum('simulate', '--link', `http://elsewhere/#${link}`, '--report', 'run.html');
+    expect(await texts('.hash')).toEqual(printed.match(/(?<=trace hash )\w{8}/g));
+    expect(printed).toContain('wrote run-abd.html');
+    expect(await texts('.pane b b')).toEqual([]);
+  });
+
+  it('works by keyboard alone, and shares what was done', LONG, async () => {
+    const { page, texts, press, reach, settled } = await open();
+    const clock = async () => parseFloat((await texts('.clock'))[0]);
+    await press('Nodes', 'ArrowUp', 'ArrowUp');
+    await press('Seed 1');
+    await press('Start over');
+    await press('Via', 'ArrowDown');
+    await press('Key', 'ArrowDown');
+    await press('Value', '<', 'i', '>');
+    await press('Put');
+    await press('If it is', 'a');
+    await press('Cas');
+    await press('Level', 'End');
+    await press('Get');
+    await press('Step', 'Enter', 'Enter');
+    await press('Inspect', 'ArrowDown');
+    expect((await texts('.now'))[0]).toMatch(/sent at .*, arrives at /);
+    const stepped = await clock();
+    await press('Back');
+    expect(await clock()).toBeLessThan(stepped);
+    await press('Node', 'ArrowDown');
+    await press('Its link to', 'End');
+    for (const name of [
+      'Cut',
+      'Cut one way',
+      'Delay 30 ms',
+      'Repair',
+      'Isolate',
+      'Repair all',
+      'Pause node',
+      'Resume node',
+      'Restart',
+      'Replace',
+      'Add node',
+      'Kill',
+    ])
+      await press(name);
+    await press('Next election');
+    expect((await texts('.events'))[0]).toContain('wants to lead');
+    await press('Speed', 'End');
+    await press('Play');
+    await expect.poll(clock, { timeout: 60_000 }).toBeGreaterThan(2);
+    await press('Pause');
+    await press('Time', 'Home', 'End');
+    await press('Partitions', 'End');
+    await press('Beside', 'ArrowDown', 'ArrowDown');
+    await press('Protocol', 'End');
+    await press('Share');
+    const link = await page.$eval('[name=link]', (input) => input.value);
+    const { plan, beside } = readLink(link);
+    expect({ ...plan, beside }).toMatchObject({
+      protocol: 'last-writer-wins',
+      beside: 'raft',
+      nodes: 3,
+      partitions: 4,
+      seed: 2,
+    });
+    expect(plan.actions.map(({ type }) => type).join(' ')).toBe(
+      'put cas get cut cut-one-way delay repair isolate heal pause resume restart replace add kill',
+    );
+    expect(plan.actions.slice(1, 4)).toMatchObject([
+      { via: 1, key: 'y', expected: 'a', value: '<i>' },
+      { level: 'eventual' },
+      { node: 2, other: 3 },
+    ]);
+    await expect.poll(() => page.url(), { timeout: 60_000 }).toContain(link);
+
+    const hashes = await texts('.hash');
+    await press('Lesson', 'End');
+    await reach('pasted');
+    await page.keyboard.sendCharacter(link);
+    await page.keyboard.press('Enter').then(settled);
+    expect(await texts('.hash')).toEqual(hashes);
+  });
+
+  it('lets the mouse take over a lesson', LONG, async () => {
+    const { page, texts, press, settled } = await open();
+    await press('Lesson', 'ArrowDown', 'ArrowDown');
+    await page.click('.node:nth-child(3 of .node) .body');
+    await page.click('::-p-text(Kill)').then(settled);
+    expect([...(await texts('.now')), ...(await texts('.lesson p'))]).toEqual([
+      expect.stringContaining('n3 is killed'),
+      expect.stringContaining('taken over'),
+    ]);
+    await press('Time', 'End');
+    expect(await texts('.replicas .role b')).toEqual(['follows n2', 'leader', 'down']);
+  });
+
+  it.each([
+    ['run=<img src=x onerror=alert(1)>', /^The link is damaged/],
+    [`run=${'a'.repeat(200_000)}`, /^The link has more than/],
+    [writeLink(randomRun(1, 2), '0.99.0'), /^The link is from Kvorum 0\.99\.0/],
+  ])('explains a doubtful link, %#', LONG, async (fragment, message) => {
+    const { texts } = await open(fragment);
+    expect(await texts('[role=alert]')).toEqual([expect.stringMatching(message)]);
+    expect(await texts('img')).toEqual([]);
+  });
+
+  it('fits both widths, and has no serious fault of accessibility in either theme', LONG, async () => {
+    const { page, press } = await open(
+      writeLink({ ...lessons.find(({ id }) => id === '6b').run, beside: 'sequence-paxos', atMs: 1725 }, RELEASE),
+    );
+    await press('Share');
+    await page.evaluate(AXE);
+    for (const [width, theme] of [
+      [1280, 'dark'],
+      [390, 'light'],
+    ] as const) {
+      await page.setViewport({ width, height: 900 });
+      await page.emulateMediaFeatures([{ name: 'prefers-color-scheme', value: theme }]);
+      await page.waitForSelector(`html[data-theme=${theme}] .proof`);
+      const { violations } = await page.evaluate("axe.run({ preload: false, resultTypes: ['violations'] })");
+      const serious = violations.filter(({ impact }) => impact === 'serious' || impact === 'critical');
+      expect(serious.flatMap(({ id, nodes }) => nodes.map(({ html }) => `${id}: ${html}`))).toEqual([]);
+      expect(await page.evaluate('document.documentElement.scrollWidth')).toBe(width);
+    }
+  });
+
+  it('is served on loopback, and names a port that is taken', LONG, async () => {
+    const server = spawn(process.execPath, [program, 'playground']);
+    onTestFinished(() => void server.kill());
+    const [url, port] = /http:\/\/127\.0\.0\.1:(\d+)\//.exec(String(await once(server.stdout, 'data')));
+    expect(await (await open('', url)).texts('.verdict')).toEqual(['Linearizable: 1 operation']);
+    expect((await fetch(`${url}package.json`)).status).toBe(404);
+    await expect(kvorum('playground', '-p', port)).rejects.toThrow('choose another --port');
+    await expect(kvorum('simulate', '--link', url)).rejects.toThrow('The link is damaged');
+    await expect(kvorum('simulate', '--link', url, '--seed', '2')).rejects.toThrow('leave out --seed');
+  });
+}

@@ -1,0 +1,65 @@
+/** Random plans under every protocol: the view of a run, its proof, and its replay with all checkers. */
+import { expect, it } from 'vitest';
+import { checkHistory } from '../../src/checkers/index.ts';
+import { lessons } from '../../src/playground/lessons.ts';
+import { plansOf } from '../../src/playground/plan.ts';
+import { replay } from '../../src/playground/replay.ts';
+import { Timeline } from '../../src/playground/timeline.ts';
+import { sampleOf, seedsUpTo } from '../sample.ts';
+import { randomRun } from './random-run.ts';
+
+const { chosen: seeds, meta } = sampleOf('seeds', seedsUpTo(96), { quick: 6, change: 24 });
+const lessonPlan = (id: string) => lessons.find((lesson) => lesson.id === id).run.plan;
+
+it.each(seeds)(
+  'plan %i gives the same frame by any route, and passes all checkers',
+  { meta, timeout: 60_000 },
+  (seed) => {
+    const { plan, atMs } = randomRun(seed);
+    const { frame, verdicts } = replay(plan, atMs);
+    expect(verdicts.flatMap(({ complaints }) => complaints)).toEqual([]);
+
+    const wandering = new Timeline(plan);
+    for (const each of [0, 1234, atMs + 3000, 500]) wandering.frameAt(each, 'z');
+    const seen = wandering.frameAt(atMs, 'x');
+    expect({ ...seen, nextMs: 0, electionMs: 0 }).toEqual({ ...frame, nextMs: 0, electionMs: 0 });
+
+    const plain = new Timeline(plan);
+    plain.player.runTo(atMs);
+    expect(frame.traceHash).toBe(plain.run.world.trace.hash);
+    if (frame.verdict.type === 'violation') expect(checkHistory(plain.recording.calls).verdict).toBe('violation');
+  },
+);
+
+it.each(lessons.map(({ id }) => id))('lesson %s passes all checkers', { timeout: 60_000 }, (id) => {
+  const { run } = lessons.find((lesson) => lesson.id === id);
+  for (const plan of plansOf(run))
+    expect(replay(plan, run.atMs).verdicts.flatMap(({ complaints }) => complaints)).toEqual([]);
+});
+
+it('turns red when the stale read returns, with only the operations that prove it', () => {
+  const timeline = new Timeline(lessonPlan('6a'));
+  expect(timeline.frameAt(1299, 'x').verdict.type).toBe('linearizable');
+  const { type, proof } = timeline.frameAt(1301, 'x').verdict;
+  expect([type, ...proof.map(({ request, result }) => `${request}: ${result}`)]).toEqual([
+    'violation',
+    'put x = 1: OK',
+    'put x = 2: OK',
+    'get x (eventual): 1',
+  ]);
+});
+
+it('steps through the same events in both directions', () => {
+  const timeline = new Timeline(lessonPlan('2'));
+  const times = [1200];
+  while (times.length < 20) times.push(timeline.frameAt(times.at(-1), 'x').nextMs);
+  expect(times.slice(1).map((atMs) => timeline.frameAt(atMs, 'x').previousMs)).toEqual(times.slice(0, -1));
+});
+
+it('grows the group when two nodes are added, and says that Raft cannot', () => {
+  const plan = { ...lessonPlan('7'), actions: [1000, 1000].map((atMs) => ({ atMs, type: 'add' })) };
+  expect(new Timeline(plan).frameAt(5000, 'x').ring.partitions[0].toSorted()).toEqual([1, 2, 3, 4, 5]);
+  expect(new Timeline({ ...plan, protocol: 'raft' }).frameAt(1000, 'x').events[0].text).toBe(
+    'The add has no effect: only Sequence Paxos can change its members.',
+  );
+});
