@@ -42,9 +42,9 @@ export function evidenceSection(facts: EvidenceFacts): string {
     [
       `- Failures: ${failures(tally)}`,
       `- Unknown verdicts: ${count(total.unknownVerdicts)}.`,
-      `- Runs made twice: ${count(total.repeated)}, of which ${count(total.repeatedAlike)} gave the same trace hash again.`,
+      `- Runs repeated: ${count(total.repeated)}, of which ${count(total.repeatedAlike)} gave the same trace hash again.`,
       `- Faults by kind: ${pairs(tally.faults)}.`,
-      `- Counted: ${pairs(tally.counts)}.`,
+      `- Events counted: ${pairs(tally.counts)}.`,
       `- Coverage marks: ${marks(tally)}`,
     ],
     extremesTable(tally),
@@ -53,16 +53,7 @@ export function evidenceSection(facts: EvidenceFacts): string {
 }
 
 function scenarioTable({ tally, seeds }: EvidenceFacts): string[] {
-  const head = [
-    'scenario',
-    'seeds',
-    'runs',
-    'passed',
-    'simulated s',
-    's/s per process',
-    'operations checked',
-    'faults',
-  ];
+  const head = ['scenario', 'seeds', 'runs', 'passed', 'simulated s', 'speedup', 'operations checked', 'faults'];
   const row = (name: string, range: string, sums: Omit<ScenarioTally, 'failures' | 'extremes'>): string[] => [
     name,
     range,
@@ -83,8 +74,11 @@ function scenarioTable({ tally, seeds }: EvidenceFacts): string[] {
 
 function extremesTable(tally: Tally): string[] {
   const rows = extremeRows(tally);
-  if (rows.length === 0) return ['Nothing was measured that has a bound.'];
-  return markdownTable([['scenario', 'what', 'measured', 'seed'], ...rows], ['left', 'left', 'right', 'right']);
+  if (rows.length === 0) return ['No times or rates were measured.'];
+  return markdownTable(
+    [['scenario', 'measurement', 'worst case', 'seed'], ...rows],
+    ['left', 'left', 'right', 'right'],
+  );
 }
 
 function failures(tally: Tally): string {

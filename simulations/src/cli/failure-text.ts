@@ -26,7 +26,7 @@ export function failureText(context: Context, { options, detailed }: Task, outco
     `  options: ${optionsText(scenario, options)}`,
     ...complaintLines(outcome),
     // A trace that was asked for was printed already.
-    ...(detailed ? [] : outcome.trace.slice(-TRACE_LINES)).map((line) => `    ${line}`),
+    ...(detailed ? [] : traceLines(outcome)),
     `  replay: ${replayCommand(run)}`,
     `  shrink: ${shrinkCommand(run)}`,
   ];
@@ -48,10 +48,10 @@ export function reducedText(
   const faults = firedFaults(outcome);
   return [
     `SHRUNK ${scenario.name}, seed ${options.seed}, commit ${commit}: ${several(runs, 'run')}, ${duration(tookMs)}` +
-      (cutShort ? ', cut short: it may go further' : ''),
+      (cutShort ? ', stopped early: a smaller run may exist' : ''),
     `  failure: ${failure}`,
     `  options: ${optionsText(scenario, { ...options, without: undefined })}`,
-    `  faults: ${faults.length} of ${firedFaults(before).length}`,
+    `  faults still needed: ${faults.length} of ${firedFaults(before).length}`,
     ...faults.map((deed) => `    ${faultText(deed, options.nodes ?? scenario.nodes)}`),
     ...complaintLines(outcome),
     `  replay: ${replayCommand({ scenario, options, complaints: outcome.complaints })}`,
@@ -59,7 +59,15 @@ export function reducedText(
 }
 
 function complaintLines({ complaints }: Outcome): string[] {
-  return complaints.flatMap((complaint) => complaint.split('\n').map((line) => `  ${line}`));
+  return ['  failed checks:', ...complaints.flatMap((complaint) => complaint.split('\n').map((line) => `    ${line}`))];
+}
+
+function traceLines({ trace }: Outcome): string[] {
+  if (trace.length === 0) return [];
+  return [
+    '  last events, with their simulated time in seconds:',
+    ...trace.slice(-TRACE_LINES).map((line) => `    ${line}`),
+  ];
 }
 
 function optionsText(
@@ -70,13 +78,13 @@ function optionsText(
     `${seconds} simulated seconds of load`,
     several(nodes ?? scenario.nodes, 'node'),
     ...(protocol === undefined ? [] : [`protocol ${protocol}`]),
-    clients === undefined ? 'all clients' : `at most ${several(clients, 'client')}`,
+    ...(clients === undefined ? [] : [`at most ${several(clients, 'client')}`]),
     ...(operations === undefined ? [] : [`at most ${several(operations, 'operation')}`]),
     ...(without === undefined || without.length === 0 ? [] : [`without the faults ${formatRanges(without)}`]),
   ].join(', ');
 }
 
 function faultText({ number, atMs, kind, processes, text }: Deed, nodes: number): string {
-  const where = processes.length === nodes ? 'all' : processes.map(processName).join(', ');
-  return `${number} at ${(atMs / 1000).toFixed(3)} s: ${kind}${where === '' ? '' : `, ${where}`}: ${text}`;
+  const where = processes.length === nodes ? 'all nodes' : processes.map(processName).join(', ');
+  return `fault ${number} at ${(atMs / 1000).toFixed(3)} s: ${kind}${where === '' ? '' : `, ${where}`}: ${text}`;
 }

@@ -29,9 +29,9 @@ export function duration(ms: number): string {
   return `${Math.floor(minutes / 60)} h ${minutes % 60} min`;
 }
 
-/** Simulated time per wall time; a dash where nothing was measured. */
+/** Simulated time per wall time, such as `60x`; a dash where nothing was measured. */
 export function speed(simulatedMs: number, wallMs: number): string {
-  return wallMs === 0 ? '-' : count(simulatedMs / wallMs);
+  return wallMs === 0 ? '-' : `${count(simulatedMs / wallMs)}x`;
 }
 
 export function clockTime(date: Date): string {

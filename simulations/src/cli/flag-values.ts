@@ -61,12 +61,14 @@ export function seedOfCommit(commit: string): number {
 export function nodeCount(text: string): number {
   const value = Number(text);
   if (Number.isSafeInteger(value) && value >= NODES_MIN) return value;
-  throw new InvalidArgumentError(`It takes a whole number from ${NODES_MIN} on: fewer cannot lose a node and go on.`);
+  throw new InvalidArgumentError(
+    `It takes a whole number from ${NODES_MIN} on: a smaller cluster cannot tolerate the loss of a node.`,
+  );
 }
 
 export function protocolName(text: string): string {
   if (protocols.has(text)) return text;
-  throw new InvalidArgumentError(`There is ${[...protocols.keys()].join(', ')}.`);
+  throw new InvalidArgumentError(`Choose one of ${[...protocols.keys()].join(', ')}.`);
 }
 
 export function percentage(text: string): number {

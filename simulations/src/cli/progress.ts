@@ -29,7 +29,7 @@ export function progressText(figures: Figures, elapsedMs: number, now: Date): st
     ...(failures > 0 ? [`${count(failures)} failed`] : []),
     `${count(operations)} operations checked`,
     several(faults, 'fault'),
-    `${speed(figures.simulatedMs - figures.simulatedMsBefore, elapsedMs)} simulated s/s`,
+    `${speed(figures.simulatedMs - figures.simulatedMsBefore, elapsedMs)} real time`,
     ...(leftMs === undefined ? [] : [`ends ${clockTime(new Date(now.getTime() + leftMs))}, in ${duration(leftMs)}`]),
   ].join(', ');
 }

@@ -6,6 +6,17 @@ import type { Outcome } from './task.ts';
 /** What fewer of a hundred runs reach is worth a line. */
 const RARE_PERCENT = 2;
 const MARK = /^mark /;
+const COMBINATION = /^(.+), (\w+ log): (.+) of (its leader|another)$/;
+
+const terms: Readonly<Record<string, string>> = {
+  leads: 'leader',
+  follows: 'follower',
+  'sees no leader': 'leaderless replica',
+  'open log': 'uncommitted entries',
+  'trimmed log': 'a compacted log',
+  'decided log': 'a fully committed log',
+  another: 'another node',
+};
 
 export class Reach {
   readonly #runs = new Map<string, number>();
@@ -24,11 +35,20 @@ export class Reach {
       .sort(([, a], [, b]) => a - b);
     return [
       '',
-      `reached: ${several(marks, 'coverage mark')}, ${several(this.#runs.size - marks, 'pair')} of a state and a message`,
+      `coverage: ${several(marks, 'coverage mark')} hit, ${several(this.#runs.size - marks, 'combination')} of replica state and received message`,
+      ...(rare.length === 0 ? [] : [`reached by fewer than ${RARE_PERCENT} % of the runs:`]),
       ...textTable(
-        rare.map(([name, runs]) => [name, `${several(runs, 'run')}`]),
+        rare.map(([name, runs]) => [labelOf(name), `${several(runs, 'run')}`]),
         ['left', 'right'],
       ).map((line) => `  ${line}`),
     ];
   }
+}
+
+/** Spells out a name of `Reached`, such as `follows, open log: accept of its leader`. */
+function labelOf(name: string): string {
+  const [, role = '', log = '', message, sender = ''] = COMBINATION.exec(name) ?? [];
+  if (message === undefined) return name.replace(MARK, 'coverage mark ');
+  const term = (word: string): string => terms[word] ?? word;
+  return `${term(role)} with ${term(log)} receives "${message}" from ${term(sender)}`;
 }

@@ -45,7 +45,7 @@ export async function simulate(flags: Flags, surroundings: Surroundings): Promis
   let failing: Failing | undefined;
   let drawn = true;
   if (flags.seedOf !== undefined) {
-    output.print([`seeds from ${flags.seed} on, by commit ${flags.seedOf}: --seed ${flags.seed} runs them again`]);
+    output.print([`first seed ${flags.seed}, derived from commit ${flags.seedOf}; repeat with --seed ${flags.seed}`]);
   }
   if (flags.unsuited.length > 0) output.print(flags.unsuited);
   const steering = flags.steer ? new Steering(batches) : undefined;
@@ -109,7 +109,7 @@ function draw({ chosen, pictures }: Flags, { output, commit }: Surroundings, tas
   const { traceHash, written, problems } = writePictures(scenario, task.options, commit, pictures);
   output.print([...written.map((file) => `wrote ${file}`), ...problems.map((problem) => `FAILED: ${problem}`)]);
   if (traceHash === outcome.traceHash) return problems.length === 0;
-  output.print([`FAILED: what was drawn is another run, with the trace hash ${traceHash}`]);
+  output.print([`FAILED: the report shows a different run, with the trace hash ${traceHash}`]);
   return false;
 }
 

@@ -1,11 +1,14 @@
 /**
  * What came of many runs, for the terminal.
  */
+import { countDescriptions } from './count-labels.ts';
+import { faultDescriptions } from './fault-descriptions.ts';
 import { count, duration, several, speed } from './figures.ts';
 import { formatRanges } from './number-ranges.ts';
 import { textTable } from './table.ts';
 import type { ScenarioTally, Tally } from './tally.ts';
 import { extremeRows, failedSeeds, marksNeverHit, totalOf } from './tally.ts';
+import { wrap } from './wrap.ts';
 
 export interface SummarySettings {
   /** Runs that were asked for. */
@@ -21,16 +24,18 @@ export function summaryText(tally: Tally, { wanted, wallMs, processes }: Summary
   return [
     '',
     ...scenarioTable(tally),
-    ...section('nearest to a bound', extremesTable(tally)),
-    ...section('faults by kind', pairs(tally.faults)),
-    ...section('counted', pairs(tally.counts)),
-    ...section('coverage marks', markLines(tally)),
+    ...section('worst case of each measurement, in simulated time', extremesTable(tally)),
+    ...section('faults injected', pairs(tally.faults, faultDescriptions)),
+    ...section('events counted', pairs(tally.counts, countDescriptions)),
+    ...section('coverage marks: rare branches of the code, and how often each ran', markLines(tally)),
     ...section('failed seeds', failedLines(tally)),
     '',
     ...(total.repeated === 0
       ? []
-      : [`${several(total.repeated, 'run')} made twice, ${count(total.repeatedAlike)} with the same trace hash`]),
-    `${stopped}${verdict(total)}; ${duration(wallMs)}${places}, ${speed(total.simulatedMs, wallMs)} simulated s/s`,
+      : [
+          `determinism check: ${several(total.repeated, 'run')} repeated, ${count(total.repeatedAlike)} with the same trace hash`,
+        ]),
+    `${stopped}${verdict(total)}; took ${duration(wallMs)}${places}, ${speed(total.simulatedMs, wallMs)} real time`,
   ];
 }
 
@@ -41,14 +46,14 @@ function verdict({ runs, passed }: Pick<ScenarioTally, 'runs' | 'passed'>): stri
 }
 
 function scenarioTable(tally: Tally): string[] {
-  const head = ['scenario', 'passed', 'operations checked', 'unknown', 'faults', 'simulated s', 's/s per process'];
+  const head = ['scenario', 'runs passed', 'operations checked', 'inconclusive', 'faults', 'simulated time', 'speedup'];
   const row = (name: string, sums: Omit<ScenarioTally, 'failures' | 'extremes'>): string[] => [
     name,
     `${count(sums.passed)} of ${count(sums.runs)}`,
     count(sums.operations),
     count(sums.unknownVerdicts),
     count(sums.faults),
-    count(sums.simulatedMs / 1000),
+    `${count(sums.simulatedMs / 1000)} s`,
     speed(sums.simulatedMs, sums.tookMs),
   ];
   const rows = Object.entries(tally.scenarios).map(([name, sums]) => row(name, sums));
@@ -64,7 +69,7 @@ function extremesTable(tally: Tally): string[] {
 function markLines(tally: Tally): string[] {
   const never = marksNeverHit(tally);
   const hit = Object.fromEntries(Object.entries(tally.marks).filter(([, hits]) => hits > 0));
-  return never.length === 0 ? pairs(hit) : [...pairs(hit), `never hit: ${never.join(', ')}`];
+  return never.length === 0 ? pairs(hit) : [...pairs(hit), ...wrap(`never hit: ${never.join(', ')}`, '  ')];
 }
 
 function failedLines(tally: Tally): string[] {
@@ -74,12 +79,15 @@ function failedLines(tally: Tally): string[] {
     .map(({ name, seeds }) => `${name}: ${formatRanges(seeds)}`);
 }
 
-/** Names and numbers in two columns, the names in order. */
-function pairs(values: Readonly<Record<string, number>>): string[] {
+/** Names in order, each with its number and its description, if it has one. */
+function pairs(
+  values: Readonly<Record<string, number>>,
+  descriptions: Readonly<Record<string, string>> = {},
+): string[] {
   const rows = Object.entries(values)
     .sort(([a], [b]) => (a < b ? -1 : 1))
-    .map(([name, value]) => [name, count(value)]);
-  return textTable(rows, ['left', 'right']);
+    .map(([name, value]) => [name, count(value), descriptions[name] ?? '']);
+  return textTable(rows, ['left', 'right', 'left']);
 }
 
 function section(title: string, lines: readonly string[]): string[] {

@@ -3,6 +3,7 @@
  */
 import { faultKinds } from '../faults/nemesis.ts';
 import { complaintKind } from './complaint-kind.ts';
+import { measurementLabel } from './count-labels.ts';
 import { milliseconds, percent } from './figures.ts';
 import type { Outcome, Task } from './task.ts';
 
@@ -123,12 +124,14 @@ function note(extremes: Record<string, Extreme>, name: string, extreme: Extreme)
   if (further > 0 || (further === 0 && extreme.seed < (before?.seed ?? 0))) extremes[name] = extreme;
 }
 
-/** A row for each: such as `longest progress after healing`, `300 ms`, and the seed. */
+/** A row for each: such as `max write outage after a fault`, `300 ms`, and the seed. */
 export function extremeRows(tally: Tally): [scenario: string, name: string, value: string, seed: string][] {
   return Object.entries(tally.scenarios).flatMap(([scenario, { extremes }]) =>
     Object.entries(extremes).map(([name, { value, seed }]): [string, string, string, string] => {
-      if (TIME.test(name)) return [scenario, `longest ${name.replace(TIME, '')}`, milliseconds(value), `${seed}`];
-      return [scenario, `least ${name.replace(SHARE, '')}`, percent(value), `${seed}`];
+      const label = measurementLabel(name);
+      if (TIME.test(name)) return [scenario, `max ${label}`, milliseconds(value), `${seed}`];
+      // The ideal throughput is an estimate, which a run may exceed.
+      return [scenario, `min ${label}`, percent(Math.min(1, value)), `${seed}`];
     }),
   );
 }

@@ -128,7 +128,7 @@ describe('simulate', () => {
     ['--scenario xyzzy', /no such scenario. "npm run simulate -- --list"/],
     ['--scenario=', /no such scenario. "npm run simulate -- --list" shows all/],
     ['chaos-3', /unexpected "chaos-3": .* "npm run simulate -- --scenario chaos-3"/],
-    ['--nodes 2', /whole number from 3 on: fewer cannot lose a node and go on/],
+    ['--nodes 2', /whole number from 3 on: a smaller cluster cannot tolerate the loss of a node/],
     ['--seed 4294967290 --seeds 7', /--seed and --seeds lead to 4294967296: seeds end at 4294967295/],
     ['--seed 4294967296', /lead to 4294967296: seeds end/],
     ['--require-operations 0', /whole number from 1 on/],

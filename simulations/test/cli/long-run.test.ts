@@ -114,7 +114,7 @@ describe('a long run', () => {
 
   it('makes one run in twenty twice, of each scenario', async () => {
     await ran(Infinity);
-    expect(evidence()).toContain('- Runs made twice: 4, of which 4 gave the same trace hash again.');
+    expect(evidence()).toContain('- Runs repeated: 4, of which 4 gave the same trace hash again.');
   });
 
   it.each([
@@ -170,7 +170,7 @@ describe('what is written down', () => {
     expect(text).toContain('- Unknown verdicts: 2.\n');
     expect(text).toContain('- Faults by kind: crash 160, cut 80.\n');
     expect(text).toContain('- Coverage marks: busy 80; never hit: none.\n');
-    expect(text).toContain('| chaos-5  | longest progress after healing |    30 ms |   22 |');
+    expect(text).toContain('| chaos-5  | max write outage after the last fault ends |      30 ms |   22 |');
     expect(await check(text, { parser: 'markdown', printWidth: 120 })).toBe(true);
   });
 

@@ -19,7 +19,7 @@ describe('progress', () => {
 
   it('tells seeds, operations, faults, speed and the end', () => {
     expect(progressText(figures, 57_000, now)).toBe(
-      'chaos-3, seed 57: 57 of 500 seeds, 612,345 operations checked, 1,234 faults, 60 simulated s/s, ends 14:37, in 7 min',
+      'chaos-3, seed 57: 57 of 500 seeds, 612,345 operations checked, 1,234 faults, 60x real time, ends 14:37, in 7 min',
     );
   });
 
@@ -29,7 +29,7 @@ describe('progress', () => {
 
   it('estimates from what this part of the run did', () => {
     const text = progressText({ ...figures, doneBefore: 47, simulatedMsBefore: 2_820_000 }, 10_000, now);
-    expect(text).toContain('60 simulated s/s, ends 14:37, in 7 min');
+    expect(text).toContain('60x real time, ends 14:37, in 7 min');
   });
 });
 

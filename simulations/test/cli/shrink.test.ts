@@ -56,8 +56,8 @@ describe('a run that fails when two faults both happened', () => {
   it('is replayed by the command that is printed', async () => {
     const { first, result } = await reduced(scenario, { seed: 5, seconds: 20 });
     const text = reducedText({ scenario, commit: 'abc1234' }, first.outcome, result, 1500).join('\n');
-    expect(text).toContain('faults: 2 of 40');
-    expect(text).toMatch(/ {4}9 at [\d.]+ s: clock-jump, .*\n {4}20 at [\d.]+ s: clock-jump/);
+    expect(text).toContain('faults still needed: 2 of 40');
+    expect(text).toMatch(/ {4}fault 9 at [\d.]+ s: clock-jump, .*\n {4}fault 20 at [\d.]+ s: clock-jump/);
     expect(text).toContain(
       'replay: npm run simulate -- --scenario faulty --seed 5 --seconds 11 --nodes 3 --clients 1 --without 0-8,10-19,21 --trace',
     );
@@ -111,9 +111,9 @@ it('lists the faults that happened, also those that waited for their moment', as
   const result = await shrink({ options, outcome }, { nodes: 5, run: () => Promise.resolve(undefined) });
   expect(outcome.deeds).toHaveLength(3);
   const text = reducedText({ scenario, commit: 'abc1234' }, outcome, result, 1500);
-  expect(text).toContain('  faults: 1 of 1');
+  expect(text).toContain('  faults still needed: 1 of 1');
   expect(text.filter((line) => line.includes(' s: crash'))).toEqual([
-    expect.stringMatching(/^ {4}0 at .*: power off 0 ms after "turn: ended"$/),
+    expect.stringMatching(/^ {4}fault 0 at .*: power off 0 ms after "turn: ended"$/),
   ]);
 });
 

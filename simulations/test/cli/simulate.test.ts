@@ -50,12 +50,12 @@ describe('simulate', () => {
     const { status, text } = await simulated({}, () => outcomeOf());
     expect(status).toBe(0);
     expect(text).toContain('all 30 runs passed');
-    expect(text).toContain('3 runs made twice, 3 with the same trace hash');
+    expect(text).toContain('determinism check: 3 runs repeated, 3 with the same trace hash');
   });
 
   it('tells which seeds they are that come from the commit', async () => {
     const { text } = await simulated({ seed: 7000, seedOf: 'abc1234', seeds: 2 }, () => outcomeOf());
-    expect(text).toContain('seeds from 7000 on, by commit abc1234: --seed 7000 runs them again');
+    expect(text).toContain('first seed 7000, derived from commit abc1234; repeat with --seed 7000');
   });
 
   it('tells a failure with what replays and what shrinks it', async () => {
@@ -66,9 +66,11 @@ describe('simulate', () => {
     expect(text).toContain(
       [
         'FAILED chaos-3, seed 17, commit abc1234, trace hash 0badcafe',
-        '  options: 9 simulated seconds of load, 5 nodes, all clients',
-        '  it failed',
-        '  in detail',
+        '  options: 9 simulated seconds of load, 5 nodes',
+        '  failed checks:',
+        '    it failed',
+        '    in detail',
+        '  last events, with their simulated time in seconds:',
         '    1.0 a line',
         '  replay: npm run simulate -- --scenario chaos-3 --seed 17 --seconds 9 --nodes 5 --trace',
         '  shrink: npm run simulate -- --scenario chaos-3 --seed 17 --seconds 9 --nodes 5 --shrink',

@@ -73,12 +73,15 @@ describe('branches as flags', () => {
 
 it('what is rare is told with the number of runs that reached it', () => {
   const reach = new Reach();
+  const rare = { 'mark log-cut': 9, 'follows, open log: accept of another': 9 };
   for (let run = 0; run < 100; run += 1) {
-    reach.add(outcomeOf({ reached: { common: 1, ...(run === 50 ? { 'mark log-cut': 9 } : {}) } }));
+    reach.add(outcomeOf({ reached: { common: 1, ...(run === 50 ? rare : {}) } }));
   }
   expect(reach.text()).toEqual([
     '',
-    'reached: 1 coverage mark, 1 pair of a state and a message',
-    '  mark log-cut  1 run',
+    'coverage: 1 coverage mark hit, 2 combinations of replica state and received message',
+    'reached by fewer than 2 % of the runs:',
+    '  coverage mark log-cut                                                  1 run',
+    '  follower with uncommitted entries receives "accept" from another node  1 run',
   ]);
 });

@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import { summaryText } from '../../src/cli/summary.ts';
 import type { Tally } from '../../src/cli/tally.ts';
-import { addOutcome, emptyTally, marksNeverHit, totalOf } from '../../src/cli/tally.ts';
+import { addOutcome, emptyTally, extremeRows, marksNeverHit, totalOf } from '../../src/cli/tally.ts';
 import type { Outcome } from '../../src/cli/task.ts';
 import { outcomeOf, taskOf } from './outcomes.ts';
 
@@ -57,30 +57,30 @@ describe('a tally', () => {
 });
 
 describe('a summary', () => {
-  it('has a row per scenario, what came nearest to a bound, faults, marks and the seeds that failed', () => {
+  it('has a row per scenario, the worst measurements, faults, marks and the seeds that failed', () => {
     const text = summaryText(tallied(), { wanted: 5, wallMs: 2000, processes: 2 });
     expect(text).toEqual([
       '',
-      'scenario  passed  operations checked  unknown  faults  simulated s  s/s per process',
-      'chaos-3   2 of 3               3,000        1       9          210              700',
-      'chaos-5   1 of 2               2,000        0   1,503          140              700',
-      'all       3 of 5               5,000        1   1,512          350              700',
+      'scenario  runs passed  operations checked  inconclusive  faults  simulated time  speedup',
+      'chaos-3        2 of 3               3,000             1       9           210 s     700x',
+      'chaos-5        1 of 2               2,000             0   1,503           140 s     700x',
+      'all            3 of 5               5,000             1   1,512           350 s     700x',
       '',
-      'nearest to a bound',
-      '  chaos-3  longest progress after healing  300 ms  seed 2',
-      '  chaos-3  least answered                    50 %  seed 2',
-      '  chaos-5  longest progress after healing   10 ms  seed 1',
-      '  chaos-5  least answered                    90 %  seed 1',
+      'worst case of each measurement, in simulated time',
+      '  chaos-3  max write outage after the last fault ends  300 ms  seed 2',
+      '  chaos-3  min answered                                  50 %  seed 2',
+      '  chaos-5  max write outage after the last fault ends   10 ms  seed 1',
+      '  chaos-5  min answered                                  90 %  seed 1',
       '',
-      'faults by kind',
-      '  crash      8',
-      '  cut        4',
-      '  pause  1,500',
+      'faults injected',
+      '  crash      8  A node loses power, or its process is killed.',
+      '  cut        4  Links between nodes drop all messages in both directions.',
+      "  pause  1,500  A node's process is paused, as by a long garbage collection.",
       '',
-      'counted',
-      '  lost  27',
+      'events counted',
+      '  lost  27  messages lost',
       '',
-      'coverage marks',
+      'coverage marks: rare branches of the code, and how often each ran',
       '  log-cut  45',
       '  never hit: busy',
       '',
@@ -88,14 +88,23 @@ describe('a summary', () => {
       '  chaos-3: 3',
       '  chaos-5: 2',
       '',
-      '2 runs made twice, 1 with the same trace hash',
-      '2 runs of 5 failed; 2.0 s on 2 processes, 175 simulated s/s',
+      'determinism check: 2 runs repeated, 1 with the same trace hash',
+      '2 runs of 5 failed; took 2.0 s on 2 processes, 175x real time',
+    ]);
+  });
+
+  it('labels measurements in standard terms, and shows no share above 100 %', () => {
+    const counts = { 'longest gap ms': 204, 'answered under faults share': 1.03, 'latency of a cold get ms': 7 };
+    expect(extremeRows(tallied([['chaos-3', 4, outcomeOf({ counts })]]))).toEqual([
+      ['chaos-3', 'max write outage after a fault', '204 ms', '4'],
+      ['chaos-3', 'min throughput during faults relative to the ideal', '100 %', '4'],
+      ['chaos-3', 'max latency of a get that reads from disk', '7 ms', '4'],
     ]);
   });
 
   it('says when not everything ran', () => {
     const text = summaryText(tallied(), { wanted: 90, wallMs: 2000, processes: 1 });
-    expect(text.at(-1)).toBe('stopped after 5 of 90 runs, 2 runs of 5 failed; 2.0 s, 175 simulated s/s');
+    expect(text.at(-1)).toBe('stopped after 5 of 90 runs, 2 runs of 5 failed; took 2.0 s, 175x real time');
     expect(summaryText(emptyTally(), { wanted: 9, wallMs: 0, processes: 1 }).at(-1)).toMatch(/nothing ran/);
   });
 });
