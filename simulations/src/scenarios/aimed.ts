@@ -182,7 +182,7 @@ const strokes: readonly Stroke[] = [
 function aimedAt(nodes: number): Scenario {
   return {
     name: `aimed-${nodes}`,
-    summary: 'under heavy load, faults strike while a leader changes, a snapshot moves, or entries are on their way',
+    summary: 'under heavy load, faults are timed to hit elections, snapshot transfers and log replication',
     nodes,
     replication: nodes,
     partitions: 1,

@@ -8,8 +8,7 @@ import type { World } from '../world/world.ts';
 
 export const formation: Scenario = {
   name: 'formation',
-  summary:
-    'nodes start in any order, some die while the cluster is formed and are started again; one cluster comes of it',
+  summary: 'nodes start in any order, and some crash and restart during bootstrap; exactly one cluster forms',
   nodes: 5,
   replication: 3,
   seconds: 5,
@@ -44,7 +43,7 @@ const HEARTBEAT_MS_MAX = 2 * defaultTimings.heartbeatRoundMs;
 export const steadyLoad: Scenario = {
   name: 'steady-load',
   summary:
-    'no faults: nodes hear of each other in time, every operation succeeds, leaders stay, and are spread over the nodes',
+    'no faults; heartbeats arrive in time, every operation succeeds, and leaders are stable and spread over the nodes',
   nodes: 3,
   seconds: 20,
   run(run) {
@@ -68,7 +67,7 @@ const FRAMES_PER_ROUND_MAX = 15;
 
 export const manyNodes: Scenario = {
   name: 'many-nodes',
-  summary: 'a hundred nodes: one that has nothing to do hears of few others all the time, and all of them serve',
+  summary: '100 nodes; an idle node exchanges heartbeats with only a few others, and all nodes serve requests',
   nodes: 100,
   replication: 3,
   partitions: 100,
@@ -126,7 +125,7 @@ function leaders(world: World): string[] {
 
 export const littleUnflushed: Scenario = {
   name: 'little-unflushed',
-  summary: 'a group may hardly have anything that is not in its state storage: it is flushed at once, and writes go on',
+  summary: 'the limit on unflushed state is tiny, which forces constant flushes; writes continue',
   nodes: 3,
   partitions: 1,
   seconds: 10,
@@ -167,7 +166,7 @@ function slowAnswers(name: string, summary: string, okShareMin: number, slow: (r
 
 export const distantNodes = slowAnswers(
   'distant-nodes',
-  'a frame takes 320 ms from any node to any other: the leaders stay, and the cluster serves',
+  'every message between nodes takes 320 ms; leaders are stable and the cluster stays available',
   0.01,
   ({ world, nemesis }) => {
     for (const from of world.processes)
@@ -177,7 +176,7 @@ export const distantNodes = slowAnswers(
 
 export const busyMachine = slowAnswers(
   'busy-machine',
-  'whatever is sent waits for the processor, up to 100 ms: the leaders stay, and the cluster serves',
+  'messages are delayed by up to 100 ms, as on an overloaded CPU; leaders are stable and the cluster stays available',
   0.05,
   ({ nemesis }) => nemesis.noise({ ...calmNetwork, delayUs: [100, 100_000] }),
 );

@@ -26,7 +26,7 @@ export const BURST_OPERATIONS = 48;
 function chaosOf(shape: Pick<Scenario, 'name' | 'nodes' | 'replication' | 'partitions'>): Scenario {
   return {
     ...shape,
-    summary: `a mix of all faults that each seed picks for itself; then all heals; then a partial partition stays (groups of ${shape.replication ?? 3})`,
+    summary: `a random mix of all faults, then recovery, then a lasting partial partition (replication factor ${shape.replication ?? 3})`,
     seconds: 60,
     mixed: true,
     unsuited: ({ name }) =>
@@ -84,7 +84,7 @@ export const SILENCE_MS = 1000;
 export const chaosLearners: Scenario = {
   name: 'chaos-learners',
   summary:
-    'again and again a node comes back with an older copy of its data, or without its log and state, amid faults that pass: it catches up, and nothing is lost',
+    'nodes repeatedly restart with outdated or missing data, amid transient faults; they catch up, and nothing is lost',
   nodes: 3,
   partitions: 3,
   seconds: 30,

@@ -21,7 +21,7 @@ const STALLED_DISK_GAP_MS_MAX = 3000;
 export const leaderCrash: Scenario = {
   name: 'leader-crash',
   summary:
-    'the leader of a group dies under load, again and again; another one leads within 400 ms, or 200 ms if its machine is still there, and writes go on',
+    'the leader crashes repeatedly under load; a new one is elected within 400 ms, or 200 ms if only its process died',
   nodes: 3,
   partitions: 1,
   seconds: 20,
@@ -59,7 +59,7 @@ export const leaderCrash: Scenario = {
 export const stalledDisk: Scenario = {
   name: 'stalled-disk',
   summary:
-    'the disk of a leader hangs, the node itself goes on; another one leads within 3 s, and it catches up afterwards',
+    "the leader's disk hangs while its process runs; a new leader is elected within 3 s, and the old one catches up",
   nodes: 3,
   partitions: 1,
   seconds: 10,
@@ -81,7 +81,7 @@ export const stalledDisk: Scenario = {
 
 export const followerCrash: Scenario = {
   name: 'follower-crash',
-  summary: 'a follower dies, misses writes and returns; nobody notices, and it catches up',
+  summary: 'a follower crashes, misses writes and restarts; clients are unaffected, and it catches up',
   nodes: 3,
   partitions: 1,
   seconds: 20,
@@ -106,8 +106,7 @@ export const followerCrash: Scenario = {
 
 export const snapshotCatchUp: Scenario = {
   name: 'snapshot-catch-up',
-  summary:
-    'a follower is away until the log no longer reaches back to where it stopped; it is brought up by a snapshot',
+  summary: 'a follower is down until the entries that it needs are compacted; it catches up from a snapshot',
   nodes: 3,
   partitions: 1,
   seconds: 10,
@@ -137,7 +136,7 @@ export const snapshotCatchUp: Scenario = {
 
 export const restartOfAll: Scenario = {
   name: 'restart-of-all',
-  summary: 'all nodes lose power at the same moment, several times; every acknowledged write is there afterwards',
+  summary: 'all nodes lose power at once, several times; no acknowledged write is lost',
   nodes: 3,
   seconds: 20,
   run(run) {
@@ -172,8 +171,7 @@ function readOutcome(run: Run): string | undefined {
 
 export const majorityLoss: Scenario = {
   name: 'majority-loss',
-  summary:
-    'a majority dies: nothing is acknowledged meanwhile, clients hear that it is unavailable; it returns: all goes on, nothing is lost',
+  summary: 'a majority crashes; no write is acknowledged until it restarts, and none is lost',
   nodes: 5,
   replication: 5,
   partitions: 2,
@@ -183,8 +181,7 @@ export const majorityLoss: Scenario = {
 
 export const followersDie: Scenario = {
   name: 'followers-die',
-  summary:
-    'all followers of a leader die: it acknowledges nothing more, says that it is unavailable, and goes on when they are back',
+  summary: 'all followers crash; the leader acknowledges no write and reports unavailability until they restart',
   nodes: 3,
   partitions: 1,
   seconds: 20,
@@ -214,7 +211,7 @@ function loseMajority(run: Run, choose: (run: Run) => readonly ProcessId[]): voi
 
 export const rollingRestart: Scenario = {
   name: 'rolling-restart',
-  summary: 'each node is restarted in turn, with the others up; the cluster serves all the time',
+  summary: 'the nodes restart one at a time; the cluster stays available',
   nodes: 3,
   seconds: 20,
   run(run) {
@@ -243,7 +240,7 @@ export const LEARNT_MS_MAX = 3000;
 export const olderCopy: Scenario = {
   name: 'older-copy',
   summary:
-    'a node comes back with an older copy of its data, and with one that lacks what it forgot: it does not vote before it has caught up, and nothing is lost',
+    'a node restarts from an older copy of its data; it does not vote until it has caught up, and nothing is lost',
   nodes: 3,
   partitions: 1,
   seconds: 5,
@@ -283,8 +280,7 @@ function lacksLearners({ hasLearners }: ReplicationProtocol): string | undefined
 
 export const repairedDisk: Scenario = {
   name: 'repaired-disk',
-  summary:
-    'a node comes back without its log and its state, and gets both from the others while they serve and crash; then the next one',
+  summary: 'one node after another restarts without its log and state, and recovers both while other nodes crash',
   unsuited: lacksLearners,
   nodes: 3,
   partitions: 2,
@@ -308,7 +304,7 @@ export const repairedDisk: Scenario = {
 export const replacedNode: Scenario = {
   name: 'replaced-node',
   summary:
-    'a node loses its disk, and a new one takes its place while the others serve and crash; when the lost disk turns up, nobody counts on what is on it',
+    'a new node replaces one that lost its disk, amid crashes; when the old disk reappears, its data is not trusted',
   unsuited: lacksLearners,
   nodes: 3,
   partitions: 2,
@@ -344,8 +340,7 @@ export const replacedNode: Scenario = {
 
 export const twoReplacedNodes: Scenario = {
   name: 'two-replaced-nodes',
-  summary:
-    'two of five nodes lose their disks at once, and two new ones take their places: each learns from all others, and so from the other one',
+  summary: 'two of five nodes lose their disks at once and are replaced; each new node catches up from all other nodes',
   unsuited: lacksLearners,
   nodes: 5,
   replication: 5,

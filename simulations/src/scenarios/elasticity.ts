@@ -108,7 +108,7 @@ const twoDeaths: Scenario = {
 const flappingNode: Scenario = {
   ...elastic,
   name: 'flapping-node',
-  summary: 'a node is down or cut off most of the time, but never for as long as --dead-after: nothing moves',
+  summary: 'a node is down or partitioned most of the time, but never for as long as --dead-after; no replica moves',
   nodes: 4,
   spares: 1,
   seconds: 30,
@@ -135,7 +135,8 @@ const flappingNode: Scenario = {
 const zoneLoss: Scenario = {
   ...elastic,
   name: 'zone-loss',
-  summary: '100 nodes in three zones lose a zone: every group goes on, and is rebuilt in the other zones (on demand)',
+  summary:
+    '100 nodes in three zones lose a zone; every group stays available and is rebuilt in the other zones (on demand)',
   onDemand: true,
   nodes: 100,
   zones: 3,

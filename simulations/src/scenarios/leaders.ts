@@ -22,8 +22,7 @@ const FIRST_ELECTIONS_MS = 1000;
 
 export const leadersComeHome: Scenario = {
   name: 'leaders-come-home',
-  summary:
-    'nodes die and return; each leads its share again within 10 s, no group is moved twice in that time, and clients do not notice',
+  summary: 'nodes crash and restart; leaders are rebalanced within 10 s, no group twice, and clients are unaffected',
   nodes: 3,
   partitions: 5,
   seconds: 20,
@@ -83,7 +82,7 @@ const SHUTDOWN_MS_MAX = 500;
 export const shutdown: Scenario = {
   name: 'shutdown',
   summary:
-    'each node is shut down in turn and started again; the others lead before it is gone, and no client waits for an election',
+    'the nodes shut down gracefully one at a time; each transfers leadership first, so no client waits for an election',
   nodes: 3,
   partitions: 5,
   seconds: 20,
@@ -132,8 +131,7 @@ const STANDSTILL_GAP_MS_MAX = 400;
 
 export const standstills: Scenario = {
   name: 'standstills',
-  summary:
-    'the node that leads most is paused for less than a second, again and again; each time others lead as soon as the first time',
+  summary: 'the node that leads most groups is repeatedly paused for under a second; failover does not get slower',
   nodes: 3,
   partitions: 5,
   seconds: 20,

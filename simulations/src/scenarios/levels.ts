@@ -29,7 +29,7 @@ function levelsOf(
 ): Scenario {
   return {
     ...shape,
-    summary: 'a mix of faults while clients read at every consistency level, from any member of the groups',
+    summary: 'random faults while clients read at every consistency level, from any replica',
     seconds: 30,
     mixed: true,
     run(run) {
@@ -118,7 +118,7 @@ const READ_TIMEOUT_MS = 2000;
 const weakerAnswers: Scenario = {
   name: 'weaker-answers',
   summary:
-    'nodes are cut off with a client, one after the other: a read that takes whatever there is gets it, at every level',
+    'one node after another is partitioned with a client; reads that allow a fallback to a weaker level still succeed',
   nodes: 3,
   partitions: 2,
   seconds: 20,
@@ -168,7 +168,8 @@ const weakerAnswers: Scenario = {
 /** A page is a read of each key between its ends, at one revision. */
 const pages: Scenario = {
   ...levelsOf({ name: 'pages-3', nodes: 3, partitions: 2 }, { ...everyLevel, keys: 12, pages: 0.6 }),
-  summary: 'a mix of faults while clients read pages of keys in order, at every level: each is of one moment',
+  summary:
+    'random faults while clients scan pages of keys at every consistency level; each page is a consistent snapshot',
 };
 
 const exports: Scenario = {
@@ -176,7 +177,7 @@ const exports: Scenario = {
     { name: 'exports-3', nodes: 3, partitions: 2, limits: () => ({ exportPageBytes: 60 }) },
     { ...everyLevel, keys: 16, exports: 0.2 },
   ),
-  summary: 'a mix of faults while clients export whole groups, page by page: each export is of one moment',
+  summary: 'random faults while clients export whole groups page by page; each export is a consistent snapshot',
 };
 
 const ofLevels: readonly Scenario[] = [
@@ -191,7 +192,7 @@ const ofLevels: readonly Scenario[] = [
   oldNews(
     {
       name: 'slow-news',
-      summary: 'members hear of the leader with delay, and still serve no read that is older than it may be',
+      summary: "followers receive the leader's messages late; no read is staler than its level allows",
       partitions: 1,
     },
     () => ({ clients: 12, keys: 2, pauseMsMax: 40, levels: ['bounded'] }),
@@ -200,7 +201,8 @@ const ofLevels: readonly Scenario[] = [
   oldNews(
     {
       name: 'late-members',
-      summary: 'a member hears nothing of the leader, and what it gives to eventual reads is old, but was written once',
+      summary:
+        'a follower receives nothing from the leader; its eventual reads are stale, but return only values that were written',
       partitions: 1,
     },
     () => ({ clients: 12, keys: 2, pauseMsMax: 20, levels: ['eventual'] }),
@@ -209,7 +211,7 @@ const ofLevels: readonly Scenario[] = [
   oldNews(
     {
       name: 'one-leader-unheard',
-      summary: 'a member hears of some groups and not of others, and still nobody sees an effect without its cause',
+      summary: 'a node receives the updates of only some groups; causal consistency holds across groups',
       partitions: 4,
     },
     // One level in a run: a read at the other would take its client away from a member that is behind.
@@ -226,7 +228,7 @@ const ofLevels: readonly Scenario[] = [
   oldNews(
     {
       name: 'transactions-unheard',
-      summary: 'a member has not heard of a transaction across groups, and still shows nobody half of it',
+      summary: 'a replica misses a transaction across groups; no client sees a part of it',
       partitions: 3,
     },
     ({ random }) => ({
@@ -245,7 +247,7 @@ const ofLevels: readonly Scenario[] = [
     {
       name: 'deleted-keys',
       summary:
-        'keys come and go, and who has seen that one is gone does not see it again at a member that has not heard of it',
+        'keys are created and deleted; a client that has seen a deletion never sees the key again at a lagging replica',
       partitions: 1,
       // Clients take each other's sessions away, and remember what they have seen all the same.
       limits: () => ({ sessionsPerGroupMax: 3 }),

@@ -15,7 +15,7 @@ const COMMAND_BYTES = 64;
 
 export const limits: Scenario = {
   name: 'chaos-limits',
-  summary: 'a mix of faults in groups of one to five, with limits as small as they can be, keys and values at theirs',
+  summary: 'random faults in groups of one to five replicas, with minimal limits and maximum-size keys and values',
   nodes: 5,
   seconds: 60,
   mixed: true,

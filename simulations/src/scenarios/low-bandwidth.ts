@@ -15,7 +15,7 @@ const OVERHEAD_MAX = 1.2;
 export const lowBandwidth: Scenario = {
   name: 'low-bandwidth',
   summary:
-    'over links of 400 kbit/s a follower catches up by log or snapshot, and large values are written and read: every byte is sent once, and the leader stays',
+    'links carry 400 kbit/s while a follower catches up and values are large; no data is resent, and the leader is stable',
   nodes: 3,
   partitions: 1,
   seconds: 1,

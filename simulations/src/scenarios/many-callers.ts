@@ -20,7 +20,7 @@ const SPOILT_SHARE = 0.02;
 export const manyCallers: Scenario = {
   name: 'many-callers',
   summary:
-    'sixty callers of one client stay together; each addition counts once while others of its block are cancelled or refused',
+    "60 concurrent callers share one client's batches; each add is applied once while others are cancelled or rejected",
   nodes: 3,
   partitions: 6,
   seconds: 2,

@@ -21,7 +21,7 @@ const levels: readonly (Freshness | undefined)[] = [
 export const manyReaders: Scenario = {
   name: 'many-readers',
   summary:
-    'ninety gets at once share three replies; each sees the last write to its key while replies are cut short and leaders crash',
+    '90 concurrent gets share three replies; each sees the latest write despite truncated replies and leader crashes',
   nodes: 3,
   partitions: PARTITIONS,
   seconds: 6,

@@ -6,7 +6,7 @@ import { calmNetwork } from '../world/network.ts';
 
 export const lossAndDuplication: Scenario = {
   name: 'loss-and-duplication',
-  summary: 'one frame in twenty is lost, one in twenty arrives twice and late, all are reordered',
+  summary: '5 % of the messages are lost, 5 % are duplicated and delayed, and all may be reordered',
   nodes: 3,
   seconds: 20,
   run(run) {
@@ -23,7 +23,7 @@ export const lossAndDuplication: Scenario = {
 
 export const exactlyOnce: Scenario = {
   name: 'exactly-once-counter',
-  summary: 'connections break and requests are repeated while leaders die; each increment counts exactly once',
+  summary: 'connections break and requests are duplicated while leaders crash; each increment is applied exactly once',
   nodes: 3,
   partitions: 2,
   seconds: 20,

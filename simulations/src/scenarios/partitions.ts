@@ -14,7 +14,8 @@ const YIELD_MS_MAX = 4 * ELECTION_TIMEOUT_MS;
 
 export const symmetricPartition: Scenario = {
   name: 'symmetric-partition',
-  summary: 'a minority is cut off, the leader in it; the majority goes on, the minority acknowledges nothing',
+  summary:
+    'the leader is partitioned into a minority; the majority stays available, and the minority acknowledges nothing',
   nodes: 5,
   replication: 5,
   partitions: 1,
@@ -46,8 +47,7 @@ export const symmetricPartition: Scenario = {
 function quorumLoss(nodes: number): Scenario {
   return {
     name: `quorum-loss-${nodes}`,
-    summary:
-      'only the links of one node other than the leader are left; decisions resume within four election timeouts',
+    summary: 'all links fail except those of one follower; commits resume within four election timeouts',
     ...partial(nodes),
     run(run) {
       const leader = begin(run);
@@ -63,7 +63,7 @@ function quorumLoss(nodes: number): Scenario {
 function constrainedElection(nodes: number): Scenario {
   return {
     name: `constrained-election-${nodes}`,
-    summary: 'the leader is cut off, and all the others reach only a node with an older log; decisions resume',
+    summary: 'the leader is isolated, and the only node that reaches a majority has an outdated log; commits resume',
     ...partial(nodes),
     run(run) {
       const leader = begin(run);
@@ -85,7 +85,8 @@ function constrainedElection(nodes: number): Scenario {
 function chained(nodes: number): Scenario {
   return {
     name: `chained-${nodes}`,
-    summary: 'the nodes form a line with the leader at its end; decisions resume, and one new leader stays, if any',
+    summary:
+      'each node reaches only its neighbours in a line, with the leader at one end; commits resume under a stable leader',
     ...partial(nodes),
     run(run) {
       const leader = begin(run);

@@ -129,7 +129,7 @@ function powerAt(nodes: number): Scenario {
   return {
     name: `power-${nodes}`,
     summary:
-      'the power goes while acceptances, cut logs, flushed or fetched states are written; nothing that counted is lost',
+      'nodes lose power during log appends, truncations, flushes and snapshot installs; nothing acknowledged is lost',
     nodes,
     replication: nodes,
     partitions: 1,

@@ -20,7 +20,7 @@ function registersOf(name: string, protocol: string): Scenario[] {
       ...shape,
       name,
       seconds: 30,
-      summary: `a mix of faults while clients at all nodes change the same few keys, which are kept by ${protocol}`,
+      summary: `random faults while clients at all nodes write the same few keys, replicated by ${protocol}`,
       mixed: true,
       run(run) {
         strikeAtRandom(run, strikes, contendedLoad);
@@ -31,7 +31,7 @@ function registersOf(name: string, protocol: string): Scenario[] {
       ...shape,
       name: `${name}-power`,
       seconds: 10,
-      summary: `writes reach some members only, and the power goes meanwhile; the keys are kept by ${protocol}`,
+      summary: `nodes lose power while writes have reached only some replicas of ${protocol}`,
       run(run) {
         const load = { clients: 9, readers: 5, keys: 2, pauseMs: [0, 40] } as const;
         strikeAgainAndAgain(run, { load, quietMs: [0, 100], strokes, okShareMin: 0.2, okRateMin: 0.85 });
@@ -48,7 +48,7 @@ function broadcastOf(protocol: string): Scenario {
     partitions: 1,
     protocol,
     seconds: 30,
-    summary: `a mix of faults that pass while clients at all nodes change the same few keys, which are kept by ${protocol}`,
+    summary: `random transient faults while clients at all nodes write the same few keys, replicated by ${protocol}`,
     mixed: true,
     run(run) {
       strikeAtRandom(run, passingStrikes, contendedLoad);
@@ -77,7 +77,8 @@ const returningMember: Scenario = {
   partitions: 1,
   protocol: 'raft',
   seconds: 20,
-  summary: 'members of a group of Raft are cut off and come back: a follower deposes nobody, a leader has made room',
+  summary:
+    'Raft nodes are partitioned and rejoin; a returning follower causes no election, and an isolated leader steps down',
   run(run) {
     run.form();
     // Seldom enough that a member may be away and miss nothing.

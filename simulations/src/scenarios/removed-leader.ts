@@ -22,7 +22,7 @@ export const removedLeader: Scenario = {
   ...elastic,
   name: 'removed-leader',
   summary:
-    'a removed leader is cut off with its clients and its old quorum, while the new members take writes: it serves no stale read',
+    'a removed leader is partitioned with its clients and its old quorum while the new members take writes; it serves no stale read',
   nodes: 3,
   spares: 1,
   partitions: 1,

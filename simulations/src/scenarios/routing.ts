@@ -36,7 +36,7 @@ interface Neighbour {
 export const forwarding: Scenario = {
   name: 'forwarding-5',
   summary:
-    'each client reaches one node only, a majority is cut off and started again, and frames arrive twice and late: what was refused has no effect, no request goes in circles, and afterwards each node passes on again',
+    'each client reaches one node, amid partitions and duplicated messages; forwarding never loops, and rejected requests have no effect',
   nodes: 5,
   replication: 5,
   partitions: 1,
@@ -75,7 +75,7 @@ export const forwarding: Scenario = {
 export const allNodesMove: Scenario = {
   name: 'all-nodes-move',
   summary:
-    'every node in turn comes back on another port, until no address is left that a client began with; all clients at work are served all the time',
+    'every node moves to a new port, until no address that a client started with is left; active clients stay served',
   nodes: 3,
   partitions: 2,
   seconds: 20,
@@ -104,7 +104,7 @@ export const allNodesMove: Scenario = {
 export const fullSessions: Scenario = {
   name: 'full-sessions',
   summary:
-    'many clients share a session that keeps few replies, and few commands may be pending: what is refused is tried again in another order, and every operation is answered',
+    'many clients share a session with a small reply cache; rejected commands are retried out of order, and all complete',
   nodes: 3,
   partitions: 1,
   seconds: 10,

@@ -61,7 +61,7 @@ class Homes {
 export const seeds: Scenario = {
   name: 'seeds',
   summary:
-    'nodes with the same --seeds start in any order, while some die, lose their disks or each other: there is one cluster, never two, and it serves',
+    'nodes with the same --seeds start in any order amid crashes, lost disks and partitions; exactly one cluster forms',
   nodes: 5,
   shape: (random) => {
     const nodes = random.pick([3, 5]);

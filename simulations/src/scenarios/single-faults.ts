@@ -40,7 +40,7 @@ const restart = (run: Run): void => run.world.startAll();
 const troubles: readonly Trouble[] = [
   {
     name: 'asymmetric-partition',
-    summary: 'the frames of a leader get through in one direction only; another node leads within 1 s',
+    summary: "the leader's links work in one direction only; a new leader is elected within 1 s",
     strike: (run, leader) => {
       const toLeader = run.random.chance(0.5);
       for (const other of run.world.processes) {
@@ -54,7 +54,7 @@ const troubles: readonly Trouble[] = [
   },
   {
     name: 'paused-leader',
-    summary: 'the process of a leader is paused for a while; another node leads, and late timers do no harm',
+    summary: "the leader's process is paused; a new leader is elected, and the old one's late timers do no harm",
     strike: (run, leader) => run.nemesis.pause(leader, run.random.int(3, 40) * ELECTION_TIMEOUT_MS),
     // Two of three that stand still leave no majority that could serve.
     relieve: (run) => {
@@ -65,8 +65,7 @@ const troubles: readonly Trouble[] = [
   },
   {
     name: 'clock-drift',
-    summary:
-      'clocks run up to a tenth too fast or slow, and wall clocks jump by hours; nothing but sessions depends on them',
+    summary: 'clocks drift by up to 10 %, and wall clocks jump by hours; only client sessions depend on them',
     strike: (run) => {
       const process = run.random.pick(run.world.processes);
       run.nemesis.jumpClock(process, run.random.int(-7_200_000, 7_200_000));
@@ -75,7 +74,7 @@ const troubles: readonly Trouble[] = [
   },
   {
     name: 'slow-links',
-    summary: 'frames between some nodes take up to 80 ms longer, in one direction; the cluster serves all the time',
+    summary: 'some links add up to 80 ms in one direction; the cluster stays available',
     nodes: 5,
     strike: (run) => {
       const [a, b] = run.random.shuffle(run.world.processes) as [number, number];
@@ -86,7 +85,7 @@ const troubles: readonly Trouble[] = [
   {
     name: 'silent-links',
     summary:
-      'links of a leader carry nothing in one direction and nobody is told; another node leads, and nodes make new links',
+      "the leader's connections silently drop all messages in one direction; a new leader is elected, and nodes reconnect",
     strike: (run, leader) => {
       const outwards = run.random.chance(0.5);
       for (const other of run.world.processes) {
@@ -107,7 +106,7 @@ const troubles: readonly Trouble[] = [
   {
     name: 'half-open-connections',
     summary:
-      'client connections of a node die and nobody is told; clients find out by themselves, and go by others where dead ones take all places',
+      "a node's client connections die silently; clients detect it, and use other nodes if it has no free connection",
     strike: (run, leader) => run.nemesis.halfOpen(leader),
     gapMsMax: SILENT_GAP_MS_MAX,
     okShareMin: 0.29,
@@ -116,15 +115,14 @@ const troubles: readonly Trouble[] = [
   },
   {
     name: 'failing-disk',
-    summary: 'a commit fails: the node stops, acknowledges nothing it has not written, and returns',
+    summary: 'a disk write fails; the node stops without acknowledging unpersisted data, and restarts',
     strike: (run, leader) => run.nemesis.failCommit(leader),
     relieve: restart,
     gapMsMax: GAP_MS_MAX,
   },
   {
     name: 'full-disk',
-    summary:
-      'there is no room on the disk of a leader: another one leads, and the node writes again once there is some',
+    summary: "the leader's disk fills up; a new leader is elected, and the node resumes writing once space is free",
     strike: (run, leader) => run.nemesis.fillDisk(leader),
     relieve: (run) => {
       run.expect(run.world.up.length === run.world.processes.length, 'a node ended because its disk was full');
@@ -134,7 +132,7 @@ const troubles: readonly Trouble[] = [
   },
   {
     name: 'damaged-disk',
-    summary: 'a disk tears records and flips bits: its node serves nothing damaged and passes nothing damaged on',
+    summary: 'a disk has torn writes and bit flips; its node neither serves nor replicates corrupt data',
     nodes: 5,
     strike: (run) => {
       // Always the same one: the others of each group are a majority.
@@ -150,13 +148,13 @@ const troubles: readonly Trouble[] = [
   },
   {
     name: 'wiped-disk',
-    summary: 'a node comes back with an empty disk: it is a new node, and never speaks for the one it was',
+    summary: 'a node restarts with an empty disk; it joins as a new node and never uses its old identity',
     strike: (run) => run.nemesis.wipe(2, run.random.int(0, 1)),
     gapMsMax: GAP_MS_MAX,
   },
   {
     name: 'restart-storm',
-    summary: 'a node dies again and again soon after its start; the others serve all the time',
+    summary: 'a node crashes repeatedly, soon after each start; the cluster stays available',
     strike: (run, leader) => {
       const livesMs = Array.from({ length: run.random.int(3, 8) }, () => run.random.int(0, 250));
       run.nemesis.storm(leader, livesMs);
@@ -165,14 +163,14 @@ const troubles: readonly Trouble[] = [
   },
   {
     name: 'new-addresses',
-    summary: 'nodes come back on another port, one after the other; everyone finds them again',
+    summary: 'the nodes restart on new ports, one at a time; nodes and clients find them again',
     strike: (run, leader) => run.nemesis.move(leader),
     relieve: restart,
     gapMsMax: GAP_MS_MAX,
   },
   {
     name: 'client-crashes',
-    summary: 'clients die and come back as others; what they had asked is applied once or not at all',
+    summary: 'clients crash and restart with new sessions; their requests in flight are applied at most once',
     strike: (run) => {
       const client = run.random.pick(run.load.processes);
       const downMs = run.random.int(0, 500);
@@ -182,7 +180,7 @@ const troubles: readonly Trouble[] = [
   },
   {
     name: 'client-pauses',
-    summary: 'clients are paused for a while and resume, with late timers; what is answered meanwhile is taken then',
+    summary: 'clients are paused and resume with late timers; they accept the replies that arrived meanwhile',
     strike: (run) => run.nemesis.pauseClient(run.random.pick(run.load.processes), run.random.int(50, 1000)),
     gapMsMax: GAP_MS_MAX,
   },
@@ -218,7 +216,7 @@ export const singleFaults: readonly Scenario[] = troubles.map((trouble) => ({
 export const overload: Scenario = {
   name: 'overload',
   summary:
-    'far more requests at once than a group may have pending: some are refused for certain, the others are served',
+    "a burst exceeds a group's limit on pending requests; the excess is rejected without effect, and the rest succeeds",
   nodes: 3,
   partitions: 2,
   seconds: 10,
@@ -240,7 +238,7 @@ export const overload: Scenario = {
 
 export const fullBacklog: Scenario = {
   name: 'full-backlog',
-  summary: 'a follower is paused until frames for it are dropped; nobody else notices, and it catches up afterwards',
+  summary: 'a follower is paused until the send queue to it overflows; clients are unaffected, and it catches up',
   nodes: 3,
   partitions: 1,
   seconds: 10,
@@ -265,7 +263,8 @@ export const fullBacklog: Scenario = {
 
 export const slowReader: Scenario = {
   name: 'slow-reader',
-  summary: 'a client does not read its replies: it is cut off before they fill the memory, and nobody else notices',
+  summary:
+    'a client stops reading replies; it is disconnected before they exhaust memory, and other clients are unaffected',
   nodes: 3,
   partitions: 1,
   seconds: 10,

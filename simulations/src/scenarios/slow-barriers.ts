@@ -14,7 +14,7 @@ const SETTLE_MS = 3000;
 
 export const slowBarriers: Scenario = {
   name: 'slow-barriers',
-  summary: 'one link after another is slow, and each snapshot of the cluster is still one instant',
+  summary: 'one link after another is slow; every snapshot across groups is still consistent',
   nodes: 3,
   partitions: 3,
   seconds: 6,

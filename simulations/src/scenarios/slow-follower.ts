@@ -14,7 +14,7 @@ const SLOWER_MAX = 1.5;
 
 export const slowFollower: Scenario = {
   name: 'slow-follower',
-  summary: 'a follower has a slow disk and a slow link: writes and reads take about as long as before',
+  summary: 'a follower has a slow disk and a slow link; read and write latencies barely change',
   nodes: 3,
   partitions: 1,
   seconds: 1,

@@ -19,7 +19,7 @@ const COLD_CLIENTS = 4;
 export const slowReads: Scenario = {
   name: 'slow-reads',
   summary:
-    'reads take 100 ms: a client of cached keys stays fast and the leader stays; then a read hangs, and another node leads',
+    'disk reads take 100 ms; cached keys stay fast and the leader is stable; when a read hangs, a new leader is elected',
   nodes: 3,
   partitions: 1,
   seconds: 2,

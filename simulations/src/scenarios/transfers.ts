@@ -7,8 +7,7 @@ const HISTORY_BYTES = 1500;
 
 export const interruptedTransfer: Scenario = {
   name: 'interrupted-transfer',
-  summary:
-    'a follower fetches a state while the others crash and are cut off in turn; what it installs is of one position',
+  summary: 'crashes and partitions interrupt a snapshot transfer; the follower installs a consistent snapshot',
   nodes: 3,
   partitions: 1,
   seconds: 6,
