@@ -8,8 +8,10 @@ import { FileProblem, parseDelay, readClusterFile } from 'kvorum/cluster-file';
 import { outputFile, positiveInteger, wholeSeconds } from '../cli/flag-values.ts';
 import { nearNames } from '../cli/near-names.ts';
 import { invocation } from '../cli/bundled.ts';
+import { definitionLines } from '../cli/wrap.ts';
 import type { Delay } from './lab-world.ts';
 import { faultNamed, faultNames, nodesStruck } from './outages.ts';
+import { protocolLegend } from './protocol-descriptions.ts';
 
 export interface LabFlags {
   readonly protocols: readonly string[];
@@ -53,10 +55,12 @@ export function labCommand(): Command {
   return new Command('lab')
     .configureHelp({ commandUsage: () => USAGE })
     .description('Runs replication protocols on the same simulated network, clients and faults, and compares them.')
-    .option('--protocols <names>', 'comma-separated protocols to compare', names([...protocols.keys()]), [
-      ...protocols.keys(),
-    ])
-    .option('--nodes <list>', 'group sizes', numbers(1, NODES_MAX), [3, 5])
+    .addOption(
+      new Option('--protocols <names>', 'comma-separated protocols to compare; see below')
+        .argParser(names([...protocols.keys()]))
+        .default([...protocols.keys()], 'all'),
+    )
+    .option('--nodes <list>', 'cluster sizes', numbers(1, NODES_MAX), [3, 5])
     .addOption(delayOption())
     .option('--config <file>', 'read nodes, delays and protocol from a cluster file, as for "kvorum lab node"')
     .option('--clients <n>', 'number of clients, each with one operation in flight', positiveInteger, 4)
@@ -67,7 +71,14 @@ export function labCommand(): Command {
       [0, 50],
     )
     .option('--reads <percent>', 'percentage of operations that are reads', percent, 50)
-    .option('--faults <names>', 'faults after which to measure unavailability, or "none"', faults, faultNames)
+    .addOption(
+      new Option(
+        '--faults <names>',
+        'comma-separated faults under which to measure the write outage, or "none"; see below',
+      )
+        .argParser(faults)
+        .default(faultNames, 'all'),
+    )
     .option('--seconds <n>', 'simulated seconds of load, such as 30 or 2m', wholeSeconds, 10)
     .option('--seed <n>', 'random seed', positiveInteger, 1)
     .option('--json <file>', 'write the results as JSON', outputFile)
@@ -75,7 +86,17 @@ export function labCommand(): Command {
     .option('--report <file>', 'write an HTML report with charts', outputFile)
     .option('--side-by-side <file>', 'write an HTML report of two protocols under one fault', outputFile)
     .allowExcessArguments(false)
-    .addHelpText('after', EXAMPLES);
+    .addHelpText('after', ['', ...glossary(), EXAMPLES].join('\n'));
+}
+
+function glossary(): string[] {
+  return [
+    'Protocols:',
+    ...definitionLines(protocolLegend([...protocols.keys()])),
+    '',
+    'Faults:',
+    ...definitionLines(faultNames.map((name) => [name, faultNamed(name).happens])),
+  ];
 }
 
 export function readLabFlags(command: Command, argv: readonly string[]): LabFlags {
@@ -86,15 +107,15 @@ export function readLabFlags(command: Command, argv: readonly string[]): LabFlag
     withNodesOfDelays(command, config === undefined ? parsed : withConfig(command, parsed, config)),
   );
   if (flags.sideBySide !== undefined && (flags.protocols.length !== 2 || flags.faults.length !== 1))
-    command.error('error: --side-by-side shows two --protocols under one of the --faults: name them');
+    command.error('error: --side-by-side shows two --protocols under one fault: name exactly two, and one in --faults');
   if (flags.faults.length > 0 && Math.max(...[flags.delay ?? 0].flat(2)) > FAULTS_DELAY_MS_MAX)
-    command.error(`error: with delays above ${FAULTS_DELAY_MS_MAX} ms faults tell nothing: add --faults none`);
+    command.error(`error: faults cannot be measured with delays above ${FAULTS_DELAY_MS_MAX} ms: add --faults none`);
   return flags;
 }
 
 function withConfig(command: Command, flags: LabFlags, file: string): LabFlags {
   const given = ['nodes', 'delay'].find((name) => command.getOptionValueSource(name) === 'cli');
-  if (given !== undefined) command.error(`error: --config says it already: leave out --${given}`);
+  if (given !== undefined) command.error(`error: the --config file sets this: leave out --${given}`);
   try {
     const { protocol, replication, nodes, delaysMs } = readClusterFile(file);
     const isChosen = protocol === undefined || command.getOptionValueSource('protocols') === 'cli';
@@ -126,7 +147,7 @@ function withPossibleFaults(command: Command, flags: LabFlags): LabFlags {
   const impossible = faults.find((fault) => !isPossible(fault));
   if (impossible !== undefined && command.getOptionValueSource('faults') === 'cli')
     command.error(
-      `error: "${impossible}" takes ${nodesStruck(faultNamed(impossible), length)} nodes, and the delays are for ${length}`,
+      `error: "${impossible}" needs ${nodesStruck(faultNamed(impossible), length)} nodes, but the delay matrix has ${length}`,
     );
   return { ...flags, faults: faults.filter(isPossible), impossible: faults.filter((fault) => !isPossible(fault)) };
 }
@@ -155,7 +176,7 @@ export function names(known: readonly string[]): (text: string) => string[] {
     if (unknown === undefined) return [...new Set(chosen)];
     const near = nearNames(unknown, known);
     throw new InvalidArgumentError(
-      `There is no "${unknown}"${near.length > 0 ? `; is it ${near.join(' or ')}?` : `; there is ${known.join(', ')}.`}`,
+      `There is no "${unknown}"${near.length > 0 ? `; did you mean ${near.join(' or ')}?` : `; choose from ${known.join(', ')}.`}`,
     );
   };
 }

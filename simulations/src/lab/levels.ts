@@ -6,6 +6,7 @@ import { marked } from '@kvorum/common';
 import type { LevelRead } from '../checkers/index.ts';
 import { checkLevels } from '../checkers/index.ts';
 import { terminalOutput } from '../cli/console.ts';
+import { several } from '../cli/figures.ts';
 import type { Alignment } from '../cli/table.ts';
 import { markdownTable } from '../cli/table.ts';
 import type { AskedLevel } from '../workload/level-load.ts';
@@ -103,12 +104,12 @@ const { progress } = terminalOutput();
 const percent = (share: number): string => `${Math.round(share * 100)} %`;
 
 const head = [
-  ...['level', 'members', 'reads/s', 'delays', 'p50', 'p99', 'waited', 'fell back'],
-  ...['by followers', 'age, p99', 'answered behind a cut'],
+  ...['level', 'nodes', 'reads/s', 'message delays', 'p50', 'p99', 'over 1 RTT', 'retried at leader'],
+  ...['served by followers', 'staleness p99', 'available in a minority'],
 ];
 const measured = NODES.flatMap((nodes) =>
   LEVELS.map((level) => {
-    progress.update(() => `${level} with ${nodes} members`);
+    progress.update(() => `${level} with ${several(nodes, 'node')}`);
     return { level, nodes, ...measure(level, nodes) };
   }),
 );
@@ -132,24 +133,26 @@ const chart = measured
 const OUTSTANDING = 1800;
 const BOUND_MS = 1000;
 const rates = LEVELS.map((level) => {
-  progress.update(() => `${level}: reads a second`);
+  progress.update(() => `${level}: throughput`);
   const freshness = freshnessOf(level, BOUND_MS);
   const perSecond = NODES.map((nodes) => readsPerSecond({ nodes, outstanding: OUTSTANDING, freshness }));
   return [level, ...perSecond.map((rate) => Math.round(rate).toLocaleString('en'))];
 });
-const rateHead = ['level', ...NODES.map((nodes) => `members: ${nodes}`)];
+const rateHead = ['level', ...NODES.map((nodes) => several(nodes, 'node'))];
 const alignmentsOf = (row: readonly string[]): Alignment[] => row.map((_, column) => (column === 0 ? 'left' : 'right'));
 progress.end();
 process.stdout.write(
   [
-    `Simulated: ${HOP_MS} ms a hop, 12 clients that write a third of the time; a bounded read may lack 0 to 2,000 ms.`,
-    'Delays: hops one after the other in the median, from the client and back to it.',
+    `Simulated: ${HOP_MS} ms per message, 12 clients, one third writes. Bounded reads allow 0 to 2,000 ms of staleness.`,
+    "Message delays are those of the median read, including the client's round trip (RTT).",
+    'The last column is the share of reads that succeed at a follower partitioned from the other nodes.',
+    '',
     ...markdownTable([head, ...rows], alignmentsOf(head)),
     '',
-    'Three members, from the median to the 99th percentile:',
+    'Read latency with three nodes, from the median to the 99th percentile:',
     ...chart,
     '',
-    `Reads a second when each member has a processor of its own, which takes as long as those of real servers; ${OUTSTANDING.toLocaleString('en')} under way:`,
+    `Reads/s with one CPU per node, the CPU costs of a real server and ${OUTSTANDING.toLocaleString('en')} reads in flight:`,
     ...markdownTable([rateHead, ...rates], alignmentsOf(rateHead)),
     '',
   ].join('\n'),

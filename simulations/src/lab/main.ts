@@ -4,12 +4,12 @@
 import { writeFileSync } from 'node:fs';
 import { writeComparison } from '@kvorum/report';
 import { terminalOutput } from '../cli/console.ts';
-import { markdownTable, textTable } from '../cli/table.ts';
 import { invocation } from '../cli/bundled.ts';
 import { labCommand, readLabFlags } from './flags.ts';
 import { pageOf } from './page.ts';
 import { measureAll, violations } from './results.ts';
 import { besideEachOther, recordFault } from './side-by-side.ts';
+import { markdownText, terminalText } from './table-text.ts';
 import { tablesOf } from './tables.ts';
 
 const argv = process.argv.slice(2);
@@ -17,25 +17,16 @@ const flags = readLabFlags(labCommand(), argv);
 const output = terminalOutput();
 const { impossible = [] } = flags;
 if (impossible.length > 0)
-  output.warn(`left out, since they take more nodes than the delays are for: ${impossible.join(', ')}`);
+  output.warn(`skipping faults that need more nodes than the delay matrix has: ${impossible.join(', ')}`);
 const results = measureAll(flags, (what) => output.progress.update(() => what));
+output.progress.end();
 const tables = tablesOf(results, flags);
-for (const { title, note, rows, alignments } of tables) {
-  output.print(['', title, note, '', ...textTable(rows, alignments)]);
-}
+output.print(terminalText(flags.protocols, tables));
 
 const command = [invocation('lab'), ...argv.map((word) => (word.includes(' ') ? `"${word}"` : word))].join(' ');
-const markdown = tables.flatMap(({ title, note, rows, alignments }) => [
-  `## ${title}`,
-  '',
-  note,
-  '',
-  ...markdownTable(rows, alignments),
-  '',
-]);
 if (flags.json !== undefined) save(flags.json, `${JSON.stringify({ command, ...results }, null, 2)}\n`);
-if (flags.markdown !== undefined) save(flags.markdown, markdown.join('\n'));
-if (flags.report !== undefined) save(flags.report, pageOf(results, tables, command));
+if (flags.markdown !== undefined) save(flags.markdown, markdownText(tables));
+if (flags.report !== undefined) save(flags.report, pageOf(results, flags, command));
 if (flags.sideBySide !== undefined) {
   const [fault = ''] = flags.faults;
   const { protocols, seed, clients, delay } = flags;

@@ -21,6 +21,8 @@ export interface Outage extends LongestOutage {
 
 interface Fault {
   readonly name: string;
+  /** The title of its chart. */
+  readonly caption: string;
   /** A sentence. */
   readonly happens: string;
   /** Where fewer or more would make it another fault. */
@@ -31,7 +33,7 @@ interface Fault {
 }
 
 /** How long each fault lasts, in election timeouts. */
-const FAULT_TIMEOUTS = 100;
+export const FAULT_TIMEOUTS = 100;
 const BEFORE_TIMEOUTS = 15;
 /** Fewer have no majority without one of them. */
 export const FAULT_NODES_MIN = 3;
@@ -45,27 +47,33 @@ const others = (run: Run, ...but: ProcessId[]): ProcessId[] =>
 const faults: readonly Fault[] = [
   {
     name: 'leader killed',
-    happens: 'The leader loses power.',
+    caption: 'Write outage after the leader is killed',
+    happens: 'The leader loses power and stays down.',
     strike: (run, home) => run.nemesis.crash(home),
   },
   {
     name: 'follower killed',
-    happens: 'A node that does not lead loses power.',
+    caption: 'Write outage after a follower is killed',
+    happens: 'One follower loses power and stays down.',
     strike: (run, home) => run.nemesis.crash(others(run, home)[0] as ProcessId),
   },
   {
     name: 'leader paused',
-    happens: 'The process of the leader is paused.',
+    caption: 'Write outage while the leader is paused',
+    happens: "The leader's process freezes, but its connections stay open.",
     strike: (run, home, timeoutMs) => run.nemesis.pause(home, FAULT_TIMEOUTS * timeoutMs),
   },
   {
     name: 'leader hears nobody',
-    happens: 'What the leader sends arrives; what the others send it does not.',
+    caption: 'Write outage while the leader receives nothing',
+    happens: "The leader's messages arrive, but all messages from other nodes to the leader are lost.",
     strike: (run, home) => others(run, home).forEach((other) => run.nemesis.cutOneWay(other, home)),
   },
   {
     name: 'quorum loss',
-    happens: 'Only the links of one node are left, which is not the leader: it alone reaches a majority.',
+    caption: 'Write outage under quorum loss',
+    happens:
+      'All links fail except those of one follower, so the leader loses its majority and only that follower reaches one.',
     strike(run, home) {
       const hub = others(run, home)[0];
       run.nemesis.keepOnly((a, b) => a === hub || b === hub);
@@ -73,7 +81,8 @@ const faults: readonly Fault[] = [
   },
   {
     name: 'constrained election',
-    happens: 'The leader is cut off, and all others reach one node only, whose log is older than theirs.',
+    caption: 'Write outage in a constrained election',
+    happens: 'The leader is isolated, and the only node that still reaches a majority has an outdated log.',
     // Of three nodes one is left besides: with its newer log it gets that node's vote.
     nodesMin: 4,
     strike(run, home, timeoutMs) {
@@ -85,7 +94,8 @@ const faults: readonly Fault[] = [
   },
   {
     name: 'chained',
-    happens: 'The nodes form a line with the leader at its end.',
+    caption: 'Write outage in a chained partition',
+    happens: 'The link between the leader and one follower fails, while both still reach the third node.',
     nodesMax: 3,
     strike(run, home) {
       const line = [home, ...others(run, home)];

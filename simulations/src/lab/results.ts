@@ -67,7 +67,9 @@ export function measureAll(flags: LabFlags, onStep: (what: string) => void): Res
 export function violations({ loads, outages }: Results): string[] {
   const isBroken = ({ level }: { readonly level: string }): boolean => level.startsWith('not ');
   return [
-    ...loads.filter(isBroken).map(({ protocol, level }) => `${protocol} under load is ${level}`),
-    ...outages.filter(isBroken).map(({ protocol, fault, level }) => `${protocol}, ${fault}, is ${level}`),
+    ...loads.filter(isBroken).map(({ protocol, level }) => `the history of ${protocol} under load is ${level}`),
+    ...outages
+      .filter(isBroken)
+      .map(({ protocol, fault, level }) => `the history of ${protocol} under the fault "${fault}" is ${level}`),
   ];
 }

@@ -42,7 +42,7 @@ export function besideEachOther(runs: readonly RecordedFault[], fault: string): 
   const us = (timeouts: number): number => (strikeMs + timeouts * timeoutMs) * 1000;
   return {
     title: `${fault.slice(0, 1).toUpperCase()}${fault.slice(1)}: ${names}`,
-    summary: `${faultNamed(fault).happens} It lasts ${(FAULT_TIMEOUTS * timeoutMs) / 1000} s; an election timeout is ${timeoutMs} ms. Seed and clients are the same.`,
+    summary: `${faultNamed(fault).happens} The fault lasts ${(FAULT_TIMEOUTS * timeoutMs) / 1000} s, and the election timeout is ${timeoutMs} ms. Both runs have the same seed and clients.`,
     replay: runs[0]?.recording.replay ?? '',
     opening: { fromUs: us(-SHOWN_BEFORE_TIMEOUTS), toUs: us(SHOWN_AFTER_TIMEOUTS), group: 1 },
     runs: runs.map(comparedRun),
@@ -100,7 +100,7 @@ export function recordFault(wanted: FaultToRecord): RecordedFault {
 
 function comparedRun({ protocol, recording, longestMs, standsStill }: RecordedFault): ComparedRun {
   const outcome = standsStill
-    ? `Stands still: no write is acknowledged for ${(longestMs / 1000).toFixed(1)} s`
-    : `Goes on: at most ${longestMs.toFixed(0)} ms without an acknowledged write`;
+    ? `No progress: no write is acknowledged for ${(longestMs / 1000).toFixed(1)} s`
+    : `Available: the longest write outage is ${longestMs.toFixed(0)} ms`;
   return { name: protocol, outcome, isBad: standsStill, recording };
 }

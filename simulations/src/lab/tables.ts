@@ -1,10 +1,13 @@
 /**
- * The results of the lab as tables.
+ * The results of the lab as tables, each with the conditions of its experiment and the meaning of its columns.
  */
+import { milliseconds, several } from '../cli/figures.ts';
 import type { Alignment } from '../cli/table.ts';
+import type { Definition } from '../cli/wrap.ts';
 import type { LabFlags } from './flags.ts';
 import { LOAD_DELAY_MS } from './flags.ts';
-import { electionTimeoutMs, FAULT_NODES_MIN } from './outages.ts';
+import type { Outage } from './outages.ts';
+import { electionTimeoutMs, FAULT_NODES_MIN, FAULT_TIMEOUTS, faultNamed, nodesStruck } from './outages.ts';
 import type { Results } from './results.ts';
 
 export interface Table {
@@ -13,6 +16,7 @@ export interface Table {
   /** The first one is the head. */
   readonly rows: readonly (readonly string[])[];
   readonly alignments: readonly Alignment[];
+  readonly legend: readonly Definition[];
 }
 
 export function tablesOf(results: Results, flags: LabFlags): Table[] {
@@ -22,62 +26,60 @@ export function tablesOf(results: Results, flags: LabFlags): Table[] {
 }
 
 function costTable({ costs }: Results, { delay = LOAD_DELAY_MS }: LabFlags): Table {
+  const network = typeof delay === 'number' ? `a one-way message delay of ${delay} ms` : 'the given message delays';
   return {
-    title: 'What an operation costs',
-    note:
-      'Message delays and disk syncs one after the other, on the servers; messages and bytes between them, those after the ' +
-      'answer included. Home: where the leader is, or where the key was changed last.',
+    title: 'Cost of one operation',
+    note: 'One operation on an idle cluster without faults, from its arrival at a node until that node replies.',
     rows: [
-      [
-        'protocol',
-        'nodes',
-        'operation',
-        'asked',
-        'delays',
-        'syncs',
-        'messages',
-        'bytes',
-        typeof delay === 'number' ? `at ${delay} ms a hop` : 'with these delays',
-      ],
+      ['protocol', 'nodes', 'operation', 'sent to', 'message delays', 'fsyncs', 'messages', 'bytes', 'latency'],
       ...costs.map((cost) => [
         cost.protocol,
         `${cost.nodes}`,
         cost.operation,
-        cost.place,
+        cost.place === 'home' ? 'leader' : 'other node',
         `${cost.delays}`,
         `${cost.syncs}`,
         `${cost.messages}`,
         `${cost.bytes}`,
-        `${cost.tookMs.toFixed(0)} ms`,
+        milliseconds(cost.tookMs),
       ]),
     ],
     alignments: ['left', 'right', 'left', 'left', 'right', 'right', 'right', 'right', 'right'],
+    legend: [
+      ['operation', 'A put writes a key, a get reads it, and an add increments it atomically.'],
+      ['sent to', 'In a leaderless protocol, "leader" stands for the node that last wrote the key.'],
+      ['message delays, fsyncs', 'Sequential steps on the critical path. A round trip is two message delays.'],
+      ['messages, bytes', 'All traffic between nodes, also after the reply. Bytes exclude forwarded requests.'],
+      ['latency', `With ${network}, excluding the client's own round trip.`],
+    ],
   };
 }
 
-function loadTable({ loads }: Results, { clients, delay = LOAD_DELAY_MS, reads }: LabFlags): Table {
-  const hops =
+export function loadConditions({ clients, delay = LOAD_DELAY_MS, reads }: LabFlags): string {
+  const network =
     typeof delay === 'number'
-      ? `${delay} ms a hop, two hops of each latency between client and server`
-      : 'hops between nodes as they were given, and none between a client and the node it asks';
+      ? `Every message takes ${delay} ms one way, also between a client and a node.`
+      : 'Messages between nodes take the given delays; those of clients take no time.';
+  return `${several(clients, 'client')} with one operation in flight each, ${reads} % reads, no faults. ${network} CPU time is not simulated, so latency alone limits throughput.`;
+}
+
+function loadTable({ loads }: Results, flags: LabFlags): Table {
   return {
-    title: 'Under load',
-    note:
-      `${clients} clients, each with one operation after the other, ${reads} % of them reads; ${hops}. ` +
-      'Busiest: frames that the node with most of them sends and takes for each operation. Attempts: how often an operation was begun.',
+    title: 'Throughput and latency',
+    note: loadConditions(flags),
     rows: [
       [
         'protocol',
         'nodes',
         'conflicts',
-        'a second',
+        'ops/s',
         'p50',
         'p99',
-        'longest',
-        'frames each',
-        'busiest',
-        'attempts',
-        'history',
+        'max',
+        'msgs/op',
+        'busiest node',
+        'attempts/op',
+        'consistency',
       ],
       ...loads.map((load) => [
         load.protocol,
@@ -92,36 +94,65 @@ function loadTable({ loads }: Results, { clients, delay = LOAD_DELAY_MS, reads }
       ]),
     ],
     alignments: ['left', ...Array.from({ length: 9 }, (): Alignment => 'right'), 'left'],
+    legend: [
+      ['conflicts', 'The share of operations on one key that all clients use.'],
+      ['p50, p99, max', 'Median, 99th percentile and maximum of the latency that clients see.'],
+      ['msgs/op', 'Messages between nodes per operation. A batch counts as one message.'],
+      ['busiest node', 'Messages per operation that the busiest node sends and receives.'],
+      ['attempts/op', 'Above 1 if competing proposers force retries.'],
+      ['consistency', 'The result of checking the recorded history against what the protocol promises.'],
+    ],
   };
 }
 
-/** The outcome of what took too long stays unknown. */
-function latencyText(ms: number): string {
-  return Number.isFinite(ms) ? `${ms.toFixed(0)} ms` : 'not known';
+/** An operation that timed out has no latency. */
+export function latencyText(ms: number): string {
+  return Number.isFinite(ms) ? milliseconds(ms) : 'no reply';
 }
 
-function outageTable({ outages }: Results, { clients, delay, faults, nodes, protocols }: LabFlags): Table {
+export function outageConditions({ clients, delay }: LabFlags): string {
   const timeoutMs = electionTimeoutMs(delay);
-  const network =
-    delay === undefined ? 'in a local network, where messages take 0.1 to 0.6 ms' : 'with the delays that were given';
+  const network = delay === undefined ? '0.1 to 0.6 ms, as in a local network' : 'the given delays';
+  return (
+    `The longest time in which no client's write is acknowledged, during a fault that lasts ${(FAULT_TIMEOUTS * timeoutMs) / 1000} s. ` +
+    `"No progress" means that writes did not resume. The election timeout is ${milliseconds(timeoutMs)}, ` +
+    `and messages take ${network}. The load is ${several(clients, 'client')} with short pauses, so there are small gaps even without a fault.`
+  );
+}
+
+/** What happens, and to how many nodes. */
+export function faultDescription(name: string, { nodes }: LabFlags): string {
+  const fault = faultNamed(name);
+  return `${nodesStruck(fault, Math.max(FAULT_NODES_MIN, ...nodes))} nodes. ${fault.happens}`;
+}
+
+export function outageText({ standsStill, longestMs }: Outage): string {
+  return standsStill ? 'no progress' : milliseconds(longestMs);
+}
+
+function outageTable({ outages }: Results, flags: LabFlags): Table {
+  const { faults, protocols } = flags;
   return {
-    title: 'Without an acknowledged write',
-    note:
-      `For how long at most, in election timeouts of ${timeoutMs} ms, by fault, which stays for 100 of them. ` +
-      `In brackets: elections. With ${Math.max(FAULT_NODES_MIN, ...nodes)} nodes, 3 in a chain, at least 4 in a constrained election, all of them members, and ${clients} clients, ${network}.`,
+    title: 'Write outage by fault',
+    note: outageConditions(flags),
     rows: [
-      ['protocol', ...(outages.length === 0 ? [] : faults)],
+      ['protocol', ...faults],
       ...(outages.length === 0 ? [] : protocols).map((protocol) => [
         protocol,
         ...faults.map((fault) => {
           const outage = outages.find((one) => one.protocol === protocol && one.fault === fault);
           if (outage === undefined) return '';
-          const time = outage.standsStill ? 'no progress' : (outage.longestMs / timeoutMs).toFixed(1);
-          const kept = outage.level.startsWith('not ') ? `${time}, ${outage.level}` : time;
-          return outage.elections === 0 ? kept : `${kept} (${outage.elections})`;
+          const time = outageText(outage);
+          const checked = outage.level.startsWith('not ') ? `${time}, ${outage.level}` : time;
+          return outage.elections === 0 ? checked : `${checked} (${outage.elections})`;
         }),
       ]),
     ],
     alignments: ['left', ...faults.map((): Alignment => 'right')],
+    legend: [
+      ['in brackets', 'How much the term or ballot number grew, which counts the elections.'],
+      ['leader', 'In a leaderless protocol, an arbitrary node takes its place in the fault.'],
+      ...faults.map((fault): Definition => [fault, faultDescription(fault, flags)]),
+    ],
   };
 }

@@ -27,6 +27,15 @@ it('takes one delay for all, a matrix, or a cluster file', () => {
   expect(read('--config', config, '--protocols', 'raft').protocols).toEqual(['raft']);
 });
 
+it('explains every protocol and fault in its help', () => {
+  let help = '';
+  labCommand()
+    .configureOutput({ writeOut: (text) => (help += text) })
+    .outputHelp();
+  const { protocols, faults } = read();
+  for (const name of [...protocols, ...faults]) expect(help).toMatch(new RegExp(`^  ${name}: \\S`, 'm'));
+});
+
 it.each([
   [['--delay', '0'], 'It takes one delay'],
   [['--delay', 'soon'], 'It takes one delay'],
@@ -34,7 +43,7 @@ it.each([
   [['--delay', '1,1;2,0'], '0 from a node to itself'],
   [['--delay', '0,1;2,0', '--nodes', '3'], 'is for 2 nodes'],
   [['--delay', '1s'], 'add --faults none'],
-  [['--delay', '0,1;2,0', '--faults', 'leader killed'], 'takes 3 nodes, and the delays are for 2'],
+  [['--delay', '0,1;2,0', '--faults', 'leader killed'], 'needs 3 nodes, but the delay matrix has 2'],
   [['--config', devNull, '--delay', '5'], 'leave out --delay'],
   [['--config', devNull], 'it names no node'],
   [['--side-by-side', path.join(folder, 'page.html')], 'shows two --protocols'],

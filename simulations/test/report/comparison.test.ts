@@ -29,8 +29,8 @@ describePage('the page of two runs', () => {
     expect([page.complaints, page.requests]).toEqual([[], []]);
     const text = await page.text('body');
     for (const part of [
-      'Stands still: no write is acknowledged for 2.0 s',
-      'Goes on: at most',
+      'No progress: no write is acknowledged for 2.0 s',
+      'Available: the longest write outage is',
       'AppendEntries in Raft',
     ])
       expect(text).toContain(part);
