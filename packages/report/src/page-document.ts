@@ -57,9 +57,9 @@ const STYLE = `
 *{box-sizing:border-box}
 body{margin:0;padding:14px 20px 40px;font:14px/1.45 system-ui,-apple-system,"Segoe UI",Roboto,"DejaVu Sans",sans-serif;color:#1d2733;background:#fff}
 h1{font-size:20px;margin:0 0 2px}h2{font-size:14px;margin:14px 0 6px}p{margin:4px 0}
-.passed,.failed{font-size:13px;padding:3px 9px;border-radius:4px;color:#fff;background:#2b8a3e;vertical-align:2px}.failed{background:#c92a2a}
+.passed,.failed{font-size:13px;padding:3px 9px;border-radius:4px;color:#fff;background:#237032;vertical-align:2px}.failed{background:#c92a2a}
 .figures span{margin-right:18px;color:#5f6d7c}.figures b{color:#1d2733;font-size:16px}
-.soft{color:#5f6d7c;font-size:13px}.bad{color:#c92a2a}.fine{color:#2b8a3e}.mark{color:#2b8a3e}
+.soft{color:#5f6d7c;font-size:13px}.bad{color:#c92a2a}.fine{color:#237032}.mark{color:#237032}
 details summary{cursor:pointer;color:#5f6d7c}#verdicts ul{list-style:none;margin:6px 0;padding:0;columns:2;column-gap:40px}#verdicts li{break-inside:avoid}
 .detail{color:#5f6d7c;font-size:13px;margin-left:18px;white-space:pre-wrap;overflow-wrap:anywhere}
 code{background:#f2f4f7;padding:2px 6px;border-radius:4px;overflow-wrap:anywhere}
@@ -75,7 +75,7 @@ aside h2:first-child{margin-top:0;display:flex;justify-content:space-between;ali
 #story,.story{max-height:540px;overflow:auto;border-top:1px solid #e3e8ee}
 .row{display:grid;grid-template-columns:72px 1fr;gap:8px;width:100%;max-width:none;text-align:left;border:0;border-bottom:1px solid #eceff2;border-radius:0;padding:4px 2px 4px 6px;border-left:3px solid transparent}
 .row .at{color:#5f6d7c;font-variant-numeric:tabular-nums}.row.fault,.row.violation{border-left-color:#c92a2a;background:#fff1f1}.row.healed{border-left-color:#8a94a0}
-.row.election,.row.decision{font-weight:600}.row.election{border-left-color:#d9480f;background:#fff3df}.row.leader{border-left-color:#4c3fb1;background:#f1effb}.row.decision{border-left-color:#2b8a3e;background:#eaf6ec}.row.note .what{color:#5f6d7c}.row.earlier{opacity:.65}
+.row.election,.row.decision{font-weight:600}.row.election{border-left-color:#d9480f;background:#fff3df}.row.leader{border-left-color:#4c3fb1;background:#f1effb}.row.decision{border-left-color:#2b8a3e;background:#eaf6ec}.row.note .what{color:#5f6d7c}.row.earlier{color:#5f6d7c;font-style:italic}
 .more{color:#5f6d7c;padding:6px}
 #links svg,.links svg{width:100%;max-width:320px;font-family:inherit}svg text{paint-order:stroke;stroke:#fff;stroke-width:3px}
 #legend{display:grid;grid-template-columns:1fr 1fr;gap:8px 40px;border-top:1px solid #dde2e7;margin-top:12px}.keys span{margin-right:14px;display:inline-block}.faint{opacity:.3}
@@ -86,6 +86,7 @@ aside h2:first-child{margin-top:0;display:flex;justify-content:space-between;ali
 #keys,#close-up-section{border-top:1px solid #dde2e7;margin-top:10px}#keys select{max-width:420px;font-weight:400;margin-left:8px}
 .columns{display:grid;grid-template-columns:repeat(2,minmax(0,1fr));gap:28px}.columns .name{font-size:18px;margin:4px 0 0}.outcome{font-size:16px;font-weight:600}
 .below{display:grid;grid-template-columns:minmax(0,5fr) minmax(0,6fr);gap:8px}.below h2{font-size:13px}
+@media (max-width:760px){.columns,.below{grid-template-columns:minmax(0,1fr)}}
 ul.stuck{margin:4px 0;padding-left:20px}
 #tooltip{display:none;position:fixed;z-index:3;max-width:420px;background:#1d2733;color:#fff;font-size:12.5px;padding:7px 10px;border-radius:5px;pointer-events:none;overflow-wrap:anywhere}
 #tooltip div:last-child:not(:nth-child(2)){color:#c3cad2}

@@ -92,7 +92,7 @@ function controls(hasElections: boolean, hasKeys: boolean, isWhole: boolean): st
   <label${ofElections}>Group <select id="group"></select></label>
   <label${ofElections}><input type="checkbox" id="heartbeats"> heartbeats</label>
   <label><input type="checkbox" id="clients"${hasElections ? '' : ' checked'}> client messages</label>
-  <span class="buttons"><button id="play" title="play what is shown (space)">▶ play</button><button id="earlier" title="earlier">←</button><button id="zoom-in" title="zoom in">+</button><button id="zoom-out" title="zoom out">−</button><button id="later" title="later">→</button><button id="whole">${isWhole ? 'whole run' : 'all of it'}</button><button id="home">back to the opening</button></span>
+  <span class="buttons"><button id="play" title="play what is shown (space)">▶ play</button><button id="earlier" title="earlier">←</button><button id="zoom-in" title="zoom in">+</button><button id="zoom-out" title="zoom out">−</button><button id="later" title="later">→</button><button id="whole">${isWhole ? 'whole run' : 'all of it'}</button><button id="home">reset view</button></span>
   <a id="moment" title="to keep or send">link to this moment</a>
   <span>Jump to
   <select id="jump-elections"${ofElections} aria-label="elections"><option value="">elections</option></select>

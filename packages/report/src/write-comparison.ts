@@ -35,7 +35,7 @@ export function writeComparison({ title, summary, replay, opening, runs }: Compa
   <p class="soft">Run it again: <code>${escapeHtml(replay)}</code></p>
 </header>
 <nav>
-  <span class="buttons"><button id="play" title="play what is shown (space)">▶ play</button><button id="earlier" title="earlier">←</button><button id="zoom-in" title="zoom in">+</button><button id="zoom-out" title="zoom out">−</button><button id="later" title="later">→</button><button id="whole">whole run</button><button id="home">back to the opening</button></span>
+  <span class="buttons"><button id="play" title="play what is shown (space)">▶ play</button><button id="earlier" title="earlier">←</button><button id="zoom-in" title="zoom in">+</button><button id="zoom-out" title="zoom out">−</button><button id="later" title="later">→</button><button id="whole">whole run</button><button id="home">reset view</button></span>
   <a id="moment" title="to keep or send">link to this moment</a>
   <span class="soft">wheel: zoom · drag: move · keys: space, ← → + − 0 Home End · point at an arrow to read it</span>
 </nav>

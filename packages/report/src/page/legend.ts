@@ -16,7 +16,6 @@ export function legendRow(kind: string): HTMLElement {
   const row = make('div', 'kind');
   const { color, means } = kindStyles[kind] ?? { color: '#000', means: '' };
   const name = make('b', '', kind);
-  name.style.color = color;
   const line = make('i', 'line');
   line.style.background = color;
   const words = make('span', '');
