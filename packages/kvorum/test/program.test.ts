@@ -120,11 +120,31 @@ describe('kvorum', () => {
     const apart = ['--delay', '0,95,95;95,0,95;95,95,0'];
     const broken = await program('levels', file, '--protocol', 'last-writer-wins', ...apart);
     expect(broken).toMatchObject({ status: 1, err: '' });
-    expect(broken.out).toContain('linearizable with last-writer-wins: broken');
+    expect(broken.out).toContain('violates the level "linearizable" (protocol: last-writer-wins)');
+  });
+
+  test('levels without a file runs an example, and its suggestions do what they say', async () => {
+    const { status, out } = await program('levels');
+    expect(status).toBe(0);
+    expect(out).toContain('satisfies the level "linearizable"');
+    const [weaker = [], violating = []] = [...out.matchAll(/^ {2}kvorum (levels .*)$/gm)].map(([, line = '']) =>
+      line.replaceAll('"', '').split(' '),
+    );
+    const [faster, violated, file] = await Promise.all([
+      program(...weaker),
+      program(...violating),
+      program('levels', '--example'),
+    ]);
+    const meanReadMs = (text: string): number => Number(/get latency: mean (\d+)/.exec(text)?.[1]);
+    expect(meanReadMs(faster.out)).toBeLessThan(meanReadMs(out));
+    expect(violated).toMatchObject({ status: 1, out: expect.stringContaining('violates') as string });
+    expect(out).toContain('kvorum levels --example > levels.json');
+    expect(JSON.parse(file.out)).toMatchObject({ num_servers: 3 });
   });
 
   test.each([
     [['/nowhere.json'], 'error: /nowhere.json cannot be read: ENOENT'],
+    [['t1-1.json', '--example'], 'error: --example takes no file'],
     [['t1-1.json', '--delay', '101'], 'error: --delay: no more than 100 ms'],
     [['t1-1.json', '--delay', '0,1;1,0'], 'error: --delay: the matrix is for 2 servers, and the file has 3'],
   ])('levels refuses %j', async ([file = '', ...flags], message) => {

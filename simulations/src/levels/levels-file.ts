@@ -72,7 +72,7 @@ function levelOf(field: Field, protocol: string): string {
     hasLog ? parseLevel(text) !== undefined : levelsWithoutLog.includes(text);
   if (typeof level === 'string' && isLevel(level)) return level;
   const levels = hasLog ? levelNames : levelsWithoutLog;
-  return fail(field, `${described(value)}; with ${protocol} there is ${levels.join(', ')}`);
+  return fail(field, `${described(value)}; with ${protocol}, choose one of ${levels.join(', ')}`);
 }
 
 function clientOf(field: Field, servers: number): ClientPlan {
@@ -90,7 +90,7 @@ function requestOf(field: Field): PlannedRequest {
   const name = typeField.value;
   const type = typeof name === 'string' && Object.hasOwn(requestTypes, name) ? requestTypes[name] : undefined;
   if (type === undefined)
-    return fail(typeField, `${described(name)}; there is ${Object.keys(requestTypes).join(', ')}`);
+    return fail(typeField, `${described(name)}; choose one of ${Object.keys(requestTypes).join(', ')}`);
   if (type === 'sleep') return { type };
   const key = textOf(field.field('key'));
   const { length } = encodeUtf8(key);

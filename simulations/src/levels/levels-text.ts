@@ -4,10 +4,12 @@
 import { milliseconds } from '../cli/figures.ts';
 import type { Alignment } from '../cli/table.ts';
 import { textTable } from '../cli/table.ts';
+import { wrap } from '../cli/wrap.ts';
 import type { AnsweredRequest, LevelsRun } from './run-levels-file.ts';
 
-const head = ['client', 'server', 'at', 'request', 'answer', 'version', 'took'];
+const head = ['client', 'server', 'start', 'request', 'result', 'version', 'latency'];
 const alignments: readonly Alignment[] = ['right', 'right', 'right', 'left', 'left', 'right', 'right'];
+const INTERVAL = /\[\d+, \d+\]/;
 
 export function levelsText({ protocol, level, clients, finals, complaints }: LevelsRun): string[] {
   const rows = clients.flatMap(({ client, server, requests }) =>
@@ -16,7 +18,7 @@ export function levelsText({ protocol, level, clients, finals, complaints }: Lev
       `${server}`,
       milliseconds(atMs),
       type === 'set' ? `set ${key} ${value}` : `get ${key}`,
-      type === 'set' ? 'done' : (value ?? 'nothing'),
+      type === 'set' ? 'ok' : (value ?? '(not found)'),
       `${version}`,
       milliseconds(tookMs),
     ]),
@@ -28,10 +30,24 @@ export function levelsText({ protocol, level, clients, finals, complaints }: Lev
     ...latencies('set', all),
     ...latencies('get', all),
     ...finals.map(({ key, members }) => {
-      return `in the end ${key} is ${[...new Set(members.map(({ value = 'nothing' }) => value))].join(' or ')}`;
+      const values = [...new Set(members.map(({ value = '(not found)' }) => value))];
+      return `final value of ${key}: ${values.join(' or ')}, ${values.length === 1 ? 'on all servers' : 'depending on the server'}`;
     }),
-    `${level} with ${protocol}: ${complaints.length === 0 ? 'kept' : 'broken'}`,
-    ...complaints,
+    '',
+    `The history ${complaints.length === 0 ? 'satisfies' : 'violates'} the level "${level}" (protocol: ${protocol}).`,
+    ...violationLines(complaints),
+  ];
+}
+
+/** A checker explains a violation in one line, with semicolons between its steps. */
+function violationLines(complaints: readonly string[]): string[] {
+  const steps = complaints.flatMap((complaint) => complaint.split('; '));
+  const hasIntervals = steps.some((step) => INTERVAL.test(step));
+  return [
+    ...steps.flatMap((step) => wrap(`  ${step}`, '    ')),
+    ...(hasIntervals
+      ? ['  [a, b] are the times of request and reply, in microseconds since the cluster started.']
+      : []),
   ];
 }
 
@@ -39,5 +55,5 @@ function latencies(type: AnsweredRequest['type'], requests: readonly AnsweredReq
   const tookMs = requests.filter((request) => request.type === type).map((request) => request.tookMs);
   if (tookMs.length === 0) return [];
   const mean = tookMs.reduce((sum, ms) => sum + ms, 0) / tookMs.length;
-  return [`${type}: ${milliseconds(mean)} on average, ${milliseconds(Math.max(...tookMs))} at most`];
+  return [`${type} latency: mean ${milliseconds(mean)}, max ${milliseconds(Math.max(...tookMs))}`];
 }

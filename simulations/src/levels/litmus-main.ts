@@ -24,9 +24,14 @@ new Command('litmus')
         return seen.length === 0 ? 'never' : `${seen.length}, forbidden`;
       }),
     ]);
-    const head = ['seen in', ...litmusLevels];
+    const head = ['anomaly', ...litmusLevels];
     const table = markdownTable([head, ...rows], ['left', ...litmusLevels.map(() => 'right' as const)]);
-    terminalOutput().print([`${seeds} runs of each`, '', ...table, ...broken]);
+    terminalOutput().print([
+      `Runs that showed the anomaly, out of ${seeds}. "never": the level forbids it, and no run showed it.`,
+      '',
+      ...table,
+      ...broken,
+    ]);
     process.exitCode = broken.length === 0 ? 0 : 1;
   })
   .parse();

@@ -56,16 +56,19 @@ it.each([
   [':2: num_servers: it is 0; it takes a whole number from 1 to 9', { ...right, num_servers: 0 }],
   [': protocol: there is no protocol "zab"; choose one of sequence-paxos, raft', { ...right, protocol: 'zab' }],
   [
-    ': consistency_level: it is missing; with sequence-paxos there is linear',
+    ': consistency_level: it is missing; with sequence-paxos, choose one of linear',
     { ...right, consistency_level: undefined },
   ],
-  [':3: consistency_level: it is "strict"; with sequence-paxos there is li', { ...right, consistency_level: 'strict' }],
   [
-    'it is "bounded"; with sequence-paxos there is linearizable, linearizable:any, bounded:MS',
+    ':3: consistency_level: it is "strict"; with sequence-paxos, choose one of li',
+    { ...right, consistency_level: 'strict' },
+  ],
+  [
+    'it is "bounded"; with sequence-paxos, choose one of linearizable, linearizable:any, bounded:MS',
     { ...right, consistency_level: 'bounded' },
   ],
   [
-    ':3: consistency_level: it is "session"; with abd there is linearizable, sequential, eventual',
+    ':3: consistency_level: it is "session"; with abd, choose one of linearizable, sequential, eventual',
     { ...right, consistency_level: 'session', protocol: 'abd' },
   ],
   [':4: clients: it must be a list', { ...right, clients: {} }],
@@ -78,11 +81,11 @@ it.each([
   ],
   [':5: clients[0].requests: it must be a list', { ...right, clients: [{ ...client, requests: undefined }] }],
   [
-    ':10: clients[0].requests[0].request_type: it is "put"; there is set, write, get, read, sleep',
+    ':10: clients[0].requests[0].request_type: it is "put"; choose one of set, write, get, read, sleep',
     withRequest({ request_type: 'put', key: 'a' }),
   ],
-  [': clients[0].requests[0].type: it is "toString"; there is set', withRequest({ type: 'toString' })],
-  [':9: clients[0].requests[0].request_type: it is missing; there is set', withRequest({ key: 'a' })],
+  [': clients[0].requests[0].type: it is "toString"; choose one of set', withRequest({ type: 'toString' })],
+  [':9: clients[0].requests[0].request_type: it is missing; choose one of set', withRequest({ key: 'a' })],
   [': clients[0].requests[0].key: it is missing; it takes a text or a number', withRequest({ type: 'get' })],
   [': clients[0].requests[0].key: it has 0 bytes, and may have 1 to 1024', withRequest({ type: 'get', key: '' })],
   [': clients[0].requests[0].value: it is missing; it takes a text', withRequest({ type: 'set', key: 'a' })],

@@ -6,6 +6,7 @@ import { fileURLToPath } from 'node:url';
 import { afterAll, expect, it } from 'vitest';
 import type { Delay } from '../../src/lab/lab-world.ts';
 import { labTimes } from '../../src/lab/lab-world.ts';
+import { example, exampleText } from '../../src/levels/example.ts';
 import { readLevelsFile } from '../../src/levels/levels-file.ts';
 import { levelsText } from '../../src/levels/levels-text.ts';
 import type { LevelsRun } from '../../src/levels/run-levels-file.ts';
@@ -65,7 +66,10 @@ it('a client asks its server only, which passes on to the leader what it does no
 it('finds out a protocol that does not keep the level', () => {
   const broken = run('t1-1.json', { protocol: 'last-writer-wins', delay: apart });
   expect(broken.complaints.join()).toContain('linearizab');
-  expect(levelsText(broken)).toContain('linearizable with last-writer-wins: broken');
+  const lines = levelsText(broken);
+  expect(lines).toContain('The history violates the level "linearizable" (protocol: last-writer-wins).');
+  expect(lines).toContain('  key "a": not linearizable');
+  expect(lines.at(-1)).toContain('in microseconds');
 });
 
 it('shows what a weaker level allows, since keys are spread over groups', () => {
@@ -77,16 +81,23 @@ it('shows what a weaker level allows, since keys are spread over groups', () => 
   expect(complaints).toEqual([]);
 });
 
+it('prints the built-in example as a file that means the same', () => {
+  const file = path.join(folder, 'example.json');
+  writeFileSync(file, exampleText());
+  expect(readLevelsFile(file)).toEqual(example);
+});
+
 it('tells people what each client saw, in its order', () => {
   const lines = levelsText(run('t1-3.json'));
-  expect(lines[0]).toMatch(/^client +server +at +request +answer +version +took$/);
-  expect(lines[1]).toMatch(/^ +0 +0 +0 ms +set a 100 +done +\d+ +\d+ ms$/);
+  expect(lines[0]).toMatch(/^client +server +start +request +result +version +latency$/);
+  expect(lines[1]).toMatch(/^ +0 +0 +0 ms +set a 100 +ok +\d+ +\d+ ms$/);
   expect(lines[2]).toMatch(/^ +0 +0 +\d+ ms +get a +[123]00 +\d+ +20 ms$/);
   expect(lines.slice(7)).toEqual([
     '',
-    expect.stringMatching(/^set: \d+ ms on average, \d+ ms at most$/),
-    'get: 20 ms on average, 20 ms at most',
-    expect.stringMatching(/^in the end a is [123]00$/),
-    'eventual with sequence-paxos: kept',
+    expect.stringMatching(/^set latency: mean \d+ ms, max \d+ ms$/),
+    'get latency: mean 20 ms, max 20 ms',
+    expect.stringMatching(/^final value of a: [123]00, on all servers$/),
+    '',
+    'The history satisfies the level "eventual" (protocol: sequence-paxos).',
   ]);
 });

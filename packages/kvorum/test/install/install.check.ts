@@ -137,6 +137,10 @@ function testBundledFiles(project: string): void {
     expect(readFileSync(path.join(project, 'lab.html'), 'utf8')).toContain('kvorum lab --protocols raft,abd');
   });
 
+  test('levels runs its built-in example', async () => {
+    expect(await kvorum('levels')).toContain('satisfies the level "linearizable"');
+  });
+
   test('levels checks a file', async () => {
     cpSync(path.join(root, 'simulations/examples/levels/t1-1.json'), path.join(project, 'levels.json'));
     expect(JSON.parse(await kvorum('levels levels.json --json'))).toMatchObject({
