@@ -14,7 +14,8 @@ const output = terminalOutput();
 const interrupted = interruption();
 
 if (flags.list) {
-  output.print(scenarios.map(({ name, summary }) => `${name.padEnd(24)} ${summary}`));
+  const width = Math.max(...scenarios.map(({ name }) => name.length));
+  output.print(scenarios.map(({ name, summary }) => `${name.padEnd(width)} ${summary}`));
 } else if (flags.link !== undefined) {
   process.exitCode = replayLink(flags.link, flags, output);
 } else {

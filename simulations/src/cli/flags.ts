@@ -133,7 +133,7 @@ export function simulateCommand(scenarios: readonly Scenario[]): Command {
       'diverge from the run of the seed at these points, such as 31250:77:timing',
       branchList,
     )
-    .option('--reached', 'report coverage: marks, and pairs of a state and a message')
+    .option('--reached', 'report coverage: rare branches, and combinations of replica state and received message')
     .option('--steer', 'coverage-guided search: keep the runs that reach rare states, and branch from them')
     .option('--trace', 'print the last lines of the trace of one run')
     .option('--shrink', 'minimize the first failing run while preserving its failure')
@@ -175,7 +175,7 @@ export function readFlags(command: Command, argv: readonly string[], scenarios: 
   const chosen = named.filter((scenario) => whyNot(scenario) === undefined);
   const unsuited = named
     .filter((scenario) => !chosen.includes(scenario))
-    .map((scenario) => `${scenario.name} tells nothing of ${protocol}: ${whyNot(scenario)}`);
+    .map((scenario) => `${scenario.name} does not apply to ${protocol}: ${whyNot(scenario)}`);
   if (chosen.length === 0) command.error(`error: ${unsuited.join('; ')}`);
   return {
     list: parsed.list === true,

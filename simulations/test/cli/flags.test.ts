@@ -51,7 +51,7 @@ describe('simulate', () => {
   it('leaves out what tells nothing of the protocol, and says why', () => {
     const { chosen, unsuited } = flags('--scenario leader-crash,formation --protocol abd');
     expect(chosen.map(({ name }) => name)).toEqual(['formation']);
-    expect(unsuited).toEqual(['leader-crash tells nothing of abd: nobody leads']);
+    expect(unsuited).toEqual(['leader-crash does not apply to abd: nobody leads']);
     expect(flags('--scenario leader-crash --protocol raft').unsuited).toEqual([]);
     expect(() => flags('--scenario leader-crash --protocol abd')).toThrow('nobody leads');
   });
