@@ -70,6 +70,8 @@ it.each([
   ['GET /v1/kv?limit=1001', 400, 'from 1 to 1000'],
   ['GET /v1/kv?page=YQ&snapshot=true', 400, 'a snapshot lasts for one page'],
   ['GET /v1/kv?page=*', 400, 'page must be'],
+  ['GET /v1/kv?separator=', 400, 'separator is empty'],
+  ['GET /v1/kv?separator=/&snapshot=true', 400, 'only one of snapshot and separator'],
   ['DELETE /v1/kv', 400, 'all=true'],
   ['POST /v1/kv/a', 405, 'use GET, HEAD, PUT, DELETE'],
   ['GET /v1/other', 404, 'openapi.json'],

@@ -159,6 +159,9 @@ it('describes the responses of every route', async () => {
   await check('GET /v1/mget?key=a&key=b&key=absent&snapshot=true', 200);
   await check('GET /v1/kv', 200);
   await check('GET /v1/kv?limit=1&values=false', 200);
+  await check('PUT /v1/kv/folder%2Fkey', 200, { body: 'text' });
+  await check('GET /v1/kv?separator=/', 200);
+  await check('GET /v1/count?prefix=a', 200);
 
   for (const [key, isFound] of [
     ['a', true],
