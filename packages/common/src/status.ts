@@ -162,6 +162,10 @@ export interface Vitals {
   readonly startedAtMs: number;
   readonly diskFreeBytes?: number | undefined;
   readonly diskTotalBytes?: number | undefined;
+  /** The resident set size of the process. Absent before 0.3.0. */
+  readonly residentBytes?: number | undefined;
+  /** Client requests that were refused or have an unknown outcome. `reads` and `writes` omit them. Absent before 0.3.0. */
+  readonly failures?: number | undefined;
   /** Latency of client requests. The sum of the counts is the number of requests. */
   readonly reads: LatencyCounts;
   readonly writes: LatencyCounts;

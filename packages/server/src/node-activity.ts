@@ -63,6 +63,8 @@ export class NodeActivity implements NodeObserver {
       vitals: {
         startedAtMs: this.#startedAtMs,
         ...this.#disk,
+        residentBytes: process.memoryUsage.rss(),
+        failures: requestOperations.reduce((sum, operation) => sum + (this.#failedBuckets(operation).at(-1) ?? 0), 0),
         reads: requests(READS),
         writes: requests(WRITES),
         fsyncs: bucketCounts([this.#metrics.buckets('log_sync_duration_seconds')]),
@@ -74,8 +76,12 @@ export class NodeActivity implements NodeObserver {
 
   #servedBuckets(operation: RequestOperation): number[] {
     const all = this.#metrics.buckets('request_duration_seconds', { operation });
-    const failed = this.#metrics.buckets('failed_request_duration_seconds', { operation });
+    const failed = this.#failedBuckets(operation);
     return all.map((count, bucket) => count - (failed[bucket] ?? 0));
+  }
+
+  #failedBuckets(operation: RequestOperation): readonly number[] {
+    return this.#metrics.buckets('failed_request_duration_seconds', { operation });
   }
 
   #record(fields: StatusEvent): void {

@@ -29,20 +29,22 @@ test('the vitals count reads, writes and fsyncs by latency', () => {
     startedAtMs: 5000,
     diskFreeBytes: 1,
     diskTotalBytes: 2,
+    residentBytes: expect.any(Number) as number,
+    failures: 0,
     reads: [3, 0, 1],
     writes: [0, 3],
     fsyncs: [...Array<number>(17).fill(0), 1],
   });
 });
 
-test('the vitals leave out requests that failed', () => {
+test('the vitals count failed requests apart', () => {
   const { metrics, activity } = rig();
   const requests = new RequestMetrics(metrics);
   const get = { type: 'read', group: 1, query: { type: 'get', key: Uint8Array.of(1) } } as const;
   requests.note(get, { type: 'value', found: undefined, served: { node: 1, ballot: 1, revision: 1 } }, 0.4);
   for (const code of ['unavailable', 'outcome-unknown', 'busy'] as const)
     for (const tookMs of [0.4, 60_000]) requests.note(get, refusal(code, 'no quorum'), tookMs);
-  expect(activity.status()['vitals']).toMatchObject({ reads: [0, 1] });
+  expect(activity.status()['vitals']).toMatchObject({ reads: [0, 1], failures: 6 });
   expect(metrics.buckets('request_duration_seconds', { operation: 'get' }).at(-1)).toBe(7);
 });
 
