@@ -8,10 +8,12 @@ import { fieldsOf } from '@kvorum/common/internal';
 import type { ClusterEvent, Vitals } from './view/cluster-view.ts';
 
 export function vitalsOf({ raw }: NodeStatus): Vitals | undefined {
-  const { startedAtMs, diskFreeBytes, diskTotalBytes, reads, writes, fsyncs } = fieldsOf<Vitals>(raw['vitals']);
+  const vitals = fieldsOf<Vitals>(raw['vitals']);
+  const { startedAtMs, diskFreeBytes, diskTotalBytes, residentBytes, failures, reads, writes, fsyncs } = vitals;
   if (!isNumber(startedAtMs) || !isNumbers(reads) || !isNumbers(writes) || !isNumbers(fsyncs)) return undefined;
   const disk = isNumber(diskFreeBytes) && isNumber(diskTotalBytes) && { diskFreeBytes, diskTotalBytes };
-  return { startedAtMs, ...disk, reads, writes, fsyncs };
+  const since03 = isNumber(residentBytes) && isNumber(failures) && { residentBytes, failures };
+  return { startedAtMs, ...disk, ...since03, reads, writes, fsyncs };
 }
 
 /** `answeredAtMs` is when the status arrived. */

@@ -10,6 +10,7 @@ import { clusterVersionOf, formatAddress } from '@kvorum/common';
 import { vitalsOf } from './activity.ts';
 import { clusterHealth, formingHealth, withStuckIntent } from './health.ts';
 import type { TimedAnswer } from './node-poller.ts';
+import { groupsInSync } from './replication.ts';
 import type { ClusterEvent, ClusterView, NodeReport, NodeView } from './view/cluster-view.ts';
 
 export interface Observation {
@@ -39,8 +40,10 @@ export function summarize({ own, layout, answers, events, nowMs }: Observation):
   const details = viewGroups(layout, answers);
   const answerOf = new Map(answers.map((answer) => [answer.id, answer]));
   const nodes = layout.nodes.map((node) => viewNode(node, answerOf.get(node.id), details, nowMs));
+  const inSyncOn = new Map(answers.map(({ id, status }) => [id, status && groupsInSync(status)]));
   const groups = details.map(({ id, members, leader, state, ballot, decidedIndex }) => {
-    return { id, members, leader, state, ballot, decidedIndex, move: layout.groups[id]?.move };
+    const inSync = members.filter((member) => inSyncOn.get(member)?.has(id)).length;
+    return { id, members, inSync, leader, state, ballot, decidedIndex, move: layout.groups[id]?.move };
   });
   const { clusterId, epoch } = layout;
   const health = withStuckIntent(

@@ -56,6 +56,20 @@ class Rig {
   }
 }
 
+test.each<[string, (rig: Rig) => unknown, number[]]>([
+  ['omits caughtUp, as older releases do', () => undefined, [3, 3, 3, 3]],
+  ['is down', (rig) => rig.down.add(2), [2, 2, 3, 3]],
+  ['has a full disk', (rig) => rig.fields.set(2, { diskFull: true }), [2, 2, 3, 3]],
+  ['has no replicas yet', (rig) => rig.fields.set(2, { groups: [] }), [2, 2, 3, 3]],
+  ['is recovering', (rig) => rig.groupFields.set(2, { learner: true }), [2, 2, 3, 3]],
+  ['is catching up', (rig) => rig.groupFields.set(2, { caughtUp: false }), [2, 2, 3, 3]],
+  ['knows no leader', (rig) => rig.groupFields.set(2, { caughtUp: false, leader: 0 }), [3, 3, 3, 3]],
+])('the replicas in sync if n2 %s', async (_, change, inSync) => {
+  const rig = new Rig(6);
+  change(rig);
+  expect((await rig.view()).groups.map((group) => group.inSync)).toEqual(inSync);
+});
+
 describe('health', () => {
   test.each([
     [3, [], 'healthy', 'All 3 nodes are up and all 3 partitions are available.'],

@@ -34,6 +34,20 @@ export async function checked(response: Response): Promise<Response> {
   throw typeof body?.error === 'string' ? new ApiError(response.status, body.error) : new ProxyError(response.status);
 }
 
+/** Repeating such a request would only fill the node's audit log. */
+export function isRefusal(error: unknown): boolean {
+  const status = statusOf(error);
+  return status !== undefined && status < 500 && status !== 429;
+}
+
+export function explainListError(noun: 'Keys' | 'Locks' | 'Leases', error: unknown): string {
+  if (error instanceof ProxyError) return `${noun} cannot be listed: ${error.message}.`;
+  if (!(error instanceof ApiError)) return `${noun} cannot be listed: the node does not answer.`;
+  if (error.status !== 403) return `${noun} cannot be listed: ${error.message}`;
+  const remedy = noun === 'Leases' ? '' : ' If it is limited to prefixes, enter one as the filter.';
+  return `This token may not list these ${noun.toLowerCase()} (${error.message}).${remedy}`;
+}
+
 export function explainWriteError(error: unknown): string {
   if (error instanceof ApiError && error.status === 403 && !error.message.startsWith('cross-origin'))
     return `This token may not write this key: ${error.message}`;

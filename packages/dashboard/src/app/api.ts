@@ -33,3 +33,8 @@ export function get(path: string, timeoutMs: number, signal: AbortSignal): Promi
 export async function getJson<Body>(path: string, timeoutMs: number, signal: AbortSignal): Promise<Body> {
   return (await (await get(path, timeoutMs, signal)).json()) as Body;
 }
+
+/** A further query parameter, or nothing if the value is absent or empty. */
+export function parameter(name: string, value = ''): string {
+  return value === '' ? '' : `&${name}=${encodeURIComponent(value)}`;
+}

@@ -8,6 +8,8 @@ import { Events } from './events.tsx';
 import { Groups } from './groups.tsx';
 import { Health } from './health.tsx';
 import { KeyBrowser } from './keys/key-browser.tsx';
+import { Leases } from './leases.tsx';
+import { Locks } from './locks.tsx';
 import { Masthead } from './masthead.tsx';
 import { Nodes } from './nodes.tsx';
 import { TokenForm } from './token-form.tsx';
@@ -67,6 +69,8 @@ function Dashboard({
               <div class="details">
                 <Events view={view} />
                 <KeyBrowser isReadOnly={isReadOnly} />
+                <Leases />
+                <Locks />
               </div>
             </>
           )}

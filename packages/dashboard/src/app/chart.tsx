@@ -18,8 +18,8 @@ export interface Series {
 interface Props {
   readonly title: string;
   readonly timesMs: readonly number[];
-  /** The first is drawn solid and filled, the second dashed. */
-  readonly series: readonly [Series, Series];
+  /** The first is drawn solid and filled, the second dashed, and the third, which is for failures, dotted and red. */
+  readonly series: readonly Series[];
   readonly format: (value: number | null | undefined) => string;
   readonly theme: Theme;
 }
@@ -38,7 +38,11 @@ export function Chart({ title, timesMs, series, format, theme }: Props): JSX.Ele
       height: element.clientHeight,
     });
     const hooks = { setCursor: [({ cursor }: uPlot) => setPointed(cursor.idx ?? undefined)] };
-    const created = new uPlot({ ...size(), ...appearance(figure.current, format), hooks }, [[], [], []], element);
+    const created = new uPlot(
+      { ...size(), ...appearance(figure.current, format), hooks },
+      [[], ...series.map(() => [])],
+      element,
+    );
     const observer = new ResizeObserver(() => created.setSize(size()));
     observer.observe(element);
     setPlot(created);
@@ -48,7 +52,7 @@ export function Chart({ title, timesMs, series, format, theme }: Props): JSX.Ele
     };
   }, [theme]);
   useEffect(
-    () => plot?.setData([timesMs.map((ms) => ms / 1000), series[0].values, series[1].values]),
+    () => plot?.setData([timesMs.map((ms) => ms / 1000), ...series.map(({ values }) => values)]),
     [plot, timesMs.at(-1)],
   );
 
@@ -90,7 +94,7 @@ function hasRoom(plot: uPlot, seconds: number): boolean {
 /** The colours are those that the style sheet gives the legend. */
 function appearance(figure: HTMLElement, format: Props['format']): Omit<uPlot.Options, 'width' | 'height'> {
   const { borderTopColor: line, fontFamily } = getComputedStyle(figure);
-  const [first = '', second = ''] = [...figure.querySelectorAll('dt i')].map((mark) => getComputedStyle(mark).color);
+  const [first = '', ...others] = [...figure.querySelectorAll('dt i')].map((mark) => getComputedStyle(mark).color);
   const [text = ''] = [...figure.querySelectorAll('dt')].map((label) => getComputedStyle(label).color);
   const axis = { stroke: text, font: `11px ${fontFamily}`, ticks: { show: false } };
   return {
@@ -120,7 +124,12 @@ function appearance(figure: HTMLElement, format: Props['format']): Omit<uPlot.Op
         fill: first.replace('rgb(', 'rgba(').replace(')', ', 0.12)'),
         points: { show: false },
       },
-      { stroke: second, width: 2, dash: [5 * devicePixelRatio, 3 * devicePixelRatio], points: { show: false } },
+      ...others.map((stroke, index) => ({
+        stroke,
+        width: 2,
+        dash: (index === 0 ? [5, 3] : [2, 2]).map((px) => px * devicePixelRatio),
+        points: { show: false },
+      })),
     ],
   };
 }

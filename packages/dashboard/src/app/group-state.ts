@@ -4,3 +4,7 @@ import type { GroupView } from '../view/cluster-view.ts';
 export function isServing({ state }: GroupView): boolean {
   return state === 'ok' || state === 'leader does not answer';
 }
+
+export function isUnderReplicated({ members, inSync = members.length }: GroupView): boolean {
+  return inSync < members.length;
+}

@@ -3,6 +3,7 @@ import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import type { ClusterView, GroupView } from '../view/cluster-view.ts';
 import { Badge, NodeChip } from './badge.tsx';
+import { isUnderReplicated } from './group-state.ts';
 import { Pager } from './pager.tsx';
 import { Ring } from './ring.tsx';
 
@@ -34,7 +35,11 @@ function GroupTable({ groups, down }: Props): JSX.Element {
   const [wanted, setPage] = useState(1);
   const pages = Math.ceil(groups.length / PAGE_GROUPS);
   const page = Math.min(wanted, pages);
-  const troubledFirst = groups.toSorted((a, b) => Number(a.state === 'ok') - Number(b.state === 'ok'));
+  const troubledFirst = groups.toSorted(
+    (a, b) =>
+      Number(a.state === 'ok') - Number(b.state === 'ok') ||
+      Number(isUnderReplicated(b)) - Number(isUnderReplicated(a)),
+  );
   return (
     <>
       <div class="scroll" tabIndex={0} role="group" aria-label="Table of groups">
@@ -50,7 +55,7 @@ function GroupTable({ groups, down }: Props): JSX.Element {
           <tbody>
             {troubledFirst
               .slice((page - 1) * PAGE_GROUPS, page * PAGE_GROUPS)
-              .map(({ id, state, leader, members, ballot }) => (
+              .map(({ id, state, leader, members, inSync = members.length, ballot }) => (
                 <tr key={id}>
                   <th scope="row">
                     {id} {id === 0 && <span class="muted">meta</span>}
@@ -68,6 +73,11 @@ function GroupTable({ groups, down }: Props): JSX.Element {
                     {members.map((node) => (
                       <NodeChip key={node} node={node} isDown={down.has(node)} />
                     ))}
+                    {inSync < members.length && (
+                      <small class="warn">
+                        {inSync} of {members.length} in sync
+                      </small>
+                    )}
                   </td>
                   <td class="number">{ballot}</td>
                 </tr>

@@ -3,7 +3,7 @@ import type { JSX } from 'preact';
 import type { ClusterView } from '../view/cluster-view.ts';
 import { ToneIcon } from './badge.tsx';
 import { formatTime } from './format.ts';
-import { isServing } from './group-state.ts';
+import { isServing, isUnderReplicated } from './group-state.ts';
 
 const TONES = { healthy: 'good', degraded: 'warn', forming: 'warn', unavailable: 'bad' } as const;
 const LINKS_MAX = 4;
@@ -16,6 +16,7 @@ interface Props {
 export function Health({ view, failure }: Props): JSX.Element {
   const tone = failure === undefined ? view && TONES[view.health.level] : 'bad';
   const sentence = failure === undefined ? view?.health.sentence : `The node that serves this page ${failure}.`;
+  const underReplicated = view?.groups.filter(isUnderReplicated).length ?? 0;
   return (
     <section class={`card health ${tone ?? ''}`} aria-label="Health">
       <div class="verdict">
@@ -29,6 +30,10 @@ export function Health({ view, failure }: Props): JSX.Element {
         <dl>
           <Share label="Nodes up" count={view.nodes.filter(({ report }) => report).length} total={view.nodes.length} />
           <Share label="Groups serving" count={view.groups.filter(isServing).length} total={view.groups.length} />
+          <div class={underReplicated > 0 ? 'warn' : undefined}>
+            <dt>Under-replicated</dt>
+            <dd>{underReplicated}</dd>
+          </div>
           <div>
             <dt>Moves</dt>
             <dd>{view.groups.filter(({ move }) => move).length}</dd>

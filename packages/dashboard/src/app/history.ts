@@ -18,6 +18,7 @@ export interface Sample {
   readonly atMs: number;
   readonly readsPerSecond: number | null;
   readonly writesPerSecond: number | null;
+  readonly failuresPerSecond: number | null;
   readonly medianMs: number | null;
   readonly p99Ms: number | null;
 }
@@ -33,7 +34,7 @@ export interface History {
 
 export const NO_HISTORY: History = { samples: [], readings: [] };
 
-const NO_DATA = { readsPerSecond: null, writesPerSecond: null, medianMs: null, p99Ms: null };
+const NO_DATA = { readsPerSecond: null, writesPerSecond: null, failuresPerSecond: null, medianMs: null, p99Ms: null };
 
 export function record(history: History, view: ClusterView): History {
   const atMs = view.takenAtMs;
@@ -65,13 +66,18 @@ function between(previous: Reading, current: Reading): Omit<Sample, 'atMs'> {
     const before = previous.get(node);
     if (before?.startedAtMs !== now.startedAtMs || now.atMs <= before.atMs) return [];
     const seconds = (now.atMs - before.atMs) / 1000;
-    return [{ seconds, reads: subtract(now.reads, before.reads), writes: subtract(now.writes, before.writes) }];
+    const failureRates = now.failures === undefined ? [] : [(now.failures - (before.failures ?? 0)) / seconds];
+    return [
+      { seconds, failureRates, reads: subtract(now.reads, before.reads), writes: subtract(now.writes, before.writes) },
+    ];
   });
   if (deltas.length === 0) return NO_DATA;
   const latencies = deltas.flatMap(({ reads, writes }) => [reads, writes]).reduce(add);
+  const failureRates = deltas.flatMap((delta) => delta.failureRates);
   return {
     readsPerSecond: sum(deltas.map(({ reads, seconds }) => sum(reads) / seconds)),
     writesPerSecond: sum(deltas.map(({ writes, seconds }) => sum(writes) / seconds)),
+    failuresPerSecond: failureRates.length === 0 ? null : sum(failureRates),
     medianMs: percentileMs(latencies, 0.5),
     p99Ms: percentileMs(latencies, 0.99),
   };

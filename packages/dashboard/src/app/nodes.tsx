@@ -6,7 +6,7 @@ import { formatBytes, formatCount, formatDuration, formatMs, plural } from './fo
 import type { History } from './history.ts';
 import { fsyncP99Ms } from './history.ts';
 
-const COLUMNS = ['Leads', 'Lag', 'Fsync p99', 'Disk free', 'Version'];
+const COLUMNS = ['Leads', 'Lag', 'Fsync p99', 'Disk free', 'Memory', 'Uptime', 'Version'];
 const ROWS_IN_SIGHT = 8;
 const LOW_DISK_SHARE = 0.1;
 
@@ -39,7 +39,7 @@ export function Nodes({ view, history }: { readonly view: ClusterView; readonly 
           </thead>
           <tbody>
             {nodes.map((node) => (
-              <NodeRow key={node.id} node={node} history={history} />
+              <NodeRow key={node.id} node={node} history={history} nowMs={view.takenAtMs} />
             ))}
           </tbody>
         </table>
@@ -48,7 +48,15 @@ export function Nodes({ view, history }: { readonly view: ClusterView; readonly 
   );
 }
 
-function NodeRow({ node, history }: { readonly node: NodeView; readonly history: History }): JSX.Element {
+function NodeRow({
+  node,
+  history,
+  nowMs,
+}: {
+  readonly node: NodeView;
+  readonly history: History;
+  readonly nowMs: number;
+}): JSX.Element {
   const { id, report, silence } = node;
   const cells = report && [
     <>
@@ -57,6 +65,8 @@ function NodeRow({ node, history }: { readonly node: NodeView; readonly history:
     formatCount(report.lag),
     formatMs(report.vitals && fsyncP99Ms(history, id, report.vitals)),
     <DiskFree vitals={report.vitals} />,
+    formatBytes(report.vitals?.residentBytes),
+    formatDuration(report.vitals && nowMs - report.vitals.startedAtMs),
     report.release ?? 'before 0.2.0',
   ];
   return (

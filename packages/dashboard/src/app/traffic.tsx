@@ -1,8 +1,8 @@
-/** Throughput and latency of client requests, over all nodes. */
+/** Throughput, failures and latency of client requests, over all nodes. */
 import type { JSX } from 'preact';
 import type { Series } from './chart.tsx';
 import { Chart } from './chart.tsx';
-import { formatCount, formatMs } from './format.ts';
+import { formatMs, formatRate } from './format.ts';
 import type { Sample } from './history.ts';
 import type { Theme } from './use-theme.ts';
 
@@ -23,8 +23,12 @@ export function Traffic({
       <Chart
         title="Throughput"
         timesMs={timesMs}
-        series={[series('Writes/s', 'writesPerSecond'), series('Reads/s', 'readsPerSecond')]}
-        format={formatCount}
+        series={[
+          series('Writes/s', 'writesPerSecond'),
+          series('Reads/s', 'readsPerSecond'),
+          series('Failed/s', 'failuresPerSecond'),
+        ]}
+        format={formatRate}
         theme={theme}
       />
       <Chart

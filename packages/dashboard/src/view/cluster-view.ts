@@ -78,6 +78,8 @@ export function latencyBoundMs(bucket: number): number {
 export interface GroupView {
   readonly id: number;
   readonly members: readonly number[];
+  /** The number of members that answer and have a current copy. Absent from the view of a release before 0.3.0. */
+  readonly inSync?: number | undefined;
   /** 0 if it has none. With a leaderless protocol that is normal, so check `state`. */
   readonly leader: number;
   readonly state: 'ok' | 'no leader' | 'no majority' | 'leader does not answer' | 'does not serve';

@@ -36,6 +36,7 @@ describe('the history of views', () => {
       atMs: 2000,
       writesPerSecond: 30,
       readsPerSecond: 20,
+      failuresPerSecond: null,
       medianMs: 1.5,
       p99Ms: 1.99,
     });
@@ -48,6 +49,15 @@ describe('the history of views', () => {
         viewAt(1000, { writes: [10] }, { startedAtMs: 500, writes: [1] }, { writes: [5000] }),
       ),
     ).toEqual([null, 10]);
+  });
+
+  it('adds up the failures of the nodes that report them, across a restart', () => {
+    const views = [
+      viewAt(0, { failures: 5 }, { failures: 900 }, {}),
+      viewAt(1000, { failures: 8 }, { startedAtMs: 500, failures: 1 }, {}),
+      viewAt(2000, { failures: 8 }, { startedAtMs: 500, failures: 5 }, {}),
+    ];
+    expect(views.reduce(record, NO_HISTORY).samples.map((sample) => sample.failuresPerSecond)).toEqual([null, 3, 4]);
   });
 
   it('skips a repeated view, leaves a gap after a pause, and restarts when the clock goes back', () => {

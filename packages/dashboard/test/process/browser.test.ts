@@ -34,6 +34,7 @@ describePage('the dashboard', () => {
   const press = (label: string): Promise<void> => page.locator(`button::-p-text(${JSON.stringify(label)})`).click();
   const fill = (selector: string, text: string): Promise<void> => page.locator(selector).fill(text);
   const createToken = async (request: TokenRequest): Promise<string> => (await client.tokens.create(request)).token;
+  const showAllKeys = async (): Promise<unknown> => (await page.waitForSelector('.keys select'))?.select('');
   const kill = (place: number): Promise<unknown> => cluster.node(place).kill();
 
   async function signIn(token: string): Promise<void> {
@@ -101,7 +102,7 @@ describePage('the dashboard', () => {
     await signIn(await createToken({ name: 'shop', role: 'reader', prefixes: ['shop/'] }));
     await shows('.keys', 'This token may not list these keys');
     await fill(FILTER, 'shop/');
-    await press('shop/total');
+    await press('total');
     await shows('dialog', 'This token may only read');
     expect(await texts('dialog button, .keys > header button')).toEqual(['Close']);
     await page.keyboard.press('Escape');
@@ -110,7 +111,7 @@ describePage('the dashboard', () => {
   it('explains why a writer cannot write outside its prefix', async () => {
     await signIn(await createToken({ name: 'till', role: 'writer', prefixes: ['shop/'] }));
     await fill(FILTER, 'shop/');
-    await shows('.keys tbody', 'shop/total');
+    await shows('.keys tbody', 'total');
     await press('New key');
     await fill('dialog input', 'elsewhere');
     await press('Save');
@@ -120,6 +121,7 @@ describePage('the dashboard', () => {
 
   it('shows new keys live, markup as text, and binary values as hex', async () => {
     await signIn(cluster.security.adminToken);
+    await showAllKeys();
     await shows('.keys tbody', 'shop/total');
     const markup = '<img src="//127.0.0.1:1/" onerror="document.title=1">';
     await client.put(markup, '<b>bold</b>');
@@ -265,14 +267,105 @@ describePage('the dashboard', () => {
       await shows('dialog [role=alert]', /The history cannot be listed: .*auditor/);
       await press('Close');
       await signIn(cluster.security.adminToken);
-      await shows('.keys tbody', 'h/pool');
+      await shows('.keys tbody', 'h/');
     });
+  });
+
+  it('opens folders by keyboard, and counts their keys', async () => {
+    const binary = Uint8Array.of(...Buffer.from('f/'), 0xff, ...Buffer.from('/inner'));
+    await Promise.all(['f/', 'f//x', 'f/a', 'f/a/1', 'f/a/2', 'f/u:1', binary].map((key) => client.put(key, 'v')));
+    await fill(FILTER, 'f/');
+    await shows('.keys tbody th', /^\/\|a\/\|hex ff 2f\|f\/\|a\|u:1$/);
+    await shows('.count', /^7 keys$/);
+    await page.focus('.keys tbody tr:nth-child(3) button');
+    await page.keyboard.press('Enter');
+    await shows('.keys tbody th', /^inner$/);
+    await shows('.count', /^1 key$/);
+    for (const key of ['Tab', 'Tab', 'Enter'] as const) await page.keyboard.press(key);
+    await shows('.count', /^7 keys$/);
+    await page.select('.keys select', ':');
+    await shows('.keys tbody th', /^f\/u:\|/);
+    await page.select('.keys select', '/');
+  });
+
+  describe('saving a key', () => {
+    async function edit(name: string, sentence: string): Promise<void> {
+      await fill(FILTER, `t/${name}`);
+      await shows('.keys tbody th', new RegExp(`^${name}$`));
+      await page.click('.keys tbody th button');
+      await shows('dialog', sentence);
+      await fill('dialog textarea', 'edited');
+    }
+
+    async function save(key: string): Promise<unknown> {
+      await press('Save');
+      await page.waitForSelector('dialog', { hidden: true });
+      expect((await client.get(key))?.text).toBe('edited');
+      return client.ttl(key);
+    }
+
+    it('keeps the TTL that the key has at that moment', async () => {
+      await client.put('t/session', 'v', { ttlMs: 3_599_000 });
+      await edit('session', 'The key expires in 59 min.');
+      await shows('.keys tbody', '59 min');
+      await client.touch('t/session', 9_000_000);
+      expect(await save('t/session')).toMatchObject({ expiresInMs: expect.closeTo(9_000_000, -6) as number });
+    });
+
+    it('keeps a lease', async () => {
+      const lease = await client.lease({ ttlMs: 60_000 });
+      await client.put('t/worker', 'v', { lease });
+      await edit('worker', `The key ends with the lease ${lease.id}.`);
+      expect(await save('t/worker')).toMatchObject({ lease: lease.id });
+    });
+
+    it('does not bring back an expired key unasked, and sets a new TTL', async () => {
+      await client.put('t/brief', 'v');
+      await edit('brief', 'The key does not expire.');
+      await client.touch('t/brief', 100);
+      await expect.poll(() => client.get('t/brief'), { timeout: 20_000 }).toBeUndefined();
+      await press('Save');
+      await shows('dialog [role=alert]', 'the key has expired or was deleted. Nothing was written');
+      expect(await client.get('t/brief')).toBeUndefined();
+      await fill('dialog [name=ttl]', '1h');
+      expect(await save('t/brief')).toMatchObject({ expiresInMs: expect.closeTo(3_600_000, -6) as number });
+    });
+
+    it('removes a TTL on request', async () => {
+      await client.put('t/kept', 'v', { ttlMs: 60_000 });
+      await edit('kept', 'The key expires in');
+      await fill('dialog [name=ttl]', 'none');
+      expect(await save('t/kept')).toMatchObject({ expiresInMs: undefined });
+    });
+  });
+
+  it('shows locks with their holders, and leases', async () => {
+    const held = await client.mutex('jobs/<i>', { label: '<b>worker</b>' }).acquire();
+    await Promise.all([1, 2, 3, 4, 5].map(() => client.semaphore('pool', 8).acquire()));
+    await shows(
+      '.locks tbody',
+      new RegExp(`jobs/<i>.*<b>worker</b>.*fencing token ${held.token} · lease ${held.lease.id}`),
+    );
+    await shows('.locks tbody', /5 of 8 permits.*and 2 more/);
+    await press('List leases');
+    await shows('.leases tbody', held.lease.id);
+    await expectAccessible();
+    await fill('.locks input', 'po');
+    await shows('.locks tbody th', /^pool[^|]*$/);
+  });
+
+  it('shows memory, uptime and failed requests', async () => {
+    await shows('.nodes [data-label=Memory]', /^[\d.]+ MB\|/);
+    await shows('.nodes [data-label=Uptime]', /^\d+ (s|min)\|/);
+    await shows('.chart dl', /Failed\/s\d/);
+    await shows('.health', 'Under-replicated0');
   });
 
   it('shows a killed node without a reload', async () => {
     await kill(2);
     await shows('.nodes tbody tr', new RegExp(`${cluster.endpoints[2]}\\s*No answer`));
     await shows('.health:not(.good)', '2 of 3');
+    await shows('.health', 'Under-replicated4');
   });
 
   it('loads with two of three nodes dead, and says so', async () => {
@@ -282,6 +375,7 @@ describePage('the dashboard', () => {
     await shows(HEALTH, /quorum|majority/);
     await press('Show table');
     await shows('.groups tbody', 'no majority');
+    await shows('.groups tbody', 'of 3 in sync');
     await expectAccessible();
   });
 

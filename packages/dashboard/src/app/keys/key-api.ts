@@ -1,23 +1,45 @@
 /** The key browser's calls to /v1. Stateless. Every write is a compare-and-swap. */
 import { ApiError, statusOf } from '../api-errors.ts';
-import { getJson, request } from '../api.ts';
+import { getJson, parameter, request } from '../api.ts';
 import type { Bytes } from './bytes.ts';
 import { fromBase64, fromText, percentEncode } from './bytes.ts';
 
 const PAGE_KEYS = 10;
 /** Enough to transfer the largest value at 150 kbit/s. The node answers sooner if the cluster is unavailable. */
 export const TIMEOUT_MS = 60_000;
+/** The status with which cluster version 1, which has no TTLs or leases, refuses them. */
+const UNSUPPORTED = 501;
+
+/** Both fields are absent if the key does not expire. */
+export interface Expiry {
+  /** By `performance.now()`, so that the browser's clock need not agree with the cluster's. */
+  readonly endsAtMs?: number | undefined;
+  readonly lease?: string | undefined;
+}
 
 export interface Stored {
   readonly value: Bytes;
   readonly version: string;
+  /** Undefined if it could not be read. */
+  readonly expiry: Expiry | undefined;
 }
 
 export interface Entry extends Stored {
   readonly key: Bytes;
 }
 
+export interface KeyQuery {
+  readonly prefix: Bytes;
+  /** Empty for a listing without folders. */
+  readonly separator: string;
+  readonly pageName: string | undefined;
+}
+
 export interface KeyPage {
+  /** The prefix of each folder, including the final separator. */
+  readonly folders: readonly Bytes[];
+  /** The length of the part that all keys and folders share: the listing's prefix, up to its last separator. */
+  readonly parentLength: number;
   readonly entries: readonly Entry[];
   /** Names the following page, if there is one. */
   readonly next: string | undefined;
@@ -31,21 +53,52 @@ interface Listing {
     readonly valueBase64?: string;
     readonly version: number | string;
   }[];
+  readonly folders?: readonly { readonly prefix?: string; readonly prefixBase64?: string }[];
   readonly next?: string;
 }
 
-export async function listKeys(prefix: string, page: string | undefined, signal: AbortSignal): Promise<KeyPage> {
-  const query = `prefix=${percentEncode(fromText(prefix))}&limit=${PAGE_KEYS}&values=true&timeout=3s`;
-  const path = `/v1/kv?${query}${page === undefined ? '' : `&page=${encodeURIComponent(page)}`}`;
-  const { entries, next } = await getJson<Listing>(path, TIMEOUT_MS, signal);
+export async function listKeys({ prefix, separator, pageName }: KeyQuery, signal: AbortSignal): Promise<KeyPage> {
+  const query = `prefix=${percentEncode(prefix)}&limit=${PAGE_KEYS}&values=true&timeout=3s`;
+  const path = `/v1/kv?${query}${parameter('separator', separator)}${parameter('page', pageName)}`;
+  const { entries, folders = [], next } = await getJson<Listing>(path, TIMEOUT_MS, signal);
   return {
-    entries: entries.map((entry) => ({
-      key: bytesOf(entry.key, entry.keyBase64),
-      value: bytesOf(entry.value, entry.valueBase64),
-      version: String(entry.version),
-    })),
+    folders: folders.map((folder) => bytesOf(folder.prefix, folder.prefixBase64)),
+    parentLength: foldersOf(prefix, separator).at(-1)?.length ?? 0,
+    entries: await Promise.all(
+      entries.map(async (entry) => {
+        const key = bytesOf(entry.key, entry.keyBase64);
+        const value = bytesOf(entry.value, entry.valueBase64);
+        return { key, value, version: String(entry.version), expiry: await readExpiry(key) };
+      }),
+    ),
     next,
   };
+}
+
+/** Returns the folders that lead to `prefix`, outermost first. `separator` is empty or one ASCII character. */
+export function foldersOf(prefix: Bytes, separator: string): Bytes[] {
+  return [...prefix].flatMap((byte, at) => (byte === separator.charCodeAt(0) ? [prefix.subarray(0, at + 1)] : []));
+}
+
+/** Returns `undefined` if the count takes longer than `seconds`. */
+export async function countKeys(prefix: Bytes, seconds: number, signal: AbortSignal): Promise<number | undefined> {
+  const path = `/v1/count?prefix=${percentEncode(prefix)}&timeout=${seconds}s`;
+  try {
+    return (await getJson<{ count: number }>(path, TIMEOUT_MS, signal)).count;
+  } catch (error) {
+    if (statusOf(error) === 503) return undefined;
+    throw error;
+  }
+}
+
+async function readExpiry(key: Bytes): Promise<Expiry | undefined> {
+  try {
+    const response = await send(`/v1/ttl/${keyPath(key)}?timeout=3s`, {});
+    const { expiresInMs, lease } = (await response.json()) as { expiresInMs?: number; lease?: string };
+    return { endsAtMs: expiresInMs === undefined ? undefined : performance.now() + expiresInMs, lease };
+  } catch (error) {
+    return statusOf(error) === UNSUPPORTED ? {} : undefined;
+  }
 }
 
 /** Returns `undefined` if the key is absent. */
@@ -53,7 +106,7 @@ export async function readKey(key: Bytes): Promise<Stored | undefined> {
   try {
     const response = await send(`/v1/kv/${keyPath(key)}`, {});
     const version = response.headers.get('etag')?.replace(/\D/g, '') ?? '';
-    return { value: new Uint8Array(await response.arrayBuffer()), version };
+    return { value: new Uint8Array(await response.arrayBuffer()), version, expiry: await readExpiry(key) };
   } catch (error) {
     if (statusOf(error) === 404) return undefined;
     throw error;
@@ -63,18 +116,31 @@ export async function readKey(key: Bytes): Promise<Stored | undefined> {
 /**
  * Writes `value`, or deletes the key if there is none, provided that the key is at `version`, or absent if there is none.
  *
+ * @param ttl - A duration such as "10m", or "none". If it is empty, the same command that writes the value keeps the TTL or lease.
  * @returns false if the key was in another state, and so is unchanged.
  */
-export async function swapKey(key: Bytes, version: string | undefined, value: Bytes | undefined): Promise<boolean> {
+export async function swapKey(
+  key: Bytes,
+  version: string | undefined,
+  value: Bytes | undefined,
+  ttl: string,
+): Promise<boolean> {
   const headers = conditionOf(version);
+  const keepsTtl = value !== undefined && ttl === '';
+  const query = keepsTtl
+    ? '?keepTtl=true'
+    : value === undefined || ttl === 'none'
+      ? ''
+      : `?ttl=${encodeURIComponent(ttl)}`;
   try {
     await send(
-      `/v1/kv/${keyPath(key)}`,
+      `/v1/kv/${keyPath(key)}${query}`,
       value === undefined ? { method: 'DELETE', headers } : { method: 'PUT', headers, body: value },
     );
     return true;
   } catch (error) {
     if (statusOf(error) === 412) return false;
+    if (statusOf(error) === UNSUPPORTED && keepsTtl) return swapKey(key, version, value, 'none');
     throw error;
   }
 }

@@ -1,35 +1,40 @@
-/** Keys by prefix, a page at a time. State: the prefix, the names of the pages up to the shown one, and the key of the open dialog. */
+/** Keys and folders by prefix, a page at a time. State: the query, the separator, and the key of the open dialog. */
 import type { JSX } from 'preact';
-import { useEffect, useState } from 'preact/hooks';
-import { ApiError, ProxyError, statusOf } from '../api-errors.ts';
+import { useRef, useState } from 'preact/hooks';
+import { explainListError, statusOf } from '../api-errors.ts';
 import { Badge } from '../badge.tsx';
-import { formatBytes } from '../format.ts';
 import { KeyHistory } from '../key-history/key-history.tsx';
-import { Pager } from '../pager.tsx';
+import { PrefixFilter, PrefixPager, usePrefixQuery } from '../prefix-query.tsx';
 import { BytesText } from './bytes-text.tsx';
 import type { Bytes } from './bytes.ts';
-import { fromText, percentEncode } from './bytes.ts';
+import { percentEncode, toText } from './bytes.ts';
+import { FolderPath } from './folder-path.tsx';
 import type { Entry } from './key-api.ts';
+import { foldersOf } from './key-api.ts';
+import { KeyCount } from './key-count.tsx';
 import { KeyEditor } from './key-editor.tsx';
+import { KeyTable } from './key-table.tsx';
 import { useKeyPage } from './use-key-page.ts';
 
-const TYPING_PAUSE_MS = 200;
+const SEPARATORS = ['/', ':', '.', ''];
 
 export function KeyBrowser({ isReadOnly }: { readonly isReadOnly: boolean }): JSX.Element {
-  const [typed, setTyped] = useState('');
-  const [{ prefix, pages }, setQuery] = useState({ prefix: '', pages: [] as string[] });
+  const path = useRef<HTMLElement>(null);
+  const [separator, setSeparator] = useState('/');
+  const query = usePrefixQuery();
+  const { typed, prefix, pages } = query;
   const [editing, setEditing] = useState<{ readonly entry?: Entry }>();
   const [historyKey, setHistoryKey] = useState<Bytes>();
-  const { page, error, isCurrent } = useKeyPage(prefix, pages.at(-1));
+  const { page, error, isCurrent } = useKeyPage({ prefix, separator, pageName: pages.at(-1) });
+  const rows = page && page.folders.length + page.entries.length;
   const next = isCurrent ? page?.next : undefined;
+  const openFolder = (folder: Bytes): void => {
+    query.open(folder);
+    // The pressed button is about to disappear.
+    path.current?.focus();
+  };
   // A dialog's close event can arrive after the next dialog has opened.
   const closeHistory = (): void => setHistoryKey((open) => (open === historyKey ? undefined : open));
-
-  useEffect(() => {
-    if (typed === prefix) return undefined;
-    const timer = setTimeout(() => setQuery({ prefix: typed, pages: [] }), TYPING_PAUSE_MS);
-    return () => clearTimeout(timer);
-  }, [typed, prefix]);
 
   return (
     <section class="card keys" aria-labelledby="keys-title">
@@ -39,15 +44,21 @@ export function KeyBrowser({ isReadOnly }: { readonly isReadOnly: boolean }): JS
           {page && (error === undefined ? <Badge tone="good">Live</Badge> : <Badge tone="warn">Outdated</Badge>)}
         </div>
         <div class="row">
-          <input
-            type="search"
-            class="mono"
-            aria-label="Filter keys by prefix"
-            placeholder="Filter by prefix"
-            spellcheck={false}
-            value={typed}
-            onInput={(event) => setTyped(event.currentTarget.value)}
-          />
+          <PrefixFilter label="Filter keys by prefix" query={query} />
+          <select
+            aria-label="Folder separator"
+            value={separator}
+            onChange={(event) => {
+              setSeparator(event.currentTarget.value);
+              query.open(typed);
+            }}
+          >
+            {SEPARATORS.map((each) => (
+              <option key={each} value={each}>
+                {each === '' ? 'No folders' : `Folders by ${each}`}
+              </option>
+            ))}
+          </select>
           {!isReadOnly && (
             <button disabled={statusOf(error) === 403} onClick={() => setEditing({})}>
               New key
@@ -55,37 +66,46 @@ export function KeyBrowser({ isReadOnly }: { readonly isReadOnly: boolean }): JS
           )}
         </div>
       </header>
+      <nav class="row path" aria-label="Folder" tabIndex={-1} ref={path}>
+        <FolderPath folders={foldersOf(prefix, separator)} onOpen={openFolder} />
+        {page && error === undefined && <KeyCount key={percentEncode(prefix)} prefix={prefix} />}
+      </nav>
       {error !== undefined && (
         <p class="notice" role="status">
-          {explain(error)}
+          {explainListError('Keys', error)}
         </p>
       )}
-      {page?.entries.length === 0 && (
+      {rows === 0 && (
         <p class="empty">
-          {pages.length > 0 ? 'No more keys.' : prefix === '' ? 'There are no keys yet.' : 'No key has this prefix.'}
+          {pages.length > 0
+            ? 'No more keys.'
+            : prefix.length === 0
+              ? 'There are no keys yet.'
+              : 'No key has this prefix.'}
         </p>
       )}
-      {page !== undefined && page.entries.length > 0 && (
-        <KeyTable entries={page.entries} onOpen={(entry) => setEditing({ entry })} onHistory={setHistoryKey} />
+      {page !== undefined && rows !== 0 && (
+        <KeyTable
+          page={page}
+          onFolder={openFolder}
+          onOpen={(entry) => setEditing({ entry })}
+          onHistory={setHistoryKey}
+        />
       )}
       <p class="by-name muted">
-        {typed === '' ? (
+        {typed.length === 0 ? (
           'For the history of a deleted key, enter its name as the filter.'
         ) : (
-          <button class="link" onClick={() => setHistoryKey(fromText(typed))}>
-            History of the key <BytesText bytes={fromText(typed)} />
+          <button class="link" onClick={() => setHistoryKey(typed)}>
+            History of the key <BytesText bytes={typed} />
           </button>
         )}
       </p>
-      <Pager
-        page={pages.length + 1}
-        onPrevious={pages.length === 0 ? undefined : () => setQuery({ prefix, pages: pages.slice(0, -1) })}
-        onNext={next === undefined ? undefined : () => setQuery({ prefix, pages: [...pages, next] })}
-      />
+      <PrefixPager query={query} next={next} />
       {editing && (
         <KeyEditor
           entry={editing.entry}
-          prefix={prefix}
+          prefix={toText(prefix) ?? ''}
           isReadOnly={isReadOnly}
           onClose={() => setEditing(undefined)}
         />
@@ -93,59 +113,4 @@ export function KeyBrowser({ isReadOnly }: { readonly isReadOnly: boolean }): JS
       {historyKey && <KeyHistory key={historyKey} name={historyKey} isReadOnly={isReadOnly} onClose={closeHistory} />}
     </section>
   );
-}
-
-function KeyTable({
-  entries,
-  onOpen,
-  onHistory,
-}: {
-  readonly entries: readonly Entry[];
-  readonly onOpen: (entry: Entry) => void;
-  readonly onHistory: (key: Bytes) => void;
-}): JSX.Element {
-  return (
-    <table>
-      <thead>
-        <tr>
-          <th>Key</th>
-          <th>Value</th>
-          <th class="number wide-only">Size</th>
-          <th class="number wide-only version">Version</th>
-          <th class="number">
-            <span class="visually-hidden">History</span>
-          </th>
-        </tr>
-      </thead>
-      <tbody>
-        {entries.map((entry) => (
-          <tr key={percentEncode(entry.key)}>
-            <th scope="row">
-              <button class="link" onClick={() => onOpen(entry)}>
-                <BytesText bytes={entry.key} />
-              </button>
-            </th>
-            <td>
-              <BytesText bytes={entry.value} />
-            </td>
-            <td class="number muted wide-only">{formatBytes(entry.value.length)}</td>
-            <td class="number muted wide-only">{entry.version}</td>
-            <td class="number">
-              <button class="link" onClick={() => onHistory(entry.key)}>
-                History
-              </button>
-            </td>
-          </tr>
-        ))}
-      </tbody>
-    </table>
-  );
-}
-
-function explain(error: unknown): string {
-  if (error instanceof ProxyError) return `Keys cannot be listed: ${error.message}.`;
-  if (!(error instanceof ApiError)) return 'Keys cannot be listed: the node does not answer.';
-  return error.status === 403
-    ? `This token may not list these keys (${error.message}). If it is limited to prefixes, enter one as the filter.`
-    : `Keys cannot be listed: ${error.message}`;
 }

@@ -10,6 +10,7 @@ import { explainWriteError } from '../api-errors.ts';
 import { BytesText } from './bytes-text.tsx';
 import type { Bytes } from './bytes.ts';
 import { fromHex, fromText, toHex, toText } from './bytes.ts';
+import { expirySentence } from './expiry-text.tsx';
 import type { Entry, Stored } from './key-api.ts';
 import { readKey, swapKey } from './key-api.ts';
 
@@ -26,6 +27,7 @@ export function KeyEditor({ entry, prefix, isReadOnly, onClose }: Props): JSX.El
   const dialog = useRef<HTMLDialogElement>(null);
   const [name, setName] = useState(prefix);
   const [draft, setDraft] = useState(() => draftOf(entry?.value ?? fromText('')));
+  const [ttl, setTtl] = useState('');
   const [base, setBase] = useState<Stored | undefined>(entry);
   const [problem, setProblem] = useState<JSX.Element | string>();
   const [phase, setPhase] = useState<'editing' | 'confirming' | 'writing'>('editing');
@@ -36,7 +38,7 @@ export function KeyEditor({ entry, prefix, isReadOnly, onClose }: Props): JSX.El
     if (phase === 'writing') return;
     setPhase('writing');
     try {
-      if (await swapKey(key, base?.version, value)) return dialog.current?.close();
+      if (await swapKey(key, base?.version, value, ttl.trim())) return dialog.current?.close();
       setProblem('Conflict: the key has changed. Nothing was written.');
       const stored = await readKey(key).catch(() => base);
       if (stored === base) return;
@@ -90,17 +92,31 @@ export function KeyEditor({ entry, prefix, isReadOnly, onClose }: Props): JSX.El
             onInput={(event) => setDraft({ ...draft, text: event.currentTarget.value })}
           />
         </label>
+        {!isReadOnly && (
+          <label>
+            New TTL (optional)
+            <input
+              name="ttl"
+              placeholder="90s, 10m, 24h or none"
+              autocomplete="off"
+              spellcheck={false}
+              value={ttl}
+              onInput={(event) => setTtl(event.currentTarget.value)}
+            />
+          </label>
+        )}
         {problem !== undefined && (
           <div class="notice bad" role="alert">
             {problem}
           </div>
         )}
         <p class="muted">
+          {expirySentence(base?.expiry)}{' '}
           {isReadOnly
             ? 'This token may only read.'
             : base === undefined
               ? 'Saving succeeds only if the key does not exist.'
-              : 'Saving succeeds only at this version, and removes any TTL or lease from the key.'}
+              : `Saving succeeds only at this version, and ${ttl.trim() === '' ? 'keeps' : 'replaces'} any TTL or lease.`}
         </p>
         <div class="row">
           {!isReadOnly && (
@@ -129,7 +145,12 @@ export function KeyEditor({ entry, prefix, isReadOnly, onClose }: Props): JSX.El
 
 function Conflict({ stored, isNew }: { readonly stored: Stored | undefined; readonly isNew: boolean }): JSX.Element {
   if (stored === undefined)
-    return <p>Conflict: the key has been deleted. Nothing was written. Save to create it again.</p>;
+    return (
+      <p>
+        Conflict: the key has expired or was deleted. Nothing was written. Save to create it again; it then expires only
+        if you enter a new TTL.
+      </p>
+    );
   return (
     <>
       <p>

@@ -6,11 +6,12 @@
  * closed for a while, during which the page is polled.
  */
 import { useEffect, useRef, useState } from 'preact/hooks';
-import { statusOf } from '../api-errors.ts';
+import { isRefusal } from '../api-errors.ts';
 import { request } from '../api.ts';
 import { delay, whileVisible } from '../while-visible.ts';
-import { fromText, percentEncode } from './bytes.ts';
-import type { KeyPage } from './key-api.ts';
+import type { Bytes } from './bytes.ts';
+import { percentEncode } from './bytes.ts';
+import type { KeyPage, KeyQuery } from './key-api.ts';
 import { listKeys } from './key-api.ts';
 
 const CHECK_INTERVAL_MS = 100;
@@ -18,6 +19,8 @@ const LIST_INTERVAL_MS = 1000;
 /** After a listing, the page waits this many times as long as the listing took, up to a limit. */
 const LIST_BACKOFF = 4;
 const LIST_PAUSE_MS_MAX = 5000;
+/** A watch does not report a change of only the TTL, so a page is also listed again at this age, and when a TTL on it ends. */
+const PAGE_AGE_MS_MAX = 10_000;
 /** Beyond this, the page is always outdated, and polling costs the node less. */
 const WATCH_BYTES_PER_SECOND_MAX = 16 * 1024;
 const WATCH_PAUSE_MS = 10_000;
@@ -34,12 +37,13 @@ interface Freshness {
   isOutdated: boolean;
 }
 
-export function useKeyPage(prefix: string, pageName: string | undefined): KeyPageState & { isCurrent: boolean } {
-  const query = JSON.stringify([prefix, pageName]);
+export function useKeyPage(keyQuery: KeyQuery): KeyPageState & { isCurrent: boolean } {
+  const { prefix, separator, pageName } = keyQuery;
+  const query = JSON.stringify([percentEncode(prefix), separator, pageName]);
   const [state, setState] = useState<KeyPageState & { query?: string }>({});
   const freshness = useRef<Freshness>({ isWatched: false, isOutdated: true }).current;
 
-  useEffect(() => whileVisible((signal) => keepWatching(prefix, freshness, signal)), [prefix]);
+  useEffect(() => whileVisible((signal) => keepWatching(prefix, freshness, signal)), [percentEncode(prefix)]);
   useEffect(() => {
     const show = ({ page, error }: KeyPageState): void =>
       setState((last) => ({
@@ -47,7 +51,7 @@ export function useKeyPage(prefix: string, pageName: string | undefined): KeyPag
         error,
         page: page ?? (last.query === query && !isRefusal(error) ? last.page : undefined),
       }));
-    return whileVisible((signal) => keepListing(() => listKeys(prefix, pageName, signal), show, freshness, signal));
+    return whileVisible((signal) => keepListing(() => listKeys(keyQuery, signal), show, freshness, signal));
   }, [query]);
   return { ...state, isCurrent: state.query === query };
 }
@@ -71,18 +75,20 @@ async function keepListing(
 
     const backoffMs = LIST_BACKOFF * (performance.now() - startedMs);
     await delay(Math.min(Math.max(LIST_INTERVAL_MS, backoffMs), LIST_PAUSE_MS_MAX));
-    while (state.page && freshness.isWatched && !freshness.isOutdated && !signal.aborted)
+    const ends = state.page?.entries.map(({ expiry }) => expiry?.endsAtMs ?? Infinity) ?? [];
+    const staleAtMs = Math.min(startedMs + PAGE_AGE_MS_MAX, ...ends);
+    while (
+      state.page &&
+      freshness.isWatched &&
+      !freshness.isOutdated &&
+      performance.now() < staleAtMs &&
+      !signal.aborted
+    )
       await delay(CHECK_INTERVAL_MS);
   }
 }
 
-/** Repeating such a request would only fill the node's audit log. */
-function isRefusal(error: unknown): boolean {
-  const status = statusOf(error);
-  return status !== undefined && status < 500 && status !== 429;
-}
-
-async function keepWatching(prefix: string, freshness: Freshness, signal: AbortSignal): Promise<void> {
+async function keepWatching(prefix: Bytes, freshness: Freshness, signal: AbortSignal): Promise<void> {
   while (!signal.aborted) {
     const error = await watch(prefix, freshness, signal).catch((error: unknown) => error);
     freshness.isWatched = false;
@@ -92,8 +98,8 @@ async function keepWatching(prefix: string, freshness: Freshness, signal: AbortS
 }
 
 /** Returns when the stream ends or exceeds its budget. */
-async function watch(prefix: string, freshness: Freshness, signal: AbortSignal): Promise<void> {
-  const { body } = await request(`/v1/watch?prefix=${percentEncode(fromText(prefix))}`, { signal });
+async function watch(prefix: Bytes, freshness: Freshness, signal: AbortSignal): Promise<void> {
+  const { body } = await request(`/v1/watch?prefix=${percentEncode(prefix)}`, { signal });
   if (body === null) return;
   // A change may lie between the last listing and the start of the watch.
   freshness.isOutdated = freshness.isWatched = true;
