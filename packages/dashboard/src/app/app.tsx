@@ -9,7 +9,7 @@ import { Groups } from './groups.tsx';
 import { Health } from './health.tsx';
 import { KeyBrowser } from './keys/key-browser.tsx';
 import { Leases } from './leases.tsx';
-import { Locks } from './locks.tsx';
+import { Locks, LocksUnavailable } from './locks.tsx';
 import { Masthead } from './masthead.tsx';
 import { Nodes } from './nodes.tsx';
 import { TokenForm } from './token-form.tsx';
@@ -68,9 +68,10 @@ function Dashboard({
               </div>
               <div class="details">
                 <Events view={view} />
-                <KeyBrowser isReadOnly={isReadOnly} />
+                <KeyBrowser isReadOnly={isReadOnly} hasTtls={view.clusterVersion >= 2} />
                 <Leases />
-                <Locks />
+                {/* A request that the cluster version refuses would appear in the chart as a failure. */}
+                {view.clusterVersion >= 3 ? <Locks /> : <LocksUnavailable />}
               </div>
             </>
           )}

@@ -33,6 +33,8 @@ export interface KeyQuery {
   /** Empty for a listing without folders. */
   readonly separator: string;
   readonly pageName: string | undefined;
+  /** False at cluster version 1. */
+  readonly hasTtls: boolean;
 }
 
 export interface KeyPage {
@@ -57,7 +59,10 @@ interface Listing {
   readonly next?: string;
 }
 
-export async function listKeys({ prefix, separator, pageName }: KeyQuery, signal: AbortSignal): Promise<KeyPage> {
+export async function listKeys(
+  { prefix, separator, pageName, hasTtls }: KeyQuery,
+  signal: AbortSignal,
+): Promise<KeyPage> {
   const query = `prefix=${percentEncode(prefix)}&limit=${PAGE_KEYS}&values=true&timeout=3s`;
   const path = `/v1/kv?${query}${parameter('separator', separator)}${parameter('page', pageName)}`;
   const { entries, folders = [], next } = await getJson<Listing>(path, TIMEOUT_MS, signal);
@@ -68,7 +73,7 @@ export async function listKeys({ prefix, separator, pageName }: KeyQuery, signal
       entries.map(async (entry) => {
         const key = bytesOf(entry.key, entry.keyBase64);
         const value = bytesOf(entry.value, entry.valueBase64);
-        return { key, value, version: String(entry.version), expiry: await readExpiry(key) };
+        return { key, value, version: String(entry.version), expiry: hasTtls ? await readExpiry(key) : {} };
       }),
     ),
     next,

@@ -18,14 +18,20 @@ import { useKeyPage } from './use-key-page.ts';
 
 const SEPARATORS = ['/', ':', '.', ''];
 
-export function KeyBrowser({ isReadOnly }: { readonly isReadOnly: boolean }): JSX.Element {
+export function KeyBrowser({
+  isReadOnly,
+  hasTtls,
+}: {
+  readonly isReadOnly: boolean;
+  readonly hasTtls: boolean;
+}): JSX.Element {
   const path = useRef<HTMLElement>(null);
   const [separator, setSeparator] = useState('/');
   const query = usePrefixQuery();
   const { typed, prefix, pages } = query;
   const [editing, setEditing] = useState<{ readonly entry?: Entry }>();
   const [historyKey, setHistoryKey] = useState<Bytes>();
-  const { page, error, isCurrent } = useKeyPage({ prefix, separator, pageName: pages.at(-1) });
+  const { page, error, isCurrent } = useKeyPage({ prefix, separator, pageName: pages.at(-1), hasTtls });
   const rows = page && page.folders.length + page.entries.length;
   const next = isCurrent ? page?.next : undefined;
   const openFolder = (folder: Bytes): void => {

@@ -38,8 +38,8 @@ interface Freshness {
 }
 
 export function useKeyPage(keyQuery: KeyQuery): KeyPageState & { isCurrent: boolean } {
-  const { prefix, separator, pageName } = keyQuery;
-  const query = JSON.stringify([percentEncode(prefix), separator, pageName]);
+  const { prefix, ...others } = keyQuery;
+  const query = JSON.stringify([percentEncode(prefix), others]);
   const [state, setState] = useState<KeyPageState & { query?: string }>({});
   const freshness = useRef<Freshness>({ isWatched: false, isOutdated: true }).current;
 
