@@ -331,6 +331,19 @@ describePage('the dashboard', () => {
       expect(await save('t/brief')).toMatchObject({ expiresInMs: expect.closeTo(3_600_000, -6) as number });
     });
 
+    it("refuses a key whose path a proxy would turn into another key's", async () => {
+      await client.put('t//odd', 'v');
+      await fill(FILTER, 't//');
+      await press('odd');
+      await page.evaluate(`window.direct = fetch;
+        window.fetch = (url, init) => direct(url.replaceAll('%2f', '/').replaceAll('//', '/'), init)`);
+      await fill('dialog textarea', 'edited');
+      await press('Save');
+      await shows('dialog [role=alert]', 'Nothing was written: a proxy would rewrite');
+      await page.evaluate('window.fetch = direct');
+      await save('t//odd');
+    });
+
     it('removes a TTL on request', async () => {
       await client.put('t/kept', 'v', { ttlMs: 60_000 });
       await edit('kept', 'The key expires in');

@@ -3,7 +3,8 @@ import { statusOf } from '../api-errors.ts';
 import { getJson } from '../api.ts';
 import type { Bytes } from '../keys/bytes.ts';
 import { percentEncode } from '../keys/bytes.ts';
-import { bytesOf, conditionOf, keyPath, send, TIMEOUT_MS } from '../keys/key-api.ts';
+import { bytesOf, conditionOf, send, TIMEOUT_MS } from '../keys/key-api.ts';
+import { keyPath } from '../keys/key-path.ts';
 
 const PAGE_CHANGES = 10;
 
@@ -62,7 +63,7 @@ export async function listChanges(key: Bytes, page: string | undefined, signal: 
 export async function revertKey(key: Bytes, version: number, newest: KeyVersion): Promise<boolean> {
   const headers = conditionOf(newest.value && String(newest.version));
   try {
-    await send(`/v1/revert/${keyPath(key)}?version=${version}`, { method: 'POST', headers });
+    await send(`/v1/revert/${await keyPath(key)}?version=${version}`, { method: 'POST', headers });
     return true;
   } catch (error) {
     if (statusOf(error) === 409 || statusOf(error) === 412) return false;

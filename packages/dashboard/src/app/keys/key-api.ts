@@ -1,8 +1,9 @@
 /** The key browser's calls to /v1. Stateless. Every write is a compare-and-swap. */
-import { ApiError, statusOf } from '../api-errors.ts';
+import { statusOf } from '../api-errors.ts';
 import { getJson, parameter, request } from '../api.ts';
 import type { Bytes } from './bytes.ts';
 import { fromBase64, fromText, percentEncode } from './bytes.ts';
+import { keyPath } from './key-path.ts';
 
 const PAGE_KEYS = 10;
 /** Enough to transfer the largest value at 150 kbit/s. The node answers sooner if the cluster is unavailable. */
@@ -98,7 +99,7 @@ export async function countKeys(prefix: Bytes, seconds: number, signal: AbortSig
 
 async function readExpiry(key: Bytes): Promise<Expiry | undefined> {
   try {
-    const response = await send(`/v1/ttl/${keyPath(key)}?timeout=3s`, {});
+    const response = await send(`/v1/ttl/${await keyPath(key)}?timeout=3s`, {});
     const { expiresInMs, lease } = (await response.json()) as { expiresInMs?: number; lease?: string };
     return { endsAtMs: expiresInMs === undefined ? undefined : performance.now() + expiresInMs, lease };
   } catch (error) {
@@ -109,7 +110,7 @@ async function readExpiry(key: Bytes): Promise<Expiry | undefined> {
 /** Returns `undefined` if the key is absent. */
 export async function readKey(key: Bytes): Promise<Stored | undefined> {
   try {
-    const response = await send(`/v1/kv/${keyPath(key)}`, {});
+    const response = await send(`/v1/kv/${await keyPath(key)}`, {});
     const version = response.headers.get('etag')?.replace(/\D/g, '') ?? '';
     return { value: new Uint8Array(await response.arrayBuffer()), version, expiry: await readExpiry(key) };
   } catch (error) {
@@ -139,7 +140,7 @@ export async function swapKey(
       : `?ttl=${encodeURIComponent(ttl)}`;
   try {
     await send(
-      `/v1/kv/${keyPath(key)}${query}`,
+      `/v1/kv/${await keyPath(key)}${query}`,
       value === undefined ? { method: 'DELETE', headers } : { method: 'PUT', headers, body: value },
     );
     return true;
@@ -153,15 +154,6 @@ export async function swapKey(
 /** The headers that require the key to be at `version`, or absent if there is none. */
 export function conditionOf(version: string | undefined): Record<string, string> {
   return version === undefined ? { 'if-none-match': '*' } : { 'if-match': `"${version}"` };
-}
-
-/** The key as the end of a path. */
-export function keyPath(key: Bytes): string {
-  const name = percentEncode(key);
-  // Browsers resolve these path segments even if they are percent-encoded.
-  if (name === '.' || name === '..')
-    throw new ApiError(400, `a browser cannot address the key "${name}"; use the command line`);
-  return name;
 }
 
 export function send(path: string, init: RequestInit): Promise<Response> {

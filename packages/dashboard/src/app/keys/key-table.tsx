@@ -24,7 +24,7 @@ export function KeyTable({
         <tr>
           <th>Key</th>
           <th>Value</th>
-          <th class="number ttl">TTL</th>
+          <th class="number">TTL</th>
           <th class="number wide-only">Size</th>
           <th class="number wide-only version">Version</th>
           <th class="number">
