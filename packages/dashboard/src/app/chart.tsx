@@ -18,7 +18,7 @@ export interface Series {
 interface Props {
   readonly title: string;
   readonly timesMs: readonly number[];
-  /** The first is drawn solid and filled, the second dashed, and the third, which is for failures, dotted and red. */
+  /** The first is drawn solid and filled, the second dashed, and the third, which is for failures, dotted and on its own axis. */
   readonly series: readonly Series[];
   readonly format: (value: number | null | undefined) => string;
   readonly theme: Theme;
@@ -94,16 +94,21 @@ function hasRoom(plot: uPlot, seconds: number): boolean {
 /** The colours are those that the style sheet gives the legend. */
 function appearance(figure: HTMLElement, format: Props['format']): Omit<uPlot.Options, 'width' | 'height'> {
   const { borderTopColor: line, fontFamily } = getComputedStyle(figure);
-  const [first = '', ...others] = [...figure.querySelectorAll('dt i')].map((mark) => getComputedStyle(mark).color);
+  const [first = '', second = '', ...failures] = [...figure.querySelectorAll('dt i')].map(
+    (mark) => getComputedStyle(mark).color,
+  );
   const [text = ''] = [...figure.querySelectorAll('dt')].map((label) => getComputedStyle(label).color);
   const axis = { stroke: text, font: `11px ${fontFamily}`, ticks: { show: false } };
+  const fromZero: uPlot.Scale = { range: (_, __, max) => [0, max > 0 ? max * 1.15 : 4] };
   return {
     legend: { show: false },
     padding: [8, 2, 0, 0],
     cursor: { y: false, drag: { x: false, y: false }, sync: { key: 'charts' } },
     scales: {
       x: { time: false, range: (_, min, max) => [Math.min(min, max - SPAN_SECONDS_MIN), max] },
-      y: { range: (_, __, max) => [0, max > 0 ? max * 1.15 : 4] },
+      y: fromZero,
+      // In an outage, retries outnumber the usual requests many times.
+      failures: fromZero,
     },
     axes: [
       {
@@ -115,6 +120,16 @@ function appearance(figure: HTMLElement, format: Props['format']): Omit<uPlot.Op
         values: (plot, ticks) => ticks.map((tick) => (hasRoom(plot, tick) ? formatTime(tick * 1000) : '')),
       },
       { ...axis, size: 52, space: 28, grid: { stroke: line, width: 1 }, values: (_, ticks) => ticks.map(format) },
+      ...failures.map((stroke): uPlot.Axis => ({
+        ...axis,
+        stroke,
+        scale: 'failures',
+        side: 1,
+        size: 40,
+        space: 28,
+        grid: { show: false },
+        values: (_, ticks) => ticks.map(format),
+      })),
     ],
     series: [
       {},
@@ -124,10 +139,12 @@ function appearance(figure: HTMLElement, format: Props['format']): Omit<uPlot.Op
         fill: first.replace('rgb(', 'rgba(').replace(')', ', 0.12)'),
         points: { show: false },
       },
-      ...others.map((stroke, index) => ({
+      { stroke: second, width: 2, dash: [5 * devicePixelRatio, 3 * devicePixelRatio], points: { show: false } },
+      ...failures.map((stroke) => ({
         stroke,
+        scale: 'failures',
         width: 2,
-        dash: (index === 0 ? [5, 3] : [2, 2]).map((px) => px * devicePixelRatio),
+        dash: [2 * devicePixelRatio],
         points: { show: false },
       })),
     ],
