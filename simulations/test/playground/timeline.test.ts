@@ -8,7 +8,7 @@ import { Timeline } from '../../src/playground/timeline.ts';
 import { sampleOf, seedsUpTo } from '../sample.ts';
 import { randomRun } from './random-run.ts';
 
-const { chosen: seeds, meta } = sampleOf('seeds', seedsUpTo(96), { quick: 6, change: 24 });
+const { chosen: seeds, meta } = sampleOf('seeds', seedsUpTo(96), { quick: 24, change: 6 });
 const lessonPlan = (id: string) => lessons.find((lesson) => lesson.id === id).run.plan;
 
 it.each(seeds)(
