@@ -12,6 +12,8 @@ import { NO_GROUP } from './recording.ts';
 const OPENING_US_MAX = 2_000_000;
 /** A fault within this time before an election counts as its cause. */
 const CAUSE_US_MAX = 3_000_000;
+/** A member that gets the new leader's log later than this was away during the election. */
+const SYNCHRONIZATION_US_MAX = 50_000;
 const NOTE_LINES_MAX = 2;
 const LEGIBLE_BEFORE = 6;
 const LEGIBLE_AFTER = 34;
@@ -129,8 +131,9 @@ function tellElection(
     tell(ledUs, 'leader', group, `the log of ${name} was older: ${brings}`);
   }
   if (synchronizedUs !== undefined) {
-    const complete = election.accepts.filter(({ entries }) => entries === undefined);
-    const gets = election.accepts
+    const accepts = election.accepts.filter(({ atUs }) => atUs < synchronizedUs + SYNCHRONIZATION_US_MAX);
+    const complete = accepts.filter(({ entries }) => entries === undefined);
+    const gets = accepts
       .filter(({ entries }) => entries !== undefined)
       .map((one) => `the log of ${nameOf(one.member)} was older, it gets ${entriesText(one)}`);
     if (complete.length > 0)

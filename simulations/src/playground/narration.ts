@@ -58,10 +58,14 @@ export function messageLines({ messages }: Recording, group: number, endpointOf:
   }
   const names = (processes: readonly number[]): string =>
     [...new Set(processes.map((each) => endpointOf(each).name))].sort().join(', ');
-  return Array.from(broadcasts.values(), ({ part, copies }) => {
+  const lost = new Set<string>();
+  return [...broadcasts.values()].flatMap(({ part, copies }) => {
     const { sentUs, arrivedUs } = copies[0] as RecordedMessage;
-    const ends = `${names(copies.map(({ from }) => from))} → ${names(copies.map(({ to }) => to))}`;
-    return { atMs: (sentUs + arrivedUs) / 2000, kind: 'message', text: `${ends}: “${part.text}”. ${explain(part)}` };
+    const what = `${names(copies.map(({ from }) => from))} → ${names(copies.map(({ to }) => to))}: “${part.text}”`;
+    const isLost = copies.every(({ fate }) => fate in LOSSES);
+    if (isLost && lost.size === lost.add(what).size) return [];
+    const text = `${what}. ${isLost ? 'It is lost, and its retries are not listed.' : explain(part)}`;
+    return { atMs: (sentUs + arrivedUs) / 2000, kind: 'message', text };
   });
 }
 

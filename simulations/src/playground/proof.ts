@@ -17,7 +17,11 @@ export interface Finding {
 /** Undefined if the history is linearizable. A violation never goes away, so a binary search finds its first moment. */
 export function firstFinding(operations: readonly RecordedOperation[]): Finding | undefined {
   const times = operations.flatMap(({ end }) => end?.atUs ?? []).sort((a, b) => a - b);
-  const invokedBy = (atUs: number) => operations.filter(({ pending }) => pending.invokedAt <= atUs);
+  const invokedBy = (atUs: number) =>
+    withoutHiddenPuts(
+      operations.filter(({ pending }) => pending.invokedAt <= atUs),
+      atUs,
+    );
   let finding: Finding | undefined;
   for (let [low, high, probe] = [0, times.length, times.length - 1]; low < high; probe = (low + high) >> 1) {
     const atUs = times[probe] as number;
@@ -28,6 +32,21 @@ export function firstFinding(operations: readonly RecordedOperation[]): Finding 
   return finding?.type === 'violation'
     ? { ...finding, proof: minimize(invokedBy(finding.atUs), finding.atUs) }
     : finding;
+}
+
+/**
+ * A put that nobody has seen can take effect right before any put that lies within its time. So it does not change the verdict, and only
+ * multiplies the orders that the checker tries.
+ */
+function withoutHiddenPuts(operations: readonly RecordedOperation[], atUs: number): readonly RecordedOperation[] {
+  const calls = new Set(operations.map((each) => callAt(each, atUs)));
+  for (const put of calls) {
+    const others = [...calls].filter((other) => other !== put && other.key === put.key);
+    const hides = ({ kind, result, invokedAt, returnedAt }: Call): boolean =>
+      kind === 'put' && typeof result === 'object' && invokedAt >= put.invokedAt && returnedAt <= put.returnedAt;
+    if (put.kind === 'put' && others.some(hides) && !others.some((other) => hasSeen(other, put))) calls.delete(put);
+  }
+  return operations.filter((each) => calls.has(callAt(each, atUs)));
 }
 
 function verdictAt(operations: readonly RecordedOperation[], atUs: number): Verdict['type'] {

@@ -72,7 +72,12 @@ export class Timeline {
     const onTraced = (): void => this.#hashes.add(world.schedule.nowUs, world.trace.hash);
     const onFault = (): void => this.#noteFaults();
     world.network.watch(onTraced);
-    world.watch({ onNote: onTraced, onUp: onFault, onDown: onFault, onTurn: (process) => this.#noteReplicas(process) });
+    world.watch({
+      onNote: onTraced,
+      onUp: (process) => this.#noteStart(process),
+      onDown: onFault,
+      onTurn: (process) => this.#noteReplicas(process),
+    });
     this.player = new Player(run, plan, onFault);
   }
 
@@ -160,6 +165,16 @@ export class Timeline {
       world.node(node - 1) === undefined ? 'down' : paused.has(node) ? 'paused' : 'up',
     );
     this.#faults.add(world.schedule.nowUs, { links, statuses });
+  }
+
+  /** Until its first turn, the node has only the log of its disk. */
+  #noteStart(process: number): void {
+    const { nowUs } = this.run.world.schedule;
+    this.#noteFaults();
+    for (const replica of this.#replicas[process] ?? []) {
+      replica.signature = '';
+      replica.states.add(nowUs, { ballot: '', cells: [], ...replica.states.at(nowUs), role: 'starting' });
+    }
   }
 
   #noteReplicas(process: number): void {

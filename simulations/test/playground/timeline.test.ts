@@ -63,3 +63,26 @@ it('grows the group when two nodes are added, and says that Raft cannot', () => 
     'The add has no effect: only Sequence Paxos can change its members.',
   );
 });
+
+it('finds a stale read behind many concurrent puts', () => {
+  const { actions, ...plan } = lessonPlan('6a');
+  const puts = seedsUpTo(40).map((number) => ({ ...actions[3], value: `v${number}` }));
+  const { type, proof } = new Timeline({ ...plan, actions: actions.toSpliced(3, 1, ...puts) }).frameAt(
+    1400,
+    'x',
+  ).verdict;
+  expect([type, proof.length]).toEqual(['violation', 3]);
+});
+
+it('tells the truth about a node that is down or restarts', () => {
+  const restarted = new Timeline(lessonPlan('2')).frameAt(1400, 'x');
+  expect(restarted.nodes.map(({ role }) => role)).toEqual(['leader', 'starting', 'follows n1']);
+  expect(restarted.events.map(({ text }) => text)).toContain(
+    'n1 gives its log to those that promised: nothing is missing at n3.',
+  );
+  const dead = new Timeline({ ...lessonPlan('2'), actions: [{ atMs: 1000, type: 'kill', node: 2 }] }).frameAt(
+    8000,
+    'x',
+  );
+  expect(dead.events.map(({ text }) => text).join()).toContain('n2 is killed');
+});
