@@ -23,7 +23,7 @@ export class BadLink extends Error {}
 
 export const LINK_LENGTH_MAX = 128 * 1024;
 const FORMAT = 1;
-const FRAGMENT = /^run=(\d[\w.+-]{0,31})~(\d{1,3})~([\w-]+)~([\da-f]{8})$/;
+const FRAGMENT = /^run=(\d[\w.+-]{0,31})~(\d{1,3})~([\w-]+)~([\da-f]{8})[.,;:!?)\]>'"`]*$/;
 
 type Check = (value: unknown) => boolean;
 const between =
@@ -80,7 +80,7 @@ export function writeLink({ plan, beside, atMs }: SharedRun, release: string): s
   return `run=${release}~${FORMAT}~${data}~${checksumOf(data)}`;
 }
 
-/** Takes a URL or its fragment, also one that a mail program has wrapped or percent-encoded. */
+/** Takes a URL or its fragment, also one that a mail program has wrapped or percent-encoded, or that ends in a sentence's punctuation. */
 export function readLink(text: string): SharedRun & { readonly release: string } {
   if (text.length > LINK_LENGTH_MAX)
     throw new BadLink(
@@ -88,7 +88,7 @@ export function readLink(text: string): SharedRun & { readonly release: string }
     );
   const fragment = text
     .slice(text.indexOf('#') + 1)
-    .replaceAll(/\s|%0[AD]|%20/gi, '')
+    .replaceAll(/\s|%0[AD]|%2[02]|%3E|%60/gi, '')
     .replaceAll(/%7E/gi, '~')
     .replace(/%3D/i, '=');
   const [, release = '', format, data = '', checksum] = FRAGMENT.exec(fragment) ?? [];

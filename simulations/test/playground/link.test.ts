@@ -26,6 +26,9 @@ it.each([
   `http://127.0.0.1:8080/#${link}`,
   `file:///C:/My%20files/playground.html?x=1#${link}`,
   ` #${link.slice(0, 70)}\r\n  ${link.slice(70)}\n`,
+  `(see http://127.0.0.1:8080/#${link}).`,
+  `<http://127.0.0.1:8080/#${link}>`,
+  `#${link}%3E`,
   link.replaceAll('~', '%7E').replace('=', '%3D'),
 ])('opens a link as it is passed around, %#', (text) => {
   expect(readLink(text).plan).toEqual(run.plan);
