@@ -2,6 +2,7 @@
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { createServer } from 'node:http';
 import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
@@ -226,6 +227,82 @@ export function testPlayground(program: string): void {
       expect(serious.flatMap(({ id, nodes }) => nodes.map(({ html }) => `${id}: ${html}`))).toEqual([]);
       expect(await page.evaluate('document.documentElement.scrollWidth')).toBe(width);
     }
+  });
+
+  it('works without storage, and explains a forbidden worker each time', LONG, async () => {
+    const server = createServer(({ url }, response) => {
+      response.setHeader('content-security-policy', url === '/sandbox' ? 'sandbox allow-scripts' : "worker-src 'none'");
+      response.end(readFileSync(file));
+    }).listen(0, '127.0.0.1');
+    onTestFinished(() => void server.close());
+    await once(server, 'listening');
+    const origin = `http://127.0.0.1:${server.address().port}`;
+    const sandboxed = await open('', `${origin}/sandbox`);
+    await sandboxed.press('Dark theme');
+    await sandboxed.page.waitForSelector('html[data-theme=dark]');
+
+    const page = await browser.newPage();
+    onTestFinished(() => page.close());
+    await page.goto(origin);
+    await page.waitForSelector('[role=alert]');
+    await page.click('::-p-text(Seed 1)');
+    await page.waitForSelector('main[aria-busy=false] ::-p-text(may not start a worker)');
+  });
+
+  it('has each action in the URL at once, and undoes a discarded run on Back', LONG, async () => {
+    const { page, texts, press } = await open();
+    const fragment = await page.$eval('::-p-text(Kill)', async (button) => {
+      await button.click();
+      return button.ownerDocument.location.hash;
+    });
+    expect(readLink(fragment).plan.actions.at(-1).type).toBe('kill');
+    await press('Start lesson 1');
+    await page.goBack();
+    await page.waitForSelector('.node.down');
+    await page.evaluate("location.hash = ''");
+    await page.waitForSelector('.node.down', { hidden: true });
+    expect(await texts('[role=alert]')).toEqual([]);
+  });
+
+  it('keeps the range of the slider, and drops a notice, on the way back in time', LONG, async () => {
+    const { page, texts, press } = await open(writeLink({ ...lessons[0].run, atMs: 9000 }, '0.99.0'));
+    await press('Time', 'Home', 'End');
+    expect([await texts('.clock'), await texts('[role=alert]')]).toEqual([['10.000 s'], []]);
+    await page.setViewport({ width: 320, height: 225 });
+    expect(await page.evaluate("getComputedStyle(document.querySelector('.transport')).position")).toBe('static');
+  });
+
+  it('lets the reader use a menu and copy the link while the run plays', LONG, async () => {
+    const { page, texts, press } = await open();
+    await press('Share');
+    await press('Play');
+    // A write to a menu resets it while it is open.
+    await page.$eval('[name=Nodes]', (select) => {
+      new select.ownerDocument.defaultView.MutationObserver(() => (select.title = 'rewritten')).observe(select, {
+        subtree: true,
+        attributeFilter: ['value'],
+      });
+    });
+    const clock = await texts('.clock');
+    await expect.poll(() => texts('.clock'), { timeout: 60_000 }).not.toEqual(clock);
+    expect(await page.$eval('[name=Nodes]', ({ title }) => title)).toBe('');
+    await press('Copy');
+    expect(await texts('.play')).toEqual(['Play']);
+    await page.waitForSelector('[role=status]:not(:empty)');
+  });
+
+  it('counts the steps that come before their frames', LONG, async () => {
+    const { page, texts, press, settled } = await open();
+    await page.$eval('::-p-text(Step)', async (button) => {
+      for (let count = 0; count < 3; count += 1) await button.click();
+    });
+    await settled();
+    await press('Back', 'Enter', 'Enter');
+    const clock = await texts('.clock');
+    await press('Start lesson 1');
+    await press('Lesson', 'Home');
+    await press('Step');
+    expect(await texts('.clock')).toEqual(clock);
   });
 
   it('is served on loopback, and names a port that is taken', LONG, async () => {

@@ -1,25 +1,21 @@
 /** The page. State: the session, the key that is shown, and the selection. The URL's fragment follows the session. */
 import type { JSX } from 'preact';
-import { useEffect, useState } from 'preact/hooks';
+import { useState } from 'preact/hooks';
 import type { Action, Key } from '../plan.ts';
 import { plansOf } from '../plan.ts';
 import type { Selection } from './controls.tsx';
 import { Faults, Requests } from './controls.tsx';
 import { LessonCard } from './lesson-card.tsx';
 import { Pane } from './pane.tsx';
-import { acted, fragmentOf, movedTo, opened, playedTo, started } from './session.ts';
+import { acted, movedTo, playedTo, started } from './session.ts';
 import { Setup } from './setup.tsx';
 import { Transport } from './transport.tsx';
+import { addressed, useAddress } from './use-address.ts';
 import { useFrames } from './use-frames.ts';
 import { usePlayback } from './use-playback.ts';
 
-/** Browsers limit how often a page may change its URL. */
-const URL_DELAY_MS = 300;
-
 export function App(): JSX.Element {
-  const [session, update] = useState(() =>
-    location.hash.length > 1 ? opened(started(undefined), location.hash) : started(undefined),
-  );
+  const [session, update] = useState(() => addressed(started(undefined)));
   const [key, setKey] = useState<Key>('x');
   const [speed, setSpeed] = useState(1 / 50);
   const [selection, select] = useState<Selection>({ node: 1, other: 2 });
@@ -31,17 +27,7 @@ export function App(): JSX.Element {
     update((now) => (now.run === run ? playedTo(now, atMs) : now)),
   );
 
-  useEffect(() => {
-    const open = (): void => update((now) => opened(now, location.hash));
-    addEventListener('hashchange', open);
-    return () => removeEventListener('hashchange', open);
-  }, []);
-  useEffect(() => {
-    // A link that caused a notice stays in the address bar.
-    if (notice !== undefined) return undefined;
-    const timer = setTimeout(() => history.replaceState(null, '', fragmentOf(run)), URL_DELAY_MS);
-    return () => clearTimeout(timer);
-  }, [run.plan, run.beside, isPlaying || run.atMs, notice]);
+  useAddress(session, update);
 
   const act = (action: Action): void => update((now) => acted(now, action));
   return (
@@ -50,7 +36,7 @@ export function App(): JSX.Element {
       <main aria-busy={isPlaying ? shown?.run.plan !== run.plan : !isCurrent}>
         {(notice ?? shown?.failure) !== undefined && (
           <p class="notice warn" role="alert">
-            {notice ?? `The simulation has failed: ${shown?.failure}. Start over, and report this page's link.`}
+            {notice ?? `The simulation has failed: ${shown?.failure}`}
           </p>
         )}
         <LessonCard session={session} update={update} />

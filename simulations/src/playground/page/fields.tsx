@@ -31,11 +31,12 @@ export function Choice<Value>({ label, value, options, textOf = String, onChoose
       <span>{label}</span>
       <select
         name={label}
-        value={options.indexOf(value)}
+        // A number never equals the DOM's string, so each frame would set it again and reset an open menu.
+        value={String(options.indexOf(value))}
         onChange={({ currentTarget }) => onChoose(options[currentTarget.selectedIndex] as Value)}
       >
         {options.map((option, index) => (
-          <option key={index} value={index}>
+          <option key={index} value={String(index)}>
             {textOf(option)}
           </option>
         ))}

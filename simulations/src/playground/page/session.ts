@@ -46,11 +46,13 @@ export function followsLesson({ lesson, run }: Session): boolean {
 }
 
 export function movedTo(session: Session, atMs: number): Session {
-  return { ...session, isPlaying: false, run: { ...session.run, atMs: Math.max(0, Math.min(atMs, END_MS)) } };
+  const run = { ...session.run, atMs: Math.max(0, Math.min(atMs, END_MS)) };
+  return { ...session, isPlaying: false, notice: undefined, run };
 }
 
 /** The run stops at the end of its lesson, once. */
 export function playedTo(session: Session, atMs: number): Session {
+  if (!session.isPlaying) return session;
   const lessonEndMs = (followsLesson(session) && session.lesson?.notes.at(-1)?.[0]) || END_MS;
   const endMs = session.run.atMs < lessonEndMs ? lessonEndMs : END_MS;
   return { ...movedTo(session, Math.min(atMs, endMs)), isPlaying: session.isPlaying && atMs < endMs };
@@ -64,6 +66,7 @@ export function acted(session: Session, action: Action): Session {
   if (actions.length > ACTIONS_MAX || atMs > LAST_ACTION_MS)
     return {
       ...session,
+      isPlaying: false,
       notice: `A run ends after ${END_MS / 1000} s or ${ACTIONS_MAX} actions. Go back in time, or start over.`,
     };
   return { ...session, notice: undefined, run: { ...session.run, plan: { ...plan, actions }, atMs } };

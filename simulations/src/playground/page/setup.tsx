@@ -92,7 +92,12 @@ function Sharing({ session, update }: SessionProps): JSX.Element {
   const [copied, setCopied] = useState<{ readonly link: string; readonly text: string }>();
   // The path of a file is private, and of no use to others.
   const link = (location.protocol === 'file:' ? '' : location.origin + location.pathname) + fragmentOf(session.run);
-  const copy = async (): Promise<void> => navigator.clipboard.writeText(link);
+  // The link holds the time, so it is only stable while the run is paused.
+  const pause = (): void => update((now) => ({ ...now, isPlaying: false }));
+  const copy = async (): Promise<void> => {
+    pause();
+    await navigator.clipboard.writeText(link);
+  };
   const open = (event: SubmitEvent & { currentTarget: HTMLFormElement }): void => {
     event.preventDefault();
     const { value } = event.currentTarget.elements[0] as HTMLInputElement;
@@ -110,7 +115,7 @@ function Sharing({ session, update }: SessionProps): JSX.Element {
             value={link}
             onFocus={({ currentTarget }) => {
               currentTarget.select();
-              update((now) => ({ ...now, isPlaying: false }));
+              pause();
             }}
           />
         </label>

@@ -1,5 +1,6 @@
-/** The controls of time. */
+/** The controls of time. State: the slider's range, and the presses of Back and Step that wait for their frames. */
 import type { JSX } from 'preact';
+import { useLayoutEffect, useMemo, useState } from 'preact/hooks';
 import type { Frame } from '../frame.ts';
 import { END_MS } from '../plan.ts';
 import { Button, Choice, seconds } from './fields.tsx';
@@ -18,8 +19,10 @@ interface Props {
 const SPEEDS = [1 / 200, 1 / 100, 1 / 50, 1 / 20, 1 / 5, 1];
 /** A step when no event is in sight. */
 const STEP_MS = 1000;
-/** The slider grows by this much, so that it does not change under the pointer. */
+/** The slider grows by this much, and shrinks only with a new plan, so that it does not change under the pointer. */
 const SLIDER_MS = 5000;
+/** A key that is held down does not run on for long. */
+const WAITING_MAX = 8;
 
 export function Transport({
   session: { run, isPlaying },
@@ -33,20 +36,27 @@ export function Transport({
   const previousMs = Math.max(0, ...frames.flatMap((frame) => frame.previousMs ?? []));
   const nextMs = Math.min(atMs + STEP_MS, ...frames.flatMap((frame) => frame.nextMs ?? []));
   const electionMs = Math.min(...frames.flatMap((frame) => frame.electionMs ?? []));
-  const lastMs = Math.max(atMs, (run.plan.actions.at(-1)?.atMs ?? 0) + STEP_MS);
-  const whenShown = (toMs: number) => () => frames.length > 0 && onMove(toMs);
+  const slider = useMemo(() => ({ lastMs: (run.plan.actions.at(-1)?.atMs ?? 0) + STEP_MS }), [run.plan]);
+  slider.lastMs = Math.max(slider.lastMs, atMs);
+  const [waiting, setWaiting] = useState<readonly ('back' | 'step')[]>([]);
+  const queue = (press: 'back' | 'step') => () => setWaiting((now) => [...now, press].slice(0, WAITING_MAX));
+  useLayoutEffect(() => {
+    if (frames.length === 0 || waiting.length === 0) return;
+    onMove(waiting[0] === 'back' ? previousMs : nextMs);
+    setWaiting((now) => now.slice(1));
+  }, [frames, waiting]);
   return (
     <section class="card row transport" aria-label="Time">
-      <Button onPress={atMs > 0 && whenShown(previousMs)} title="To the previous event">
+      <Button onPress={atMs > 0 && queue('back')} title="To the previous event">
         Back
       </Button>
       <Button class="primary play" onPress={atMs < END_MS && (() => onPlaying(!isPlaying))}>
         {isPlaying ? 'Pause' : 'Play'}
       </Button>
-      <Button onPress={atMs < END_MS && whenShown(nextMs)} title="To the next event">
+      <Button onPress={atMs < END_MS && queue('step')} title="To the next event">
         Step
       </Button>
-      <Button onPress={electionMs < Infinity && whenShown(electionMs)}>Next election</Button>
+      <Button onPress={electionMs < Infinity && (() => onMove(electionMs))}>Next election</Button>
       <Choice
         label="Speed"
         value={speed}
@@ -58,7 +68,7 @@ export function Transport({
         type="range"
         aria-label="Time"
         aria-valuetext={seconds(atMs)}
-        max={Math.min(END_MS, Math.ceil(lastMs / SLIDER_MS) * SLIDER_MS)}
+        max={Math.min(END_MS, Math.ceil(slider.lastMs / SLIDER_MS) * SLIDER_MS)}
         value={Math.floor(atMs)}
         onInput={({ currentTarget }) => onMove(currentTarget.valueAsNumber)}
       />

@@ -19,7 +19,9 @@ export interface Frames {
   readonly failure: string | undefined;
 }
 
-const workers: Worker[] = [];
+const NO_WORKER = 'the page may not start a worker here. Open the file that "kvorum playground --out" writes.';
+
+const workers: (Worker | undefined)[] = [];
 
 function frameOf(request: FrameRequest, index: number): Promise<Frame> {
   return new Promise((resolve, reject) => {
@@ -27,7 +29,12 @@ function frameOf(request: FrameRequest, index: number): Promise<Frame> {
       URL.createObjectURL(new Blob([WORKER_SOURCE], { type: 'text/javascript' })),
     ));
     worker.onmessage = ({ data }: MessageEvent<Frame>) => resolve(data);
-    worker.onerror = (event) => reject(new Error(event.message || 'this browser does not let the page start a worker'));
+    worker.onerror = ({ message }) => {
+      // A worker that failed to start would never answer the next request.
+      worker.terminate();
+      workers[index] = undefined;
+      reject(new Error(message ? `${message}. Start over, and report this page's link.` : NO_WORKER));
+    };
     worker.postMessage(request);
   });
 }
