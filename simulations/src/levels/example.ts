@@ -18,7 +18,7 @@ export const EXAMPLE_INTRODUCTION = [
 ];
 
 export const EXAMPLE_NEXT_STEPS = [
-  'Try a weaker level, whose reads are faster:',
+  'A weaker level has faster reads:',
   '  kvorum levels --level eventual',
   'See a violation, with an eventually consistent protocol on slow links:',
   '  kvorum levels --protocol last-writer-wins --delay "0,90,90;90,0,90;90,90,0"',

@@ -165,8 +165,8 @@ export const lessons: readonly Lesson[] = [
         'Raft votes only for a candidate whose log is up to date. In Sequence Paxos any candidate will do, because the promises bring what it lacks.',
       ],
       [
-        4050,
-        'Result: under Sequence Paxos n1 leads, and x = 3 is decided. Raft has no leader, and the same put times out. Both stay linearizable.',
+        2400,
+        'Result: under Sequence Paxos n1 leads, and x = 3 is decided. Raft has no leader, so the same put waits until it times out. Both stay linearizable.',
       ],
     ],
   },

@@ -26,9 +26,12 @@ const RESULTS = {
   3: [[/Linearizable/, /(4x=3, decided5x=2, decided.*){5}/, /c1: get x → 2/]],
   4: [
     [/Linearizable/, /n1leader/, /put x = 3 → OK/],
-    [/Linearizable/, /(n\dno leader.*){5}/, /put x = 3 → outcome unknown \(timeout\)/],
+    [/Linearizable/, /(n\dno leader.*){5}/, /put x = 3 → in flight/],
   ],
-  '5a': [[/(→ OK60 ms \(6 message delays\).{0,20}){4}/], [/y = 1 → OK60 ms/, /y = 2 → OK40 ms/, /x = 3 → OK120 ms/]],
+  '5a': [
+    [/(→ OK60 ms, as long as 6 message delays.{0,20}){4}/],
+    [/y = 1 → OK60 ms/, /y = 2 → OK40 ms/, /x = 3 → OK120 ms/],
+  ],
   '5b': [[/y = 1 → OK60 ms/], [/y = 1 → OK40 ms/, /x = 4 → OK60 ms/, /x = 3 → OK80 ms/]],
   '6a': [[/Not linearizable.*before it\.c2: put x = 1 → OKc2: put x = 2 → OKc3: get x \(eventual\) → 1(?!c\d:)/]],
   '6b': [[/Not linearizable.*before it\.c1: put x = b → OKc2: put x = c → OKc2: get x → b(?!c\d:)/]],

@@ -53,6 +53,7 @@ export function App(): JSX.Element {
           <Faults run={run} frames={frames} selection={selection} onSelect={select} act={act} />
         </section>
         <div class={frames.length > 1 ? 'panes two' : 'panes'}>
+          {shown === undefined && <p class="card muted">The simulator is starting.</p>}
           {shown &&
             frames.map((frame, index) => (
               <Pane

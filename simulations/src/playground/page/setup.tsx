@@ -91,7 +91,7 @@ export function Setup({ session, update }: SessionProps): JSX.Element {
 function Sharing({ session, update }: SessionProps): JSX.Element {
   const [copied, setCopied] = useState<{ readonly link: string; readonly text: string }>();
   // The path of a file is private, and of no use to others.
-  const link = (location.protocol === 'file:' ? '' : location.origin + location.pathname) + fragmentOf(session.run);
+  const link = (location.protocol === 'file:' ? '' : location.href.replace(/#.*/s, '')) + fragmentOf(session.run);
   // The link holds the time, so it is only stable while the run is paused.
   const pause = (): void => update((now) => ({ ...now, isPlaying: false }));
   const copy = async (): Promise<void> => {
