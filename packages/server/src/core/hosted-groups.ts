@@ -38,6 +38,7 @@ import { Exports } from './requests/exports.ts';
 import { PeerReadBudgets } from './requests/peer-read-budgets.ts';
 import { Router } from './requests/router.ts';
 import { ClusterSnapshots } from './snapshots/cluster-snapshots.ts';
+import { expired } from './snapshots/snapshot-host.ts';
 import { fitToVolume } from './storage/fit-to-volume.ts';
 import { Coordinator } from './transactions/coordinator.ts';
 import type { Stamp } from './state/batch.ts';
@@ -254,6 +255,8 @@ export class HostedGroups implements Member {
         sendToLeader: (request, waiter) => this.router.submitInternal(request, waiter),
         readPin: (node, request, waiter) => {
           if (node === self) return this.snapshots.pins.read(self, request, waiter);
+          // Its pins are gone. A node that is only silent may still have them.
+          if (heartbeats.hasEnded(node)) return waiter.reply(expired(`${nodeName(node)} has stopped`));
           heartbeats.need(node);
           this.router.forwardTo(node, request, waiter);
         },

@@ -36,6 +36,7 @@ export class Heartbeats {
   readonly #incarnations = new Map<NodeId, number>();
   /** When it was suspected last. */
   readonly #suspectedMs = new Map<NodeId, number>();
+  readonly #ended = new Set<NodeId>();
   /** When each peer last answered a request, or its link made progress. */
   readonly #answeredMs = new Map<NodeId, number>();
   readonly #timings: Timings;
@@ -64,6 +65,11 @@ export class Heartbeats {
 
   get suspects(): ReadonlySet<NodeId> {
     return this.#detector.suspects;
+  }
+
+  /** Whether the peer's address has refused a connection, and the peer has not answered since. @internal */
+  hasEnded(peer: NodeId): boolean {
+    return this.#ended.has(peer);
   }
 
   /** How often the peer was started, as far as it has told; 0 before it did. */
@@ -142,6 +148,7 @@ export class Heartbeats {
   }
 
   #onBack(peer: NodeId): void {
+    this.#ended.delete(peer);
     this.#logger.info(`node ${nodeName(peer)} is back`, { event: 'peer.back', peer: nodeName(peer) });
     this.#endSoon();
   }
@@ -171,6 +178,7 @@ export class Heartbeats {
   /** The process of the peer has ended: nobody has to miss its heartbeats first. */
   onEnded(peer: NodeId): void {
     this.slowLinks.forget(peer);
+    if (this.#detector.knows(peer)) this.#ended.add(peer);
     if (this.#stopped || !this.#detector.onEnded(peer)) return;
     mark('ended-peer');
     this.#onSuspected(peer);

@@ -358,6 +358,13 @@ describe('the end of a snapshot', () => {
     expect(rig.values(rig.open().wait())).toBe('old old');
   });
 
+  it('comes at once when a node with a pin has stopped', () => {
+    const rig = filled();
+    const snapshot = rig.open().wait();
+    rig.cluster.kill(rig.leaderOf(2));
+    expect(errorOf(rig.start(snapshot.get(rig.key(2))))?.message).toMatch(/expired because n\d has stopped/);
+  });
+
   it('comes at the other nodes with a restart of the coordinator', () => {
     const rig = filled();
     const coordinator = rig.leaderOf(1);
