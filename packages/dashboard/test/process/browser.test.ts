@@ -32,10 +32,16 @@ describePage('the dashboard', () => {
   const shows = (selector: string, text: string | RegExp): Promise<void> =>
     expect.poll(async () => (await texts(selector)).join('|'), { timeout: 20_000, interval: 20 }).toMatch(text);
   const press = (label: string): Promise<void> => page.locator(`button::-p-text(${JSON.stringify(label)})`).click();
-  const fill = (selector: string, text: string): Promise<void> => page.locator(selector).fill(text);
   const createToken = async (request: TokenRequest): Promise<string> => (await client.tokens.create(request)).token;
   const showAllKeys = async (): Promise<unknown> => (await page.waitForSelector('.keys select'))?.select('');
   const kill = (place: number): Promise<unknown> => cluster.node(place).kill();
+
+  /** Types over the selected text. Puppeteer's `fill` clears a field without an input event, so a render can restore the old text. */
+  async function fill(selector: string, text: string): Promise<void> {
+    await page.locator(selector).click();
+    await page.evaluate(`document.querySelector(${JSON.stringify(selector)}).select()`);
+    await page.keyboard.type(text);
+  }
 
   async function signIn(token: string): Promise<void> {
     if ((await texts('.masthead button')).includes('Sign out')) {
@@ -342,6 +348,17 @@ describePage('the dashboard', () => {
       await shows('dialog [role=alert]', 'Nothing was written: a proxy would rewrite');
       await page.evaluate('window.fetch = direct');
       await save('t//odd');
+    });
+
+    it('opens the editor again before the browser has reported it closed', async () => {
+      await client.put('t/quick', 'stored');
+      await edit('quick', 'The key does not expire.');
+      await page.evaluate(
+        `document.querySelector('dialog').close(); document.querySelector('.keys tbody th button').click()`,
+      );
+      await shows('dialog[open] h2', 't/quick');
+      expect(await page.evaluate(`document.querySelector('dialog textarea').value`)).toBe('stored');
+      await press('Cancel');
     });
 
     it('removes a TTL on request', async () => {

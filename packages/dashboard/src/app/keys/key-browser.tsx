@@ -40,6 +40,7 @@ export function KeyBrowser({
     path.current?.focus();
   };
   // A dialog's close event can arrive after the next dialog has opened.
+  const closeEditor = (): void => setEditing((open) => (open === editing ? undefined : open));
   const closeHistory = (): void => setHistoryKey((open) => (open === historyKey ? undefined : open));
 
   return (
@@ -110,10 +111,11 @@ export function KeyBrowser({
       <PrefixPager query={query} next={next} />
       {editing && (
         <KeyEditor
+          key={editing}
           entry={editing.entry}
           prefix={toText(prefix) ?? ''}
           isReadOnly={isReadOnly}
-          onClose={() => setEditing(undefined)}
+          onClose={closeEditor}
         />
       )}
       {historyKey && <KeyHistory key={historyKey} name={historyKey} isReadOnly={isReadOnly} onClose={closeHistory} />}
