@@ -92,7 +92,7 @@ export interface RangeOptions extends GetOptions {
   /**
    * Reads all partitions at one instant, so the result never holds part of a transaction. It takes no other `level` than `linearizable`.
    * Opening the snapshot pauses writers briefly. It rejects with `snapshot-expired` if the consumer takes no key for a
-   * minute, after six hours, or if a node that holds it restarts. Default: false.
+   * minute, after six hours, or if a node that holds it stops or becomes unreachable. Default: false.
    */
   readonly snapshot?: boolean | undefined;
 }

@@ -16,8 +16,8 @@ const ENDED_STREAM: ReplyStream = { grant: () => undefined, cancel: () => undefi
 export interface SnapshotStream extends ReplyStream {
   /** Sends a read over the stream's connection. Returns the function that cancels it. */
   read(request: GroupRequest, done: (answer: Answer) => void): () => void;
-  /** Until it is cancelled, closes the connection if the node falls silent. */
-  watchConnection(): CancelTimer;
+  /** Until it is cancelled, closes the connection if the node falls silent. The first check is after `graceMs`. */
+  watchConnection(graceMs: number): CancelTimer;
 }
 
 /** Covers the one reply that is pushed. */
@@ -91,13 +91,13 @@ export class Streams {
         });
         return () => pending.cancel();
       },
-      watchConnection: () => {
-        const { clock, timings } = this.ports;
+      watchConnection: (graceMs) => {
+        const { clock } = this.ports;
         const check = (): void => {
           this.#routes.checkConnection(node);
           cancel = clock.setTimer(link.patienceMs, check);
         };
-        let cancel = clock.setTimer(timings.sweepMs, check);
+        let cancel = clock.setTimer(graceMs, check);
         return () => cancel();
       },
     };

@@ -255,8 +255,11 @@ export class HostedGroups implements Member {
         sendToLeader: (request, waiter) => this.router.submitInternal(request, waiter),
         readPin: (node, request, waiter) => {
           if (node === self) return this.snapshots.pins.read(self, request, waiter);
-          // Its pins are gone. A node that is only silent may still have them.
           if (heartbeats.hasEnded(node)) return waiter.reply(expired(`${nodeName(node)} has stopped`));
+          // A silent node may still have its pins, so the read is retried for as long as a silent link is kept.
+          const { peerSilenceRoundsMax, heartbeatRoundMs } = settings.timings;
+          if (heartbeats.missedForMs(node) > peerSilenceRoundsMax * heartbeatRoundMs)
+            return waiter.reply(expired(`${nodeName(node)} does not answer`));
           heartbeats.need(node);
           this.router.forwardTo(node, request, waiter);
         },

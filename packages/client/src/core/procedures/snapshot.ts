@@ -31,6 +31,8 @@ const PAUSES = { pauseMsMin: 5, pauseMsMax: 250 };
 /** Each of these attempts has paused the writers in vain. */
 const CONFLICTS_MAX = 8;
 const KEEP_ALIVE_MS = 500;
+/** Closing the connection loses the snapshot, so a read waits out a brief pause of the coordinator. */
+const READ_GRACE_MS = 2000;
 
 /** Whether the error of `openSnapshot` says that this cluster cannot offer one instant, rather than that it is unavailable. */
 export function hasNoInstant(error: unknown): boolean {
@@ -98,7 +100,7 @@ class OpenSnapshot implements ClusterSnapshot {
           finish(errorOf(answer));
         },
       );
-      return [this.#stream?.watchConnection(), this.#failAfter(timeoutMs, finish)];
+      return [this.#stream?.watchConnection(this.#streams.ports.timings.sweepMs), this.#failAfter(timeoutMs, finish)];
     });
     return opening(timeoutMs, (outcome) => {
       if (outcome instanceof KvorumError) this.release();
@@ -138,7 +140,7 @@ class OpenSnapshot implements ClusterSnapshot {
             : (this.#ended ?? errorOf(answer)),
         ),
       );
-      return [cancel, this.#failAfter(timeoutMs, finish)];
+      return [cancel, stream.watchConnection(READ_GRACE_MS), this.#failAfter(timeoutMs, finish)];
     });
     const { clock } = this.#streams.ports;
     const mayRetry = ({ code }: KvorumError): boolean => code === 'busy' || code === 'unavailable';

@@ -365,6 +365,31 @@ describe('the end of a snapshot', () => {
     expect(errorOf(rig.start(snapshot.get(rig.key(2))))?.message).toMatch(/expired because n\d has stopped/);
   });
 
+  describe.each([
+    ['the coordinator', 1],
+    ['a node with a pin', 2],
+  ])('when %s falls silent', (_, group) => {
+    it('comes before the default timeout of a read', () => {
+      const rig = filled();
+      const snapshot = rig.open().wait();
+      rig.unplug(rig.leaderOf(group));
+      expect(readError(rig, snapshot)?.code).toBe('snapshot-expired');
+      expect(rig.values(rig.open().wait())).toBe('old old');
+    });
+
+    it('does not come within two seconds', () => {
+      const rig = filled();
+      const node = rig.leaderOf(group);
+      const snapshot = rig.open().wait();
+      rig.unplug(node);
+      const read = rig.start(snapshot.get(rig.key(2)));
+      rig.cluster.run(2000);
+      expect(read.isDone).toBe(false);
+      rig.plugIn(node);
+      expect(read.wait().found?.value).toEqual(b('old'));
+    });
+  });
+
   it('comes at the other nodes with a restart of the coordinator', () => {
     const rig = filled();
     const coordinator = rig.leaderOf(1);

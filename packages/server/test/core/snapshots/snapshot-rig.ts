@@ -25,6 +25,9 @@ export class SnapshotRig {
   /** The messages for which this is true are kept back until `deliverHeld`. */
   hold: ((message: PeerMessage, from: NodeId, to: NodeId) => boolean) | undefined;
   readonly held: { readonly from: NodeId; readonly to: NodeId; readonly message: PeerMessage }[] = [];
+  readonly #unplugged = new Set<NodeId>();
+  /** What clients have sent to unplugged nodes. */
+  readonly #delayed: (() => void)[] = [];
   #clients = 0;
 
   /** The two partitions have different leaders. That of group 1 coordinates the snapshots of clients. */
@@ -54,18 +57,29 @@ export class SnapshotRig {
           ),
         );
         clock.defer(() => (link === undefined ? handlers.onClose('connection refused') : handlers.onOpen()));
-        return end(
-          (frame) => {
-            if (link !== undefined && cluster.server(port).running === node) node?.onClientFrame(link, frame);
-            else clock.defer(() => handlers.onClose('connection reset'));
-          },
-          () => link && cluster.server(port).running === node && node?.onClientClose(link),
-        );
+        const send = (frame: Uint8Array): void => {
+          if (this.#unplugged.has(port)) this.#delayed.push(() => send(frame));
+          else if (link !== undefined && cluster.server(port).running === node) node?.onClientFrame(link, frame);
+          else clock.defer(() => handlers.onClose('connection reset'));
+        };
+        return end(send, () => link && cluster.server(port).running === node && node?.onClientClose(link));
       },
     };
     this.#clients += 1;
     const ports = { clock, random: countingRandom(77 * this.#clients), dialer, timings: defaultClientTimings };
     return new ClientCore(ports, [at(1), at(2), at(3)]);
+  }
+
+  /** Cuts the node off from its peers and clients, and closes no connection. */
+  unplug(node: NodeId): void {
+    this.#unplugged.add(node);
+    this.cluster.isolate(node);
+  }
+
+  plugIn(node: NodeId): void {
+    this.#unplugged.delete(node);
+    this.cluster.isolate(node, false);
+    for (const send of this.#delayed.splice(0)) send();
   }
 
   key(group: GroupId): Uint8Array {
