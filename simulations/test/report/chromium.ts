@@ -19,6 +19,12 @@ export function describePage(name: string, tests: () => void): void {
   describe.skip(name, tests);
 }
 
+/** Makes the storage of the page's later documents throw, as it does when cookies are blocked. */
+export async function blockStorage(page: Page): Promise<void> {
+  await page.evaluateOnNewDocument(`for (const name of ['localStorage', 'sessionStorage'])
+    Object.defineProperty(window, name, { get() { throw new DOMException('Access is denied', 'SecurityError'); } })`);
+}
+
 /** A time by which a page must have done what a test waits for; a bound on hanging, not a measurement. */
 const DEADLINE_MS = 20_000;
 

@@ -4,17 +4,9 @@
  * State: the token, in sessionStorage, so it ends with the tab. It travels only in the Authorization header.
  */
 import { checked } from './api-errors.ts';
+import { storedItem } from './stored-item.ts';
 
-const TOKEN_ITEM = 'kvorum-token';
-
-export function storedToken(): string | undefined {
-  return sessionStorage.getItem(TOKEN_ITEM) ?? undefined;
-}
-
-export function storeToken(token: string | undefined): void {
-  if (token === undefined) sessionStorage.removeItem(TOKEN_ITEM);
-  else sessionStorage.setItem(TOKEN_ITEM, token);
-}
+export const { get: storedToken, set: storeToken } = storedItem('sessionStorage', 'kvorum-token');
 
 export async function request(path: string, init: RequestInit): Promise<Response> {
   const headers = new Headers(init.headers);

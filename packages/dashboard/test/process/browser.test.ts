@@ -7,8 +7,8 @@ import { createRequire } from 'node:module';
 import type { Client, TokenRequest } from '@kvorum/client';
 import type { Browser, Page } from 'puppeteer-core';
 import { launch } from 'puppeteer-core';
-import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
-import { CHROMIUM, describePage } from '../../../../simulations/test/report/chromium.ts';
+import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { blockStorage, CHROMIUM, describePage } from '../../../../simulations/test/report/chromium.ts';
 import { sharedBench } from '../../../server/test/process/support/bench.ts';
 import { Cluster } from '../../../server/test/process/support/cluster.ts';
 
@@ -31,15 +31,30 @@ describePage('the dashboard', () => {
     )) as string[];
   const shows = (selector: string, text: string | RegExp): Promise<void> =>
     expect.poll(async () => (await texts(selector)).join('|'), { timeout: 20_000, interval: 20 }).toMatch(text);
-  const press = (label: string): Promise<void> => page.locator(`button::-p-text(${JSON.stringify(label)})`).click();
+  const press = (label: string): Promise<void> => activate(`xpath/.//button[contains(., ${JSON.stringify(label)})]`);
   const createToken = async (request: TokenRequest): Promise<string> => (await client.tokens.create(request)).token;
   const showAllKeys = async (): Promise<unknown> => (await page.waitForSelector('.keys select'))?.select('');
   const kill = (place: number): Promise<unknown> => cluster.node(place).kill();
 
+  /** Waits until the control takes the focus, which it does not behind a dialog. Unlike a click, this cannot miss when the live page moves. */
+  async function focus(selector: string): Promise<void> {
+    const takesFocus = () =>
+      page.$eval(selector, (control) => {
+        control.focus();
+        return control === control.ownerDocument.activeElement && control.ariaDisabled !== 'true';
+      });
+    await expect.poll(takesFocus, { timeout: 20_000, interval: 20, message: selector }).toBe(true);
+  }
+
+  async function activate(selector: string): Promise<void> {
+    await focus(selector);
+    await page.keyboard.press('Enter');
+  }
+
   /** Types over the selected text. Puppeteer's `fill` clears a field without an input event, so a render can restore the old text. */
   async function fill(selector: string, text: string): Promise<void> {
-    await page.locator(selector).click();
-    await page.evaluate(`document.querySelector(${JSON.stringify(selector)}).select()`);
+    await focus(selector);
+    await page.evaluate('document.activeElement.select()');
     await page.keyboard.type(text);
   }
 
@@ -94,6 +109,17 @@ describePage('the dashboard', () => {
     await shows('[role=alert]', 'The token was refused');
     expect(await texts('.nodes')).toEqual([]);
     await expectAccessible();
+  });
+
+  it('keeps the token in memory when storage is blocked', async () => {
+    const context = await browser.createBrowserContext();
+    onTestFinished(() => context.close());
+    const blocked = await context.newPage();
+    await blockStorage(blocked);
+    await blocked.goto(`${origin}/ui/`);
+    await blocked.waitForSelector('input[type=password]');
+    await blocked.type('input[type=password]', `${cluster.security.adminToken}\n`);
+    await expect.poll(() => blocked.$$('.nodes tbody tr'), { timeout: 20_000 }).toHaveLength(3);
   });
 
   it('shows a monitor the cluster, and no keys', async () => {
@@ -158,7 +184,7 @@ describePage('the dashboard', () => {
     await press('New key');
     await fill('dialog input', 'p/x/../é?');
     await press('Save');
-    await page.locator('.keys [aria-disabled=false]::-p-text(Next)').click();
+    await activate('.keys [aria-disabled=false]::-p-text(Next)');
     await shows('.keys tbody th', /^p\/x\/\.\.\/é\?$/);
 
     await press('p/x');
@@ -171,7 +197,7 @@ describePage('the dashboard', () => {
   describe("a key's history", () => {
     const NEWEST = '.changes li:first-child';
     const textOf = async (key: string) => (await client.get(key))?.text;
-    const choose = (version: number) => page.locator(`[aria-label="Revert to version ${version}"]`).click();
+    const choose = (version: number) => activate(`[aria-label="Revert to version ${version}"]`);
 
     async function openHistory(key: string): Promise<void> {
       await fill(FILTER, key);
@@ -187,7 +213,7 @@ describePage('the dashboard', () => {
       await deploy.put('h/pool', 'size: 0\nname: <b>main</b>');
       await fill(FILTER, 'h/');
       await shows('.keys tbody th', /^h\/pool$/);
-      await page.locator('.keys td button').click();
+      await activate('.keys td button');
       await shows(NEWEST, /Version \d+.*\d\d:\d\d:\d\d.*by deploy.*current.*name: <b>main<\/b>/s);
       expect([await texts('.changes del'), await texts('.changes ins')]).toEqual([['10'], ['0']]);
       expect(await texts('.changes b')).toEqual([]);
@@ -298,7 +324,7 @@ describePage('the dashboard', () => {
     async function edit(name: string, sentence: string): Promise<void> {
       await fill(FILTER, `t/${name}`);
       await shows('.keys tbody th', new RegExp(`^${name}$`));
-      await page.click('.keys tbody th button');
+      await activate('.keys tbody th button');
       await shows('dialog', sentence);
       await fill('dialog textarea', 'edited');
     }

@@ -1,11 +1,13 @@
 /**
  * The panel's connection to the control server: polls its state while the page is visible, and sends actions.
  */
+import { storedItem } from '@kvorum/dashboard/app';
 import { useEffect, useState } from 'preact/hooks';
 import type { ControlState } from '../control/protocol.ts';
 import { TOKEN_HEADER, TOKEN_PARAMETER } from '../control/protocol.ts';
 
 const POLL_MS = 500;
+const storedToken = storedItem('sessionStorage', TOKEN_HEADER);
 
 export interface Control {
   /** Undefined before the first reply, and while polls fail. */
@@ -47,8 +49,8 @@ async function call(method: 'GET' | 'POST', path: string): Promise<ControlState>
 function token(): string {
   const given = new URLSearchParams(location.hash.slice(1)).get(TOKEN_PARAMETER);
   if (given !== null) {
-    sessionStorage.setItem(TOKEN_HEADER, encodeURIComponent(given));
+    storedToken.set(encodeURIComponent(given));
     history.replaceState(null, '', location.pathname);
   }
-  return sessionStorage.getItem(TOKEN_HEADER) ?? '';
+  return storedToken.get() ?? '';
 }

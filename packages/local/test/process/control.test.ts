@@ -11,7 +11,7 @@ import { fileURLToPath } from 'node:url';
 import { connect } from '@kvorum/client';
 import { launch } from 'puppeteer-core';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
-import { CHROMIUM, describePage } from '../../../../simulations/test/report/chromium.ts';
+import { blockStorage, CHROMIUM, describePage } from '../../../../simulations/test/report/chromium.ts';
 import { isPosix } from '../../../server/test/process/support/platform.ts';
 import { LOAD_PREFIX } from '../../src/control/demo-load.ts';
 import type { ControlState } from '../../src/control/protocol.ts';
@@ -157,6 +157,16 @@ describe.runIf(isPosix)('the dashboard of kvorum local', () => {
       await page.reload();
       await click('Resume n1');
       await expect.poll(states, WAIT).toBe('running running running');
+    });
+
+    test('works when storage is blocked', async () => {
+      const browser = await launch({ executablePath: CHROMIUM, args: ['--no-sandbox'] });
+      onTestFinished(() => browser.close());
+      const page = await browser.newPage();
+      await blockStorage(page);
+      await page.goto(`${local.origin}/ui/#control=${local.token}`);
+      await expect.poll(() => page.$$('.nodes tbody tr'), WAIT).toHaveLength(3);
+      await expect.poll(() => page.$$('[aria-label^="Pause n"][aria-disabled="false"]'), WAIT).toHaveLength(3);
     });
   });
 
