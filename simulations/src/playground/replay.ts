@@ -8,6 +8,7 @@ import { encodeUtf8, groupOfKey } from '@kvorum/common';
 import type { Recording } from '@kvorum/report';
 import type { Call, LevelRead, LevelWrite } from '../checkers/index.ts';
 import { checkHistory, checkLevels } from '../checkers/index.ts';
+import { several } from '../cli/figures.ts';
 import { divergence } from '../run/own-level.ts';
 import type { Run, RunVerdict } from '../run/run.ts';
 import { ELECTION_TIMEOUT_MS, runScenario } from '../run/run.ts';
@@ -69,7 +70,7 @@ function linearizability({ traits }: Run, operations: readonly RecordedOperation
   return [
     {
       name: 'linearizable without the weak reads',
-      detail: `${strong.length} operations, with their versions`,
+      detail: `${several(strong.length, 'operation')}, with versions`,
       complaints,
     },
   ];
@@ -88,7 +89,7 @@ function weakerLevels(run: Run, operations: readonly RecordedOperation[]): RunVe
     order === 'log'
       ? checkLevels(operations.flatMap((each) => levelCalls(run, each, callAt(each, Infinity)))).complaints
       : divergence(run.world, calls, CONVERGENCE_MS_MAX, ELECTION_TIMEOUT_MS);
-  return [{ name, detail: `${calls.length} operations`, complaints }];
+  return [{ name, detail: several(calls.length, 'operation'), complaints }];
 }
 
 function levelCalls({ roster }: Run, { request, end }: RecordedOperation, call: Call): (LevelRead | LevelWrite)[] {

@@ -232,6 +232,29 @@ export function testPlayground(program: string): void {
     }
   });
 
+  it('keeps the requests, the focus and the picture in view on a phone', LONG, async () => {
+    const { page, press, reach } = await open();
+    const isInView = (selector: string) =>
+      page.$eval(selector, (control) => {
+        const { left, right, top, height } = control.getBoundingClientRect();
+        return [left + 2, right - 2].every(
+          (x) => control.ownerDocument.elementFromPoint(x, top + height / 2) === control,
+        );
+      });
+    await page.setViewport({ width: 390, height: 664 });
+    for (const name of ['Put', 'Cas', 'Get']) expect(await isInView(`button::-p-text(${name})`), name).toBe(true);
+    await reach('Via');
+    await page.evaluate('scrollTo(0, 300)');
+    await press('Value', 'a', 'b');
+    expect(await page.evaluate('scrollY')).toBe(300);
+    await press('Put');
+    await press('Step');
+    for (const name of ['Isolate', 'Cut', 'Repair', 'Add node', 'Inspect']) {
+      await reach(name);
+      expect(await isInView(':focus'), name).toBe(true);
+    }
+  });
+
   it('works without storage, and explains a forbidden worker each time', LONG, async () => {
     const server = createServer(({ url }, response) => {
       response.setHeader('content-security-policy', url === '/sandbox' ? 'sandbox allow-scripts' : "worker-src 'none'");
@@ -267,6 +290,18 @@ export function testPlayground(program: string): void {
     expect(await texts('[role=alert]')).toEqual([]);
   });
 
+  it('undoes a pasted link of another release on Back', LONG, async () => {
+    const { page, texts, press, reach, settled } = await open();
+    await press('Kill');
+    await press('Share');
+    await reach('pasted');
+    await page.keyboard.sendCharacter(writeLink({ ...lessons[0].run, atMs: 2000 }, '0.99.0'));
+    await page.keyboard.press('Enter').then(settled);
+    expect(await texts('.node.down')).toEqual([]);
+    await page.goBack();
+    await expect.poll(() => texts('.node.down'), { timeout: 60_000 }).toHaveLength(1);
+  });
+
   it('keeps the range of the slider, and drops a notice, on the way back in time', LONG, async () => {
     const { page, texts, press } = await open(writeLink({ ...lessons[0].run, atMs: 9000 }, '0.99.0'));
     await press('Time', 'Home', 'End');
@@ -289,6 +324,8 @@ export function testPlayground(program: string): void {
     const clock = await texts('.clock');
     await expect.poll(() => texts('.clock'), { timeout: 60_000 }).not.toEqual(clock);
     expect(await page.$eval('[name=Nodes]', ({ title }) => title)).toBe('');
+    // Tabbing through the link's field would pause the run already.
+    await page.focus('button::-p-text(Copy)');
     await press('Copy');
     expect(await texts('.play')).toEqual(['Play']);
     await page.waitForSelector('[role=status]:not(:empty)');

@@ -99,7 +99,7 @@ export function Faults(
   const joining = `Under Sequence Paxos, ${SPARES} nodes can join`;
   const longerMs = Math.min(DELAY_MS_MAX, 3 * delayMs || DELAY_STEP_MS);
   return (
-    <div class="row" role="group" aria-label="Faults">
+    <div class="row faults" role="group" aria-label="Faults">
       <span class="row">
         <Choice
           label="Node"

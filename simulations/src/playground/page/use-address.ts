@@ -29,9 +29,9 @@ export function useAddress({ run, notice }: Session, update: SessionProps['updat
     return () => removeEventListener('hashchange', open);
   }, []);
   useLayoutEffect(() => {
-    // A link that caused a notice stays in the address bar.
-    if (notice !== undefined) return undefined;
     const before = entry.current;
+    // An address that caused a notice stays in the address bar.
+    if (notice !== undefined && before === run) return undefined;
     entry.current = run;
     if (before.plan !== run.plan || before.beside !== run.beside) {
       const discards = before.plan.actions.some((action, index) => action !== run.plan.actions[index]);
