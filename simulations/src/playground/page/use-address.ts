@@ -25,8 +25,9 @@ export function useAddress({ run, notice }: Session, update: SessionProps['updat
         entry.current = session.run;
         return session;
       });
-    addEventListener('hashchange', open);
-    return () => removeEventListener('hashchange', open);
+    // `hashchange` comes a task later, when a delayed write may have replaced the new address.
+    addEventListener('popstate', open);
+    return () => removeEventListener('popstate', open);
   }, []);
   useLayoutEffect(() => {
     const before = entry.current;
@@ -44,8 +45,10 @@ export function useAddress({ run, notice }: Session, update: SessionProps['updat
 }
 
 function write(method: 'pushState' | 'replaceState', run: SharedRun): void {
+  const fragment = fragmentOf(run);
+  if (method === 'replaceState' && fragment === location.hash) return;
   try {
-    history[method](null, '', fragmentOf(run));
+    history[method](null, '', fragment);
   } catch {
     // Some browsers throw at their limit. The next write catches up.
   }
