@@ -5,6 +5,7 @@
 import type { ReplyBody, RequestBody } from './client-protocol.ts';
 import { protocol10 } from './protocol-10.ts';
 import { protocol11 } from './protocol-11.ts';
+import { protocol12 } from './protocol-12.ts';
 
 /** @internal */
 export interface Dialect {
@@ -27,5 +28,6 @@ const current: Dialect = {
 /** The dialect of a connection's negotiated version. @internal */
 export function dialectOf(protocolVersion: number | undefined): Dialect {
   if (protocolVersion === 10) return protocol10;
-  return protocolVersion === 11 ? protocol11 : current;
+  if (protocolVersion === 11) return protocol11;
+  return protocolVersion === 12 ? protocol12 : current;
 }
