@@ -40,7 +40,7 @@ export const INTENT_BYTES_PER_GROUP_MAX = 16 * 1024 * 1024;
 export const DELETE_RANGE_KEYS_MAX = 1000;
 /** A batch of a prefix delete ends with the key and value that reach this size. @internal */
 export const DELETE_RANGE_BYTES_MAX = 1024 * 1024;
-/** Shortest TTL of a key. @internal */
+/** Shortest TTL of a key, except on the Redis port. @internal */
 export const KEY_TTL_MS_MIN = 100;
 /** Longest TTL of a key: 10,000 years, or 365 days before cluster version 3. @internal */
 export const KEY_TTL_MS_MAX = 10_000 * 365 * 24 * 60 * 60 * 1000;

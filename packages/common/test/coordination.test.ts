@@ -115,11 +115,11 @@ describe('the arguments of a command', () => {
   const grant = { type: 'lease-grant', key: NO_KEY, lease: 1024, ttlMs: 1000, remainingMs: 1000 } as const;
 
   it('may reach their limits', () => {
-    for (const each of [withTtl(100), puts(1000, 1000), puts(1, 2 ** 20), lock, grant])
+    for (const each of [withTtl(1), puts(1000, 1000), puts(1, 2 ** 20), lock, grant])
       expect(operationProblem(each, defaultLimits)).toBeUndefined();
   });
 
-  it.each([0, -1, 99, 100.5, NaN, Infinity, 2 ** 50])('include no TTL of %d', (ttlMs) => {
+  it.each([0, -1, 100.5, NaN, Infinity, 2 ** 50])('include no TTL of %d', (ttlMs) => {
     expect(operationProblem(withTtl(ttlMs), defaultLimits)?.code).toBe('bad-request');
   });
 

@@ -1,6 +1,6 @@
 /** When a key expires: the option of a write that sets it, and the query that reads it. A key has a TTL or a lease, never both. */
 import type { Reader, Writer } from '../codec.ts';
-import { KEY_TTL_MS_MAX, KEY_TTL_MS_MIN } from '../limits.ts';
+import { KEY_TTL_MS_MAX } from '../limits.ts';
 import type { AnswerDefinition, Definition, Problem } from './definitions.ts';
 import { integerProblem, sizeProblem } from './definitions.ts';
 import { readKind, readOptionalUint, writeOptionalUint } from './fields.ts';
@@ -41,7 +41,7 @@ export function readExpiry(reader: Reader): Expiry {
 }
 
 export function expiryProblem(expiry: Expiry): Problem | undefined {
-  if ('ttlMs' in expiry) return integerProblem('a TTL in milliseconds', expiry.ttlMs, KEY_TTL_MS_MIN, KEY_TTL_MS_MAX);
+  if ('ttlMs' in expiry) return integerProblem('a TTL in milliseconds', expiry.ttlMs, 1, KEY_TTL_MS_MAX);
   return expiry.type === 'lease' ? leaseIdProblem(expiry.lease) : undefined;
 }
 

@@ -6,7 +6,12 @@ import type { Reader, Writer } from '../codec.ts';
 import type { GroupId } from '../ids.ts';
 import type { Layout } from '../layout/layout.ts';
 import { groupOfKey } from '../layout/partitions.ts';
-import { TRANSACTION_BYTES_MAX, TRANSACTION_CHECKS_MAX, TRANSACTION_OPERATIONS_MAX } from '../limits.ts';
+import {
+  KEY_TTL_MS_MIN,
+  TRANSACTION_BYTES_MAX,
+  TRANSACTION_CHECKS_MAX,
+  TRANSACTION_OPERATIONS_MAX,
+} from '../limits.ts';
 import type { BasicResult } from './basic-commands.ts';
 import { basicResults } from './basic-commands.ts';
 import type { CommandDefinition, KeyLimits, Problem, ReplyDefinition, ResultDefinitions } from './definitions.ts';
@@ -118,12 +123,17 @@ export const atomicCommand: CommandDefinition<AtomicCommand> = {
   },
   skip: skipSteps,
   newerOption: ({ operations }) => {
+    if (operations.some(hasShortTtl)) return { clusterVersion: 4, displayName: `a TTL under ${KEY_TTL_MS_MIN} ms` };
     const displayName = newerUseOf(operations.find(newerUseOf));
     return displayName === undefined ? undefined : { clusterVersion: 3, displayName };
   },
 };
 
 const VERSION_2_TTL_MS_MAX = 365 * 24 * 60 * 60 * 1000;
+
+function hasShortTtl(step: TransactionOperation): boolean {
+  return 'expiry' in step && 'ttlMs' in step.expiry && step.expiry.ttlMs < KEY_TTL_MS_MIN;
+}
 
 /** Names what the step needs cluster version 3 for. */
 function newerUseOf(step: TransactionOperation | undefined): string | undefined {

@@ -52,6 +52,19 @@ it('refuses an operation that is newer than the cluster version, and names the n
   });
 });
 
+it('takes a TTL under 100 ms from cluster version 4', () => {
+  const key = Uint8Array.of(1);
+  const touch = (ttlMs: number) =>
+    ({
+      type: 'atomic',
+      key,
+      checks: [],
+      operations: [{ type: 'touch', key, expiry: { type: 'ttl', ttlMs } }],
+    }) as const;
+  expect(gateOperation(touch(99), 3)).toMatchObject({ code: 'unsupported-version' });
+  expect([gateOperation(touch(100), 3), gateOperation(touch(1), 4)]).toEqual([undefined, undefined]);
+});
+
 it('refuses a cluster version that is newer than the binary', () => {
   expect(() => versionOf({ ...layoutOf(2), clusterVersion: newest + 1 })).toThrow(UnknownFormat);
 });
