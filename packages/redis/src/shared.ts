@@ -10,6 +10,7 @@ import type { Caller } from '@kvorum/client/internal';
 import { ClientPool } from '@kvorum/client/internal';
 import type { Metrics, Settings } from '@kvorum/common';
 import { LRUCache } from 'lru-cache';
+import { createServerClock } from './data/server-clock.ts';
 import { Executor } from './execution/executor.ts';
 import { ReadBudget } from './execution/read-budget.ts';
 import { Runners } from './execution/runners.ts';
@@ -63,6 +64,7 @@ export class Shared {
   readonly #runners: Runners;
   readonly #executors = new WeakMap<Client, Executor>();
   readonly #budget = new ReadBudget();
+  readonly #clock = createServerClock();
   readonly #loginChecks = setInterval(() => {
     for (const holder of this.connections.keys()) holder.checkLogin();
   }, LOGIN_CHECK_MS).unref();
@@ -86,6 +88,7 @@ export class Shared {
         store: new Store(client, this.#budget),
         runners: this.#runners,
         metrics: this.metrics,
+        clock: this.#clock,
         onError: this.onError,
       });
     this.#executors.set(client, executor);

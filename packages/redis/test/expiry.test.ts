@@ -1,12 +1,88 @@
-/** The TTL commands on a key that the cluster is late to remove. */
-import { expect, it } from 'vitest';
+/** Short TTLs, and TTLs that a client reads and writes back. */
+import { transactionPartsOf } from '@kvorum/client/internal';
+import { KvorumError } from '@kvorum/common';
+import { startTestCluster } from '@kvorum/testing';
+import { afterAll, afterEach, expect, it, vi } from 'vitest';
+import { createServerClock } from '../src/data/server-clock.ts';
 import { requestOf } from '../src/execution/request.ts';
 import { runBatch } from '../src/execution/run-batch.ts';
+import { Store } from '../src/execution/store.ts';
+import { serveRedis } from './support/gateway.ts';
+
+const cluster = await startTestCluster({ nodes: 1, partitions: 4 });
+const gateway = await serveRedis(cluster);
+afterEach(() => void vi.restoreAllMocks());
+afterAll(async () => {
+  await gateway[Symbol.asyncDispose]();
+  await cluster[Symbol.asyncDispose]();
+});
+
+function runOn(expiresInMs: number, ...lines: string[]) {
+  const reads = new Map([['hits', { value: '7', version: 1, expiresInMs }]]);
+  const steps = lines.map((line) => requestOf([line.split(' ')], 2));
+  return runBatch({ steps, reads, nowMs: 0, clock: createServerClock() }, { hasTime: () => true });
+}
+
+const numberIn = (reply: string): number => Number(reply.slice(1));
 
 it('gives an overdue key a positive PTTL', () => {
-  const reads = new Map([['hits', { value: '7', version: 1, expiresInMs: 0 }]]);
-  const steps = ['pttl', 'ttl'].map((name) => requestOf([[name, 'hits']], 2));
-  expect(runBatch({ steps, reads, nowMs: 0 }, { hasTime: () => true })).toMatchObject({
-    replies: [':1\r\n', ':0\r\n'],
-  });
+  expect(runOn(0, 'pttl hits', 'ttl hits')).toMatchObject({ replies: [':1\r\n', ':0\r\n'] });
+});
+
+it.each([
+  [40, ['pttl hits', 'pexpire hits 40'], ['keep']],
+  [0, ['pttl hits', 'set hits 8 px 1'], ['keep']],
+  [40, ['pttl hits', 'pexpire hits 41'], [41]],
+  [40, ['pexpire hits 40'], [40]],
+  [40, ['pexpire hits 90', 'pttl hits', 'pexpire hits 90'], [90]],
+  [40, ['rename hits other'], [40, undefined]],
+  [0, ['rename hits other'], [undefined, undefined]],
+])('with %i ms left, %j commits the TTLs %j', (leftMs, lines, ttls) => {
+  const outcome = runOn(leftMs, ...lines);
+  expect(outcome.type === 'done' && outcome.changes.map((each) => ('ttl' in each ? each.ttl : undefined))).toEqual(
+    ttls,
+  );
+});
+
+it.each(['set KEY 1 px', 'pexpire KEY'])('a key ends although "%s" writes its PTTL back', async (line) => {
+  using redis = await gateway.open();
+  const write = line.replace('KEY', 'copied').split(' ');
+  await redis.call('set', 'copied', 1, 'px', 60);
+  let leftMs = 60;
+  while (leftMs > 0) {
+    await redis.call(...write, leftMs);
+    const nextMs = numberIn(await redis.call('pttl', 'copied'));
+    expect(nextMs).toBeLessThanOrEqual(leftMs);
+    leftMs = nextMs;
+  }
+  expect(leftMs).toBe(-2);
+});
+
+it('a key ends although a script writes its PTTL back', async () => {
+  using redis = await gateway.open();
+  const script = "local ms = redis.call('pttl', KEYS[1]) redis.call('pexpire', KEYS[1], ms) return ms";
+  await redis.call('set', 'scripted', 1, 'px', 150);
+  await expect.poll(() => redis.call('eval', script, 1, 'scripted'), { interval: 1, timeout: 30_000 }).toBe(':-2\r\n');
+});
+
+it('PTTL waits for the removal of an overdue key', async () => {
+  using redis = await gateway.open();
+  await cluster.client.put('overdue', '1');
+  const read = await transactionPartsOf(cluster.client).read(Buffer.from('overdue'), true);
+  await cluster.client.delete('overdue');
+  vi.spyOn(Store.prototype, 'read').mockResolvedValueOnce([{ ...read, expiresInMs: 0 }]);
+  expect(await redis.call('pttl', 'overdue')).toBe(':-2\r\n');
+});
+
+it('rounds a short TTL up while the cluster version refuses it', async () => {
+  using redis = await gateway.open();
+  const parts = transactionPartsOf(cluster.client);
+  const commit = vi
+    .spyOn(Object.getPrototypeOf(parts) as typeof parts, 'commit')
+    .mockRejectedValueOnce(new KvorumError('unsupported-version', 'a TTL under 100 ms needs cluster version 4'));
+  expect(await redis.call('set', 'early', 1, 'px', 5)).toBe('+OK\r\n');
+  expect(commit.mock.calls.map(([, [operation]]) => operation)).toMatchObject([
+    { expiry: { ttlMs: 5 } },
+    { expiry: { ttlMs: 100 } },
+  ]);
 });

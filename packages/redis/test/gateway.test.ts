@@ -1,6 +1,6 @@
 /** Order, contention, limits and runaway scripts, on a gateway in this process. */
 import { startTestCluster } from '@kvorum/testing';
-import { afterAll, describe, expect, it } from 'vitest';
+import { afterAll, describe, expect, it, vi } from 'vitest';
 import { shaOf } from '../src/commands/scripts.ts';
 import { serveRedis } from './support/gateway.ts';
 import { frame } from './support/resp-client.ts';
@@ -188,5 +188,81 @@ describe('a runaway script', () => {
       ['eval', "return redis.call('exists', 'runaway')", 0],
     ]);
     expect(replies.join('')).toMatch(/^-ERR the script or transaction was stopped, and wrote nothing: .*\r\n:0\r\n$/);
+  });
+});
+
+describe('a refused SELECT', () => {
+  const REFUSED = /^-ERR SELECT 1 was refused.* is in database 0/;
+  const words = (lines: string): string[][] => lines.split(', ').map((line) => line.split(' '));
+
+  it('blocks the commands on keys, and no others', async () => {
+    using redis = await gateway.open();
+    await client.put('db', 'kept');
+    const onKeys = words(
+      'set db x, get db, del db, flushdb, flushall, scan 0, keys *, dbsize, watch db, eval return 0',
+    );
+    const [selected, ...replies] = await redis.pipeline([['select', 1], ...onKeys]);
+    expect(selected).toBe('-ERR DB index is out of range\r\n');
+    for (const reply of replies) expect(reply).toMatch(REFUSED);
+    for (const reply of await redis.pipeline(words('ping, info, time, client setname a, hello 2')))
+      expect(reply).not.toMatch(/^-/);
+    expect((await client.get('db'))?.text).toBe('kept');
+  });
+
+  it.each([
+    ['select 1, select 0', true],
+    ['select 1, reset', true],
+    ['select 1, hello 3', false],
+    ['select 1, multi, set db x, exec', false],
+    ['select 1, multi, select 0, set db x, exec', false],
+    ['select 1, multi, select 0, discard', false],
+    ['multi, set db x, select 1, set db x, exec', false],
+    ['multi, select 1, set db x, select 0, exec', true],
+    ['multi, select 1, discard', true],
+  ])('"%s" writes nothing; keys are served afterwards: %s', async (lines, isServed) => {
+    using redis = await gateway.open();
+    await client.put('db', 'kept');
+    const replies = await redis.pipeline(words(`${lines}, get db`));
+    expect(replies.at(-1)).toMatch(isServed ? '$4\r\nkept\r\n' : REFUSED);
+    expect((await client.get('db'))?.text).toBe('kept');
+  });
+
+  it('that a script catches blocks the rest of that script', async () => {
+    using redis = await gateway.open();
+    await client.put('db', 'kept');
+    const start = "redis.pcall('select', 1)";
+    expect(await redis.call('eval', `${start} return redis.call('del', 'db')`, 0)).toMatch(REFUSED);
+    expect(await redis.call('eval', `${start} redis.call('select', 0) return redis.call('exists', 'db')`, 0)).toBe(
+      ':1\r\n',
+    );
+    expect(await redis.call('exists', 'db')).toBe(':1\r\n');
+  });
+});
+
+describe('TIME', () => {
+  const microsecondsIn = (reply: string): number[] =>
+    Array.from(reply.matchAll(/\*2\r\n\$\d+\r\n(\d+)\r\n\$\d\r\n(\d+)/g), ([, s, us]) => Number(s) * 1e6 + Number(us));
+  const expectRising = (times: number[], count: number): void => {
+    expect(new Set(times).size).toBe(count);
+    expect(times).toEqual(times.toSorted((a, b) => a - b));
+  };
+
+  it('rises through pipelines, MULTIs and scripts, and while the wall clock goes back', async () => {
+    using redis = await gateway.open();
+    const round = [['time'], ['multi'], ['time'], ['time'], ['exec'], ['eval', "return redis.call('time')", 0]];
+    const replies = await redis.pipeline(upTo(50).flatMap(() => round));
+    const now = vi.spyOn(Date, 'now').mockReturnValue(Date.now() - DAY_MS);
+    replies.push(await redis.call('time').finally(() => now.mockRestore()));
+    expectRising(microsecondsIn(replies.join('')), 201);
+  });
+
+  it('follows the order of the scripts on a key, through two gateways', async () => {
+    await using other = await serveRedis(cluster);
+    const script = "local t = redis.call('time') return redis.call('rpush', KEYS[1], t[1] * 1e6 + t[2])";
+    const connections = await Promise.all([gateway, gateway, other, other].map((each) => each.open()));
+    await Promise.all(connections.map((redis) => redis.pipeline(upTo(25).map(() => ['eval', script, 1, 'times']))));
+    for (const redis of connections) redis[Symbol.dispose]();
+    using redis = await gateway.open();
+    expectRising((await redis.call('lrange', 'times', 0, -1)).match(/\d{16}/g)?.map(Number) ?? [], 100);
   });
 });

@@ -26,7 +26,7 @@ export const expiryCommands: Commands = {
   ttl: reading(2, (draft, [key]) => remaining(draft, key, 1000)),
   pttl: reading(2, (draft, [key]) => remaining(draft, key, 1)),
   persist: writing(2, (draft, [key]) => {
-    if (remaining(draft, key, 1) < 0) return 0;
+    if (!draft.has(key) || draft.ttlOf(key) === Infinity) return 0;
     draft.expire(key, 'none');
     return 1;
   }),
@@ -70,7 +70,6 @@ function expire(name: string, unit: TimeUnit): Command['run'] {
 
 function remaining(draft: Draft, key: string, unitMs: number): number {
   if (!draft.has(key)) return -2;
-  const ms = draft.ttlOf(key);
-  // An overdue key exists until the cluster removes it. Rate limiters take 0 for a missing TTL, and would renew it with its old count.
-  return ms === Infinity ? -1 : Math.round(Math.max(1, ms) / unitMs);
+  const ms = draft.reportTtl(key);
+  return ms === Infinity ? -1 : Math.round(ms / unitMs);
 }

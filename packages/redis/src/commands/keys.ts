@@ -27,8 +27,8 @@ export const keyCommands: Commands = {
     (draft, [from, to]) => {
       const value = draft.value(from) ?? fail('ERR no such key');
       if (from === to) return OK;
-      // A key whose TTL has run out exists until the cluster removes it.
-      draft.set(to, value, Math.max(1, draft.ttlOf(from)));
+      // The TTL of an overdue key is 0, so such a key ends here.
+      draft.set(to, value, draft.ttlOf(from));
       draft.delete(from);
       return OK;
     },

@@ -29,6 +29,11 @@ export const dataCommands: ReadonlyMap<string, Command> = new Map(
   Object.values(dataCommandGroups).flatMap((group) => Object.entries(group)),
 );
 
+/** Whether the data command reads or writes the selected database. */
+export function usesDatabase(name: string): boolean {
+  return !Object.hasOwn(keylessCommands, name);
+}
+
 export function runCommand(draft: Draft, command: Command, args: Arguments): Reply {
   for (const key of command.keys(args)) checkKey(key);
   return command.run(draft, args);

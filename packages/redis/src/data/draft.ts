@@ -5,9 +5,10 @@
  * again. Invariant: every stored key that a reply or a change can depend on is in `used` or in `unread`.
  */
 import type { Version } from '@kvorum/common';
-import { KEY_TTL_MS_MAX, KEY_TTL_MS_MIN, KvorumError } from '@kvorum/common';
+import { KEY_TTL_MS_MAX, KvorumError } from '@kvorum/common';
 import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../limits.ts';
 import { fail } from '../resp/reply.ts';
+import type { ServerClock } from './server-clock.ts';
 import type { Value, Values, ValueType } from './value.ts';
 import { decodeValue, encodeValue, typeOf } from './value.ts';
 
@@ -41,16 +42,25 @@ export function checkKey(key: string): void {
 export class Draft {
   readonly used = new Set<string>();
   readonly unread = new Set<string>();
-  /** The wall-clock time, which is the same for all commands of a transaction. */
+  /** The wall-clock time for absolute deadlines, which is the same for all commands of a transaction. */
   readonly nowMs: number;
+  readonly clock: ServerClock;
   readonly #reads: Reads;
   /** The current values of the keys that were decoded or written. */
   readonly #values = new Map<string, Value | undefined>();
   readonly #changed = new Map<string, { readonly isWritten: boolean; readonly ttl: Ttl }>();
+  /** What `reportTtl` has returned for the keys whose stored TTL was unchanged. */
+  readonly #reportedTtls = new Map<string, number>();
 
-  constructor(reads: Reads, nowMs: number) {
+  constructor(reads: Reads, nowMs: number, clock: ServerClock) {
     this.#reads = reads;
     this.nowMs = nowMs;
+    this.clock = clock;
+  }
+
+  /** Whether `reportTtl` has given time to a key that has none left. */
+  get hasReportedOverdue(): boolean {
+    return [...this.#reportedTtls.keys()].some((key) => this.#reads.get(key)?.expiresInMs === 0);
   }
 
   /** A command may change a collection in place, and must then `save` it. */
@@ -77,6 +87,16 @@ export class Draft {
     const ttl = this.#changed.get(key)?.ttl ?? 'keep';
     if (ttl === 'keep') return this.#stored(key)?.expiresInMs ?? Infinity;
     return ttl === 'none' ? Infinity : ttl;
+  }
+
+  /**
+   * The TTL for a reply. It is at least 1, because rate limiters take 0 for a missing TTL, and would renew an overdue key with its old count.
+   * Writing this number back keeps the stored deadline, which would otherwise move by the time that the commit takes.
+   */
+  reportTtl(key: string): number {
+    const ms = Math.max(1, this.ttlOf(key));
+    if (this.#keepsTtl(key)) this.#reportedTtls.set(key, ms);
+    return ms;
   }
 
   /** Whether the key is still as it was at this version, which is 0 for an absent key. */
@@ -127,9 +147,14 @@ export class Draft {
     return this.#reads.get(key);
   }
 
-  /** A TTL that the cluster does not take is lengthened, never shortened. */
+  #keepsTtl(key: string): boolean {
+    return (this.#changed.get(key)?.ttl ?? 'keep') === 'keep';
+  }
+
+  /** A TTL that is too long for the cluster never ends. */
   #nextTtl(key: string, ttl: Ttl): Ttl {
     if (ttl === 'keep') return this.#changed.get(key)?.ttl ?? ttl;
-    return ttl === 'none' || ttl > KEY_TTL_MS_MAX ? 'none' : Math.max(ttl, KEY_TTL_MS_MIN);
+    if (ttl === 'none' || ttl > KEY_TTL_MS_MAX) return 'none';
+    return ttl === this.#reportedTtls.get(key) ? 'keep' : ttl;
   }
 }

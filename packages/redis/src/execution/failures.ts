@@ -16,7 +16,8 @@ export function failureReply(cause: unknown, writes: boolean): string {
 function textOf(cause: unknown, writes: boolean): string {
   if (!(cause instanceof KvorumError)) return `${writes ? 'UNKNOWN' : 'ERR'} internal error; see the node's log`;
   const detail = fromBytes(Buffer.from(cause.detail));
-  if (cause.outcome === 'unknown' && writes) return `UNKNOWN the command may or may not have been applied: ${detail}`;
+  if (cause.outcome === 'unknown' && writes)
+    return `UNKNOWN the command may or may not have been applied, and may still be applied later: ${detail}`;
   if (cause.code === 'unauthenticated') return `NOAUTH ${detail}`;
   if (cause.code === 'forbidden') return `NOPERM ${detail}`;
   if (cause.retryable || cause.code === 'closed') return `TRYAGAIN the command was not applied: ${detail}`;

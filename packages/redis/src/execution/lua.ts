@@ -9,8 +9,9 @@ import type { LuaEngine, ReplyValue } from 'lua-redis-wasm';
 import { load } from 'lua-redis-wasm';
 import type { Arguments } from '../commands/command.ts';
 import { argumentsOf, hasArity } from '../commands/command.ts';
+import { checkDatabase, DATABASE } from '../commands/databases.ts';
 import { notInScripts, splitScriptArguments } from '../commands/scripts.ts';
-import { dataCommands, runCommand } from '../commands/table.ts';
+import { dataCommands, runCommand, usesDatabase } from '../commands/table.ts';
 import type { Draft } from '../data/draft.ts';
 import { ARGUMENT_BYTES, RESULT_BYTES_MAX } from '../limits.ts';
 import type { Protocol } from '../resp/encode-reply.ts';
@@ -41,6 +42,8 @@ const redisProps = {
 interface Running {
   readonly draft: Draft;
   protocol: Protocol;
+  /** The argument of the script's latest SELECT, whose error the script can catch. */
+  database: string;
   speculativeCalls: number;
   /** The arguments of its calls so far, which the draft may hold. */
   argumentBytes: number;
@@ -67,7 +70,7 @@ export class Lua {
 
   evaluate(draft: Draft, args: Arguments): Reply {
     const [keys, values] = splitScriptArguments(args);
-    const running = (this.#running = { draft, protocol: 2, speculativeCalls: 0, argumentBytes: 0 });
+    const running = (this.#running = { draft, protocol: 2, database: DATABASE, speculativeCalls: 0, argumentBytes: 0 });
     const [source] = args;
     const passed = [...values, source, preludeOf(source)];
     const result = this.#engine.evalWithArgs(LOADER, keys.map(toBytes), passed.map(toBytes));
@@ -86,7 +89,7 @@ export class Lua {
       fail('ERR the script is being stopped');
     let replyBytes = 0;
     return toLua(
-      replyOf(() => callCommand(running.draft, words.map(fromBytes))),
+      replyOf(() => callCommand(running, words.map(fromBytes))),
       running.protocol,
       (text) => ((replyBytes += text.length) > RESULT_BYTES_MAX ? fail('ERR the reply is too large') : toBytes(text)),
     );
@@ -97,10 +100,12 @@ function hasFailed(result: ReplyValue): boolean {
   return typeof result === 'object' && result !== null && 'err' in result;
 }
 
-function callCommand(draft: Draft, words: readonly string[]): Reply {
+function callCommand(running: Running, words: readonly string[]): Reply {
   const name = words[0]?.toLowerCase() ?? fail('ERR Please specify at least one argument for this redis lib call');
   if (NOT_IN_SCRIPTS.test(name)) notInScripts();
   const command = dataCommands.get(name) ?? fail('ERR Unknown Redis command called from script');
   if (!hasArity(words, command.arity)) fail('ERR Wrong number of args calling Redis command from script');
-  return runCommand(draft, command, argumentsOf(words));
+  if (name === 'select') running.database = words[1] as string;
+  if (usesDatabase(name)) checkDatabase(running.database);
+  return runCommand(running.draft, command, argumentsOf(words));
 }

@@ -5,6 +5,7 @@ import { argumentsOf } from '../commands/command.ts';
 import { runCommand } from '../commands/table.ts';
 import type { Change, Reads } from '../data/draft.ts';
 import { Draft } from '../data/draft.ts';
+import type { ServerClock } from '../data/server-clock.ts';
 import { checkResultBytes, encodeReply } from '../resp/encode-reply.ts';
 import type { Reply } from '../resp/reply.ts';
 import { NO_ARRAY, replyOf } from '../resp/reply.ts';
@@ -15,11 +16,18 @@ export interface Batch {
   readonly steps: readonly Step[];
   readonly reads: Reads;
   readonly nowMs: number;
+  readonly clock: ServerClock;
 }
 
 export type Outcome =
   /** The replies hold if the changes are committed while the `used` keys are as they were read. */
-  | { readonly type: 'done'; readonly replies: string[]; readonly used: string[]; readonly changes: Change[] }
+  | {
+      readonly type: 'done';
+      readonly replies: string[];
+      readonly used: string[];
+      readonly changes: Change[];
+      readonly hasReportedOverdue: boolean;
+    }
   | { readonly type: 'unread'; readonly keys: string[] }
   | { readonly type: 'too-large'; readonly message: string }
   | { readonly type: 'out-of-time' }
@@ -32,8 +40,8 @@ export interface Runner {
   evaluate?(draft: Draft, args: Arguments): Reply;
 }
 
-export function runBatch({ steps, reads, nowMs }: Batch, runner: Runner): Outcome {
-  const draft = new Draft(reads, nowMs);
+export function runBatch({ steps, reads, nowMs, clock }: Batch, runner: Runner): Outcome {
+  const draft = new Draft(reads, nowMs, clock);
   const replies: string[] = [];
   let bytes = 0;
   try {
@@ -44,7 +52,8 @@ export function runBatch({ steps, reads, nowMs }: Batch, runner: Runner): Outcom
       replies.push(reply);
     }
     if (draft.unread.size > 0) return { type: 'unread', keys: [...draft.unread] };
-    return { type: 'done', replies, used: [...draft.used], changes: draft.changes() };
+    const { hasReportedOverdue } = draft;
+    return { type: 'done', replies, used: [...draft.used], changes: draft.changes(), hasReportedOverdue };
   } catch (error) {
     if (!(error instanceof KvorumError)) throw error;
     return draft.unread.size > 0

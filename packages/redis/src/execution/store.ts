@@ -3,7 +3,7 @@ import type { Client } from '@kvorum/client';
 import type { RecordRead, TransactionParts, WhenStarved } from '@kvorum/client/internal';
 import { transactionPartsOf } from '@kvorum/client/internal';
 import type { Expiry, TransactionOperation, Version } from '@kvorum/common';
-import { KEEP_EXPIRY, NO_EXPIRY } from '@kvorum/common';
+import { KEEP_EXPIRY, KEY_TTL_MS_MIN, KvorumError, NO_EXPIRY } from '@kvorum/common';
 import type { Change, Ttl } from '../data/draft.ts';
 import { checkResultBytes } from '../resp/encode-reply.ts';
 import { toBytes } from '../resp/reply.ts';
@@ -38,7 +38,13 @@ export class Store {
   /** Returns false, and changes nothing, unless the keys have these versions. */
   async commit(versions: readonly (readonly [string, Version])[], changes: readonly Change[]): Promise<boolean> {
     const checks = versions.map(([key, version]) => ({ type: 'version', key: toBytes(key), version }) as const);
-    return (await this.#parts.commit(checks, changes.map(operationOf))).type === 'committed';
+    try {
+      return (await this.#parts.commit(checks, changes.map(operationOf))).type === 'committed';
+    } catch (cause) {
+      if (!changes.some(hasShortTtl) || !mayRefuseShortTtl(cause)) throw cause;
+      const lengthened = changes.map((change) => (hasShortTtl(change) ? { ...change, ttl: KEY_TTL_MS_MIN } : change));
+      return this.commit(versions, lengthened);
+    }
   }
 
   async #read(keys: readonly Uint8Array[], withTtl: boolean, hold: Hold): Promise<RecordRead[]> {
@@ -55,6 +61,16 @@ export class Store {
     }
     return reads;
   }
+}
+
+function hasShortTtl(change: Change): boolean {
+  return 'ttl' in change && typeof change.ttl === 'number' && change.ttl < KEY_TTL_MS_MIN;
+}
+
+/** Short TTLs need cluster version 4. A node of release 0.3 takes them for invalid. */
+function mayRefuseShortTtl(cause: unknown): boolean {
+  if (!(cause instanceof KvorumError) || cause.outcome !== 'not-applied') return false;
+  return cause.code === 'unsupported-version' || cause.code === 'bad-request';
 }
 
 function operationOf(change: Change): TransactionOperation {

@@ -5,13 +5,16 @@
  * 2. Run the steps on a draft. If they need another key, read it and run them again.
  * 3. Commit the changes, with a version check for each key that was used. After a conflict, start again.
  * 4. Without changes there is no commit, so the reads themselves must be those of one instant.
+ * 5. A read of an overdue key's TTL waits briefly for the key's removal. A client could otherwise write that TTL back without end.
  *
  * Invariant: the steps run again only after an attempt that certainly wrote nothing.
  */
+import { setTimeout as delay } from 'node:timers/promises';
 import type { RecordRead } from '@kvorum/client/internal';
 import { isSnapshot } from '@kvorum/client/internal';
 import { KvorumError } from '@kvorum/common';
 import type { Stored } from '../data/draft.ts';
+import type { ServerClock } from '../data/server-clock.ts';
 import { RETRY_MS_MAX } from '../limits.ts';
 import { encodeReply } from '../resp/encode-reply.ts';
 import { error, fromBytes } from '../resp/reply.ts';
@@ -26,10 +29,13 @@ export interface TransactionHost {
   readonly store: Store;
   readonly runners: Runners;
   readonly metrics: RedisMetrics;
+  readonly clock: ServerClock;
 }
 
 /** The commands that look at no TTL, and that are common enough for the cheaper read to matter. */
 const WITHOUT_TTL = /^(?:m?get|exists|ping)$/;
+const OVERDUE_WAIT_MS = 10;
+const OVERDUE_WAITS_MAX = 10;
 
 /** Resolves with one encoded reply per step. Rejects with a `KvorumError`. */
 export function transact(host: TransactionHost, steps: readonly Step[], onRetry?: () => void): Promise<string[]> {
@@ -42,7 +48,7 @@ async function repeatUntilDone(
   hold: Hold,
   onRetry?: () => void,
 ): Promise<string[]> {
-  const { store, runners, metrics } = host;
+  const { store, runners, metrics, clock } = host;
   let deadlineMs = performance.now() + RETRY_MS_MAX;
   const requests = given.filter(isRequest);
   const withTtl = hasCommand(given, (name) => !WITHOUT_TTL.test(name));
@@ -50,6 +56,7 @@ async function repeatUntilDone(
   const whenStarved = requests.length > 1 ? 'fail' : withTtl ? 'repeat' : 'pause';
   const keys = new Set(requests.flatMap(({ needed }) => needed));
   let steps = given;
+  let overdueWaits = 0;
   let isReadOnly = !requests.some(({ writes }) => writes);
   do {
     const names = [...keys];
@@ -57,7 +64,7 @@ async function repeatUntilDone(
       ? store.snapshot(names, withTtl, hold, whenStarved)
       : store.read(names, withTtl, hold));
     const reads = new Map(names.map((name, index) => [name, storedOf(results[index] as RecordRead)]));
-    const outcome = await runners.run({ steps, reads, nowMs: Date.now() }, deadlineMs);
+    const outcome = await runners.run({ steps, reads, nowMs: Date.now(), clock }, deadlineMs);
     if (outcome.type === 'too-large') throw new KvorumError('too-large', outcome.message);
     if (outcome.type === 'out-of-time') throw new KvorumError('too-large', 'the commands take too long together');
     if (outcome.type === 'unread') for (const key of outcome.keys) keys.add(key);
@@ -67,7 +74,8 @@ async function repeatUntilDone(
       const text = `ERR the script or transaction was stopped, and wrote nothing: ${outcome.reason}`;
       steps = steps.with(outcome.index, encodeReply(error(text), 2));
     } else if (outcome.changes.length === 0) {
-      if (isReadOnly || outcome.used.length <= 1 || isSnapshot(results)) return outcome.replies;
+      if (outcome.hasReportedOverdue && (overdueWaits += 1) <= OVERDUE_WAITS_MAX) await delay(OVERDUE_WAIT_MS);
+      else if (isReadOnly || outcome.used.length <= 1 || isSnapshot(results)) return outcome.replies;
       isReadOnly = true;
     } else {
       const versions = outcome.used.map((key) => [key, reads.get(key)?.version ?? 0] as const);

@@ -1,14 +1,16 @@
 /**
  * What a connection's commands mean: who sends them, in which protocol, and whether they are inside a MULTI.
  *
- * State: the caller's client, the protocol, and the MULTI. Invariant: only a task changes the caller or the protocol, and the connection
+ * State: the caller's client, the protocol, the database that the client asked for, and the MULTI.
+ * Invariant: only a task changes the caller or the protocol, and the connection
  * accepts no command while a task is due, so every step is made with the state that the commands before it leave.
  */
 import type { Client } from '@kvorum/client';
 import type { Caller } from '@kvorum/client/internal';
 import { KvorumError } from '@kvorum/common';
 import { argumentsOf, hasArity } from '../commands/command.ts';
-import { dataCommands } from '../commands/table.ts';
+import { checkDatabase, DATABASE, select } from '../commands/databases.ts';
+import { dataCommands, usesDatabase } from '../commands/table.ts';
 import { failureReply, isExpected } from '../execution/failures.ts';
 import type { Step } from '../execution/request.ts';
 import { requestOf } from '../execution/request.ts';
@@ -21,7 +23,7 @@ import type { Login, Shared } from '../shared.ts';
 import { Multi } from './multi.ts';
 import type { SessionCommand } from './session-command.ts';
 import { unsupported } from './session-command.ts';
-import { allCommands, sessionCommands } from './table.ts';
+import { allCommands, sessionCommands, sessionUsesDatabase } from './table.ts';
 
 /** What the node knows about the other end of a connection. @internal */
 export interface Peer {
@@ -48,6 +50,9 @@ export class Session {
   hasEnded = false;
   #login: Login | undefined;
   #password: string | undefined;
+  /** The argument of the latest SELECT, even if that was refused. */
+  #database = DATABASE;
+  #databaseBeforeMulti = DATABASE;
 
   /** Throws a `KvorumError` if the node cannot take another client. */
   constructor(id: number, shared: Shared, peer: Peer) {
@@ -93,7 +98,7 @@ export class Session {
 
   reset(): void {
     this.multi.clear();
-    [this.protocol, this.name] = [2, ''];
+    [this.protocol, this.name, this.#database] = [2, '', DATABASE];
     this.logIn(undefined);
   }
 
@@ -136,7 +141,10 @@ export class Session {
       multi.clear();
       fail("EXECABORT Transaction discarded because of: wrong number of arguments for 'exec' command");
     }
+    if (name === 'select') this.#onSelect(given[1] as string);
     if (this.#login === undefined && !BEFORE_LOGIN.test(name)) fail('NOAUTH Authentication required.');
+    if (this.#database !== DATABASE && (dataCommands.has(name) ? usesDatabase(name) : sessionUsesDatabase(name)))
+      checkDatabase(this.#database);
     const words = given.with(0, name);
     if (dataCommands.has(name))
       return this.#acceptData(name.startsWith('eval') ? shared.scripts.resolve(words) : words);
@@ -146,6 +154,15 @@ export class Session {
     if (multi.isOpen && name !== 'quit' && name !== 'reset')
       fail(`ERR '${name}' inside MULTI is unsupported in Kvorum`);
     return () => this.#run(command, words);
+  }
+
+  /** Runs when the SELECT arrives, so that it governs the rest of its pipeline. */
+  #onSelect(database: string): void {
+    // A MULTI may never run, so a SELECT 0 in it cannot lift an earlier refusal.
+    if (this.multi.isOpen && database === DATABASE) checkDatabase(this.#databaseBeforeMulti);
+    this.#database = database;
+    // A refusal aborts the MULTI. At EXEC it would be one error among commands that have run.
+    if (this.multi.isOpen) select(database);
   }
 
   #acceptData(words: Words): Step {
@@ -159,12 +176,14 @@ export class Session {
     if (name === 'multi') {
       if (multi.isOpen) return '-ERR MULTI calls can not be nested\r\n';
       multi.open();
+      this.#databaseBeforeMulti = this.#database;
       return OK;
     }
     // A queued UNWATCH only replies OK.
-    if (name === 'unwatch' && multi.isOpen) return this.#acceptData(['select', '0']);
+    if (name === 'unwatch' && multi.isOpen) return this.#acceptData(['select', DATABASE]);
     if (name !== 'unwatch' && !multi.isOpen) fail(`ERR ${name.toUpperCase()} without MULTI`);
     if (name === 'exec') return multi.close(this.protocol);
+    if (name === 'discard') this.#database = this.#databaseBeforeMulti;
     multi.clear();
     return OK;
   }

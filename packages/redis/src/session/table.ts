@@ -40,6 +40,11 @@ const others: SessionCommands = {
 
 export const sessionCommands: ReadonlyMap<string, SessionCommand> = new Map(Object.entries(others));
 
+/** Whether the session command reads or writes the selected database. */
+export function sessionUsesDatabase(name: string): boolean {
+  return name === 'watch' || Object.hasOwn(keyspaceCommands, name);
+}
+
 type Listed = Pick<SessionCommand, 'arity' | 'subcommands'>;
 
 export const commandGroups: Readonly<Record<string, Readonly<Record<string, Listed>>>> = {

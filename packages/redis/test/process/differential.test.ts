@@ -231,7 +231,17 @@ describe.runIf(process.env['CI'] !== undefined || hasRedisServer())('the gateway
           "client setname ''",
           'client getname x',
         ],
-        ...['select 0', 'select 1', 'select -1', 'select 2147483648', 'scan x', 'scan', "flushdb ''", 'multi x'],
+        ...[
+          'select 1',
+          'select -1',
+          'select 2147483648',
+          'select x',
+          'select 0',
+          'scan x',
+          'scan',
+          "flushdb ''",
+          'multi x',
+        ],
         ...['set a 1', 'watch a', 'flushall', 'multi', 'exec', 'set a 1', 'watch a', 'del a', 'reset', 'multi', 'exec'],
         ...['set a 1', 'watch a', 'del a', 'exec', 'discard', 'multi', 'exec', 'multi', 'set a 1', 'quit'],
       ];

@@ -110,7 +110,7 @@ export const GRAMMAR: Readonly<Record<string, string>> = {
   lrem: '<list> <integer> <member>',
   ping: '[<value>]',
   echo: '<value>',
-  select: '<integer>',
+  select: '0',
   time: '',
 };
 
