@@ -47,12 +47,17 @@ export function expiryComplaints(countdowns: readonly Countdown[], calm: readonl
     const { name, ttlMs, started, ended, hasExpired } = countdown;
     const text = `${name}, given ${ttlMs} ms at ${started.proposedMs} ms`;
     const livedMs = (ended?.decidedMs ?? Infinity) - started.proposedMs;
-    if (hasExpired && livedMs < (ttlMs - ROUNDING_MS) / RATE_MAX)
+    if (hasExpired && isEarly(countdown, ended?.decidedMs ?? Infinity))
       complaints.add(() => `early expiry: ${text}, expired after ${livedMs} ms`);
     const lateMs = latenessMs(countdown, calm);
     if (lateMs > LATENESS_MS_MAX) complaints.add(() => `late expiry: ${text}, lived at least ${lateMs} ms too long`);
   }
   return complaints.list();
+}
+
+/** Whether the TTL cannot have run out by `atMs`, even on the fastest clock. */
+export function isEarly({ ttlMs, started }: Countdown, atMs: number): boolean {
+  return atMs - started.proposedMs < (ttlMs - ROUNDING_MS) / RATE_MAX;
 }
 
 /** By how much the calm time within a countdown exceeds its TTL on the slowest clock. Negative if it ended in time. */

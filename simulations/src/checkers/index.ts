@@ -24,6 +24,8 @@ export { differingGroups, stateComplaints } from './state-hashes.ts';
 export type { ReplicaState } from './state-hashes.ts';
 export { expiryComplaints, latenessMs, tenureComplaints } from './expiry.ts';
 export type { CalmPeriod, Countdown, Tenure } from './expiry.ts';
+export { sightingComplaints } from './sightings.ts';
+export type { Sighting } from './sightings.ts';
 export { fencingComplaints } from './fencing.ts';
 export type { Claim, LockHistory } from './fencing.ts';
 export { historyComplaints, resetComplaints } from './history-reads.ts';

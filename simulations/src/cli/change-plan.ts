@@ -50,6 +50,9 @@ const MOVE_MARKS = ['entered-by-catch-up', 'entered-by-snapshot'];
 /** Only scenarios with watchers reach these. */
 const WATCH_MARKS = ['watch-from-history'];
 
+/** Only scenarios with deadlines reach these. */
+const EXPIRY_MARKS = ['read-waits-for-tick'];
+
 /** Only transactions across groups and cluster snapshots reach these. */
 const TRANSACTION_MARKS = [
   'blocked-by-intent',
@@ -99,6 +102,7 @@ function missingMarks(tally: Tally, requiredElsewhere: readonly string[]): strin
     ...SLOW_READ_MARKS,
     ...MOVE_MARKS,
     ...WATCH_MARKS,
+    ...EXPIRY_MARKS,
     ...TRANSACTION_MARKS,
     ...requiredElsewhere,
   ];
@@ -165,6 +169,7 @@ export const CHANGE_PLAN: readonly Stage[] = [
   },
   { scenarios: ['chaos-coordination'], seeds: 2, overrides: { protocol: 'raft' } },
   { scenarios: ['chaos-coordination'], seeds: 2, overrides: { protocol: 'multi-paxos' } },
+  { scenarios: ['mass-expiry'], seeds: 3, missing: ({ marks }) => uncounted(marks, EXPIRY_MARKS) },
   {
     scenarios: ['chaos-transactions'],
     seeds: 16,

@@ -7,7 +7,7 @@ import { decodeUtf8, KEEP_EXPIRY } from '@kvorum/common';
 import type { Steps } from '@kvorum/common/internal';
 import { passes } from './checks.ts';
 import type { GroupModel } from './group-model.ts';
-import { isBlocked, locksOf } from './locks.ts';
+import { isBlocked, KEY_COMMANDS, locksOf } from './locks.ts';
 
 /** Returns false if the command was not executed, so that it may be sent again. */
 export function execute(model: GroupModel, command: Command): boolean {
@@ -21,6 +21,22 @@ export function execute(model: GroupModel, command: Command): boolean {
   if (command.type === 'decide' && command.base < model.intents.watermark) return false;
   apply(model, command);
   return true;
+}
+
+/** From cluster version 4, what a command names expires before the command if it is overdue. */
+export function expireNamed(model: GroupModel, command: Command): void {
+  const expireClaims = (name: Uint8Array): void => {
+    for (const { lease } of model.queueOf(decodeUtf8(name)).reverse()) model.expireOutOfTurn(lease);
+  };
+  if (command.type === 'idempotent') return expireNamed(model, command.command);
+  if (KEY_COMMANDS.includes(command.type)) model.expireOutOfTurn(decodeUtf8(command.key));
+  if (command.type === 'lock') expireClaims(command.key);
+  if ('lease' in command) model.expireOutOfTurn(command.lease);
+  for (const step of 'checks' in command ? [...command.checks, ...command.operations] : []) {
+    if (step.type === 'lock') expireClaims(step.key);
+    else model.expireOutOfTurn(decodeUtf8(step.key));
+    if ('expiry' in step && step.expiry.type === 'lease') model.expireOutOfTurn(step.expiry.lease);
+  }
 }
 
 function apply(model: GroupModel, command: Exclude<Command, { type: 'idempotent' | 'distributed' }>): void {
@@ -77,7 +93,7 @@ function apply(model: GroupModel, command: Exclude<Command, { type: 'idempotent'
     case 'lease-renew':
       for (const lease of command.leases) {
         const part = model.parts.get(lease);
-        if (part !== undefined) model.grant(lease, part.ttlMs, part.ttlMs);
+        if (part !== undefined && !model.isGone(lease)) model.grant(lease, part.ttlMs, part.ttlMs);
       }
       return;
     case 'lease-revoke':
@@ -133,7 +149,7 @@ function operate(model: GroupModel, operation: TransactionOperation): void {
 
 function deleteRange(model: GroupModel, start: string, end: string | undefined): void {
   const keys = [...model.values.keys()].filter((key) => key >= start && (end === undefined || key < end));
-  for (const key of keys.sort()) model.remove(key, 'delete');
+  for (const key of keys.sort()) model.remove(key, model.isGone(key) ? 'expired' : 'delete');
 }
 
 function claim(model: GroupModel, { key, lease, ttlMs, permits, waits }: LockCommand): void {

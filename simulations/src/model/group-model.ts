@@ -74,6 +74,8 @@ export class GroupModel {
   readonly #leaseTimers = new Map<LeaseId, Timer>();
   readonly #leaseOfKey = new Map<string, LeaseId>();
   #expiriesLeft = 0;
+  /** From the first entry of cluster version 4 on, what is overdue counts as absent. */
+  #hidesOverdue = false;
   #revision = 0;
   #logMs = 0;
   #leaseMs = 0;
@@ -103,13 +105,45 @@ export class GroupModel {
     this.#logMs += elapsedMs;
     this.#leaseMs += elapsedMs - outageMs;
     this.#expiriesLeft = expiredKeysMax;
+    this.#hidesOverdue ||= batch.stamp?.clusterVersion !== undefined;
     this.retention.beginEntry(batch, this.#logMs, at);
+    const before = this.#revision;
     this.#expireLeases();
     for (const [key] of due([...this.#keyTimers, ...this.#staleTimers], this.#logMs)) {
-      if (this.#expiriesLeft <= 0) return;
+      if (this.#expiriesLeft <= 0) break;
       this.#expiriesLeft -= 1;
       if (!this.#staleTimers.delete(key)) this.#expireIfDue(key);
     }
+    if (this.#hidesOverdue && this.#expiriesLeft <= 0 && this.#revision === before) this.nextRevision();
+  }
+
+  /** Whether the key or lease counts as absent, although it is not removed yet. */
+  isGone(resource: Resource): boolean {
+    const owner = typeof resource === 'string' ? (this.#leaseOfKey.get(resource) ?? resource) : resource;
+    const isLocked = this.intents.blockerOf({ shared: [], exclusive: [owner] }) !== undefined;
+    return this.#hidesOverdue && this.#dueTimerOf(owner) !== undefined && !isLocked;
+  }
+
+  /** A leased key expires without its lease. */
+  expireOutOfTurn(resource: Resource): void {
+    if (!this.#hidesOverdue) return;
+    const lease = typeof resource === 'string' ? this.#leaseOfKey.get(resource) : undefined;
+    if (lease !== undefined) {
+      if (!this.isGone(lease)) return this.expireOutOfTurn(lease);
+      this.nextRevision();
+      return this.remove(resource as string, 'expired');
+    }
+    // Its timer has not fired, and still counts against the limit of an entry.
+    const timer = this.#dueTimerOf(resource);
+    const isDeferred = timer?.isDeferred === true;
+    this.#expireIfDue(resource);
+    if (timer !== undefined) timer.isDeferred = isDeferred;
+  }
+
+  #dueTimerOf(resource: Resource): Timer | undefined {
+    const isKey = typeof resource === 'string';
+    const timer = isKey ? this.#keyTimers.get(resource) : this.#leaseTimers.get(resource);
+    return timer !== undefined && timer.deadlineMs <= (isKey ? this.#logMs : this.#leaseMs) ? timer : undefined;
   }
 
   #expireLeases(): void {
@@ -123,15 +157,14 @@ export class GroupModel {
 
   /** The countdown ends now, even if the expiry has to wait for an intent. */
   #expireIfDue(resource: Resource): void {
-    const isKey = typeof resource === 'string';
-    const timer = isKey ? this.#keyTimers.get(resource) : this.#leaseTimers.get(resource);
-    if (timer === undefined || timer.deadlineMs > (isKey ? this.#logMs : this.#leaseMs)) return;
+    const timer = this.#dueTimerOf(resource);
+    if (timer === undefined) return;
     timer.countdown.hasExpired = true;
     timer.countdown.ended ??= this.#at;
     timer.isDeferred = this.intents.deferExpiry(resource);
     if (timer.isDeferred) return;
     this.nextRevision();
-    if (isKey) this.remove(resource, 'expired');
+    if (typeof resource === 'string') this.remove(resource, 'expired');
     else this.endLease(resource, 'expired');
   }
 

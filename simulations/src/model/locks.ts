@@ -6,6 +6,8 @@ import { passes } from './checks.ts';
 import type { GroupModel } from './group-model.ts';
 import type { Locks, Resource } from './intents.ts';
 
+export const KEY_COMMANDS: readonly string[] = ['put', 'cas', 'cas-version', 'delete', 'add'];
+
 export function isBlocked(model: GroupModel, command: Command): boolean {
   const wanted = 'checks' in command ? locksOf(model, command) : { shared: [], exclusive: changedBy(model, command) };
   return model.intents.blockerOf(wanted) !== undefined;
@@ -30,7 +32,7 @@ export function locksOf(model: GroupModel, { checks, operations }: Steps): Locks
 
 function changedBy(model: GroupModel, command: Command): Resource[] {
   const key = decodeUtf8(command.key);
-  if (['put', 'cas', 'cas-version', 'delete', 'add'].includes(command.type)) return [key];
+  if (KEY_COMMANDS.includes(command.type)) return [key];
   if (command.type === 'lease-revoke' || command.type === 'lease-break') return [command.lease];
   if (command.type === 'lease-link' && command.part !== undefined) {
     const { group, grantedAt } = command.part;

@@ -7,7 +7,7 @@ import { decodeCommands } from '@kvorum/common';
 import type { LoggedCommand } from '@kvorum/server/core';
 import { decodeBatch } from '@kvorum/server/core';
 import type { LogMoment } from '../checkers/index.ts';
-import { execute } from './execute.ts';
+import { execute, expireNamed } from './execute.ts';
 import { GroupModel } from './group-model.ts';
 
 export interface DecidedEntry extends LogMoment {
@@ -43,6 +43,7 @@ export function replay(entries: readonly DecidedEntry[], { sessionWindowMax }: L
         throw new Error('the model has no unsafe recovery');
       case 'execute':
         for (const { sequence, command } of decodeCommands(logged.commands)) {
+          expireNamed(model, command);
           model.nextRevision(logged.after);
           const session = sessions.get(logged.session);
           // Session 0 is that of the nodes, and deduplicates nothing.

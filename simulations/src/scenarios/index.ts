@@ -35,6 +35,7 @@ import { routing } from './routing.ts';
 import { seeds } from './seeds.ts';
 import { fullBacklog, overload, singleFaults, slowReader } from './single-faults.ts';
 import { lowBandwidth } from './low-bandwidth.ts';
+import { massExpiry } from './mass-expiry.ts';
 import { slowBarriers } from './slow-barriers.ts';
 import { slowFollower } from './slow-follower.ts';
 import { slowReads } from './slow-reads.ts';
@@ -87,6 +88,7 @@ export const scenarios: readonly Scenario[] = [
   chaosCoordination,
   chaosTransactions,
   slowBarriers,
+  massExpiry,
   ...elasticity,
   removedLeader,
   ...recoveries,

@@ -492,9 +492,11 @@ export class HostedGroups implements Member {
 
   #stampOf(group: GroupId): Stamp | undefined {
     const { layout } = this;
-    if (clusterVersionOf(layout) < 3) return undefined;
+    const version = clusterVersionOf(layout);
+    if (version < 3) return undefined;
     const wallMs = Math.max(0, Math.floor(this.#ports.clock.wallMs()));
-    return { wallMs, shares: layout.groups.length - 1, spareBytes: this.#diskGuard.spareForHistory(group) };
+    const spareBytes = this.#diskGuard.spareForHistory(group);
+    return { wallMs, shares: layout.groups.length - 1, spareBytes, clusterVersion: version < 4 ? undefined : version };
   }
 
   #onClosed(group: GroupId): void {

@@ -21,6 +21,7 @@ export const mark = declareMarks('server', [
   'pause-timed-out',
   'pending-given-up',
   'pin-refused',
+  'read-waits-for-tick',
   'session-evicted',
   'session-expired',
   'session-reply-repeated',

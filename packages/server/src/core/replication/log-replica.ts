@@ -44,6 +44,7 @@ import { isBlank } from '../state/batch.ts';
 import { tablesOf } from '../state/coordination-machine.ts';
 import { GroupState, storedApplied } from '../state/group-state.ts';
 import { isRepeat } from '../state/growing-commands.ts';
+import type { LogTime } from '../state/state-machine.ts';
 import type { Tables } from '../state/tables.ts';
 import type { LogWrite, StateRecord } from '../storage/storage-ports.ts';
 import { Applier } from './applier.ts';
@@ -75,7 +76,7 @@ import type {
   Urgency,
 } from './replication-protocol.ts';
 import type { Pace } from './ticker.ts';
-import { dueAfterMs, silenceMsMax, tickInMs } from './ticker.ts';
+import { dueAfterMs, readHorizon, silenceMsMax, tickInMs } from './ticker.ts';
 import { TimeEstimate } from './time-estimate.ts';
 
 export const logTraits: Traits = {
@@ -465,7 +466,8 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
   }
 
   get #isSteady(): boolean {
-    return !this.#isCandidate && this.#successor === 0 && !this.#reads.hasLocalReaders && this.#log.isSteady === true;
+    const countsRounds = this.#reads.hasLocalReaders || this.#reads.needsTick;
+    return !this.#isCandidate && this.#successor === 0 && !countsRounds && this.#log.isSteady === true;
   }
 
   /** Then steps keep the account of outages by which leases are extended, and the estimate of log time. */
@@ -481,7 +483,8 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
 
   /** Hands the queued reads and writes to the log. */
   #propose(nowMs: number): void {
-    if (this.#reads.hasQueued) this.#inputs.push({ type: 'read', ticket: this.#reads.closeBatch() });
+    if (this.#reads.hasQueued)
+      this.#inputs.push({ type: 'read', ticket: this.#reads.closeBatch(this.#readHorizon(nowMs)) });
     // A replica that becomes leader in this step may adopt entries that have told the same time already.
     const passed = this.#log.leading ? this.#clock.peek(nowMs) : noTime;
     const hasQueued = this.#hasProposals;
@@ -494,6 +497,14 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
     for (const { ticket, payload } of proposals) {
       this.#inputs.push({ type: 'propose', ticket, entry: { kind: 'command', payload } });
     }
+  }
+
+  /** Undefined unless a deadline may lie between the applied time and the horizon. */
+  #readHorizon(nowMs: number): LogTime | undefined {
+    const { tables } = this;
+    if (tables === undefined || tables.keys.timers.size + tables.leases.size === 0) return undefined;
+    const horizon = readHorizon(this.#state.applied, this.#proposals.pendingTime(this.#clock.peek(nowMs)));
+    return tables.overdue.mayExistAt(horizon) ? horizon : undefined;
   }
 
   get #hasProposals(): boolean {
@@ -517,7 +528,7 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
     const { machine, applied, isBeingReplaced } = this.#state;
     const mayTick = this.serves && this.#log.hasQuorum && !this.#isParking && !isBeingReplaced;
     if (!mayTick || this.isPaused || applied.index < this.#log.logLength) return Infinity;
-    if (this.#clock.isUnshared && this.#hasDeadlines) return 0;
+    if (this.#reads.needsTick || (this.#clock.isUnshared && this.#hasDeadlines)) return 0;
     const passed = this.#clock.peek(nowMs);
     const stamp = this.#seat.stamp?.();
     const historyMs = stamp && this.tables?.history.tickInMs(applied.logMs, passed.elapsedMs, stamp);

@@ -1,9 +1,10 @@
 /**
  * The pending reads of a log replica. Linearizable reads are batched: the log confirms one read index for each batch, and the batch is
  * served once that index is applied. A local read needs no leader and waits only for its minimum revision. A read that
- * is cold leaves its place, and is served from the state of the time when its data is loaded.
+ * is cold leaves its place, and is served from the state of the time when its data is loaded. So does a linearizable
+ * read that waits for a tick (rule 4 of ticker.ts).
  *
- * State: the open batch, batches that await their read index, confirmed batches, local reads and cold reads. Invariants: a read is never served
+ * State: the open batch, batches that await their read index, confirmed batches, local reads, cold reads and reads that wait for a tick. Invariants: a read is never served
  * from a state older than its read index or minimum revision; an admitted read counts against `pendingReadsPerGroupMax` until it
  * finishes, which it does once; a turn stops serving once it has read more than `readBytesPerTurnMax`; a read whose destination
  * is over budget is refused without being read, so it holds up no read behind it.
@@ -29,7 +30,7 @@ import { refusal } from '../replies.ts';
 import { tablesOf } from '../state/coordination-machine.ts';
 import type { GroupState } from '../state/group-state.ts';
 import { conflictOfRead } from '../state/intents/conflicts.ts';
-import type { LogTime } from '../state/state-machine.ts';
+import type { LogTime, QueryTime } from '../state/state-machine.ts';
 import { COLD, isWarm } from '../storage/cold-read.ts';
 import { Prefetcher } from '../storage/prefetcher.ts';
 import type { ReplicaSeat } from './replication-protocol.ts';
@@ -38,6 +39,8 @@ interface Read {
   readonly ticket: number;
   /** More than one for a batch of gets. */
   readonly operations: number;
+  /** The read must show nothing that is due by this log time. */
+  horizon?: LogTime;
 }
 
 interface ConfirmedBatch {
@@ -53,11 +56,18 @@ interface LocalRead extends Read {
   roundsLeft: number;
 }
 
+interface EarlyRead {
+  readonly read: Read;
+  roundsLeft: number;
+}
+
 interface ColdRead {
   readonly read: Read;
   readonly prefetcher: Prefetcher;
 }
 
+/** The heartbeat rounds for which a read waits for a tick. */
+const TICK_ROUNDS_MAX = 6;
 /** What a cold get counts against the budget of a turn. */
 const COLD_GET_BYTES = 1024;
 /** A short or cold page may have read much, and a TTL is read with its value. */
@@ -83,6 +93,7 @@ export class ReadQueue {
   #localReads: LocalRead[] = [];
   #roundsSinceLocalRead = Infinity;
   #coldReads: ColdRead[] = [];
+  #earlyReads: EarlyRead[] = [];
   /** Whether a cold read can go on. */
   #hasLoaded = false;
   /** Serves all reads until one is cold, which keeps it. */
@@ -124,7 +135,12 @@ export class ReadQueue {
 
   /** Whether a confirmed read waits for entries to be applied. */
   get isWaiting(): boolean {
-    return this.#confirmed.length > 0;
+    return this.#confirmed.length > 0 || this.#earlyReads.length > 0;
+  }
+
+  /** Whether a read waits for log time to advance. */
+  get needsTick(): boolean {
+    return this.#earlyReads.length > 0 && this.#earlyReads.some(({ read }) => this.#isEarly(read));
   }
 
   addLinearizable(ticket: number, operations: number): void {
@@ -138,7 +154,8 @@ export class ReadQueue {
   }
 
   /** Closes the open batch and returns its id, for which the caller requests a read index. */
-  closeBatch(): number {
+  closeBatch(horizon?: LogTime): number {
+    if (horizon !== undefined) for (const read of this.#openBatch) read.horizon = horizon;
     this.#lastBatchId += 1;
     this.#unconfirmed.set(this.#lastBatchId, this.#openBatch);
     this.#openBatch = [];
@@ -159,13 +176,16 @@ export class ReadQueue {
     this.#isBehind = false;
     // They go first, because they hold memory, and newer reads could spend the budget of every turn.
     if (this.#hasLoaded) this.#serveColdReads();
-    while (this.isWaiting && this.#serveBatch(this.#confirmed[0] as ConfirmedBatch)) this.#confirmed.shift();
+    if (this.#earlyReads.length > 0) this.#serveEarlyReads();
+    while (this.#confirmed.length > 0 && this.#serveBatch(this.#confirmed[0] as ConfirmedBatch))
+      this.#confirmed.shift();
     this.#serveLocalReads();
   }
 
   /** Times out local reads, so that their clients can try a replica that lags less. */
   onHeartbeatRound(): void {
     this.#roundsSinceLocalRead += 1;
+    for (const early of this.#earlyReads) early.roundsLeft -= 1;
     for (const read of this.#localReads) read.roundsLeft -= 1;
     const expired = this.#localReads.filter(({ roundsLeft }) => roundsLeft <= 0);
     if (expired.length === 0) return;
@@ -214,6 +234,30 @@ export class ReadQueue {
     );
   }
 
+  #serveEarlyReads(): void {
+    if (this.#state.isBeingReplaced) return;
+    const served = this.#sink.served();
+    this.#earlyReads = this.#earlyReads.filter(({ read, roundsLeft }) => {
+      if (!this.#isEarly(read)) return !this.#serveRead(read, served);
+      if (roundsLeft > 0) return true;
+      // A query for the revision shows no key, so snapshots and weak reads go on while the group cannot write.
+      const message = `group ${this.#seat.group} has not yet committed the expiry of data that this read needs; retry later`;
+      const isRevision = this.#seat.awaited(read.ticket)?.type === 'revision';
+      this.#finish(read, isRevision ? { type: 'revision', served } : refusal('unavailable', message));
+      return false;
+    });
+  }
+
+  #isEarly({ horizon }: Read): boolean {
+    return horizon !== undefined && this.#state.applied.logMs < horizon.logMs;
+  }
+
+  #awaitTick(read: Read): true {
+    mark('read-waits-for-tick');
+    this.#earlyReads.push({ read, roundsLeft: TICK_ROUNDS_MAX });
+    return true;
+  }
+
   #serveColdReads(): void {
     if (this.#state.isBeingReplaced) return;
     const served = this.#sink.served();
@@ -236,13 +280,18 @@ export class ReadQueue {
     const request = this.#seat.awaited(read.ticket);
     const budget = this.#seat.budgetOf?.(read.ticket);
     if (request === undefined) this.#finish(read);
-    else if (!('query' in request)) this.#finish(read, { type: 'revision', served });
-    else if (budget?.hasRoom() === false) this.#finish(read, OVER_BUDGET);
+    else if (!('query' in request)) {
+      if (this.#isEarly(read)) return this.#awaitTick(read);
+      this.#finish(read, { type: 'revision', served });
+    } else if (budget?.hasRoom() === false) this.#finish(read, OVER_BUDGET);
     else if (this.#mustYield()) return false;
     else {
-      const reply = prefetcher.read(() => this.#replyTo(request.query, served));
+      const { logMs, leaseMs } = this.#now;
+      const now: QueryTime = this.#isEarly(read) ? { logMs, leaseMs, horizon: read.horizon } : this.#now;
+      const reply = prefetcher.read(() => this.#replyTo(request.query, served, now));
       if (reply === undefined) return this.#park(read, prefetcher);
       const blocked = this.#blockedReply(request, reply);
+      if (blocked === undefined && now.needsTick === true) return this.#awaitTick(read);
       this.#finish(read, blocked ?? (budget?.take(payloadBytes(reply)) === false ? OVER_BUDGET : reply));
     }
     return true;
@@ -264,15 +313,15 @@ export class ReadQueue {
     return blocked && { ...refusal(blocked.code, blocked.message), ...blocked };
   }
 
-  #replyTo(query: Query | GetBlock, served: Served): ReadReply {
+  #replyTo(query: Query | GetBlock, served: Served, now: QueryTime): ReadReply {
     if (query.type !== 'gets') {
-      const answer = this.#query(query);
+      const answer = this.#query(query, now);
       return answer.type === 'value' ? { type: 'value', found: answer.found, served } : { ...answer, served };
     }
     const found: (Versioned | undefined)[] = [];
     const bytesMax = this.#bytesThisTurn + this.#limits.readBytesPerReplyMax;
     const readOne = (get: GetCursor): void => {
-      const answer = this.#query(get.decode());
+      const answer = this.#query(get.decode(), now);
       invariant(answer.type === 'value', 'a get is answered with a value');
       found.push(answer.found);
     };
@@ -284,10 +333,10 @@ export class ReadQueue {
     return { type: 'values', found, served };
   }
 
-  #query(query: Query): Answer {
+  #query(query: Query, now: QueryTime): Answer {
     const bytesMin = READ_BYTES_MIN[query.type] ?? 0;
     this.#bytesThisTurn += bytesMin;
-    const answer = this.#state.query(query, this.#now);
+    const answer = this.#state.query(query, now);
     this.#bytesThisTurn += Math.max(0, payloadBytes(answer) - bytesMin);
     return answer;
   }

@@ -5,6 +5,7 @@
  * 1. A group without deadlines ticks only for its history, which has a schedule of its own.
  * 2. The leader ticks when a deadline has passed, and at the pace of expiry if the last entry left overdue ones behind.
  * 3. It also ticks at an interval, which bounds the log time that a restart or an election can lose.
+ * 4. A linearizable read waits for a tick if it would show something whose deadline passed more than `READ_GRACE_MS` before it arrived.
  */
 import type { Elapsed } from '../state/batch.ts';
 import type { LogTime, StateMachine } from '../state/state-machine.ts';
@@ -13,6 +14,8 @@ import type { LogTime, StateMachine } from '../state/state-machine.ts';
 const PAUSE_MS_MIN = 25;
 /** Log time is rounded down, so a deadline in it may be this much before the real one. */
 const ROUNDING_MS = 1;
+/** Longer than a tick usually takes, so that reads seldom wait. */
+const READ_GRACE_MS = 50;
 const NEAR_MS = 60_000;
 const NEAR_INTERVAL_MS = 1000;
 const FAR_INTERVAL_MS = 10_000;
@@ -43,6 +46,12 @@ export function dueAfterMs(machine: StateMachine, applied: LogTime, { elapsedMs,
   return (
     machine.dueInMs?.({ logMs: applied.logMs + elapsedMs, leaseMs: applied.leaseMs + elapsedMs - outageMs }) ?? Infinity
   );
+}
+
+/** Rule 4: the log time that a read must see, if that is beyond `applied`. `passed` is the time since the applied entry. */
+export function readHorizon(applied: LogTime, { elapsedMs, outageMs }: Elapsed): LogTime | undefined {
+  const aheadMs = elapsedMs - READ_GRACE_MS;
+  return aheadMs > 0 ? { logMs: applied.logMs + aheadMs, leaseMs: applied.leaseMs + aheadMs - outageMs } : undefined;
 }
 
 /** For how long after an entry a follower believes that its leader serves. A leader that did would have ticked by then. */

@@ -1,11 +1,12 @@
 /**
  * A group's keys as they were at one log position. It needs no flush and no disk space, and it outlives the replica that it was taken from.
  *
- * State: a view of the storage, a copy of the unflushed changes, and the intents and commit records of that moment.
+ * State: a view of the storage, a copy of the unflushed changes, and the intents, commit records and overdue leases of that moment.
  */
 import type { GroupId, GroupReply, OrderedRecords, Served } from '@kvorum/common';
 import { answerQuery } from '@kvorum/common';
 import { refusal } from '../replies.ts';
+import type { Overdue } from '../state/expiry/overdue.ts';
 import type { Intent } from '../state/intents/intent-record.ts';
 import type { KeyRecord } from '../state/key-value/key-record.ts';
 import { withLifetime } from '../state/key-value/key-record.ts';
@@ -23,15 +24,18 @@ export class PinnedGroup {
   readonly #stored: PinnedState;
   readonly #keys: KeyTable;
   readonly #intents: readonly Intent[];
+  readonly #overdue: Overdue | undefined;
   readonly #logMs: number;
 
-  constructor({ group, keys, intents, decisions }: Tables, stored: PinnedState, served: Served, logMs: number) {
+  constructor(tables: Tables, stored: PinnedState, served: Served, logMs: number) {
+    const { group, keys, intents, decisions, overdue } = tables;
     this.served = served;
     this.commits = [...decisions.commits].map((commit) => ({ ...commit, home: group }));
     this.#group = group;
     this.#stored = stored;
     this.#keys = keys.table.copyOver(stored);
     this.#intents = [...intents.all];
+    this.#overdue = overdue.pin();
     this.#logMs = logMs;
   }
 
@@ -57,11 +61,11 @@ export class PinnedGroup {
     if (query.type !== 'get' && query.type !== 'scan')
       return refusal('bad-request', 'a snapshot answers only gets and scans');
     const lifetimes: KeyRecord[] = [];
-    const keys = this.#keys;
+    const keys = this.#keys.without(this.#overdue);
     const records: OrderedRecords = {
       get: (key) => keys.get(key),
       *inOrder(range, reverse, onPause) {
-        for (const record of keys.scan(range, reverse, onPause)) {
+        for (const record of keys.inOrder(range, reverse, onPause)) {
           lifetimes.push(record);
           yield record;
         }

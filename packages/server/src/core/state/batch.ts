@@ -32,14 +32,16 @@ export interface Elapsed {
   readonly outageMs: number;
 }
 
-/** What the proposer of an entry tells the group's history. @internal */
+/** What the proposer of an entry knows of the cluster. @internal */
 export interface Stamp {
-  /** Annotates the entry's changes, and decides nothing. */
+  /** Annotates the entry's changes in the history, and decides nothing. */
   readonly wallMs: number;
-  /** The number of groups that share the budget. */
+  /** The number of groups that share the history's budget. */
   readonly shares: number;
   /** The disk space that the fullest member can spare for history; undefined if all have ample space. */
   readonly spareBytes: number | undefined;
+  /** Present from cluster version 4. It ends the entry, and the history does not store it. */
+  readonly clusterVersion?: number | undefined;
 }
 
 export interface Batch extends Elapsed {
@@ -93,6 +95,11 @@ export function readStamp(reader: Reader): Stamp {
   };
 }
 
+function readLastStamp(reader: Reader): Stamp {
+  const { wallMs, shares, spareBytes } = readStamp(reader);
+  return { wallMs, shares, spareBytes, clusterVersion: reader.remaining === 0 ? undefined : reader.uint() };
+}
+
 function writeLoggedCommand(writer: Writer, logged: LoggedCommand, revision: Version): void {
   if (logged.type === 'open-session') {
     if (logged.principal === undefined) writer.u8(kinds.indexOf('open-session'));
@@ -138,6 +145,7 @@ export function encodeBatch(
     writeStamp(writer.uint(tombstoneBytesMax ?? NO_TOMBSTONE_LIMIT).uint(expiredKeysMax ?? NO_EXPIRY_LIMIT), stamp);
   else if (expiredKeysMax !== undefined) writer.uint(tombstoneBytesMax ?? NO_TOMBSTONE_LIMIT).uint(expiredKeysMax);
   else if (tombstoneBytesMax !== undefined) writer.uint(tombstoneBytesMax);
+  if (stamp?.clusterVersion !== undefined) writer.uint(stamp.clusterVersion);
   return writer.finish(arena);
 }
 
@@ -184,7 +192,7 @@ export function decodeBatch(payload: Uint8Array): Batch {
     const tombstoneBytesMax = bytes === NO_TOMBSTONE_LIMIT ? undefined : bytes;
     const keys = reader.remaining === 0 ? NO_EXPIRY_LIMIT : reader.uint();
     const expiredKeysMax = keys === NO_EXPIRY_LIMIT ? undefined : keys;
-    const stamp = reader.remaining === 0 ? undefined : readStamp(reader);
+    const stamp = reader.remaining === 0 ? undefined : readLastStamp(reader);
     return { elapsedMs, outageMs: batch.outageMs, commands: batch.commands, tombstoneBytesMax, expiredKeysMax, stamp };
   });
 }

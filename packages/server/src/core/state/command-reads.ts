@@ -15,13 +15,15 @@ const SHORT_COMMAND_BYTES = 512;
 
 export function probeCommand(tables: Tables, cursor: CommandCursor, principal: number, probe: Probe): void {
   const { type } = cursor;
-  if (type === 'put' && !tables.history.hasPrefixes) return;
+  if (type === 'put' && !tables.history.hasPrefixes && !tables.overdue.mayExist) return;
   const readsMany = type === 'delete-range' || (!isBasicType(type) && cursor.end - cursor.start > SHORT_COMMAND_BYTES);
   if (readsMany || probe.takeSample()) probeDecoded(tables, cursor.decode(), principal, probe);
 }
 
 function probeDecoded(tables: Tables, command: Command, principal: number, probe: Probe): void {
   const { keys, intents, results, history } = tables;
+  const mayExpire = tables.overdue.mayExist;
+  if (mayExpire && isBasicType(command.type)) return keys.probe(command.key, true, probe);
   switch (command.type) {
     case 'put':
       return history.willKeepPrevious(command.key) ? probe.read(() => keys.get(command.key)) : undefined;
@@ -34,11 +36,15 @@ function probeDecoded(tables: Tables, command: Command, principal: number, probe
     case 'atomic':
     case 'prepare':
     case 'decide':
-      for (const check of command.checks) if (check.type !== 'lock') probe.read(() => keys.get(check.key));
-      for (const operation of command.operations) keys.probe(operation.key, !isBlind(operation), probe);
+      for (const check of command.checks) {
+        if (check.type === 'lock') continue;
+        if (mayExpire) keys.probe(check.key, true, probe);
+        else probe.read(() => keys.get(check.key));
+      }
+      for (const operation of command.operations) keys.probe(operation.key, mayExpire || !isBlind(operation), probe);
       return;
     case 'delete-range':
-      return probe.read(() => firstKeysOf(keys, command).batch.forEach((key) => keys.probe(key, false, probe)));
+      return probe.read(() => firstKeysOf(keys, command).batch.forEach(({ key }) => keys.probe(key, false, probe)));
     case 'fence':
       return probe.read(() => hasKeys(keys));
     case 'idempotent':

@@ -22,6 +22,8 @@ import type { ChangeSink } from './change-sink.ts';
 import { unwatched } from './change-sink.ts';
 import { probeCommand } from './command-reads.ts';
 import { answer, execute } from './executors.ts';
+import { expireNamed } from './expiry/expire-named.ts';
+import { OverdueTable } from './expiry/overdue.ts';
 import { HistoryTable } from './history/history-table.ts';
 import { ResultTable } from './idempotency/result-table.ts';
 import { DecisionTable } from './intents/decision-table.ts';
@@ -33,7 +35,7 @@ import { LeaseTable } from './leases/lease-table.ts';
 import type { Probe } from './probe.ts';
 import type { GroupStorage } from './side-records.ts';
 import { flushAll } from './side-records.ts';
-import type { ApplyContext, Execution, LogTime, StateMachine, Table } from './state-machine.ts';
+import type { ApplyContext, Execution, LogTime, QueryTime, StateMachine, Table } from './state-machine.ts';
 import { ENTRY_WORK_BYTES_MAX, tooMuchWork } from './state-machine.ts';
 import type { Tables } from './tables.ts';
 
@@ -57,6 +59,7 @@ export function loadTables(place: GroupStorage, { cache, metrics, changes = unwa
   const leases = new LeaseTable(place, keys, metrics, intents);
   const decisions = new DecisionTable(place);
   const results = new ResultTable(place);
+  const overdue = new OverdueTable(place, keys.timers, leases, intents);
   const all: Table[] = [
     keys.table,
     keys.restore,
@@ -67,9 +70,10 @@ export function loadTables(place: GroupStorage, { cache, metrics, changes = unwa
     intents,
     decisions,
     history,
+    overdue,
   ];
   const timed = all.filter((table) => 'expire' in table);
-  return { group: place.group, keys, leases, results, intents, decisions, history, all, timed };
+  return { group: place.group, keys, leases, results, intents, decisions, history, overdue, all, timed };
 }
 
 /** The work of an entry beyond which a command of this type is not executed. No other command can crowd out renewals. */
@@ -101,6 +105,12 @@ export class CoordinationMachine implements StateMachine {
     return execute(this.#tables, cursor.decode(), version, context);
   }
 
+  expireNamed(cursor: CommandCursor, context: ApplyContext): void {
+    // Beyond this much work, `apply` refuses the command.
+    if (this.#tables.overdue.mayExist && context.workBytes <= workBytesMax(cursor.type))
+      expireNamed(this.#tables, cursor.decode(), context);
+  }
+
   probe(cursor: CommandCursor, principal: number, probe: Probe): void {
     probeCommand(this.#tables, cursor, principal, probe);
   }
@@ -111,7 +121,7 @@ export class CoordinationMachine implements StateMachine {
     if (results.size > 0) probe.read(() => results.probeExpiry(context));
   }
 
-  query(query: Query, now: LogTime): Answer {
+  query(query: Query, now: QueryTime): Answer {
     return answer(this.#tables, query, now);
   }
 
@@ -130,8 +140,13 @@ export class CoordinationMachine implements StateMachine {
   }
 
   expire(context: ApplyContext): void {
-    this.#tables.history.begin(context);
-    for (const table of this.#tables.timed) table.expire?.(context);
+    const { history, overdue, timed } = this.#tables;
+    const { revision } = context;
+    history.begin(context);
+    overdue.begin(context);
+    for (const table of timed) table.expire?.(context);
+    // Keys may have become absent without a change. Replicas at one revision must give the same answers.
+    if (context.isExpiryCut && context.revision === revision && overdue.isInForce) context.nextRevision();
   }
 
   dueInMs(now: LogTime): number {

@@ -17,6 +17,7 @@ export class EntryContext implements ApplyContext {
   tombstoneBytesLeft = Infinity;
   expiredKeys = 0;
   expiredKeysMax = EXPIRED_KEYS_MAX;
+  isExpiryCut = false;
   #revision: Version = 0;
 
   get revision(): Version {
@@ -36,6 +37,7 @@ export class EntryContext implements ApplyContext {
     this.stamp = limits?.stamp;
     this.expiredKeysMax = Math.min(limits?.expiredKeysMax ?? Infinity, EXPIRED_KEYS_MAX);
     this.expiredKeys = 0;
+    this.isExpiryCut = false;
     this.tombstoneBytesLeft = limits?.tombstoneBytesMax ?? Infinity;
   }
 

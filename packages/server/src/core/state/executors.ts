@@ -10,7 +10,7 @@ import type { KeyRecord } from './key-value/key-record.ts';
 import { commit, prepare } from './key-value/transaction.ts';
 import { grant, link, list, renew, revoke } from './leases/lease-commands.ts';
 import { claimLock, listLocks, lockState } from './leases/lock-commands.ts';
-import type { ApplyContext, Execution, LogTime } from './state-machine.ts';
+import type { ApplyContext, Execution, LogTime, QueryTime } from './state-machine.ts';
 import { failed } from './state-machine.ts';
 import type { Tables } from './tables.ts';
 
@@ -26,13 +26,15 @@ const executors: { readonly [T in Command['type']]: Executor<Extract<Command, { 
     const prepared = prepare(keys, leases, command, revision, context);
     return prepared.type === 'draft' ? commit(keys, prepared) : prepared;
   },
-  'delete-range': ({ keys }, command, revision, context) => deleteRange(keys, command, revision, context),
+  'delete-range': ({ keys, overdue }, command, revision, context) =>
+    deleteRange(keys, overdue.view(), command, revision, context),
   'lease-grant': ({ leases }, command, revision, context) => grant(leases, command, revision, context),
   'lease-link': ({ leases }, command, revision, context) => link(leases, command, revision, context),
-  'lease-renew': ({ leases }, command, _, context) => renew(leases, command, context),
+  'lease-renew': ({ leases, overdue }, command, _, context) => renew(leases, overdue.view(), command, context),
   'lease-revoke': ({ leases }, command, revision, context) => revoke(leases, command, revision, context),
   'lease-break': ({ leases }, command, revision, context) => revoke(leases, command, revision, context),
-  'lease-list': ({ leases, group }, command, _, context) => list(leases, command, group, context),
+  'lease-list': ({ leases, overdue, group }, command, _, context) =>
+    list(leases, overdue.view(), command, group, context),
   lock: ({ leases }, command, revision, context) => claimLock(leases, command, revision, context),
   fence: (tables, command, _, context) => fence(tables, command, context),
   idempotent: (tables, command, revision, context) =>
@@ -54,27 +56,30 @@ export function execute(tables: Tables, command: Command, revision: Version, con
   return (executors[command.type] as Executor<Command>)(tables, command, revision, context);
 }
 
-export function answer(tables: Tables, query: Query, now: LogTime): Answer {
+export function answer(tables: Tables, query: Query, now: QueryTime): Answer {
   const { keys, leases } = tables;
+  const overdue = tables.overdue.view(now);
+  const live = overdue && keys.table.without(overdue);
   switch (query.type) {
     case 'get':
       if (query.key.length === 0) return { type: 'value', found: keys.restore.marker };
-      return answerQuery(keys.table.forQueries, query);
+      return answerQuery(live ?? keys.table.forQueries, query);
     case 'scan':
-      return answerQuery(keys.table.forQueries, query);
+      return answerQuery(live ?? keys.table.forQueries, query);
     case 'ttl':
-      return { type: 'ttl', found: lifetimeOf(leases, keys.get(query.key), now) };
+      return { type: 'ttl', found: lifetimeOf(leases, (live ?? keys).get(query.key), now) };
     case 'record': {
-      const found = keys.get(query.key);
+      const found = (live ?? keys).get(query.key);
       const { expiresInMs } = lifetimeOf(leases, found, now) ?? {};
       return { type: 'record', found: found && { version: found.version, value: found.value }, expiresInMs };
     }
     case 'lock-state':
-      return lockState(leases, query);
+      return lockState(leases, overdue, query);
     case 'lock-list':
-      return listLocks(leases, query, now);
+      return listLocks(leases, overdue, query, now);
     case 'removals':
-      return { type: 'removals', versionMax: keys.removedVersionMax };
+      // An overdue key counts as removed.
+      return { type: 'removals', versionMax: Math.max(keys.removedVersionMax, overdue ? keys.expiringVersionMax : 0) };
     case 'history':
       return historyPage(tables.history, query);
   }

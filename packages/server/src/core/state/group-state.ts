@@ -20,7 +20,7 @@ import { Probe } from './probe.ts';
 import { notAdmitted, Sessions } from './sessions.ts';
 import type { GroupStorage, RecordKind } from './side-records.ts';
 import { encodeRecord, flushAll, SingleRecord, storedRecord } from './side-records.ts';
-import type { LogTime, StateMachine, Table } from './state-machine.ts';
+import type { LogTime, QueryTime, StateMachine, Table } from './state-machine.ts';
 import { MACHINE_RECORD } from './state-machine.ts';
 
 /** How far a state has come. */
@@ -233,8 +233,10 @@ export class GroupState {
         this.#context.author = logged.author ?? '';
         const results = new Array<CommandOutcome>(commands.length);
         const command = new CommandCursor(commands);
-        for (let place = 0; command.next(); place += 1)
+        for (let place = 0; command.next(); place += 1) {
+          this.machine.expireNamed?.(command, this.#context);
           results[place] = this.#applyCommand(command, logged, this.#context.nextRevision(after), leaseMs);
+        }
         return { type: 'results', results };
       }
     }
@@ -262,7 +264,7 @@ export class GroupState {
     }
   }
 
-  query(query: Query, now: LogTime = this.applied): Answer {
+  query(query: Query, now: QueryTime = this.applied): Answer {
     const answer = this.machine.query(query, now);
     if (answer.type !== 'removals') return answer;
     // The machine knows only the removals since its state was loaded.

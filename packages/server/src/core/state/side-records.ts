@@ -30,6 +30,7 @@ export const sideKinds = {
   watermark: 11,
   historySummary: 12,
   historySegment: 13,
+  expiryTime: 14,
 } as const;
 
 const readOnDemand: readonly unknown[] = [

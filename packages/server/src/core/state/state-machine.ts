@@ -42,6 +42,14 @@ export interface LogTime {
   readonly leaseMs: number;
 }
 
+/** A replica's estimate of the present log time, from which a query tells how long a key has left. */
+export interface QueryTime extends LogTime {
+  /** A time that the applied state has not reached yet. The answer must not show anything that is due by then. @internal */
+  readonly horizon?: LogTime | undefined;
+  /** The machine sets it if the answer does. @internal */
+  needsTick?: boolean;
+}
+
 /** The entry and the command that are being applied. The object is reused, so a machine must not keep it. */
 export interface ApplyContext extends LogTime {
   /** The authenticated sender of the command; 0 for an anonymous client. */
@@ -63,6 +71,8 @@ export interface ApplyContext extends LogTime {
   expiredKeys: number;
   /** The entry's expiry stops with the lease or key that reaches this. It removes as many idempotency results. @internal */
   readonly expiredKeysMax: number;
+  /** Whether a limit has stopped the entry's expiry. The machine sets it. @internal */
+  isExpiryCut: boolean;
   /** Takes a further revision, above `after`. */
   nextRevision(after?: Version): Version;
 }
@@ -100,12 +110,14 @@ export interface StateMachine extends Table {
   readonly unflushedBytes: number;
   /** Executes the command that the cursor is at, whose bytes never change; `version` is its place in the order of the group's commands. */
   apply(command: CommandCursor, version: Version, context?: ApplyContext): Execution;
+  /** Called before a command takes its revision: removes the overdue keys and leases that it names. @internal */
+  expireNamed?(command: CommandCursor, context: ApplyContext): void;
   /** Reads what `apply` will read from the storage, and changes nothing. @internal */
   probe?(command: CommandCursor, principal: number, probe: Probe): void;
   /** The same for `expire`. @internal */
   probeExpiry?(context: ApplyContext, probe: Probe): void;
-  /** Reads what all commands so far led to. `now` is the replica's estimate of the present time. */
-  query(query: Query, now?: LogTime): Answer;
+  /** Reads what all commands so far led to. */
+  query(query: Query, now?: QueryTime): Answer;
   /** The group was recovered and may have lost commands: ends every lease, and reports no change. No key is newer than `revision`. */
   endLeases?(revision?: Version): void;
   /** After a recovery, the group goes on from this revision. @internal */

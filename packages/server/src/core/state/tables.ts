@@ -1,5 +1,6 @@
 /** The tables of a group with a log, as commands and queries see them. */
 import type { GroupId } from '@kvorum/common';
+import type { OverdueTable } from './expiry/overdue.ts';
 import type { HistoryTable } from './history/history-table.ts';
 import type { ResultTable } from './idempotency/result-table.ts';
 import type { DecisionTable } from './intents/decision-table.ts';
@@ -15,4 +16,5 @@ export interface Tables {
   readonly intents: IntentTable;
   readonly decisions: DecisionTable;
   readonly history: HistoryTable;
+  readonly overdue: OverdueTable;
 }

@@ -89,16 +89,22 @@ export class TimerIndex implements Table {
   expire(context: ApplyContext): void {
     for (
       let bytes = 0;
-      context.expiredKeys < context.expiredKeysMax && bytes < EXPIRED_BYTES_MAX;
+      context.expiredKeys < context.expiredKeysMax && bytes < EXPIRED_BYTES_MAX && context.tombstoneBytesLeft > 0;
       context.expiredKeys += 1
     ) {
-      const timer = context.tombstoneBytesLeft > 0 ? this.takeDue(context.logMs) : undefined;
+      const timer = this.takeDue(context.logMs);
       if (timer === undefined) return;
       const readBytes = timer.id.length + this.#fire(timer, context);
       bytes += readBytes;
       context.tombstoneBytesLeft -= RECORDS_PER_KEY * tombstoneBytes(timer.id.length);
       context.workBytes += KEY_WORK_BYTES + readBytes;
     }
+    context.isExpiryCut = true;
+  }
+
+  /** False only if no timer is due. It reads nothing. */
+  mayBeDue(logMs: number): boolean {
+    return (this.#queue.first?.atMs ?? Infinity) <= logMs || this.#horizon.atMs <= logMs;
   }
 
   /** The timers that `expire` may fire in this entry. Reads them into the queue, so that `expire` reads no more of the index. */

@@ -103,7 +103,7 @@ function finishIntent(tables: Tables, revision: Version, isCommitted: boolean, c
   tables.history.finished(revision, isCommitted);
   for (const locked of intent.overdue.map(lockedBy)) {
     if (typeof locked === 'number') leases.resumeExpiry(locked, context);
-    else keys.resumeExpiry(locked, context);
+    else keys.expireIfDue(locked, context);
   }
 }
 

@@ -1,8 +1,10 @@
 /** The commands on keys that are neither transactions nor plain writes. Stateless. */
 import type { BasicCommand, CommandResult, DeleteRangeCommand, RangeDeleted, Version, Versioned } from '@kvorum/common';
 import { applyCommand, DELETE_RANGE_BYTES_MAX, DELETE_RANGE_KEYS_MAX, NO_KEY } from '@kvorum/common';
+import type { Overdue } from '../expiry/overdue.ts';
 import type { ApplyContext } from '../state-machine.ts';
 import { KEY_WORK_BYTES } from '../state-machine.ts';
+import type { KeyAndRecord } from './key-table.ts';
 import type { Keyspace } from './keyspace.ts';
 
 type Update = Extract<BasicCommand, { type: 'add' | 'delete' }>;
@@ -47,16 +49,23 @@ export function compareVersion(
   return { type: 'written', version };
 }
 
+/** An overdue key in the range expires, and is not counted. */
 export function deleteRange(
   keys: Keyspace,
+  overdue: Overdue | undefined,
   command: DeleteRangeCommand,
   revision: Version,
   context: ApplyContext,
 ): RangeDeleted {
   const { batch, bytes, next } = firstKeysOf(keys, command);
-  for (const key of batch) keys.remove(key, 'delete', revision);
+  let count = 0;
+  for (const found of batch) {
+    const hasExpired = overdue?.hasKey(found.key, found) === true;
+    keys.remove(found.key, hasExpired ? 'expired' : 'delete', revision);
+    if (!hasExpired) count += 1;
+  }
   context.workBytes += bytes + KEY_WORK_BYTES * (1 + batch.length);
-  return { type: 'range-deleted', count: batch.length, next };
+  return { type: 'range-deleted', count, next };
 }
 
 export function hasKeys(keys: Keyspace): boolean {
@@ -68,16 +77,17 @@ export function hasKeys(keys: Keyspace): boolean {
 export function firstKeysOf(
   keys: Keyspace,
   { key: start, end }: DeleteRangeCommand,
-): { batch: Uint8Array[]; bytes: number; next: Uint8Array | undefined } {
-  const batch: Uint8Array[] = [];
+): { batch: KeyAndRecord[]; bytes: number; next: Uint8Array | undefined } {
+  const batch: KeyAndRecord[] = [];
   let bytes = 0;
   let next: Uint8Array | undefined;
-  for (const { key, value } of keys.table.inOrder({ start, end })) {
+  for (const found of keys.table.inOrder({ start, end })) {
+    const { key, value } = found;
     if (batch.length === DELETE_RANGE_KEYS_MAX || bytes >= DELETE_RANGE_BYTES_MAX) {
       next = key;
       break;
     }
-    batch.push(key);
+    batch.push(found);
     bytes += key.length + value.length;
   }
   return { batch, bytes, next };

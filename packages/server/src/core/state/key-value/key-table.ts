@@ -10,6 +10,7 @@ import { bytesToMapKey, mapKeyToBytes } from '@kvorum/common';
 import { keyAfter } from '../../storage/key-order.ts';
 import type { Flush } from '../../storage/record-span.ts';
 import { SkipBudget } from '../../storage/skip-budget.ts';
+import type { Overdue } from '../expiry/overdue.ts';
 import type { GroupStorage } from '../side-records.ts';
 import type { Table } from '../state-machine.ts';
 import { MACHINE_RECORD } from '../state-machine.ts';
@@ -26,6 +27,13 @@ const READ_BYTES = 16 * 1024;
 const CHANGE_BYTES = 32;
 /** A scan that begins with so many tombstones remembers their range as empty. */
 const EMPTY_RANGE_TOMBSTONES_MIN = 16;
+
+export type KeyAndRecord = { readonly key: Uint8Array } & KeyRecord;
+
+export interface LiveKeys extends OrderedRecords {
+  get(key: Uint8Array): KeyRecord | undefined;
+  inOrder(range: KeyRange, reverse: boolean, onPause?: (next: Uint8Array) => void): Iterable<KeyAndRecord>;
+}
 
 export class KeyTable implements Table {
   readonly #group: GroupId;
@@ -62,8 +70,19 @@ export class KeyTable implements Table {
     return change === undefined ? this.#stored(key) : change.found;
   }
 
-  /** The live keys of the range. Unlike a scan it never pauses, so the result does not depend on what is flushed or compacted. */
-  inOrder(range: KeyRange): Iterable<{ readonly key: Uint8Array } & Versioned> {
+  /** The view for queries while keys may be overdue. It does without the cache, which knows no lifetimes. */
+  without(overdue: Overdue | undefined): LiveKeys {
+    return {
+      get: (key) => {
+        const found = this.get(key);
+        return found && overdue?.hasKey(key, found) === true ? undefined : found;
+      },
+      inOrder: (range, reverse, onPause) => this.scan(range, reverse, onPause, overdue),
+    };
+  }
+
+  /** The stored keys of the range. Unlike a scan it never pauses, so the result does not depend on what is flushed or compacted. */
+  inOrder(range: KeyRange): Iterable<KeyAndRecord> {
     return this.scan(range, false);
   }
 
@@ -93,12 +112,13 @@ export class KeyTable implements Table {
     return record && decodeKeyRecord(record);
   }
 
-  /** The live keys of the range, until the budget for tombstones and shadowed values is spent. */
+  /** The live keys of the range, until the budget for tombstones, shadowed values and overdue keys is spent. */
   *scan(
     asked: KeyRange,
     reverse: boolean,
     onPause?: (next: Uint8Array) => void,
-  ): Iterable<{ readonly key: Uint8Array } & KeyRecord> {
+    overdue?: Overdue,
+  ): Iterable<KeyAndRecord> {
     const range = this.#emptyRanges.narrow(asked, reverse);
     if (range === undefined) return;
     const budget = new SkipBudget();
@@ -112,8 +132,10 @@ export class KeyTable implements Table {
       } else {
         if (!hasFound && tombstones >= EMPTY_RANGE_TOMBSTONES_MIN)
           this.#emptyRanges.add(upTo(range, reverse ? keyAfter(key) : key, reverse), reverse);
+        // An overdue key ends an empty range too, because commands must still find it.
         hasFound = true;
-        yield { key, ...found };
+        if (overdue?.hasKey(key, found) === true) budget.charge(key.length + found.value.length);
+        else yield { key, ...found };
       }
       if (budget.isSpent && onPause !== undefined) {
         const next = reverse ? key : keyAfter(key);

@@ -46,6 +46,7 @@ export class Keyspace implements Records {
   readonly #history: HistoryTable;
   readonly #expirations: Counter;
   #removedVersionMax: Version = 0;
+  #expiringVersionMax: Version = 0;
 
   constructor(
     place: GroupStorage,
@@ -67,6 +68,11 @@ export class Keyspace implements Records {
   /** No key that was removed since the state was loaded had a higher version. */
   get removedVersionMax(): Version {
     return this.#removedVersionMax;
+  }
+
+  /** No key that got a TTL or a lease since the state was loaded has a higher version. */
+  get expiringVersionMax(): Version {
+    return this.#expiringVersionMax;
   }
 
   get(key: Uint8Array): KeyRecord | undefined {
@@ -131,8 +137,8 @@ export class Keyspace implements Records {
     this.#change('touch', record.version, key, 0, key.length, record.value, 0, record.value.length, record);
   }
 
-  /** Expires a key whose timer fired while an intent had locked it, unless the intent has given it more time. */
-  resumeExpiry(key: Uint8Array, context: ApplyContext): void {
+  /** Expires a key out of turn if its TTL has run out, unless an intent has locked it. */
+  expireIfDue(key: Uint8Array, context: ApplyContext): void {
     const atMs = this.get(key)?.deadlineMs ?? Infinity;
     if (atMs <= context.logMs) this.#onTimer({ id: bytesToMapKey(key), atMs }, context);
   }
@@ -169,6 +175,9 @@ export class Keyspace implements Records {
       this.table.remove(key);
       this.restore.onRemoved(key, cause === 'expired');
     } else this.table.put(key, keyStart, keyEnd, version, value, valueStart, valueEnd, lifetime);
+
+    if ((lifetime?.deadlineMs ?? lifetime?.lease) !== undefined)
+      this.#expiringVersionMax = Math.max(this.#expiringVersionMax, version);
 
     if (lifetime?.deadlineMs !== undefined) this.timers.set(bytesToMapKey(key), lifetime.deadlineMs);
     else if (lifetime !== undefined && this.timers.size > 0) this.#cancelTimer(bytesToMapKey(key));

@@ -1,6 +1,7 @@
 /** The commands on leases, which leases.ts in @kvorum/common describes. Stateless. Invariant: no command moves a deadline closer. */
 import type { CommandResult, GroupId, LeaseCommand, LeasePart, LeaseStatus, Version } from '@kvorum/common';
 import { homeOfLease, LEASE_PARTS_MAX, LEASES_PER_COMMAND_MAX, LEASES_PER_GROUP_MAX } from '@kvorum/common';
+import type { Overdue } from '../expiry/overdue.ts';
 import type { ApplyContext, Execution } from '../state-machine.ts';
 import { failed, KEY_WORK_BYTES } from '../state-machine.ts';
 import { chargeLease } from '../tombstone-limit.ts';
@@ -66,11 +67,16 @@ export function hasLostPart(lease: Lease | undefined, part: LeasePart | undefine
   return lease?.links.some(({ group, grantedAt }) => group === part?.group && grantedAt !== part.grantedAt) === true;
 }
 
-export function renew(leases: LeaseTable, command: Of<'lease-renew'>, context: ApplyContext): CommandResult {
+export function renew(
+  leases: LeaseTable,
+  overdue: Overdue | undefined,
+  command: Of<'lease-renew'>,
+  context: ApplyContext,
+): CommandResult {
   context.workBytes += LEASE_WORK_BYTES * command.leases.length;
   const renewed = command.leases.map((id) => {
     const lease = leases.ownedBy(context.principal, id);
-    if (typeof lease === 'string') return undefined;
+    if (typeof lease === 'string' || overdue?.hasLease(id) === true) return undefined;
     context.workBytes += LINK_BYTES * lease.links.length;
     leases.set(extended(lease, context.leaseMs + lease.ttlMs));
     return { grantedAt: lease.grantedAt, parts: lease.links };
@@ -102,13 +108,15 @@ export function revoke(
 
 export function list(
   leases: LeaseTable,
+  overdue: Overdue | undefined,
   { after }: Of<'lease-list'>,
   group: GroupId,
   context: ApplyContext,
 ): CommandResult {
   context.workBytes += LEASE_WORK_BYTES * leases.size;
   const own = leases.inOrder(
-    ({ id, principal }) => id > after && principal === context.principal && homeOfLease(id) === group,
+    ({ id, principal }) =>
+      id > after && principal === context.principal && homeOfLease(id) === group && overdue?.hasLease(id) !== true,
   );
   const page = own.slice(0, LEASES_PER_COMMAND_MAX);
   for (const { links } of page) context.workBytes += LINK_BYTES * links.length;

@@ -23,7 +23,7 @@ import { chargeLease, tombstoneBytes } from '../tombstone-limit.ts';
 import type { Claim, Lease } from './lease-record.ts';
 import { leaseRecords } from './lease-record.ts';
 import { leasedKeyBytes } from './leased-keys.ts';
-import { LockTable } from './lock-table.ts';
+import { LockTable, stateIn } from './lock-table.ts';
 
 /** About the memory that a link takes. */
 export const LINK_BYTES = 64;
@@ -91,7 +91,7 @@ export class LeaseTable implements Table {
 
   /** Whether the claim with this token holds the lock. */
   holds(name: Uint8Array, token: Version): boolean {
-    return this.#locks.stateOf(bytesToMapKey(name), token) === 'held';
+    return stateIn(this.#locks.queueOf(bytesToMapKey(name)), token) === 'held';
   }
 
   /** Whether the links and the leased keys may take this much more memory. */
@@ -166,12 +166,28 @@ export class LeaseTable implements Table {
         this.#deadlines.delete(first.id);
         continue;
       }
-      if (!chargeLease(context, this.tombstoneBytesOf(first.id), 'expiry')) return;
-      const keys = Math.max(1, this.end(this.get(first.id) as Lease, context.nextRevision(), 'expired', context));
-      context.expiredKeys += keys;
-      context.workBytes += KEY_WORK_BYTES * keys;
-      this.#expirations.add(1);
+      if (!chargeLease(context, this.tombstoneBytesOf(first.id), 'expiry')) break;
+      context.expiredKeys += this.#expireOne(this.get(first.id) as Lease, context);
     }
+    context.isExpiryCut = true;
+  }
+
+  /** Whether the lease is overdue. If an intent has locked it, this defers its expiry instead and returns false. */
+  mustExpire(id: number, { leaseMs }: LogTime): boolean {
+    return (this.get(id)?.deadlineMs ?? Infinity) <= leaseMs && !this.#intents.deferExpiry(leaseLock(id));
+  }
+
+  /** Expires an overdue lease out of turn. The limits of the entry do not apply. */
+  expireIfDue(id: number, context: ApplyContext): void {
+    if (this.mustExpire(id, context)) this.#expireOne(this.get(id) as Lease, context);
+  }
+
+  /** Returns the number of keys that the lease counts as. */
+  #expireOne(lease: Lease, context: ApplyContext): number {
+    const keys = Math.max(1, this.end(lease, context.nextRevision(), 'expired', context));
+    context.workBytes += KEY_WORK_BYTES * keys;
+    this.#expirations.add(1);
+    return keys;
   }
 
   /** Expires a lease that ran out while an intent had locked it, unless it was renewed since. */

@@ -3,11 +3,13 @@ import type { CommandResult, LockCommand, LockStateAnswer, LockStateQuery, Versi
 import { bytesToMapKey, copyBytes, mapKeyToBytes, PAGE_BYTES_MAX } from '@kvorum/common';
 import type { ListedHolder, ListedLock, LockListAnswer, LockListQuery } from '@kvorum/common/internal';
 import { listedLockBytes } from '@kvorum/common/internal';
+import type { Overdue } from '../expiry/overdue.ts';
 import type { ApplyContext, LogTime } from '../state-machine.ts';
 import { failed } from '../state-machine.ts';
 import { granted } from './lease-commands.ts';
 import type { Claim } from './lease-record.ts';
 import type { LeaseTable } from './lease-table.ts';
+import { stateIn } from './lock-table.ts';
 
 /** A command that is repeated with the same lease, for instance in a new session, finds its claim and keeps its place. */
 export function claimLock(
@@ -40,9 +42,8 @@ export function claimLock(
   return { type: 'claim', token: claim.token, isHeld };
 }
 
-export function lockState({ locks }: LeaseTable, query: LockStateQuery): LockStateAnswer {
-  const name = bytesToMapKey(query.key);
-  const queue = locks.queueOf(name);
+export function lockState(table: LeaseTable, overdue: Overdue | undefined, query: LockStateQuery): LockStateAnswer {
+  const queue = liveQueue(table, overdue, bytesToMapKey(query.key));
   const permits = queue[0]?.permits ?? 0;
   const holders = queue.slice(0, permits).map(({ token, value }) => ({ token, value }));
   return {
@@ -50,13 +51,14 @@ export function lockState({ locks }: LeaseTable, query: LockStateQuery): LockSta
     permits,
     holders,
     waiting: queue.length - holders.length,
-    claim: locks.stateOf(name, query.token),
+    claim: stateIn(queue, query.token),
   };
 }
 
 /** A page ends with the lock that takes it to `PAGE_BYTES_MAX`. */
 export function listLocks(
   table: LeaseTable,
+  overdue: Overdue | undefined,
   { key, end, locksMax }: LockListQuery,
   { logMs }: LogTime,
 ): LockListAnswer {
@@ -72,7 +74,8 @@ export function listLocks(
     if (endName !== undefined && name >= endName) break;
     if (locks.length >= locksMax || bytes >= PAGE_BYTES_MAX)
       return { type: 'lock-list', locks, next: mapKeyToBytes(name) };
-    const queue = table.locks.queueOf(name);
+    const queue = liveQueue(table, overdue, name);
+    if (queue.length === 0) continue;
     const { permits } = queue[0] as Claim;
     const holders = queue.slice(0, permits).map(holderOf);
     const lock = { name: mapKeyToBytes(name), permits, holders, waiting: queue.length - holders.length };
@@ -80,4 +83,9 @@ export function listLocks(
     bytes += listedLockBytes(lock);
   }
   return { type: 'lock-list', locks, next: undefined };
+}
+
+function liveQueue({ locks }: LeaseTable, overdue: Overdue | undefined, name: string): readonly Claim[] {
+  const queue = locks.queueOf(name);
+  return overdue === undefined ? queue : queue.filter(({ lease }) => !overdue.hasLease(lease));
 }

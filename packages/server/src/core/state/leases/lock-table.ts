@@ -37,14 +37,6 @@ export class LockTable {
     return claim?.token === token ? claim : undefined;
   }
 
-  stateOf(name: string, token: Version): ClaimState {
-    const queue = this.queueOf(name);
-    const place = placeOf(queue, token);
-    const claim = queue[place];
-    if (claim?.token !== token) return 'gone';
-    return place < claim.permits ? 'held' : 'waiting';
-  }
-
   /** The claim's token must be the highest of its queue. */
   append(claim: Claim): void {
     const queue = this.#queues.get(claim.name);
@@ -67,6 +59,13 @@ export class LockTable {
   #placeOfName(name: string): number {
     return countBefore(this.#names.length, (place) => (this.#names[place] as string) < name);
   }
+}
+
+export function stateIn(queue: readonly Claim[], token: Version): ClaimState {
+  const place = placeOf(queue, token);
+  const claim = queue[place];
+  if (claim?.token !== token) return 'gone';
+  return place < claim.permits ? 'held' : 'waiting';
 }
 
 function placeOf(queue: readonly Claim[], token: Version): number {

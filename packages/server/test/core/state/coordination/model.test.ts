@@ -7,7 +7,7 @@ import { expect, it } from 'vitest';
 import { tablesOf } from '../../../../src/core/state/coordination-machine.ts';
 import type { Batch, LoggedCommand } from '../../../../src/core/index.ts';
 import { abort, commit, decide, forget, gist, intentOf, prepare, resolve } from '../../transactions/commands.ts';
-import { add, put, remove, text } from '../../values.ts';
+import { add, b, put, remove, text } from '../../values.ts';
 import { Nemesis } from './nemesis.ts';
 import {
   atomic,
@@ -24,6 +24,7 @@ import {
   Rig,
   step,
   ttl,
+  VERSION_4,
 } from './rig.ts';
 
 const KEYS = ['a', 'b', 'c', 'd', 'e', 'f'];
@@ -147,9 +148,21 @@ function drawCommand(noise: Noise, tokens: readonly number[]): Command {
   return pick([put(key, '0'), add(key, 1n), remove(key), grant(lease), lock('l', lease), renew(lease), revoke(lease)]);
 }
 
-it.each([1, 2, 3, 4, 5, 6])('replicas agree with each other and with the model (seed %i)', (seed) => {
+/** Also that of an overdue key. */
+function storedValue(rig: Rig, key: string): string | undefined {
+  const found = tablesOf(rig.state.machine)?.keys.get(b(key));
+  return found && text(found.value);
+}
+
+/** From seed 7 on, the entries have cluster version 4 and most may expire nothing. The model still expires everything at once. */
+const SEEDS = [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12];
+const hasBacklog = (seed: number): boolean => seed >= 7;
+const drawLimit = (noise: Noise, seed: number) => (hasBacklog(seed) ? Number(noise.below(12) === 0) : undefined);
+
+it.each(SEEDS)('replicas agree with each other and with the model (seed %i)', (seed) => {
   const noise = new Noise(seed);
   const [model, calm, peer, nemesis] = [new Model(), new Rig(), new Rig(), new Nemesis()];
+  if (hasBacklog(seed)) for (const rig of [calm, peer, nemesis.rig]) rig.stamp = VERSION_4;
   const log: Batch[] = [];
   const watched = new Map<string, string | undefined>();
   const kinds = new Set<string>();
@@ -162,9 +175,10 @@ it.each([1, 2, 3, 4, 5, 6])('replicas agree with each other and with the model (
       model.queue.map(({ token }) => token),
     );
     const commands = [execute([command])];
-    log.push({ elapsedMs, outageMs, commands });
+    const expiredKeysMax = drawLimit(noise, seed);
+    log.push({ elapsedMs, outageMs, commands, expiredKeysMax });
     const [expected, ...others] = [calm, peer, nemesis.rig].map((rig) => ({
-      replies: rig.apply(commands, elapsedMs, outageMs),
+      replies: rig.apply(commands, elapsedMs, outageMs, expiredKeysMax),
       events: rig.takeEvents(),
     }));
     expect(others).toEqual([expected, expected]);
@@ -173,18 +187,22 @@ it.each([1, 2, 3, 4, 5, 6])('replicas agree with each other and with the model (
     for (const event of expected?.events ?? []) {
       const [, kind = '', key = '', value] = event.split(/[ =]/);
       kinds.add(kind);
-      if (kind === 'reset') for (const each of KEYS) watched.set(each, calm.get(each));
+      if (kind === 'reset') for (const each of KEYS) watched.set(each, storedValue(calm, each));
       else watched.set(key, value);
     }
     nemesis.act(noise, log, peer);
     const { rig } = nemesis;
     expect(KEYS.map((key) => [rig.get(key), rig.ttl(key)?.expiresInMs])).toEqual(KEYS.map((key) => model.look(key)));
-    expect(KEYS.map((key) => watched.get(key))).toEqual(KEYS.map((key) => model.keys.get(key)?.value));
+    // The event of an overdue key comes with its removal.
+    const expectedValue = (key: string) => (hasBacklog(seed) ? storedValue(calm, key) : model.keys.get(key)?.value);
+    expect(KEYS.map((key) => watched.get(key))).toEqual(KEYS.map(expectedValue));
+    if (KEYS.some((key) => storedValue(calm, key) !== undefined && !model.keys.has(key))) kinds.add('overdue');
     expect(rig.lock('l')?.holders[0]?.token).toBe(model.queue[0]?.token);
   }
   nemesis.finishFlush();
   expect(nemesis.rig.flush().storage.dump(GROUP)).toEqual(calm.flush().storage.dump(GROUP));
   expect([...kinds]).toEqual(expect.arrayContaining(['put', 'delete', 'expired', 'granted', 'released']));
+  expect(kinds.has('overdue')).toBe(hasBacklog(seed));
 });
 
 /** What the steps depend on: the guard, and after it the keys. */
@@ -206,16 +224,17 @@ function drawTwoPhase(noise: Noise, rig: Rig, open: readonly number[]): Command 
   return noise.below(4) === 0 ? decide(operations, [remote], base) : prepare(operations, command.checks);
 }
 
-it.each([1, 2, 3, 4, 5, 6])('replicas agree on intents, and nothing changes what one has seen (seed %i)', (seed) => {
+it.each(SEEDS)('replicas agree on intents, and nothing changes what one has seen (seed %i)', (seed) => {
   const noise = new Noise(seed);
   const [calm, peer, nemesis] = [new Rig(), new Rig(), new Nemesis()];
+  if (hasBacklog(seed)) for (const rig of [calm, peer, nemesis.rig]) rig.stamp = VERSION_4;
   const log: Batch[] = [];
   const open = new Map<number, { readonly steps: Steps; seen: unknown }>();
   const outcomes = new Set<string | undefined>();
-  const apply = (logged: LoggedCommand, elapsedMs: number) => {
-    log.push({ elapsedMs, outageMs: 0, commands: [logged] });
+  const apply = (logged: LoggedCommand, elapsedMs: number, expiredKeysMax?: number) => {
+    log.push({ elapsedMs, outageMs: 0, commands: [logged], expiredKeysMax });
     const [expected, ...others] = [calm, peer, nemesis.rig].map((rig) => ({
-      reply: rig.apply([logged], elapsedMs)[0],
+      reply: rig.apply([logged], elapsedMs, 0, expiredKeysMax)[0],
       events: rig.takeEvents(),
       revision: rig.state.applied.revision,
     }));
@@ -229,7 +248,7 @@ it.each([1, 2, 3, 4, 5, 6])('replicas agree on intents, and nothing changes what
       for (const intent of open.values()) intent.seen = undefined;
     }
     const command = drawTwoPhase(noise, calm, [...open.keys()]);
-    const result = apply(execute([command]), 50 * noise.below(4));
+    const result = apply(execute([command]), 50 * noise.below(4), drawLimit(noise, seed));
     outcomes.add(`${command.type} ${gist(result)}`);
     if (command.type === 'finish') open.delete(Math.max(...command.commit, ...command.abort));
     if (command.type === 'prepare' && result?.type === 'verdict')

@@ -20,8 +20,8 @@ export class Nemesis {
     else if (choice === 7) {
       this.#flush = undefined;
       rig.restart();
-      for (const { commands, elapsedMs, outageMs } of log.slice(rig.state.applied.index))
-        rig.apply(commands, elapsedMs, outageMs);
+      for (const { commands, elapsedMs, outageMs, expiredKeysMax } of log.slice(rig.state.applied.index))
+        rig.apply(commands, elapsedMs, outageMs, expiredKeysMax);
     } else if (choice === 8) {
       this.finishFlush();
       rig.storage.write(

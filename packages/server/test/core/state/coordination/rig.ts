@@ -22,6 +22,8 @@ import { b, text } from '../../values.ts';
 
 export const GROUP = 1;
 
+export const VERSION_4: Stamp = { wallMs: 0, shares: 1, spareBytes: undefined, clusterVersion: 4 };
+
 /** The id of a lease whose home is {@link GROUP}. */
 export const leaseId = (number: number): number => 1024 * number;
 export const ttl = (ttlMs: number): Expiry => ({ type: 'ttl', ttlMs });
@@ -150,10 +152,10 @@ export class Replica<Storage extends AppliedStateStorage> {
     return events;
   }
 
-  apply(commands: readonly LoggedCommand[], elapsedMs = 0, outageMs = 0): AppliedReply[] {
+  apply(commands: readonly LoggedCommand[], elapsedMs = 0, outageMs = 0, expiredKeysMax?: number): AppliedReply[] {
     return this.state.apply(
       this.state.applied.index,
-      encodeBatch({ elapsedMs, outageMs, commands, stamp: this.stamp }),
+      encodeBatch({ elapsedMs, outageMs, commands, expiredKeysMax, stamp: this.stamp }),
     );
   }
 
