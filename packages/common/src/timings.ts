@@ -63,8 +63,10 @@ export const defaultTimings = {
   snapshotIdleRoundsMax: 50,
   /** An export or a snapshot of the cluster that its client does not read ends after this many rounds. */
   exportIdleRoundsMax: 600,
+  /** A leader waits at least this long for the coordinator of a snapshot before it resumes its writes; longer on slow links or under load. */
+  snapshotPauseMsMin: 80,
   /** A snapshot of the cluster pauses a leader's writes for at most this long, also if its coordinator fails. */
-  snapshotPauseMsMax: 80,
+  snapshotPauseMsMax: 500,
   /** A snapshot of the cluster expires after this time, even if it is still being read. */
   snapshotLifetimeMsMax: 6 * 60 * 60 * 1000,
   /** How long a watch waits for a member to confirm and reach its starting revision, before it must try another member. */

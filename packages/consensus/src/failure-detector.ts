@@ -99,6 +99,11 @@ export class FailureDetector {
     return Math.min(Math.max(delayMs, this.#roundTrips.longestMs) + this.#extraMs, delayMsMax);
   }
 
+  /** The time within which the slowest peer usually answers. @internal */
+  get roundTripMs(): number {
+    return this.#roundTrips.longestMs;
+  }
+
   get suspects(): ReadonlySet<NodeId> {
     return this.#suspects;
   }

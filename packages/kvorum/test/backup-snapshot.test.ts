@@ -1,4 +1,4 @@
-/** A backup is one instant of the whole cluster, or says that it is not. On clusters in this process. */
+/** A backup is one instant of the whole cluster, or it fails. On clusters in this process. */
 import { Readable } from 'node:stream';
 import type { Client, TakeBackupOptions } from '@kvorum/client';
 import { defaultLimits } from '@kvorum/common';
@@ -67,23 +67,23 @@ it('starts over with a new snapshot whenever it loses one, as in a rolling resta
   expect(await restored(chunks)).toEqual({ values: ['6'], reports: [['snapshot', undefined]] });
 });
 
-it('falls back after it has lost every snapshot, and warns that it may hold part of a transaction', async () => {
+it('falls back on request after it has lost every snapshot, and warns that it may hold part of a transaction', async () => {
   const cluster = await start();
   await incrementAll(cluster.client);
   const emitWarning = vi.spyOn(process, 'emitWarning').mockReturnValue();
   onTestFinished(() => emitWarning.mockRestore());
-  const chunks = await backUp(cluster.client, losing(cluster, backupAttemptsMax));
+  const chunks = await backUp(cluster.client, losing(cluster, backupAttemptsMax), { snapshot: false });
   const warning = expect.stringMatching(/not a snapshot.*part of a transaction/) as string;
   expect(emitWarning).toHaveBeenCalledWith(warning, { type: 'KvorumWarning', code: 'KVORUM_BACKUP_NO_SNAPSHOT' });
   expect(await restored(chunks)).toEqual({ values: ['11', '12', '13'], reports: [['per-partition', warning]] });
 });
 
-it('fails instead if it must be a snapshot', async () => {
+it.each([true, undefined])('fails instead with snapshot: %s', async (snapshot) => {
   const cluster = await start();
   await incrementAll(cluster.client);
-  await expect(backUp(cluster.client, losing(cluster, backupAttemptsMax), { snapshot: true })).rejects.toMatchObject({
+  await expect(backUp(cluster.client, losing(cluster, backupAttemptsMax), { snapshot })).rejects.toMatchObject({
     code: 'snapshot-expired',
-    message: expect.stringContaining('without --snapshot') as string,
+    message: expect.stringContaining('--allow-per-partition') as string,
   });
   const invalid = { snapshot: 'yes' } as unknown as TakeBackupOptions;
   await expect(cluster.client.backup(invalid).next()).rejects.toThrow('snapshot must be true or false');
@@ -95,7 +95,7 @@ it('does not take a cancellation for a reason to fall back', async () => {
   const stop = new AbortController();
   await expect(backUp(client, () => stop.abort(), { signal: stop.signal, snapshot: true })).rejects.toMatchObject({
     code: 'cancelled',
-    message: expect.not.stringContaining('--snapshot') as string,
+    message: expect.not.stringContaining('--allow-per-partition') as string,
   });
 });
 

@@ -36,18 +36,19 @@ const backup = defineCommand({
   summary: 'write all keys and values to a new file, while the cluster is online',
   arguments: [{ name: 'FILE', kind: 'text' }],
   flags: [
-    { name: '--snapshot', summary: 'fail if the backup cannot be one instant of the whole cluster' },
+    { name: '--snapshot', summary: 'fail also on a cluster that has no snapshots' },
+    { name: '--allow-per-partition', summary: 'if the snapshot fails, save the partitions one by one, and warn' },
     { name: '--no-tokens', summary: 'leave out the tokens and revocations' },
   ],
   example: 'backup friday.kvorum',
   details: [
     'The backup is a snapshot: one instant of the whole cluster, with every write acknowledged before it began. Writers pause briefly.',
-    'Where no snapshot can be taken, as before "cluster finalize", it saves the partitions one after the other and warns.',
+    'If no snapshot can be taken, it fails. Only a cluster without snapshots, such as one of release 0.2, is saved partition by partition.',
     '--timeout is how long a server may be unresponsive. FILE appears when the backup is complete, and only its owner can read it.',
     'An admin’s backup of a secured cluster also holds the hashes of the tokens, and the revocations.',
     'With "-" as FILE the backup goes to standard output: kvorum client backup - | gzip > friday.kvorum.gz',
   ],
-  parse: (given, file) => ({ ...parseBackup(given, file), ...(given.flags.has('--snapshot') && { snapshot: true }) }),
+  parse: (given, file) => ({ ...parseBackup(given, file), ...parseSnapshot(given) }),
   run: saveBackup,
 });
 
@@ -103,6 +104,13 @@ const KINDS: Readonly<Record<BackupKind, string>> = {
 
 function parseBackup({ flags }: Given, file: Word): BackupCommand {
   return { file: fileNameOf(file), ...(flags.has('--no-tokens') && { tokens: false }) };
+}
+
+function parseSnapshot({ flags }: Given): Pick<BackupCommand, 'snapshot'> {
+  const [isRequired, isOptional] = [flags.has('--snapshot'), flags.has('--allow-per-partition')];
+  if (isRequired && isOptional)
+    throw new UsageError('--snapshot and --allow-per-partition contradict each other; pass one of them');
+  return isRequired || isOptional ? { snapshot: isRequired } : {};
 }
 
 async function saveBackup({ file, tokens, snapshot }: BackupCommand, context: CommandContext): Promise<Report> {

@@ -62,7 +62,7 @@ export async function* backUp(
 ): AsyncGenerator<Uint8Array, void, undefined> {
   warnOfUnknownOptions.backup(options);
   const wantsTokens = checkFlag('tokens', options.tokens, true);
-  const needsSnapshot = checkFlag('snapshot', options.snapshot, false);
+  const needsSnapshot = options.snapshot === undefined ? undefined : checkFlag('snapshot', options.snapshot, true);
   const layout = context.core.layout ?? (await context.ready(options));
   const settings = { ...backupSettings(context, options), needsSnapshot, onKind: options.onKind ?? warnOfKind };
   yield* backupOf(context.core, layout, settings, async () => {

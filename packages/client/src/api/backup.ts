@@ -1,6 +1,6 @@
 /**
- * Writes and checks backups. A backup is a snapshot of the whole cluster or, where none can be taken, one snapshot of each group after the
- * other. A key is saved with its remaining TTL. Leased keys are left out. The tokens are read last, so that a revocation during the backup
+ * Writes and checks backups. A backup is a snapshot of the whole cluster or, on request and on a cluster without snapshots, one snapshot
+ * of each group after the other. A key is saved with its remaining TTL. Leased keys are left out. The tokens are read last, so that a revocation during the backup
  * counts.
  */
 import type { GroupId, Layout, Version } from '@kvorum/common';
@@ -56,13 +56,16 @@ export interface BackupTokenOptions extends BackupOptions {
 
 /** Options of `backup`. */
 export interface TakeBackupOptions extends BackupTokenOptions {
-  /** Whether to fail if no snapshot of the whole cluster can be taken, instead of saving the partitions one by one. Default: false. */
+  /**
+   * What to do if no snapshot of the whole cluster can be taken: `true` fails, and `false` saves the partitions one by one. By default
+   * the backup fails, unless the cluster has no snapshots at all, as before cluster version 3.
+   */
   readonly snapshot?: boolean | undefined;
 }
 
 /** The options, with their defaults filled in. */
 interface Settings extends ExportSettings {
-  readonly needsSnapshot: boolean;
+  readonly needsSnapshot: boolean | undefined;
   readonly onProgress: (keys: number) => void;
   readonly onKind: (kind: BackupKind, warning?: string) => void;
 }
@@ -71,7 +74,7 @@ interface Settings extends ExportSettings {
 type Blocks<Result> = AsyncGenerator<Uint8Array, Result, undefined>;
 
 /**
- * An attempt that ends in `conflict` has paused the writers in vain, so a backup falls back after a few. A lost snapshot gets the usual
+ * An attempt that ends in `conflict` has paused the writers in vain, so a backup stops after a few. A lost snapshot gets the usual
  * attempts, because a rolling restart takes one with each node.
  */
 const CONFLICTS_MAX = 3;
@@ -94,7 +97,7 @@ export async function* backupOf(
     if (groups.length > 1) totals = { groups: 1, keys: yield* snapshotSection(core, settings) };
   } catch (error) {
     if (!isObstacle(error)) throw error;
-    if (settings.needsSnapshot) throw noSnapshot(error);
+    if (settings.needsSnapshot ?? !hasNoSnapshots(error, core.layout ?? layout)) throw noSnapshot(error);
     obstacle = error;
   }
   totals ??= { groups: groups.length, keys: yield* groupSections(core, groups, settings) };
@@ -168,8 +171,15 @@ function isObstacle(error: unknown): error is KvorumError {
   return error instanceof KvorumError && error.code !== 'cancelled' && (error.retryable || hasNoInstant(error));
 }
 
+/** A node that has not yet learned of a finalize refuses like an older cluster. */
+function hasNoSnapshots({ code }: KvorumError, layout: Layout): boolean {
+  return code === 'unsupported' || (code === 'unsupported-version' && !hasDistributed(layout));
+}
+
 function noSnapshot(cause: KvorumError): KvorumError {
-  const remedy = 'without --snapshot (snapshot: true), a backup saves the partitions one by one';
+  const remedy =
+    'no backup was made. With --allow-per-partition (snapshot: false), a backup saves the partitions one by one instead, ' +
+    'and may hold part of a transaction';
   return new KvorumError(cause.code, `${cause.detail}; ${remedy}`, { cause });
 }
 

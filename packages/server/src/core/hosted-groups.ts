@@ -248,6 +248,7 @@ export class HostedGroups implements Member {
         settings,
         replicas,
         layout,
+        roundTripMs: () => heartbeats.roundTripMs,
         nextId: () => (lastSnapshotId += 1),
         hasRestarted: (node, id) => id < heartbeats.incarnationOf(node) * SNAPSHOT_IDS_PER_INCARNATION,
         send: (to, body) =>

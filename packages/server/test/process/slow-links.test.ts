@@ -73,7 +73,7 @@ it('bootstraps, serves and finalizes over TLS at a round trip of 600 ms', async 
   expect(await client.cluster.finalize()).toMatchObject({ changed: false });
 });
 
-it('falls back to a per-partition backup when the leaders are too far apart to pause together', async () => {
+it('takes a snapshot for a backup although the leaders are far apart', async () => {
   const { client, proxies } = await launch({ partitions: 4, formation: ['--replication', '1'] });
   // Without writes, a pause that ends too early does no harm.
   const writers = new Workers(testBench());
@@ -83,7 +83,7 @@ it('falls back to a per-partition backup when the leaders are too far apart to p
   for (const { quality } of proxies) quality.roundTripMs = 120;
   const onKind = vi.fn();
   await buffer(client.backup({ onKind }));
-  expect(onKind.mock.calls).toEqual([['per-partition', expect.stringContaining('part of a transaction')]]);
+  expect(onKind.mock.calls).toEqual([['snapshot']]);
   await writers.stop();
 });
 

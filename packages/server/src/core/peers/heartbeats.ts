@@ -108,6 +108,10 @@ export class Heartbeats {
     return this.#detector.delayMs;
   }
 
+  get roundTripMs(): number {
+    return this.#detector.roundTripMs;
+  }
+
   get #suspectedAfterMs(): number {
     return Math.round(Math.max(this.#roundMs, this.#timings.electionTimeoutMs));
   }

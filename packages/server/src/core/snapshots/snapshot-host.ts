@@ -13,6 +13,8 @@ export interface SnapshotHost {
   readonly settings: Settings;
   readonly replicas: ReadonlyMap<GroupId, GroupReplica>;
   layout(): Layout;
+  /** To the slowest peer. */
+  roundTripMs(): number;
   /** Returns a number that this node has never used, not even before a restart. */
   nextId(): number;
   /** Whether the node is known to have restarted since its `nextId` returned `id`. */

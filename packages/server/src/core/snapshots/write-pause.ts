@@ -1,6 +1,9 @@
 /**
  * The pause in which the leaders on this node propose nothing. Overlapping barriers share it.
  *
+ * A barrier takes a commit and a round trip. The pause times out after a multiple of the round trip, or of the last pause if that
+ * was longer. So a failed coordinator holds up writers briefly on a fast network, and a retry succeeds where commits are slow.
+ *
  * Invariants: a pause ends after `snapshotPauseMsMax` at the latest, whatever becomes of the coordinators; the next one begins only after a rest.
  */
 import type { CancelTimer, Histogram } from '@kvorum/common';
@@ -11,18 +14,22 @@ import { REST_FACTOR } from './snapshot-host.ts';
 
 /** Even the shortest pause is followed by a turn in which the waiting writes are proposed. */
 const REST_MS_MIN = 1;
+const TIMEOUT_FACTOR = 4;
+
+type Host = Pick<SnapshotHost, 'clock' | 'settings' | 'roundTripMs'>;
 
 export class WritePause {
-  readonly #host: Pick<SnapshotHost, 'clock' | 'settings'>;
+  readonly #host: Host;
   readonly #duration: Histogram;
   readonly #onTimeout: () => void;
   readonly #pins = new Set<number>();
   readonly #replicas = new Set<GroupReplica>();
   #startMs = 0;
+  #lastPauseMs = 0;
   #cancelTimer: CancelTimer | undefined;
   #isResting = false;
 
-  constructor(host: Pick<SnapshotHost, 'clock' | 'settings'>, duration: Histogram, onTimeout: () => void) {
+  constructor(host: Host, duration: Histogram, onTimeout: () => void) {
     this.#host = host;
     this.#duration = duration;
     this.#onTimeout = onTimeout;
@@ -31,10 +38,10 @@ export class WritePause {
   /** Begins a pause, or joins the present one. Returns false during a rest. */
   enter(pin: number, replicas: readonly GroupReplica[]): boolean {
     if (this.#isResting) return false;
-    const { clock, settings } = this.#host;
+    const { clock } = this.#host;
     if (this.#pins.size === 0) {
       this.#startMs = clock.monotonicMs();
-      this.#cancelTimer = clock.setTimer(settings.timings.snapshotPauseMsMax, () => {
+      this.#cancelTimer = clock.setTimer(this.#timeoutMs, () => {
         mark('pause-timed-out');
         this.#end();
         this.#onTimeout();
@@ -58,12 +65,19 @@ export class WritePause {
     this.#pins.clear();
   }
 
+  get #timeoutMs(): number {
+    const { snapshotPauseMsMin, snapshotPauseMsMax } = this.#host.settings.timings;
+    const expectedMs = Math.max(this.#host.roundTripMs(), this.#lastPauseMs);
+    return Math.min(Math.max(snapshotPauseMsMin, Math.ceil(TIMEOUT_FACTOR * expectedMs)), snapshotPauseMsMax);
+  }
+
   #end(): void {
     const { clock, settings } = this.#host;
     this.stop();
     for (const replica of this.#replicas) replica.pauseProposals(false);
     this.#replicas.clear();
     const pauseMs = clock.monotonicMs() - this.#startMs;
+    this.#lastPauseMs = pauseMs;
     this.#duration.observe(pauseMs / 1000);
     this.#isResting = true;
     const restMs = REST_FACTOR * Math.min(pauseMs, settings.timings.snapshotPauseMsMax);

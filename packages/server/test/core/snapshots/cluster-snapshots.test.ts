@@ -10,7 +10,7 @@ import { ANONYMOUS, Caller, create, formSecured, get, manage, toGroup, token } f
 import { b, text } from '../values.ts';
 import { errorOf, isStep, SnapshotRig } from './snapshot-rig.ts';
 
-const { snapshotPauseMsMax } = defaultTimings;
+const { snapshotPauseMsMin, snapshotPauseMsMax } = defaultTimings;
 const NO_EXPIRY: Expiry = { type: 'none' };
 const SNAPSHOT = { type: 'snapshot' } as const;
 
@@ -165,7 +165,7 @@ describe('the barrier', () => {
     const rig = filled();
     rig.hold = (message) => isStep(message, 'pause');
     const outcome = attempt(rig);
-    rig.cluster.run(4 * snapshotPauseMsMax);
+    rig.cluster.run(4 * snapshotPauseMsMin);
     rig.deliverHeld();
     expect(outcome()).toBe('snapshot');
   });
@@ -211,7 +211,7 @@ describe('the barrier', () => {
     rig.cluster.until(() => rig.held.length === 2);
     rig.cluster.kill(rig.bystander);
     const write = rig.put(2, 'new');
-    rig.cluster.run(snapshotPauseMsMax - 10);
+    rig.cluster.run(snapshotPauseMsMin - 10);
     expect(write.isDone).toBe(false);
     rig.cluster.run(40);
     expect(write.isDone).toBe(true);
@@ -219,12 +219,31 @@ describe('the barrier', () => {
     rig.cluster.until(() => rig.openViews === 0);
   });
 
+  it('pauses longer after a pause that was too short, but never beyond its limit', () => {
+    const rig = filled();
+    /** Returns how long a write waited behind a barrier that never got its `confirm`. */
+    const stall = (): number => {
+      rig.hold = (message) => isStep(message, 'confirm');
+      const outcome = attempt(rig);
+      rig.cluster.until(() => rig.held.length === 2);
+      const startMs = rig.cluster.clock.monotonicMs();
+      rig.put(2, 'new').wait();
+      const waitedMs = rig.cluster.clock.monotonicMs() - startMs;
+      rig.deliverHeld();
+      expect(outcome()).toMatch(/^conflict/);
+      rig.cluster.run(5 * snapshotPauseMsMax);
+      return waitedMs;
+    };
+    const expected = [snapshotPauseMsMin, 4 * snapshotPauseMsMin, snapshotPauseMsMax, snapshotPauseMsMax];
+    expect(expected.map(stall)).toEqual(expected.map((ms) => expect.closeTo(ms, -2)));
+  });
+
   it('rests after a pause, whichever node asks', () => {
     const rig = filled();
     rig.hold = (message) => isStep(message, 'confirm');
     attempt(rig);
     rig.cluster.until(() => rig.held.length === 2);
-    rig.cluster.run(snapshotPauseMsMax);
+    rig.cluster.run(snapshotPauseMsMin);
     rig.hold = undefined;
     expect(attempt(rig, rig.leaderOf(2))()).toMatch(/^busy: .*has just paused/);
   });
