@@ -239,7 +239,7 @@ describe.concurrent('the data of release bef07cfe', () => {
     const prepare = async (client: Client): Promise<void> => {
       expect(await client.verify()).toMatchObject({ keys: 2705, differing: 0 });
       expect(readFileSync(at('n4/FORMAT'), 'utf8')).toBe('5\n');
-      expect(await client.cluster.finalize()).toEqual({ clusterVersion: 3, changed: true });
+      expect(await client.cluster.finalize()).toEqual({ clusterVersion: 4, changed: true });
       await expectTtls(client);
     };
     expect(valuesOf(await served(at('.'), { prepare }))).toEqual(expectedValues(42));
@@ -261,10 +261,10 @@ describe.concurrent('kvorum local', () => {
     return expected;
   }
 
-  it.for([4, 5])('finalizes a cluster of format %i', async (format, { at, local }) => {
+  it.for([4, 5, 6])('finalizes a cluster of format %i', async (format, { at, local }) => {
     const expected = unpack(`format-${format}`, at('.'));
     expect(await local('count')).toBe(`${Object.keys(expected).length}\n`);
-    for (const node of [1, 2, 3]) expect(readFileSync(at(`n${node}/FORMAT`), 'utf8')).toBe('6\n');
+    for (const node of [1, 2, 3]) expect(readFileSync(at(`n${node}/FORMAT`), 'utf8')).toBe('7\n');
   });
 
   it('migrates the folders of ffc11a1 once, keeps them, and recovers from interruptions', async ({

@@ -7,11 +7,11 @@ import { Cluster } from '../process/support/cluster.ts';
 import { growAndShrink } from '../process/support/grow-and-shrink.ts';
 import { Release } from '../process/support/release.ts';
 
-let previous: Release;
+let v02: Release;
 let oldest: Release;
 
 beforeAll(async () => {
-  [previous, oldest] = await Promise.all([Release.previous(), Release.oldest()]);
+  [v02, oldest] = await Promise.all([Release.of('0.2'), Release.of('0.1')]);
 });
 
 it('refuses to grow before finalize, then goes from 1 to 3 to 6 to 3 nodes with clients of every release', async () => {
@@ -31,22 +31,22 @@ it('refuses to grow before finalize, then goes from 1 to 3 to 6 to 3 nodes with 
   expect(await founder.layout()).toEqual(before);
 
   expect(await founder.kvorum('cluster', 'finalize')).toMatchObject({ status: 0 });
-  const clients = [oldClient, await founder.connect(previous), await founder.connect()];
+  const clients = [oldClient, await founder.connect(v02), await founder.connect()];
   await growAndShrink(cluster, founder, spares, clients);
   expect(await oldClient.get('before')).toMatchObject({ text: 'the upgrade', version });
 });
 
-it('moves replicas between the previous and the current binary, and rejects an old spare after finalize', async () => {
+it('moves replicas between the v02 and the current binary, and rejects an old spare after finalize', async () => {
   const cluster = await Cluster.plan(testBench(), 1, { partitions: 3 });
   const founder = cluster.node(0);
-  founder.start({ program: previous.server });
+  founder.start({ program: v02.server });
   await cluster.healthy();
-  const client = await founder.connect(previous);
+  const client = await founder.connect(v02);
   const { version } = await client.put('before', 'the upgrade');
   const [upgraded, old, waiting] = await Promise.all([
     cluster.spare(founder),
-    cluster.spare(founder, { program: previous.server }),
-    cluster.spare(founder, { program: previous.server }),
+    cluster.spare(founder, { program: v02.server }),
+    cluster.spare(founder, { program: v02.server }),
   ]);
 
   await founder.change('add', upgraded.endpoint);
@@ -57,7 +57,7 @@ it('moves replicas between the previous and the current binary, and rejects an o
   await upgraded.change('drain', old.endpoint);
 
   expect(await upgraded.kvorum('cluster', 'finalize')).toMatchObject({ status: 0 });
-  await waiting.server.logged(/cluster version 3, and this node's binary supports only 2/);
+  await waiting.server.logged(/cluster version 4, and this node's binary supports only 2/);
   expect((await upgraded.kvorum('cluster', 'add', waiting.endpoint, '--yes')).output).toContain(
     'it runs another release',
   );

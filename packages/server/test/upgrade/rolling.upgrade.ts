@@ -15,11 +15,12 @@ import { Release } from '../process/support/release.ts';
 
 const { current } = Release;
 const OPERATIONS_PER_STEP = 300;
-let previous: Release;
+let v02: Release;
+let v03: Release;
 let oldest: Release;
 
 beforeAll(async () => {
-  [previous, oldest] = await Promise.all([Release.previous(), Release.oldest()]);
+  [v03, v02, oldest] = await Promise.all([Release.of('0.3'), Release.of('0.2'), Release.of('0.1')]);
 });
 
 const seed = (cluster: Cluster) => cluster.node(0).endpoint;
@@ -48,9 +49,9 @@ async function restart(cluster: Cluster, place: number, release: Release) {
   await cluster.healthy();
 }
 
-/** Puts the cluster under load from two clients of each release. */
+/** Puts the cluster under load from clients of each release. */
 async function startLoad(cluster: Cluster) {
-  const releases = [oldest, oldest, previous, previous, current, current];
+  const releases = [oldest, oldest, v02, v02, v03, current, current];
   const clients = await Promise.all(releases.map((release) => cluster.connect({}, release)));
   const load = new Load(cluster.bench, clients.map(loadClient), { keyOf: sharedKeys(25), pauseMs: 5 });
   await load.progress(OPERATIONS_PER_STEP);
@@ -85,8 +86,8 @@ async function coordinate(client: Client) {
 }
 
 it('upgrades node by node under load, with one rollback', async () => {
-  const cluster = await form(previous, previous, previous);
-  const expectCoordination = await coordinate(await cluster.connect({}, previous));
+  const cluster = await form(v02, v02, v02);
+  const expectCoordination = await coordinate(await cluster.connect({}, v02));
   const { step, check } = await startLoad(cluster);
   expect(await status(cluster)).toMatchObject({ clusterVersion: 2, upgrade: 'none', releases: { n1: '0.2.0' } });
   expect(await admin(cluster, 'finalize')).toEqual({ status: 0, output: 'OK the cluster version is already 2\n' });
@@ -96,9 +97,9 @@ it('upgrades node by node under load, with one rollback', async () => {
   // The rollback flushes it to a table.
   const large = Buffer.alloc(512 * 1024, 'large');
   await cluster.client().put('large', large);
-  await step(0, previous);
+  await step(0, v02);
   await step(2, current);
-  for (const release of [previous, current]) {
+  for (const release of [v02, current]) {
     expect(await status(cluster, release)).toMatchObject({ clusterVersion: 2, upgrade: 'in-progress' });
     const early = await release.kvorum('cluster', 'finalize', '--json', '-s', seed(cluster));
     expect(JSON.parse(early.output)).toMatchObject({ error: { code: 'unsupported-version', outcome: 'not-applied' } });
@@ -109,23 +110,55 @@ it('upgrades node by node under load, with one rollback', async () => {
   expect(formats(cluster)).toEqual([5, 5, 5]);
   expect(hasValueFiles(cluster)).toEqual([false, false, false]);
 
-  expect(await admin(cluster, 'finalize')).toEqual({ status: 0, output: 'OK the cluster version is now 3\n' });
-  expect(formats(cluster)).toEqual([6, 6, 6]);
+  expect(await admin(cluster, 'finalize')).toEqual({ status: 0, output: 'OK the cluster version is now 4\n' });
+  expect(formats(cluster)).toEqual([7, 7, 7]);
   await cluster.client().put('large', large);
   await expect.poll(() => hasValueFiles(cluster), { timeout: WAIT_MS_MAX }).toEqual([true, true, true]);
-  expect(await admin(cluster, 'finalize')).toEqual({ status: 0, output: 'OK the cluster version is already 3\n' });
+  expect(await admin(cluster, 'finalize')).toEqual({ status: 0, output: 'OK the cluster version is already 4\n' });
   await step(1, current);
-  for (const release of [previous, current])
-    expect(await status(cluster, release)).toMatchObject({ clusterVersion: 3, upgrade: 'none' });
+  for (const release of [v02, current])
+    expect(await status(cluster, release)).toMatchObject({ clusterVersion: 4, upgrade: 'none' });
 
   await check();
   await expectCoordination();
-  expect(await previous.kvorum('client', '-s', seed(cluster), 'verify')).toMatchObject({ status: 0 });
+  expect(await v02.kvorum('client', '-s', seed(cluster), 'verify')).toMatchObject({ status: 0 });
+});
+
+it('upgrades from release 0.3 under load, with one rollback while keys expire', async () => {
+  const cluster = await form(v03, v03, v03);
+  await expectEveryCall(cluster, current, v03);
+  const old = await cluster.connect({}, v03);
+  const expectCoordination = await coordinate(old);
+  const { step, check } = await startLoad(cluster);
+  const expire = async (): Promise<void> => {
+    await old.put('brief', 'v', { ttlMs: 100 });
+    await expect.poll(() => old.get('brief'), { timeout: WAIT_MS_MAX }).toBeUndefined();
+  };
+  for (const [place, release] of [
+    [0, current],
+    [1, current],
+    [0, v03],
+    [2, current],
+    [0, current],
+  ] as const) {
+    await step(place, release);
+    await expire();
+  }
+  expect(formats(cluster)).toEqual([6, 6, 6]);
+  expect(await admin(cluster, 'finalize')).toEqual({ status: 0, output: 'OK the cluster version is now 4\n' });
+  expect(formats(cluster)).toEqual([7, 7, 7]);
+  await expire();
+  await check();
+  await expectCoordination();
+  await cluster.server(2).end('SIGTERM');
+  const refused = start(cluster, 2, v03, '--data-dir', cluster.bench.directory('empty'));
+  expect(await refused.exit()).toMatchObject({ code: 1 });
+  expect(refused.output).toContain("cluster version 4, and this node's binary supports only 3");
 });
 
 it('locks on every mix of releases, and labels, lists and breaks locks after finalize', async () => {
-  const cluster = await form(previous, previous, previous);
-  const [old, client] = [await cluster.connect({}, previous), await cluster.connect({}, current)];
+  const cluster = await form(v02, v02, v02);
+  const [old, client] = [await cluster.connect({}, v02), await cluster.connect({}, current)];
   const oldHeld = await old.mutex('old').acquire();
   await client.mutex('early', { label: 'dropped' }).acquire();
   for (const place of [0, 1, 2, undefined]) {
@@ -142,7 +175,7 @@ it('locks on every mix of releases, and labels, lists and breaks locks after fin
   });
 
   await client.cluster.finalize();
-  await expect.poll(() => client.layout?.clusterVersion, { timeout: 30_000 }).toBe(3);
+  await expect.poll(() => client.layout?.clusterVersion, { timeout: 30_000 }).toBe(4);
   await client.mutex('late', { label: 'kept' }).acquire();
   const { locks } = await client.locks.list();
   expect(locks.map(({ nameText, holders }) => [nameText, holders[0]?.label])).toEqual([
@@ -165,31 +198,31 @@ it('upgrades directly from the oldest release under load, with one rollback', as
   await step(2, current);
   await step(0, current);
   expect(formats(cluster)).toEqual([4, 4, 4]);
-  expect(await admin(cluster, 'finalize')).toEqual({ status: 0, output: 'OK the cluster version is now 3\n' });
-  expect(formats(cluster)).toEqual([6, 6, 6]);
+  expect(await admin(cluster, 'finalize')).toEqual({ status: 0, output: 'OK the cluster version is now 4\n' });
+  expect(formats(cluster)).toEqual([7, 7, 7]);
   await check();
 });
 
 it('replaces a node with either binary before finalize, and rolls the replacement back', async () => {
-  const cluster = await form(previous, current, current);
-  const client = await cluster.connect({}, previous);
+  const cluster = await form(v02, current, current);
+  const client = await cluster.connect({}, v02);
   await client.put('kept', 'yes');
   for (const [contact, replacement] of [
-    [previous, current],
-    [current, previous],
+    [v02, current],
+    [current, v02],
   ] as const) {
     await restart(cluster, 0, contact);
     const { node } = await cluster.server(2).status();
     await cluster.server(2).end('SIGKILL');
     rmSync(cluster.node(2).directory, { recursive: true });
     await start(cluster, 2, replacement, '--replace', `n${node}`).logged(/voting resumed in all groups/);
-    await restart(cluster, 2, previous);
+    await restart(cluster, 2, v02);
   }
   expect(await (await cluster.connect({}, current)).verify()).toMatchObject({ keys: 1, differing: 0 });
 });
 
-it('finalizes only with every member up, and refuses the previous binary afterwards', async () => {
-  const cluster = await form(previous, current, current);
+it('finalizes only with every member up, and refuses the binary of 0.2 afterwards', async () => {
+  const cluster = await form(v02, current, current);
   await restart(cluster, 0, current);
   await cluster.server(2).end('SIGTERM');
   const refused = await admin(cluster, 'finalize', '--timeout', '1500');
@@ -198,40 +231,40 @@ it('finalizes only with every member up, and refuses the previous binary afterwa
   const copy = cluster.bench.directory('before-finalize');
   cpSync(cluster.node(2).directory, copy, { recursive: true });
   await restart(cluster, 2, current);
-  const finalized = await previous.kvorum('cluster', 'finalize', '-s', seed(cluster));
-  expect(finalized).toEqual({ status: 0, output: 'OK the cluster version is now 3\n' });
+  const finalized = await v02.kvorum('cluster', 'finalize', '-s', seed(cluster));
+  expect(finalized).toEqual({ status: 0, output: 'OK the cluster version is now 4\n' });
 
   await cluster.server(2).end('SIGTERM');
   for (const [dataDir, reason] of [
-    [cluster.node(2).directory, /has format 6/],
-    [copy, /cluster version 3, and this node's binary supports only 2/],
-    [cluster.bench.directory('empty'), /cluster version 3, and this node's binary supports only 2/],
+    [cluster.node(2).directory, /has format 7/],
+    [copy, /cluster version 4, and this node's binary supports only 2/],
+    [cluster.bench.directory('empty'), /cluster version 4, and this node's binary supports only 2/],
   ] as const) {
-    const server = start(cluster, 2, previous, '--data-dir', dataDir);
+    const server = start(cluster, 2, v02, '--data-dir', dataDir);
     expect(await server.exit()).toMatchObject({ code: 1 });
     expect(server.output).toMatch(reason);
   }
   // A member that missed the decision learns of it from its peers.
   const late = start(cluster, 2, current, '--data-dir', copy);
-  await until('cluster version 3', WAIT_MS_MAX, async () => (await late.status()).clusterVersion === 3);
+  await until('cluster version 4', WAIT_MS_MAX, async () => (await late.status()).clusterVersion === 4);
   await cluster.healthy();
 });
 
-it('does not bootstrap a new cluster with the previous binary', async () => {
+it('does not bootstrap a new cluster with the binary of 0.2', async () => {
   const cluster = await Cluster.plan(testBench(), 3);
   start(cluster, 0, current);
-  const server = start(cluster, 1, previous);
+  const server = start(cluster, 1, v02);
   expect(await server.exit()).toMatchObject({ code: 1 });
   expect(server.output).toContain('install the release of Kvorum that the other nodes run');
 });
 
-it('serves every call of the current client on servers of the previous release', async () => {
-  await expectEveryCall(await form(previous, previous, previous), current, previous);
+it('serves every call of the current client on servers of release 0.2', async () => {
+  await expectEveryCall(await form(v02, v02, v02), current, v02);
 });
 
 it('serves every call of the older clients on current servers', async () => {
   const cluster = await form(current, current, current);
-  for (const release of [oldest, previous]) await expectEveryCall(cluster, release, current);
+  for (const release of [oldest, v02, v03]) await expectEveryCall(cluster, release, current);
 });
 
 /** The cluster is empty before and after. */

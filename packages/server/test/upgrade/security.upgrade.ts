@@ -9,7 +9,7 @@ import { Release } from '../process/support/release.ts';
 import { secureLiveCluster } from '../process/support/secure-live-cluster.ts';
 
 it('serves the client throughout the transition, and tells it the cause after enforcement', async () => {
-  const oldest = await Release.oldest();
+  const oldest = await Release.of('0.1');
   const cluster = await Cluster.form(testBench(), 1, { partitions: 3 });
   await secureLiveCluster(cluster, await cluster.connect({ timeoutMs: WAIT_MS_MAX / 2 }, oldest));
   // That release retries until its deadline.

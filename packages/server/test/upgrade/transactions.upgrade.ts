@@ -15,11 +15,11 @@ import { Workers } from '../process/support/workers.ts';
 /** Every transaction across partitions adds 1 to each of them. */
 const KEYS = ['{pair}/a', '{pair}/b', ...Array.from({ length: 10 }, (_, place) => `key/${place}`)];
 const PATIENT = { timeoutMs: WAIT_MS_MAX / 2 };
-let previous: Release;
+let v02: Release;
 let oldest: Release;
 
 beforeAll(async () => {
-  [previous, oldest] = await Promise.all([Release.previous(), Release.oldest()]);
+  [v02, oldest] = await Promise.all([Release.of('0.2'), Release.of('0.1')]);
 });
 
 const incrementAll = (client: Client) => KEYS.reduce((atomic, key) => atomic.add(key, 1), client.atomic());
@@ -32,7 +32,7 @@ async function kindOfBackup(client: Client): Promise<BackupKind | undefined> {
 
 it('refuses them before finalize, rolls back, and serves them afterwards to a client that was connected all along', async () => {
   const cluster = await Cluster.plan(testBench(), 3, { partitions: 4 });
-  cluster.startAll({ program: previous.server });
+  cluster.startAll({ program: v02.server });
   await cluster.healthy();
   const client = await cluster.connect(PATIENT);
   const expectRefusals = async (): Promise<void> => {
@@ -48,7 +48,7 @@ it('refuses them before finalize, rolls back, and serves them afterwards to a cl
   await expectRefusals();
   for (const place of [0, 1, 2]) await cluster.restart(place);
   await expectRefusals();
-  for (const place of [0, 1, 2]) await cluster.restart(place, { program: previous.server });
+  for (const place of [0, 1, 2]) await cluster.restart(place, { program: v02.server });
   await expectRefusals();
   for (const place of [0, 1, 2]) await cluster.restart(place);
   expect(await client.count()).toBe(2);
@@ -63,7 +63,7 @@ it('refuses them before finalize, rolls back, and serves them afterwards to a cl
 it('never shows half of one to the clients of earlier releases, and loses none of their writes', async () => {
   const cluster = await Cluster.form(testBench(), 3, { partitions: 4 });
   const client = await cluster.connect(PATIENT);
-  const [ofOldest, ofPrevious] = [await cluster.connect(PATIENT, oldest), await cluster.connect(PATIENT, previous)];
+  const [ofOldest, ofPrevious] = [await cluster.connect(PATIENT, oldest), await cluster.connect(PATIENT, v02)];
   await incrementAll(client).commit();
 
   // Once anyone has seen a transaction, every read that begins later must see it in all keys.
@@ -83,7 +83,7 @@ it('never shows half of one to the clients of earlier releases, and loses none o
   });
   for (const [release, old] of [
     ['oldest', ofOldest],
-    ['previous', ofPrevious],
+    ['v02', ofPrevious],
   ] as const) {
     observe(`get of ${release}`, 1, async (n) => [(await old.get(KEYS[n % KEYS.length] as string))?.text]);
     observe(`getMany of ${release}`, KEYS.length, async () => (await old.getMany(KEYS)).map((found) => found?.text));
@@ -126,7 +126,7 @@ it('never shows half of one to the clients of earlier releases, and loses none o
     expect(await old.verify()).toMatchObject({ differing: 0 });
     const target = await (
       await Cluster.form(cluster.bench, 1, { partitions: 2 })
-    ).connect(PATIENT, old === ofOldest ? oldest : previous);
+    ).connect(PATIENT, old === ofOldest ? oldest : v02);
     const snapshot = await buffer(client.backup({ snapshot: true }));
     expect(await target.restore(() => Readable.from([snapshot]))).toBe(await client.count());
   }

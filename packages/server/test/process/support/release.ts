@@ -13,6 +13,9 @@ import { expect } from 'vitest';
 const run = promisify(execFile);
 const ROOT = fileURLToPath(new URL('../../../../../', import.meta.url));
 
+/** The releases whose clients and clusters are supported. */
+const COMMITS = { '0.1': 'b16603c', '0.2': 'bef07cfe', '0.3': '6a8b7657' };
+
 export interface Ended {
   readonly status: unknown;
   readonly output: string;
@@ -33,18 +36,9 @@ export class Release {
     this.#root = root;
   }
 
-  /** Release 0.2.0. */
-  static previous(): Promise<Release> {
-    return Release.#build('bef07cfe');
-  }
-
-  /** The oldest release whose clients and clusters are supported. */
-  static oldest(): Promise<Release> {
-    return Release.#build('b16603c');
-  }
-
-  /** Builds the commit with its own lock file, and keeps the result for the next run. */
-  static async #build(commit: string): Promise<Release> {
+  /** Builds the release with its own lock file, and keeps the result for the next run. */
+  static async of(name: keyof typeof COMMITS): Promise<Release> {
+    const commit = COMMITS[name];
     const root = path.join(ROOT, '.kvorum', 'releases', commit);
     const built = path.join(root, 'BUILT');
     if (!existsSync(built)) {
