@@ -11,6 +11,7 @@ import { runCommands, runSession } from '../src/index.ts';
 import { useCluster } from './cluster-session.ts';
 import { temporaryDirectory } from './temporary-directory.ts';
 import { Streams } from './terminal.ts';
+import { systemError } from '../../server/test/support/system-error.ts';
 
 const { cluster } = useCluster();
 
@@ -64,7 +65,7 @@ describe('backup', () => {
   test.each(['EPIPE', 'ENOSPC'])('fails when its last write fails with %s', async (code) => {
     const output = new Writable({
       write: (chunk: Buffer, _encoding, done) =>
-        done(chunk.toString() === 'second' ? Object.assign(new Error(code), { code }) : null),
+        done(chunk.toString() === 'second' ? systemError(code, 'write') : null),
     });
     const { streams, run } = await setUp({ output });
     expect(await run('backup', '-')).not.toBe(0);

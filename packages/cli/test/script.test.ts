@@ -7,6 +7,7 @@ import type { Client } from '@kvorum/client';
 import { EventStream } from '@kvorum/client';
 import { newClient, recordCalls, refuseConnections } from './cluster-session.ts';
 import { Streams } from './terminal.ts';
+import { systemError } from '../../server/test/support/system-error.ts';
 
 async function script(text: string | Buffer | (string | Buffer)[], given?: Client, json = false, parallel = 1) {
   const client = given ?? (await newClient());
@@ -105,7 +106,7 @@ function failingOutput(code: string, writes = 0): Writable {
   return new Writable({
     write(_chunk, _encoding, done) {
       left -= 1;
-      done(left >= 0 ? undefined : Object.assign(new Error(`write ${code}`), { code }));
+      done(left >= 0 ? undefined : systemError(code, 'write'));
     },
   });
 }
@@ -114,6 +115,7 @@ describe('lost output', () => {
   test.each([
     ['EPIPE', 141, ''],
     ['ENOSPC', 1, 'cannot write the output: there is no disk space left\n'],
+    ['EDQUOT', 1, 'cannot write the output: there is no disk space left within the quota\n'],
   ])('%s stops a script with status %i, and says where', async (code, status, message) => {
     const streams = new Streams();
     const { input, error } = streams;
@@ -136,7 +138,7 @@ describe('lost output', () => {
       const run = (code: string): Promise<number> =>
         runCommands({ client, output: failingOutput(code), error: streams.error, env: {} }, { type: 'command', words });
       expect([await run('EPIPE'), streams.err]).toEqual([141, '']);
-      expect([await run('EIO'), streams.err]).toEqual([1, 'cannot write the output: write EIO\n']);
+      expect([await run('EIO'), streams.err]).toEqual([1, 'cannot write the output: EIO: i/o error, write\n']);
     },
   );
 

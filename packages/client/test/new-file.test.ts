@@ -4,8 +4,8 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { writeNewFile } from '../src/adapters/new-file.ts';
+import { systemError } from '../../server/test/support/system-error.ts';
 
-const systemError = (code: string): Error => Object.assign(new Error(code), { code });
 const content = [Buffer.from('one, '), Buffer.from('two')];
 let directory: string;
 let file: string;
@@ -22,7 +22,7 @@ afterEach(() => {
 
 describe.each([undefined, 'EPERM', 'ENOTSUP'])('where link fails with %s', (code) => {
   beforeEach(() => {
-    if (code !== undefined) vi.spyOn(fs, 'link').mockRejectedValue(systemError(code));
+    if (code !== undefined) vi.spyOn(fs, 'link').mockRejectedValue(systemError(code, 'link'));
   });
 
   it('leaves the complete file and nothing else', async () => {
@@ -71,7 +71,7 @@ it('syncs the directory once the file has its name', async () => {
 
 it('does without the directory sync where the platform has none, but reports an I/O error', async () => {
   const codes = ['EPERM', 'EIO'];
-  onDirectorySync(() => Promise.reject(systemError(codes.shift() ?? '')));
+  onDirectorySync(() => Promise.reject(systemError(codes.shift() ?? '', 'fsync')));
   await writeNewFile(file, content);
   await expect(writeNewFile(`${file}-2`, content)).rejects.toMatchObject({ code: 'EIO' });
 });

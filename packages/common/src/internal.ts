@@ -11,6 +11,7 @@ export {
 } from './access/token-set.ts';
 export type { SkippedToken } from './access/tokens.ts';
 export { featureAfterProtocol11 } from './client-protocol/protocol-11.ts';
+export { CLOCK_OFFSET_MS_MAX, CLOCK_REMEDY, describeClockOffset } from './clock-offset.ts';
 export { DISK_REFUSAL } from './errors.ts';
 export { definitionOfCommand, definitionOfResult } from './key-value/commands.ts';
 export type { Feature } from './key-value/definitions.ts';
@@ -86,3 +87,5 @@ export type {
 export { fieldsOf, statusFieldsOf } from './status.ts';
 export { roundTripMsMax, timingsFor } from './timings.ts';
 export { floorReasons, isCaughtUp } from './watch/watch-protocol.ts';
+export type { SystemError } from './system-error.ts';
+export { nameSystemError } from './system-error.ts';

@@ -1,4 +1,6 @@
+import { constants } from 'node:os';
 import { DecodeError } from '@kvorum/common';
+import { nameSystemError } from '@kvorum/common/internal';
 
 /** The input cannot be migrated. The message names the cause and the next step. */
 export class MigrationError extends Error {
@@ -16,7 +18,7 @@ export const OMIT_CORRUPT = 'leave the corrupt directory out (a majority of each
 export function readFailure(file: string, error: unknown): unknown {
   if (error instanceof DecodeError) return new MigrationError(`${file} is corrupt: ${error.message}; ${OMIT_CORRUPT}`);
   if (!isSystemError(error)) return error;
-  return new MigrationError(`cannot read ${file} (${error.message}); make it readable, or leave the directory out`);
+  return new MigrationError(`cannot read ${file} (${systemSays(error)}); make it readable, or leave the directory out`);
 }
 
 /** Runs `read` and attributes its failures to `file`. */
@@ -30,4 +32,8 @@ export function reading<T>(file: string, read: () => T): T {
 
 export function isSystemError(error: unknown): error is NodeJS.ErrnoException {
   return error instanceof Error && 'syscall' in error;
+}
+
+export function systemSays(error: NodeJS.ErrnoException): string {
+  return nameSystemError(error, constants.errno).message;
 }

@@ -5,8 +5,20 @@
  *   DIR/HOST/  ca.crt, node.crt, node.key, admin.token.sha256    goes to that host
  *
  * Invariants: only the owner can enter a folder or read a secret, from the moment it exists. A reader never sees half a file.
+ * What `write` has written survives a power failure.
  */
-import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  closeSync,
+  existsSync,
+  fsyncSync,
+  mkdirSync,
+  openSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import path from 'node:path';
 
 export const FILES: Readonly<Record<'caCert' | 'caKey' | 'adminToken' | 'adminHash' | 'nodeCert' | 'nodeKey', string>> =
@@ -37,11 +49,35 @@ export function read(folder: string, name: string): string {
 
 /** Creates or replaces files, in the order given. */
 export function write(folder: string, files: Readonly<Record<string, string>>): void {
-  mkdirSync(folder, { recursive: true, mode: 0o700 });
+  makeFolder(folder);
   for (const [name, text] of Object.entries(files)) {
     const temporary = path.join(folder, `.${name}.tmp`);
     rmSync(temporary, { force: true });
     writeFileSync(temporary, text, { flag: 'wx', mode: name.endsWith('.crt') ? 0o644 : 0o600, flush: true });
     renameSync(temporary, path.join(folder, name));
+    syncFolder(folder);
+  }
+}
+
+function makeFolder(folder: string): void {
+  const parent = path.dirname(folder);
+  if (existsSync(folder)) return;
+  if (parent !== folder) makeFolder(parent);
+  mkdirSync(folder, { mode: 0o700 });
+  syncFolder(parent);
+}
+
+/** Windows, some file systems, and a folder that this user may not read do not allow an fsync. */
+const CANNOT_SYNC = ['EPERM', 'EACCES', 'EISDIR', 'EINVAL', 'ENOTSUP', 'ENOSYS', 'EBADF'];
+
+function syncFolder(folder: string): void {
+  let descriptor: number | undefined;
+  try {
+    descriptor = openSync(folder, 'r');
+    fsyncSync(descriptor);
+  } catch (error) {
+    if (!CANNOT_SYNC.includes((error as NodeJS.ErrnoException).code ?? '')) throw error;
+  } finally {
+    if (descriptor !== undefined) closeSync(descriptor);
   }
 }

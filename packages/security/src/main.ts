@@ -1,9 +1,11 @@
 /**
  * The subcommands of `kvorum security` that work on files. None of them contacts a cluster.
  */
+import { constants } from 'node:os';
 import path from 'node:path';
 import { Command, CommanderError, InvalidArgumentError } from 'commander';
 import { readDuration } from '@kvorum/common';
+import { nameSystemError } from '@kvorum/common/internal';
 import { finishRotation, startRotation } from './authority.ts';
 import { inDays, NODE_DAYS } from './certificates.ts';
 import type { IssuedHost } from './directory.ts';
@@ -42,7 +44,7 @@ export async function main(argv: readonly string[]): Promise<number> {
   } catch (error) {
     if (error instanceof CommanderError) return error.exitCode;
     if (!(error instanceof SetupError || (error instanceof Error && 'syscall' in error))) throw error;
-    process.stderr.write(`error: ${error.message}\n`);
+    process.stderr.write(`error: ${nameSystemError(error, constants.errno).message}\n`);
     return 1;
   }
 }

@@ -2,7 +2,6 @@
  * Why the server cannot start or go on, in a sentence that says what to do. Only a fault of our own brings a stack, and that
  * in a field of its own.
  */
-import { statfsSync } from 'node:fs';
 import type { Address, LogFields } from '@kvorum/common';
 import { formatAddress, InvalidSettings } from '@kvorum/common';
 import { DirectoryInUse, DirectoryUnusable } from './adapters/storage/data-directory.ts';
@@ -10,6 +9,8 @@ import { mountAdvice } from './adapters/storage/data-parts.ts';
 import { isOutOfDescriptors } from './adapters/storage/descriptors.ts';
 import { NoRoom } from './adapters/storage/disk-room.ts';
 import { UnknownDirectoryFormat } from './adapters/storage/format-file.ts';
+import { SpaceMeter } from './adapters/storage/free-space.ts';
+import { systemErrorOf } from './adapters/storage/system-error.ts';
 import { ThreadDied } from './adapters/storage/tree-thread/thread-died.ts';
 import { UnusableSecurityFile } from './adapters/tls/security-file.ts';
 import { CorruptRecord, OtherProtocol, UnknownFormat, UnknownProtocol } from './core/index.ts';
@@ -70,15 +71,15 @@ export function describeStorageFailure(error: Error, directory: string, where: W
     return { message: `${message}. The data in ${directory} is intact (${error.message})` };
   }
   return {
-    message: `a write to ${directory} failed: ${error.message}${roomIn(directory)}; every acknowledged write is on disk. Free disk space or replace the disk, then start again`,
+    message: `a write to ${directory} failed: ${systemErrorOf(error).message}${roomIn(directory)}; every acknowledged write is on disk. Free disk space or replace the disk, then start again`,
   };
 }
 
 /** Some file systems report a lack of space with another error than ENOSPC. */
 function roomIn(directory: string): string {
   try {
-    const { bavail, bsize } = statfsSync(directory);
-    return `, with ${Math.floor((bavail * bsize) / 2 ** 20)} MiB left there`;
+    const space = new SpaceMeter(directory).measureBlocking();
+    return space === undefined ? '' : `, with ${Math.floor(space.freeBytes / 2 ** 20)} MiB left there`;
   } catch {
     return '';
   }
@@ -100,18 +101,13 @@ function describeThrown(thrown: unknown): string {
 
 /** Node's own complaints about how it is used have codes too, such as ERR_INVALID_ARG_TYPE. */
 function isSystemError(error: unknown): error is NodeJS.ErrnoException {
-  return (
-    error instanceof Error &&
-    'code' in error &&
-    typeof error.code === 'string' &&
-    /^E(?!RR_)[A-Z0-9_]+$/.test(error.code)
-  );
+  return error instanceof Error && ('syscall' in error || /^E(?!RR_)[A-Z0-9_]+$/.test(systemErrorOf(error).code ?? ''));
 }
 
 function describeSystemError(error: NodeJS.ErrnoException, { host, port, dataDir }: Where): string | undefined {
   const at = formatAddress({ host, port });
   const listening = error.syscall === 'listen' || error.syscall === 'bind';
-  switch (error.code) {
+  switch (systemErrorOf(error).code) {
     case 'EADDRINUSE':
       return `${at} is in use by another program; choose another port with -p`;
     case 'EADDRNOTAVAIL':
@@ -136,8 +132,9 @@ function describeSystemError(error: NodeJS.ErrnoException, { host, port, dataDir
     case 'EROFS':
       return `${dataDir} cannot be used: ${systemSays(error)}; choose another --data-dir`;
     case 'ENOSPC':
-    case 'EDQUOT':
       return `there is no disk space left in ${dataDir}; free some, or choose another --data-dir`;
+    case 'EDQUOT':
+      return `there is no disk space left in ${dataDir} within the quota; raise it, free some, or choose another --data-dir`;
     case 'EFBIG':
       return `files in ${dataDir} have reached the file size limit; raise the limit (ulimit -f) and start again`;
     case 'EMFILE':
@@ -154,7 +151,8 @@ function describeSystemError(error: NodeJS.ErrnoException, { host, port, dataDir
 }
 
 /** The system's own words, with its code even where it has no words. */
-function systemSays({ message, code = '' }: NodeJS.ErrnoException): string {
+function systemSays(error: NodeJS.ErrnoException): string {
+  const { message, code = '' } = systemErrorOf(error);
   if (message === '') return code;
   return message.includes(code) ? message : `${message} (${code})`;
 }

@@ -1,8 +1,11 @@
 import { cpSync, mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import fs from 'node:fs/promises';
+import { syncBuiltinESMExports } from 'node:module';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { expect, it, onTestFinished } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { watchDirectory } from '../../src/adapters/storage/directory-watch.ts';
+import { systemError } from '../support/system-error.ts';
 
 const FILES = ['records/journal-000000000001', 'log/segment-000000000001', 'log/fresh', 'state/journal-000000000001'];
 
@@ -16,6 +19,18 @@ it.each<[string, (directory: string) => void, RegExp]>([
       cpSync(`${directory}.old`, directory, { recursive: true });
     },
     /was replaced/,
+  ],
+  [
+    'removed on the NFS server',
+    () => {
+      const stat = vi.spyOn(fs, 'stat').mockRejectedValue(systemError('ESTALE', 'stat'));
+      syncBuiltinESMExports();
+      onTestFinished(() => {
+        stat.mockRestore();
+        syncBuiltinESMExports();
+      });
+    },
+    /was removed/,
   ],
   ['left without its WAL', (directory) => rmSync(path.join(directory, 'log/segment-000000000001')), /log was emptied/],
 ])('notices a data directory that was %s', async (_, harm, reason) => {

@@ -15,6 +15,7 @@ import type { Storages } from '../../src/adapters/storage/storages.ts';
 import { logRecord, openStorages } from '../../src/adapters/storage/storages.ts';
 import { spansOf } from '../../src/core/index.ts';
 import { b, entries } from '../core/values.ts';
+import { systemError } from '../support/system-error.ts';
 
 const MARK = { name: 'mark', value: b('erased') };
 
@@ -61,7 +62,7 @@ it.for([
   vi.spyOn(disk.state, 'freeBytes', 'get').mockReturnValue(1000);
   vi.spyOn(disk.state, 'reserveBytes', 'get').mockReturnValue(100);
   vi.spyOn(disk, 'releaseBallast').mockResolvedValue(true);
-  await disk.room.write(vi.fn().mockRejectedValueOnce(asNoRoom(Object.assign(new Error(code), { code }))));
+  await disk.room.write(vi.fn().mockRejectedValueOnce(asNoRoom(systemError(code, 'write'))));
   expect(disk.capacityBytes(0) > 0).toBe(countsFreeSpace);
 });
 

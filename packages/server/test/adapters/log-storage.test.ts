@@ -12,7 +12,7 @@ import { LogStorage } from '../../src/adapters/storage/log-storage.ts';
 import { WriteAheadLog } from '../../src/adapters/storage/write-ahead-log/write-ahead-log.ts';
 import type { LogWrite } from '../../src/core/index.ts';
 import { entries } from '../core/values.ts';
-import { SimulatedDirectory, SimulatedFiles } from './simulated-files.ts';
+import { isInjected, SimulatedDirectory, SimulatedFiles } from './simulated-files.ts';
 
 const write = (from: number): LogWrite => ({
   group: 1,
@@ -30,8 +30,8 @@ async function openLog(failsAt?: number): Promise<{ log: WriteAheadLog; files: S
 
 it('a write that fails is told once, and nothing is written after it', async () => {
   const directory = mkdtempSync(path.join(tmpdir(), 'kvorum-log-storage-'));
-  const failures: string[] = [];
-  const onFailure = (error: Error): void => void failures.push(error.message);
+  const failures: Error[] = [];
+  const onFailure = (error: Error): void => void failures.push(error);
   const room = new DiskRoom(systemClock, 500, () => undefined);
   const databases = await openRecords(directory, { room, onFailure, ...defaultSettings });
   onTestFinished(async () => {
@@ -46,7 +46,7 @@ it('a write that fails is told once, and nothing is written after it', async () 
   for (const from of [0, 1, 2]) storage.commit([write(from)], () => done.push(from));
   await storage.close();
   storage.commit([write(3)], () => done.push(3));
-  expect(failures).toEqual([expect.stringMatching(/^(EIO|ENOSPC)/)]);
+  expect(failures.map(isInjected)).toEqual([true]);
   expect(done).toEqual([0]);
   // The one that was done, the one that failed, and the end.
   expect(files.calls).toBe(callsToOpen + 3);

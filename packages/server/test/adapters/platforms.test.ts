@@ -16,6 +16,8 @@ import { openStorages } from '../../src/adapters/storage/storages.ts';
 import { blockingCalls } from '../../src/adapters/storage/tree-thread/blocking-calls.ts';
 import { b, entries } from '../core/values.ts';
 import { openTree } from './lsm-tree/counted-tree.ts';
+import { systemError } from '../support/system-error.ts';
+import { watchSyncs } from '../support/synced-directories.ts';
 
 const TEXT = 'must-be-durable';
 const realPlatform = process.platform;
@@ -111,7 +113,7 @@ describe.each(['darwin', 'win32'] as const)('on %s', (platform) => {
     const storages = await openAll(onFailure);
     const sync = await heldSyncOf(() => writes[0]?.[1](storages, done));
     // Unlike a file that could not be created, this must not be retried: the system may have dropped the pages.
-    const error = Object.assign(new Error('ENOSPC: fdatasync'), { code: 'ENOSPC' });
+    const error = systemError('ENOSPC', 'fdatasync');
     sync.fail(error);
     await storages.close();
     expect(onFailure.mock.calls).toEqual([[error]]);
@@ -144,4 +146,12 @@ it.each([
   await files.rename('fresh', 'renamed');
   await files.syncNames();
   expect(synced).toEqual([`${target} with renamed`]);
+});
+
+it.runIf(realPlatform === 'linux')('each directory that a start creates is synced in its parent', () => {
+  const isDurable = watchSyncs();
+  claimDirectory(path.join(directory, 'a/b/data')).release();
+  openFiles(path.join(directory, 'a/b/data/log'));
+  const created = ['a', 'a/b', 'a/b/data', 'a/b/data/log'];
+  expect(created.filter((name) => isDurable(path.join(directory, name)))).toEqual(created);
 });

@@ -4,10 +4,20 @@
  */
 import type { Noise } from '@kvorum/testing';
 import { CorruptRecord } from '../../src/core/index.ts';
+import { asNoRoom } from '../../src/adapters/storage/disk-room.ts';
 import type { FreshFile, StorageFile, StorageFiles, StorageView } from '../../src/adapters/storage/storage-files.ts';
+import { systemError } from '../support/system-error.ts';
 
 /** Written as a whole or not at all. */
 const SECTOR_BYTES = 32;
+
+const FAULTS = ['EIO', 'ENOSPC', 'EDQUOT'];
+
+/** Whether the error is that of a call which `failsAt` made fail. */
+export function isInjected(error: Error): boolean {
+  const { errno } = (error.cause ?? error) as NodeJS.ErrnoException;
+  return FAULTS.some((name) => systemError(name, 'write').errno === errno);
+}
 
 class Content {
   /** As the system shows it. */
@@ -145,6 +155,7 @@ export class SimulatedFiles implements StorageFiles {
         content.sync(0, bytes);
       },
       () => write(this.#noise.below(bytes)),
+      asNoRoom,
     );
   }
 
@@ -154,11 +165,11 @@ export class SimulatedFiles implements StorageFiles {
 
   async make(name: string): Promise<FreshFile> {
     const content = new Content();
-    await this.#call(() => this.#directory.change((names) => names.set(name, content)));
+    await this.#call(() => this.#directory.change((names) => names.set(name, content)), undefined, asNoRoom);
     const sync = (): void => {
       if (this.#trouble.lie !== 'writes') content.sync(0, content.shown.length);
     };
-    return { ...this.#fileOf(content, false), sync: () => this.#call(sync) };
+    return { ...this.#fileOf(content, false), sync: () => this.#call(sync, undefined, asNoRoom) };
   }
 
   #fileOf(content: Content, isSynced: boolean): StorageFile {
@@ -229,12 +240,12 @@ export class SimulatedFiles implements StorageFiles {
 
   #content(name: string): Content {
     const content = this.#directory.names.get(name);
-    if (content === undefined) throw new Error(`ENOENT: ${name}`);
+    if (content === undefined) throw systemError('ENOENT', 'open');
     return content;
   }
 
-  /** `part` is what may have come of the effect when the call does not return, or fails. */
-  #call<T>(effect: () => T, part: () => void = () => undefined): Promise<T> {
+  /** `part` is what may have come of the effect when the call does not return, or fails. Calls that allocate pass `asNoRoom`, as the real ones do. */
+  #call<T>(effect: () => T, part: () => void = () => undefined, toError = (error: unknown) => error): Promise<T> {
     this.calls += 1;
     const { killedAt, failsAt } = this.#trouble;
     if (this.#isKilled || this.calls === killedAt) {
@@ -244,9 +255,7 @@ export class SimulatedFiles implements StorageFiles {
     }
     if (this.calls === failsAt) {
       if (this.#noise.below(2) === 0) part();
-      return Promise.reject(
-        new Error(this.#noise.below(2) === 0 ? 'EIO: i/o error' : 'ENOSPC: no space left on device'),
-      );
+      return Promise.reject(toError(systemError(FAULTS[this.#noise.below(FAULTS.length)] ?? '', 'write')));
     }
     return new Promise((resolve) => resolve(effect()));
   }

@@ -1,13 +1,17 @@
 /** Every failure that an operator can do something about has a sentence; a stack is for a fault of ours, and in a field. */
 import { describe, expect, it } from 'vitest';
-import { NoRoom } from '../../src/adapters/storage/disk-room.ts';
+import { asNoRoom, NoRoom } from '../../src/adapters/storage/disk-room.ts';
+import { errorToSend, receivedError } from '../../src/adapters/storage/tree-thread/sent-error.ts';
 import { CorruptRecord } from '../../src/core/index.ts';
 import { describeFailure, describeStorageFailure } from '../../src/start-failure.ts';
+import { systemError } from '../support/system-error.ts';
 
 const where = { host: '127.0.0.1', port: 80, dataDir: '/data' };
 
-function systemError(code: string, syscall: string, message = `${code}: as the system has it, ${syscall}`): Error {
-  return Object.assign(new Error(message), { code, syscall, errno: -1 });
+/** The errors of the resolver have no number of the system. */
+function failureOf(code: string, syscall: string): Error {
+  if (syscall !== 'getaddrinfo') return systemError(code, syscall);
+  return Object.assign(new Error(`getaddrinfo ${code} db-1`), { code, syscall });
 }
 
 describe('of the system', () => {
@@ -25,7 +29,7 @@ describe('of the system', () => {
     ['EROFS', 'mkdir', /^\/data cannot be used: .*; choose another --data-dir$/],
     ['EISDIR', 'read', /^\/data cannot be used: .*; choose another --data-dir$/],
     ['ENOSPC', 'write', /^there is no disk space left in \/data; free some, or choose another --data-dir$/],
-    ['EDQUOT', 'write', /^there is no disk space left in \/data/],
+    ['EDQUOT', 'write', /^there is no disk space left in \/data within the quota; raise it/],
     ['EFBIG', 'write', /raise the limit \(ulimit -f\) and start again$/],
     [
       'EMFILE',
@@ -36,7 +40,7 @@ describe('of the system', () => {
     ['ENOMEM', 'mmap', /^the system is out of memory: .*; free some and start again$/],
     ['EIO', 'read', /^disk I\/O failed: .*; replace the disk, or choose another --data-dir$/],
   ])('%s in %s', (code, syscall, sentence) => {
-    const { message, fields } = describeFailure(systemError(code, syscall), where);
+    const { message, fields } = describeFailure(failureOf(code, syscall), where);
     expect(message).toMatch(sentence);
     expect(fields).toBeUndefined();
   });
@@ -46,15 +50,30 @@ describe('of the system', () => {
     expect(message).toBe('no permission to listen on 127.0.0.1:45678; choose another with --host or -p');
   });
 
-  it.each(['EXYZ', 'ESTALE', 'E2BIG'])('that nobody thought of, such as %s', (code) => {
+  it.each([
+    ['ENOLCK', 'system error'],
+    ['ESTALE', 'stale file handle'],
+    ['E2BIG', 'argument list too long'],
+  ])('that nobody thought of, such as %s', (code, words) => {
     const { message, fields } = describeFailure(systemError(code, 'frobnicate'), where);
-    expect(message).toBe(`cannot continue: ${code}: as the system has it, frobnicate`);
+    expect(message).toBe(`cannot continue: ${code}: ${words}, frobnicate`);
     expect(fields?.['stack']).toContain('start-failure.test');
   });
 
   it('without words', () => {
-    expect(describeFailure(systemError('EXYZ', 'read', ''), where).message).toBe('cannot continue: EXYZ');
-    expect(describeFailure(systemError('EXYZ', 'read', 'odd'), where).message).toBe('cannot continue: odd (EXYZ)');
+    const saying = (message: string): Error => Object.assign(systemError('E2BIG', 'read'), { message });
+    expect(describeFailure(saying(''), where).message).toBe('cannot continue: E2BIG');
+    expect(describeFailure(saying('odd'), where).message).toBe('cannot continue: odd (E2BIG)');
+  });
+
+  it('a quota as `writeSync` reports it on Node.js 20, after its way from the storage thread', () => {
+    const thrown = Object.assign(systemError('EDQUOT', 'write'), {
+      code: 'UNKNOWN',
+      message: 'UNKNOWN: unknown error, write',
+    });
+    const error = receivedError(structuredClone(errorToSend(asNoRoom(thrown))));
+    expect([error.name, error.message]).toEqual(['NoRoom', 'EDQUOT: disk quota exceeded, write']);
+    expect(describeFailure(error, where).message).toContain('within the quota');
   });
 });
 
@@ -87,10 +106,7 @@ describe('of our own', () => {
 });
 
 it('a disk without room for the first file of the log is told as one', () => {
-  const cause = Object.assign(new Error('ENOSPC: no space left on device, write'), {
-    code: 'ENOSPC',
-    syscall: 'write',
-  });
+  const cause = systemError('ENOSPC', 'write');
   const { message } = describeFailure(new NoRoom(cause.message, { cause }), where);
   expect(message).toBe(`there is no disk space left in ${where.dataDir}; free some, or choose another --data-dir`);
 });

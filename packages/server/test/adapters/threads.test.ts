@@ -34,7 +34,7 @@ describe('reader threads', () => {
     startThread(name, `let ms = 0; performance.now = () => (ms += 1); ${program}`, young);
 
   const refuse = (): never => {
-    throw new Error('EAGAIN');
+    throw Object.assign(new Error('EAGAIN'), { code: 'ERR_WORKER_INIT_FAILED' });
   };
 
   it.for<[string, typeof startThread]>([

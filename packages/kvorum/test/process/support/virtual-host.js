@@ -11,5 +11,8 @@ const { lookup } = dns;
 os.hostname = () => hostname;
 dns.lookup = (name, ...rest) => {
   if (Object.hasOwn(addresses, name)) return lookup(addresses[name], ...rest);
-  setImmediate(rest.at(-1), Object.assign(new Error(`getaddrinfo ENOTFOUND ${name}`), { code: 'ENOTFOUND' }));
+  setImmediate(
+    rest.at(-1),
+    Object.assign(new Error(`getaddrinfo ENOTFOUND ${name}`), { code: 'ENOTFOUND', syscall: 'getaddrinfo' }),
+  );
 };

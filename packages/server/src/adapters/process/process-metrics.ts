@@ -1,12 +1,14 @@
 /**
  * What the process itself says: memory, processor time, its event loop, room on its disk.
  */
-import { statfs } from 'node:fs';
+import path from 'node:path';
 import { performance, PerformanceObserver } from 'node:perf_hooks';
 import type { Clock, Metrics, Timings } from '@kvorum/common';
+import { DATA_PARTS } from '../storage/data-parts.ts';
+import { SpaceMeter } from '../storage/free-space.ts';
 import { LoopWatch } from './loop-watch.ts';
 
-/** The file system of the data directory. Empty until it has been measured. */
+/** The volume of the data directory that has the least free space. Empty until it has been measured. */
 export interface DiskSpace {
   diskFreeBytes?: number;
   diskTotalBytes?: number;
@@ -65,19 +67,19 @@ function watchLoop(metrics: Metrics, clock: Clock, periodMs: number): LoopWatch 
 }
 
 function watchDisk(metrics: Metrics, clock: Clock, periodMs: number, directory: string): DiskSpace {
-  const free = metrics.gauge('disk_free_bytes');
+  const meters = DATA_PARTS.map((part) => new SpaceMeter(path.join(directory, part)));
   const space: DiskSpace = {};
-  const look = (): void => {
-    // What cannot be read stays as it was: a disk that is gone shows elsewhere.
-    statfs(directory, (error, stats) => {
-      if (error === null) {
-        space.diskFreeBytes = stats.bavail * stats.bsize;
-        space.diskTotalBytes = stats.blocks * stats.bsize;
-        free.set(space.diskFreeBytes);
-      }
-      clock.setTimer(periodMs, look);
-    });
+  const look = async (): Promise<void> => {
+    const spaces = await Promise.all(meters.map((meter) => meter.measure()));
+    const [fullest] = spaces.filter((each) => each !== undefined).sort((a, b) => a.freeBytes - b.freeBytes);
+    // A file system that reports no size gets no metric: a zero would raise alerts.
+    if (fullest !== undefined) {
+      space.diskFreeBytes = fullest.freeBytes;
+      space.diskTotalBytes = fullest.totalBytes;
+      metrics.gauge('disk_free_bytes').set(fullest.freeBytes);
+    }
+    clock.setTimer(periodMs, () => void look());
   };
-  look();
+  void look();
   return space;
 }

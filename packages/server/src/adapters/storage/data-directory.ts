@@ -7,12 +7,10 @@ import { randomUUID } from 'node:crypto';
 import {
   closeSync,
   linkSync,
-  mkdirSync,
   openSync,
   readFileSync,
   realpathSync,
   renameSync,
-  statfsSync,
   statSync,
   unlinkSync,
   writeFileSync,
@@ -22,7 +20,10 @@ import { START_BYTES } from './ballast.ts';
 import { isOutOfDescriptors } from './descriptors.ts';
 import { DirectoryUnusable } from './directory-unusable.ts';
 import { refuseOtherFormats } from './format-file.ts';
+import { SpaceMeter } from './free-space.ts';
 import { removeSpareFiles } from './start-space.ts';
+import { makeDirectory } from './sync-directory.ts';
+import { isOutOfSpace, systemErrorOf } from './system-error.ts';
 
 export { DirectoryUnusable };
 
@@ -46,6 +47,7 @@ export interface DataDirectory {
 /** Creates the directory if need be. Throws {@link DirectoryInUse}, {@link DirectoryUnusable} or UnknownFormat. */
 export function claimDirectory(directory: string): DataDirectory {
   try {
+    checkPath(directory);
     makeDirectory(directory);
     // Before the lock: a directory of another version stays untouched.
     refuseOtherFormats(directory);
@@ -76,11 +78,8 @@ export function claimDirectory(directory: string): DataDirectory {
 /** File systems of the kernel's own: some take directories, none keeps files. Memory at /dev/shm does, until the machine stops. */
 const SYSTEM_DIRECTORIES = /^\/(?:proc|sys|dev(?!\/shm\/))(?:\/|$)/;
 
-/**
- * Makes the directories that are missing, one by one from the top. Not with `recursive`: below /proc, where a directory that
- * is there refuses a new one as if itself were missing, that tries the same two directories for ever.
- */
-function makeDirectory(directory: string): void {
+/** Throws {@link DirectoryUnusable} for a path that cannot become a data directory. */
+function checkPath(directory: string): void {
   const missing: string[] = [];
   let existing = directory;
   // On Windows even the root may be missing, as that of a drive that is not connected.
@@ -95,23 +94,10 @@ function makeDirectory(directory: string): void {
   if (!statSync(existing).isDirectory()) {
     throw new DirectoryUnusable(unusable(directory, `${existing} is not a directory`));
   }
-  for (const name of missing) {
-    existing = path.join(existing, name);
-    makeOne(existing);
-  }
 }
 
 function isThere(file: string): boolean {
   return statSync(file, { throwIfNoEntry: false }) !== undefined;
-}
-
-function makeOne(directory: string): void {
-  try {
-    mkdirSync(directory, { mode: 0o700 });
-  } catch (error) {
-    // Another server made it meanwhile.
-    if ((error as NodeJS.ErrnoException).code !== 'EEXIST' || !statSync(directory).isDirectory()) throw error;
-  }
 }
 
 /** A start begins new files before it can say that there is no room for them. */
@@ -127,14 +113,13 @@ function checkRoom(directory: string): void {
 }
 
 function freeBytesIn(directory: string): number {
-  const { bavail, bsize, blocks } = statfsSync(directory);
   // Some network file systems report no size.
-  return blocks === 0 ? Infinity : bavail * bsize;
+  return new SpaceMeter(directory).measureBlocking()?.freeBytes ?? Infinity;
 }
 
 /** What an operator can do about it; undefined when that is not known. */
 function describeFault(directory: string, error: NodeJS.ErrnoException): string | undefined {
-  switch (error.code) {
+  switch (systemErrorOf(error).code) {
     case 'EACCES':
     case 'EPERM':
       if (error.syscall === 'link') return unusable(directory, 'its file system has no hard links');
@@ -144,8 +129,9 @@ function describeFault(directory: string, error: NodeJS.ErrnoException): string 
     case 'EROFS':
       return unusable(directory, 'its file system is read-only');
     case 'ENOSPC':
-    case 'EDQUOT':
       return unusable(directory, 'there is no disk space left', 'free some disk space');
+    case 'EDQUOT':
+      return unusable(directory, 'the disk quota is exceeded', 'raise the quota, free some disk space');
     case 'ENOENT':
     case 'ENOTDIR':
     case 'EISDIR':
@@ -191,8 +177,8 @@ function lockDirectory(directory: string): () => void {
   const lock = path.join(directory, 'LOCK');
   const own = path.join(directory, `LOCK.${process.pid}.${randomUUID()}`);
   const content = JSON.stringify({ pid: process.pid, startedAt: startOf(process.pid) } satisfies Owner);
-  writeFileSync(own, content);
   try {
+    writeMakingRoom(directory, () => writeFileSync(own, content));
     for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt += 1) {
       if (link(own, lock)) return () => releaseLock(lock, content);
       const owner = readLock(lock);
@@ -204,6 +190,17 @@ function lockDirectory(directory: string): () => void {
     removeIfThere(own);
   }
   throw new DirectoryInUse(beingClaimed(directory));
+}
+
+/** A quota is invisible to `checkRoom`, and shows only when a write fails. */
+function writeMakingRoom(directory: string, write: () => void): void {
+  try {
+    write();
+  } catch (error) {
+    if (!isOutOfSpace(error) || runningOwner(directory) !== undefined) throw error;
+    removeSpareFiles(directory);
+    write();
+  }
 }
 
 function beingClaimed(directory: string): string {

@@ -9,6 +9,7 @@ import { readdir, stat } from 'node:fs/promises';
 import path from 'node:path';
 import { DATA_PARTS } from './data-parts.ts';
 import { DirectoryUnusable } from './directory-unusable.ts';
+import { systemErrorOf } from './system-error.ts';
 
 /** Any other error, such as a lack of file descriptors, says nothing about the directory. */
 const GONE_CODES = ['ENOENT', 'ENOTDIR', 'ESTALE'];
@@ -51,6 +52,6 @@ async function fateOf(part: string, inode: bigint | undefined): Promise<string |
     // A listing may miss both the old and the new file of a rotation, so only a second one counts.
     return (await hasOpenFile(part)) || (await hasOpenFile(part)) ? undefined : 'emptied';
   } catch (error) {
-    return GONE_CODES.includes((error as NodeJS.ErrnoException).code ?? '') ? 'removed' : undefined;
+    return GONE_CODES.includes(systemErrorOf(error).code ?? '') ? 'removed' : undefined;
   }
 }

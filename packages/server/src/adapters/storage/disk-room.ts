@@ -3,16 +3,16 @@
  * more than that it takes long.
  */
 import type { Clock } from '@kvorum/common';
+import { isOutOfSpace, systemErrorOf } from './system-error.ts';
 
 /** Nothing of a write was made, since there is no room for it. */
 export class NoRoom extends Error {
   override readonly name = 'NoRoom';
 }
 
-/** What a write failed for, as NoRoom if it was that. */
+/** Turns the error of a full disk or an exceeded quota into NoRoom, and returns any other unchanged. */
 export function asNoRoom(error: unknown): unknown {
-  const { code, message } = error as NodeJS.ErrnoException;
-  return code === 'ENOSPC' || code === 'EDQUOT' ? new NoRoom(message, { cause: error }) : error;
+  return isOutOfSpace(error) ? new NoRoom(systemErrorOf(error).message, { cause: error }) : error;
 }
 
 export class DiskRoom {
@@ -55,7 +55,7 @@ export class DiskRoom {
         return result;
       } catch (error) {
         if (!(error instanceof NoRoom)) throw error;
-        this.#isOverQuota = (error.cause as NodeJS.ErrnoException | undefined)?.code === 'EDQUOT';
+        this.#isOverQuota = systemErrorOf(error.cause ?? error).code === 'EDQUOT';
       }
       if (await this.#makeRoom()) continue;
       if (!isWaiting) this.#count(1);

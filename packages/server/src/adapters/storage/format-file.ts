@@ -2,7 +2,7 @@
  * The format of a data directory, in a file of its own that people can read. Looked at before anything else is opened, so that
  * what another version wrote is never taken for something else.
  */
-import { closeSync, existsSync, fsyncSync, openSync, readFileSync, renameSync, writeSync } from 'node:fs';
+import { closeSync, existsSync, fsyncSync, openSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { UnknownFormat } from '../../core/index.ts';
 import { NEWEST_VERSION, OLDEST_VERSION } from '../../core/versions/cluster-version.ts';
@@ -138,7 +138,7 @@ function writeFormat(directory: string, format: number): void {
   const file = path.join(directory, NAME);
   const fresh = `${file}.new`;
   const descriptor = openSync(fresh, 'w', 0o600);
-  writeSync(descriptor, `${format}\n`);
+  writeFileSync(descriptor, `${format}\n`);
   fsyncSync(descriptor);
   closeSync(descriptor);
   renameSync(fresh, file);

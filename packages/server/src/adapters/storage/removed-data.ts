@@ -9,6 +9,7 @@ import { DATA_PARTS, namesIn } from './data-parts.ts';
 import { STORAGE_FILE, unusedName } from './set-aside.ts';
 import type { Storages } from './storages.ts';
 import { syncDirectory, syncPathBlocking } from './sync-directory.ts';
+import { systemErrorOf } from './system-error.ts';
 
 /** Holds the copy until it is complete, so that a crash leaves no `removed-N` with files missing. */
 const PARTIAL_COPY = 'removed-partial';
@@ -26,7 +27,7 @@ export function fileDisposal(
       try {
         copyAtomically(directory, copy);
       } catch (error) {
-        const cause = `cannot set it aside in ${copy}: ${(error as Error).message}`;
+        const cause = `cannot set it aside in ${copy}: ${systemErrorOf(error).message}`;
         const remedy = 'the node keeps it and retries; make room, or move the data directory away and restart the node';
         logger.error(`${risk}; ${cause}; ${remedy}`, { event: 'data.kept' });
         return false;

@@ -2,10 +2,10 @@
  * Moves the log and the state of a data directory out of the way, without copying and without deleting anything. A part that is a
  * mount point or a symbolic link stays where it is, so that the node keeps using that disk: its files move into a folder inside it.
  */
-import { existsSync, mkdirSync, readdirSync, renameSync, rmdirSync } from 'node:fs';
+import { existsSync, readdirSync, renameSync, rmdirSync } from 'node:fs';
 import path from 'node:path';
 import { isLink, namesIn } from './data-parts.ts';
-import { syncDirectory } from './sync-directory.ts';
+import { makeDirectory, syncDirectory } from './sync-directory.ts';
 
 /** The log comes first: without it the node refuses to start, however much of the state is left after an interruption. */
 const PARTS = ['log', 'state'];
@@ -18,7 +18,7 @@ export function setPartsAside(directory: string): string[] {
   const parts = PARTS.map((name) => path.join(directory, name)).filter((part) => existsSync(part));
   const name = unusedName('damaged', [directory, ...parts]);
   const common = path.join(directory, name);
-  mkdirSync(common, { mode: 0o700 });
+  makeDirectory(common);
   const inside: string[] = [];
   for (const part of parts) if (!moveDirectory(part, common)) inside.push(moveFiles(part, name));
   const isUsed = readdirSync(common).length > 0;
@@ -52,7 +52,7 @@ function moveDirectory(part: string, into: string): boolean {
 /** Returns the new folder. Oldest first, so that an interruption never leaves an older log or journal that looks complete. */
 function moveFiles(part: string, name: string): string {
   const folder = path.join(part, name);
-  mkdirSync(folder, { mode: 0o700 });
+  makeDirectory(folder);
   const files = namesIn(part).filter((file) => STORAGE_FILE.test(file));
   for (const file of files.sort()) renameSync(path.join(part, file), path.join(folder, file));
   syncDirectory(folder);

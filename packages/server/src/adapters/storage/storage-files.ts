@@ -1,14 +1,14 @@
 /**
  * What storage asks of the file system: few calls, so that a test can stand in for it and know what a power failure leaves of each.
  */
-import { constants, existsSync, mkdirSync, openSync, readSync } from 'node:fs';
+import { constants, existsSync, openSync, readSync } from 'node:fs';
 import { readdir } from 'node:fs/promises';
 import path from 'node:path';
 import { CorruptRecord } from '../../core/index.ts';
 import { asNoRoom } from './disk-room.ts';
 import type { FileCalls, OpenFile } from './file-calls.ts';
 import { pooledCalls } from './file-calls.ts';
-import { canSyncDirectories, syncDirectory, syncPath } from './sync-directory.ts';
+import { canSyncDirectories, makeDirectory, syncPath } from './sync-directory.ts';
 
 /** The files of one directory. Every call rejects with the system's error. */
 export interface StorageFiles {
@@ -65,9 +65,7 @@ const PIECES_AT_ONCE = 64;
 
 /** The files of a real directory, which is made if it is missing. */
 export function openFiles(directory: string, calls = pooledCalls): StorageFiles {
-  mkdirSync(directory, { recursive: true, mode: 0o700 });
-  // Also if it was there: who made it may have been killed before it did this.
-  syncDirectory(path.dirname(directory));
+  makeDirectory(directory);
   return filesOf(directory, calls);
 }
 

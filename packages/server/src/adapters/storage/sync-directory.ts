@@ -1,4 +1,5 @@
-import { closeSync, fsyncSync, openSync } from 'node:fs';
+import { closeSync, existsSync, fsyncSync, mkdirSync, openSync, statSync } from 'node:fs';
+import path from 'node:path';
 import { pooledCalls } from './file-calls.ts';
 
 /**
@@ -15,6 +16,30 @@ export function canSyncDirectories(): boolean {
  */
 export function syncDirectory(directory: string): void {
   if (canSyncDirectories()) syncPathBlocking(directory, 'r');
+}
+
+/** A parent that this user may not read, or that is on a read-only or special file system, cannot be synced. */
+const CANNOT_SYNC_PARENT = ['EACCES', 'EPERM', 'EROFS', 'EINVAL', 'ENOTSUP', 'ENOSYS'];
+
+/**
+ * Creates a private directory and its missing ancestors, and syncs each in its parent. An existing directory is synced too, because its
+ * creator may have been killed first. `mkdir` with `recursive` would report a quota as ENOENT, and never returns below /proc.
+ * @internal
+ */
+export function makeDirectory(directory: string): void {
+  const parent = path.dirname(directory);
+  if (parent !== directory && !existsSync(parent)) makeDirectory(parent);
+  try {
+    if (statSync(directory, { throwIfNoEntry: false })?.isDirectory() !== true) mkdirSync(directory, { mode: 0o700 });
+  } catch (error) {
+    // Another process may have created it meanwhile.
+    if ((error as NodeJS.ErrnoException).code !== 'EEXIST' || !statSync(directory).isDirectory()) throw error;
+  }
+  try {
+    syncDirectory(parent);
+  } catch (error) {
+    if (!CANNOT_SYNC_PARENT.includes((error as NodeJS.ErrnoException).code ?? '')) throw error;
+  }
 }
 
 export function syncPathBlocking(target: string, flags: 'r' | 'r+'): void {

@@ -3,8 +3,8 @@
  *
  * State: the last measurement, less the WAL bytes written since. Invariant: the reserve is at most a tenth of the volume.
  */
-import { statfs } from 'node:fs/promises';
 import { START_BYTES } from './ballast.ts';
+import { SpaceMeter } from './free-space.ts';
 
 const MIB = 1024 * 1024;
 const RESERVE_SHARE_MAX = 1 / 10;
@@ -24,6 +24,7 @@ export interface TreeSpace {
 
 export class Volume implements TreeSpace {
   readonly directory: string;
+  readonly meter: SpaceMeter;
   /** Both are Infinity on a file system that reports no size. */
   totalBytes = Infinity;
   #freeBytes = Infinity;
@@ -36,6 +37,7 @@ export class Volume implements TreeSpace {
 
   constructor(directory: string) {
     this.directory = directory;
+    this.meter = new SpaceMeter(directory);
   }
 
   get freeBytes(): number {
@@ -65,10 +67,10 @@ export class Volume implements TreeSpace {
   /** Keeps the last figures if the directory cannot be read; the probes report that. */
   async measure(): Promise<void> {
     const [chargedBytes, heldBytes] = [this.#chargedBytes, this.heldBytes()];
-    const stats = await statfs(this.directory).catch(() => undefined);
-    if (stats === undefined || stats.blocks === 0) return;
-    this.totalBytes = stats.blocks * stats.bsize;
+    const space = await this.meter.measure();
+    if (space === undefined) return;
+    this.totalBytes = space.totalBytes;
     // What was charged during the call may be missing from its result, and stays deducted.
-    this.#freeBytes = stats.bavail * stats.bsize + Math.max(heldBytes, this.heldBytes()) + chargedBytes;
+    this.#freeBytes = space.freeBytes + Math.max(heldBytes, this.heldBytes()) + chargedBytes;
   }
 }

@@ -10,7 +10,7 @@ import { blockOf } from '../../../src/adapters/storage/lsm-tree/block.ts';
 import type { TreeOptions } from '../../../src/adapters/storage/lsm-tree/lsm-tree.ts';
 import { LsmTree } from '../../../src/adapters/storage/lsm-tree/lsm-tree.ts';
 import type { Lie, Trouble } from '../simulated-files.ts';
-import { SimulatedDirectory, SimulatedFiles } from '../simulated-files.ts';
+import { isInjected, SimulatedDirectory, SimulatedFiles } from '../simulated-files.ts';
 import { allKeys, contentOf, name, someRecords, withRecords } from './tree-model.ts';
 
 const { chosen: seeds, meta } = sampleOf('seeds of LSM tree crashes', seedsUpTo(2200), { quick: 16 });
@@ -31,7 +31,7 @@ async function live(seed: number, lie?: Lie): Promise<void> {
     const ended = Promise.race([failed, files.killed]).then((): 'ended' => 'ended');
     const attempt = <T>(work: Promise<T>): Promise<T | 'ended'> =>
       Promise.race([work, ended]).catch((error: Error): 'ended' => {
-        if (!/^(EIO|ENOSPC)/.test(error.message)) throw error;
+        if (!isInjected(error)) throw error;
         return 'ended';
       });
     const options = {

@@ -13,6 +13,7 @@ import type { StateSnapshot } from '../../../src/core/index.ts';
 import { SimulatedDirectory, SimulatedFiles } from '../simulated-files.ts';
 import { keyOf, numbers } from './counted-tree.ts';
 import { allKeys, contentOf } from './tree-model.ts';
+import { systemError } from '../../support/system-error.ts';
 
 const KEYS = 300;
 
@@ -32,7 +33,7 @@ class PausingFiles extends SimulatedFiles {
     let isOpen = true;
     return {
       read: (into, position) => {
-        if (!isOpen) throw new Error(`EBADF: ${name}`);
+        if (!isOpen) throw new Error(`${name} cannot be read: ${systemError('EBADF', 'read').message}`);
         view.read(into, position);
       },
       close: () => void (isOpen = false),

@@ -9,6 +9,7 @@ import { NoRoom } from '../../../src/adapters/storage/disk-room.ts';
 import { CorruptRecord, spansOf } from '../../../src/core/index.ts';
 import { SimulatedDirectory } from '../simulated-files.ts';
 import { CountedFiles, keyOf, KIB, numbers, openTree } from './counted-tree.ts';
+import { systemError } from '../../support/system-error.ts';
 
 const KEYS = 3000;
 const longKey = (number: number): Buffer => Buffer.concat([keyOf(number), Buffer.alloc(900)]);
@@ -40,7 +41,7 @@ it('leaves no file when the disk has no room for the temporary one', async () =>
   const make = full.make.bind(full);
   vi.spyOn(full, 'make').mockImplementation(async (name) => {
     const file = await make(name);
-    const error = Object.assign(new Error('full'), { code: 'ENOSPC' });
+    const error = systemError('ENOSPC', 'write');
     return name.endsWith('-index') ? { ...file, write: () => Promise.reject(error) } : file;
   });
   await expect((await openTree(full)).commitInOrder(records())).rejects.toThrow(NoRoom);

@@ -10,6 +10,7 @@ import { CorruptRecord } from '../../../src/core/index.ts';
 import { COLD } from '../../../src/core/storage/cold-read.ts';
 import { CountedFiles, keyOf, KIB, MIB, numbers, openTree } from './counted-tree.ts';
 import { allKeys, contentOf } from './tree-model.ts';
+import { systemError } from '../../support/system-error.ts';
 
 /** Watches the value files. */
 class WatchedFiles extends CountedFiles {
@@ -174,7 +175,7 @@ it('keeps the values of a file that could not be closed', async () => {
   files.make = async (name) => {
     const file = await make(name);
     const isFailing = name.startsWith('values-') && (failures -= 1) >= 0;
-    return isFailing ? { ...file, close: () => Promise.reject(new Error('EIO')) } : file;
+    return isFailing ? { ...file, close: () => Promise.reject(systemError('EIO', 'close')) } : file;
   };
   const tree = await open(files);
   await put(tree, [0, 1]);

@@ -12,7 +12,7 @@ import type { KnownLog } from '../../../src/adapters/storage/write-ahead-log/rec
 import { WriteAheadLog } from '../../../src/adapters/storage/write-ahead-log/write-ahead-log.ts';
 import { GROUPS, LogModel, showStored, someWrites } from './log-model.ts';
 import type { Lie, Trouble } from '../simulated-files.ts';
-import { SimulatedDirectory, SimulatedFiles } from '../simulated-files.ts';
+import { isInjected, SimulatedDirectory, SimulatedFiles } from '../simulated-files.ts';
 
 const SEEDS = 1000;
 const SEGMENT_BYTES = 1024;
@@ -34,7 +34,7 @@ async function live(seed: number, lie?: Lie, Log = WriteAheadLog): Promise<void>
       Promise.race([work, files.killed]).then(
         (result) => (result === 'killed' ? 'ended' : result),
         (error: Error) => {
-          if (!/^(EIO|ENOSPC)/.test(error.message)) throw error;
+          if (!isInjected(error)) throw error;
           return 'ended';
         },
       );

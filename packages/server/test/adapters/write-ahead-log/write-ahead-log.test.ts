@@ -3,12 +3,14 @@ import { asNewerFormat, Noise } from '@kvorum/testing';
 import { beforeEach, describe, expect, it, vi } from 'vitest';
 import type { KnownLog } from '../../../src/adapters/storage/write-ahead-log/recovery.ts';
 import type { LogOptions } from '../../../src/adapters/storage/write-ahead-log/write-ahead-log.ts';
+import { asNoRoom } from '../../../src/adapters/storage/disk-room.ts';
 import { WriteAheadLog } from '../../../src/adapters/storage/write-ahead-log/write-ahead-log.ts';
 import type { LogWrite } from '../../../src/core/index.ts';
 import { CorruptRecord, UnknownFormat } from '../../../src/core/index.ts';
 import { b, entries } from '../../core/values.ts';
 import { showStored } from './log-model.ts';
 import { SimulatedDirectory, SimulatedFiles } from '../simulated-files.ts';
+import { systemError } from '../../support/system-error.ts';
 
 const SEGMENT_BYTES = 1024;
 const noise = new Noise(1);
@@ -178,7 +180,7 @@ describe('room', () => {
   it('that was missing when the next file was made ahead of time is asked for again when that is needed', async () => {
     const files = new SimulatedFiles(new SimulatedDirectory(noise), noise);
     const log = await WriteAheadLog.open(files, { known: undefined, newId: 7, segmentBytes: SEGMENT_BYTES });
-    const create = vi.spyOn(files, 'create').mockRejectedValueOnce(new Error('ENOSPC'));
+    const create = vi.spyOn(files, 'create').mockRejectedValueOnce(asNoRoom(systemError('ENOSPC', 'write')));
     for (let index = 0; index < 50; index += 1) await log.commit([write(1, append(index, `entry-${index}`))]);
     expect(create).toHaveBeenCalled();
   });

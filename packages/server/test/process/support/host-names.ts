@@ -19,10 +19,14 @@ export function underHostNames(settings?: Record<string, string>): ClusterOption
 
 /** Replaces the resolver of the test process until the test ends. `answer` calls `resolve` with whether the name is known. */
 export function mockClientDns(answer: (resolve: (isKnown: boolean) => void) => void): void {
-  const lookup = (_host: string, _options: unknown, done: (error: Error | null, found: dns.LookupAddress[]) => void) =>
+  const lookup = (host: string, _options: unknown, done: (error: Error | null, found: dns.LookupAddress[]) => void) =>
     answer((isKnown) => {
       if (isKnown) done(null, [{ address: '127.0.0.1', family: 4 }]);
-      else done(Object.assign(new Error('not found'), { code: 'ENOTFOUND' }), []);
+      else
+        done(
+          Object.assign(new Error(`getaddrinfo ENOTFOUND ${host}`), { code: 'ENOTFOUND', syscall: 'getaddrinfo' }),
+          [],
+        );
     });
   const systemLookup = dns.lookup;
   const spy = vi.spyOn(dns, 'lookup').mockImplementation((host: string, ...rest: unknown[]) => {

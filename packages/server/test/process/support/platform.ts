@@ -17,7 +17,7 @@ export function asPlatform(platform: NodeJS.Platform): readonly string[] {
     Object.defineProperty(process, 'platform', { value: '${platform}' });
     if (process.platform === 'win32') {
       const refuseDirectory = (fd) => {
-        if (fs.fstatSync(fd).isDirectory()) throw Object.assign(new Error('EPERM: fsync'), { code: 'EPERM', syscall: 'fsync' });
+        if (fs.fstatSync(fd).isDirectory()) throw Object.assign(new Error('EPERM: operation not permitted, fsync'), { errno: -4048, code: 'EPERM', syscall: 'fsync' });
       };
       const { fsyncSync } = fs;
       fs.fsyncSync = (fd) => (refuseDirectory(fd), fsyncSync(fd));

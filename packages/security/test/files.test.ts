@@ -1,0 +1,15 @@
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { expect, it, onTestFinished } from 'vitest';
+import { watchSyncs } from '../../server/test/support/synced-directories.ts';
+import { write } from '../src/files.ts';
+
+it.runIf(process.platform === 'linux')('syncs each new folder and file in its parent', () => {
+  const base = mkdtempSync(path.join(tmpdir(), 'kvorum-files-'));
+  onTestFinished(() => rmSync(base, { recursive: true }));
+  const isDurable = watchSyncs();
+  write(path.join(base, 'a/certs'), { 'ca.key': 'key' });
+  const created = ['a', 'a/certs', 'a/certs/ca.key'];
+  expect(created.filter((name) => isDurable(path.join(base, name)))).toEqual(created);
+});
