@@ -57,6 +57,7 @@ const SLOW_TESTS = [
     'prometheus',
     'protocols',
     'proxies',
+    'real-machines',
     'resources',
     'secured-access',
     'secured-backup',

@@ -6,9 +6,16 @@ import type { GroupId, Layout, NodeId } from '@kvorum/common';
 import type { Client, GroupState, GroupView, NodeAnswer } from '@kvorum/client';
 import { viewGroups } from '@kvorum/client';
 import type { TransactionView } from '@kvorum/client/internal';
-import { stuckIntentText, surveyMembers, viewTransactions } from '@kvorum/client/internal';
+import {
+  clockSkewText,
+  foreseenFaults,
+  stuckIntentText,
+  surveyMembers,
+  viewTransactions,
+} from '@kvorum/client/internal';
 import { diskWarnings } from './cluster/disk-warnings.ts';
 import { viewRisks } from './cluster/risks.ts';
+import { escapeControls } from './terminal-text.ts';
 import type { VersionView } from './version-view.ts';
 import { viewVersions } from './version-view.ts';
 
@@ -27,7 +34,7 @@ export interface ClusterView {
   readonly nodes: readonly NodeView[];
   readonly groups: readonly GroupView[];
   readonly transactions: TransactionView;
-  /** Low disk space, a stuck intent, and the failures that the cluster would not survive or heal. */
+  /** Low disk space, a stuck intent, clock skew, foreseen faults, and the failures that the cluster would not survive or heal. */
   readonly warnings: readonly string[];
 }
 
@@ -61,7 +68,8 @@ export async function viewCluster(client: Client, layout: Layout, options: AskOp
     transactions,
     warnings: [
       ...diskWarnings(answers, groups),
-      ...(stuck === undefined ? [] : [stuck]),
+      ...[stuck, clockSkewText(answers)].filter((warning) => warning !== undefined),
+      ...foreseenFaults(answers).map(escapeControls),
       ...viewRisks(layout, answers, groups),
     ],
   };

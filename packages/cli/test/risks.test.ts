@@ -38,8 +38,12 @@ it('warns of a zone that holds a majority, although all nodes are up', () => {
   expect(risks('abab', [1, 2, 3])).toEqual(['the loss of zone a would cost a quorum (2 groups at risk)']);
 });
 
+it('has no warning for a single node', () => {
+  expect(risks('a', [1])).toEqual([]);
+});
+
 it('warns of too few replicas, and does not count a learner', () => {
-  expect(risks('-', [1])).toEqual(['the loss of n1 would cost a quorum (2 groups at risk)']);
+  expect(risks('--', [1])).toEqual(['the loss of n1 would cost a quorum (2 groups at risk)']);
   const learner = { groups: [{ group: 1, learner: true }] };
   expect(risks('---', [1, 2, 3], { 2: learner })).toEqual([
     'the loss of n1 or n3 would cost a quorum (1 group at risk)',

@@ -60,6 +60,8 @@ export type NodeStatus = {
   readonly changeIdleMs?: number | undefined;
   /** Absent before 0.3.0. */
   readonly transactionAttempts?: TransactionAttempts;
+  /** The faults that the node foresees, each as a sentence with its remedy. Absent before 0.4.0. */
+  readonly warnings?: readonly string[];
   readonly vitals?: Vitals;
   readonly events?: readonly (StatusEvent & { readonly ageMs: number })[];
 };
@@ -72,6 +74,8 @@ export interface PeerStatus {
   readonly leaving: NodeLayout['leaving'];
   readonly suspected: boolean;
   readonly peerProtocol: number | undefined;
+  /** How far the member's wall clock is at least ahead of this node's; negative if it is behind. Absent before cluster version 4. */
+  readonly clockOffsetMs?: number | undefined;
 }
 
 /** A running server that is no member. */

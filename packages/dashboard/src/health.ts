@@ -46,11 +46,11 @@ export function clusterHealth(nodes: readonly NodeView[], groups: readonly Group
   return { level: 'healthy', sentence: sentenceOf(`${up} and ${serving}${moving}`) };
 }
 
-/** An intent locks keys of a group that may itself be available, so it gets a sentence of its own. */
-export function withStuckIntent(health: Health, stuck: string | undefined): Health {
-  if (stuck === undefined) return health;
+/** Adds a sentence about a problem of groups that may themselves be available, such as a stuck intent. */
+export function withWarning(health: Health, warning: string | undefined): Health {
+  if (warning === undefined) return health;
   const level = health.level === 'healthy' ? 'degraded' : health.level;
-  return { level, sentence: `${health.sentence} ${sentenceOf(stuck)}` };
+  return { level, sentence: `${health.sentence} ${sentenceOf(warning)}` };
 }
 
 function faultsOf(nodes: readonly NodeView[]): string[] {

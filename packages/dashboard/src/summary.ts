@@ -4,11 +4,11 @@
  */
 import type { GroupView as GroupDetails, NodeStatus } from '@kvorum/client';
 import { viewGroups } from '@kvorum/client';
-import { stuckIntentText, viewTransactions } from '@kvorum/client/internal';
+import { clockSkewText, stuckIntentText, viewTransactions } from '@kvorum/client/internal';
 import type { Layout, NodeLayout } from '@kvorum/common';
 import { clusterVersionOf, formatAddress } from '@kvorum/common';
 import { vitalsOf } from './activity.ts';
-import { clusterHealth, formingHealth, withStuckIntent } from './health.ts';
+import { clusterHealth, formingHealth, withWarning } from './health.ts';
 import type { TimedAnswer } from './node-poller.ts';
 import { groupsInSync } from './replication.ts';
 import type { ClusterEvent, ClusterView, NodeReport, NodeView } from './view/cluster-view.ts';
@@ -46,10 +46,8 @@ export function summarize({ own, layout, answers, events, nowMs }: Observation):
     return { id, members, inSync, leader, state, ballot, decidedIndex, move: layout.groups[id]?.move };
   });
   const { clusterId, epoch } = layout;
-  const health = withStuckIntent(
-    clusterHealth(nodes, groups),
-    stuckIntentText(viewTransactions(answers, details), details),
-  );
+  const warnings = [stuckIntentText(viewTransactions(answers, details), details), clockSkewText(answers)];
+  const health = warnings.reduce(withWarning, clusterHealth(nodes, groups));
   return { ...base, clusterId, epoch, clusterVersion: clusterVersionOf(layout), health, nodes, groups };
 }
 

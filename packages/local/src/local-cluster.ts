@@ -6,12 +6,13 @@
  * ids are given out in the order of checking in, so a server is started only when the one before it has checked in; no server
  * starts after `stop`.
  */
-import { chmodSync, existsSync, mkdirSync } from 'node:fs';
+import { chmodSync, existsSync } from 'node:fs';
 import { createServer } from 'node:net';
 import path from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Client } from '@kvorum/client';
 import { connect, EventStream } from '@kvorum/client';
+import { makeDirectory } from '@kvorum/server';
 import { describeOwner } from './describe-owner.ts';
 import { ADDED_FOLDERS, mayNeedMigration, NODE_FOLDERS } from './folders.ts';
 import type { ServerProcessOptions } from './server-process.ts';
@@ -241,7 +242,7 @@ function explainEnd(server: ServerProcess): string {
 
 /** Only its owner may look into it, also if an earlier version has made it. */
 function makePrivate(directory: string): void {
-  mkdirSync(directory, { recursive: true, mode: OWNER_ONLY });
+  makeDirectory(directory);
   chmodSync(directory, OWNER_ONLY);
 }
 

@@ -7,6 +7,7 @@ import { parseArgs } from 'node:util';
 import type { Client } from '@kvorum/client';
 import { connect } from '@kvorum/client';
 import { runSession } from '@kvorum/cli';
+import { unblockTerminal } from '@kvorum/server';
 import yoctoSpinner from 'yocto-spinner';
 import type { ControlServer } from './control/control-server.ts';
 import type { LocalClusterOptions } from './local-cluster.ts';
@@ -46,6 +47,8 @@ export async function main(argv: readonly string[]): Promise<number> {
     process.stdout.write(help);
     return 0;
   }
+  // This process restarts the servers and serves the dashboard, also while the terminal takes no output.
+  for (const stream of [process.stdout, process.stderr]) unblockTerminal(stream);
   const status = await run(ports, path.resolve('.kvorum', 'local'), process.stdin.isTTY && process.stdout.isTTY);
   // Whatever standard input may still have to say.
   process.stdin.destroy();

@@ -9,12 +9,12 @@
  * The outcome is recorded inside n1..n3, so removing those folders repeats the migration.
  */
 import { createReadStream, existsSync } from 'node:fs';
-import { mkdir, mkdtemp, readdir, rename, rm, rmdir, writeFile } from 'node:fs/promises';
+import { mkdtemp, readdir, rename, rm, rmdir, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import type { Client } from '@kvorum/client';
 import { ClusterNeverFormed, migrate, MigrationError } from '@kvorum/migrate';
 import type { DataDirectory } from '@kvorum/server';
-import { claimDirectory, DirectoryInUse, syncDirectory } from '@kvorum/server';
+import { claimDirectory, DirectoryInUse, makeDirectory, syncDirectory } from '@kvorum/server';
 import { COMMITTED_FOLDER, NODE_FOLDERS, oldFoldersIn } from './folders.ts';
 
 const STAGING_FOLDER = 'migrating';
@@ -80,9 +80,10 @@ async function hasKeysOfItsOwn(directory: string, host: MigrationHost): Promise<
 
 async function stageAndCommit(directory: string, host: MigrationHost): Promise<void> {
   await discardStaging(directory);
-  await mkdir(path.join(directory, STAGING_FOLDER));
+  makeDirectory(path.join(directory, STAGING_FOLDER));
   // A new name each time, because the servers of a killed run may still be shutting down.
   const staged = await mkdtemp(path.join(directory, STAGING_FOLDER, 'cluster-'));
+  syncDirectory(path.dirname(staged));
   const backup = `${staged}.backup`;
   const keys = await migrate(oldFoldersIn(directory), backup);
   host.notify(`Migrating ${keys} keys of release 0.0 from node-1..3 in ${directory}; those folders are kept`);
@@ -101,7 +102,9 @@ async function publishCommitted(directory: string, host: MigrationHost): Promise
   const taken = names.filter((name) => existsSync(path.join(directory, name)));
   if (taken.length > 0) {
     const aside = await mkdtemp(path.join(directory, 'replaced-'));
+    syncDirectory(directory);
     for (const name of taken) await rename(path.join(directory, name), path.join(aside, name));
+    syncDirectory(aside);
     host.notify(`The previous folders ${taken.join(', ')} were moved to ${aside}`);
   }
   for (const name of names) await rename(path.join(committed, name), path.join(directory, name));

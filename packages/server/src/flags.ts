@@ -7,6 +7,7 @@ import { isIPv4 } from 'node:net';
 import { Command } from 'commander';
 import type { Address, NodeId } from '@kvorum/common';
 import type { LogFormat, LogLevel } from './adapters/logs/log-options.ts';
+import { logOutput } from './adapters/logs/log-output.ts';
 import type { PeerDelay } from './adapters/websocket/delayed-transport.ts';
 import { serverOptions } from './config/options.ts';
 import type { SecurityFlags, SecurityOptions } from './config/security-flags.ts';
@@ -101,13 +102,17 @@ export function parseFlags(argv: readonly string[], env: NodeJS.ProcessEnv = pro
   const command = createCommand().parse(argv);
   let settings: readonly Setting[] = [];
   try {
-    for (const warning of checkUnknownVariables(env)) process.stderr.write(`warning: ${printable(warning)}\n`);
+    for (const warning of checkUnknownVariables(env)) warn(printable(warning));
     settings = applyVariablesAndFile(command, env);
     return combine(command);
   } catch (error) {
     if (!(error instanceof ConfigError)) throw error;
     return command.error([`error: ${error.message}`, ...origins(error.message, settings)].map(printable).join('\n'));
   }
+}
+
+function warn(message: string): void {
+  logOutput().stream.write(`warning: ${message}\n`);
 }
 
 /** A message names flags, though the operator may have set them elsewhere. */
@@ -134,8 +139,8 @@ function combine(command: Command): ServerFlags {
   }
   if (replication % 2 === 0) {
     const odd = replication - 1;
-    process.stderr.write(
-      `warning: --replication ${replication} survives no more failures than ${odd} would, and needs one more node for each write\n`,
+    warn(
+      `--replication ${replication} survives no more failures than ${odd} would, and needs one more node for each write`,
     );
   }
   if (raw.server !== undefined && raw.port !== 0 && raw.server.port === raw.port && raw.server.host === raw.host) {

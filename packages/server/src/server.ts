@@ -71,14 +71,15 @@ const settings = settingsWith({
     httpIdleMs: flags.httpIdleMs ?? defaultTimings.httpIdleMs,
   },
 });
+const metrics = new MetricsRegistry();
 const terminal = process.stderr.isTTY;
 const writer = createLogger({
   level: flags.logLevel,
   format: flags.logFormat === 'auto' ? (terminal ? 'text' : 'json') : flags.logFormat,
   color: terminal && process.env['NO_COLOR'] === undefined && process.env['TERM'] !== 'dumb',
+  droppedLines: metrics.counter('log_lines_dropped_total'),
 });
 const logger = throttledLogger(writer, systemClock, settings.timings.logThrottleMs, settings.limits.loggedSubjectsMax);
-const metrics = new MetricsRegistry();
 /** Until they are there, a connection is told that the node is just starting. */
 const running: {
   security?: NodeSecurity;
@@ -111,8 +112,6 @@ function fail(failure: Failure): void {
   shutdown.fail(failure);
 }
 
-// Whoever reads the log may go away, which is no reason to stop.
-for (const stream of [process.stdout, process.stderr]) stream.on('error', () => undefined);
 signalActions.reload = () => {
   if (running.security !== undefined) void running.security.certificates.reload();
   else logger.info('SIGHUP: ignored; SIGTERM stops the server', { event: 'signal.ignored' });
@@ -195,6 +194,10 @@ async function startServer(flags: ServerFlags, logger: ThrottledLogger): Promise
       settings,
       release: packageVersion(),
       observer: new NodeActivity(systemClock, metrics, processMetrics.disk),
+      warnings: () =>
+        [storages.warning, budget.warning, ...(security?.certificates.warnings ?? [])].filter(
+          (each) => each !== undefined,
+        ),
       onClusterVersion: (version) => {
         raiseDataFormat(directory.path, version.dataFormat);
         ({ dataFormat } = version);
@@ -224,8 +227,8 @@ async function startServer(flags: ServerFlags, logger: ThrottledLogger): Promise
 
 function fullDisk(directory: string): string {
   return (
-    `no disk space left in ${directory}: this node stops writing and other nodes take over leadership; ` +
-    'free some space, and it resumes without a restart'
+    `no disk space left in ${directory}: this node stops writing, and other nodes take over leadership where they can; ` +
+    'free some space or raise the quota, and it resumes without a restart'
   );
 }
 
@@ -286,6 +289,7 @@ async function startWeb(
       createApi: api && ((admit) => api.createNodeApi(apiParts(), admit)),
       pages: pageSources(processMetrics, () => {
         processMetrics.collect();
+        budget.collect();
         running.storages?.collect();
         running.transport?.collect();
         running.node?.collectMetrics();

@@ -97,6 +97,9 @@ function peerPart(message: Exclude<PeerMessage, { type: 'commits' }>, { from, to
     case 'size-request':
     case 'size-reply':
       return part('layout', NO_GROUP, 'disk full');
+    case 'clock-request':
+    case 'clock-reply':
+      return part('heartbeat', NO_GROUP, 'clock probe');
     case 'silence-request':
       return part('heartbeat', NO_GROUP, 'silence request');
     case 'silence-reply':

@@ -22,6 +22,8 @@ type IsCut = (a: NodeId, b: NodeId) => boolean;
 const LINKS_NAMED_MAX = 3;
 
 export function viewRisks(layout: Layout, answers: readonly NodeAnswer[], groups: readonly GroupView[]): string[] {
+  // A single node has no redundancy to lose.
+  if (layout.nodes.length === 1) return [];
   const working = new Set(answers.filter(({ status }) => status?.diskStalled === false).map(({ id }) => id));
   const suspected = new Map(answers.map(({ id, status }) => [id, new Set(status?.suspected)]));
   const isCut: IsCut = (a, b) => suspected.get(a)?.has(b) === true && suspected.get(b)?.has(a) === true;

@@ -104,6 +104,12 @@ export const metricFamilies = {
     help: 'Turns that ran out of time and left some groups to the next turn.',
     labels: {},
   },
+  log_lines_dropped_total: {
+    kind: 'counter',
+    unit: 'none',
+    help: 'Log lines dropped because the terminal or pipe on standard error took no output.',
+    labels: {},
+  },
   // requests
   requests_total: {
     kind: 'counter',
@@ -170,6 +176,12 @@ export const metricFamilies = {
     kind: 'gauge',
     unit: 'seconds',
     help: "Time since the metadata group last confirmed this node's token table.",
+    labels: {},
+  },
+  tokens_expiring: {
+    kind: 'gauge',
+    unit: 'none',
+    help: 'Tokens that clients have used on this node in the last quarter of their lifetime, at most 30 days before their expiry, and that are still valid.',
     labels: {},
   },
   sessions_evicted_total: {
@@ -319,6 +331,12 @@ export const metricFamilies = {
     help: 'Whether the peer is suspected to be down because it does not respond: 1 or 0.',
     labels: { peer: OPEN },
   },
+  peer_clock_offset_seconds: {
+    kind: 'gauge',
+    unit: 'seconds',
+    help: "How far the peer's wall clock is at least ahead of this node's; negative if it is behind. Needs cluster version 4.",
+    labels: { peer: OPEN },
+  },
   suspicions_total: { kind: 'counter', unit: 'none', help: 'Times a peer did not respond in time.', labels: {} },
   heartbeat_round_trip_seconds: {
     kind: 'histogram',
@@ -354,6 +372,18 @@ export const metricFamilies = {
   spares: { kind: 'gauge', unit: 'none', help: 'Spares that self-healing can use.', labels: {} },
   // connections
   client_connections: { kind: 'gauge', unit: 'none', help: 'Open client connections.', labels: {} },
+  connection_slots: {
+    kind: 'gauge',
+    unit: 'none',
+    help: 'Connections that the node admits: the lower of --connections-max and what the limit on open files allows.',
+    labels: {},
+  },
+  connection_slots_used: {
+    kind: 'gauge',
+    unit: 'none',
+    help: 'Connections that count against connection_slots.',
+    labels: {},
+  },
   client_backlog_bytes: {
     kind: 'gauge',
     unit: 'bytes',
@@ -489,6 +519,12 @@ export const metricFamilies = {
     help: 'When the certificate of this node, or the first of its CA certificates, expires, in seconds since the epoch.',
     labels: { certificate: ['node', 'ca'] },
   },
+  tls_certificate_warning_time_seconds: {
+    kind: 'gauge',
+    unit: 'seconds',
+    help: 'When the node begins to warn of that expiry: 30 days before it, or for the last quarter of a shorter lifetime.',
+    labels: { certificate: ['node', 'ca'] },
+  },
   tls_reloads_total: {
     kind: 'counter',
     unit: 'none',
@@ -531,7 +567,7 @@ export const metricFamilies = {
   disk_free_bytes: {
     kind: 'gauge',
     unit: 'bytes',
-    help: 'Free space on the file system of the data directory.',
+    help: 'Free space on the volume of the data directory; the least, if it spans several.',
     labels: {},
   },
   disk_reserve_bytes: {

@@ -19,6 +19,7 @@ import { NodeFitness } from './node-fitness.ts';
 import type { NodeLoop } from './node-loop.ts';
 import { PeerDispatcher } from './peer-dispatch.ts';
 import type { PeerMessage } from './peer-protocol.ts';
+import { ClockWatch } from './peers/clock-watch.ts';
 import { answersByGroup, Heartbeats } from './peers/heartbeats.ts';
 import type { HeartbeatReplies } from './peers/liveness.ts';
 import { PeerLiveness } from './peers/liveness.ts';
@@ -58,6 +59,8 @@ export class HostedGroups implements Member {
   readonly snapshots: ClusterSnapshots;
   /** @internal */
   readonly fitness: NodeFitness;
+  /** @internal */
+  readonly clocks: ClockWatch;
   readonly #ports: HostPorts;
   readonly #options: HostOptions;
   readonly #loop: NodeLoop;
@@ -117,6 +120,7 @@ export class HostedGroups implements Member {
       onUnhosted: options.onLearnt,
     });
 
+    this.clocks = new ClockWatch(clock, logger, { send, layout });
     const heartbeats = new Heartbeats(
       clock,
       logger,
@@ -286,6 +290,7 @@ export class HostedGroups implements Member {
       replicas,
       heartbeats,
       liveness,
+      clocks: this.clocks,
       layouts: this.#layouts,
       router: this.router,
       diskGuard: this.#diskGuard,
@@ -525,6 +530,7 @@ export class HostedGroups implements Member {
     this.#options.peerCommits.save();
     const hungReadMs = this.#hungReadMs;
     const stalled = this.#loop.onHeartbeatRound() || hungReadMs !== undefined;
+    const waitsForSpace = this.#ports.logStorage.isFull && hungReadMs === undefined;
     const hungFlushMs = this.#hungFlushMs;
     const isDiskSound = !stalled && hungFlushMs === undefined;
     this.#isDiskStalled = !isDiskSound || this.#ports.logStorage.isFull;
@@ -551,7 +557,9 @@ export class HostedGroups implements Member {
         this.#hasDelayedRequests ||= leader === this.self && !slowLinks.hasPromptMajority(members, answers);
         answers = slowLinks.withoutFloodedLeader(term.node, members, answers);
       }
-      replica.onHeartbeatRound(answers, stalled, nowMs, delayed);
+      // No other node can take over from a sole member, which still serves reads while it waits for disk space.
+      const keepsLeading = waitsForSpace && replica.hosts.length === 1 && replica.leader === this.self;
+      replica.onHeartbeatRound(answers, stalled && !keepsLeading, nowMs, delayed);
     }
     this.#balancer.onHeartbeatRound();
     this.router.onHeartbeatRound();

@@ -6,6 +6,7 @@ import type { Counter, Gauge, GroupId, Histogram, Layout, Limits, Metrics, NodeI
 import { nodeName } from '@kvorum/common';
 import { GroupMeasures } from './group-measures.ts';
 import type { ElectionCause } from './group-news.ts';
+import type { ClockWatch } from './peers/clock-watch.ts';
 import type { GroupReplica } from './replication/group-replica.ts';
 import type { ElsewhereReason } from './requests/router.ts';
 import { RequestMetrics } from './requests/request-metrics.ts';
@@ -14,6 +15,7 @@ interface MeasuredMember {
   readonly self: NodeId;
   readonly layout: Layout;
   readonly replicas: ReadonlyMap<GroupId, GroupReplica>;
+  readonly clocks: Pick<ClockWatch, 'offsetMsOf'>;
   suspects(node: NodeId): boolean;
 }
 
@@ -37,7 +39,8 @@ export class NodeMeasures {
   readonly syncing: Histogram;
   readonly checkpointDuration: Histogram;
   readonly #groups: GroupMeasures;
-  readonly #suspected = new Map<NodeId, Gauge>();
+  /** The names of the peers that have series. A node that leaves the layout loses them. */
+  #peers: readonly string[] = [];
 
   constructor(metrics: Metrics, limits: Limits) {
     this.metrics = metrics;
@@ -74,17 +77,17 @@ export class NodeMeasures {
   /** Takes the gauges of what is hosted down as it is now. */
   collect(groups: MeasuredMember): void {
     this.#groups.collect(groups.replicas.values(), groups.self, (node) => groups.suspects(node));
-    const peers = groups.layout.nodes.filter(({ id }) => id !== groups.self);
-    for (const { id } of peers) this.#suspectedOf(id);
-    for (const [id, gauge] of this.#suspected) gauge.set(groups.suspects(id) ? 1 : 0);
-  }
-
-  #suspectedOf(node: NodeId): Gauge {
-    let gauge = this.#suspected.get(node);
-    if (gauge === undefined) {
-      gauge = this.metrics.gauge('peer_suspected', { peer: nodeName(node) });
-      this.#suspected.set(node, gauge);
+    for (const peer of this.#peers) {
+      this.metrics.forget('peer_suspected', { peer });
+      this.metrics.forget('peer_clock_offset_seconds', { peer });
     }
-    return gauge;
+    const peers = groups.layout.nodes.filter(({ id }) => id !== groups.self);
+    this.#peers = peers.map(({ id }) => nodeName(id));
+    for (const { id } of peers) {
+      const labels = { peer: nodeName(id) };
+      this.metrics.gauge('peer_suspected', labels).set(groups.suspects(id) ? 1 : 0);
+      const offsetMs = groups.clocks.offsetMsOf(id);
+      if (offsetMs !== undefined) this.metrics.gauge('peer_clock_offset_seconds', labels).set(offsetMs / 1000);
+    }
   }
 }

@@ -55,6 +55,8 @@ export interface NodeOptions extends FormationOptions {
   readonly release?: string;
   /** @internal */
   readonly observer?: NodeObserver;
+  /** The faults that the adapters foresee, for the status. @internal */
+  readonly warnings?: () => readonly string[];
   /** Default: `defaultSettings`. */
   readonly settings?: Settings;
   /** The replication protocols that groups may use. Default: all built-in protocols. */

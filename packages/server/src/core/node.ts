@@ -242,7 +242,8 @@ export class NodeCore {
       security: this.#access.status,
     };
     const status = nodeStatus(this.#local, this.#options, this.#gateway, transport, resources);
-    return { ...status, ...this.#control.status, ...this.#options.observer?.status() };
+    const warnings = [...(this.#options.warnings?.() ?? []), ...this.#access.warnings];
+    return { ...status, warnings, ...this.#control.status, ...this.#options.observer?.status() };
   }
 
   /** Updates the gauges. */

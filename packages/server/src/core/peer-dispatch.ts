@@ -11,6 +11,7 @@ import type { LayoutManager } from './membership/layout-manager.ts';
 import type { RebuildGuard } from './membership/rebuild-guard.ts';
 import type { CommitCount, PeerMessage } from './peer-protocol.ts';
 import { decodePeerFrame, SNAPSHOT_WINDOW } from './peer-protocol.ts';
+import type { ClockWatch } from './peers/clock-watch.ts';
 import type { Heartbeats } from './peers/heartbeats.ts';
 import type { PeerLiveness } from './peers/liveness.ts';
 import type { GroupReplica } from './replication/group-replica.ts';
@@ -27,6 +28,7 @@ export interface PeerHandlers {
   readonly replicas: ReadonlyMap<GroupId, GroupReplica>;
   readonly heartbeats: Heartbeats;
   readonly liveness: PeerLiveness;
+  readonly clocks: ClockWatch;
   readonly layouts: LayoutManager;
   readonly router: Router;
   readonly diskGuard: DiskGuard;
@@ -98,6 +100,7 @@ export class PeerDispatcher {
         return;
       case 'heartbeat-reply':
         liveness.onReply(from, message);
+        this.#handlers.clocks.onHeartbeat(from);
         if (message.epoch > layouts.current.epoch) this.#handlers.send(from, { type: 'layout-request' });
         return;
       case 'commits':
@@ -135,6 +138,12 @@ export class PeerDispatcher {
         return;
       case 'disk-space':
         this.#handlers.diskGuard.onReport(from, message);
+        return;
+      case 'clock-request':
+        this.#handlers.clocks.onRequest(from, message);
+        return;
+      case 'clock-reply':
+        this.#handlers.clocks.onReply(from, message);
         return;
       case 'size-request':
         this.#handlers.rebuildGuard.onRequest(from, message);

@@ -75,6 +75,9 @@ export type PeerMessage =
       readonly epoch: number;
       readonly groups: readonly { readonly group: GroupId; readonly bytes: number }[];
     }
+  /** Asks for the receiver's wall clock; the reply repeats `probe`. Both need cluster version 4. See clock-watch.ts. */
+  | { readonly type: 'clock-request'; readonly probe: number }
+  | { readonly type: 'clock-reply'; readonly probe: number; readonly wallMs: number }
   /** Are you there? To every peer, each round. */
   | { readonly type: 'heartbeat-request'; readonly round: number }
   /**
@@ -182,6 +185,8 @@ const kinds = [
   'snapshot-changes',
   // A `forward-as` whose request also has an author. It needs cluster version 3.
   'forward-by',
+  'clock-request',
+  'clock-reply',
 ] as const;
 
 /** How often a node can be started, far beyond any that is. */
@@ -237,6 +242,12 @@ export function writePeerMessage(writer: Writer, message: PeerMessage): void {
       return;
     case 'pin':
       writePinMessage(writer, message.body);
+      return;
+    case 'clock-request':
+      writer.uint(message.probe);
+      return;
+    case 'clock-reply':
+      writer.uint(message.probe).uint(message.wallMs);
       return;
     case 'size-request':
       writer.uint(message.shortage);
@@ -336,6 +347,10 @@ function readPeerMessage(reader: Reader, before: readonly GroupHeartbeat[]): Pee
       return { type };
     case 'disk-space':
       return { type, isLow: reader.bool(), isBacklogged: reader.bool(), spareBytes: reader.uint() };
+    case 'clock-request':
+      return { type, probe: reader.uint() };
+    case 'clock-reply':
+      return { type, probe: reader.uint(), wallMs: reader.uint() };
     case 'size-request':
       return { type, shortage: reader.uint() };
     case 'size-reply':

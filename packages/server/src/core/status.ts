@@ -52,6 +52,7 @@ export function nodeStatus(
       leaving: entry.leaving,
       suspected: groups.suspects(entry.id),
       peerProtocol: transport.protocolVersionOf?.(entry.id) || undefined,
+      clockOffsetMs: groups.clocks.offsetMsOf(entry.id),
     })),
     heartbeatDelayMs: groups?.heartbeatDelayMs,
     diskStalled: groups?.isDiskStalled ?? false,

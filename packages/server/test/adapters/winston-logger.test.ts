@@ -9,7 +9,10 @@ function written(options: Record<string, unknown>, calls: string): string {
     const logger = createLogger(${JSON.stringify({ level: 'info', color: false, ...options })});
     ${calls}
     logger.end(() => process.exit());`;
-  const { stdout, stderr } = spawnSync(process.execPath, ['--input-type=module', '-e', script], { encoding: 'utf8' });
+  const { stdout, stderr } = spawnSync(process.execPath, ['--input-type=module', '-e', script], {
+    encoding: 'utf8',
+    maxBuffer: 2 ** 26,
+  });
   expect(stdout).toBe('');
   return stderr;
 }
@@ -77,4 +80,21 @@ it('control characters in a message or field can neither forge a line nor drive 
   const line = written({ format: 'json' }, calls);
   expect(line).toMatch(/^[ -~é]+\n$/);
   expect(JSON.parse(line)).toMatchObject({ message, peer: message });
+});
+
+it('drops the lines beyond its backlog, and reports how many once the reader has caught up', () => {
+  // A corked stream queues like one whose reader has stopped.
+  const calls = `await new Promise(setImmediate);
+    process.stderr.cork();
+    for (let line = 0; line < 3000; line += 1) logger.info('x'.repeat(1000));
+    process.stderr.uncork();
+    await new Promise((done) => process.stderr.write('', done));
+    logger.info('last');`;
+  const lines = written({ format: 'json' }, calls).trim().split('\n');
+  const kept = lines.length - 2;
+  expect(kept).toBeLessThan(1100);
+  expect(lines.slice(kept).map((line) => JSON.parse(line) as unknown)).toMatchObject([
+    { level: 'warn', event: 'log.dropped', dropped: 3000 - kept },
+    { message: 'last' },
+  ]);
 });

@@ -53,6 +53,8 @@ const message: fc.Arbitrary<PeerMessage> = fc.oneof(
   }),
   fc.record({ type: type('disk-full') }),
   fc.record({ type: type('disk-space'), isLow: fc.boolean(), isBacklogged: fc.boolean(), spareBytes: fc.nat() }),
+  fc.record({ type: type('clock-request'), probe: uint }),
+  fc.record({ type: type('clock-reply'), probe: uint, wallMs: uint }),
   fc.record({ type: type('size-request'), shortage: uint }),
   fc.record({
     type: type('size-reply'),
@@ -109,7 +111,7 @@ describe('peer messages', () => {
       expect(decodePeerFrame(encode(sent))).toEqual(sent);
     });
     fc.assert(property, { seed: 20260101, numRuns: 400 });
-    expect(seen.size).toBe(20);
+    expect(seen.size).toBe(22);
   });
 
   it('read the same whatever their sender said before, and keep what it says again', () => {

@@ -401,6 +401,8 @@ export function peerMessage(target: Target, from: NodeId, incarnation: number): 
     spare: () => ({ spare: { instance: 'other', address: at(5), zone: 'a' } }),
     'disk-full': () => ({}),
     'disk-space': () => ({ isLow: false, isBacklogged: false, spareBytes: 2 ** 29 }),
+    'clock-request': () => ({ probe: 1 }),
+    'clock-reply': () => ({ probe: 1, wallMs: 1 }),
     'size-request': () => ({ shortage: 1 }),
     'size-reply': () => ({ shortage: 1, epoch: 1, groups: [{ group: 1, bytes: 0 }] }),
     pin: () => ({

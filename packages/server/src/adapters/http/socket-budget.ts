@@ -15,6 +15,8 @@ import type { CancelTimer, Clock, Counter, Gauge, Metrics, Settings } from '@kvo
 /** Not accepted at all: tables, journals, log segments, outgoing peer links and Node.js itself. */
 const RESERVED = { min: 64, share: 1 / 4, max: 1024 };
 const NOT_FOR_CLIENTS = { share: 1 / 4, max: 256 };
+/** The alert KvorumConnectionsNearLimit has the same threshold. */
+const WARNING_SHARE = 0.8;
 const SOCKETS_MIN = 8;
 const UNANSWERED_REQUESTS_MAX = 16;
 
@@ -37,6 +39,8 @@ export class SocketBudget {
   /** The HTTP requests of each connection whose responses have not been sent yet. */
   readonly #unanswered = new WeakMap<Duplex, number>();
   #held = 0;
+  readonly #slots: number;
+  readonly #usedGauge: Gauge;
   readonly #pendingGauge: Gauge;
   readonly #evicted: Readonly<Record<EvictionReason, Counter>>;
 
@@ -48,6 +52,9 @@ export class SocketBudget {
     );
     this.#clock = clock;
     this.#settings = settings;
+    this.#slots = Math.min(settings.limits.clientConnectionsMax, this.clientsMax);
+    metrics.gauge('connection_slots').set(this.#slots);
+    this.#usedGauge = metrics.gauge('connection_slots_used');
     this.#pendingGauge = metrics.gauge('pending_connections');
     const evicted = (reason: EvictionReason): Counter => metrics.counter('connections_evicted_total', { reason });
     this.#evicted = {
@@ -62,6 +69,17 @@ export class SocketBudget {
   /** The descriptors of upgraded connections. */
   get held(): number {
     return this.#held;
+  }
+
+  /** Present while most of the room for clients is taken. */
+  get warning(): string | undefined {
+    if (this.#held <= WARNING_SHARE * this.#slots) return undefined;
+    const limit = this.#slots === this.clientsMax ? 'the limit on open files (ulimit -n)' : '--connections-max';
+    return `${this.#held} of ${this.#slots} connections are in use; share clients, or raise ${limit}`;
+  }
+
+  collect(): void {
+    this.#usedGauge.set(this.#held);
   }
 
   onAccepted(socket: Duplex): void {

@@ -1,11 +1,16 @@
 /**
  * The Logger port on winston: readable lines for people, one JSON object per line for programs; always on stderr.
+ *
+ * State: the number of lines dropped since the last report. Invariant: a reader that has stopped costs a bounded amount of memory.
  */
-import type { LogFields, Logger } from '@kvorum/common';
+import type { Counter, LogFields, Logger } from '@kvorum/common';
 import winston from 'winston';
 import { escapeControls } from './escape-controls.ts';
 import type { LogFormat, LogLevel } from './log-options.ts';
-import { logLevels } from './log-options.ts';
+import { logOutput } from './log-output.ts';
+
+/** Once this much waits for the reader, lines are dropped until it has read all of it. */
+const BACKLOG_BYTES_MAX = 1024 * 1024;
 
 export interface ProcessLogger extends Logger {
   /** Calls back once everything is written. */
@@ -17,19 +22,35 @@ export interface LoggerOptions {
   readonly format: LogFormat;
   /** Only text has colours. */
   readonly color: boolean;
+  readonly droppedLines?: Counter;
 }
 
-export function createLogger({ level, format, color }: LoggerOptions): ProcessLogger {
+export function createLogger({ level, format, color, droppedLines }: LoggerOptions): ProcessLogger {
+  const output = logOutput();
+  const { stream } = output;
   const logger = winston.createLogger({
     level,
     format: format === 'text' ? textFormat(level, color) : jsonFormat(),
-    transports: [new winston.transports.Console({ stderrLevels: [...logLevels] })],
+    transports: [new winston.transports.Stream({ stream })],
   });
   let hasEnded = false;
+  let dropped = 0;
   // winston formats even what it then drops, and throws at what comes after its end.
   const write = (name: LogLevel) => (message: string, fields?: LogFields) => {
+    if (hasEnded || !logger.isLevelEnabled(name)) return;
+    if (dropped > 0 || stream.writableLength > BACKLOG_BYTES_MAX) {
+      droppedLines?.add(1);
+      if ((dropped += 1) === 1) stream.write('', reportDropped);
+      return;
+    }
     // One object: with separate arguments, winston takes the fields for printf values if the message contains a token such as %d.
-    if (!hasEnded && logger.isLevelEnabled(name)) logger.log({ ...fields, level: name, message });
+    logger.log({ ...fields, level: name, message });
+  };
+  const reportDropped = (): void => {
+    const fields = { event: 'log.dropped', dropped };
+    dropped = 0;
+    const message = `${fields.dropped} log lines were dropped, because the terminal or pipe took no output`;
+    write(level === 'error' ? 'error' : 'warn')(message, fields);
   };
   return {
     error: write('error'),
@@ -38,7 +59,7 @@ export function createLogger({ level, format, color }: LoggerOptions): ProcessLo
     debug: write('debug'),
     end: (done) => {
       hasEnded = true;
-      logger.on('finish', done);
+      logger.on('finish', () => output.flush(done));
       logger.end();
     },
   };

@@ -17,6 +17,8 @@ const MIB = 1024 * 1024;
 const MEASURE_INTERVAL_MS = 250;
 /** Writes resume with this share of the reserve free above it. */
 const RESUME_SHARE = 1 / 4;
+/** The node warns below this many reserves of free space, like the alert KvorumDiskNearlyLow, and logs again once it has had more. */
+const NEARLY_LOW = { reserves: 2, endsAtReserves: 2.5 };
 /** A shortage may end with a flush, a smaller WAL or a compaction. Writes are delayed until the free space has settled, or for the grace at most. */
 const SETTLE_MS = 400;
 const GRACE_MS = 2000;
@@ -47,6 +49,7 @@ export class DiskWatch implements DiskSpace {
   readonly #ballast: Ballast;
   readonly #options: WatchOptions;
   #isLow = false;
+  #hasWarned = false;
   #growsFromMs = -Infinity;
   #belowSinceMs: number | undefined;
   #lastChange = { atMs: 0, headroomBytes: Infinity };
@@ -91,6 +94,14 @@ export class DiskWatch implements DiskSpace {
     return this.tree.isBacklogged;
   }
 
+  /** Present while the free space is near the reserve, and writes are not refused yet. */
+  get warning(): string | undefined {
+    const { directory, freeBytes, reserveBytes } = this.#tightest;
+    if (this.#isLow || freeBytes >= NEARLY_LOW.reserves * reserveBytes) return undefined;
+    const effect = `writes may be refused below ${describeBytes(reserveBytes)}`;
+    return `only ${describeBytes(freeBytes)} is free in ${directory}, and ${effect}; delete keys or free disk space`;
+  }
+
   get isLogTight(): boolean {
     return this.log.headroomBytes < Math.min(TIGHT.reserves * this.log.reserveBytes, TIGHT.bytes);
   }
@@ -127,6 +138,12 @@ export class DiskWatch implements DiskSpace {
 
   /** Calls `onMeasured` after each periodic measurement. */
   async start(onMeasured: () => void): Promise<void> {
+    for (const { directory } of this.#volumes.filter(({ meter }) => meter.mayOverstate)) {
+      const cause = 'the program df is missing or failed, so the block size of its file system is unknown';
+      this.#options.logger?.warn(`the free space in ${directory} may be overstated: ${cause}; install df and restart`, {
+        event: 'disk.unmeasured',
+      });
+    }
     // This restores the ballast before replay can take the space that the start was given.
     await this.#check();
     this.#timer = setInterval(() => {
@@ -154,6 +171,7 @@ export class DiskWatch implements DiskSpace {
     const isLow = this.#shouldBeLow();
     if (isLow !== this.#isLow) this.#report(isLow);
     this.#isLow = isLow;
+    this.#warnOnce();
     await this.#growBallast();
   }
 
@@ -179,6 +197,14 @@ export class DiskWatch implements DiskSpace {
     return (
       nowMs - this.#belowSinceMs >= GRACE_MS || (nowMs - this.#lastChange.atMs >= SETTLE_MS && !this.tree.isCompacting)
     );
+  }
+
+  #warnOnce(): void {
+    if (this.freeBytes > NEARLY_LOW.endsAtReserves * this.reserveBytes) this.#hasWarned = false;
+    const warning = this.#hasWarned ? undefined : this.warning;
+    if (warning === undefined) return;
+    this.#hasWarned = true;
+    this.#options.logger?.warn(warning, { event: 'disk.nearly-low' });
   }
 
   #report(isLow: boolean): void {

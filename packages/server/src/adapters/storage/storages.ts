@@ -31,6 +31,8 @@ export interface Storages {
   readonly rebuild: RebuildStorage;
   /** Whether a rebuild is replacing the files of the WAL and the state. @internal */
   readonly isErasing: boolean;
+  /** Present while the free disk space is near the reserve. @internal */
+  readonly warning: string | undefined;
   /** Takes down what is only worth looking at when somebody asks. */
   collect(): void;
   /** Removes what deleted replicas have left in the files. Waits for disk space if it needs some, and `close` waits for it. */
@@ -123,6 +125,9 @@ export async function openStorages(
     },
     get isErasing() {
       return abandoning !== undefined;
+    },
+    get warning() {
+      return disk.warning;
     },
     collect: () => {
       log.collect();

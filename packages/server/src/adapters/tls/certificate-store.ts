@@ -11,8 +11,8 @@ import { stampOf } from './security-file.ts';
 
 const POLL_INTERVAL_MS = 1000;
 const HOUR_MS = 3_600_000;
-const WARN_BEFORE_EXPIRY_MS = 30 * 24 * HOUR_MS;
 const WARN_INTERVAL_MS = 6 * HOUR_MS;
+const KINDS = ['node', 'ca'] as const;
 
 interface StorePorts {
   readonly logger: Logger;
@@ -30,6 +30,7 @@ export class CertificateStore {
   /** Why the files cannot be loaded. It is reported once per change of the files. */
   #failure: string | undefined;
   #reloading = Promise.resolve();
+  #nextReport: NodeJS.Timeout | undefined;
 
   /** `host` is the one that the node advertises. Rejects with `UnusableSecurityFile`. */
   static async open(files: CertificateFiles, host: string, ports: StorePorts): Promise<CertificateStore> {
@@ -43,11 +44,15 @@ export class CertificateStore {
     this.#ports = ports;
     this.#current = loaded;
     this.#loadedStamp = this.#polledStamp = stamp;
-    this.#watchExpiry();
+    this.#reportExpiry();
   }
 
   get current(): Certificates {
     return this.#current;
+  }
+
+  get warnings(): string[] {
+    return KINDS.flatMap((certificate) => this.#expiryWarning(certificate, Date.now()) ?? []);
   }
 
   /** Reloads whether or not the files have changed. Never rejects: the outcome is logged and counted. */
@@ -103,23 +108,33 @@ export class CertificateStore {
     this.#reportExpiry();
   }
 
-  #watchExpiry(): void {
-    this.#reportExpiry();
-    setTimeout(() => this.#watchExpiry(), WARN_INTERVAL_MS).unref();
-  }
-
+  /** Repeats itself periodically, and as soon as a warning is due or a certificate expires. */
   #reportExpiry(): void {
     const { logger, metrics } = this.#ports;
-    const { certFile, caFile } = this.files;
-    const subjects = { node: `the certificate ${certFile}`, ca: `the CA certificate for ${certFile} (${caFile})` };
-    for (const certificate of ['node', 'ca'] as const) {
-      const expiresAtMs = this.#current.expiresAtMs[certificate];
-      metrics.gauge('tls_certificate_expiry_time_seconds', { certificate }).set(expiresAtMs / 1000);
-      const leftMs = expiresAtMs - Date.now();
-      const advice = `at ${new Date(expiresAtMs).toISOString()}; renew it`;
-      if (leftMs < 0) logger.error(`new connections fail: ${subjects[certificate]} expired ${advice}`);
-      else if (leftMs < WARN_BEFORE_EXPIRY_MS) logger.warn(`${subjects[certificate]} expires ${advice}`);
+    const { expiresAtMs, warnsFromMs } = this.#current;
+    const nowMs = Date.now();
+    for (const certificate of KINDS) {
+      metrics.gauge('tls_certificate_expiry_time_seconds', { certificate }).set(expiresAtMs[certificate] / 1000);
+      metrics.gauge('tls_certificate_warning_time_seconds', { certificate }).set(warnsFromMs[certificate] / 1000);
+      const warning = this.#expiryWarning(certificate, nowMs);
+      if (warning !== undefined) logger[nowMs >= expiresAtMs[certificate] ? 'error' : 'warn'](warning);
     }
+    const ahead = [...Object.values(warnsFromMs), ...Object.values(expiresAtMs)].filter((atMs) => atMs > nowMs);
+    const delayMs = Math.min(WARN_INTERVAL_MS, ...ahead.map((atMs) => atMs - nowMs));
+    clearTimeout(this.#nextReport);
+    this.#nextReport = setTimeout(() => this.#reportExpiry(), delayMs).unref();
+  }
+
+  #expiryWarning(certificate: (typeof KINDS)[number], nowMs: number): string | undefined {
+    const { certFile, caFile } = this.files;
+    const { expiresAtMs, warnsFromMs } = this.#current;
+    if (nowMs < warnsFromMs[certificate]) return undefined;
+    const subject =
+      certificate === 'node' ? `the certificate ${certFile}` : `the CA certificate for ${certFile} (${caFile})`;
+    const advice = `at ${new Date(expiresAtMs[certificate]).toISOString()}; renew it`;
+    return nowMs < expiresAtMs[certificate]
+      ? `${subject} expires ${advice}`
+      : `new connections fail: ${subject} expired ${advice}`;
   }
 }
 

@@ -5,6 +5,7 @@ import type { KeyObject } from 'node:crypto';
 import { constants, createPrivateKey, X509Certificate } from 'node:crypto';
 import type { SecureContext, SecureContextOptions } from 'node:tls';
 import { createSecureContext } from 'node:tls';
+import { warningTimeMs } from '../../core/access/expiry-warning.ts';
 import { describeNames, hasPeerName, isValidFor } from './certificate-names.ts';
 import { readSecurityFile, UnusableSecurityFile } from './security-file.ts';
 import { reasonOf } from './tls-errors.ts';
@@ -27,6 +28,8 @@ export interface Certificates {
   readonly relayContext: SecureContext;
   /** `ca` is the earliest expiry among the issuers of the node's certificate. */
   readonly expiresAtMs: { readonly node: number; readonly ca: number };
+  /** When the warnings of each expiry begin. */
+  readonly warnsFromMs: { readonly node: number; readonly ca: number };
 }
 
 const PEM_CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]*(?:-----END CERTIFICATE-----)?/g;
@@ -62,16 +65,24 @@ export async function loadCertificates(files: CertificateFiles, host: string): P
         'the bundle must hold a valid CA of its chain, and the CAs below that one must follow the certificate in its file',
     );
   });
-  const node = Date.parse(certificate.validTo);
-  const ca = issuers.length === 0 ? node : Math.min(...issuers.map((issuer) => Date.parse(issuer.valid_to)));
+  const node = expiryOf(certificate.validFrom, certificate.validTo);
+  const [ca = node] = issuers
+    .map((issuer) => expiryOf(issuer.valid_from, issuer.valid_to))
+    .sort((a, b) => a.atMs - b.atMs);
   return {
     certificate,
     authorities,
     options,
     nodeContext: createSecureContext(options),
     relayContext: createSecureContext(trust),
-    expiresAtMs: { node, ca },
+    expiresAtMs: { node: node.atMs, ca: ca.atMs },
+    warnsFromMs: { node: node.warnsFromMs, ca: ca.warnsFromMs },
   };
+}
+
+function expiryOf(validFrom: string, validTo: string): { atMs: number; warnsFromMs: number } {
+  const atMs = Date.parse(validTo);
+  return { atMs, warnsFromMs: warningTimeMs(Date.parse(validFrom), atMs) };
 }
 
 function flawOf(certificate: X509Certificate, host: string, peerNames?: readonly string[]): string | undefined {

@@ -28,6 +28,7 @@ import type { ClientLink } from '../requests/gateway.ts';
 import type { NodeRecords } from '../storage/storage-ports.ts';
 import { adminAction, AuditLog } from './audit-log.ts';
 import { Authorizer, UNVERIFIABLE } from './authorizer.ts';
+import { ExpiringTokens } from './expiring-tokens.ts';
 import { appliedTable, isTableRequest } from './replicated-table.ts';
 import { isEnforcedIn, TableCopy } from './table-copy.ts';
 import { TableFetcher } from './table-fetcher.ts';
@@ -78,6 +79,7 @@ export class AccessControl {
   readonly #host: AccessHost;
   readonly #copy: TableCopy;
   readonly #authorizer: Authorizer;
+  readonly #expiring: ExpiringTokens;
   readonly #audit: AuditLog;
   readonly #caller: NodeCaller;
   readonly #store: TableStore;
@@ -101,7 +103,8 @@ export class AccessControl {
     this.#security = security;
     this.#host = host;
     this.#copy = copy;
-    this.#authorizer = new Authorizer(clock, security, copy);
+    this.#expiring = new ExpiringTokens(clock, ports.logger, copy);
+    this.#authorizer = new Authorizer(clock, security, copy, this.#expiring);
     this.#audit = new AuditLog(ports, host.metrics, timings);
     const storeHost = {
       table: () => copy.table,
@@ -151,6 +154,13 @@ export class AccessControl {
   collectMetrics(): void {
     const { tokenTableAgeMs } = this.status;
     if (tokenTableAgeMs !== undefined) this.#host.metrics.gauge('token_table_age_seconds').set(tokenTableAgeMs / 1000);
+    if (this.#security !== undefined) this.#host.metrics.gauge('tokens_expiring').set(this.#expiring.count());
+  }
+
+  get warnings(): string[] {
+    const count = this.#expiring.count();
+    const tokens = count === 1 ? 'a token that is in use expires' : `${count} tokens that are in use expire`;
+    return count === 0 ? [] : [`${tokens} soon; see "kvorum token list" and the node's log`];
   }
 
   /** Checks a handshake or an HTTP request. Every role may do both. */

@@ -8,6 +8,7 @@ import { fingerprintOf } from '@kvorum/common/internal';
 import type { SecurityOptions } from '../node-options.ts';
 import type { Refused } from '../replies.ts';
 import { refusal } from '../replies.ts';
+import type { ExpiringTokens } from './expiring-tokens.ts';
 import type { Rank } from './rules.ts';
 import { includes, isWithin, rankFor } from './rules.ts';
 import type { TableCopy } from './table-copy.ts';
@@ -42,12 +43,19 @@ export class Authorizer {
   readonly #clock: Pick<Clock, 'wallMs'>;
   readonly #security: SecurityOptions | undefined;
   readonly #copy: TableCopy;
+  readonly #expiring: ExpiringTokens;
   readonly #initialAdmin: Token | undefined;
 
-  constructor(clock: Pick<Clock, 'wallMs'>, security: SecurityOptions | undefined, copy: TableCopy) {
+  constructor(
+    clock: Pick<Clock, 'wallMs'>,
+    security: SecurityOptions | undefined,
+    copy: TableCopy,
+    expiring: ExpiringTokens,
+  ) {
     this.#clock = clock;
     this.#security = security;
     this.#copy = copy;
+    this.#expiring = expiring;
     this.#initialAdmin =
       security?.initialAdminHash === undefined ? undefined : initialAdmin(security.initialAdminHash, 0);
   }
@@ -103,8 +111,12 @@ export class Authorizer {
       if (this.#copy.table.revoked.includes(fingerprintOf(hash))) return REVOKED;
       return this.#copy.isStale ? UNVERIFIABLE : UNKNOWN;
     }
-    if (token.expiresAtMs === undefined || this.#clock.wallMs() < token.expiresAtMs) return token;
-    return refusal('unauthenticated', `token ${token.name} has expired; ask an admin for a new one`);
+    if (token.expiresAtMs === undefined) return token;
+    const nowMs = this.#clock.wallMs();
+    if (nowMs >= token.expiresAtMs)
+      return refusal('unauthenticated', `token ${token.name} has expired; ask an admin for a new one`);
+    this.#expiring.onUse(token, nowMs);
+    return token;
   }
 
   #authorizeToken({ name, role, prefixes }: Token, body: RequestBody): Refused | undefined {

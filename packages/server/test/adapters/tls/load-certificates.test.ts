@@ -125,7 +125,7 @@ describe('the store', () => {
 
   it('warns of a near expiry, and reports the new expiry after a reload', async () => {
     const [soon, late] = [inDays(3), inDays(90)];
-    const host = await ca.host({ notAfter: soon });
+    const host = await ca.host({ notBefore: inDays(-300), notAfter: soon });
     const { store, logger, metrics } = await open(host);
     const expiry = () => metrics.value('tls_certificate_expiry_time_seconds', { certificate: 'node' });
     expect(expiry()).toBe(Math.floor(soon.getTime() / 1000));
@@ -136,6 +136,17 @@ describe('the store', () => {
       expect.stringContaining(`${host.certFile} expires at`),
       expect.stringMatching(/reloaded the certificates.*trusted CAs: 1/),
     ]);
+  });
+
+  it('warns of a short-lived certificate only in the last quarter of its lifetime', async () => {
+    const host = await ca.host({ notBefore: inDays(-0.7), notAfter: inDays(0.3) });
+    vi.useFakeTimers({ toFake: ['Date', 'setTimeout', 'clearTimeout'] });
+    onTestFinished(() => void vi.useRealTimers());
+    const { store, logger } = await open(host);
+    expect([logger.lines, store.warnings]).toEqual([[], []]);
+    vi.advanceTimersByTime(0.06 * 86_400_000);
+    const warning = expect.stringContaining(`${host.certFile} expires at`) as string;
+    expect([logger.lines, store.warnings]).toEqual([[warning], [warning]]);
   });
 
   async function poll(store: CertificateStore, times: number): Promise<string> {

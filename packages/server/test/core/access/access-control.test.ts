@@ -142,6 +142,20 @@ describe('revocation and expiry', () => {
     expect(bystander.outcome(status)).toBe('status');
   });
 
+  it('get a warning only while a token is in use shortly before it expires', () => {
+    const cluster = formSecured(1);
+    const expiresAtMs = cluster.clock.wallMs() + 8000;
+    for (const name of ['app', 'unused']) manage(cluster, 1, create(name, 'reader', { expiresAtMs }));
+    const warningsAfter = (ms: number) => (cluster.run(ms), cluster.server(1).node.report().warnings);
+    expect(new Caller(cluster, 1, app).outcome(read)).toBe('value');
+    expect(warningsAfter(3000)).toEqual([]);
+    expect(warningsAfter(expiresAtMs - 500 - cluster.clock.wallMs())).toEqual([
+      expect.stringMatching(/^a token that is in use expires soon/),
+    ]);
+    expect(warningsAfter(1000)).toEqual([]);
+    expect(cluster.server(1).log.match(/token \w+ is in use/g)).toEqual(['token app is in use']);
+  });
+
   it('close the connection of a token when it expires', () => {
     const cluster = formSecured(1);
     manage(cluster, 1, create('app', 'reader', { expiresAtMs: cluster.clock.wallMs() + 1000 }));

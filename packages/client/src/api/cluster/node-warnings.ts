@@ -1,0 +1,42 @@
+/**
+ * The warnings that follow from what the nodes report about themselves and about each other's clocks. Stateless.
+ */
+import { nodeName } from '@kvorum/common';
+import type { NodeStatus, PeerStatus } from '@kvorum/common/internal';
+import { CLOCK_OFFSET_MS_MAX, CLOCK_REMEDY, describeClockOffset, fieldsOf } from '@kvorum/common/internal';
+import type { NodeAnswer } from './survey.ts';
+
+type Answers = readonly Pick<NodeAnswer, 'id' | 'status'>[];
+
+/** More clocks than this are counted instead of described. */
+const CLOCKS_NAMED_MAX = 3;
+
+/** The faults that the nodes foresee. Nodes that say the same share a sentence. The text is the nodes' own, and is not escaped. */
+export function foreseenFaults(answers: Answers): string[] {
+  const nodesByText = new Map<string, string[]>();
+  for (const { id, status } of answers)
+    for (const text of listOf(fieldsOf<NodeStatus>(status?.raw).warnings))
+      if (typeof text === 'string') nodesByText.set(text, [...(nodesByText.get(text) ?? []), nodeName(id)]);
+  return [...nodesByText].map(([text, nodes]) => `${nodes.join(', ')}: ${text}`);
+}
+
+/** Names the nodes whose clocks disagree with most of the nodes that have measured them. */
+export function clockSkewText(answers: Answers): string | undefined {
+  const offsetsOf = new Map<unknown, number[]>(answers.map(({ id }) => [id, []]));
+  for (const { status } of answers)
+    for (const { id, clockOffsetMs } of listOf(fieldsOf<NodeStatus>(status?.raw).nodes).map(fieldsOf<PeerStatus>))
+      if (typeof clockOffsetMs === 'number') offsetsOf.get(id)?.push(clockOffsetMs);
+  const skewed = answers.flatMap(({ id }) => {
+    const all = offsetsOf.get(id) ?? [];
+    const large = all.filter((ms) => Math.abs(ms) > CLOCK_OFFSET_MS_MAX).sort((a, b) => Math.abs(a) - Math.abs(b));
+    if (2 * large.length <= all.length) return [];
+    return `the clock of ${nodeName(id)} is ${describeClockOffset(large[0] ?? 0)} other nodes`;
+  });
+  if (skewed.length === 0) return undefined;
+  const facts = skewed.length > CLOCKS_NAMED_MAX ? `the clocks of ${skewed.length} nodes disagree` : skewed.join(', ');
+  return `${facts}; ${CLOCK_REMEDY}`;
+}
+
+function listOf(value: unknown): unknown[] {
+  return Array.isArray(value) ? value : [];
+}

@@ -1,0 +1,42 @@
+/**
+ * The server's standard error, as a stream that never waits for a terminal and whose errors end nothing.
+ *
+ * State: the stream, once it has been asked for.
+ */
+import { spawn } from 'node:child_process';
+import type { Writable } from 'node:stream';
+import { unblockTerminal } from './unblock-terminal.ts';
+
+export interface LogOutput {
+  readonly stream: Writable;
+  /** Calls back once everything written so far has left the process, or has failed to. */
+  flush(done: () => void): void;
+}
+
+let output: LogOutput | undefined;
+
+export function logOutput(): LogOutput {
+  return (output ??= open());
+}
+
+function open(): LogOutput {
+  const { stdout, stderr } = process;
+  for (const stream of [stdout, stderr]) stream.on('error', () => undefined);
+  const relayed = unblockTerminal(stderr) || process.platform === 'win32' ? undefined : relay();
+  return relayed ?? { stream: stderr, flush: (done) => void stderr.write('', done) };
+}
+
+/** Leaves the blocking writes to `cat`, which ends with its input. A blocked thread would keep this process from exiting. */
+function relay(): LogOutput | undefined {
+  // Detached, so that it outlives Ctrl-C and shows the shutdown.
+  const cat = spawn('cat', { stdio: ['pipe', process.stderr, 'ignore'], detached: true });
+  cat.on('error', () => undefined).unref();
+  if (cat.pid === undefined) return undefined;
+  const stream = cat.stdin.on('error', () => undefined);
+  const ended = new Promise((resolve) => cat.once('exit', resolve));
+  const flush = (done: () => void): void => {
+    stream.end();
+    void ended.then(done);
+  };
+  return { stream, flush };
+}
