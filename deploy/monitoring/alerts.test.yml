@@ -504,3 +504,182 @@ tests:
               summary: a1 of kvorum-a cannot refresh its tokens.
               runbook_url: docs/operations/monitoring.md#kvorumtokentablestale
       - { alertname: KvorumTokenTableStale, eval_time: 4m, exp_alerts: [] }
+
+  # The clock of n3 is 5 s ahead for 5 minutes. It finds the others behind, which is no majority.
+  - interval: 1m
+    input_series:
+      - series: kvorum_peer_clock_offset_seconds{job="kvorum-a",instance="a1",peer="n2"}
+        values: 0x8
+      - series: kvorum_peer_clock_offset_seconds{job="kvorum-a",instance="a1",peer="n3"}
+        values: 5x5 0x2
+      - series: kvorum_peer_clock_offset_seconds{job="kvorum-a",instance="a2",peer="n1"}
+        values: 0x8
+      - series: kvorum_peer_clock_offset_seconds{job="kvorum-a",instance="a2",peer="n3"}
+        values: 5x5 0x2
+      - series: kvorum_peer_clock_offset_seconds{job="kvorum-a",instance="a3",peer="n1"}
+        values: -5x5 0x2
+      - series: kvorum_peer_clock_offset_seconds{job="kvorum-a",instance="a3",peer="n2"}
+        values: -5x5 0x2
+    alert_rule_test:
+      - { alertname: KvorumClockSkew, eval_time: 1m, exp_alerts: [] }
+      - alertname: KvorumClockSkew
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: kvorum-a, peer: n3 }
+            exp_annotations:
+              summary: The clock of n3 of kvorum-a is more than 1 s away from most other nodes.
+              runbook_url: docs/operations/monitoring.md#kvorumclockskew
+      - { alertname: KvorumClockSkew, eval_time: 7m, exp_alerts: [] }
+
+  # a1 reaches its reserve after 5 hours, and would be full only after 20. a2 is a small volume with steady use.
+  - interval: 1m
+    input_series:
+      - series: kvorum_disk_free_bytes{job="kvorum-a",instance="a1"}
+        values: 12000-10x100
+      - series: kvorum_disk_reserve_bytes{job="kvorum-a",instance="a1"}
+        values: 9000x100
+      - series: kvorum_disk_free_bytes{job="kvorum-a",instance="a2"}
+        values: 30x100
+      - series: kvorum_disk_reserve_bytes{job="kvorum-a",instance="a2"}
+        values: 6x100
+    alert_rule_test:
+      - { alertname: KvorumDiskFillingUp, eval_time: 55m, exp_alerts: [] }
+      - alertname: KvorumDiskFillingUp
+        eval_time: 90m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: kvorum-a, instance: a1 }
+            exp_annotations:
+              summary: The disk of a1 of kvorum-a will be full within 4 hours.
+              runbook_url: docs/operations/monitoring.md#kvorumdiskfillingup
+
+  # a1 rests near its reserve. a2 reaches it after 19 minutes, and is low from then on. a3 loses half of its space once.
+  - interval: 1m
+    input_series:
+      - series: kvorum_disk_free_bytes{job="kvorum-a",instance="a1"}
+        values: 900x22
+      - series: kvorum_disk_reserve_bytes{job="kvorum-a",instance="a1"}
+        values: 500x22
+      - series: kvorum_disk_free_bytes{job="kvorum-a",instance="a2"}
+        values: 19500-1000x19 500x2
+      - series: kvorum_disk_reserve_bytes{job="kvorum-a",instance="a2"}
+        values: 500x22
+      - series: kvorum_disk_low{job="kvorum-a",instance="a2"}
+        values: 0x18 1x3
+      - series: kvorum_disk_free_bytes{job="kvorum-a",instance="a3"}
+        values: 20000x2 10000x19
+      - series: kvorum_disk_reserve_bytes{job="kvorum-a",instance="a3"}
+        values: 500x22
+    alert_rule_test:
+      - { alertname: KvorumDiskNearlyLow, eval_time: 2m, exp_alerts: [] }
+      - alertname: KvorumDiskNearlyLow
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: kvorum-a, instance: a1 }
+            exp_annotations:
+              summary: The disk of a1 of kvorum-a is about to reach its reserve.
+              runbook_url: docs/operations/monitoring.md#kvorumdisknearlylow
+          - exp_labels: { severity: warning, job: kvorum-a, instance: a2 }
+            exp_annotations:
+              summary: The disk of a2 of kvorum-a is about to reach its reserve.
+              runbook_url: docs/operations/monitoring.md#kvorumdisknearlylow
+      - alertname: KvorumDiskNearlyLow
+        eval_time: 21m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: kvorum-a, instance: a1 }
+            exp_annotations:
+              summary: The disk of a1 of kvorum-a is about to reach its reserve.
+              runbook_url: docs/operations/monitoring.md#kvorumdisknearlylow
+
+  # Both clusters are at the session limit. a evicts sessions after 1 minute, b after 5.
+  - interval: 1m
+    input_series:
+      - series: kvorum_sessions{job="kvorum-a",instance="a1"}
+        values: 10000x12
+      - series: kvorum_sessions_evicted_total{job="kvorum-a",instance="a1"}
+        values: 0+10000x12
+      - series: kvorum_sessions{job="kvorum-b",instance="b1"}
+        values: 10000x12
+      - series: kvorum_sessions_evicted_total{job="kvorum-b",instance="b1"}
+        values: 0+2000x12
+    alert_rule_test:
+      - alertname: KvorumSessionsEvicted
+        eval_time: 11m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: kvorum-a }
+            exp_annotations:
+              summary: kvorum-a evicts client sessions at its session limit.
+              runbook_url: docs/operations/monitoring.md#kvorumsessionsevicted
+
+  # a2 has a short burst.
+  - interval: 1m
+    input_series:
+      - series: kvorum_connection_slots{job="kvorum-a",instance="a1"}
+        values: 1000x4
+      - series: kvorum_connection_slots_used{job="kvorum-a",instance="a1"}
+        values: 500 850 850 500
+      - series: kvorum_connection_slots{job="kvorum-a",instance="a2"}
+        values: 1000x4
+      - series: kvorum_connection_slots_used{job="kvorum-a",instance="a2"}
+        values: 500 500 900 500
+    alert_rule_test:
+      - alertname: KvorumConnectionsNearLimit
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: kvorum-a, instance: a1 }
+            exp_annotations:
+              summary: a1 of kvorum-a uses more than 80% of its connections.
+              runbook_url: docs/operations/monitoring.md#kvorumconnectionsnearlimit
+      - { alertname: KvorumConnectionsNearLimit, eval_time: 3m, exp_alerts: [] }
+
+  # Both certificates are valid for an hour. a2 renews its own after 40 minutes.
+  - interval: 1m
+    input_series:
+      - series: kvorum_tls_certificate_expiry_time_seconds{job="kvorum-a",instance="a1",certificate="node"}
+        values: 3600x50
+      - series: kvorum_tls_certificate_warning_time_seconds{job="kvorum-a",instance="a1",certificate="node"}
+        values: 2700x50
+      - series: kvorum_tls_certificate_expiry_time_seconds{job="kvorum-a",instance="a2",certificate="node"}
+        values: 3600x39 6000x10
+      - series: kvorum_tls_certificate_warning_time_seconds{job="kvorum-a",instance="a2",certificate="node"}
+        values: 2700x39 5100x10
+    alert_rule_test:
+      - { alertname: KvorumCertificateExpiring, eval_time: 30m, exp_alerts: [] }
+      - alertname: KvorumCertificateExpiring
+        eval_time: 46m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: kvorum-a, instance: a1, certificate: node }
+            exp_annotations:
+              summary: The node certificate of a1 of kvorum-a has less than 30 days left.
+              runbook_url: docs/operations/monitoring.md#kvorumcertificateexpiring
+
+  # The token is used on one node, and then revoked.
+  - interval: 1m
+    input_series:
+      - series: kvorum_tokens_expiring{job="kvorum-a",instance="a1"}
+        values: 0 1 0
+      - series: kvorum_tokens_expiring{job="kvorum-a",instance="a2"}
+        values: 0x2
+    alert_rule_test:
+      - alertname: KvorumTokenExpiring
+        eval_time: 1m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: kvorum-a }
+            exp_annotations:
+              summary: A token that clients of kvorum-a use expires soon.
+              runbook_url: docs/operations/monitoring.md#kvorumtokenexpiring
+      - { alertname: KvorumTokenExpiring, eval_time: 2m, exp_alerts: [] }
+
+  # a4 was removed, and no longer hears from the cluster.
+  - interval: 1m
+    input_series:
+      - series: kvorum_node_state{job="kvorum-a",instance="a4",state="member"}
+        values: 0x20
+      - series: kvorum_node_state{job="kvorum-a",instance="a4",state="removed"}
+        values: 1x20
+      - series: kvorum_moves{job="kvorum-a",instance="a4",state="copying"}
+        values: 1x20
+      - series: kvorum_token_table_age_seconds{job="kvorum-a",instance="a4"}
+        values: 0+60x20
+    alert_rule_test:
+      - { alertname: KvorumMoveStalled, eval_time: 20m, exp_alerts: [] }
+      - { alertname: KvorumTokenTableStale, eval_time: 20m, exp_alerts: [] }

@@ -93,6 +93,16 @@ groups:
           summary: 'Self-healing of {{ $labels.job }} is replacing a dead node.'
           runbook_url: docs/operations/monitoring.md#kvorumnodedeclareddead
 
+      # The offset is a lower bound, so a slow link or a paused process does not raise it.
+      - alert: KvorumClockSkew
+        expr: avg by (job, peer) (abs(kvorum_peer_clock_offset_seconds) > bool 1) > 0.5
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'The clock of {{ $labels.peer }} of {{ $labels.job }} is more than 1 s away from most other nodes.'
+          runbook_url: docs/operations/monitoring.md#kvorumclockskew
+
   - name: kvorum-replication
     rules:
       # Nodes are scraped at different moments, so a replica is compared with what its group had decided two minutes earlier.
@@ -119,9 +129,10 @@ groups:
           summary: 'A group of {{ $labels.job }} changed its leader at least 4 times in 15 minutes.'
           runbook_url: docs/operations/monitoring.md#kvorumfrequentleaderchanges
 
+      # A removed node may have missed the end of its own removal.
       - alert: KvorumMoveStalled
         expr: |
-          max by (job) (kvorum_moves) > 0
+          max by (job) (kvorum_moves unless on (job, instance) kvorum_node_state{state="member"} == 0) > 0
           unless sum by (job) (rate(kvorum_moves_completed_total[2m])) > 0
           unless sum by (job) (rate(kvorum_snapshot_bytes_total{direction="received"}[2m])) > 0
         for: 10m
@@ -142,18 +153,35 @@ groups:
           summary: 'The 99th percentile of WAL writes on {{ $labels.instance }} of {{ $labels.job }} is above 100 ms.'
           runbook_url: docs/operations/monitoring.md#kvorumslowfsync
 
-      # The second condition ignores a single large drop, such as a received snapshot, once it is over.
+      # Writes are refused at the reserve, which nodes before 0.3 do not have. The second condition ignores a single large drop, such as
+      # a received snapshot, once it is over.
       - alert: KvorumDiskFillingUp
         expr: |
-          predict_linear(kvorum_disk_free_bytes[1h], 4 * 3600) < 0
+          predict_linear(kvorum_disk_free_bytes[1h], 4 * 3600) < (kvorum_disk_reserve_bytes or 0 * kvorum_disk_free_bytes)
           and
-          predict_linear(kvorum_disk_free_bytes[15m], 4 * 3600) < 0
+          predict_linear(kvorum_disk_free_bytes[15m], 4 * 3600) < (kvorum_disk_reserve_bytes or 0 * kvorum_disk_free_bytes)
         for: 20m
         labels:
           severity: warning
         annotations:
           summary: 'The disk of {{ $labels.instance }} of {{ $labels.job }} will be full within 4 hours.'
           runbook_url: docs/operations/monitoring.md#kvorumdiskfillingup
+
+      # Covers a disk that fills in steps, or too fast for the alert above. A single drop leaves the window before the alert fires.
+      - alert: KvorumDiskNearlyLow
+        expr: |
+          (
+            kvorum_disk_free_bytes < 2 * kvorum_disk_reserve_bytes
+            or
+            predict_linear(kvorum_disk_free_bytes[2m], 1800) < kvorum_disk_reserve_bytes
+          )
+          unless kvorum_disk_low == 1
+        for: 3m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'The disk of {{ $labels.instance }} of {{ $labels.job }} is about to reach its reserve.'
+          runbook_url: docs/operations/monitoring.md#kvorumdisknearlylow
 
       - alert: KvorumDiskLow
         expr: kvorum_disk_low == 1
@@ -198,26 +226,53 @@ groups:
           summary: 'Keys of group {{ $labels.group }} of {{ $labels.job }} are locked until group {{ $labels.home }} decides a transaction.'
           runbook_url: docs/operations/monitoring.md#kvorumintentstuck
 
+      # The least recently used session goes first. Sessions divided by evictions per second is how long it had been idle, and after
+      # 2 minutes its client is not retrying anything.
       - alert: KvorumSessionsEvicted
-        expr: max by (job) (increase(kvorum_sessions_evicted_total[10m])) > 0
+        expr: |
+          max by (job) (
+            increase(kvorum_sessions_evicted_total[10m])
+            unless kvorum_sessions / rate(kvorum_sessions_evicted_total[2m]) > 120
+          ) > 0
         labels:
           severity: warning
         annotations:
           summary: '{{ $labels.job }} evicts client sessions at its session limit.'
           runbook_url: docs/operations/monitoring.md#kvorumsessionsevicted
 
+      - alert: KvorumConnectionsNearLimit
+        expr: kvorum_connection_slots_used > 0.8 * kvorum_connection_slots
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $labels.instance }} of {{ $labels.job }} uses more than 80% of its connections.'
+          runbook_url: docs/operations/monitoring.md#kvorumconnectionsnearlimit
+
   - name: kvorum-security
     rules:
+      # A short-lived certificate always has less than 30 days left, so the node says when its renewal is overdue.
       - alert: KvorumCertificateExpiring
-        expr: kvorum_tls_certificate_expiry_time_seconds - time() < 30 * 86400
+        expr: |
+          kvorum_tls_certificate_expiry_time_seconds - time() < 30 * 86400
+          unless kvorum_tls_certificate_warning_time_seconds > time()
         labels:
           severity: warning
         annotations:
           summary: 'The {{ $labels.certificate }} certificate of {{ $labels.instance }} of {{ $labels.job }} has less than 30 days left.'
           runbook_url: docs/operations/monitoring.md#kvorumcertificateexpiring
 
+      - alert: KvorumTokenExpiring
+        expr: max by (job) (kvorum_tokens_expiring) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: 'A token that clients of {{ $labels.job }} use expires soon.'
+          runbook_url: docs/operations/monitoring.md#kvorumtokenexpiring
+
+      # A removed node serves no data, and may be cut off on purpose.
       - alert: KvorumTokenTableStale
-        expr: kvorum_token_table_age_seconds > 60
+        expr: kvorum_token_table_age_seconds > 60 unless on (job, instance) kvorum_node_state{state="removed"} == 1
         for: 1m
         labels:
           severity: warning
