@@ -17,11 +17,13 @@ export type {
   ScanOptions,
   ScanResult,
   ServedBy,
+  Servers,
   TlsOptions,
 } from './api/client.ts';
 export { catchUpWith, connect, createClient, createClientOver } from './api/connect.ts';
 export { formatToken, parseToken } from './api/session-token.ts';
-export type { ExpiryOptions, Guard, GuardOptions, WriteOptions } from './api/key-value.ts';
+export type { ExpiryOptions, Guard, GuardOptions, IdempotencyOptions, WriteOptions } from './api/key-value.ts';
+export { createIdempotencyKey } from './api/writes/idempotency-key.ts';
 export type { KeyExpiry, TouchResult, TtlResult } from './api/writes/key-expiry.ts';
 export type { DeletePrefixOptions, DeletePrefixResult, PrefixDeletion } from './api/writes/prefix-deletion.ts';
 export type {

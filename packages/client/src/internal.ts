@@ -10,3 +10,4 @@ export { ClientPool } from './api/client-pool.ts';
 export { transactionPartsOf } from './api/connect.ts';
 export type { RecordRead, TransactionParts, WhenStarved } from './api/transactions/transaction-parts.ts';
 export { isSnapshot } from './core/procedures/snapshot-read.ts';
+export { digestOf, hasIdempotencyKeys, idempotencyKeyExpiryMs } from './api/writes/idempotency-key.ts';

@@ -1,6 +1,6 @@
 /** Options that would make a call unsafe if it ignored them. */
-import { expect, it } from 'vitest';
-import { json } from '../src/index.ts';
+import { expect, it, vi } from 'vitest';
+import { createClient, json } from '../src/index.ts';
 import { collect, outcomeOf, refusal, sharedCluster } from './shared-cluster.ts';
 
 const { client } = await sharedCluster();
@@ -72,4 +72,85 @@ it.each(Object.entries(calls))('%s refuses unknown options and misplaced argumen
     await expect(outcomeOf(() => call(options as never))).rejects.toMatchObject(
       refusal('bad-request', /its options are \w+/),
     );
+});
+
+const risky =
+  `ttl TTL ttlMS ttl_ms ttlSeconds tllMs keepTTL EX px exat expireIn expiresAt expirationTtl maxAge leaseId leese
+  NX xx ifVersion ifNotExists if_match version expectedVersion expected prevValue versionstamp cas overwrite onlyIfNew
+  min max maxValue limit gaurd fencingToken token idempotency_key dryRun prefix recursive`.split(/\s+/);
+
+it.each(Object.entries(writes))('%s refuses what could change the write', async (_, write) => {
+  const held = await client.mutex('misplaced').acquire();
+  const misplaced = [1000, 'EX', null, [], new Date(), new Map(), Uint8Array.of(1), held, held.lease];
+  for (const options of [...risky.map((name) => ({ [name]: 1000 })), ...misplaced])
+    await expect(write(options as never), JSON.stringify(options)).rejects.toMatchObject(refusal('bad-request'));
+  await held.release();
+  expect(await client.get(KEY)).toBeUndefined();
+});
+
+it('only warns of harmless options', async () => {
+  const warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
+  const names = [
+    'timeoutSeconds',
+    'maxRetries',
+    'requestId',
+    'traceId',
+    'label',
+    'level',
+    'comment',
+    'throttle',
+    'foo',
+  ];
+  for (const name of names) await client.put('harmless', '1', { [name]: 1 });
+  expect(warn).toHaveBeenCalledTimes(names.length);
+  warn.mockRestore();
+});
+
+it('refuses an option in the wrong place', async () => {
+  const ttl = { ttlMs: 1000 };
+  const call = (target: object, method: string, ...args: unknown[]): unknown =>
+    (target as Record<string, (...args: unknown[]) => unknown>)[method]?.(...args);
+  for (const misuse of [
+    () => call(client, 'put', KEY, '1', undefined, ttl),
+    () => call(client, 'delete', KEY, ttl),
+    () => call(client, 'cas', KEY, { expectedVersion: 0, ...ttl }, '1'),
+    () => call(client, 'mutex', 'm', {}, ttl),
+    () => call(bucket, 'put', 'k', 1, {}, ttl),
+    () => call(client.atomic(), 'put', KEY, '1', {}, ttl),
+    () => call(client.atomic().put(KEY, '1').in(bucket), 'commit', {}, ttl),
+    () => client.transaction((tx) => call(tx, 'put', KEY, '1', {}, ttl)),
+    () => call(client, 'restore', () => [], { dryRun: true }),
+    () => call(client.cluster, 'change', { type: 'rebalance' }, { dryRun: true }),
+    () => call(client.cluster, 'change', { type: 'rebalance', dryRun: true }),
+    () => call(client.tokens, 'create', { name: 'n', role: 'reader' }, { prefixes: ['a'] }),
+  ])
+    await expect(outcomeOf(misuse)).rejects.toMatchObject(refusal('bad-request', /no option|too many arguments/));
+  expect(await client.get(KEY)).toBeUndefined();
+});
+
+it('takes the servers as an address, a list or a URL', async () => {
+  const url = new URL('http://127.0.0.1:7');
+  for (const servers of ['127.0.0.1:7', ['127.0.0.1:7'], 'ws://127.0.0.1:7', url.href, url, [url]]) {
+    await using created = createClient(servers, { timeoutMs: 100 });
+    expect(created.servers).toEqual([{ host: '127.0.0.1', port: 7 }]);
+  }
+  await using secure = createClient(new URL('wss://127.0.0.1:443'));
+  expect(secure.servers).toEqual([{ host: '127.0.0.1', port: 443 }]);
+});
+
+it.each<unknown[]>([
+  ...['', [], null, 7, 'db', 'redis://db:7', 'ws://db:7/2', 'ws://ann:hunter2@db:7', 'ws://db:7?token=hunter2'].map(
+    (each) => [each],
+  ),
+  ...['host', 'port', 'url', 'endpoints', 'server', 'sevrers', 'baseURL', 'ssl', 'password', 'db', 'keyPrefix'].map(
+    (name) => [{ [name]: 'x' }],
+  ),
+  [{ where: 'db:7' }],
+  [{}, 'db:7'],
+  [undefined, 'db:7'],
+  ['db:7', { servers: 'db:8' }],
+])('refuses to create a client of %j', (...args) => {
+  expect(() => createClient(...(args as []))).toThrow(
+    expect.objectContaining(refusal('bad-request', /^(?!.*hunter2)/)),
+  );
 });

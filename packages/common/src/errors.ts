@@ -21,7 +21,7 @@ export type ErrorCode =
   | 'session-expired'
   /** No server or no quorum could be reached. */
   | 'unavailable'
-  /** The write was proposed, and may or may not have been applied. Read the key before repeating it. */
+  /** The write may have been applied, or may still be; a read cannot rule that out. Repeat it only with its idempotency key. */
   | 'outcome-unknown'
   /** The deadline passed while the operation was in flight. */
   | 'timeout'
@@ -61,12 +61,14 @@ export type ErrorCode =
   | 'invalid-value'
   /** A watch cursor is malformed, belongs to another cluster, or is ahead of this cluster. */
   | 'bad-cursor'
-  /** The `Idempotency-Key` of an HTTP request was used for a different request in the last ten minutes. */
+  /** The idempotency key was used for a different request in the last ten minutes. That request was executed. */
   | 'idempotency-conflict'
   /** A snapshot was not read for a minute, reached its maximum lifetime, or lost a node that held it. Start the read again. */
   | 'snapshot-expired'
   /** The history has no such version of the key. List the key's history to see the versions that are retained. */
-  | 'not-in-history';
+  | 'not-in-history'
+  /** The idempotency key is too old to prevent a second execution, so the client no longer sends the write. An earlier attempt may have applied it. */
+  | 'idempotency-expired';
 
 interface CodeFacts {
   readonly retryable: boolean;
@@ -104,6 +106,7 @@ const facts: Record<ErrorCode, CodeFacts> = {
   'idempotency-conflict': { retryable: false, outcome: 'not-applied' },
   'snapshot-expired': { retryable: true, outcome: 'not-applied' },
   'not-in-history': { retryable: false, outcome: 'not-applied' },
+  'idempotency-expired': { retryable: false, outcome: 'unknown' },
 };
 
 /** In wire order: a code's place is its number in a frame, so new codes go to the end. */

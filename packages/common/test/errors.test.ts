@@ -34,6 +34,7 @@ const table: readonly (readonly [ErrorCode, retryable: boolean, Outcome])[] = [
   ['idempotency-conflict', false, 'not-applied'],
   ['snapshot-expired', true, 'not-applied'],
   ['not-in-history', false, 'not-applied'],
+  ['idempotency-expired', false, 'unknown'],
 ];
 
 describe('errors', () => {

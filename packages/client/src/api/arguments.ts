@@ -182,27 +182,38 @@ export interface Seed {
   readonly scheme: Scheme | undefined;
 }
 
-/** Parses "HOST:PORT", "ws://HOST:PORT" or "wss://HOST:PORT". @internal */
+/** Parses "HOST:PORT", alone or after ws://, wss://, http:// or https://. A node serves them all on one port. @internal */
 export function parseSeed(text: string): Seed | undefined {
-  const [, scheme, rest = text] = /^(wss?):\/\/(.*?)\/?$/i.exec(text) ?? [];
+  const [, scheme, rest = text] = /^(wss?|https?):\/\/(.*?)\/?$/i.exec(text) ?? [];
   const address = parseAddress(rest);
-  return address && { address, scheme: scheme?.toLowerCase() as Scheme | undefined };
+  return address && { address, scheme: scheme?.toLowerCase().replace('http', 'ws') as Scheme | undefined };
 }
 
 /** A list of addresses, or one text with commas between them. */
 export function checkSeeds(servers: unknown = DEFAULT_SERVER): Seed[] {
   const names: unknown[] = Array.isArray(servers) ? servers : [servers];
   const texts = names.flatMap((name) => {
+    if (name instanceof URL) return textOfUrl(name);
     if (typeof name === 'string') return name.split(',').map((part) => part.trim());
-    throw new KvorumError('bad-request', `a server must be a "HOST:PORT" string; got ${describe(name)}`);
+    throw new KvorumError('bad-request', `a server must be a "HOST:PORT" string or a URL; got ${describe(name)}`);
   });
   if (texts.length === 0) throw new KvorumError('bad-request', 'servers is empty; give at least one "HOST:PORT"');
   return texts.map((text) => {
     const seed = parseSeed(text);
     if (seed !== undefined) return seed;
     const remedy = `write HOST:PORT, like ${DEFAULT_SERVER}, or wss://HOST:PORT for TLS`;
-    throw new KvorumError('bad-request', `"${hideTokens(text)}" is not an address; ${remedy}`);
+    const limits = /@|\?|#|[^/:]\/./.test(text) ? '; an address has no credentials, path or query' : '';
+    const shown = hideTokens(text)
+      .replace(/:[^/]*@/, ':...@')
+      .replace(/\?.*/, '?...');
+    throw new KvorumError('bad-request', `"${shown}" is not an address; ${remedy}${limits}`);
   });
+}
+
+/** A `URL` omits the default port of its scheme. */
+function textOfUrl({ href, origin, port, protocol }: URL): string {
+  if (port !== '' || href !== `${origin}/`) return href;
+  return `${origin}:${protocol === 'wss:' || protocol === 'https:' ? 443 : 80}`;
 }
 
 export function describe(value: unknown): string {

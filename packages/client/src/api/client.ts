@@ -54,13 +54,17 @@ export interface TlsOptions {
   readonly keyFile?: string | undefined;
 }
 
+/**
+ * Seed addresses as "HOST:PORT" or as URLs, in an array or separated by commas. One reachable node is enough; the
+ * client discovers the others. `wss://` and `https://` require TLS, and `ws://` and `http://` plaintext. A URL has no
+ * credentials, path or query.
+ */
+export type Servers = string | { readonly href: string } | readonly (string | { readonly href: string })[];
+
 /** Options of `connect` and `createClient`. */
 export interface ConnectOptions {
-  /**
-   * Seed addresses as "HOST:PORT", in an array or separated by commas. One reachable node is enough; the client
-   * discovers the others. "wss://HOST:PORT" requires TLS, and "ws://HOST:PORT" plaintext. Default: "127.0.0.1:45678".
-   */
-  readonly servers?: string | readonly string[];
+  /** Default: "127.0.0.1:45678". */
+  readonly servers?: Servers;
   /**
    * `true` or an object makes every connection use TLS and verify the server's certificate and host name; there is no
    * fallback to plaintext. `false` means plaintext, and ignores `KVORUM_CA_FILE` and `KVORUM_TOKEN_FILE`. Default: TLS if
@@ -118,7 +122,8 @@ export interface CloseOptions {
  * - `foreign-session`: the session belongs to another cluster, or has seen revisions that this cluster lacks.
  * - `unsupported`, `unsupported-version`: the group's protocol or the servers' release does not support the operation.
  *
- * An unknown option is ignored, with one process warning (code `KVORUM_UNKNOWN_OPTION`).
+ * A write refuses an unknown option that could change what it writes. A harmless one is ignored, with one process
+ * warning (code `KVORUM_UNKNOWN_OPTION`).
  */
 export interface Client
   extends

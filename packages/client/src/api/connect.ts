@@ -2,11 +2,12 @@
  * Creates clients: validates the options and constructs the network client.
  */
 import type { Address, Dialer, GroupId } from '@kvorum/common';
+import { KvorumError } from '@kvorum/common';
 import type { Seen } from '../core/index.ts';
 import type { ClientTimings } from '../core/index.ts';
 import { checkLocalPort, checkSeeds, checkTimeout, DEFAULT_TIMEOUT_MS } from './arguments.ts';
 import { callError } from './call-error.ts';
-import type { CallOptions, Client, ConnectOptions } from './client.ts';
+import type { CallOptions, Client, ConnectOptions, Servers } from './client.ts';
 import { ClientContext } from './context.ts';
 import { resolveCredentials } from './credentials.ts';
 import { NetworkClient } from './network-client.ts';
@@ -14,7 +15,7 @@ import { parseToken } from './session-token.ts';
 import type { TransactionParts } from './transactions/transaction-parts.ts';
 import type { OpenTransport } from './transport.ts';
 import { dialerTransport, webSocketTransport } from './transport.ts';
-import { warnOfUnknownOptions } from './unknown-options.ts';
+import { isRecord, warnOfUnknownOptions } from './unknown-options.ts';
 
 /**
  * Connects to a cluster and fetches its layout.
@@ -24,8 +25,11 @@ import { warnOfUnknownOptions } from './unknown-options.ts';
  *   or TLS fails, `unauthenticated` if the servers refuse the credentials, `unsupported-version` if no seed speaks a
  *   compatible protocol version, `cancelled` if `signal` is aborted.
  */
-export async function connect(options: ConnectOptions = {}): Promise<Client> {
-  warnOfUnknownOptions.connect(options);
+export function connect(options?: ConnectOptions): Promise<Client>;
+/** Connects to the cluster at an address, a URL, or a list of them. */
+export function connect(servers: Servers, options?: Omit<ConnectOptions, 'servers'>): Promise<Client>;
+export async function connect(...args: unknown[]): Promise<Client> {
+  const options = optionsOf('connect', args);
   const client = newClient(options);
   try {
     await client.ready({ signal: options.signal });
@@ -41,9 +45,11 @@ export async function connect(options: ConnectOptions = {}): Promise<Client> {
  *
  * @throws A `KvorumError` with the code `bad-request` for an invalid option.
  */
-export function createClient(options: ConnectOptions = {}): Client {
-  warnOfUnknownOptions.createClient(options);
-  return newClient(options);
+export function createClient(options?: ConnectOptions): Client;
+/** Creates a client of the cluster at an address, a URL, or a list of them. */
+export function createClient(servers: Servers, options?: Omit<ConnectOptions, 'servers'>): Client;
+export function createClient(...args: unknown[]): Client {
+  return newClient(optionsOf('createClient', args));
 }
 
 /**
@@ -77,6 +83,23 @@ export function catchUpWith(
 /** `client` is a result of `createClientOver`. */
 export function transactionPartsOf(client: Client): TransactionParts {
   return (client as NetworkClient).transactionParts();
+}
+
+function optionsOf(method: 'connect' | 'createClient', [first, second, third]: readonly unknown[]): ConnectOptions {
+  const check = warnOfUnknownOptions[method];
+  if (isRecord(first)) {
+    check(first, second);
+    return first;
+  }
+  check(second, third);
+  const options: ConnectOptions = second ?? {};
+  if (first === undefined) return options;
+  if (options.servers !== undefined)
+    throw new KvorumError(
+      'bad-request',
+      `${method}() got addresses both as its first argument and as servers; give one`,
+    );
+  return { ...options, servers: first as Servers };
 }
 
 function newClient(options: ConnectOptions): Client {

@@ -39,16 +39,28 @@ export interface ExpiryOptions {
   readonly lease?: { readonly id: string } | string | undefined;
 }
 
+/** Options of a write that can be repeated safely. */
+export interface IdempotencyOptions {
+  /**
+   * A key from `createIdempotencyKey`. All calls with this key and the same arguments and token apply the write once,
+   * and get the same result. Five minutes after its creation the key is refused with `idempotency-expired`. Needs
+   * cluster version 2 and a protocol with a log.
+   */
+  readonly idempotencyKey?: string | undefined;
+  /** No other call has used `idempotencyKey`, so this one may retry for its whole timeout. @internal */
+  readonly isFirstAttempt?: boolean | undefined;
+  /** The digests of a key, in place of `idempotencyKey`. @internal */
+  readonly idempotency?: Idempotency | undefined;
+}
+
 /** Options of a write that a lock may guard. */
-export interface GuardOptions extends CallOptions {
+export interface GuardOptions extends CallOptions, IdempotencyOptions {
   /**
    * Applies the write only while this token holds the lock; otherwise the write rejects with `lock-lost`. Any lock can
    * guard any key. `undefined`, as from a failed `tryAcquire`, is refused with `bad-request`; omit the option to write
    * without a guard.
    */
   readonly guard?: Guard;
-  /** Executes the request once for this key; a repetition gets the first result. @internal */
-  readonly idempotency?: Idempotency | undefined;
 }
 
 /** Options of `put`, `cas` and `add`. */

@@ -62,7 +62,7 @@ import { runTransaction } from './transactions/run-transaction.ts';
 import { TransactionParts } from './transactions/transaction-parts.ts';
 import type { Atomic, Transaction, TransactionOptions } from './transactions/transactions.ts';
 import { UpdateQueue } from './transactions/update-queue.ts';
-import { refuseUnknownOptions, warnOfUnknownOptions } from './unknown-options.ts';
+import { refuseExtra, refuseUnknownOptions, warnOfUnknownOptions } from './unknown-options.ts';
 import type { Verification } from './verify.ts';
 import { openMirror } from './watch/open-mirror.ts';
 import { OpenWatch } from './watch/open-watch.ts';
@@ -144,40 +144,45 @@ export class NetworkClient implements Client {
 
   // ---- writes ----
 
-  put(key: Bytes, value: Bytes, options: WriteOptions = NO_OPTIONS): Promise<PutResult> {
-    warnOfUnknownOptions.put(options);
-    return this.#write('put', key, () => putCommand(key, value), options, putResult);
+  put(key: Bytes, value: Bytes, options: WriteOptions = NO_OPTIONS, extra?: unknown): Promise<PutResult> {
+    return this.#write('put', key, () => putCommand(key, value), options, extra, putResult);
   }
 
-  cas(key: Bytes, expectation: Expectation, next: Bytes, options: WriteOptions = NO_OPTIONS): Promise<CasResult> {
-    warnOfUnknownOptions.cas(options);
-    return this.#write('cas', key, () => casCommand(key, expectation, next), options, casResult);
+  cas(
+    key: Bytes,
+    expectation: Expectation,
+    next: Bytes,
+    options: WriteOptions = NO_OPTIONS,
+    extra?: unknown,
+  ): Promise<CasResult> {
+    return this.#write('cas', key, () => casCommand(key, expectation, next), options, extra, casResult);
   }
 
-  add(key: Bytes, delta: number | bigint, options: WriteOptions = NO_OPTIONS): Promise<AddResult> {
-    warnOfUnknownOptions.add(options);
-    return this.#write('add', key, () => addCommand(key, delta), options, addResult);
+  add(key: Bytes, delta: number | bigint, options: WriteOptions = NO_OPTIONS, extra?: unknown): Promise<AddResult> {
+    return this.#write('add', key, () => addCommand(key, delta), options, extra, addResult);
   }
 
-  delete(key: Bytes, options: GuardOptions = NO_OPTIONS): Promise<DeleteResult> {
-    warnOfUnknownOptions.delete(options);
-    return this.#write('delete', key, () => ({ type: 'delete', key: keyBytes(key) }), options, deleteResult);
+  delete(key: Bytes, options: GuardOptions = NO_OPTIONS, extra?: unknown): Promise<DeleteResult> {
+    return this.#write('delete', key, () => ({ type: 'delete', key: keyBytes(key) }), options, extra, deleteResult);
   }
 
-  deletePrefix(prefix: Bytes, options: DeletePrefixOptions = {}): Promise<DeletePrefixResult> {
-    return this.#boundary.run('deletePrefix', prefix, () => deletePrefix(this.#context, prefix, options));
+  deletePrefix(prefix: Bytes, options: DeletePrefixOptions = {}, extra?: unknown): Promise<DeletePrefixResult> {
+    return this.#boundary.run('deletePrefix', prefix, () => {
+      refuseExtra('deletePrefix', extra);
+      return deletePrefix(this.#context, prefix, options);
+    });
   }
 
-  touch(key: Bytes, ttlMs: number, options: GuardOptions = {}): Promise<TouchResult> {
+  touch(key: Bytes, ttlMs: number, options: GuardOptions = {}, extra?: unknown): Promise<TouchResult> {
     return this.#boundary.run('touch', key, async () => {
-      refuseUnknownOptions.touch(options);
+      refuseUnknownOptions.touch(options, extra);
       return touch(this.#context, key, ttlMs, options);
     });
   }
 
-  persist(key: Bytes, options: GuardOptions = {}): Promise<TouchResult> {
+  persist(key: Bytes, options: GuardOptions = {}, extra?: unknown): Promise<TouchResult> {
     return this.#boundary.run('persist', key, async () => {
-      refuseUnknownOptions.persist(options);
+      refuseUnknownOptions.persist(options, extra);
       return persist(this.#context, key, options);
     });
   }
@@ -197,17 +202,18 @@ export class NetworkClient implements Client {
   transaction<Result>(
     body: (tx: Transaction) => Result | Promise<Result>,
     options: TransactionOptions = {},
+    extra?: unknown,
   ): Promise<Result> {
     // A bucket's `update` has its own body, whose errors are not the application's.
     const given = this.#boundary === withinCall ? body : keepingErrors(body);
     return this.#boundary.run('transaction', undefined, () => {
-      refuseUnknownOptions.transaction(options);
+      refuseUnknownOptions.transaction(options, extra);
       return runTransaction(this.#context, given, options);
     });
   }
 
-  bucket<Output, Input>(name: string, options: FormatOptions<Output> = {}): Bucket<Output, Input> {
-    refuseUnknownOptions.bucket(options);
+  bucket<Output, Input>(name: string, options: FormatOptions<Output> = {}, extra?: unknown): Bucket<Output, Input> {
+    refuseUnknownOptions.bucket(options, extra);
     this.#inner ??= new NetworkClient(this.#context, withinCall, this.#leaseContext);
     return publicBucket<Output, Input>(
       this.#boundary,
@@ -228,12 +234,18 @@ export class NetworkClient implements Client {
   }
 
   #write<Result>(
-    method: string,
+    method: 'put' | 'cas' | 'add' | 'delete',
     key: Bytes,
     create: () => BasicCommand,
     options: WriteOptions,
+    extra: unknown,
     convert: Convert<Result>,
   ): Promise<Result> {
+    try {
+      if (options !== NO_OPTIONS || extra !== undefined) warnOfUnknownOptions[method](options, extra);
+    } catch (error) {
+      return rejectInCaller(error, method, key);
+    }
     if (isPlainWrite(options)) return this.#call(method, key, create, options, convert);
     return this.#boundary.run(method, key, () => writeWithOptions(this.#context, create, options, convert));
   }
@@ -244,8 +256,11 @@ export class NetworkClient implements Client {
     return this.#boundary.iterate('history', options?.key ?? options?.prefix, readHistory(this.#context, options));
   }
 
-  revert(key: Bytes, version: Version, options: RevertOptions = {}): Promise<RevertResult> {
-    return this.#boundary.run('revert', key, () => revert(this.#context, key, version, options));
+  revert(key: Bytes, version: Version, options: RevertOptions = {}, extra?: unknown): Promise<RevertResult> {
+    return this.#boundary.run('revert', key, () => {
+      refuseExtra('revert', extra);
+      return revert(this.#context, key, version, options);
+    });
   }
 
   // ---- coordination ----
@@ -271,22 +286,25 @@ export class NetworkClient implements Client {
     return this.#boundary.run('waitFor', key, start, 'waiting');
   }
 
-  lease(options: LeaseOptions): Promise<Lease> {
-    return this.#boundary.run('lease', undefined, () => grantLease(this.#leaseContext, options));
+  lease(options: LeaseOptions, extra?: unknown): Promise<Lease> {
+    return this.#boundary.run('lease', undefined, () => {
+      refuseExtra('lease', extra);
+      return grantLease(this.#leaseContext, options);
+    });
   }
 
-  mutex(name: Bytes, options?: LockOptions): Lock {
-    refuseUnknownOptions.mutex(options);
+  mutex(name: Bytes, options?: LockOptions, extra?: unknown): Lock {
+    refuseUnknownOptions.mutex(options, extra);
     return publicLock(this.#boundary, 'mutex', name, createLock(this.#leaseContext, name, 1, options));
   }
 
-  semaphore(name: Bytes, permits: number, options?: LockOptions): Lock {
-    refuseUnknownOptions.semaphore(options);
+  semaphore(name: Bytes, permits: number, options?: LockOptions, extra?: unknown): Lock {
+    refuseUnknownOptions.semaphore(options, extra);
     return publicLock(this.#boundary, 'semaphore', name, createLock(this.#leaseContext, name, permits, options));
   }
 
-  election(name: Bytes, options?: LockOptions): Election {
-    refuseUnknownOptions.election(options);
+  election(name: Bytes, options?: LockOptions, extra?: unknown): Election {
+    refuseUnknownOptions.election(options, extra);
     return publicLock(this.#boundary, 'election', name, createElection(this.#leaseContext, name, options));
   }
 
@@ -296,8 +314,11 @@ export class NetworkClient implements Client {
     return this.#boundary.iterate('backup', undefined, backUp(this.#context, options));
   }
 
-  restore(read: () => AsyncIterable<Uint8Array>, options: BackupTokenOptions = {}): Promise<number> {
-    return this.#boundary.run('restore', undefined, () => restore(this.#context, read, options));
+  restore(read: () => AsyncIterable<Uint8Array>, options: BackupTokenOptions = {}, extra?: unknown): Promise<number> {
+    return this.#boundary.run('restore', undefined, () => {
+      refuseExtra('restore', extra);
+      return restore(this.#context, read, options);
+    });
   }
 
   verify(options: BackupOptions = {}): Promise<Verification> {

@@ -6,12 +6,35 @@ import { keepingErrors } from './call-error.ts';
 import type { Boundary, CallKind } from './calls.ts';
 import type { Bytes } from './key-value.ts';
 import type { Atomic } from './transactions/transactions.ts';
+import { refuseExtra } from './unknown-options.ts';
 
 type Method = (...args: unknown[]) => Promise<unknown>;
 type KeyOf = (first: unknown) => unknown;
 
 /** The methods that wait for other processes, or for data to move. */
 const WAITING = new Set(['acquire', 'tryAcquire', 'run', 'campaign', 'mirror', 'change', 'recover']);
+
+/** The methods that write, by their number of arguments, including the options. */
+const WRITING = [
+  [],
+  ['commit', 'clear', 'acquire', 'tryAcquire', 'finalize', 'enforceSecurity', 'purgeHistory'],
+  [
+    'delete',
+    'persist',
+    'run',
+    'campaign',
+    'renew',
+    'keep',
+    'revoke',
+    'break',
+    'create',
+    'change',
+    'recover',
+    'setHistory',
+  ],
+  ['put', 'update', 'touch'],
+  ['cas'],
+];
 
 /** Wraps every method of an object literal. An error names the operation `prefix.method`, and the key that `keyOf` returns. */
 export function publicMethods<Target extends object>(
@@ -48,8 +71,12 @@ function wrap(boundary: Boundary, prefix: string, target: object, name: string, 
   const method = methods[name] as Method;
   const operation = `${prefix}.${name}`;
   const kind: CallKind = WAITING.has(name) ? 'waiting' : 'finite';
+  const argumentCount = WRITING.findIndex((names) => names.includes(name));
   methods[name] = (...args: unknown[]): unknown => {
-    const start = () => method.apply(target, name === 'run' || name === 'update' ? args.map(keepingErrors) : args);
+    const start = () => {
+      if (argumentCount > 0) refuseExtra(operation, args[argumentCount]);
+      return method.apply(target, name === 'run' || name === 'update' ? args.map(keepingErrors) : args);
+    };
     if (name !== 'scan' && name !== 'keys' && name !== 'observe')
       return boundary.run(operation, keyOf(args[0]), start, kind);
     const items = start() as unknown as AsyncIterator<unknown>;

@@ -1,6 +1,7 @@
 /**
  * Finds options that a call does not know. Types catch them in TypeScript only, and `count({ start, end })` would count every key.
- * Transactions, TTLs, buckets, watches, leases and locks refuse them. The other calls warn, because existing programs may pass them.
+ * Transactions, TTLs, buckets, watches, leases and locks refuse them. The other calls warn, because existing programs may pass them;
+ * those that write or connect refuse the ones that risky-options.ts recognizes.
  */
 import { KvorumError } from '@kvorum/common';
 import { describe } from './arguments.ts';
@@ -12,6 +13,8 @@ import type { HistoryChange, HistoryOptions, RevertOptions } from './history/his
 import type { LeaseOptions, RequestOptions } from './leases/leases.ts';
 import type { BreakLockOptions, ListLocksOptions } from './locks/lock-directory.ts';
 import type { LockOptions } from './locks/locks.ts';
+import type { Risk } from './risky-options.ts';
+import { connectRisk, writeRisk } from './risky-options.ts';
 import type { WaitForOptions, WatchOptions } from './watch/watch.ts';
 import type {
   CallOptions,
@@ -26,8 +29,8 @@ import type {
 import type { CounterOptions, TransactionOptions } from './transactions/transactions.ts';
 import type { DeletePrefixOptions } from './writes/prefix-deletion.ts';
 
-/** Options of the HTTP API. Some calls accept them, and no message lists them. */
-const internal = { idempotency: true } as const;
+/** Options of the HTTP API and the command line. Some calls accept them, and no message lists them. */
+const internal = { idempotency: true, isFirstAttempt: true } as const;
 
 /** An option that is added to an interface does not compile without its entry. */
 type Names<Options> = Readonly<Record<Exclude<keyof Options, keyof typeof internal>, true>>;
@@ -37,12 +40,12 @@ const get: Names<GetOptions> = { level: true, fallback: true, ...call };
 const getMany: Names<GetManyOptions> = { snapshot: true, ...get };
 const range: Names<RangeOptions> = { prefix: true, from: true, to: true, snapshot: true, ...get };
 const scan: Names<ScanOptions> = { ...range, reverse: true, limit: true, cursor: true };
-const guarded: Names<GuardOptions> = { guard: true, ...call };
+const guarded: Names<GuardOptions> = { guard: true, idempotencyKey: true, ...call };
 const expiry: Names<ExpiryOptions> = { ttlMs: true, keepTtl: true, lease: true };
 const write: Names<WriteOptions> = { ...expiry, ...guarded };
 const counter: Names<Omit<CounterOptions, 'guard'>> = { min: true, max: true, ...expiry };
-const transaction: Names<TransactionOptions> = { attempts: true, ...guarded };
-const update: Names<UpdateOptions> = { attempts: true, ...write };
+const transaction: Names<TransactionOptions> = { attempts: true, guard: true, ...call };
+const update: Names<UpdateOptions> = { ...expiry, ...transaction };
 const deletePrefix: Names<DeletePrefixOptions> = { all: true, onProgress: true, ...call };
 const bucket: Names<SchemaBucketOptions<unknown, unknown>> = {
   codec: true,
@@ -63,7 +66,7 @@ const lock: Names<LockOptions> = { ttlMs: true, label: true };
 const listLocks: Names<ListLocksOptions> = { prefix: true, limit: true, cursor: true, ...request };
 const breakLock: Names<BreakLockOptions> = { token: true, ...request };
 const history: Names<HistoryOptions> = { key: true, prefix: true, since: true, limit: true, cursor: true, ...call };
-const revert: Names<RevertOptions> = { expectedVersion: true, ...call };
+const revert: Names<RevertOptions> = { expectedVersion: true, idempotencyKey: true, ...call };
 const historyChange: Names<HistoryChange> = { enabled: true, ageMs: true, bytes: true, keepPrevious: true };
 const close: Names<CloseOptions> = { timeoutMs: true, force: true };
 const connect: Names<ConnectOptions> = {
@@ -84,7 +87,10 @@ const WARNINGS_MAX = 20;
 const GUARD_ELSEWHERE =
   '; a guard applies to one write or a whole transaction: use commit({ guard }) or transaction(body, { guard })';
 
-export type OptionCheck = (options: unknown) => void;
+const NOT_REPEATABLE = '; put, cas, add, delete, touch, persist, revert and atomic().commit() take an idempotency key';
+
+/** `extra` is the argument after the options. */
+export type OptionCheck = (options: unknown, extra?: unknown) => void;
 
 function listOf(names: object): string {
   return Object.keys(names)
@@ -92,21 +98,24 @@ function listOf(names: object): string {
     .join(', ');
 }
 
-/** Warns once per process for each unknown name. */
-function checkOf(method: string, names: object): OptionCheck {
-  const known = Object.keys(names);
-  const silent = new Set(known);
-  // A call that takes `ttlMs` refuses `ttl` instead of ignoring it.
-  if (silent.has('ttlMs')) silent.add('ttl');
-  // Likewise, a call that takes `guard` refuses `lock`.
-  if (silent.has('guard')) silent.add('lock');
-  return (options) => {
+/** Warns once per process for each unknown name. With `riskOf`, it throws `bad-request` for anything that is unsafe to ignore. */
+function checkOf(method: string, names: object, riskOf?: Risk): OptionCheck {
+  const known = new Set(Object.keys(names));
+  const list = `its options are ${listOf(names)}`;
+  const warned = new Set<string>();
+  return (options, extra) => {
+    if (riskOf !== undefined) checkShape(method, list, options, extra);
     if (typeof options !== 'object') return;
     for (const name in options) {
-      if (silent.has(name) || silent.size >= known.length + WARNINGS_MAX) continue;
-      if ((options as Record<string, unknown>)[name] === undefined) continue;
-      silent.add(name);
-      process.emitWarning(`${method}() ignores the unknown option "${name}"; its options are ${listOf(names)}`, {
+      if (known.has(name) || warned.has(name) || hasOwnRefusal(known, name)) continue;
+      const value = (options as Record<string, unknown>)[name];
+      if (value === undefined) continue;
+      const remedy = riskOf?.(name, value);
+      if (remedy !== undefined)
+        throw new KvorumError('bad-request', `${method}() has no option "${name}"; ${list}; ${remedy}`);
+      if (warned.size === WARNINGS_MAX) continue;
+      warned.add(name);
+      process.emitWarning(`${method}() ignores the unknown option "${name}"; ${list}`, {
         type: 'KvorumWarning',
         code: 'KVORUM_UNKNOWN_OPTION',
       });
@@ -118,50 +127,78 @@ function checkOf(method: string, names: object): OptionCheck {
 function refusalOf(method: string, names: object): OptionCheck {
   const known = new Set(Object.keys(names));
   const list = known.size === 0 ? 'it takes no options' : `its options are ${listOf(names)}`;
-  return (options) => {
-    if (options === undefined) return;
-    if (typeof options !== 'object' || options === null || Array.isArray(options))
-      throw new KvorumError('bad-request', `${method}() got ${describe(options)} as its options; ${list}`);
-    for (const name in options) {
-      // The check of the TTL refuses `ttl` with a better message.
-      if (known.has(name) || (name === 'ttl' && known.has('ttlMs'))) continue;
+  return (options, extra) => {
+    checkShape(method, list, options, extra);
+    for (const name in options as object | undefined) {
+      if (known.has(name) || (name === 'ttl' && hasOwnRefusal(known, name))) continue;
       const isGuard = name === 'guard' || name === 'lock';
       if (!isGuard && (options as Record<string, unknown>)[name] === undefined) continue;
-      const remedy = !isGuard ? '' : known.has('guard') ? '; pass a held lock as guard' : GUARD_ELSEWHERE;
+      const guardRemedy = known.has('guard') ? '; pass a held lock as guard' : GUARD_ELSEWHERE;
+      const remedy = isGuard ? guardRemedy : name === 'idempotencyKey' ? NOT_REPEATABLE : '';
       throw new KvorumError('bad-request', `${method}() has no option "${name}"; ${list}${remedy}`);
     }
   };
 }
 
+/** The checks of the TTL and the guard refuse `ttl` and `lock` with better messages. */
+function hasOwnRefusal(known: ReadonlySet<string>, name: string): boolean {
+  return (name === 'ttl' && known.has('ttlMs')) || (name === 'lock' && known.has('guard'));
+}
+
+function checkShape(method: string, list: string, options: unknown, extra: unknown): void {
+  if (options !== undefined && !isRecord(options))
+    throw new KvorumError('bad-request', `${method}() got ${describe(options)} as its options; ${list}`);
+  refuseExtra(method, extra);
+}
+
+/** Throws `bad-request` for an argument beyond the last one that the method takes. */
+export function refuseExtra(method: string, extra: unknown): void {
+  if (extra !== undefined)
+    throw new KvorumError('bad-request', `${method}() got too many arguments; it would ignore ${describe(extra)}`);
+}
+
+/** False for an array, a date, a map, a promise, a signal, a lease and the like, whose meaning is not in their fields. */
+export function isRecord(value: unknown): value is object {
+  if (typeof value !== 'object' || value === null) return false;
+  if (Object.getPrototypeOf(value) === Object.prototype) return true;
+  return Object.prototype.toString.call(value) === '[object Object]' && !(Symbol.asyncDispose in value);
+}
+
 export const warnOfUnknownOptions = {
-  connect: checkOf('connect', connect),
-  createClient: checkOf('createClient', connect),
+  connect: checkOf('connect', connect, connectRisk),
+  createClient: checkOf('createClient', connect, connectRisk),
   close: checkOf('close', close),
   get: checkOf('get', get),
   getMany: checkOf('getMany', getMany),
   scan: checkOf('scan', scan),
   keys: checkOf('keys', scan),
   count: checkOf('count', range),
-  put: checkOf('put', { ...write, ...internal }),
-  cas: checkOf('cas', { ...write, ...internal }),
-  add: checkOf('add', { ...write, ...internal }),
-  delete: checkOf('delete', { ...guarded, ...internal }),
+  put: checkOf('put', { ...write, ...internal }, writeRisk),
+  cas: checkOf('cas', { ...write, ...internal }, writeRisk),
+  add: checkOf('add', { ...write, ...internal }, writeRisk),
+  expectation: checkOf('the expectation of cas', { expected: true, expectedVersion: true }, writeRisk),
+  delete: checkOf('delete', { ...guarded, ...internal }, writeRisk),
   backup: checkOf('backup', backup),
-  restore: checkOf('restore', restore),
+  restore: checkOf('restore', restore, writeRisk),
   verify: checkOf('verify', verify),
   ready: checkOf('ready', call),
   inspect: checkOf('inspect', call),
-  finalize: checkOf('cluster.finalize', call),
-  enforceSecurity: checkOf('cluster.enforceSecurity', cluster),
-  createToken: checkOf('tokens.create', cluster),
+  finalize: checkOf('cluster.finalize', call, writeRisk),
+  enforceSecurity: checkOf('cluster.enforceSecurity', cluster, writeRisk),
+  createToken: checkOf('tokens.create', cluster, writeRisk),
   listTokens: checkOf('tokens.list', cluster),
-  revokeToken: checkOf('tokens.revoke', cluster),
+  revokeToken: checkOf('tokens.revoke', cluster, writeRisk),
   plan: checkOf('cluster.plan', cluster),
-  change: checkOf('cluster.change', change),
+  change: checkOf('cluster.change', change, writeRisk),
+  changeRequest: checkOf(
+    'the request of cluster.change',
+    { type: true, addresses: true, nodes: true, factor: true },
+    writeRisk,
+  ),
   progress: checkOf('cluster.progress', cluster),
   canStop: checkOf('cluster.canStop', cluster),
   planRecovery: checkOf('cluster.planRecovery', cluster),
-  recover: checkOf('cluster.recover', change),
+  recover: checkOf('cluster.recover', change, writeRisk),
 };
 
 export const refuseUnknownOptions = {
@@ -192,7 +229,7 @@ export const refuseUnknownOptions = {
   getLock: refusalOf('locks.get', request),
   breakLock: refusalOf('locks.break', breakLock),
   history: refusalOf('history', history),
-  revert: refusalOf('revert', revert),
+  revert: refusalOf('revert', { ...revert, ...internal }),
   historyChange: refusalOf('cluster.setHistory', historyChange),
   setHistory: refusalOf('cluster.setHistory', cluster),
   purgeHistory: refusalOf('cluster.purgeHistory', cluster),

@@ -2,9 +2,10 @@
  * Sends batches of commands to the group's leader and handles their results. The group deduplicates retries by session and sequence.
  *
  * State: the sessions being opened; a batch's progress is in its task. Invariant: a command that may have been executed is resent only
- * with the same session and sequence. If that session has expired, the command fails with an unknown outcome.
+ * with the same session and sequence. If that session has expired, the command fails with an unknown outcome. No attempt starts
+ * after the command's idempotency key has expired.
  */
-import type { CommandResult, GroupReply, NodeId, Problem, Served } from '@kvorum/common';
+import type { Clock, CommandResult, GroupReply, NodeId, Problem, Served } from '@kvorum/common';
 import { failureText, nodeName, operationTypes } from '@kvorum/common';
 import { BlockRequest } from './block-request.ts';
 import { travelsAlone } from './blocks.ts';
@@ -24,7 +25,11 @@ import { failure } from './tasks.ts';
 
 type Results = Extract<GroupReply, { type: 'results' }>;
 
+const KEY_EXPIRED =
+  'the idempotency key has expired, so the write is no longer sent: the cluster may have forgotten an earlier attempt, whose outcome stays unknown';
+
 export class WritePath {
+  readonly #clock: Clock;
   readonly #routes: Routes;
   readonly #channels: Channels;
   readonly #tasks: Tasks;
@@ -34,6 +39,7 @@ export class WritePath {
   readonly #sessionIdleMsMax: number;
 
   constructor({ ports, routes, channels, tasks, retries, host }: PathContext) {
+    this.#clock = ports.clock;
     this.#routes = routes;
     this.#channels = channels;
     this.#tasks = tasks;
@@ -44,6 +50,8 @@ export class WritePath {
   }
 
   attempt(task: Task, channel: GroupChannel): void {
+    this.#failExpiredKeys(task);
+    if (!isUnderWay(task)) return;
     const session = this.#host.requireVerifiedToken(task) ? this.#bindSession(task, channel) : undefined;
     if (session === undefined) return;
     const target = this.#retries.beginAttempt(task, channel, this.#routes.target(channel));
@@ -53,6 +61,15 @@ export class WritePath {
     task.attempt = target.link.request({ type: 'group', forward: target.forward, request }, (answer) =>
       this.#onAnswer(task, request, channel, target.node, answer),
     );
+  }
+
+  /** Uses the wall clock, because the monotonic one may stop while the machine is suspended. */
+  #failExpiredKeys({ calls }: Task): void {
+    for (const call of calls) {
+      const { operation } = call;
+      if (operation.type === 'idempotent' && this.#clock.wallMs() >= (operation.idempotency.expiresAtMs ?? Infinity))
+        this.#tasks.end(call, failure('idempotency-expired', KEY_EXPIRED, true));
+    }
   }
 
   /** Numbers the task's commands in the open session and returns its id. Undefined if the task now waits for a session, or has failed. */

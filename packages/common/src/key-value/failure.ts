@@ -32,7 +32,7 @@ const failureTexts = {
     `and a lease at most ${LEASE_KEYS_MAX} keys per partition and keys in ${LEASE_PARTS_MAX} partitions besides its home; nothing was changed`,
   'permits-mismatch': 'the lock is in use with another number of permits; all contenders must use the same number',
   'idempotency-conflict':
-    'the idempotency key was already used for a different request; nothing was changed; use a new key for each request',
+    'the idempotency key was already used for a different request, which was executed; this one changed nothing; a repeat needs the same arguments',
 } satisfies Partial<Record<ErrorCode, string>>;
 
 export type FailureCode = keyof typeof failureTexts;

@@ -27,6 +27,8 @@ export interface Idempotency {
   readonly key: Uint8Array;
   /** Covers what the request asks for. It alone decides whether two commands with one key are the same request. */
   readonly fingerprint: Uint8Array;
+  /** The wall-clock time from which the client starts no further attempt. It is not encoded. */
+  readonly expiresAtMs?: number | undefined;
 }
 
 /** @internal */

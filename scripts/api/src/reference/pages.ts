@@ -177,7 +177,7 @@ function errors(root: string): string[] {
   });
   return [
     '# Errors',
-    'Every expected failure is a `KvorumError` with a stable `code`. `retryable` says whether a later call may succeed. `outcome` says ' +
+    'Every expected failure is a `KvorumError` with a stable `code`. `retryable` says whether a later call may succeed, not whether it is safe to repeat a write. `outcome` says ' +
       "whether a write may have been applied. The table gives the usual outcome; always use the error's own, because an earlier attempt " +
       'may have reached a server. The client retries within its deadline, so callers see a retryable code only when that did not help. ' +
       '`operation` and `key` name the call that failed.',

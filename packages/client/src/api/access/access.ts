@@ -63,7 +63,8 @@ export interface Tokens {
   /**
    * Generates a token, and registers its hash.
    *
-   * @throws `bad-request` if the name is taken. After the outcome `unknown`, revoke the name and create it again.
+   * @throws `bad-request` if the name is taken. After the outcome `unknown`, use another name. Revoke the first
+   *   one only if `list` shows that this call created it.
    */
   create(request: TokenRequest, options?: ClusterOptions): Promise<CreatedToken>;
   /** Lists the tokens, including expired ones, without their secrets. */

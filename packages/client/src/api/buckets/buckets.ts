@@ -9,6 +9,7 @@ import type {
   GetManyOptions,
   GetOptions,
   GuardOptions,
+  IdempotencyOptions,
   PutResult,
   ScanOptions,
   ServedBy,
@@ -83,7 +84,7 @@ export type BucketCasResult<Value> =
     };
 
 /** Options of `Bucket.update`. `timeoutMs` limits the wait for earlier updates and all attempts together. */
-export interface UpdateOptions extends WriteOptions {
+export interface UpdateOptions extends Omit<WriteOptions, keyof IdempotencyOptions> {
   /** As for `Client.transaction`. */
   readonly attempts?: number | undefined;
 }

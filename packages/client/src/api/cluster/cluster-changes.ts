@@ -32,6 +32,7 @@ export function clusterChanges(contextOf: (options: ClusterOptions) => Promise<C
 
     async change(request, options = {}) {
       warnOfUnknownOptions.change(options);
+      warnOfUnknownOptions.changeRequest(request);
       const context = await contextOf(options);
       const before = await surveyBeforeChange(context);
       const change = await resolveChange(context, before.layout, request);

@@ -1,7 +1,7 @@
 /** The types of the calls that read a key's past changes, revert them, and set how many the cluster keeps. */
 import type { Version } from '@kvorum/common';
 import type { ClusterOptions } from '../cluster/cluster.ts';
-import type { Bytes, CallOptions, ServedBy } from '../key-value.ts';
+import type { Bytes, CallOptions, IdempotencyOptions, ServedBy } from '../key-value.ts';
 
 /** Names either a key or a prefix. */
 export interface HistoryOptions extends CallOptions {
@@ -38,7 +38,7 @@ export interface HistoryEntry {
   readonly cursor: string;
 }
 
-export interface RevertOptions extends CallOptions {
+export interface RevertOptions extends CallOptions, IdempotencyOptions {
   /** The version that the key must still have; 0 if it must be absent. Default: the version that it has when the call begins. */
   readonly expectedVersion?: Version | undefined;
 }

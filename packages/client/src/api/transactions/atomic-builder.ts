@@ -13,7 +13,7 @@ import type { Bucket } from '../buckets/buckets.ts';
 import type { ClientContext } from '../context.ts';
 import type { Bytes, ExpiryOptions, Guard, GuardOptions, ServedBy } from '../key-value.ts';
 import { unexpected, withCounterJson, withKeyText, withText } from '../results.ts';
-import { refuseUnknownOptions } from '../unknown-options.ts';
+import { refuseExtra, refuseUnknownOptions } from '../unknown-options.ts';
 import { guardCheck } from '../writes/write-options.ts';
 import type { Verdict } from './commit.ts';
 import { atomicCommand, commit } from './commit.ts';
@@ -39,30 +39,31 @@ export class AtomicBuilder implements Atomic {
     this.#context = context;
   }
 
-  check(key: Bytes, check: Check, options?: unknown): this {
-    refuseUnknownOptions.checkStep(options);
+  check(key: Bytes, check: Check, options?: unknown, extra?: unknown): this {
+    refuseUnknownOptions.checkStep(options, extra);
     return this.#append(
       this.#checks,
       checkStep(key, check, (value) => value),
     );
   }
 
-  guard(guard: Guard): this {
+  guard(guard: Guard, extra?: unknown): this {
+    refuseExtra('guard', extra);
     return this.#append(this.#checks, guardCheck(guard));
   }
 
-  put(key: Bytes, value: Bytes, options?: ExpiryOptions): this {
-    refuseUnknownOptions.putStep(options);
+  put(key: Bytes, value: Bytes, options?: ExpiryOptions, extra?: unknown): this {
+    refuseUnknownOptions.putStep(options, extra);
     return this.#append(this.#operations, putStep(key, value, options));
   }
 
-  add(key: Bytes, delta: number | bigint, options?: CounterOptions): this {
-    refuseUnknownOptions.addStep(options);
+  add(key: Bytes, delta: number | bigint, options?: CounterOptions, extra?: unknown): this {
+    refuseUnknownOptions.addStep(options, extra);
     return this.#append(this.#operations, addStep(key, delta, options));
   }
 
-  delete(key: Bytes, options?: unknown): this {
-    refuseUnknownOptions.deleteStep(options);
+  delete(key: Bytes, options?: unknown, extra?: unknown): this {
+    refuseUnknownOptions.deleteStep(options, extra);
     return this.#append(this.#operations, { type: 'delete', key: keyBytes(key) });
   }
 
@@ -74,27 +75,27 @@ export class AtomicBuilder implements Atomic {
   in<Output, Input>(bucket: Bucket<Output, Input>): BucketAtomic<Input> {
     const format = formatOf(bucket);
     const view: BucketAtomic<Input> = {
-      check: (key, check, options?: unknown) => {
-        refuseUnknownOptions.checkStep(options);
+      check: (key, check, options?: unknown, extra?: unknown) => {
+        refuseUnknownOptions.checkStep(options, extra);
         this.#append(
           this.#checks,
           checkStep(format.fullKey(key), check, (value) => format.encode(key, value)),
         );
         return view;
       },
-      put: (key, value, options) => {
-        refuseUnknownOptions.putStep(options);
+      put: (key, value, options, extra?: unknown) => {
+        refuseUnknownOptions.putStep(options, extra);
         const { bytes, validation } = format.prepare(key, value);
         this.#append(this.#operations, putStep(format.fullKey(key), bytes, options, format.expiry));
         if (validation !== undefined) (this.#validations ??= []).push(validation);
         return view;
       },
-      delete: (key, options?: unknown) => {
-        this.delete(format.fullKey(key), options);
+      delete: (key, options?: unknown, extra?: unknown) => {
+        this.delete(format.fullKey(key), options, extra);
         return view;
       },
       in: (other) => this.in(other),
-      commit: (options) => this.commit(options),
+      commit: (...args) => this.commit(...args),
     };
     return view;
   }

@@ -1,8 +1,9 @@
 /**
  * One run of a transaction's body: its reads and its buffered writes.
  *
- * State: the first read of each key, the writes in order, and whether the body has ended. Invariants: a key is fetched once, so
- * reads are repeatable; every value that the body has received is in `reads`.
+ * State: the first read of each key, the pending reads, the writes in order, and the phase. Invariants: a key is fetched once, so
+ * reads are repeatable; every value that the body has received is in `reads`; a run succeeds only with no read pending, and no write
+ * since the body returned.
  */
 import type { TransactionCheck, TransactionOperation } from '@kvorum/common';
 import { bytesToMapKey, encodeUtf8, failureText, KvorumError, parseCounter } from '@kvorum/common';
@@ -24,11 +25,22 @@ interface TransactionScope<Result> {
   readonly body: (tx: Transaction) => Result | Promise<Result>;
   /** Rejects if `key` cannot be in one transaction with `firstKey`. The commit checks the keys that are only written. */
   read(key: Uint8Array, firstKey: Uint8Array): Promise<KeyRead>;
+  /** Resolves in a later turn of the event loop. */
+  nextTurn(): Promise<void>;
 }
+
+/**
+ * `returned`: the body has returned, and its pending reads are awaited. The run then has `ended` and may commit, or has `failed`.
+ * `thrown`: the body has thrown.
+ */
+type Phase = 'running' | 'returned' | 'ended' | 'failed' | 'thrown';
+
+/** Stops a loop of reads that outlives the body. */
+const LATE_READS_MAX = 10_000;
 
 export class Attempt<Result> implements Transaction, BodyRun<Result> {
   readonly attempt: number;
-  /** The fetches that completed before the body ended. */
+  /** The fetches that completed before the run ended. */
   readonly reads: KeyRead[] = [];
   readonly writes: TransactionOperation[] = [];
   firstKey: Uint8Array | undefined;
@@ -36,7 +48,11 @@ export class Attempt<Result> implements Transaction, BodyRun<Result> {
   readonly #fetches = new Map<string, Promise<KeyRead>>();
   readonly #writesByKey = new Map<string, TransactionOperation[]>();
   readonly #validations: Promise<unknown>[] = [];
-  #hasEnded = false;
+  /** These promises never reject. */
+  readonly #pendingReads = new Set<Promise<unknown>>();
+  #phase: Phase = 'running';
+  #lateReadCount = 0;
+  #lateFailure: { readonly error: unknown } | undefined;
 
   constructor(scope: TransactionScope<Result>, attempt: number) {
     this.#scope = scope;
@@ -44,70 +60,110 @@ export class Attempt<Result> implements Transaction, BodyRun<Result> {
     this.firstKey = scope.guard?.key;
   }
 
-  async get(key: Bytes, options?: unknown): Promise<TransactionRead | undefined> {
-    refuseUnknownOptions.getStep(options);
-    const bytes = keyBytes(key);
-    this.#admit(bytes);
-    const writes = this.#writesByKey.get(bytesToMapKey(bytes))?.slice() ?? [];
-    const found = writes.every(({ type }) => type === 'add') ? (await this.#fetchOnce(bytes)).found : undefined;
-    const value = writes.reduce(valueAfter, found?.value);
-    return value && withText({ value: new Uint8Array(value), version: writes.length > 0 ? 0 : (found?.version ?? 0) });
+  get(key: Bytes, options?: unknown): Promise<TransactionRead | undefined> {
+    return this.#track(() => this.#read(key, options));
   }
 
-  put(key: Bytes, value: Bytes, options?: ExpiryOptions): void {
-    refuseUnknownOptions.putStep(options);
+  put(key: Bytes, value: Bytes, options?: ExpiryOptions, extra?: unknown): void {
+    if (!this.#admitsWrite()) return;
+    refuseUnknownOptions.putStep(options, extra);
     this.#buffer(putStep(key, value, options));
   }
 
-  add(key: Bytes, delta: number | bigint, options?: CounterOptions): void {
-    refuseUnknownOptions.addStep(options);
+  add(key: Bytes, delta: number | bigint, options?: CounterOptions, extra?: unknown): void {
+    if (!this.#admitsWrite()) return;
+    refuseUnknownOptions.addStep(options, extra);
     this.#buffer(addStep(key, delta, options));
   }
 
-  delete(key: Bytes, options?: unknown): void {
-    refuseUnknownOptions.deleteStep(options);
+  delete(key: Bytes, options?: unknown, extra?: unknown): void {
+    if (!this.#admitsWrite()) return;
+    refuseUnknownOptions.deleteStep(options, extra);
     this.#buffer({ type: 'delete', key: keyBytes(key) });
   }
 
   in<Output, Input>(bucket: Bucket<Output, Input>): BucketTransaction<Output, Input> {
     const format = formatOf(bucket);
     return {
-      get: async (key, options?: unknown) => {
-        const found = await this.get(format.fullKey(key), options);
-        return found && format.entryOf(key, found);
-      },
-      put: (key, value, options) => {
-        refuseUnknownOptions.putStep(options);
+      get: (key, options?: unknown) =>
+        this.#track(async () => {
+          const found = await this.#read(format.fullKey(key), options);
+          return found && format.entryOf(key, found);
+        }),
+      put: (key, value, options, extra?: unknown) => {
+        if (!this.#admitsWrite()) return;
+        refuseUnknownOptions.putStep(options, extra);
         const { bytes, validation } = format.prepare(key, value);
         this.#buffer(putStep(format.fullKey(key), bytes, options, format.expiry));
         if (validation !== undefined) this.#validations.push(validation);
       },
-      delete: (key, options?: unknown) => this.delete(format.fullKey(key), options),
+      delete: (key, options?: unknown, extra?: unknown) => this.delete(format.fullKey(key), options, extra),
     };
   }
 
-  /** Runs the body, and waits for the schemas of its writes. */
-  *run(): Steps<Result> {
-    const { body } = this.#scope;
-    const result = yield* awaiting(async () => {
+  /** Runs the body, and waits for its pending reads and for the schemas of its writes. */
+  run(): Steps<Result> {
+    return awaiting(async () => {
       try {
-        return await body(this);
-      } finally {
-        this.#hasEnded = true;
+        const result = await this.#scope.body(this);
+        this.#phase = 'returned';
+        await Promise.all(this.#validations);
+        // The turn lets the code that awaits a read continue, which may write or start the next read.
+        do {
+          await Promise.all(this.#pendingReads);
+          await this.#scope.nextTurn();
+        } while (this.#pendingReads.size > 0 && this.#lateFailure === undefined);
+        if (this.#lateFailure !== undefined) throw this.#lateFailure.error;
+        this.#phase = 'ended';
+        return result;
+      } catch (error) {
+        this.#phase = this.#phase === 'running' ? 'thrown' : 'failed';
+        throw error;
       }
     });
-    if (this.#validations.length > 0) yield* awaiting(() => Promise.all(this.#validations));
-    return result;
   }
 
-  #admit(key: Uint8Array): void {
-    if (this.#hasEnded)
-      throw new KvorumError('bad-request', 'the body of this transaction has ended; await its work before it returns');
-    this.firstKey ??= key;
+  /**
+   * After the body has returned, a failed read fails the transaction, and its own promise never settles: nobody awaits the code that
+   * waits for it, so a rejection would be unhandled and end the process.
+   */
+  #track<Value>(read: () => Promise<Value>): Promise<Value> {
+    if (this.#phase === 'ended') return Promise.reject(hasEnded());
+    if (this.#phase !== 'running') this.#lateReadCount += 1;
+    const reading = this.#lateReadCount > LATE_READS_MAX ? Promise.reject(unawaited('kept reading')) : read();
+    return new Promise((resolve) => {
+      const onError = (error: unknown): void => {
+        if (this.#phase === 'running' || this.#phase === 'thrown') resolve(reading);
+        else this.#lateFailure ??= { error };
+      };
+      const pending: Promise<unknown> = reading.then(resolve, onError).then(() => this.#pendingReads.delete(pending));
+      this.#pendingReads.add(pending);
+    });
+  }
+
+  async #read(key: Bytes, options: unknown): Promise<TransactionRead | undefined> {
+    refuseUnknownOptions.getStep(options);
+    const bytes = keyBytes(key);
+    this.firstKey ??= bytes;
+    const name = bytesToMapKey(bytes);
+    const writes = this.#writesByKey.get(name)?.slice() ?? [];
+    const needsStored = writes.every(({ type }) => type === 'add');
+    // A read that needs no request takes a turn too, so that a missing await fails whatever the key.
+    if (!needsStored || this.#fetches.has(name)) await this.#scope.nextTurn();
+    const found = needsStored ? (await this.#fetchOnce(bytes)).found : undefined;
+    const value = writes.reduce(valueAfter, found?.value);
+    return value && withText({ value: new Uint8Array(value), version: writes.length > 0 ? 0 : (found?.version ?? 0) });
+  }
+
+  /** A late write throws only if the transaction can no longer report it. */
+  #admitsWrite(): boolean {
+    if (this.#phase === 'ended') throw hasEnded();
+    if (this.#phase === 'returned') this.#lateFailure ??= { error: unawaited('wrote') };
+    return this.#phase === 'running';
   }
 
   #buffer(write: TransactionOperation): void {
-    this.#admit(write.key);
+    this.firstKey ??= write.key;
     this.writes.push(write);
     const name = bytesToMapKey(write.key);
     const earlier = this.#writesByKey.get(name);
@@ -120,12 +176,24 @@ export class Attempt<Result> implements Transaction, BodyRun<Result> {
     const fetch =
       this.#fetches.get(name) ??
       this.#scope.read(key, this.firstKey ?? key).then((read) => {
-        if (!this.#hasEnded) this.reads.push(read);
+        if (this.#phase === 'running' || this.#phase === 'returned') this.reads.push(read);
         return read;
       });
     this.#fetches.set(name, fetch);
     return fetch;
   }
+}
+
+function hasEnded(): KvorumError {
+  return new KvorumError('bad-request', 'the body of this transaction has ended; await its work before it returns');
+}
+
+function unawaited(action: string): KvorumError {
+  const remedy = 'await all of its work, with for...of or Promise.all instead of forEach(async ...)';
+  return new KvorumError(
+    'bad-request',
+    `the transaction's function ${action} after it had returned, so nothing was written; ${remedy}`,
+  );
 }
 
 /** The bounds of a counter are enforced by the commit. */

@@ -19,6 +19,7 @@ import type { ClientContext } from '../context.ts';
 import type { CallOptions, GuardOptions, ServedBy } from '../key-value.ts';
 import type { Convert } from '../results.ts';
 import { resultIn, unexpected } from '../results.ts';
+import { idempotencyOf } from '../writes/idempotency-key.ts';
 import { guardOf } from '../writes/write-options.ts';
 import { currentLayout } from './current-layout.ts';
 
@@ -61,7 +62,7 @@ function prepareAndSend<Result>(
     if (result.type !== 'committed' && result.type !== 'rejected') throw unexpected(result);
     return convert(result, served);
   };
-  const { idempotency } = options;
+  const idempotency = idempotencyOf(options, command);
   const send = (sent: AtomicCommand, rest: CallOptions): Promise<Result> =>
     context.call(() => withIdempotency(sent, idempotency), rest, convertReply);
   if (!command.operations.some(hasLease)) return send(command, options);

@@ -65,6 +65,7 @@ export async function runTransaction<Result>(
   };
   const sleep = (delayMs: number) =>
     waiting<void>((finish) => [clock.setTimer(delayMs, finish), context.failOnClose(finish)]);
+  const nextTurn = () => new Promise<void>((resolve) => clock.defer(resolve));
   let latest: Attempt<Result> | undefined;
   let endTurn: (() => void) | undefined;
   const awaitTurn = waiting<void>((finish) => {
@@ -102,7 +103,7 @@ export async function runTransaction<Result>(
   const steps = transact(host, (number, reader) => {
     if (context.isClosing) throw clientClosed();
     throwIfAborted(signal, 'the transaction');
-    latest = new Attempt({ guard, body, read: (key, firstKey) => read(reader, key, firstKey) }, number);
+    latest = new Attempt({ guard, body, nextTurn, read: (key, firstKey) => read(reader, key, firstKey) }, number);
     return latest;
   });
   return runProcedure(steps).finally(() => endTurn?.());

@@ -3,7 +3,15 @@
  */
 import type { Version } from '@kvorum/common';
 import type { Bucket, BucketEntry } from '../buckets/buckets.ts';
-import type { Bytes, ExpiryOptions, GetResult, Guard, GuardOptions, ServedBy } from '../key-value.ts';
+import type {
+  Bytes,
+  ExpiryOptions,
+  GetResult,
+  Guard,
+  GuardOptions,
+  IdempotencyOptions,
+  ServedBy,
+} from '../key-value.ts';
 
 /** A condition on a key. `{ version: 0 }` and `{ absent: true }` mean the same. */
 export type Check<Value = Bytes> =
@@ -121,7 +129,7 @@ export interface BucketTransaction<Output, Input = Output> {
  * Options of `Client.transaction`. `timeoutMs` limits all attempts together. Without it, each read and each commit has the
  * client's default timeout.
  */
-export interface TransactionOptions extends GuardOptions {
+export interface TransactionOptions extends Omit<GuardOptions, keyof IdempotencyOptions> {
   /** How often the body may run before the call rejects with `conflict`; `Infinity` for no limit. Default: 100. */
   readonly attempts?: number | undefined;
 }
@@ -144,6 +152,9 @@ export interface Transactions {
    * Runs `body`, and commits its writes if no key that it read has changed. Otherwise it runs `body` again after a
    * random pause, so `body` should have no other side effects. If `body` throws, nothing is written. A `body` that only
    * reads needs no right to write, and reads from a snapshot of the cluster after four conflicts.
+   *
+   * Reads that `body` leaves pending are awaited. If one of them fails, or a write follows the return of `body`, the
+   * call rejects and nothing is written.
    *
    * @returns The return value of the attempt that committed.
    * @throws `conflict` after the last attempt; the errors of {@link Atomic.commit}; or what `body` threw. A commit with

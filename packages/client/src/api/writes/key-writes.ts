@@ -12,6 +12,8 @@ import type { Convert } from '../results.ts';
 import { unexpected } from '../results.ts';
 import type { Verdict } from '../transactions/commit.ts';
 import { atomicCommand, commit } from '../transactions/commit.ts';
+import { warnOfUnknownOptions } from '../unknown-options.ts';
+import { idempotencyOf } from './idempotency-key.ts';
 import type { TouchResult, TtlResult } from './key-expiry.ts';
 import { checkCounterExpiry, checkExpiry, guardOf, hasExpiryOrGuard, ttlExpiry } from './write-options.ts';
 
@@ -30,6 +32,7 @@ export function casCommand(key: Bytes, expectation: Expectation, next: Bytes): B
   if ('expected' in named === byVersion) {
     throw new KvorumError('bad-request', 'cas takes either { expected } or { expectedVersion }');
   }
+  warnOfUnknownOptions.expectation(named);
   const common = { key: keyBytes(key), next: valueBytes(next, 'the next value') };
   if (byVersion) return { type: 'cas-version', ...common, expectedVersion: checkVersion(named.expectedVersion) };
   const { expected } = named as { expected: Bytes | undefined | null };
@@ -39,7 +42,7 @@ export function casCommand(key: Bytes, expectation: Expectation, next: Bytes): B
 
 /** Whether the write is its basic command and nothing else. */
 export function isPlainWrite(options: WriteOptions): boolean {
-  return !hasExpiryOrGuard(options) && options?.idempotency === undefined;
+  return !hasExpiryOrGuard(options) && options?.idempotency === undefined && options?.idempotencyKey === undefined;
 }
 
 /** `convert` gets the result that the basic command would have had, whichever way it is sent. */
@@ -54,7 +57,7 @@ export async function writeWithOptions<Result>(
   const expiry =
     basic.type === 'delete' ? usual : basic.type === 'add' ? checkCounterExpiry(options) : checkExpiry(options, usual);
   if (expiry === usual && guardOf(options) === undefined)
-    return context.call(() => withIdempotency(basic, options.idempotency), options, convert);
+    return context.call(() => withIdempotency(basic, idempotencyOf(options, basic)), options, convert);
   const operation: TransactionOperation =
     'next' in basic
       ? { type: 'put', key: basic.key, value: basic.next, expiry }

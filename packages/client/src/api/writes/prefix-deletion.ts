@@ -21,7 +21,8 @@ export interface DeletePrefixResult {
 export interface PrefixDeletion {
   /**
    * Deletes the keys that start with a prefix, in batches of at most 1,000. Not atomic: readers may see some keys
-   * deleted and others not, and a key that is written meanwhile may survive. It is safe to call again after a failure.
+   * deleted and others not, and a key that is written meanwhile may survive. A second call after a failure deletes the
+   * rest, and any key written under the prefix since.
    *
    * @throws `bad-request` for an empty prefix without `all`. Once a key has been deleted, every error has the outcome
    *   `unknown`, and its message gives the last count of `onProgress`.
