@@ -8,7 +8,7 @@ import { createClient, DEFAULT_SERVER, DEFAULT_TIMEOUT_MS, KvorumError } from '@
 import type { ClusterAction } from './cluster/run-command.ts';
 import { runClusterCommand } from './cluster/run-command.ts';
 import { exitStatus } from './exit-status.ts';
-import { collectServers, parseTimeout } from './flag-values.ts';
+import { collectServers, parseTimeout, refuseRepeatedFlags } from './flag-values.ts';
 import { endByInterrupt } from './interrupt.ts';
 import { Output } from './output.ts';
 import { printError } from './report.ts';
@@ -54,6 +54,7 @@ export async function runAdminProgram(definition: AdminProgram, argv: readonly s
   definition.addCommands(addSecurityFlags(program), async (action, ifUnknown) => {
     status = await inProcess(program.opts<Flags>(), action, ifUnknown);
   });
+  refuseRepeatedFlags(program);
   try {
     await program.parseAsync(argv, { from: 'user' });
     return status;

@@ -1,7 +1,7 @@
 /**
  * Splits the words of a command into flags and operands, and checks what all commands have in common.
  */
-import { parseAddress } from '@kvorum/common';
+import { equalBytes, parseAddress } from '@kvorum/common';
 import type { CommandSpec, FlagSpec } from './command-spec.ts';
 import { commonFlags, usageOf } from './command-spec.ts';
 import { didYouMean } from './did-you-mean.ts';
@@ -66,6 +66,8 @@ export function splitFlags(spec: CommandSpec, words: readonly Word[]): Given {
     if (inline === undefined) i += 1;
     const value = inline === undefined ? words[i] : withoutPrefix(word, `${name}=`);
     if (value === undefined) throw new UsageError(`${name} needs a value: ${name} ${flag.value}`);
+    if (name !== '--timeout' && !equalBytes(value.bytes, (flags.get(name) ?? value).bytes))
+      throw new UsageError(`${name} is given twice, with different values; give it once`);
     flags.set(name, value);
   }
   return { spec, operands, flags, verbatimFrom: undefined };

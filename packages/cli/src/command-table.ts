@@ -95,7 +95,7 @@ function parseGiven(command: Command, given: Given): ParsedCommand {
   const { flags } = given;
   if (flags.has('--help')) {
     const run = (context: CommandContext): Report => showHelp({ about: command }, context);
-    return { name: 'help', mode: 'session', json: false, timeoutMs: undefined, run };
+    return { name: 'help', mode: 'session', json: false, timeoutMs: undefined, given, run };
   }
   const timeout = flags.get('--timeout');
   return command.parse(given, {

@@ -24,7 +24,7 @@ interface Behaviour {
    * they are stopped. A `session` command is about the session itself, and runs inside a transaction too.
    */
   readonly mode?: 'foreground' | 'session' | undefined;
-  /** The message for an error whose outcome is unknown. By default it says that repeating the command is safe. */
+  /** The message for an error whose outcome is unknown. By default it gives no advice. */
   readonly ifUnknown?: ((error: KvorumError) => string) | undefined;
 }
 
@@ -43,6 +43,11 @@ export interface CommonFlags {
   readonly timeoutMs: number | undefined;
 }
 
+/** What every command has besides its own arguments. */
+export interface CommonArguments extends CommonFlags {
+  readonly given: Given;
+}
+
 type Lists = 'aliases' | 'arguments' | 'flags' | 'details';
 
 interface Definition<Args> extends Behaviour, Omit<CommandSpec, Lists>, Partial<Pick<CommandSpec, Lists>> {
@@ -50,7 +55,7 @@ interface Definition<Args> extends Behaviour, Omit<CommandSpec, Lists>, Partial<
   readonly hasForms?: boolean;
   /** Throws a UsageError. */
   readonly parse?: (given: Given, ...operands: Word[]) => Args;
-  readonly run: (args: Args & CommonFlags, context: CommandContext) => Report | Promise<Report>;
+  readonly run: (args: Args & CommonArguments, context: CommandContext) => Report | Promise<Report>;
   /** Replaces `run` inside a transaction. */
   readonly step?: (args: Args, atomic: Atomic, values: ValueSource) => unknown;
 }
@@ -60,7 +65,7 @@ export interface Command extends CommandSpec {
 }
 
 /** A command that is bound to its arguments. */
-export interface ParsedCommand extends KnownArguments, CommonFlags {
+export interface ParsedCommand extends KnownArguments, CommonArguments {
   readonly name: string;
   readonly run: (context: CommandContext) => Report | Promise<Report>;
   readonly step?: ((atomic: Atomic, values: ValueSource) => unknown) | undefined;
@@ -73,7 +78,14 @@ export function defineCommand<Args extends KnownArguments & object>(definition: 
     ...spec,
     parse(given, common) {
       if (!hasForms) checkCount(given, spec.arguments.length, usageOf(spec));
-      const args = { name: spec.name, mode, ifUnknown, ...common, ...(parse?.(given, ...given.operands) as Args) };
+      const args = {
+        name: spec.name,
+        mode,
+        ifUnknown,
+        given,
+        ...common,
+        ...(parse?.(given, ...given.operands) as Args),
+      };
       return { ...args, run: (context) => run(args, context), step: step?.bind(undefined, args) };
     },
   };
@@ -103,6 +115,8 @@ export interface CommandContext {
   /** Standard input, unless it carries the commands. */
   readonly input: Readable | undefined;
   readonly values: ValueSource;
+  /** The words that start `kvorum client` with this session's servers and credentials, if they are known. */
+  readonly program: readonly string[] | undefined;
   readonly output: ClaimableOutput;
   /** Whether `print` writes JSON objects to standard output. */
   readonly isJson: boolean;

@@ -7,6 +7,18 @@ import type { ParsedCommand } from './command.ts';
 import type { ShownError } from './report.ts';
 import { UsageError } from './words.ts';
 
+type Advice = Pick<ShownError, 'hint' | 'repeat' | 'repeatUntil'>;
+
+/** A write whose outcome is unknown, and whether and how it can be repeated. */
+export class UnknownWrite extends KvorumError {
+  readonly advice: Advice;
+
+  constructor(cause: KvorumError, advice: Advice) {
+    super(cause.code, cause.detail, { cause, outcome: 'unknown' });
+    this.advice = advice;
+  }
+}
+
 /** Undefined for an error that nobody expected. */
 export function explainError(error: unknown, command: ParsedCommand | undefined, servers: readonly Address[]) {
   if (error instanceof UsageError) {
@@ -19,6 +31,7 @@ export function explainError(error: unknown, command: ParsedCommand | undefined,
     message: sentence(error, command),
     outcome,
     hint: hintFor(error, command, servers),
+    ...(error instanceof UnknownWrite && error.advice),
   } satisfies ShownError;
 }
 
@@ -32,9 +45,10 @@ function sentence(error: KvorumError, command: ParsedCommand | undefined): strin
 }
 
 /** The usual message for an error whose outcome is unknown. */
-export function unknownOutcome(what: string, advice = 'repeating it is safe', reasonOf = shortReason) {
+export function unknownOutcome(what: string, advice?: string, reasonOf = shortReason) {
+  const ending = advice === undefined ? '' : `; ${advice}`;
   return (error: KvorumError): string =>
-    `${reasonOf(error)}: the outcome of the ${what} is unknown, it may still take effect; ${advice}`;
+    `${reasonOf(error)}: the outcome of the ${what} is unknown, it may still take effect${ending}`;
 }
 
 function shortReason({ code, detail }: KvorumError): string {

@@ -43,6 +43,8 @@ export interface SessionOptions {
   readonly welcome?: string;
   /** The link that the command `dashboard` prints. */
   readonly dashboard?: string;
+  /** The words that begin a command which repeats a write. @internal */
+  readonly program?: readonly string[];
   /** Lines that somebody should see while the session lasts; they stand above the prompt, or go to the error stream. */
   readonly news?: AsyncIterableIterator<string>;
   /** Ends the session. */
@@ -108,7 +110,8 @@ async function withSession(
   const { client, json = false, level, timeoutMs = DEFAULT_TIMEOUT_MS, env = process.env } = options;
   const { signal = new AbortController().signal } = options;
   const output = new ClaimableOutput(options.output ?? process.stdout, options.error ?? process.stderr, env);
-  const context = { client, output, json, level, timeoutMs, dashboard: options.dashboard, ...sources };
+  const { dashboard, program } = options;
+  const context = { client, output, json, level, timeoutMs, dashboard, program, ...sources };
   const session = new Session(history === undefined ? context : { ...context, history: () => history.lines });
   const status = await run({ session, output, signal });
   const ended = session.end();

@@ -74,7 +74,8 @@ export async function main(argv: readonly string[]): Promise<number> {
 
 async function run(invocation: Invocation, client: Client, signal: AbortSignal): Promise<number> {
   const { json, level, timeoutMs, parallel, words, execute } = invocation;
-  const options = { client, json, level, timeoutMs, parallel, signal, dashboard: dashboardLink(invocation) };
+  const [dashboard, program] = [dashboardLink(invocation), programWords(invocation)];
+  const options = { client, json, level, timeoutMs, parallel, signal, dashboard, program };
   if (words.length > 0) return runCommands(options, { type: 'command', words });
   if (execute !== undefined) return runCommands(options, { type: 'text', text: execute });
   const interactive = isTerminal(process.stdin) && isTerminal(process.stdout);
@@ -85,12 +86,17 @@ async function run(invocation: Invocation, client: Client, signal: AbortSignal):
   return runSession({ ...options, interactive });
 }
 
+function programWords({ servers, securityWords }: Invocation): string[] {
+  const launcher = process.env['npm_command'] === 'exec' ? ['npx'] : [];
+  return [...launcher, 'kvorum', 'client', '-s', servers.join(','), ...securityWords];
+}
+
 /** Every node serves the dashboard on its own port, with TLS if the client uses TLS. */
 function dashboardLink({ servers, security }: Invocation): string {
   const { KVORUM_CA_FILE, KVORUM_TOKEN_FILE } = process.env;
   const credentials = [security.tls, security.tokenFile, KVORUM_CA_FILE, KVORUM_TOKEN_FILE];
-  const usesTls = credentials.some(Boolean) || servers.some((server) => /^wss:/i.test(server));
-  return `${usesTls ? 'https' : 'http'}://${servers[0]?.replaceAll(/^wss?:\/\/|\/$/gi, '')}/ui/`;
+  const usesTls = credentials.some(Boolean) || servers.some((server) => /^(?:wss|https):/i.test(server));
+  return `${usesTls ? 'https' : 'http'}://${servers[0]?.replaceAll(/^\w+:\/\/|\/$/gi, '')}/ui/`;
 }
 
 /** Undefined when the prompt can be opened: there is a cluster, or one that is being formed. */

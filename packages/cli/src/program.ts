@@ -5,14 +5,15 @@ import { Command, InvalidArgumentError } from 'commander';
 import type { ReadLevel } from '@kvorum/client';
 import { DEFAULT_SERVER, DEFAULT_TIMEOUT_MS, levelNames, parseLevel } from '@kvorum/client';
 import { escapeNotes } from './commands/writes.ts';
-import { collectServers, parseTimeout } from './flag-values.ts';
+import { collectServers, parseTimeout, refuseRepeatedFlags } from './flag-values.ts';
 import type { SecurityFlags, SecurityOptions } from './security-flags.ts';
-import { addSecurityFlags, securityOptions } from './security-flags.ts';
+import { addSecurityFlags, securityOptions, securityWords } from './security-flags.ts';
 import { version } from './version.ts';
 
 export interface Invocation {
   readonly servers: readonly string[];
   readonly security: SecurityOptions;
+  readonly securityWords: readonly string[];
   readonly localPort: number | undefined;
   readonly json: boolean;
   /** Of the session that this one goes on from. */
@@ -61,7 +62,8 @@ Output: data goes to standard output, everything else to standard error. Non-pri
   {"command":"cas","key":"city","applied":false,"value":"Oslo","version":4}
   {"error":{"code":"unavailable","message":"...","outcome":"not-applied"}}
 A value that is not UTF-8 is base64 and marked "encoding":"base64" (a key: "keyEncoding"). Error codes are those
-of the TypeScript client, and "usage"; the outcome "unknown" means that a write may still take effect.
+of the TypeScript client, and "usage"; the outcome "unknown" means that a write may still take effect, whatever a read
+shows. Such an error prints a command that repeats the write safely for five minutes; in JSON it is the field "repeat".
 
 Exit status: 0 success; 1 usage error; 2 no server or no majority answers; 3 not found, a comparison, check or guard
 failed, a lease has ended, add could not add, revert found no such version or lost a race, or verify found keys that differ;
@@ -151,6 +153,7 @@ export function parseInvocation(argv: readonly string[]): Invocation {
     .configureHelp({ helpWidth: 120, optionDescription: (option) => option.description })
     .passThroughOptions()
     .exitOverride();
+  refuseRepeatedFlags(program);
   program.parse(argv, { from: 'user' });
   const flags = program.opts<Flags>();
   const execute = flags.execute?.join('\n');
@@ -160,6 +163,7 @@ export function parseInvocation(argv: readonly string[]): Invocation {
   return {
     servers: flags.server ?? [DEFAULT_SERVER],
     security: securityOptions(flags),
+    securityWords: securityWords(flags),
     localPort: flags.localPort,
     json: flags.json ?? false,
     after: flags.after,

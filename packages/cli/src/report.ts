@@ -49,6 +49,9 @@ export interface ShownError {
   readonly outcome: 'not-applied' | 'unknown';
   /** What to do about it. */
   readonly hint?: string | undefined;
+  /** A command that safely repeats a write whose outcome is unknown, and the time at which it expires. */
+  readonly repeat?: string | undefined;
+  readonly repeatUntil?: string | undefined;
   /** The line of a script. */
   readonly line?: number | undefined;
 }
@@ -68,11 +71,13 @@ export function printMessage({ output, isJson }: Destination, message: Message, 
   if (timing !== undefined) output.notice(output.paintNotice('dim', describeTiming(timing)));
 }
 
-export function printError({ output, isJson }: Destination, { code, message, outcome, hint, line }: ShownError): void {
-  if (isJson) return output.printJson({ error: { code, message, outcome, hint, line } });
+export function printError({ output, isJson }: Destination, error: ShownError): void {
+  const { code, message, outcome, hint, repeat, repeatUntil, line } = error;
+  if (isJson) return output.printJson({ error: { code, message, outcome, hint, repeat, repeatUntil, line } });
   const place = line === undefined ? '' : `line ${line}: `;
   output.notice(output.paintNotice('red', `${place}${code === 'usage' ? message : escapeControls(message)}`));
   if (hint !== undefined) output.notice(hint);
+  if (repeat !== undefined) output.notice(`  ${repeat}`);
 }
 
 /** A line of success, such as "OK version 3". */

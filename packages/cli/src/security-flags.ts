@@ -44,6 +44,17 @@ export function securityOptions({ caFile, tokenFile, securityDir }: SecurityFlag
   return { tls: { caFile: caFile ?? file('ca.crt'), certFile: file('node.crt'), keyFile: file('node.key') } };
 }
 
+/** The same credentials as arguments, which hold in another directory and without the variables. They name only files. */
+export function securityWords({ caFile, tokenFile, securityDir }: SecurityFlags): string[] {
+  const env = securityDir === undefined ? process.env : {};
+  const files = {
+    '--ca-file': caFile ?? env['KVORUM_CA_FILE'],
+    '--token-file': tokenFile ?? env['KVORUM_TOKEN_FILE'],
+    '--security-dir': securityDir,
+  };
+  return Object.entries(files).flatMap(([flag, file]) => (file ? [flag, path.resolve(file)] : []));
+}
+
 export function parsePath(text: string): string {
   if (text === '') throw new InvalidArgumentError('The name is empty.');
   return expandHome(text);

@@ -34,6 +34,7 @@ export interface SessionContext extends Pick<SessionState, 'dashboard' | 'histor
   readonly timeoutMs: number;
   readonly level?: ReadLevel | undefined;
   readonly values: ValueSource;
+  readonly program?: readonly string[] | undefined;
 }
 
 export interface RunOptions {
@@ -192,6 +193,7 @@ export class Session {
       timeoutMs: (command.timeoutMs ?? timeoutMs) * (1 + (turn?.ahead ?? 0)),
       input,
       values,
+      program: this.#context.program,
       output,
       isJson,
       print: (message) => printMessage({ output, isJson }, message),

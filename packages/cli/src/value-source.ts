@@ -2,6 +2,7 @@
  * Values that stand somewhere else: @FILE, and "-" for standard input.
  */
 import { open } from 'node:fs/promises';
+import { resolve } from 'node:path';
 import type { Readable } from 'node:stream';
 import { KvorumError, defaultLimits } from '@kvorum/common';
 import { fileFault } from './file-fault.ts';
@@ -10,9 +11,17 @@ import { readInput } from './standard-streams.ts';
 import type { Word } from './words.ts';
 import { UsageError, withoutPrefix } from './words.ts';
 
+/** A value that was read from elsewhere. */
+interface Origin {
+  /** "-", or "@" and an absolute path. */
+  readonly source: string;
+  readonly bytes: Uint8Array;
+}
+
 /** How files and standard input are read for a command. */
 export class ValueSource {
   readonly #input: Readable | undefined;
+  readonly #origins = new WeakMap<Word, Origin>();
   #inputTaken = false;
 
   /** `input` is what "-" reads; undefined where standard input carries the commands. */
@@ -21,10 +30,16 @@ export class ValueSource {
   }
 
   async read(word: Word): Promise<Uint8Array> {
-    if (word.literal) return word.bytes;
-    if (word.text === '-') return this.#readInput();
-    if (word.text.startsWith('@') && word.text.length > 1) return readFile(fileNameOf(withoutPrefix(word, '@')));
-    return word.bytes;
+    if (word.literal || !/^(?:-$|@.)/s.test(word.text)) return word.bytes;
+    const path = word.text === '-' ? undefined : fileNameOf(withoutPrefix(word, '@'));
+    const bytes = await (path === undefined ? this.#readInput() : readFile(path));
+    this.#origins.set(word, { source: path === undefined ? '-' : `@${resolve(path)}`, bytes });
+    return bytes;
+  }
+
+  /** Undefined unless `read` has taken the word for a file or standard input. */
+  originOf(word: Word): Origin | undefined {
+    return this.#origins.get(word);
   }
 
   async #readInput(): Promise<Uint8Array> {

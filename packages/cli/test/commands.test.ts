@@ -164,7 +164,7 @@ describe('what people see, and exit statuses', () => {
     expect(ran.status).toBe(status);
     expect(ran.err).not.toBe('');
     if (status === 4) expect(ran.err).toContain('the outcome of the put is unknown');
-    if (status === 4) expect(ran.err).toContain('repeating it is safe');
+    if (status === 4) expect(ran.err).toMatch(/ put a 1 --idempotency-key \S+\n$/);
   });
 
   test('an unreachable server: which one, why, and what to do', async () => {
@@ -221,7 +221,7 @@ describe('add', () => {
     vi.spyOn(client, 'add').mockRejectedValue(new KvorumError('outcome-unknown', 'who knows'));
     const { status, err } = await run(client, ['add', 'n', '1']);
     expect(status).toBe(4);
-    expect(err).toContain('check the value before you repeat it');
+    expect(err).toMatch(/ add n 1 --idempotency-key \S+\n$/);
     expect(err).not.toContain('repeating it is safe');
   });
 });

@@ -12,7 +12,9 @@ test.each([
   ['put city ', []],
   [
     'cas --',
-    '--absent --version --ttl --lease --keep-ttl --lock --fencing-token --json --timeout --help '.split(/(?<= )/),
+    '--absent --version --ttl --lease --keep-ttl --lock --fencing-token --idempotency-key --json --timeout --help '.split(
+      /(?<= )/,
+    ),
   ],
   ['lease ', ['grant ', 'list ', 'show ', 'keep ', 'revoke ']],
   ['mget city cit', ['cities ', 'city ']],

@@ -101,7 +101,8 @@ test('Ctrl-C cancels the running command, drops the lines behind it, and says wh
   await terminal.see('^C');
   await terminal.see(PROMPT);
   expect(terminal.err).toContain('1 more line is dropped');
-  expect(terminal.err).toContain('the outcome of the put is unknown, it may still take effect; repeating it is safe');
+  expect(terminal.err).toContain('the outcome of the put is unknown, it may still take effect');
+  expect(terminal.err).toMatch(/ {2}put a 1 --idempotency-key \S+/);
   expect(calls).toEqual(['put a']);
 });
 

@@ -72,7 +72,7 @@ function addCommands(program: Command, run: RunAction): void {
     .action((name: string, flags: CreateFlags) =>
       run(
         (context) => createToken(context, name, flags),
-        `The token may exist without a usable secret: run "kvorum token revoke ${name}", and create it again.`,
+        `The token may exist, or may still be created, without a usable secret; use another name. Revoke ${name} only if "kvorum token list" shows that it was created just now.`,
       ),
     );
   program

@@ -9,12 +9,13 @@ import { keyArgument, sections } from '../command-spec.ts';
 import type { CommandContext } from '../command.ts';
 import { connect, connectOnce, defineCommand } from '../command.ts';
 import { parseDuration } from '../duration.ts';
-import { unknownOutcome } from '../explain-error.ts';
 import { patternHint } from '../hints.ts';
+import { writeOnce } from '../repeat/write-once.ts';
 import type { Message, Report } from '../report.ts';
 import { ok } from '../report.ts';
 import { bytesToJson, showBytes } from '../show-bytes.ts';
 import { UsageError } from '../words.ts';
+import { idempotencyFlag } from './write-flags.ts';
 
 const history = defineCommand({
   name: 'history',
@@ -59,21 +60,24 @@ const revert = defineCommand({
   section: sections.watch,
   summary: 'write an earlier version of a key again',
   arguments: [keyArgument, { name: 'VERSION', kind: 'text' }],
-  flags: [{ name: '--if-version', value: 'N', summary: 'only if the key has this version now; 0: if it is absent' }],
+  flags: [
+    { name: '--if-version', value: 'N', summary: 'only if the key has this version now; 0: if it is absent' },
+    idempotencyFlag,
+  ],
   example: 'revert city 2',
   details: [
     '"history KEY" lists the versions. Reverting to a deletion or an expiry deletes the key. The key keeps its present TTL or lease.',
     'If VERSION is not retained, or the key changes meanwhile, nothing is written and the exit status is 3.',
   ],
-  ifUnknown: unknownOutcome('revert', 'check "history KEY" before you repeat it, or it may undo a later write'),
   parse: ({ flags }, key, version) => ({
     key,
     version: wholeNumber('VERSION', version, 1),
     expectedVersion: numberFlag(flags, '--if-version', 0),
   }),
-  async run({ key: { bytes: key }, version: revertedTo, expectedVersion }, context) {
-    const options = { ...(await connect(context)), expectedVersion };
-    const { type, version } = await context.client.revert(key, revertedTo, options);
+  async run({ key: { bytes: key }, version: revertedTo, expectedVersion, given }, context) {
+    const { type, version } = await writeOnce({ given }, context, (call) =>
+      context.client.revert(key, revertedTo, { ...call, expectedVersion }),
+    );
     const json = { command: 'revert', ...bytesToJson('key', key), type, version, revertedTo };
     return { key, json, lines: [ok(context.output, `${type === 'put' ? '' : 'deleted, '}version ${version}`)] };
   },

@@ -12,6 +12,7 @@ import { connectOnce, defineCommand, layoutOf } from '../command.ts';
 import { didYouMean } from '../did-you-mean.ts';
 import { leaseTtlRange, parseDuration } from '../duration.ts';
 import { exitStatus } from '../exit-status.ts';
+import { unknownOutcome } from '../explain-error.ts';
 import type { Report } from '../report.ts';
 import { showBytes } from '../show-bytes.ts';
 import { alignColumns } from '../table.ts';
@@ -42,6 +43,7 @@ export const lease = defineCommand({
     '"put KEY VALUE --lease ID" writes a key that is deleted when the lease ends.',
     'Exit status 3 if the lease has ended, and 76 if it ends during "lease keep".',
   ],
+  ifUnknown: unknownOutcome('lease command', 'repeating it is safe: a lease that nobody uses expires by itself'),
   hasForms: true,
   parse: parseLease,
   run: runLease,

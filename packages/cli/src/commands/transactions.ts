@@ -6,22 +6,20 @@ import { atMostOne, wholeNumber } from '../command-arguments.ts';
 import { CommandReader } from '../command-reader.ts';
 import { keyArgument, sections } from '../command-spec.ts';
 import { defineCommand } from '../command.ts';
-import { unknownOutcome } from '../explain-error.ts';
 import type { Condition } from '../transactions/transaction.ts';
 import { checkOf } from '../transactions/transaction.ts';
 import type { Word } from '../words.ts';
 import { UsageError } from '../words.ts';
-import { guardFlags, parseGuardFlags } from './write-flags.ts';
+import { guardFlags, idempotencyFlag, parseGuardFlags } from './write-flags.ts';
 
 export const ONE_SHOT_EXAMPLE = `kvorum client txn 'check x 3' 'put x 1' 'add n'`;
-const ALL_OR_NONE = 'all of it or none applies, so read one of its keys before you repeat it';
 
 const txn = defineCommand({
   name: 'txn',
   section: sections.transactions,
   summary: 'begin a transaction, or run the quoted STEPs as one',
   arguments: [{ name: 'STEP', kind: 'text', optional: true, repeats: true }],
-  flags: guardFlags,
+  flags: [...guardFlags, idempotencyFlag],
   example: 'txn',
   details: [
     'After "txn", the commands check, get, put, cas, delete and add are collected, and "commit" applies all or none of',
@@ -37,7 +35,6 @@ const txn = defineCommand({
     `With STEPs, each is one quoted line and "commit" is implied: ${ONE_SHOT_EXAMPLE}`,
   ],
   mode: 'session',
-  ifUnknown: unknownOutcome('transaction', ALL_OR_NONE),
   hasForms: true,
   parse: ({ operands, flags }) => ({
     steps: operands.length === 0 ? undefined : operands.flatMap(readSteps),
@@ -80,7 +77,6 @@ const commit = defineCommand({
     'If a check fails, nothing is applied, the current value is shown, and the exit status is 3.',
   ],
   mode: 'session',
-  ifUnknown: unknownOutcome('commit', ALL_OR_NONE),
   run: (flags, { session, execute }) => execute(session.transaction.commit(flags)),
 });
 

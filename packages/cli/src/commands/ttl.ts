@@ -6,11 +6,12 @@ import { showDuration } from '@kvorum/common';
 import { keyArgument, sections } from '../command-spec.ts';
 import { connect, defineCommand } from '../command.ts';
 import { keyTtlRange, parseDuration } from '../duration.ts';
+import { writeOnce } from '../repeat/write-once.ts';
 import type { Report } from '../report.ts';
 import { notFound } from '../report.ts';
 import { bytesToJson } from '../show-bytes.ts';
 import type { Word } from '../words.ts';
-import { guardFlags, guardOption, parseGuardFlags } from './write-flags.ts';
+import { guardFlags, guardOption, idempotencyFlag, parseGuardFlags } from './write-flags.ts';
 
 const ttl = defineCommand({
   name: 'ttl',
@@ -41,7 +42,7 @@ const touch = defineCommand({
   section: sections.expiry,
   summary: 'give a key a new TTL, without changing its value',
   arguments: [keyArgument, { name: 'DURATION', kind: 'text' }],
-  flags: guardFlags,
+  flags: [...guardFlags, idempotencyFlag],
   example: 'touch city 10m',
   details: [
     'DURATION needs a unit (ms, s, m, h or d), and is from 100ms to 365d. It replaces any TTL or lease of the key.',
@@ -53,8 +54,10 @@ const touch = defineCommand({
     ...parseGuardFlags(flags),
   }),
   async run(args, context) {
-    const options = { ...(await connect(context)), ...guardOption(args) };
-    return reportChange('touch', args.key, await context.client.touch(args.key.bytes, args.ttlMs, options));
+    const result = await writeOnce(args, context, (call) =>
+      context.client.touch(args.key.bytes, args.ttlMs, { ...call, ...guardOption(args) }),
+    );
+    return reportChange('touch', args.key, result);
   },
 });
 
@@ -63,13 +66,15 @@ const persist = defineCommand({
   section: sections.expiry,
   summary: 'remove the TTL or lease of a key',
   arguments: [keyArgument],
-  flags: guardFlags,
+  flags: [...guardFlags, idempotencyFlag],
   example: 'persist city',
   details: ['Exit status 3 if the key does not exist.'],
   parse: ({ flags }, key) => ({ key, ...parseGuardFlags(flags) }),
   async run(args, context) {
-    const options = { ...(await connect(context)), ...guardOption(args) };
-    return reportChange('persist', args.key, await context.client.persist(args.key.bytes, options));
+    const result = await writeOnce(args, context, (call) =>
+      context.client.persist(args.key.bytes, { ...call, ...guardOption(args) }),
+    );
+    return reportChange('persist', args.key, result);
   },
 });
 

@@ -1,5 +1,5 @@
 /**
- * The flags that give a write an expiry or a guard.
+ * The flags that give a write an expiry, a guard or an idempotency key.
  */
 import type { Guard } from '@kvorum/client';
 import type { Flags } from '../command-arguments.ts';
@@ -13,6 +13,12 @@ export const expiryFlags: readonly FlagSpec[] = [
   { name: '--lease', value: 'ID', summary: 'delete the key when this lease ends: see "help lease"' },
   { name: '--keep-ttl', summary: 'keep the TTL or lease that the key has' },
 ];
+
+export const idempotencyFlag: FlagSpec = {
+  name: '--idempotency-key',
+  value: 'KEY',
+  summary: 'repeat a write safely; an unknown outcome prints the command',
+};
 
 export const guardFlags: readonly FlagSpec[] = [
   {

@@ -7,11 +7,12 @@ import type { Flags, Given } from '../command-arguments.ts';
 import { checkCount, numberFlag } from '../command-arguments.ts';
 import type { ArgumentSpec } from '../command-spec.ts';
 import { keyArgument, sections, usageOf } from '../command-spec.ts';
-import type { CommandContext } from '../command.ts';
+import type { CommandContext, CommonArguments } from '../command.ts';
 import { connect, defineCommand } from '../command.ts';
 import { exitStatus } from '../exit-status.ts';
-import { ownDetail, unknownOutcome } from '../explain-error.ts';
+import { ownDetail } from '../explain-error.ts';
 import { patternHint } from '../hints.ts';
+import { writeOnce } from '../repeat/write-once.ts';
 import type { Report } from '../report.ts';
 import { notFound, ok } from '../report.ts';
 import { bytesToJson, showBytes } from '../show-bytes.ts';
@@ -21,7 +22,14 @@ import type { ValueSource } from '../value-source.ts';
 import type { Word } from '../words.ts';
 import { UsageError } from '../words.ts';
 import type { Expiry, Guarded } from './write-flags.ts';
-import { expiryFlags, guardFlags, guardOption, parseExpiryFlags, parseGuardFlags } from './write-flags.ts';
+import {
+  expiryFlags,
+  guardFlags,
+  guardOption,
+  idempotencyFlag,
+  parseExpiryFlags,
+  parseGuardFlags,
+} from './write-flags.ts';
 
 const text = (name: string): ArgumentSpec => ({ name, kind: 'value' });
 
@@ -54,6 +62,7 @@ const put = defineCommand({
     ...expiryFlags,
     { name: '--if-version', value: 'N', summary: 'the same as "cas KEY --version N VALUE"' },
     ...guardFlags,
+    idempotencyFlag,
   ],
   example: 'put city Stockholm',
   details: ['Without --ttl, --lease or --keep-ttl the key does not expire, even if it did before.', ...valueNotes],
@@ -75,6 +84,7 @@ const cas = defineCommand({
     { name: '--version', value: 'N', summary: 'expect this version of the key; omit EXPECTED' },
     ...expiryFlags,
     ...guardFlags,
+    idempotencyFlag,
   ],
   example: 'cas city Stockholm Göteborg',
   details: [
@@ -109,6 +119,7 @@ const remove = defineCommand({
     { name: '--prefix', summary: 'remove every key that begins with KEY, and print how many there were' },
     { name: '--all', summary: 'with --prefix, allow an empty prefix, which removes every key' },
     ...guardFlags,
+    idempotencyFlag,
   ],
   example: 'delete city',
   details: [
@@ -124,10 +135,9 @@ const remove = defineCommand({
   async run(args, context) {
     if ('prefix' in args) return deletePrefix(args, context);
     const key = args.key.bytes;
-    const { existed, version } = await context.client.delete(key, {
-      ...(await connect(context)),
-      ...guardOption(args),
-    });
+    const { existed, version } = await writeOnce(args, context, (call) =>
+      context.client.delete(key, { ...call, ...guardOption(args) }),
+    );
     const json = { command: 'delete', ...bytesToJson('key', key), existed, version };
     return { key, json, ...(existed ? { lines: [context.output.paintData('green', 'OK')] } : notFound) };
   },
@@ -140,7 +150,7 @@ const add = defineCommand({
   section: sections.data,
   summary: 'add to a counter and print its new value',
   arguments: [keyArgument, { name: 'DELTA', kind: 'text', optional: true }],
-  flags: [...expiryFlags, ...guardFlags],
+  flags: [...expiryFlags, ...guardFlags, idempotencyFlag],
   example: 'add visits 1',
   details: [
     'A counter is a signed 64-bit integer stored as decimal text. An absent key counts as 0, and DELTA defaults to 1.',
@@ -148,7 +158,6 @@ const add = defineCommand({
     'The counter keeps its TTL or lease, unless --ttl or --lease replaces it.',
     'With both --ttl and --keep-ttl, only a new counter gets the TTL, as a rate limiter needs.',
   ],
-  ifUnknown: unknownOutcome('add', 'check the value before you repeat it, or the delta may be added twice'),
   parse: ({ flags }, key, delta?: Word) => ({
     key,
     expiry: parseExpiryFlags(flags, true),
@@ -157,8 +166,10 @@ const add = defineCommand({
   }),
   async run(args, context) {
     const key = args.key.bytes;
-    const options = { ...(await connect(context)), ...args.expiry, ...guardOption(args) };
-    const { value: sum, version } = await context.client.add(key, args.delta, options);
+    const options = { ...args.expiry, ...guardOption(args) };
+    const { value: sum, version } = await writeOnce(args, context, (call) =>
+      context.client.add(key, args.delta, { ...call, ...options }),
+    );
     // As text: a number of 64 bits does not survive JSON.
     const value = sum.toString();
     return { key, json: { command: 'add', ...bytesToJson('key', key), value, version }, lines: [value] };
@@ -176,34 +187,33 @@ interface Write extends Guarded {
   readonly expiry: Expiry;
 }
 
-const asCas = {
-  name: 'cas',
-  ifUnknown: unknownOutcome(
-    'cas',
-    'repeating it is safe: if it did take effect, the repeat finds the new value and changes nothing',
-  ),
-};
-
 function parseWrite(flags: Flags, key: Word, value: Word, expected: Expected | undefined): Write {
-  return { key, value, expected, expiry: parseExpiryFlags(flags), ...parseGuardFlags(flags), ...(expected && asCas) };
+  return {
+    key,
+    value,
+    expected,
+    expiry: parseExpiryFlags(flags),
+    ...parseGuardFlags(flags),
+    ...(expected && { name: 'cas' }),
+  };
 }
 
-async function write(args: Write, context: CommandContext): Promise<Report> {
+async function write(args: Write & CommonArguments, context: CommandContext): Promise<Report> {
   const { client, values, output } = context;
   const key = args.key.bytes;
   const expectation = args.expected && (await expectationOf(args.expected, values));
   const next = await values.read(args.value);
-  const options = { ...(await connect(context)), ...args.expiry, ...guardOption(args) };
+  const options = { ...args.expiry, ...guardOption(args) };
   const written = (json: object, version: number): Report => ({
     key,
     json: { ...json, version },
     lines: [ok(output, `version ${version}`)],
   });
   if (expectation === undefined) {
-    const { version } = await client.put(key, next, options);
+    const { version } = await writeOnce(args, context, (call) => client.put(key, next, { ...call, ...options }));
     return written({ command: 'put', ...bytesToJson('key', key) }, version);
   }
-  const result = await client.cas(key, expectation, next, options);
+  const result = await writeOnce(args, context, (call) => client.cas(key, expectation, next, { ...call, ...options }));
   const json = { command: 'cas', ...bytesToJson('key', key), applied: result.applied };
   if (result.applied) return written(json, result.version);
   const { value, version } = result;
@@ -241,6 +251,8 @@ function parseDeletePrefix(given: Given) {
   if (!flags.has('--prefix')) throw new UsageError('--all needs --prefix: delete "" --prefix --all');
   if (flags.has('--lock') || flags.has('--fencing-token'))
     throw new UsageError('delete --prefix is not atomic, so it cannot be guarded by a lock');
+  if (flags.has(idempotencyFlag.name))
+    throw new UsageError('delete --prefix is not atomic, so it takes no idempotency key');
   if (operands.length > 1) checkCount(given, 1, 'delete PREFIX --prefix');
   const prefix = operands[0]?.bytes ?? new Uint8Array();
   const all = flags.has('--all');

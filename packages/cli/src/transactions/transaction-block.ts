@@ -7,15 +7,14 @@
  */
 import type { Client, Guard } from '@kvorum/client';
 import { findCommand, parseCommand } from '../command-table.ts';
-import type { CommonFlags, ParsedCommand } from '../command.ts';
-import { connect } from '../command.ts';
+import type { CommonArguments, CommonFlags, ParsedCommand } from '../command.ts';
 import { ONE_SHOT_EXAMPLE } from '../commands/transactions.ts';
 import type { ValueSource } from '../value-source.ts';
 import type { Word } from '../words.ts';
 import { UsageError } from '../words.ts';
 import { stepNames, Transaction } from './transaction.ts';
 
-interface Txn extends CommonFlags {
+interface Txn extends CommonArguments {
   /** The steps of the one-shot form; undefined if they follow as commands. */
   readonly steps: readonly (readonly Word[])[] | undefined;
   readonly guard?: Guard;
@@ -66,7 +65,7 @@ export class TransactionBlock {
     const block = this.close('commit');
     if (block === 'failed') throw new UsageError('the transaction had an error, so nothing was applied');
     const { txn, transaction } = block;
-    return commitOf(transaction, { json: json || txn.json, timeoutMs: timeoutMs ?? txn.timeoutMs });
+    return commitOf(transaction, { given: txn.given, json: json || txn.json, timeoutMs: timeoutMs ?? txn.timeoutMs });
   }
 
   /** `name` is the command that ends the block. */
@@ -108,8 +107,8 @@ export class TransactionBlock {
 }
 
 /** The request that sends a transaction. */
-function commitOf(transaction: Transaction, { json, timeoutMs }: CommonFlags): ParsedCommand {
-  return { name: 'commit', json, timeoutMs, run: async (context) => transaction.commit(await connect(context)) };
+function commitOf(transaction: Transaction, { given, json, timeoutMs }: CommonArguments): ParsedCommand {
+  return { name: 'commit', given, json, timeoutMs, run: (context) => transaction.commit(given, context) };
 }
 
 function nameOf(text = ''): string {

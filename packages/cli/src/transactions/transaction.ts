@@ -1,9 +1,12 @@
 /**
  * The steps of one transaction, collected in the client and sent as one request.
  */
-import type { Atomic, AtomicResult, CallOptions, Check, Client, Guard, KeyState } from '@kvorum/client';
-import type { ParsedCommand } from '../command.ts';
+import type { Atomic, AtomicResult, Check, Client, Guard, KeyState } from '@kvorum/client';
+import type { Given } from '../command-arguments.ts';
+import type { CommandContext, ParsedCommand } from '../command.ts';
+import { idempotencyFlag } from '../commands/write-flags.ts';
 import { exitStatus } from '../exit-status.ts';
+import { writeOnce } from '../repeat/write-once.ts';
 import type { Report } from '../report.ts';
 import { bytesToJson, showBytes, showEntry } from '../show-bytes.ts';
 import type { ValueSource } from '../value-source.ts';
@@ -25,7 +28,7 @@ export class Transaction {
   readonly #values: ValueSource;
   /** The key of each operation, in the order of the results. */
   readonly #keys: Uint8Array[] = [];
-  #stepCount = 0;
+  readonly #steps: Given[] = [];
 
   constructor(client: Client, values: ValueSource, guard: Guard | undefined) {
     this.#atomic = client.atomic();
@@ -34,23 +37,26 @@ export class Transaction {
   }
 
   get stepCount(): number {
-    return this.#stepCount;
+    return this.#steps.length;
   }
 
-  async add({ name, key, guard, step }: ParsedCommand): Promise<void> {
+  async add({ name, key, guard, step, given }: ParsedCommand): Promise<void> {
     if (key === undefined || step === undefined) {
       const what = name === 'delete' ? 'delete --prefix' : name;
       throw new UsageError(`${what} cannot be part of a transaction; its steps are ${stepNames.join(', ')}`);
     }
+    if (given.flags.has(idempotencyFlag.name))
+      throw new UsageError(`${idempotencyFlag.name} applies to a whole transaction; give it to "txn"`);
     if (guard !== undefined) this.#atomic.guard(guard);
     await step(this.#atomic, this.#values);
     if (name !== 'check') this.#keys.push(key.bytes);
-    this.#stepCount += 1;
+    this.#steps.push(given);
   }
 
-  async commit(call: CallOptions): Promise<Report> {
-    if (this.#stepCount === 0) return { json: { command: 'txn', applied: true, results: [] }, lines: ['OK'] };
-    const result = await this.#atomic.commit(call);
+  /** `given` is the `txn` command. */
+  async commit(given: Given, context: CommandContext): Promise<Report> {
+    if (this.stepCount === 0) return { json: { command: 'txn', applied: true, results: [] }, lines: ['OK'] };
+    const result = await writeOnce({ given, steps: this.#steps }, context, (call) => this.#atomic.commit(call));
     return result.applied ? reportApplied(result, this.#keys) : reportRejected(result.failed);
   }
 }

@@ -1,0 +1,173 @@
+/** The command that is printed after an unknown outcome. */
+import { execFileSync } from 'node:child_process';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterEach, expect, test, vi } from 'vitest';
+import type { Client } from '@kvorum/client';
+import { KvorumError } from '@kvorum/client';
+import { CommandReader } from '../src/command-reader.ts';
+import { parseCommand } from '../src/command-table.ts';
+import { parseInvocation } from '../src/program.ts';
+import { checksumOf, promptLineOf } from '../src/repeat/write-request.ts';
+import { ValueSource } from '../src/value-source.ts';
+import { shellWord } from '../src/words.ts';
+import type { Ran } from './cluster-session.ts';
+import { objectsOf, refuseConnections, useCluster } from './cluster-session.ts';
+import { temporaryDirectory } from './temporary-directory.ts';
+
+const { cluster, begin, run } = useCluster();
+const posix = test.skipIf(process.platform === 'win32');
+
+afterEach(() => void vi.restoreAllMocks());
+
+/** A client whose writes are applied, and then time out. */
+async function losingReplies(): Promise<Client> {
+  const client = await cluster().connect();
+  const lose = (target: object, name: string): void => {
+    const methods = target as Record<string, (...args: unknown[]) => Promise<unknown>>;
+    const method = methods[name]!.bind(target);
+    methods[name] = async (...args) => {
+      await method(...args);
+      throw new KvorumError('timeout', 'the deadline passed');
+    };
+  };
+  for (const name of ['put', 'cas', 'add', 'delete', 'touch', 'persist', 'revert']) lose(client, name);
+  const atomic = client.atomic.bind(client);
+  client.atomic = () => {
+    const builder = atomic();
+    lose(builder, 'commit');
+    return builder;
+  };
+  return client;
+}
+
+/** The words of the printed command, as a shell splits them. */
+function printed({ status, err }: Ran): readonly string[] {
+  expect(status).toBe(4);
+  const command = /^ {2}kvorum client (.*)\n$/ms.exec(err)?.[1];
+  const argv = execFileSync('sh', ['-c', `printf '%s\\0' ${command}`], { encoding: 'utf8' }).split('\0');
+  return parseInvocation(argv.slice(0, -1)).words;
+}
+
+const awkward = [
+  'it\'s $(id) `id` "x" !*',
+  '',
+  '-',
+  '@file',
+  '--ttl',
+  'a\nb\t',
+  'D:\\x64\\',
+  '{"a": "\\\\x64"}',
+  'é\ufffd;#',
+];
+
+posix.each([
+  ['put k 1 --ttl 1h'],
+  ['cas k 5 6'],
+  ['add k 100'],
+  ['delete k'],
+  ['touch k 1h'],
+  ['persist k'],
+  ['revert k VERSION'],
+  ['txn\nadd k 1\nadd b 1\nadd c 1\nadd d 1\nput e "x y"\ncommit'],
+])('the repeat of %j succeeds, and leaves a later write alone', async (script) => {
+  const { client } = cluster();
+  const { version } = await client.put('k', '5');
+  const words = printed(await run(script.replace('VERSION', String(version)), { client: await losingReplies() }));
+  const later = await client.put('k', '7', { ttlMs: 60_000 });
+  expect(await run(words)).toMatchObject({ status: 0, err: '' });
+  const found = await client.ttl('k');
+  expect(found?.version).toBe(later.version);
+  expect(found?.expiresInMs).toBeLessThanOrEqual(60_000);
+});
+
+posix.each(awkward)('the repeat keeps the bytes of %j', async (text) => {
+  const client = await losingReplies();
+  const step = `put ${JSON.stringify(`k${text}`)} "${Buffer.from(text).toString('hex').replaceAll(/../g, '\\x$&')}"`;
+  for (const first of [
+    ['put', '--', `k${text}`, text],
+    ['txn', step, 'add n'],
+  ])
+    expect(await run(printed(await run(first, { client })))).toMatchObject({ status: 0, err: '' });
+});
+
+test.each(awkward)('the line for the prompt keeps the bytes of %j', (text) => {
+  const values = new ValueSource();
+  const givenOf = (line: string) => parseCommand(new CommandReader().push(line)![0]!).given;
+  const { given } = parseCommand(['put', '--', 'k', text].map(shellWord));
+  const txn = givenOf(promptLineOf({ given: givenOf('txn'), steps: [given] }, values));
+  for (const line of [promptLineOf({ given }, values), txn.operands[0]!.text])
+    expect(checksumOf({ given: givenOf(line) }, values, 'c')).toBe(checksumOf({ given }, values, 'c'));
+});
+
+posix('a repeat is refused with other arguments, input or file contents', async () => {
+  const client = await losingReplies();
+  const file = join(temporaryDirectory(), "a b'c");
+  writeFileSync(file, 'secret');
+  const withInput = (words: readonly string[], input: string, options = {}): Promise<Ran> => {
+    const running = begin(words, options);
+    running.streams.input.end(input);
+    return running.done;
+  };
+  const first = await withInput(['txn', `put file @${file.replaceAll(/[ ']/g, '\\$&')}`, 'put input -'], 'secret', {
+    client,
+  });
+  expect(first.err).toContain('Give it the same standard input');
+  expect(first.err).not.toContain('secret');
+  const words = printed(first);
+  const refused = { status: 1, err: expect.stringContaining('belongs to a different write') as unknown };
+  expect(await withInput(words, '')).toMatchObject(refused);
+  expect(await withInput([...words, 'add other'], 'secret')).toMatchObject(refused);
+  expect(await withInput(words, 'secret')).toMatchObject({ status: 0 });
+  writeFileSync(file, 'changed');
+  expect(await withInput(words, 'secret')).toMatchObject(refused);
+});
+
+posix('a repeat without an answer prints the same key, until that expires', async () => {
+  const words = printed(await run(['add', 'again'], { client: await losingReplies() }));
+  const unreachable = await cluster().connect();
+  refuseConnections(unreachable);
+  for (const client of [await losingReplies(), unreachable])
+    expect(printed(await run(words, { client }))).toEqual(words);
+
+  vi.spyOn(Date, 'now').mockReturnValue(Date.now() + 301_000);
+  const [late] = objectsOf((await run([...words, '--json'])).out);
+  expect(late).toMatchObject({ error: { code: 'idempotency-expired', outcome: 'unknown' } });
+  expect(late).not.toHaveProperty('error.repeat');
+  expect((await cluster().client.get('again'))?.text).toBe('1');
+});
+
+test('JSON has the command, without a token', async () => {
+  const { out } = await run(['put', 't', `kvorum_${'a'.repeat(43)}`, '--json'], { client: await losingReplies() });
+  expect(objectsOf(out)[0]).toHaveProperty(
+    'error.repeat',
+    expect.stringMatching(/put t kvorum_\[hidden\] --json --idem/),
+  );
+});
+
+test('a cluster without idempotency keys takes the write, and no repeat is offered', async () => {
+  const client = await losingReplies();
+  vi.spyOn(client, 'layout', 'get').mockReturnValue({ ...client.layout!, clusterVersion: 1 });
+  const { status, err } = await run(['add', 'old'], { client });
+  expect(status).toBe(4);
+  expect(err).toContain('cannot be repeated safely');
+  expect(err).not.toContain('--idempotency-key');
+  expect((await cluster().client.get('old'))?.text).toBe('1');
+});
+
+test.each([
+  ['put x 1 --ttl 1h --ttl 1s', '--ttl is given twice'],
+  ['put x 1 --if-version 7 --if-version 0', '--if-version is given twice'],
+  ['put x 1 --idempotency-key mine', 'an idempotency key is'],
+  ['delete x --prefix --idempotency-key k', 'takes no idempotency key'],
+  ["txn 'put x 1 --idempotency-key k'", 'applies to a whole transaction'],
+])('%s is refused', async (script, message) => {
+  expect(await run(script)).toMatchObject({ status: 1, err: expect.stringContaining(message) as unknown });
+  expect(await cluster().client.get('x')).toBeUndefined();
+});
+
+test('a flag of the program is refused with two values, unless it is a list', () => {
+  vi.spyOn(process.stderr, 'write').mockReturnValue(true);
+  expect(() => parseInvocation(['--token-file', 'a', '--token-file', 'b'])).toThrow('given twice');
+  expect(parseInvocation(['-s', 'a:1', '-s', 'b:2']).servers).toEqual(['a:1', 'b:2']);
+});
