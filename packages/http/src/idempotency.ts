@@ -3,9 +3,9 @@
  *
  * Invariant: the digests depend on the request alone, and are the same at every node and in every release.
  */
-import { createHash } from 'node:crypto';
+import { digestOf } from '@kvorum/client/internal';
 import type { Idempotency } from '@kvorum/common';
-import { encodeUtf8, IDEMPOTENCY_DIGEST_BYTES, IDEMPOTENCY_KEY_BYTES_MAX } from '@kvorum/common';
+import { encodeUtf8, IDEMPOTENCY_KEY_BYTES_MAX } from '@kvorum/common';
 import { badRequest } from './errors.ts';
 import { percentDecode } from './percent-decode.ts';
 import type { Call, Route } from './route.ts';
@@ -18,24 +18,24 @@ export function idempotencyOf(route: Route, call: Request): Idempotency | undefi
   if (header === undefined || route.method === 'GET') return undefined;
   if (route.takesIdempotencyKey !== true) {
     throw badRequest(
-      `${route.method} ${route.path} takes several steps or writes to several partitions, and an Idempotency-Key covers one write in one; omit the header`,
+      `${route.method} ${route.path} takes several steps or writes to several partitions, and an Idempotency-Key covers one write in one; omit the header, which makes each repeat a new request`,
     );
   }
   const key = Buffer.from(String(header), 'latin1');
   if (key.length === 0 || key.length > IDEMPOTENCY_KEY_BYTES_MAX)
     throw badRequest(`the Idempotency-Key must have 1 to ${IDEMPOTENCY_KEY_BYTES_MAX} bytes, not ${key.length}`);
-  return { key: digest([key]), fingerprint: fingerprint(route, call) };
+  return { key: digestOf([key]), fingerprint: fingerprint(route, call) };
 }
 
 /** For the next attempt of a request, whose own key would only get the stored mismatch of the last attempt. */
 export function nextAttempt({ key, fingerprint }: Idempotency): Idempotency {
-  return { key: digest([key, fingerprint]), fingerprint };
+  return { key: digestOf([key, fingerprint]), fingerprint };
 }
 
 function fingerprint({ method, path }: Route, { request, name, bytes }: Request): Uint8Array {
   const { 'if-match': ifMatch = '', 'if-none-match': ifNoneMatch = '' } = request.headers;
   const texts = [method, path, ifMatch, ifNoneMatch].map((text) => encodeUtf8(text));
-  return digest([...texts, name, bytes, ...parametersOf(request.url ?? '')]);
+  return digestOf([...texts, name, bytes, ...parametersOf(request.url ?? '')]);
 }
 
 /** Decoded and sorted. A retry may have another timeout. */
@@ -47,10 +47,4 @@ function parametersOf(url: string): Uint8Array[] {
     .filter((pair) => pair !== '' && !pair.startsWith('timeout='))
     .map((pair) => percentDecode(pair))
     .sort((a, b) => Buffer.compare(a, b));
-}
-
-function digest(parts: readonly Uint8Array[]): Uint8Array {
-  const hash = createHash('sha256');
-  for (const part of parts) hash.update(`${part.length}:`).update(part);
-  return hash.digest().subarray(0, IDEMPOTENCY_DIGEST_BYTES);
 }

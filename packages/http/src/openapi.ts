@@ -39,7 +39,13 @@ const commonErrors: Readonly<Record<string, readonly [string, ResponseSpec]>> = 
       headers: { 'Retry-After': 'In seconds.' },
     },
   ],
-  OutcomeUnknown: ['504', { description: 'The write may have been applied. Retry it with the same Idempotency-Key.' }],
+  OutcomeUnknown: [
+    '504',
+    {
+      description:
+        'The write may have been applied, or may still be. Retry it only with the Idempotency-Key of its first attempt, within five minutes of that attempt.',
+    },
+  ],
   Failed: [
     '5XX',
     {

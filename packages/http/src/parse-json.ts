@@ -10,11 +10,18 @@ const DEPTH_MAX = 8;
 const VALUES_MAX = 32 * 1024;
 /** The 64-bit fields, where their number may be beyond 2^53. JSON.parse would round it, so it is put in quotes. */
 const LARGE_INTEGER = /("(?:delta|min|max)"\s*:\s*)(-?[1-9]\d{15,18})(?=\s*[,}])/g;
-const [QUOTE, BACKSLASH, COMMA, OPEN_ARRAY, CLOSE_ARRAY, OPEN_OBJECT, CLOSE_OBJECT] = Buffer.from('"\\,[]{}');
+const [QUOTE, BACKSLASH, COMMA, COLON, OPEN_ARRAY, CLOSE_ARRAY, OPEN_OBJECT, CLOSE_OBJECT] = Buffer.from('"\\,:[]{}');
 
 export function parseJson(bytes: Uint8Array): unknown {
   if (!isUtf8(bytes)) throw badRequest('the body is not UTF-8; send JSON, with binary data in base64');
-  checkStructure(bytes);
+  const fieldCount = checkStructure(bytes);
+  const parsed = parse(bytes);
+  if (countFields(parsed) < fieldCount)
+    throw badRequest('an object of the body has a field twice; give each field once');
+  return parsed;
+}
+
+function parse(bytes: Uint8Array): unknown {
   try {
     return JSON.parse(
       textOf(bytes)
@@ -26,7 +33,16 @@ export function parseJson(bytes: Uint8Array): unknown {
   }
 }
 
-function checkStructure(bytes: Uint8Array): void {
+/** JSON.parse keeps only the last of the fields with one name. */
+function countFields(value: unknown): number {
+  if (typeof value !== 'object' || value === null) return 0;
+  const items = Object.values(value);
+  return items.reduce((sum: number, item) => sum + countFields(item), Array.isArray(value) ? 0 : items.length);
+}
+
+/** Returns the number of fields in the text. */
+function checkStructure(bytes: Uint8Array): number {
+  let fields = 0;
   let depth = 0;
   let values = 0;
   let isInString = false;
@@ -34,9 +50,11 @@ function checkStructure(bytes: Uint8Array): void {
     const byte = bytes[place];
     if (byte === QUOTE) isInString = !isInString;
     else if (isInString) place += byte === BACKSLASH ? 1 : 0;
+    else if (byte === COLON) fields += 1;
     else if (byte === CLOSE_ARRAY || byte === CLOSE_OBJECT) depth -= 1;
     else if (byte === OPEN_ARRAY || byte === OPEN_OBJECT) {
       if (++depth > DEPTH_MAX) throw badRequest(`the body is nested more than ${DEPTH_MAX} levels deep`);
     } else if (byte === COMMA && ++values > VALUES_MAX) throw badRequest(`the body has more than ${VALUES_MAX} values`);
   }
+  return fields;
 }

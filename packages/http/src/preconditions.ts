@@ -4,7 +4,6 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import type { Version } from '@kvorum/common';
 import { badRequest } from './errors.ts';
-import type { Route } from './route.ts';
 
 /** The versions that a header lists. A tag that is no version matches nothing, and is left out. */
 type Tags = readonly Version[] | 'any';
@@ -26,13 +25,6 @@ export function readPreconditions(headers: IncomingHttpHeaders): Preconditions |
     noneMatch: parseTags('If-None-Match', noneMatch),
     hasWeakMatch: match?.includes('W/') === true,
   };
-}
-
-/** A write must not be applied regardless of a condition that its caller has set. */
-export function refuseIgnoredPreconditions(route: Route, headers: IncomingHttpHeaders): void {
-  if (route.method === 'GET' || route.headers?.['If-Match'] !== undefined) return;
-  if (headers['if-match'] !== undefined || headers['if-none-match'] !== undefined)
-    throw badRequest('this route does not take If-Match or If-None-Match; use the checks of POST /v1/txn');
 }
 
 function parseTags(name: 'If-Match' | 'If-None-Match', header: string | undefined): Tags | undefined {

@@ -75,7 +75,8 @@ export interface Route<Spec extends QuerySpec = QuerySpec, Body = unknown> {
 }
 
 const idempotencyHeader = {
-  'Idempotency-Key': 'Any unique string. For ten minutes, a retry with it gets the first response and changes nothing.',
+  'Idempotency-Key':
+    'Any unique string. A retry with it gets the first response and changes nothing. It is forgotten after ten minutes, so stop retrying after five.',
 };
 const keyReused = {
   422: { description: 'idempotency-conflict: the Idempotency-Key was used for a different request.' },

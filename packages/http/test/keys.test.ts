@@ -299,3 +299,29 @@ it('explains why an ETag that a proxy has weakened does not match', async () => 
   expect(answer.status).toBe(412);
   expect(answer.text).toContain('remove the W/');
 });
+
+describe('arguments that a write would ignore', () => {
+  it.each([
+    'If-Unmodified-Since',
+    'If-Version',
+    'X-TTL',
+    'Expires',
+    'Kvorum-Lease',
+    'X-Idempotency-Key',
+    'X-HTTP-Method-Override',
+  ])('refuses the header %s', async (name) => {
+    expect((await put('ignored', 'v', { [name]: '10' })).status).toBe(400);
+    expect(await cluster.client.get('ignored')).toBeUndefined();
+  });
+
+  it('accepts the headers of caches and tracing', async () => {
+    const headers = { Expires: '0', 'If-Modified-Since': '0', 'X-Request-Id': '7' };
+    expect((await put('traced', 'v', headers)).status).toBe(200);
+  });
+
+  it('refuses a JSON field that is given twice', async () => {
+    const body = '{"checks":[{"key":"a:b","version":9}],"operations":[{"type":"add","key":"twice"}],"checks":[]}';
+    expect((await api.send('POST', '/v1/txn', { body })).status).toBe(400);
+    expect(await cluster.client.get('twice')).toBeUndefined();
+  });
+});

@@ -58,5 +58,5 @@ export function explainWriteError(error: unknown): string {
   if (error instanceof ProxyError && error.status >= 400 && error.status < 500)
     return `Nothing was written: ${error.message}.`;
   const cause = error instanceof ProxyError ? `: ${error.message}` : '';
-  return `The write was not confirmed and may have been applied${cause}. Trying again is safe: it cannot be applied twice.`;
+  return `The write was not confirmed and may have been applied${cause}. It may also still take effect. Another attempt is a new write, which succeeds only if the key is in the state shown here.`;
 }

@@ -128,7 +128,8 @@ const deleteKeys = route({
   path,
   id: 'deleteKeys',
   summary: 'Delete the keys under a prefix',
-  description: 'Not atomic: keys are deleted in batches, and `timeout` applies to each. It is safe to repeat.',
+  description:
+    'Not atomic: keys are deleted in batches, and `timeout` applies to each. A repeat also deletes the keys written since.',
   query: {
     prefix: parameters.bytes('Deletes the keys that start with this.'),
     all: parameters.flag('Allows an empty prefix, which deletes every key.'),
