@@ -1,3 +1,4 @@
+import { Readable } from 'node:stream';
 import type { TestCluster } from '@kvorum/testing/cluster';
 import { startTestCluster } from '@kvorum/testing/cluster';
 import fc from 'fast-check';
@@ -105,6 +106,20 @@ it('starts over with a reset from a cursor that does not fit into a header', asy
   await cluster.client.put('long/a', '');
   const resumed = await watch(first, 'prefix=long/', idOf('c'.repeat(16_000)));
   expect((await resumed.until(is('synced'))).map(({ type }) => type)).toEqual(['reset', 'ready', 'put', 'synced']);
+});
+
+it('resets a reader that reconnects to a new cluster, before and after the restore into it', async () => {
+  await cluster.client.put('restored', '1');
+  const reader = await watch(first, 'key=restored');
+  await reader.next();
+  const backup = await Readable.from(cluster.client.backup()).toArray();
+  await using other = await startTestCluster({ nodes: 1, partitions: 2 });
+  const api = await serveApi(other);
+  onTestFinished(() => api.close());
+  const typesOf = async (stream: EventReader) => (await stream.until(is('synced'))).map(({ type }) => type);
+  expect(await typesOf(await watch(api, 'key=restored', reader.lastId))).toEqual(['reset', 'ready', 'synced']);
+  await other.client.restore(() => Readable.from(backup));
+  expect(await typesOf(await watch(api, 'key=restored', reader.lastId))).toEqual(['ready', 'reset', 'put', 'synced']);
 });
 
 it('answers with JSON if the watch cannot start', async () => {

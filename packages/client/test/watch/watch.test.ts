@@ -180,6 +180,32 @@ describe('on a healthy cluster', () => {
     await expect(client.waitFor('k', () => Promise.reject(new Error('mine')))).rejects.toThrow('mine');
   });
 
+  it.each([
+    ['the same partitions', 4, { prefix: 'restored/' }],
+    ['fewer partitions', 1, { prefix: 'restored/' }],
+    ['more partitions', 7, { key: 'restored/a' }],
+  ])('a stored cursor is reset after a restore into a new cluster with %s', async (_, partitions, keys) => {
+    await using original = await startTestCluster({ nodes: 1, partitions: 4 });
+    await original.client.put('restored/a', '1');
+    await using before = original.client.watch(keys);
+    await before.ready;
+    const from = before.cursor;
+    const backup = await Readable.from(original.client.backup()).toArray();
+    await using restored = await startTestCluster({ nodes: 1, partitions });
+    await restored.client.restore(() => Readable.from(backup));
+
+    await using watch = restored.client.watch({ ...keys, from });
+    await watch.ready;
+    // A consumer that stores the cursor now has not seen the reset yet.
+    expect(watch.cursor).toBe(from);
+    const events = await take(watch, 3);
+    expect(events.map(show)).toEqual(['reset', 'restored/a=1', 'synced']);
+    expect(events[0]).toMatchObject({ reason: 'recovered' });
+    await restored.client.put('restored/a', '2');
+    await using resumed = restored.client.watch({ ...keys, from: events[2]?.cursor });
+    expect((await take(resumed, 1)).map(show)).toEqual(['restored/a=2']);
+  });
+
   it('a cursor of another cluster is refused', async () => {
     await using other = await startTestCluster({ nodes: 1, partitions: 4 });
     await using watch = other.client.watch({ key: 'k' });

@@ -24,6 +24,9 @@ const ID_CHARACTERS_MAX = 14_000;
 /** Stands for a cursor that would not fit into a request. A stream that resumes from it starts over. */
 const RESET_ID = 'reset';
 
+/** Why this route starts a stream over, in place of the watch. */
+type OwnReset = 'cursor-too-long' | 'recovered';
+
 const query = {
   key: parameter.bytes('The key to watch. Give either key or prefix.'),
   prefix: parameter.bytes('The prefix to watch. The empty prefix selects every key.'),
@@ -55,19 +58,29 @@ export function watchRoute(settings: Settings): Route {
     },
     async handle(call) {
       const { client, request, signal, options } = call;
-      const id = request.headersDistinct['last-event-id']?.join() || call.query.from || undefined;
-      const position = id === RESET_ID ? ({ start: 'state' } as const) : { start: call.query.start, from: id };
+      const lastEventId = request.headersDistinct['last-event-id']?.join();
+      const id = lastEventId || call.query.from || undefined;
+      const timeoutMs = options.timeoutMs ?? DEFAULT_TIMEOUT_MS;
       let watch: Watch | undefined;
+      const open = (position: Pick<WatchOptions, 'start' | 'from'>): Watch =>
+        (watch = client.watch({ ...selectionOf(call.query), ...position, signal }));
       try {
         await streams.serve(call, async () => {
-          const opened = (watch = client.watch({ ...selectionOf(call.query), ...position, signal }));
-          const timeoutMs = options.timeoutMs ?? DEFAULT_TIMEOUT_MS;
+          let reset: OwnReset | undefined = id === RESET_ID ? 'cursor-too-long' : undefined;
+          let opened = open(reset ? { start: 'state' } : { start: call.query.start, from: id });
+          const isReady = await isReadyWithin(opened, timeoutMs).catch((error: unknown) => {
+            // An EventSource reaches a new cluster before the restore into it begins, and would never return after an error.
+            if (!lastEventId || !(error instanceof KvorumError) || error.code !== 'bad-cursor') throw error;
+            reset = 'recovered';
+            opened = open({ start: 'state' });
+            return isReadyWithin(opened, timeoutMs);
+          });
           // A reader that resumes has a position already, and a browser would not retry after an error status.
-          if (!(await isReadyWithin(opened, timeoutMs)) && id === undefined) {
+          if (!isReady && id === undefined) {
             const message = `the watch did not start within ${timeoutMs} ms, because a partition is unavailable; retry later`;
             throw new KvorumError('unavailable', message);
           }
-          return { events: eventsOf(opened, id === RESET_ID, signal), idleId: () => idOf(opened.cursor) };
+          return { events: eventsOf(opened, reset, signal), idleId: () => idOf(opened.cursor) };
         });
       } finally {
         await watch?.close();
@@ -103,8 +116,12 @@ function isReadyWithin({ ready }: Watch, timeoutMs: number): Promise<boolean> {
   return Promise.race([ready.then(() => true), late]).finally(() => clearTimeout(timer));
 }
 
-async function* eventsOf(watch: Watch, startsOver: boolean, signal: AbortSignal): AsyncIterable<() => ServerEvent> {
-  if (startsOver) yield () => ({ type: 'reset', id: RESET_ID, data: { type: 'reset', reason: 'cursor-too-long' } });
+async function* eventsOf(
+  watch: Watch,
+  reason: OwnReset | undefined,
+  signal: AbortSignal,
+): AsyncIterable<() => ServerEvent> {
+  if (reason !== undefined) yield () => ({ type: 'reset', id: RESET_ID, data: { type: 'reset', reason } });
   yield () => ({ type: 'ready', id: idOf(watch.cursor), data: { type: 'ready' } });
   try {
     for await (const event of watch) yield () => ({ type: event.type, id: idOf(event.cursor), data: dataOf(event) });

@@ -192,7 +192,8 @@ export interface Watching {
    * that this client starts after the call are always delivered.
    *
    * @throws `bad-request` or `bad-cursor` at once for an invalid option. The iterator throws `bad-cursor` for a cursor of
-   *   another cluster or from the future, and `forbidden`, `unauthenticated`, `unsupported` or `unsupported-version`.
+   *   the future, or of another cluster unless this one was restored from a backup, and `forbidden`, `unauthenticated`,
+   *   `unsupported` or `unsupported-version`.
    * @example
    * ```ts
    * for await (const event of client.watch({ prefix: 'config/', start: 'state' }))

@@ -11,9 +11,10 @@
  * 4. A full buffer pauses the subscription and the loader.
  * 5. A cursor that lacks a group's starting point resumes with a reset. To make that rare, items are withheld until every group has
  *    started, or the buffer is full, or the watch is stale.
+ * 6. The positions in a cursor of another cluster are never used. The watch resets if this cluster was restored, and fails otherwise.
  */
 import type { Change, GroupId, Layout, PageEntry, Version, WatchStart } from '@kvorum/common';
-import { KvorumError } from '@kvorum/common';
+import { FENCE_REVISION_JUMP, KvorumError } from '@kvorum/common';
 import type { Cursor, Load } from './cursor.ts';
 import type { ResetReason } from './followed-group.ts';
 import { Journal } from './journal.ts';
@@ -67,6 +68,10 @@ export class Watcher {
   readonly #skipping = new Set<GroupId>();
   #subscription: Seat | undefined;
   #journal: Journal;
+  /** Where a reset starts: no position in any of the watched groups. */
+  #blank = unstarted('', [], true);
+  /** The cluster of a foreign cursor, until a starting point shows whether this cluster was restored. */
+  #foreignCluster: string | undefined;
   /** The consumer's position: that of the last item taken, or of the journal when the buffer was last empty. */
   #taken: Pick<WatchItem, 'trail'>;
   #isWithholding: boolean;
@@ -110,16 +115,22 @@ export class Watcher {
     const { cursor } = this.#journal.trail;
     // A cursor from before the first layout names no cluster and no group.
     const first = cursor.groups.length === 0 ? unstarted(layout.clusterId, groups, cursor.isLoading) : cursor;
-    const problem = problemWith(first, layout, groups);
-    if (problem !== undefined)
-      return this.fail(new KvorumError('bad-cursor', `${problem}; start a new watch without a cursor`));
+    this.#blank = unstarted(layout.clusterId, groups, true);
     this.#unaccepted = new Set(groups);
-    this.#startFrom(first);
-    this.#taken = { trail: this.#journal.trail };
-    const [missed] = this.#unstarted.keys();
-    if (typeof start !== 'string' && !start.isLoading && missed !== undefined) this.#reset(missed, 'compacted');
+    if (first.clusterId !== layout.clusterId) {
+      this.#foreignCluster = first.clusterId;
+      for (const group of groups) this.#unstarted.set(group, undefined);
+    } else if (hasGroups(first, groups)) {
+      this.#startFrom(first);
+      this.#taken = { trail: this.#journal.trail };
+      const [missed] = this.#unstarted.keys();
+      if (typeof start !== 'string' && !start.isLoading && missed !== undefined) this.#reset(missed, 'compacted');
+    } else return this.#refuseCursor('names other partitions than those of the watched keys');
     for (const group of this.#unstarted.keys()) this.#unstarted.set(group, this.#owner.holdWrites(group));
-    const starts = this.#journal.trail.cursor.groups.map(({ group, revision }) => ({ group, from: revision }));
+    const starts = groups.map((group) => ({
+      group,
+      from: this.#unstarted.has(group) ? undefined : this.#journal.positionOf(group).revision,
+    }));
     this.#subscription = this.#owner.subscribe(keys, starts, {
       onProgress: (group, from, to, changes) => this.#onProgress(group, from, to, changes),
       onStart: (group, revision) => this.#start(group, revision),
@@ -168,6 +179,10 @@ export class Watcher {
     if (!this.#isClosed) this.#stop();
   }
 
+  #refuseCursor(problem: string): void {
+    this.fail(new KvorumError('bad-cursor', `the cursor ${problem}; start a new watch without a cursor`));
+  }
+
   #stop(): void {
     this.#isClosed = true;
     this.#isWithholding = false;
@@ -188,15 +203,9 @@ export class Watcher {
   }
 
   #reset(group: GroupId, reason: ResetReason): void {
-    const { clusterId, groups } = this.#journal.trail.cursor;
+    this.#foreignCluster = undefined;
     this.#loader.clear();
-    this.#startFrom(
-      unstarted(
-        clusterId,
-        groups.map((position) => position.group),
-        true,
-      ),
-    );
+    this.#startFrom(this.#blank);
     this.#pushStatus({ type: 'reset', group, reason });
   }
 
@@ -208,6 +217,7 @@ export class Watcher {
 
   #onProgress(group: GroupId, from: Version, to: Version, changes: readonly Change[]): void {
     if (this.#unstarted.has(group)) this.#start(group, from);
+    if (this.#isClosed) return;
     this.#unaccepted?.delete(group);
     if (to > from) this.#pushChanges(group, from, to, changes);
     if (this.#loading.has(group)) {
@@ -220,6 +230,14 @@ export class Watcher {
   }
 
   #start(group: GroupId, revision: Version): void {
+    if (this.#foreignCluster !== undefined) {
+      // Only the fence of a restore or a recovery raises a revision this far.
+      if (revision < FENCE_REVISION_JUMP) {
+        const own = `cluster ${this.#blank.clusterId}, into which no backup has been restored`;
+        return this.#refuseCursor(`belongs to cluster ${this.#foreignCluster}, but this is ${own}`);
+      }
+      this.#reset(group, 'recovered');
+    }
     const releaseWrites = this.#unstarted.get(group);
     this.#journal.start(group, revision);
     this.#unstarted.delete(group);
@@ -314,9 +332,6 @@ function unstarted(clusterId: string, groups: readonly GroupId[], isLoading: boo
   };
 }
 
-function problemWith(cursor: Cursor, { clusterId }: Layout, groups: readonly GroupId[]): string | undefined {
-  if (cursor.clusterId !== clusterId)
-    return `the cursor belongs to cluster ${cursor.clusterId}, but this is cluster ${clusterId}`;
-  const isSame = cursor.groups.length === groups.length && cursor.groups.every(({ group }, at) => group === groups[at]);
-  return isSame ? undefined : 'the cursor names other partitions than those of the watched keys';
+function hasGroups(cursor: Cursor, groups: readonly GroupId[]): boolean {
+  return cursor.groups.length === groups.length && cursor.groups.every(({ group }, at) => group === groups[at]);
 }
