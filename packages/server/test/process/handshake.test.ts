@@ -56,6 +56,13 @@ describe('of clients', () => {
 });
 
 describe('of peers', () => {
+  it('a call for a lost node that had this address is refused, and so cannot replace a link', async () => {
+    const handshake = peerHandshake(clusterId, 2);
+    const headers = { ...handshake.headers, 'x-kvorum-callee': '9' };
+    const refused = await refusedUpgrade(cluster.address(0), { ...handshake, headers });
+    expect(refused).toEqual({ status: 403, body: 'n1 has this address now' });
+  });
+
   it.each([
     [
       'of another version',

@@ -58,6 +58,18 @@ it('serve on when the first one comes back without its data, as a spare', async 
   expect((await client.get('kept'))?.value).toBe('yes');
 });
 
+it('keep their links to a new node at the address of a lost one', async () => {
+  const cluster = await Cluster.form(testBench(), 3, SEEDED);
+  await cluster.node(2).kill();
+  rmSync(cluster.node(2).directory, { recursive: true });
+  await cluster.start(2).logged(/waits as a spare/);
+  const client = await cluster.connect();
+  // The change cannot finish while the lost node is in the layout.
+  void client.cluster.change({ type: 'add', addresses: [cluster.node(2).endpoint] }).catch(() => undefined);
+  await cluster.server(0).logged(/the address of n3, rejected this node: n4 has this address now/);
+  expect(cluster.server(0).output).not.toMatch(/connection to n4 .* was lost/);
+});
+
 it('a bootstrap server without them finds its cluster, too, once a member has called it', async () => {
   const bench = testBench();
   const cluster = await Cluster.form(bench, 3, { partitions: 2 });

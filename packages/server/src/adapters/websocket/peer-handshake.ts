@@ -18,6 +18,8 @@ export function peerProtocolsAt(version: ClusterVersion = OLDEST_VERSION): Proto
 
 const ADDRESS = 'x-kvorum-address';
 const RUN = 'x-kvorum-run';
+/** The ID of the node that the caller wants to reach. Callers before release 0.4 omit it. */
+export const CALLEE = 'x-kvorum-callee';
 
 export interface PeerIdentity extends NodeIdentity {
   readonly address: Address;

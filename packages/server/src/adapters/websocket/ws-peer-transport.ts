@@ -32,7 +32,7 @@ import { HandshakeFailure } from '../tls/tls-errors.ts';
 import { openWebSocket } from './open-websocket.ts';
 import { DUPLICATE_NODE, PeerClaims, refuseDuplicate } from './peer-claims.ts';
 import type { PeerIdentity } from './peer-handshake.ts';
-import { PEER_PATH, peerHeaders, peerProtocolsAt, readPeerHeaders } from './peer-handshake.ts';
+import { CALLEE, PEER_PATH, peerHeaders, peerProtocolsAt, readPeerHeaders } from './peer-handshake.ts';
 import { PeerOutbox } from './peer-outbox.ts';
 import { readRefusal } from './read-refusal.ts';
 import { sendWhole } from './whole-frame.ts';
@@ -230,7 +230,11 @@ export class WsPeerTransport implements PeerTransport {
   /** Why the node behind the request is not welcome; undefined if it is. */
   check(request: IncomingMessage): string | undefined {
     if (this.#self === undefined) return NOT_A_MEMBER;
-    return this.#refusal(readPeerHeaders(request.headers));
+    const { node } = this.#self;
+    // This node may have the address of a lost one. A call for that node must not replace the caller's link to this one.
+    const isCallee = (request.headers[CALLEE] ?? `${node}`) === `${node}`;
+    const mistaken = isCallee ? undefined : `${nodeName(node)} has this address now`;
+    return this.#refusal(readPeerHeaders(request.headers)) ?? mistaken;
   }
 
   #refusal(peer: PeerIdentity | undefined): string | undefined {
@@ -355,7 +359,7 @@ export class WsPeerTransport implements PeerTransport {
       return openWebSocket(link.address, {
         path: PEER_PATH,
         subprotocols: this.#protocols.subprotocols,
-        headers: peerHeaders(self),
+        headers: { ...peerHeaders(self), [CALLEE]: `${link.id}` },
         timeoutMs: this.#timings.handshakeTimeoutMs,
         tls: this.#tls,
       });
