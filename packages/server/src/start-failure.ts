@@ -10,6 +10,7 @@ import { isOutOfDescriptors } from './adapters/storage/descriptors.ts';
 import { NoRoom } from './adapters/storage/disk-room.ts';
 import { UnknownDirectoryFormat } from './adapters/storage/format-file.ts';
 import { SpaceMeter } from './adapters/storage/free-space.ts';
+import { elsewhere } from './adapters/storage/other-directory.ts';
 import { systemErrorOf } from './adapters/storage/system-error.ts';
 import { ThreadDied } from './adapters/storage/tree-thread/thread-died.ts';
 import { UnusableSecurityFile } from './adapters/tls/security-file.ts';
@@ -36,7 +37,7 @@ export function describeFailure(error: unknown, where: Where): Failure {
     return { message: error.message };
   if (error instanceof UnknownFormat || error instanceof UnknownProtocol) {
     return {
-      message: `${error.message}; start the version of Kvorum that wrote ${where.dataDir}, or choose an empty --data-dir`,
+      message: `${error.message}; start the version of Kvorum that wrote ${where.dataDir}`,
     };
   }
   if (error instanceof InvalidSettings || error instanceof OtherProtocol) return { message: error.message };
@@ -47,7 +48,7 @@ export function describeFailure(error: unknown, where: Where): Failure {
       message:
         `the data in ${where.dataDir} cannot be used: ${error.message}. ${mountAdvice(where.dataDir)}The other nodes keep serving while a majority is up. ` +
         `"kvorum server repair ${where.dataDir}" moves the corrupt files aside, and the node recovers from its peers at its next start; repair one node at a time. ` +
-        'If records/ is corrupt, start the node with an empty --data-dir and --replace NODE instead',
+        'If records/ is corrupt, start the node with an empty --data-dir and --replace NODE instead, and keep the old directory until it has caught up',
     };
   }
   // Before there is a node nothing waits for room.
@@ -71,7 +72,7 @@ export function describeStorageFailure(error: Error, directory: string, where: W
     return { message: `${message}. The data in ${directory} is intact (${error.message})` };
   }
   return {
-    message: `a write to ${directory} failed: ${systemErrorOf(error).message}${roomIn(directory)}; every acknowledged write is on disk. Free disk space or replace the disk, then start again`,
+    message: `a write to ${directory} failed: ${systemErrorOf(error).message}${roomIn(directory)}; every acknowledged write is on disk. Free disk space, or replace the disk and copy the data directory to it, then start again`,
   };
 }
 
@@ -125,16 +126,16 @@ function describeSystemError(error: NodeJS.ErrnoException, { host, port, dataDir
         return `port ${port} is reserved for privileged programs; choose one of 1024 or above with -p`;
       }
       if (listening) return `no permission to listen on ${at}; choose another with --host or -p`;
-      return `no permission: ${systemSays(error)}; give this user access to ${dataDir}, or choose another --data-dir`;
+      return `no permission: ${systemSays(error)}; give this user access to ${dataDir}, or ${elsewhere(dataDir)}`;
     case 'ENOTDIR':
     case 'EISDIR':
     case 'EEXIST':
     case 'EROFS':
-      return `${dataDir} cannot be used: ${systemSays(error)}; choose another --data-dir`;
+      return `${dataDir} cannot be used: ${systemSays(error)}; ${elsewhere(dataDir)}`;
     case 'ENOSPC':
-      return `there is no disk space left in ${dataDir}; free some, or choose another --data-dir`;
+      return `there is no disk space left in ${dataDir}; free some, or ${elsewhere(dataDir)}`;
     case 'EDQUOT':
-      return `there is no disk space left in ${dataDir} within the quota; raise it, free some, or choose another --data-dir`;
+      return `there is no disk space left in ${dataDir} within the quota; raise it, free some, or ${elsewhere(dataDir)}`;
     case 'EFBIG':
       return `files in ${dataDir} have reached the file size limit; raise the limit (ulimit -f) and start again`;
     case 'EMFILE':
@@ -144,7 +145,7 @@ function describeSystemError(error: NodeJS.ErrnoException, { host, port, dataDir
     case 'ENOMEM':
       return `the system is out of memory: ${systemSays(error)}; free some and start again`;
     case 'EIO':
-      return `disk I/O failed: ${systemSays(error)}; replace the disk, or choose another --data-dir`;
+      return `disk I/O failed: ${systemSays(error)}; replace the disk, or ${elsewhere(dataDir)}`;
     default:
       return undefined;
   }

@@ -1,5 +1,8 @@
 /** Every failure that an operator can do something about has a sentence; a stack is for a fault of ours, and in a field. */
-import { describe, expect, it } from 'vitest';
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { describe, expect, it, onTestFinished } from 'vitest';
 import { asNoRoom, NoRoom } from '../../src/adapters/storage/disk-room.ts';
 import { errorToSend, receivedError } from '../../src/adapters/storage/tree-thread/sent-error.ts';
 import { CorruptRecord } from '../../src/core/index.ts';
@@ -15,6 +18,18 @@ function failureOf(code: string, syscall: string): Error {
 }
 
 describe('of the system', () => {
+  it.each(['ENOSPC', 'EACCES', 'EROFS', 'EIO'])(
+    'after %s, a node with data is not sent to an empty directory',
+    (code) => {
+      const dataDir = mkdtempSync(path.join(tmpdir(), 'kvorum-failure-'));
+      onTestFinished(() => rmSync(dataDir, { recursive: true }));
+      mkdirSync(path.join(dataDir, 'records'));
+      writeFileSync(path.join(dataDir, 'records', 'identity'), '');
+      const { message } = describeFailure(systemError(code, 'open'), { ...where, dataDir });
+      expect(message).toMatch(/move the whole directory, and name its new place in --data-dir$/);
+    },
+  );
+
   it.each<[string, string, RegExp]>([
     ['EADDRINUSE', 'listen', /^127\.0\.0\.1:80 is in use by another program; choose another port with -p$/],
     ['EADDRNOTAVAIL', 'listen', /^127\.0\.0\.1 is not an address of this machine; choose another with --host$/],

@@ -48,7 +48,7 @@ export function examineSpare(layout: Layout, member: Address, address: Address, 
     const other = isId(clusterId) ? `cluster ${clusterId}` : 'another cluster';
     return refuse(
       'bad-request',
-      `it belongs to ${other}, not to ${layout.clusterId}; restart it with an empty --data-dir and ${join}`,
+      `it belongs to ${other}, not to ${layout.clusterId}; check the address. Only if that cluster no longer needs it, restart it with an empty --data-dir and ${join}`,
     );
   }
   if (diskFull === true) return refuse('bad-request', 'its disk is full; free some space, then add it again');

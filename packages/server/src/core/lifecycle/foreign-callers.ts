@@ -31,7 +31,8 @@ export class ForeignCallers {
     const caller = formatAddress(address);
     this.#ports.logger.error(
       `${caller} belongs to another cluster, and keeps dialling this address as one of its members. If this node lost its data, it has ` +
-        `formed a second cluster: stop it, and start it on an empty --data-dir with "-s ${caller}" instead of --cluster-size. ` +
+        `formed a second cluster: back up what clients have written to it, stop it, and start it on an empty --data-dir with "-s ${caller}" ` +
+        'instead of --cluster-size or --seeds. ' +
         'Otherwise drain this address from the other cluster',
       { event: 'cluster.foreign-caller' },
     );

@@ -45,7 +45,8 @@ export function answerCheckIn(state: NodeState, checkIn: CheckIn): CheckedIn {
   if (checkIn.clusterId !== undefined && checkIn.clusterId !== clusterId) {
     const reason =
       `this is cluster ${clusterId}, but the node's data directory belongs to cluster ${checkIn.clusterId}; ` +
-      'start it with an empty --data-dir to join this cluster, or point -s at a node of its own cluster';
+      'only if that cluster no longer needs the node, start it with an empty --data-dir to join this cluster, or point -s at a node of ' +
+      'its own cluster';
     return answer(0, { type: 'rejected', reason });
   }
   const { layout } = state.groups;
