@@ -63,6 +63,7 @@ const SLOW_TESTS = [
     'secured-backup',
     'secured-data',
     'secured-operations',
+    'seed-name',
     'seeds',
     'silent-connections',
     'six-nodes',

@@ -17,6 +17,8 @@ export type NodeStatus = {
   readonly state: 'forming' | 'spare' | 'member' | 'removed' | 'stopping';
   /** Why the node does not get into its cluster. */
   readonly joinProblem?: string | undefined;
+  /** While an empty node waits behind a seed name: the addresses that the name gives it, and the cluster size that it expects. */
+  readonly seedView?: { readonly addresses: readonly string[]; readonly clusterSize: number } | undefined;
   /** The release that the node runs. Absent, like the next two fields, before 0.2.0. */
   readonly release?: string | undefined;
   /** The cluster version in force on the node. */

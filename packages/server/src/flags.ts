@@ -3,7 +3,8 @@
  * config/options.ts has the table of options.
  */
 import { readFileSync } from 'node:fs';
-import { isIPv4 } from 'node:net';
+import { isIP, isIPv4 } from 'node:net';
+import { hostname } from 'node:os';
 import { Command } from 'commander';
 import type { Address, NodeId } from '@kvorum/common';
 import type { LogFormat, LogLevel } from './adapters/logs/log-options.ts';
@@ -25,6 +26,12 @@ export interface ServerFlags {
   readonly join: Address | undefined;
   /** The nodes that form the cluster, the first one leading the way; the same for every node. */
   readonly seeds?: readonly Address[];
+  /** Present if the only seed is a name that may stand for several servers. @internal */
+  readonly seedName?: {
+    readonly address: Address;
+    /** Whether the flags also fit a cluster of this node alone, which advertises the name. */
+    readonly mayBeSole: boolean;
+  };
   /** A node whose data are lost, and whose place this one takes if it has none. */
   readonly replace?: NodeId;
   /** The failure domain of this node. */
@@ -144,7 +151,9 @@ function combine(command: Command): ServerFlags {
     );
   }
   if (raw.server !== undefined && raw.port !== 0 && raw.server.port === raw.port && raw.server.host === raw.host) {
-    throw new ConfigError('-s is the address of this server; name another node, or omit -s on the bootstrap node');
+    throw new ConfigError(
+      '-s is the address of this server; name another node, or omit -s on the bootstrap node of a new cluster',
+    );
   }
   if (raw.redisPort === raw.port && raw.port !== 0)
     throw new ConfigError(`--redis-port and -p are both ${raw.port}; the Redis protocol needs a port of its own`);
@@ -192,7 +201,7 @@ function combine(command: Command): ServerFlags {
   return { ...rest, advertise: raw.advertise, ...derived, ...(security !== undefined && { security }) };
 }
 
-/** The seeds are the nodes that form the cluster, so that they say how many. */
+/** A list of seeds gives the cluster's size. A seed name does not, because its DNS answer may still be incomplete. */
 function withSizeOfSeeds(command: Command): RawFlags {
   const raw = command.opts<RawFlags>();
   const { seeds } = raw;
@@ -202,13 +211,25 @@ function withSizeOfSeeds(command: Command): RawFlags {
       '--seeds and -s cannot be combined: with --seeds every node starts with the same flags; omit -s',
     );
   }
+  const [seed] = seeds;
+  if (seed !== undefined && seeds.length === 1 && mayBeShared(seed.host, raw.host)) {
+    const isOne = (name: 'clusterSize' | 'replication'): boolean => !isGiven(command, name) || raw[name] === 1;
+    const isAdvertised = raw.advertise?.host === seed.host && (raw.advertise.port ?? raw.port) === seed.port;
+    const mayBeSole = isAdvertised && isOne('clusterSize') && isOne('replication');
+    return { ...raw, seedName: { address: seed, mayBeSole } };
+  }
   if (isGiven(command, 'clusterSize') && raw.clusterSize !== seeds.length) {
     throw new ConfigError(
       `--cluster-size is ${raw.clusterSize}, but --seeds names ${seeds.length}: --seeds must list exactly the initial nodes ` +
-        'of the cluster; omit --cluster-size',
+        'of the cluster, or be one DNS name for all of them; list them all and omit --cluster-size',
     );
   }
   return { ...raw, clusterSize: seeds.length };
+}
+
+/** False for an IP address and for the names of this machine. */
+function mayBeShared(seedHost: string, ownHost: string): boolean {
+  return isIP(seedHost) === 0 && !['localhost', hostname(), ownHost].includes(seedHost);
 }
 
 /** What the operator should know about where this server listens; undefined on loopback. */
@@ -245,7 +266,10 @@ A three-node cluster on this machine, one terminal per node:
 The same cluster with --seeds, run once for each port:
   kvorum server -p PORT --seeds 127.0.0.1:45678,127.0.0.1:45679,127.0.0.1:45680
 
-The same cluster with TLS and tokens:
+Three machines behind one DNS name, such as a headless Service, run on each:
+  kvorum server --host 0.0.0.0 --seeds peers.example:45678 --cluster-size 3
+
+The cluster on this machine with TLS and tokens:
   kvorum security init certs --hosts 127.0.0.1
   kvorum server -p PORT --seeds 127.0.0.1:45678,127.0.0.1:45679,127.0.0.1:45680 --security-dir certs/127.0.0.1
 

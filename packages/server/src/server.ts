@@ -57,6 +57,7 @@ import { nodeProbes } from './node-probes.ts';
 import type { NodeSecurity } from './node-security.ts';
 import { loadSecurity } from './node-security.ts';
 import type { RedisPort } from './redis-port.ts';
+import { openSeedName } from './seed-name-port.ts';
 import { Shutdown } from './shutdown.ts';
 import { signalActions } from './signals.ts';
 import type { Failure } from './start-failure.ts';
@@ -164,6 +165,7 @@ async function startServer(flags: ServerFlags, logger: ThrottledLogger): Promise
   if (redis !== undefined) logger.info(`serves the Redis protocol on ${formatAddress(redis.address)}`);
   const exposed = security === undefined ? exposureWarning(flags.host) : undefined;
   if (exposed !== undefined) logger.warn(exposed);
+  const seedName = openSeedName(flags, address, storages.records, security);
   const transport = new WsPeerTransport(logger, address, metrics, settings, security?.tls);
   const node = new Node(
     {
@@ -173,6 +175,7 @@ async function startServer(flags: ServerFlags, logger: ThrottledLogger): Promise
       logger,
       transport: flags.peerDelays.length === 0 ? transport : new DelayedTransport(transport, flags.peerDelays),
       dialer: createWsDialer(security?.tls),
+      seedName,
       logStorage: storages.log,
       stateStorage: storages.state,
       nodeRecords: storages.records,
@@ -314,7 +317,7 @@ async function startWeb(
   function apiParts(): NodeApiParts {
     // The node is created in the turn in which the port opens.
     const node = running.node as Node;
-    const address = advertisedAddress(flags, web.address);
+    const address = running.address as Address;
     return { node, address, tls: security?.tls, settings, logger, metrics };
   }
 }
@@ -348,7 +351,8 @@ function pageSources(processMetrics: ProcessMetrics, collect: () => void): PageS
 }
 
 function warnOfIgnoredFlags(flags: ServerFlags, { formed }: Node): void {
-  if (!flags.formationGiven || formed === undefined) return;
+  // Behind a seed name, every node keeps the flags that the cluster was formed with.
+  if (!flags.formationGiven || formed === undefined || flags.seedName !== undefined) return;
   logger.warn(
     `the cluster already exists, with ${formed.nodes} nodes and ${formed.partitions} partitions; --cluster-size, --replication and ` +
       '--partitions count only when a cluster is formed. "kvorum cluster" changes its nodes and its replication factor',

@@ -75,7 +75,7 @@ export const serverOptions: readonly ServerOption[] = [
     name: 'seeds',
     kind: 'list',
     argument: 'host:port,...',
-    help: 'addresses of all initial nodes, as their peers reach them; use the same list on every node, instead of -s',
+    help: 'addresses of all initial nodes, as their peers reach them, or one DNS name for all of them; the same on every node, instead of -s',
     parse: values.addresses,
   },
   {
@@ -162,7 +162,7 @@ export const serverOptions: readonly ServerOption[] = [
     name: 'cluster-size',
     kind: 'integer',
     argument: 'n',
-    help: 'number of initial nodes, including this one (bootstrap node only)',
+    help: 'number of initial nodes, including this one (on the bootstrap node, or on every node behind one seed name)',
     parse: values.count(NODES_MAX),
     default: 3,
   },

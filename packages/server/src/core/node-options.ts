@@ -10,8 +10,22 @@ import type { StateMachineFactory } from './state/state-machine.ts';
 import type { NodeRecords } from './storage/storage-ports.ts';
 import type { ClusterVersion } from './versions/cluster-version.ts';
 
+/** The surroundings of a node whose only seed is a name that may stand for several servers. @internal */
+export interface SeedNamePort {
+  /** Dials the addresses of the name. */
+  readonly dialer: Dialer;
+  /** Whether the flags also fit a cluster of this node alone, which advertises the name. */
+  readonly mayBeSole: boolean;
+  /** Looks the name up, without a cache. A failure gives no hosts. */
+  resolve(done: (hosts: readonly string[], failure?: string) => void): void;
+  /** Changes the advertised host to this machine's IP address that is closest to `hosts`, unless the operator chose one. */
+  advertiseNear(hosts: readonly string[]): void;
+}
+
 export interface NodePorts extends HostPorts {
   readonly dialer: Dialer;
+  /** Present if `seeds` is one name whose addresses are the founders. @internal */
+  readonly seedName?: SeedNamePort | undefined;
   readonly nodeRecords: NodeRecords;
   readonly digest: Digest;
   /** Default: a private registry. */
@@ -37,7 +51,7 @@ export interface NodeObserver {
 }
 
 export interface NodeOptions extends FormationOptions {
-  /** The advertised address of this node. */
+  /** The advertised address of this node. Behind a seed name, its host may change until the node is a member. */
   readonly address: Address;
   /** A node of the cluster to join. With neither this nor seeds, this node is the bootstrap node. */
   readonly join: Address | undefined;

@@ -20,6 +20,7 @@ import { Joiner, protocolMismatch } from './lifecycle/join.ts';
 import { LocalNode } from './lifecycle/local-node.ts';
 import type { NodeState } from './lifecycle/node-state.ts';
 import { Recovery } from './lifecycle/recovery.ts';
+import { SeedName } from './lifecycle/seed-name.ts';
 import { layoutRecord } from './membership/identity.ts';
 import { NodeLoop } from './node-loop.ts';
 import { NodeMeasures } from './node-measures.ts';
@@ -58,6 +59,7 @@ export class NodeCore {
   readonly #joiner: Joiner;
   readonly #foreignCallers: ForeignCallers;
   readonly #bootstrap: Bootstrap;
+  readonly #seedName: SeedName | undefined;
   readonly #recovery: Recovery;
   readonly #control: ControlPlane;
   readonly #access: AccessControl;
@@ -111,6 +113,9 @@ export class NodeCore {
     this.#joiner = new Joiner(ports, options, host);
     this.#foreignCallers = new ForeignCallers(ports);
     this.#bootstrap = new Bootstrap(ports, options, { ...host, joiner: this.#joiner });
+    this.#seedName =
+      ports.seedName &&
+      new SeedName(ports, ports.seedName, options, { ...host, joiner: this.#joiner, bootstrap: this.#bootstrap });
     this.#recovery = new Recovery(ports, protocols, {
       local,
       loop: this.#loop,
@@ -235,7 +240,7 @@ export class NodeCore {
   report(): NodeStatus {
     const { transport, logStorage } = this.#ports;
     const resources = {
-      joinProblem: this.#joiner.problem,
+      joinProblem: this.#seedName?.problem ?? this.#joiner.problem,
       diskFull: logStorage.isFull,
       space: logStorage.space,
       stopping: this.#isStopAnnounced,
@@ -243,7 +248,7 @@ export class NodeCore {
     };
     const status = nodeStatus(this.#local, this.#options, this.#gateway, transport, resources);
     const warnings = [...(this.#options.warnings?.() ?? []), ...this.#access.warnings];
-    return { ...status, warnings, ...this.#control.status, ...this.#options.observer?.status() };
+    return { ...status, warnings, ...this.#seedName?.status, ...this.#control.status, ...this.#options.observer?.status() };
   }
 
   /** Updates the gauges. */
@@ -261,9 +266,13 @@ export class NodeCore {
     if (storedLayout !== undefined) {
       const resume = (): void => this.#resume(storedLayout);
       if (!this.#claim.check(storedLayout, this.id, resume)) resume();
+      this.#seedName?.start();
     } else if (state.type === 'joining') {
       if (contacts.warning !== undefined) this.#ports.logger.warn(contacts.warning);
-      this.#persistStart(() => this.#joiner.start());
+      this.#persistStart(() => {
+        this.#joiner.start();
+        this.#seedName?.start();
+      });
     } else if (state.type === 'new') {
       this.#local.assignId(state.clusterId, 1);
       this.#persistStart(() => this.#joiner.start());
@@ -276,6 +285,7 @@ export class NodeCore {
     this.#loop.stop();
     this.#claim.stop();
     this.#joiner.stop();
+    this.#seedName?.stop();
     this.#control.stop();
     this.#access.stop();
     this.#local.groups?.stop();
@@ -323,6 +333,7 @@ export class NodeCore {
   /** The node that listens at `address` treats this node as a member of its cluster, which is `clusterId` if the caller knows. */
   onStranger(address: Address, clusterId = this.clusterId): void {
     this.#bootstrap.onForeignNode(address);
+    this.#seedName?.onPeerCall(address);
     if (clusterId !== this.clusterId) {
       if (this.state === 'member') this.#foreignCallers.onHandshake(address);
     } else if (this.state === 'spare') this.#joiner.hurry();

@@ -7,10 +7,16 @@ import { isIP } from 'node:net';
 import type { SecureContext, TLSSocket } from 'node:tls';
 import { connect } from 'node:tls';
 import type { Address } from '@kvorum/common';
-import { describeNames, isValidFor } from './certificate-names.ts';
+import { describeNames, isValidFor, namesOf } from './certificate-names.ts';
+
+export interface TlsTarget extends Address {
+  /** The name that resolved to `host`. A certificate for that name, or for a name under it, is accepted too. */
+  readonly seedName?: string;
+}
 
 /** Nothing that is written to the socket leaves before the certificate is verified. */
-export function connectTls({ host, port }: Address, secureContext: SecureContext, lookup: LookupFunction): TLSSocket {
+export function connectTls(target: TlsTarget, secureContext: SecureContext, lookup: LookupFunction): TLSSocket {
+  const { host, port, seedName } = target;
   return connect({
     host,
     port,
@@ -23,7 +29,13 @@ export function connectTls({ host, port }: Address, secureContext: SecureContext
     checkServerIdentity: (_name, { raw }) => {
       const certificate = new X509Certificate(raw);
       if (isValidFor(certificate, host)) return undefined;
-      return new Error(`its certificate is valid for ${describeNames(certificate)}, not for ${host}`);
+      if (seedName !== undefined && isValidUnder(certificate, seedName)) return undefined;
+      return new Error(`its certificate is valid for ${describeNames(certificate)}, not for ${seedName ?? host}`);
     },
   }).setNoDelay(true);
+}
+
+function isValidUnder(certificate: X509Certificate, name: string): boolean {
+  const suffix = `.${name.toLowerCase().replace(/\.$/, '')}`;
+  return isValidFor(certificate, name) || namesOf(certificate).some((each) => each.endsWith(suffix));
 }

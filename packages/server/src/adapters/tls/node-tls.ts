@@ -9,9 +9,10 @@ import { connect } from 'node:net';
 import type { Duplex } from 'node:stream';
 import type { PeerCertificate } from 'node:tls';
 import { TLSSocket } from 'node:tls';
-import type { Address, Credential } from '@kvorum/common';
+import type { Credential } from '@kvorum/common';
 import { describeNames, hasPeerName, isValidFor } from './certificate-names.ts';
 import type { CertificateStore } from './certificate-store.ts';
+import type { TlsTarget } from './connect-tls.ts';
 import { connectTls } from './connect-tls.ts';
 import { HandshakeFailure, isNetworkError, isPlaintextAnswer, isUntrusted, reasonOf } from './tls-errors.ts';
 
@@ -48,7 +49,7 @@ export class NodeTls {
    * Dials with the node's certificate if `actor` is a node, and otherwise with none. Falls back to plaintext only if that is allowed
    * and the other end speaks no TLS, never after a certificate error or for a token. Returns a function that aborts the attempt.
    */
-  dial(address: Address, { lookup, onOpen, onError }: Attempt, actor: Credential['type'] = 'node'): () => void {
+  dial(address: TlsTarget, { lookup, onOpen, onError }: Attempt, actor: Credential['type'] = 'node'): () => void {
     const { nodeContext, relayContext } = this.certificates.current;
     const socket = connectTls(address, actor === 'node' ? nodeContext : relayContext, lookup);
     const onFailure = (error: Error): void => {

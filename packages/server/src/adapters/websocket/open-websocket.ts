@@ -15,6 +15,15 @@ const resolver = new HostResolver(systemClock, (host, options, done) => dns.look
 
 export const lookup: LookupFunction = (host, options, done) => void resolver.lookup(host, options, done);
 
+/** Returns all IPv4 and IPv6 addresses that the name has now. Earlier answers never stand in for a failed lookup. */
+export function lookupAll(host: string, done: (hosts: readonly string[], failure?: string) => void): void {
+  const onAnswer: Parameters<HostResolver['lookup']>[2] = (error, found) => {
+    if (error) done([], (error as NodeJS.ErrnoException).code ?? error.message);
+    else done(typeof found === 'string' ? [found] : found.map(({ address }) => address));
+  };
+  resolver.lookup(host, { all: true }, onAnswer, systemClock.monotonicMs());
+}
+
 interface Handshake {
   readonly path: string;
   readonly subprotocols: string[];

@@ -31,7 +31,8 @@ export function admit(host: AdmissionHost, request: CheckIn, reply: (body: Reply
 
   const { target } = joiner;
   const isFromSelf = request.instance === identity.instance && contacts.isOwn(request.address);
-  if (isFromSelf && state.type !== 'member' && options.seeds !== undefined && target !== undefined) {
+  const hasSeedList = options.seeds !== undefined && contacts.seedName === undefined;
+  if (isFromSelf && state.type !== 'member' && hasSeedList && target !== undefined) {
     return options.onRejected(contacts.describeAlias(target));
   }
 

@@ -1,5 +1,6 @@
 /**
  * The nodes that the command line names: one to join (`-s`), or the seeds, which are the same for every node (`--seeds`), or none.
+ * If the only seed is a name for several servers, the contacts are those that seed-name.ts has found behind it.
  */
 import type { Address } from '@kvorum/common';
 import { formatAddress, isSameAddress } from '@kvorum/common';
@@ -15,9 +16,18 @@ export interface ContactOptions {
 
 export class Contacts {
   readonly #options: ContactOptions;
+  /** The only seed, if it may stand for several servers. */
+  readonly seedName: Address | undefined;
+  #found: readonly Address[] = [];
 
-  constructor(options: ContactOptions) {
+  constructor(options: ContactOptions, hasSeedName = false) {
     this.#options = options;
+    this.seedName = hasSeedName ? options.seeds?.[0] : undefined;
+  }
+
+  /** Sets the servers behind the seed name that this node may ask. */
+  setFound(servers: readonly Address[]): void {
+    this.#found = servers;
   }
 
   isOwn(address: Address): boolean {
@@ -27,17 +37,20 @@ export class Contacts {
   /** Where to ask for a cluster; undefined for the node that forms it. */
   get bootstrap(): Address | undefined {
     const { join, seeds } = this.#options;
+    if (this.seedName !== undefined) return this.seedName;
     const first = join ?? seeds?.[0];
     return first === undefined || (join === undefined && this.isOwn(first)) ? undefined : first;
   }
 
   get others(): readonly Address[] {
     const { join, seeds = [] } = this.#options;
+    if (this.seedName !== undefined) return this.#found;
     return join === undefined ? seeds.filter((seed) => !this.isOwn(seed)) : [join];
   }
 
-  /** Whether that node says which cluster is waited for: the first seed does. */
+  /** Whether that node says which cluster is waited for: the first seed does, or a server found behind the seed name. */
   decides(node: Address): boolean {
+    if (this.seedName !== undefined) return this.#found.some((server) => isSameAddress(server, node));
     const first = this.#options.seeds?.[0];
     return first !== undefined && isSameAddress(first, node);
   }
@@ -45,26 +58,30 @@ export class Contacts {
   /** What to do about two nodes that wait for each other. */
   get remedyForCircle(): string {
     return this.#options.seeds === undefined
-      ? 'start one of them without -s, as bootstrap server'
+      ? 'point -s at a member of the cluster; only if no cluster exists yet, start one of them without -s, as bootstrap server'
       : 'start all nodes with the same --seeds, in the same order';
   }
 
   /** A node that is no seed is one more than the cluster has; or else it is called something else there. */
   get warning(): string | undefined {
     const { seeds, address } = this.#options;
-    if (seeds === undefined || seeds.some((seed) => this.isOwn(seed))) return undefined;
+    if (seeds === undefined || this.seedName !== undefined || seeds.some((seed) => this.isOwn(seed))) return undefined;
     return (
       `this node advertises ${formatAddress(address)}, which is not in --seeds, so it waits as a spare. If it is one of the ` +
-      'seeds, start it with --advertise HOST:PORT as listed in --seeds'
+      'seeds, start it with --advertise HOST:PORT as listed in --seeds; no two servers may advertise the same address'
     );
   }
 
   /** When a seed turns out to be this very node, under a name that is not the one it tells others. */
   describeAlias(seed: Address): string {
-    const { address } = this.#options;
+    const { address, seeds = [] } = this.#options;
+    const facts = `${formatAddress(seed)} in --seeds is this node, which advertises ${formatAddress(address)}`;
+    // A sole seed may be a load balancer. Each server that advertised it would form a cluster of its own.
+    if (seeds.length === 1 && seed.host !== 'localhost')
+      return `${facts}: list the advertised address of every initial node in --seeds, the same list on all of them`;
     return (
-      `${formatAddress(seed)} in --seeds is this node, which advertises ${formatAddress(address)}: start it with ` +
-      `--advertise ${formatAddress(seed)}, or list it as ${formatAddress(address)} in --seeds`
+      `${facts}: start it with --advertise ${formatAddress(seed)} if that address leads to no other server, or list it as ` +
+      `${formatAddress(address)} in the --seeds of every node`
     );
   }
 }

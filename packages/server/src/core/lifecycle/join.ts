@@ -138,15 +138,18 @@ export class Joiner {
 
   #onReply({ clusterId, node, state: outcome }: JoinReply, from: Address): RetryMs {
     const { timings } = this.#host;
+    const { contacts } = this.#local;
     const { type } = this.#local.state;
     this.#obstacle = undefined;
     if (this.#isNewClusterOfFirstSeed(clusterId, from)) {
-      this.#waitFor(clusterId, () => this.ask(from));
+      this.#waitFor(clusterId, () => (contacts.decides(from) ? this.ask(from) : this.startIfIdle()));
       return undefined;
     }
     switch (outcome.type) {
       case 'forming':
         if (this.#rejectOtherProtocol(outcome.protocol)) return undefined;
+        // Behind a seed name, the node asks to be counted only while its own survey agrees.
+        if (contacts.seedName !== undefined) return timings.formingCheckInMs;
         if (type === 'joining' && this.#layout === undefined) this.ask(from);
         else if (type === 'new') this.#warnOfCycle(from);
         return timings.formingCheckInMs;
@@ -258,7 +261,7 @@ export class Joiner {
       const name = nodeName(predecessor);
       message += `; ${name} had this address, but its data directory is gone`;
       if (whyNoLearner(layout, predecessor, this.#options.protocols) === undefined) {
-        message += `: restart with --replace ${name} to replace it`;
+        message += `: restart with --replace ${name} to replace it, unless --data-dir is wrong or its volume is not mounted`;
       }
     }
     this.#ports.logger.warn(message);
@@ -267,7 +270,10 @@ export class Joiner {
   }
 
   #onRedirect(address: Address, from: Address): void {
-    if (!this.#local.contacts.isOwn(address)) this.ask(address);
+    const { contacts } = this.#local;
+    // The sender is waiting too, and the name may lead to any server.
+    if (contacts.seedName !== undefined && isSameAddress(address, contacts.seedName)) return;
+    if (!contacts.isOwn(address)) this.ask(address);
     else if (this.#local.state.type === 'joining') this.#warnOfCycle(from);
   }
 

@@ -26,7 +26,7 @@ import {
 import { randomId } from '../random-id.ts';
 import type { NodeState } from './node-state.ts';
 
-type LocalPorts = Pick<NodePorts, 'nodeRecords' | 'random' | 'logger'>;
+type LocalPorts = Pick<NodePorts, 'nodeRecords' | 'random' | 'logger' | 'seedName'>;
 
 export class LocalNode implements ThisNode {
   readonly contacts: Contacts;
@@ -41,7 +41,7 @@ export class LocalNode implements ThisNode {
 
   /** Throws CorruptRecord or UnknownFormat if the records are unusable. */
   constructor(ports: LocalPorts, options: NodeOptions) {
-    this.contacts = new Contacts(options);
+    this.contacts = new Contacts(options, ports.seedName !== undefined);
     this.#records = ports.nodeRecords;
     this.#options = options;
     const known = readIdentity(ports.nodeRecords);
@@ -115,6 +115,25 @@ export class LocalNode implements ThisNode {
     this.#state = state;
   }
 
+  /** Whether the node has never seen a cluster's layout, and is not about to persist one. */
+  get isEmpty(): boolean {
+    const state = this.#state;
+    const isWaiting = (state.type === 'new' || state.type === 'joining') && !state.entering;
+    return isWaiting && this.spareLayout === undefined;
+  }
+
+  /** Makes an empty node the bootstrap node of a cluster with this ID. The caller persists the identity. */
+  beginBootstrap(clusterId: string, formation: Formation): void {
+    this.assignId(clusterId, 1);
+    this.#state = { type: 'new', clusterId, formation, entering: false };
+  }
+
+  /** Ends the bootstrap of an empty node. Its cluster ID is never used again. */
+  endBootstrap(bootstrap: Address): void {
+    this.assignId('', 0);
+    this.#state = { type: 'joining', bootstrap, entering: false };
+  }
+
   persist(records: readonly NodeRecord[], done: () => void): void {
     this.#records.write(records, () => {
       if (this.#state.type !== 'stopping') done();
@@ -144,7 +163,7 @@ export class LocalNode implements ThisNode {
     if (join !== undefined) {
       logger.warn(
         `-s is ignored: this node is bootstrapping cluster ${this.#identity.clusterId}, and ${roster.length - 1} other nodes ` +
-          'have joined it; use an empty --data-dir to join another cluster',
+          'have joined it; to join another cluster, stop those nodes too, and give each an empty --data-dir',
       );
     }
     // With seeds the roster starts empty, because some seeds may be waiting for another cluster by now.

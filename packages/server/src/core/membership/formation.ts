@@ -10,7 +10,7 @@
  * while all of them are there and none has data. It counts a seed that has written down that it waits for this very formation.
  * Such a one waits for another cluster only once the first seed says so, which then has given this one up or lost it. So at
  * the moment a cluster is formed none of its nodes is in another one, nor can any enter one: whatever had been formed of these
- * nodes before is gone.
+ * nodes before is gone. Behind a seed name, the list is the one that lifecycle/seed-name.ts has found.
  */
 import type { Address, Layout, NodeId, NodeLayout, PlacementOptions, RequestBody, Timings } from '@kvorum/common';
 import { computeLayout, EPOCH_MAX, formatAddress, isSameAddress, METADATA_PROTOCOL } from '@kvorum/common';
@@ -76,7 +76,7 @@ export class Formation {
     // The bootstrap node never checks in.
     const isAlive = known.id === 1 || nowMs - (this.#heardMs.get(instance) ?? -Infinity) <= 2 * checkInRetryMs;
     if (!isAlive) return undefined;
-    return `the node at ${formatAddress(known.address)} has the same data directory, or a copy of it; give each node an empty --data-dir`;
+    return `the node at ${formatAddress(known.address)} has the same data directory, or a copy of it; give each node a new --data-dir of its own`;
   }
 
   /** Whether a node that is one of this cluster was told to run what the others do, or nothing. */
