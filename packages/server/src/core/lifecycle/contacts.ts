@@ -80,8 +80,8 @@ export class Contacts {
     if (seeds.length === 1 && seed.host !== 'localhost')
       return `${facts}: list the advertised address of every initial node in --seeds, the same list on all of them`;
     return (
-      `${facts}: start it with --advertise ${formatAddress(seed)} if that address leads to no other server, or list it as ` +
-      `${formatAddress(address)} in the --seeds of every node`
+      `${facts}: start it with --advertise ${formatAddress(seed)}, or list it as ` +
+      `${formatAddress(address)} in the --seeds of every node; no two servers may advertise the same address`
     );
   }
 }

@@ -225,6 +225,7 @@ export class SeedName {
     if (local.contacts.isOwn(first)) return this.#bootstrap(founders);
     this.#endBootstrap();
     local.contacts.setFound([first]);
+    this.#problem = this.#host.joiner.problem ?? `waiting for ${formatAddress(first)} to form the cluster`;
   }
 
   /** Without `--cluster-size 1`, the same flags may be on several servers whose DNS records are still to come. */
