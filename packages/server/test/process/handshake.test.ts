@@ -60,7 +60,7 @@ describe('of peers', () => {
     const handshake = peerHandshake(clusterId, 2);
     const headers = { ...handshake.headers, 'x-kvorum-callee': '9' };
     const refused = await refusedUpgrade(cluster.address(0), { ...handshake, headers });
-    expect(refused).toEqual({ status: 403, body: 'n1 has this address now' });
+    expect(refused).toEqual({ status: 403, body: 'it is not n9, but n1' });
   });
 
   it.each([

@@ -66,7 +66,7 @@ it('keep their links to a new node at the address of a lost one', async () => {
   const client = await cluster.connect();
   // The change cannot finish while the lost node is in the layout.
   void client.cluster.change({ type: 'add', addresses: [cluster.node(2).endpoint] }).catch(() => undefined);
-  await cluster.server(0).logged(/the address of n3, rejected this node: n4 has this address now/);
+  await cluster.server(0).logged(/the address of n3, rejected this node: it is not n3, but n4/);
   expect(cluster.server(0).output).not.toMatch(/connection to n4 .* was lost/);
 });
 

@@ -232,8 +232,8 @@ export class WsPeerTransport implements PeerTransport {
     if (this.#self === undefined) return NOT_A_MEMBER;
     const { node } = this.#self;
     // This node may have the address of a lost one. A call for that node must not replace the caller's link to this one.
-    const isCallee = (request.headers[CALLEE] ?? `${node}`) === `${node}`;
-    const mistaken = isCallee ? undefined : `${nodeName(node)} has this address now`;
+    const callee = Number(request.headers[CALLEE] ?? node);
+    const mistaken = callee === node ? undefined : `it is not ${nodeName(callee)}, but ${nodeName(node)}`;
     return this.#refusal(readPeerHeaders(request.headers)) ?? mistaken;
   }
 
