@@ -248,7 +248,13 @@ export class NodeCore {
     };
     const status = nodeStatus(this.#local, this.#options, this.#gateway, transport, resources);
     const warnings = [...(this.#options.warnings?.() ?? []), ...this.#access.warnings];
-    return { ...status, warnings, ...this.#seedName?.status, ...this.#control.status, ...this.#options.observer?.status() };
+    return {
+      ...status,
+      warnings,
+      ...this.#seedName?.status,
+      ...this.#control.status,
+      ...this.#options.observer?.status(),
+    };
   }
 
   /** Updates the gauges. */
