@@ -11,3 +11,4 @@ export { transactionPartsOf } from './api/connect.ts';
 export type { RecordRead, TransactionParts, WhenStarved } from './api/transactions/transaction-parts.ts';
 export { isSnapshot } from './core/procedures/snapshot-read.ts';
 export { digestOf, hasIdempotencyKeys, idempotencyKeyExpiryMs } from './api/writes/idempotency-key.ts';
+export { type FileKind, fileKindOf, FROM_CONSUL, FROM_ETCD } from './api/file-kinds.ts';

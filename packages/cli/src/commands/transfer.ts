@@ -68,9 +68,9 @@ const importCommand = defineCommand({
   ],
   example: 'import users.csv --prefix user:',
   details: [
-    'Reads the output of export, "scan --json", "etcdctl get -w json" and',
-    '"consul kv export", a JSON object, CSV and TSV, in UTF-8 or UTF-16. With "-"',
-    'as FILE it reads standard input. Nothing is written unless all of it is valid.',
+    'Reads the output of export, "scan --json", "etcdctl get -w json" and "consul',
+    'kv export", also filtered with jq; a JSON object; CSV and TSV. With "-" as',
+    'FILE it reads standard input. Nothing is written unless all of it is valid.',
     'Without --overwrite, a key that exists is kept; the exit status is 3 if its',
     'value differs. To complete an interrupted import, run it again.',
   ],
@@ -86,7 +86,7 @@ function parseImport({ flags }: Given, file: Word): ImportCommand {
   const format = formats.find((each) => each === named?.toLowerCase());
   if (named !== undefined && format === undefined)
     throw new UsageError(`--format is ${formats.join(', ')}, not "${named}"`);
-  if (format !== 'csv' && format !== 'tsv')
+  if (format === 'json' || format === 'jsonl')
     for (const flag of ['--key-column', '--value-column', '--no-header']) atMostOne(flags, ['--format', flag]);
   return {
     file: fileNameOf(file),

@@ -4,6 +4,8 @@
  * Invariant: the text does not depend on where the chunks end, and no piece ends inside a character.
  */
 import { isUtf8 } from 'node:buffer';
+import { constants, gunzipSync } from 'node:zlib';
+import { fileKindOf } from '@kvorum/client/internal';
 import type { Encoding } from '../text-lines.ts';
 import { encodingOf, UnsupportedEncoding } from '../text-lines.ts';
 import { BadInput } from './entry.ts';
@@ -11,13 +13,7 @@ import { BadInput } from './entry.ts';
 const SIGNATURE_BYTES = 32;
 const SAMPLE_BYTES = 1024;
 
-const binaryFormats: readonly (readonly [RegExp, string])[] = [
-  [/^1f8b/, 'is a gzip file; decompress it first: gunzip < FILE | kvorum client import -'],
-  [/^(?:504b0304|d0cf11e0)/, 'is a spreadsheet or a zip archive; save the sheet as CSV, or unpack the archive'],
-  [new RegExp(`^.{20}${Buffer.from('kvorum backup').toString('hex')}`), 'is a backup; use "restore"'],
-  [/^.{32}edda0ced/, 'is an etcd snapshot; use the output of: etcdctl get "" --prefix -w json'],
-  [/^524544495330/, 'is a Redis RDB file; write its strings as CSV or JSON first'],
-];
+const BACKUP_SIGNATURE = /^.{10}kvorum backup/s;
 
 /** Drops a byte order mark. Throws a BadInput. */
 export async function* decodeText(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<string, void, undefined> {
@@ -30,6 +26,8 @@ export async function* decodeText(chunks: AsyncIterable<Uint8Array>): AsyncGener
     encoding ??= detectEncoding(rest);
     const length = isLast ? rest.length : wholeLength(rest, encoding);
     const { text, isValid } = decodeValid(rest.subarray(0, length), encoding);
+    if (!isValid && encoding === 'UTF-8' && rest.includes(0))
+      throw new BadInput(undefined, 'it is binary data; import reads JSON, CSV and TSV');
     rest = rest.subarray(length);
     line += countLineEnds(text) - Number(afterCr && text.startsWith('\n'));
     if (text !== '') afterCr = text.endsWith('\r');
@@ -54,13 +52,35 @@ export function countLineEnds(text: string): number {
 
 function detectEncoding(start: Buffer): Encoding {
   const signature = start.toString('hex', 0, SIGNATURE_BYTES);
-  const binary = binaryFormats.find(([pattern]) => pattern.test(signature));
-  if (binary !== undefined) throw new BadInput(undefined, `it ${binary[1]}`);
+  const problem = binaryProblem(start.subarray(0, SAMPLE_BYTES));
+  if (problem !== undefined) throw new BadInput(undefined, `it is ${problem}`);
   try {
     const encoding = encodingOf(start);
     return /^(?:fffe|feff|efbbbf)/.test(signature) ? encoding : (unmarkedUtf16(start) ?? encoding);
   } catch (error) {
     throw error instanceof UnsupportedEncoding ? new BadInput(undefined, `it ${error.message}`) : error;
+  }
+}
+
+function binaryProblem(sample: Buffer): string | undefined {
+  const isBackup = (bytes: Buffer): boolean => BACKUP_SIGNATURE.test(bytes.toString('latin1'));
+  if (isBackup(sample)) return 'a backup; use "restore"';
+  const content = gunzipStart(sample);
+  if (content !== undefined && isBackup(content))
+    return 'a compressed backup; run: gunzip < FILE | kvorum client restore -';
+  const kind = fileKindOf(content ?? sample);
+  if (kind !== undefined) return `${kind.name}${content ? ', compressed with gzip' : ''}; ${kind.remedy}`;
+  return content && 'a gzip file; decompress it first: gunzip < FILE | kvorum client import -';
+}
+
+/** Undefined unless the bytes begin a gzip file. */
+function gunzipStart(sample: Buffer): Buffer | undefined {
+  try {
+    return sample[0] === 0x1f && sample[1] === 0x8b
+      ? gunzipSync(sample, { finishFlush: constants.Z_SYNC_FLUSH })
+      : undefined;
+  } catch {
+    return undefined;
   }
 }
 

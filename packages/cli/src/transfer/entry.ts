@@ -1,5 +1,5 @@
 /**
- * What the readers of all import formats have in common: the entry that they produce, and the error that they throw.
+ * What the readers of all import formats have in common: the records that they find, the entries that those become, and the error that they throw.
  */
 import type { Bytes } from '@kvorum/client';
 import { defaultLimits, KEY_TTL_MS_MAX, KEY_TTL_MS_MIN } from '@kvorum/common';
@@ -15,8 +15,13 @@ export interface Entry<Data extends Bytes = Bytes> {
 
 export type OnEntry = (entry: Entry) => void;
 
+/** The members of a JSON record or the cells of a row. A string is its content, and any other JSON value except null is its source text. */
+export type Members = Readonly<Record<string, string | null>>;
+
+export type OnRecord = (members: Members, line: number) => void;
+
 /** Parses one format incrementally. Both methods throw a BadInput. */
-export interface EntryReader {
+export interface RecordReader {
   write(text: string): void;
   /** Returns warnings for the user. */
   end(): readonly string[];
@@ -34,12 +39,12 @@ export const ENTRY_TEXT_MAX = 7 * defaultLimits.valueBytesMax;
 /** The optional fields of a JSON record, which a table may have as columns. */
 export const optionalFields = ['keyEncoding', 'encoding', 'ttlMs', 'ttlSeconds', 'ttl'] as const;
 
-export type Fields = { readonly [Name in 'key' | 'value' | (typeof optionalFields)[number]]?: string | undefined };
+export type Fields = Record<'key' | 'value', string> & {
+  [Name in (typeof optionalFields)[number]]?: string | undefined;
+};
 
 export function entryOf(line: number, fields: Fields): Entry {
   const { key, value } = fields;
-  if (key === undefined) throw new BadInput(line, 'the record has no "key"');
-  if (value === undefined) throw new BadInput(line, `the key ${quote(key)} has no "value"`);
   return {
     line,
     key: decode(line, 'key', key, fields.keyEncoding),
@@ -79,9 +84,14 @@ function ttlOf(line: number, { ttlMs, ttlSeconds, ttl }: Fields): number | undef
 }
 
 const QUOTED_BYTES_MAX = 80;
+const QUOTED_NAMES_MAX = 20;
 
 /** A piece of the input, for a message. */
 export function quote(data: Bytes): string {
   const bytes = Buffer.from(data);
   return `"${showBytes(bytes.subarray(0, QUOTED_BYTES_MAX))}${bytes.length > QUOTED_BYTES_MAX ? '...' : ''}"`;
+}
+
+export function quoteAll(names: readonly string[]): string {
+  return names.slice(0, QUOTED_NAMES_MAX).map(quote).join(', ') + (names.length > QUOTED_NAMES_MAX ? ' and more' : '');
 }

@@ -14,6 +14,7 @@ import type { Report } from '../report.ts';
 import { bytesToJson } from '../show-bytes.ts';
 import { isTerminal } from '../style.ts';
 import { toJsonLine } from '../terminal-text.ts';
+import { isEncodedText } from './base64-evidence.ts';
 
 const BATCH_KEYS_MAX = 500;
 const BATCH_BYTES_MAX = 1024 * 1024;
@@ -58,7 +59,11 @@ export async function exportKeys({ prefix, snapshot }: ExportCommand, context: C
     if (found === undefined || lease !== undefined || expiresInMs === 0) return '';
     const ttlMs = expiresInMs && Math.min(Math.max(expiresInMs, KEY_TTL_MS_MIN), KEY_TTL_MS_MAX);
     exported += 1;
-    return `${toJsonLine({ ...bytesToJson('key', scanned.key), ...bytesToJson('value', found.value), ttlMs })}\n`;
+    const record = { ...bytesToJson('key', scanned.key), ...bytesToJson('value', found.value) };
+    // Without this member, `import` could not tell the line from one that was cut out of the output of etcd or Consul.
+    const isAmbiguous = [record['key'], record['value']].some((text = '') => isEncodedText(text));
+    const command = isAmbiguous && !record['encoding'] && !record['keyEncoding'] ? 'export' : undefined;
+    return `${toJsonLine({ ...record, ttlMs, command })}\n`;
   }
 
   try {

@@ -5,7 +5,7 @@ import Papa from 'papaparse';
 import type { InputOptions } from '../commands/transfer.ts';
 import { counted } from '../cluster/change-text.ts';
 import type { Fields } from './entry.ts';
-import { BadInput, optionalFields, quote } from './entry.ts';
+import { BadInput, optionalFields, quote, quoteAll } from './entry.ts';
 
 export interface TableLayout {
   readonly delimiter: string;
@@ -31,7 +31,6 @@ interface Row {
 
 const HEADER_LINES_MAX = 100;
 const SAMPLE_ROWS = 20;
-const NAMED_COLUMNS_MAX = 20;
 const CHOOSE = 'choose with --key-column and --value-column, by name or number';
 
 export function findLayout(head: string, options: InputOptions): TableLayout {
@@ -114,8 +113,6 @@ function withHeader(head: string, row: Row, lines: readonly Line[], options: Inp
   const isSpaced = spaced.cells.length === row.cells.length;
   const { cells } = isSpaced ? spaced : row;
   const header = cells.map((cell) => cell.trim());
-  const list = (names: readonly string[]): string =>
-    names.slice(0, NAMED_COLUMNS_MAX).map(quote).join(', ') + (names.length > NAMED_COLUMNS_MAX ? ' and more' : '');
   const find = (name: string): number | undefined => {
     const [index, other] = isNumber(name) ? [numbered(name, row)] : indexesOf(header, name);
     if (index === undefined || other === undefined) return index;
@@ -127,14 +124,14 @@ function withHeader(head: string, row: Row, lines: readonly Line[], options: Inp
   const choose = (given: string | undefined, usual: string): number | undefined => {
     const index = find(given ?? usual);
     if (index !== undefined || given === undefined) return index;
-    throw new BadInput(line, `there is no column ${quote(given)}; the columns are ${list(header)}`);
+    throw new BadInput(line, `there is no column ${quote(given)}; the columns are ${quoteAll(header)}`);
   };
   let key = choose(options.keyColumn, 'key');
   let value = choose(options.valueColumn, 'value');
   if (header.length === 2 && key !== undefined) value ??= 1 - key;
   if (header.length === 2 && value !== undefined) key ??= 1 - value;
   if (key === undefined || value === undefined) {
-    const cause = `the columns ${list(header)} are ambiguous, since none is named "${key === undefined ? 'key' : 'value'}"`;
+    const cause = `the columns ${quoteAll(header)} are ambiguous, since none is named "${key === undefined ? 'key' : 'value'}"`;
     throw new BadInput(line, `${cause}; ${CHOOSE}, or give --no-header if this line is data`);
   }
   const columns: [keyof Fields, number][] = [
@@ -147,11 +144,13 @@ function withHeader(head: string, row: Row, lines: readonly Line[], options: Inp
   }
   const ignored = header.filter((name, index) => name !== '' && columns.every(([, used]) => used !== index));
   const above = lines.filter((each) => each.line < line).length;
-  const isGuessed = [options.keyColumn, options.valueColumn].every((column) => isNumber(column ?? ''));
+  const isGuessed = [options.keyColumn ?? 'key', options.valueColumn ?? 'value'].every(
+    (column) => isNumber(column) || find(column) === undefined,
+  );
   const warnings = [
     ...(isGuessed ? [`line ${line} is taken as the header; give --no-header if it is data`] : []),
     ...(above > 0 ? [`skipped ${counted(above, 'line')} above the header on line ${line}`] : []),
-    ...(ignored.length > 0 ? [`ignored the column${ignored.length > 1 ? 's' : ''} ${list(ignored)}`] : []),
+    ...(ignored.length > 0 ? [`ignored the column${ignored.length > 1 ? 's' : ''} ${quoteAll(ignored)}`] : []),
   ];
   return {
     delimiter,

@@ -6,19 +6,24 @@
 import Papa from 'papaparse';
 import { counted } from '../cluster/change-text.ts';
 import { countLineEnds } from './decode-text.ts';
-import type { EntryReader, OnEntry } from './entry.ts';
-import { BadInput, ENTRY_TEXT_MAX, entryOf, quote } from './entry.ts';
+import type { OnRecord, RecordReader } from './entry.ts';
+import { BadInput, ENTRY_TEXT_MAX, quote, quoteAll } from './entry.ts';
 import type { TableLayout } from './table-layout.ts';
 
 const QUOTING = 'a cell that begins with a quote must end with one, and quotes inside it are doubled';
 
 /** `head` is the start of the text in which the layout was found; it is still to be written. */
-export function tableReader(layout: TableLayout, head: string, onEntry: OnEntry): EntryReader {
+export function tableReader(layout: TableLayout, head: string, onRecord: OnRecord): RecordReader {
   const { delimiter, isSpaced = false, header, width, columns } = layout;
   // With LF, rows may end in LF or CRLF.
   const newline = /^[\r\n]*[^\r\n]*\r+(?![\r\n])/.test(head) ? '\r' : '\n';
   const needed = 1 + Math.max(...columns.slice(0, 2).map(([, index]) => index));
   const warnings = [...layout.warnings];
+  /** The layout has warned of the ignored columns that have a name. The others count once they have data. */
+  const unnamed = Array.from({ length: width }, (_, index) => index).filter(
+    (index) => !header?.[index]?.trim() && columns.every(([, used]) => used !== index),
+  );
+  const ignored = new Set<number>();
   let toSkip = layout.skipped.length;
   let line = layout.skipped.lines + 1;
   let text = '';
@@ -44,11 +49,12 @@ export function tableReader(layout: TableLayout, head: string, onEntry: OnEntry)
       hasRepeatedHeader = true;
       warnings.push(`line ${line} repeats the header and is taken as data`);
     }
-    const fields: Record<string, string | undefined> = {};
-    for (const [field, index] of columns) fields[field] = cells[index];
+    for (const index of unnamed) if (cells[index]?.trim()) ignored.add(index);
+    const fields: Record<string, string | null> = {};
+    for (const [field, index] of columns) fields[field] = cells[index] ?? null;
     if (fields['value'] !== '') noteLine = undefined;
     else if (blankLine === line - 1) noteLine ??= line;
-    onEntry(entryOf(line, fields));
+    onRecord(fields, line);
   }
 
   /** Papa Parse does not see a quote that follows a space, so such a row is split again. */
@@ -99,6 +105,8 @@ export function tableReader(layout: TableLayout, head: string, onEntry: OnEntry)
       if (text !== '') throw new BadInput(line, `a quote is not closed; ${QUOTING}`);
       if (noteLine !== undefined)
         warnings.push(`line ${noteLine} may be a note, but is taken as a key with an empty value`);
+      const numbers = unnamed.filter((index) => ignored.has(index)).map((index) => String(index + 1));
+      if (numbers.length > 0) warnings.push(`ignored the column${numbers.length > 1 ? 's' : ''} ${quoteAll(numbers)}`);
       return warnings;
     },
   };

@@ -14,6 +14,8 @@ export class Tally {
   written = 0;
   /** Keys that existed with the value of the input. */
   unchanged = 0;
+  /** The unchanged keys for which the input has a TTL. */
+  unusedTtls = 0;
   /** Keys that existed with another value, and the first few of them. */
   kept = 0;
   readonly keptKeys: Uint8Array[] = [];
@@ -49,12 +51,14 @@ export async function writeEntries(
   let wake = (): void => undefined;
   const changed = (): Promise<void> => new Promise((resolve) => (wake = resolve));
 
-  function count({ key, value }: Entry<Buffer>, existing: Uint8Array | undefined): void {
+  function count({ key, value, ttlMs }: Entry<Buffer>, existing: Uint8Array | undefined): void {
     if (existing === undefined || overwrite) {
       tally.written += 1;
       if (existing !== undefined) tally.replaced += 1;
-    } else if (value.equals(existing)) tally.unchanged += 1;
-    else if ((tally.kept += 1) <= NAMED_KEYS_MAX) tally.keptKeys.push(key);
+    } else if (value.equals(existing)) {
+      tally.unchanged += 1;
+      if (ttlMs !== undefined) tally.unusedTtls += 1;
+    } else if ((tally.kept += 1) <= NAMED_KEYS_MAX) tally.keptKeys.push(key);
   }
 
   // The requests get no signal, because thousands of listeners on one signal cost more than the writes.

@@ -74,6 +74,26 @@ test('any keys, values and TTLs survive the round trip', async () => {
   await fc.assert(property, { seed: 1, numRuns: 25 });
 });
 
+test('text that looks like base64 survives the round trip', async () => {
+  await run('put c2hvcA== Q29ybmVy');
+  const before = await contents();
+  expect(await pipe((await run(['export'])).out, '--prefix', 'copy/')).toMatchObject({ status: 0, err: '' });
+  expect(await contents('copy/')).toEqual(before);
+});
+
+test('import reads get --json and mget --json', async () => {
+  await run('put a 1');
+  await pipe((await run(['get', 'a', '--json'])).out, '--prefix', 'get/');
+  const { err } = await pipe((await run(['mget', 'a', 'b', '--json'])).out, '--prefix', 'mget/');
+  expect(err).toBe('left out 1 key that did not exist\n');
+  expect((await run(['scan'])).out).toBe('a\t1\nget/a\t1\nmget/a\t1\n');
+});
+
+test('a TTL that an unchanged key does not get is reported', async () => {
+  await run('put a 1');
+  expect((await pipe('{"key":"a","value":"1","ttlMs":5000}')).err).toContain('not applied to 1 unchanged key');
+});
+
 test('the largest key and value survive the round trip', async () => {
   const [key, value] = [Buffer.alloc(1024, 1), Buffer.alloc(1 << 20, 1)];
   await cluster().client.put(key, value);
@@ -218,6 +238,9 @@ test('restore and import point to each other', async () => {
     writeFileSync(file, text);
     expect((await run(['restore', file])).err).toContain(`kvorum client import ${file}`);
   }
+  expect((await run(['verify', fixture('export-1.jsonl')])).err).toContain('kvorum client import FILE');
+  writeFileSync(file, Buffer.from(`${'00'.repeat(8)}04${'00'.repeat(7)}edda0ced`, 'hex'));
+  for (const name of ['restore', 'verify']) expect((await run([name, file])).err).toContain('is an etcd snapshot');
   expect((await run(['import', fixture('backup-3.kvorum')])).err).toContain('is a backup; use "restore"');
 });
 

@@ -4,24 +4,13 @@ import { gzipSync } from 'node:zlib';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { EntrySpool } from '../../src/transfer/entry-spool.ts';
-import type { Entry } from '../../src/transfer/entry.ts';
 import { BadInput } from '../../src/transfer/entry.ts';
 import { findDuplicates } from '../../src/transfer/find-duplicates.ts';
 import { readEntries } from '../../src/transfer/read-entries.ts';
 import type { InputOptions } from '../../src/commands/transfer.ts';
+import { parse } from './parse.ts';
 
 const RUNS = { seed: 1, numRuns: 150 };
-
-async function parse(input: string | Buffer, options: InputOptions = {}, chunkBytes = 65_536) {
-  const bytes = Buffer.from(input);
-  const chunks = [];
-  for (let at = 0; at < bytes.length; at += chunkBytes) chunks.push(bytes.subarray(at, at + chunkBytes));
-  const entries: Entry[] = [];
-  const sink = { add: (entry: Entry) => void entries.push(entry), flush: () => Promise.resolve() };
-  const parsed = await readEntries(Readable.from(chunks), options, sink);
-  const pairs = entries.map(({ key, value }) => [Buffer.from(key).toString(), Buffer.from(value).toString()]);
-  return { ...parsed, entries, pairs };
-}
 
 type Pairs = readonly (readonly [string, string])[];
 const base64 = (text: string): string => Buffer.from(text).toString('base64');
@@ -182,6 +171,8 @@ test.each<[string, string, InputOptions?]>([
   ['key,value\na,1\n,\nExported in May,\n', 'line 4 may be a note'],
   ['key,value\na,1\n\ufeffkey,value\n', 'line 3 repeats the header'],
   ['a,1\nb,2\n', 'line 1 is taken as the header', { keyColumn: '1', valueColumn: '2' }],
+  ['a,1\nb,2\n', 'line 1 is taken as the header', { keyColumn: '1' }],
+  ['a,x,1\n', 'ignored the column "2"', { keyColumn: '1', valueColumn: '3', noHeader: true }],
 ])('warns of %j', async (text, warning, options) => {
   expect((await parse(text, options)).warnings).toEqual([expect.stringContaining(warning)]);
 });

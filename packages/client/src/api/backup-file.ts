@@ -4,27 +4,29 @@
 import { crc32, decodeAll, DecodeError, FRAME_BYTES_MAX, KvorumError, Reader } from '@kvorum/common';
 import type { Block } from '../core/backup-blocks.ts';
 import { HEAD_BYTES, readBlock } from '../core/backup-blocks.ts';
+import { fileKindOf } from './file-kinds.ts';
 import { timeSlice } from './time-slices.ts';
 
 export { ALL_GROUPS, type BackupEntry, type Block, encodeBlock } from '../core/backup-blocks.ts';
+
+const TEXT_SAMPLE_BYTES = 256;
+const WHITESPACE = [0x09, 0x0a, 0x0d];
 
 /** Throws a KvorumError for what is no backup, or a damaged one, with the place. */
 export async function* readBlocks(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Block, void, undefined> {
   let rest: Uint8Array = new Uint8Array();
   let offset = 0;
-  const damaged = (why: string): KvorumError =>
-    new KvorumError('bad-request', `invalid or corrupt backup: ${why} at byte ${offset}; use another backup`);
+  const damaged = (why: string): KvorumError => {
+    const problem =
+      (offset === 0 ? otherFileProblem(rest) : undefined) ?? `${why} at byte ${offset}; use another backup`;
+    return new KvorumError('bad-request', `invalid or corrupt backup: ${problem}`);
+  };
   for await (const chunk of chunks) {
     rest = joined(rest, chunk);
     for (;;) {
       if (rest.length < HEAD_BYTES) break;
       const head = new Reader(rest);
       const [length, checksum] = [head.u32(), head.u32()];
-      if (offset === 0 && rest[0] === 0x1f && rest[1] === 0x8b)
-        throw new KvorumError(
-          'bad-request',
-          'the input is a gzip file, not a backup; decompress it first, for example with "gunzip < FILE"',
-        );
       if (length > FRAME_BYTES_MAX) throw damaged('oversized block');
       if (rest.length < HEAD_BYTES + length) break;
       const body = rest.subarray(HEAD_BYTES, HEAD_BYTES + length);
@@ -41,6 +43,24 @@ export async function* readBlocks(chunks: AsyncIterable<Uint8Array>): AsyncGener
     }
   }
   if (rest.length > 0) throw damaged('truncated block');
+}
+
+function otherFileProblem(start: Uint8Array): string | undefined {
+  const kind = fileKindOf(start);
+  if (kind !== undefined) return `the input is ${kind.name}, not a backup; ${kind.remedy}`;
+  if (!isText(start.subarray(0, TEXT_SAMPLE_BYTES))) return undefined;
+  return 'the input is text, not a backup; "kvorum client import FILE" loads an export, JSON or CSV, and its --dry-run checks one';
+}
+
+/** A backup has control characters in its first length. Text in UTF-16 has them too, and begins with a byte order mark. */
+function isText(sample: Uint8Array): boolean {
+  const [first = 0, second] = sample;
+  if (second === undefined) return false;
+  return (
+    (first === 0xff && second === 0xfe) ||
+    (first === 0xfe && second === 0xff) ||
+    sample.every((byte) => byte >= 0x20 || WHITESPACE.includes(byte))
+  );
 }
 
 function joined(a: Uint8Array, b: Uint8Array): Uint8Array {

@@ -1,0 +1,127 @@
+/**
+ * Detects from the start of an input what holds its records: a table, JSON Lines, an array, a listing, or one object.
+ */
+import type { InputOptions } from '../commands/transfer.ts';
+import { JsonScan } from '../json-word.ts';
+import { isEncodedText } from './base64-evidence.ts';
+import { countLineEnds } from './decode-text.ts';
+import type { OnRecord, RecordReader } from './entry.ts';
+import { BadInput, optionalFields, quote } from './entry.ts';
+import { checkIsPlainJson, checkIsTable } from './foreign-text.ts';
+import type { Listing } from './json-readers.ts';
+import {
+  arrayReader,
+  etcdListing,
+  httpListing,
+  linesReader,
+  listingReader,
+  mgetListing,
+  objectReader,
+  recordsReader,
+} from './json-readers.ts';
+import type { RecordOrigin } from './record-decoder.ts';
+import { BOOKKEEPING, KEY_NAMES, toolOf, VALUE_NAMES } from './record-kinds.ts';
+import { findLayout } from './table-layout.ts';
+import { tableReader } from './table-reader.ts';
+
+export interface Choice extends RecordOrigin {
+  readonly open: (onRecord: OnRecord) => RecordReader;
+}
+
+type JsonObject = Readonly<Record<string, unknown>>;
+
+/** An object begins with a name, so "{tag}key,value" is a table, and so is a text under the title "[2024] Prices". */
+const JSON_START =
+  /^(?!\s*\[[\w :./-]+\]\s*\S)\s*(?:\/\/.*[\r\n]\s*)*(?:\/\*[^]{0,999}?\*\/\s*)?(?:\{\s*(?:["'“}/]|\w+\s*:\s|$)|\[\s*(?:[{["/\d-]|true|false|null|\]\s*$|$))/;
+const TEXT_BEFORE_JSON = /^\s*([^,;|\t\r\n]{1,999})[\r\n]\s*(?:\[\s*)?\{\s*"/;
+/** The first member of an object that is not a scalar of a listing. Members may come in any order. */
+const LISTING_START =
+  /^\s*\{\s*(?:"(?:count|more|next|command)"\s*:\s*"?[\w-]+"?\s*,\s*)*"(header|kvs|entries|results)"\s*:\s*(?:\[\s*)?/;
+const EMPTY_LISTING = /^\s*\{\s*"entries"\s*:\s*\[\s*\]\s*(?:\}|,\s*"(?:folders|next)")/;
+const RECORD_MEMBERS = new Set([...KEY_NAMES, ...VALUE_NAMES, ...BOOKKEEPING, ...optionalFields]);
+
+/** Throws a BadInput. */
+export function chooseReader(head: string, options: InputOptions): Choice {
+  const { format, keyColumn, valueColumn, noHeader } = options;
+  const hasColumns = noHeader === true || keyColumn !== undefined || valueColumn !== undefined;
+  const isJson = format === 'json' || format === 'jsonl';
+  if (format !== 'csv' && format !== 'tsv' && (isJson || (!hasColumns && JSON_START.test(head))))
+    return chooseJson(head, options);
+  const isDescribed = hasColumns || format === 'csv' || format === 'tsv';
+  checkIsTable(head, isDescribed);
+  const stray = format === 'csv' || format === 'tsv' ? undefined : TEXT_BEFORE_JSON.exec(head.slice(0, 2000))?.[1];
+  if (stray !== undefined)
+    throw new BadInput(lineAt(head, head.indexOf(stray)), `${quote(stray)} is not JSON; delete this line`);
+  const layout = findLayout(head, options);
+  const plain = layout.delimiter === '\t' ? 'tsv' : 'csv';
+  return { known: format, plain, open: (onRecord) => tableReader(layout, head, onRecord) };
+}
+
+function chooseJson(head: string, { format }: InputOptions): Choice {
+  const listing = listingOf(head);
+  if (listing !== undefined) {
+    if (listing === etcdListing && format !== undefined && format !== 'etcd')
+      throw new BadInput(undefined, 'it is the output of etcd; give --format etcd to decode it');
+    const known = listing === etcdListing ? 'etcd' : (format ?? 'json');
+    return { known, plain: 'json', open: (onRecord) => listingReader(listing, onRecord) };
+  }
+  const { object: first, end } = objectAt(head, head.indexOf('{'));
+  if (format !== 'json' && !KEY_NAMES.some((name) => name in (first ?? {}))) checkIsPlainJson(head);
+  if (/^\s*\[/.test(head)) return { known: format, plain: 'json', open: arrayReader };
+  if (format !== 'jsonl' && !hasRecords(head, first, end, format))
+    return { known: format, plain: 'json', open: objectReader };
+  return { known: format, plain: 'jsonl', open: /^\s*\{\s*[\r\n]/.test(head) ? recordsReader : linesReader };
+}
+
+function listingOf(head: string): Listing | undefined {
+  const start = LISTING_START.exec(head);
+  if (start === null) return undefined;
+  const first = (head[start[0].length] === '{' ? objectAt(head, start[0].length).object : undefined) ?? {};
+  const has = (...names: string[]): boolean => names.some((name) => name in first);
+  switch (start[1]) {
+    case 'header':
+      return has('cluster_id', 'clusterId', 'member_id', 'revision', 'raft_term') ? etcdListing : undefined;
+    case 'kvs':
+      return toolOf(first) === 'etcd' || isEncodedText(String(first['key'])) ? etcdListing : undefined;
+    case 'entries':
+      return (has('key', 'keyBase64') && has('version')) || EMPTY_LISTING.test(head) ? httpListing : undefined;
+    default:
+      return start[0].includes('"mget"') ? mgetListing : undefined;
+  }
+}
+
+/** Whether the text is a series of records, as opposed to one object whose members are keys. `first` ends at `end`. */
+function hasRecords(head: string, first: JsonObject | undefined, end: number, format: InputOptions['format']): boolean {
+  // The reader will refuse the comment.
+  if (/^\s*\//.test(head)) return false;
+  // The reader will explain what is wrong, or the object is too large to be a record.
+  if (first === undefined) return format !== 'json' && /^\s*\{ ?"(?:key|command)"\s*:/.test(head);
+  const hasKey = KEY_NAMES.some((name) => name in first);
+  if (/^\s*\{/.test(head.slice(end)) || (hasKey && toolOf(first) !== undefined)) return true;
+  if (format === 'json') return false;
+  const names = Object.keys(first);
+  if (hasKey && (format !== undefined || ('command' in first && ('version' in first || 'found' in first)))) return true;
+  if (names.length === 1 && Object.hasOwn(Object(first['error']) as object, 'outcome')) return true;
+  if (!hasKey || !VALUE_NAMES.some((name) => name in first)) return false;
+  const other = names.find((name) => !RECORD_MEMBERS.has(name));
+  // For base64 the decoder gives the better advice.
+  if (other === undefined || VALUE_NAMES.some((name) => isEncodedText(String(first[name])))) return true;
+  const remedy = 'give --format jsonl if it is one record, or --format json if each member is a key';
+  throw new BadInput(
+    lineAt(head, head.indexOf('{')),
+    `an object with "key", "value" and ${quote(other)} is ambiguous; ${remedy}`,
+  );
+}
+
+function objectAt(head: string, start: number): { readonly object?: JsonObject; readonly end: number } {
+  const end = (start === -1 ? undefined : new JsonScan().end(head, start)) ?? start;
+  try {
+    return { object: JSON.parse(head.slice(start, end)) as JsonObject, end };
+  } catch {
+    return { end };
+  }
+}
+
+function lineAt(head: string, offset: number): number {
+  return 1 + countLineEnds(head.slice(0, offset));
+}

@@ -1,0 +1,159 @@
+/**
+ * Turns the records of every format into entries. A record with the members of etcd or Consul is decoded as theirs, in whatever container
+ * it comes.
+ *
+ * State: whether each tool's records are still encoded, the evidence of base64 in what was taken as text, and counts of what was left out.
+ * Invariant: each member of a record is used, is a tool's bookkeeping, or is named in a warning.
+ */
+import { counted } from '../cluster/change-text.ts';
+import type { Format } from '../commands/transfer.ts';
+import { Base64Evidence, isEncodedText, isPaddedBase64 } from './base64-evidence.ts';
+import type { Fields, Members, OnEntry } from './entry.ts';
+import { BadInput, entryOf, optionalFields, quote, quoteAll } from './entry.ts';
+import type { Tool } from './record-kinds.ts';
+import {
+  BOOKKEEPING,
+  checkIsRecord,
+  isAbsentKey,
+  isOwnRecord,
+  KEY_NAMES,
+  toolOf,
+  VALUE_NAMES,
+} from './record-kinds.ts';
+
+const TOOL_NAMES = { etcd: 'etcd', consul: 'Consul' };
+const IGNORED_NAMES_MAX = 100;
+const KNOWN_NAMES = new Set<string>([...BOOKKEEPING, ...optionalFields]);
+
+export interface RecordOrigin {
+  /** The format that the user has named, or that the text around the records proves. */
+  readonly known: Format | undefined;
+  /** The format that takes these records as text. */
+  readonly plain: Format;
+}
+
+export class RecordDecoder {
+  readonly #origin: RecordOrigin;
+  readonly #onEntry: OnEntry;
+  /** Decided by a tool's first record, because a filter may have decoded the keys and values and kept the other members. */
+  readonly #isEncoded: Partial<Record<Tool, boolean>> = {};
+  /** The tool of the records that have its members and were not decoded as its own. */
+  #undecoded: Tool | undefined;
+  #hasOwnRecords = false;
+  readonly #keys = new Base64Evidence();
+  readonly #values = new Base64Evidence();
+  readonly #ignored = new Set<string>();
+  readonly #counts = { etcd: 0, etcdValues: 0, absent: 0, nulls: 0, leased: 0, flagged: 0, locked: 0 };
+
+  constructor(origin: RecordOrigin, onEntry: OnEntry) {
+    this.#origin = origin;
+    this.#onEntry = onEntry;
+  }
+
+  get format(): Format {
+    const { known, plain } = this.#origin;
+    if (known === 'etcd' || known === 'consul') return known;
+    return this.#isEncoded.etcd ? 'etcd' : this.#isEncoded.consul ? 'consul' : plain;
+  }
+
+  /** Throws a BadInput. */
+  readonly add = (members: Members, line: number): void => {
+    const keyName = KEY_NAMES.find((name) => typeof members[name] === 'string');
+    const valueName =
+      VALUE_NAMES.find((name) => typeof members[name] === 'string') ?? VALUE_NAMES.find((name) => name in members);
+    checkIsRecord(members, line);
+    if (keyName === undefined) throw new BadInput(line, 'the record has no "key"');
+    if (valueName === undefined && isAbsentKey(members)) return void (this.#counts.absent += 1);
+    const [key, given] = [members[keyName] as string, valueName && members[valueName]];
+    const tool = toolOf(members);
+    const decodedAs = this.#decodingOf(tool, key, given ?? '', line);
+    const origin = tool ?? decodedAs;
+    // etcd omits an empty value, and Consul prints null for it.
+    const value = given === null ? (origin ? '' : 'null') : (given ?? (origin === 'etcd' ? '' : undefined));
+    if (value === undefined) {
+      const hint =
+        origin === undefined && isEncodedText(key) ? '; if it is from etcd, give --format etcd to decode it' : '';
+      throw new BadInput(line, `the key ${quote(key)} has no "value"${hint}`);
+    }
+    const fields: Fields = { key, value };
+    for (const name of optionalFields) fields[name] = members[name] ?? undefined;
+    if (decodedAs === 'etcd' || keyName === 'keyBase64') fields.keyEncoding ||= 'base64';
+    if (decodedAs !== undefined || valueName === 'valueBase64') fields.encoding ||= 'base64';
+    this.#onEntry(entryOf(line, fields));
+
+    if (tool === undefined) this.#hasOwnRecords ||= isOwnRecord(members);
+    else if (tool !== decodedAs && value !== '') this.#undecoded = tool;
+    if (!fields.keyEncoding && tool !== 'consul' && (tool || this.#keys.isAllValid)) this.#keys.add(key);
+    if (!fields.encoding && given && (tool || this.#values.isAllValid)) this.#values.add(given);
+    if (given === null && origin === undefined) this.#counts.nulls += 1;
+    if (origin === 'etcd') this.#counts.etcd += 1;
+    if (origin === 'etcd' && value !== '') this.#counts.etcdValues += 1;
+    this.#noteLeftOut(members, [keyName, valueName], origin);
+  };
+
+  /** Returns warnings. Throws a BadInput if base64 would be stored as text. */
+  end(): string[] {
+    this.#checkEvidence();
+    const { etcd, etcdValues, absent, nulls, leased, flagged, locked } = this.#counts;
+    const tool = this.#origin.known === undefined ? this.#undecoded : undefined;
+    const ignored = [...this.#ignored];
+    return [
+      tool && `the records have the members of ${TOOL_NAMES[tool]}, but are not base64; they are taken as text`,
+      ignored.length > 0 && `ignored the member${ignored.length > 1 ? 's' : ''} ${quoteAll(ignored)}`,
+      absent > 0 && `left out ${counted(absent, 'key')} that did not exist`,
+      nulls > 0 && `null is stored as the text "null", for ${counted(nulls, 'key')}`,
+      leased > 0 && `${counted(leased, 'key')} had a lease${etcd > 0 ? ' in etcd' : ''} and will not expire here`,
+      flagged > 0 && `the Consul flags of ${counted(flagged, 'key')} are dropped`,
+      locked > 0 && `${counted(locked, 'key')} had a Consul session, and will be neither locked nor deleted with it`,
+      etcd > 0 && etcdValues === 0 && 'all values are empty; was the file written with --keys-only?',
+    ].filter((warning) => typeof warning === 'string');
+  }
+
+  #decodingOf(tool: Tool | undefined, key: string, value: string, line: number): Tool | undefined {
+    const { known } = this.#origin;
+    if (known === 'etcd' && tool === 'consul')
+      throw new BadInput(line, 'the record is from Consul; give --format consul to decode it');
+    if (known !== undefined) return known === 'etcd' || known === 'consul' ? known : undefined;
+    if (tool === undefined || (tool === 'consul' && value === '')) return tool;
+    const isEncoded = (this.#isEncoded[tool] ??= tool === 'etcd' ? isEncodedText(key) : isPaddedBase64(value));
+    if (!isEncoded) return undefined;
+    const plain = (tool === 'etcd' ? [key, value] : [value]).find((text) => !isPaddedBase64(text));
+    if (plain === undefined) return tool;
+    const remedy = `import the unchanged output of ${TOOL_NAMES[tool]}, or give --format ${this.#origin.plain} if all keys and values are text`;
+    throw new BadInput(line, `${quote(plain)} is not base64, unlike what precedes it; ${remedy}`);
+  }
+
+  #noteLeftOut(members: Members, used: readonly (string | undefined)[], origin: Tool | undefined): void {
+    const isSet = (name: string): boolean => (members[name] ?? '0') !== '0' && members[name] !== '';
+    for (const name in members) {
+      if (used.includes(name) || members[name] === null) continue;
+      if (origin === 'consul' && /^[fF]lags$/.test(name)) this.#counts.flagged += Number(isSet(name));
+      else if (name === 'lease') this.#counts.leased += Number(isSet(name));
+      else if (name === 'Session' && origin === 'consul') this.#counts.locked += Number(isSet(name));
+      else if (!KNOWN_NAMES.has(name) && this.#ignored.size < IGNORED_NAMES_MAX) this.#ignored.add(name);
+    }
+  }
+
+  #checkEvidence(): void {
+    const [{ known, plain }, tool, keys, values] = [this.#origin, this.#undecoded, this.#keys, this.#values];
+    // A named format settles the doubt, unless the members contradict it.
+    if (tool === undefined && (this.#hasOwnRecords || (known !== undefined && known !== 'consul'))) return;
+    const isSuspect = (evidence: Base64Evidence): boolean =>
+      evidence.isMostlyEncodedText && (evidence.isAllValid || tool !== undefined);
+    const refuse = (what: string, { example = '' }: Base64Evidence, format: Tool): never => {
+      const canKeep = known === undefined && (tool === undefined || !(isSuspect(keys) || isSuspect(values)));
+      const remedy = `give --format ${format} to decode them${canKeep ? `, or --format ${plain} to keep them` : ''}`;
+      throw new BadInput(undefined, `the ${what}, such as ${quote(example)}, look like base64; ${remedy}`);
+    };
+    const mayBeBinary = tool === 'etcd' && known === undefined && keys.isAllValid && values.isAllValid;
+    if (isSuspect(keys) || mayBeBinary) {
+      if (values.isAllValid || isSuspect(values)) refuse('keys and values', keys, 'etcd');
+      if (tool === 'etcd')
+        throw new BadInput(
+          undefined,
+          'the keys are base64, but the values are not; import the unchanged output of etcd',
+        );
+    }
+    if (isSuspect(values)) refuse('values', values, 'consul');
+  }
+}

@@ -1,0 +1,51 @@
+/**
+ * What the members of a record tell about the program that wrote it.
+ */
+import { FROM_ETCD } from '@kvorum/client/internal';
+import type { Members } from './entry.ts';
+import { BadInput } from './entry.ts';
+
+export type Tool = 'etcd' | 'consul';
+
+/** PowerShell, .NET and Consul's HTTP API capitalize the names. Kvorum's HTTP API has other names for binary data. */
+export const KEY_NAMES = ['key', 'Key', 'keyBase64'];
+export const VALUE_NAMES = ['value', 'Value', 'valueBase64'];
+
+const ETCD_NAMES = ['create_revision', 'mod_revision', 'createRevision', 'modRevision'];
+const CONSUL_NAMES = ['CreateIndex', 'ModifyIndex', 'LockIndex'];
+const OWN_NAMES = ['command', 'encoding', 'keyEncoding', 'keyBase64', 'valueBase64', 'ttlMs'];
+
+/** These members describe the source's log or the command that printed the record. No import can keep them. */
+export const BOOKKEEPING = ['command', 'found', 'version', ...ETCD_NAMES, ...CONSUL_NAMES];
+
+export const USE_EXPORT = 'use the output of "kvorum client export"';
+
+export function toolOf(members: Readonly<Record<string, unknown>>): Tool | undefined {
+  const isNumber = (name: string): boolean => name in members && /^\d+$/.test(String(members[name]));
+  if (ETCD_NAMES.some(isNumber)) return 'etcd';
+  return isNumber('flags') || isNumber('Flags') || CONSUL_NAMES.some(isNumber) ? 'consul' : undefined;
+}
+
+export function isOwnRecord(members: Members): boolean {
+  return OWN_NAMES.some((name) => members[name]);
+}
+
+/** How `get`, `mget` and the HTTP API list a key that does not exist. */
+export function isAbsentKey(members: Members): boolean {
+  return members['found'] === 'false' || members['version'] === '0';
+}
+
+/** Throws a BadInput for an error, and for a change of a key, which a later change may have undone. */
+export function checkIsRecord(members: Members, line: number): void {
+  const { command, type, version } = members;
+  if ('error' in members && !('key' in members))
+    throw new BadInput(
+      line,
+      'the command that wrote this file failed here, so keys are missing; to import the rest, delete this line',
+    );
+  const isChange = version && /^(?:put|delete|expired)$/.test(type ?? '') && ('time' in members || 'group' in members);
+  if (command === 'watch' || command === 'history' || isChange)
+    throw new BadInput(line, `the record is a change from a watch or the history, not a current key; ${USE_EXPORT}`);
+  if ('kv' in members && !('key' in members))
+    throw new BadInput(line, `the record is an event of an etcd watch, not a current key; run: ${FROM_ETCD}`);
+}

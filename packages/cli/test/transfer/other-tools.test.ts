@@ -1,0 +1,177 @@
+/** The output of etcd, Consul, Redis and Kvorum's other commands, whole and as jq leaves it. */
+import { readFileSync } from 'node:fs';
+import { gzipSync } from 'node:zlib';
+import { describe, expect, test } from 'vitest';
+import type { Format } from '../../src/commands/transfer.ts';
+import { parse } from './parse.ts';
+
+const json = JSON.stringify;
+const base64 = (text: string): string => Buffer.from(text).toString('base64');
+const PAIRS = [
+  ['shop/name', 'Corner Bakery'],
+  ['shop/empty', ''],
+  ['shop/price', '12.50'],
+] as const;
+
+type Maker = (key: string, value: string) => Record<string, unknown>;
+const etcd: Maker = (key, value) => ({
+  key: base64(key),
+  create_revision: 2,
+  mod_revision: 2,
+  version: 1,
+  value: base64(value) || undefined,
+});
+const consul: Maker = (key, value) => ({ key, flags: 0, value: base64(value) });
+const marked: Record<string, Maker> = {
+  etcd,
+  "etcd's gateway": (key, value) => ({ ...etcd(key, value), create_revision: '2', mod_revision: '2', version: '1' }),
+  Consul: consul,
+  "Consul's HTTP API": (Key, value) => ({ LockIndex: 0, Key, Flags: 0, Value: base64(value) || null, ModifyIndex: 7 }),
+  'get --json': (key, value) => ({ command: 'get', key, found: true, value, version: 3 }),
+  'the HTTP API': (key, value) => ({ keyBase64: base64(key), valueBase64: base64(value), version: 3 }),
+};
+const containers: Record<string, (records: object[]) => string> = {
+  lines: (records) => records.map((record) => json(record)).join('\n'),
+  indented: (records) => records.map((record) => json(record, null, 2)).join('\n'),
+  array: (records) => json(records, null, 2),
+  arrays: (records) => records.map((record) => json([record])).join('\n'),
+};
+const recordsOf = (make: Maker): object[] => PAIRS.map(([key, value]) => make(key, value));
+const lines = (...records: object[]): string => records.map((record) => json(record)).join('\n');
+
+async function refusalOf(text: string | Buffer, format?: Format): Promise<string> {
+  return parse(text, { format }).then(
+    () => 'accepted',
+    (error: Error) => error.message,
+  );
+}
+
+/** Follows the remedy of the refusal that ends with `purpose`. */
+async function afterRemedy(text: string, purpose: string, format?: Format) {
+  const advised = new RegExp(`--format (\\w+) to ${purpose}`).exec(await refusalOf(text, format))?.[1];
+  expect(advised).toBeDefined();
+  return (await parse(text, { format: advised as Format })).pairs;
+}
+
+describe.each(Object.entries(containers))('records as %s', (_, write) => {
+  test.each(Object.entries(marked))('of %s are read without a warning', async (_, make) => {
+    const records = recordsOf(make);
+    expect(await parse(write(records))).toMatchObject({ pairs: PAIRS, warnings: [] });
+    expect(await parse(write(records.slice(0, 1)))).toMatchObject({ pairs: PAIRS.slice(0, 1), warnings: [] });
+  });
+
+  test.each([etcd, consul])('with only key and value are refused, with a remedy that works: %#', async (make) => {
+    const records = PAIRS.map(([key, value]) => make(key, value)).map(({ key, value = null }) => ({ key, value }));
+    expect(await afterRemedy(write(records), 'decode')).toEqual(PAIRS);
+    expect((await afterRemedy(write(records), 'keep'))[0]).toEqual([records[0]?.key, records[0]?.value]);
+  });
+
+  test.each<[Maker, Format]>([
+    [etcd, 'json'],
+    [etcd, 'jsonl'],
+    [etcd, 'consul'],
+    [consul, 'json'],
+    [consul, 'jsonl'],
+    [consul, 'etcd'],
+  ])('under the wrong format are refused, with a remedy that works: %#', async (make, format) => {
+    expect(await afterRemedy(write(recordsOf(make)), 'decode', format)).toEqual(PAIRS);
+  });
+
+  test.each([etcd, consul])('that jq has decoded are not decoded again: %#', async (make) => {
+    const { pairs, warnings } = await parse(write(recordsOf((key, value) => ({ ...make(key, value), key, value }))));
+    expect({ pairs, warnings }).toEqual({ pairs: PAIRS, warnings: [expect.stringContaining('taken as text')] });
+  });
+
+  test('of etcd with only their keys decoded get a remedy that works', async () => {
+    expect(await afterRemedy(write(recordsOf((key, value) => ({ ...etcd(key, value), key }))), 'decode')).toEqual(
+      PAIRS,
+    );
+  });
+});
+
+test.each([
+  PAIRS.map((pair) => pair.map((text) => json(base64(text))).join()).join('\n'),
+  PAIRS.map(([key, value]) => `${key}\t${base64(value)}`).join('\n'),
+  json(Object.fromEntries(PAIRS.map((pair) => pair.map(base64)))),
+])('base64 in a table or an object is refused, with a remedy that works: %j', async (text) => {
+  expect(await afterRemedy(text, 'decode')).toEqual(PAIRS);
+});
+
+test('one record with base64 and another member gets a remedy that works', async () => {
+  const text = json({ key: base64('shop/price'), value: base64('12.50'), note: 'new' });
+  expect(await afterRemedy(text, 'decode')).toEqual(PAIRS.slice(2));
+});
+
+test.each(['true', '1500', 'Oslo', 'd41d8cd98f00b204e9800998ecf8427e'])('%s is not taken for base64', async (value) => {
+  expect(await parse(json([{ key: 'name', value }]))).toMatchObject({ pairs: [['name', value]], warnings: [] });
+});
+
+const header = { cluster_id: 1, revision: 4 };
+const [name, empty, price] = recordsOf(etcd) as [object, object, object];
+const entries = recordsOf((key, value) => ({ key, value, version: 2 }));
+
+test.each([
+  lines({ header, kvs: [name], more: true, count: 3 }, { header, kvs: [empty, price], count: 2 }),
+  json({ kvs: PAIRS.map(([key, value]) => ({ key: base64(key), value: base64(value) })) }),
+  json({ entries }, null, 2),
+  lines({ entries: entries.slice(0, 1), next: 'c2hvcA' }, { entries: entries.slice(1) }),
+  json({ command: 'mget', results: entries }),
+])('reads the complete listing %j', async (text) => {
+  expect(await parse(text)).toMatchObject({ pairs: PAIRS, warnings: [] });
+});
+
+test.each<[string, string]>([
+  [json({ header, kvs: [name], more: true, count: 3 }), 'etcd has more keys'],
+  [json({ entries, next: 'c2hvcA' }), 'the listing has more pages'],
+  [json({ entries: [], folders: [{ prefix: 'a/' }, { prefix: 'b/' }] }), 'left out 2 folders'],
+  [json({ entries: [...entries, { key: 'gone', version: 0 }] }), 'left out 1 key that did not exist'],
+  [json({ command: 'get', key: 'gone', found: false }), 'left out 1 key that did not exist'],
+  [lines({ ...name, lease: 1551669014443840000 }, price), '1 key had a lease in etcd'],
+  [lines(empty), 'all values are empty'],
+  [lines({ ...consul('a', 'text'), flags: 42 }), 'the Consul flags of 1 key'],
+  [json([{ Key: 'a', Value: null, Flags: 0, Session: 'adf4238a' }]), '1 key had a Consul session'],
+  [json([{ ...consul('a', 'text'), namespace: 'team' }]), 'ignored the member "namespace"'],
+  [lines({ key: 'a', value: '1' }, { key: 'b', value: '2', expiresAt: 5, Value: '3' }), '"expiresAt", "Value"'],
+  ['{"a":null,"b":"null"}', 'null is stored as the text "null", for 1 key'],
+  [',key,value,\n0,a,1,\n', 'ignored the column "1"'],
+])('reports what it leaves out of %j', async (text, warning) => {
+  expect((await parse(text)).warnings).toEqual([expect.stringContaining(warning)]);
+});
+
+const ETCD = 'etcdctl get "" --prefix -w json';
+const CONSUL = 'consul kv export';
+const EXPORT = 'kvorum client export';
+const tarOf = (file: string): Buffer => Buffer.from(`${file.padEnd(257, '\0')}ustar`.padEnd(512, '\0'));
+const backup = readFileSync(new URL('../../../../fixtures/backup-3.kvorum', import.meta.url));
+
+test.each<[string | Buffer, string]>([
+  ['shop/name\n{"a":1,"b":2}\n', ETCD],
+  ['name\nBakery, Oslo\nprice\n12,50\n', ETCD],
+  ['"ClusterID" : 65\n"MemberID" : 13\n', ETCD],
+  [Buffer.from('0a19089ec1939db097f3b25b', 'hex'), ETCD],
+  [json({ Header: header, Events: [{ kv: name }] }), ETCD],
+  [lines({ kv: name }, { type: 1, kv: price }), ETCD],
+  [json({ header, deleted: 1, prev_kvs: [name] }), ETCD],
+  [json([{ header, kvs: [name] }]), ETCD],
+  [json({ action: 'get', node: { key: '/a', value: '1', modifiedIndex: 4 } }), "etcd's v2 API; run: jq"],
+  [lines({ ...name, value: 'Corner Bakery' }), 'import the unchanged output of etcd'],
+  [json({ Results: [{ KV: { LockIndex: 0, Key: 'a', Value: 'MQ==' } }], Errors: null }), CONSUL],
+  ['shop/name:Bakery\nshop/price:12,50\n', CONSUL],
+  [gzipSync(tarOf('meta.json')), CONSUL],
+  [gzipSync(tarOf('keys.csv')), 'an archive, compressed with gzip; unpack it'],
+  [gzipSync(backup), 'gunzip < FILE | kvorum client restore -'],
+  [Buffer.from('28b52ffd0458', 'hex'), 'zstd -d'],
+  [Buffer.from('7f454c4602010100ff', 'hex'), 'it is binary data'],
+  ['REDIS0010', 'a Redis RDB file'],
+  ['*3\r\n$3\r\nset\r\n$1\r\na\r\n$3\r\n1,2\r\n', 'redis-cli -p PORT --pipe'],
+  ['SET a 1,2\nSET b 3,4\n', 'redis-cli -p PORT'],
+  ['a\tone\\x0atwo\nb\t2\n', EXPORT],
+  [json({ command: 'history', type: 'put', key: 'a', value: 'old', version: 2 }), EXPORT],
+  [json({ entries: [{ type: 'put', key: 'a', value: 'old', version: 2, time: '2026' }] }), EXPORT],
+  [json({ command: 'count', count: 3 }), EXPORT],
+  [json({ command: 'put', key: 'a', version: 3 }), 'has no "value"'],
+  [json({ error: 'no quorum', code: 'unavailable', outcome: 'not-applied' }), 'the error reply of a server'],
+  ['{"key":"a","value":"1"}\n{"key":"b","value":"1","value":"2"}', 'line 2: the record has "value" twice'],
+])('refuses %j', async (input, message) => {
+  expect(await refusalOf(input)).toContain(message);
+});
