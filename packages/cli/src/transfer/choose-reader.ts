@@ -65,8 +65,11 @@ function chooseJson(head: string, { format }: InputOptions): Choice {
     const known = listing === etcdListing ? 'etcd' : (format ?? 'json');
     return { known, plain: 'json', open: (onRecord) => listingReader(listing, onRecord) };
   }
-  const { object: first, end } = objectAt(head, head.indexOf('{'));
-  if (format !== 'json' && !KEY_NAMES.some((name) => name in (first ?? {}))) checkIsPlainJson(head);
+  const start = head.indexOf('{');
+  const { object: first, end } = objectAt(head, start);
+  // The reader will name the line of a syntax error.
+  const isInvalid = first === undefined && end > start;
+  if (format !== 'json' && !isInvalid && !KEY_NAMES.some((name) => name in (first ?? {}))) checkIsPlainJson(head);
   if (/^\s*\[/.test(head)) return { known: format, plain: 'json', open: arrayReader };
   if (format !== 'jsonl' && !hasRecords(head, first, end, format))
     return { known: format, plain: 'json', open: objectReader };

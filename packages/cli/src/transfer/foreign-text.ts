@@ -60,7 +60,7 @@ const objects: Signatures = [
   ],
 ];
 
-const HEADER = /(?:^|[,;|\t])[ "]*(?:key|value)[ "]*[,;|\t]|[,;|\t][ "]*(?:key|value)[ "]*$/im;
+const HEADER = /(?:^|[,;|\t])[ "]*(?:key|value)[ "]*(?:[,;|\t]|$)/im;
 
 /** Throws a BadInput. `isDescribed` tells that the user has named the format or the columns. */
 export function checkIsTable(head: string, isDescribed: boolean): void {

@@ -124,7 +124,7 @@ export class RecordDecoder {
   }
 
   #noteLeftOut(members: Members, used: readonly (string | undefined)[], origin: Tool | undefined): void {
-    const isSet = (name: string): boolean => (members[name] ?? '0') !== '0' && members[name] !== '';
+    const isSet = (name: string): boolean => Number(members[name]) !== 0;
     for (const name in members) {
       if (used.includes(name) || members[name] === null) continue;
       if (origin === 'consul' && /^[fF]lags$/.test(name)) this.#counts.flagged += Number(isSet(name));

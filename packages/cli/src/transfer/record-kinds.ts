@@ -21,7 +21,7 @@ export const BOOKKEEPING = ['command', 'found', 'version', ...ETCD_NAMES, ...CON
 export const USE_EXPORT = 'use the output of "kvorum client export"';
 
 export function toolOf(members: Readonly<Record<string, unknown>>): Tool | undefined {
-  const isNumber = (name: string): boolean => name in members && /^\d+$/.test(String(members[name]));
+  const isNumber = (name: string): boolean => name in members && /^\d+(?:\.0)?$/.test(String(members[name]));
   if (ETCD_NAMES.some(isNumber)) return 'etcd';
   return isNumber('flags') || isNumber('Flags') || CONSUL_NAMES.some(isNumber) ? 'consul' : undefined;
 }

@@ -162,6 +162,8 @@ test.each<[string | Buffer, string]>([
   [gzipSync(backup), 'gunzip < FILE | kvorum client restore -'],
   [Buffer.from('28b52ffd0458', 'hex'), 'zstd -d'],
   [Buffer.from('7f454c4602010100ff', 'hex'), 'it is binary data'],
+  ['{"key":"YQ==","mod_revision":NaN}', 'line 1: invalid JSON at "NaN}"'],
+  ['key\nshop/a\nshop/b\nshop/c\n', 'line 1: expected JSON, or a key and a value'],
   ['REDIS0010', 'a Redis RDB file'],
   ['*3\r\n$3\r\nset\r\n$1\r\na\r\n$3\r\n1,2\r\n', 'redis-cli -p PORT --pipe'],
   ['SET a 1,2\nSET b 3,4\n', 'redis-cli -p PORT'],
