@@ -25,7 +25,9 @@ async function cli({ port }: Place, args: readonly string[], input?: string): Pr
   ended.child.stdin?.on('error', () => undefined).end(input);
   const { stdout, stderr } = await ended;
   expect(stderr).toBe('');
-  return stdout.trimEnd().split('\n');
+  // After a slow command, as in a failover, it also prints the time.
+  const lines = stdout.trimEnd().split('\n');
+  return lines.filter((line) => !/^\(\d+\.\d+s\)$/.test(line));
 }
 
 const plain: Program = (place) => async (n) => {
