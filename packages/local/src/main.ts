@@ -48,7 +48,7 @@ export async function main(argv: readonly string[]): Promise<number> {
     return 0;
   }
   // This process restarts the servers and serves the dashboard, also while the terminal takes no output.
-  for (const stream of [process.stdout, process.stderr]) unblockTerminal(stream);
+  unblockTerminal();
   const status = await run(ports, path.resolve('.kvorum', 'local'), process.stdin.isTTY && process.stdout.isTTY);
   // Whatever standard input may still have to say.
   process.stdin.destroy();

@@ -1,7 +1,7 @@
 /** Real servers under a quota, on a volume with an unusual block size, on a stopped terminal, and with a wrong clock. */
 import { execFileSync, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { rmSync, writeFileSync } from 'node:fs';
+import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
 import type { Bench } from './support/bench.ts';
@@ -20,6 +20,11 @@ const has = (program: string): boolean => isLinux && spawnSync(program, ['--vers
 async function metricOf(server: ServerProcess, series: string): Promise<number> {
   const lines = (await (await server.http('/metrics')).text()).split('\n');
   return Number(lines.find((line) => line.startsWith(`kvorum_${series} `))?.split(' ')[1]);
+}
+
+async function pidOf(cluster: Cluster): Promise<number> {
+  const status = await fetch(`http://${cluster.endpoints.join()}/status`);
+  return ((await status.json()) as { pid: number }).pid;
 }
 
 function statusOf(cluster: Cluster): string {
@@ -86,9 +91,29 @@ it.runIf(has('script'))('a server starts, serves and stops while its terminal ta
   // Ctrl-S, then the line that the shell waits for.
   terminal.stdin.write('\u0013\n');
   await cluster.client().put('key', 'value');
-  const status = await fetch(`http://${cluster.endpoints.join()}/status`);
-  process.kill(((await status.json()) as { pid: number }).pid, 'SIGTERM');
+  process.kill(await pidOf(cluster), 'SIGTERM');
   expect(await ended).toEqual([0, null]);
+});
+
+it.runIf(has('script'))('a server outlives its terminal, and still exits with status 0', async () => {
+  const bench = testBench();
+  const cluster = await Cluster.plan(bench, 1);
+  const exit = bench.directory('exit');
+  const flags = `-p ${cluster.address(0).port} --cluster-size 1 --data-dir "${bench.directory('data')}"`;
+  const command = `trap '' HUP; "${process.execPath}" "${UNBUNDLED.join()}" ${flags}; echo $? >"${exit}"`;
+  const terminal = spawn('script', ['-qec', command, '/dev/null'], { stdio: ['pipe', 'ignore', 'ignore'] });
+  await cluster.client().put('before', 'value');
+  const pid = await pidOf(cluster);
+  try {
+    terminal.kill('SIGKILL');
+    await once(terminal, 'exit');
+    // The server logs this signal.
+    process.kill(pid, 'SIGHUP');
+    await cluster.client().put('after', 'value');
+  } finally {
+    process.kill(pid, 'SIGTERM');
+  }
+  await expect.poll(() => readFileSync(exit, 'utf8'), POLL).toBe('0\n');
 });
 
 it('a clock that is ahead shows in the log, the metrics and the status', async () => {

@@ -22,7 +22,7 @@ export function logOutput(): LogOutput {
 function open(): LogOutput {
   const { stdout, stderr } = process;
   for (const stream of [stdout, stderr]) stream.on('error', () => undefined);
-  const relayed = unblockTerminal(stderr) || process.platform === 'win32' ? undefined : relay();
+  const relayed = unblockTerminal() || process.platform === 'win32' ? undefined : relay();
   return relayed ?? { stream: stderr, flush: (done) => void stderr.write('', done) };
 }
 
