@@ -164,4 +164,6 @@ test('names another remedy than deleting keys for a node that has no space at al
     status: status && { ...status, diskLow: id === 2, diskFull: id === 2 },
   }));
   expect(diskWarnings(answers, groups)[1]).toMatch(/^n2 has used up its reserve.*--replace n2$/);
+  const unreplicated = groups.map((group) => ({ ...group, members: [2] }));
+  expect(diskWarnings(answers, unreplicated)[1]).toMatch(/^n2 has used up its reserve.*; free disk space there$/);
 });

@@ -25,11 +25,15 @@ export function diskWarnings(answers: readonly Answer[], groups: readonly GroupV
       ? 'writes continue on the other nodes'
       : `${refusing.length} of ${partitions.length} partitions refuse writes that add data`;
   const names = `${low.map(nodeName).join(', ')} ${low.length === 1 ? 'is' : 'are'}`;
-  const full = answers.filter(({ status }) => status?.diskFull === true).map(({ id }) => noSpaceAt(nodeName(id)));
+  const full = answers.filter(({ status }) => status?.diskFull === true).map(({ id }) => noSpaceAt(id, groups));
   return [`${names} ${LOW_DISK}: ${effect}; delete keys or free disk space`, ...full];
 }
 
-function noSpaceAt(name: string): string {
+function noSpaceAt(node: NodeId, groups: readonly GroupView[]): string {
+  const name = nodeName(node);
+  // An empty data directory would discard the only copy.
+  if (groups.some(({ members }) => members.length === 1 && members[0] === node))
+    return `${name} has used up its reserve or its quota, so deleting keys may free nothing on it; free disk space there`;
   const remedy = `free disk space there, or delete keys until the data fits and start it on an empty data directory with --replace ${name}`;
   return `${name} has used up its reserve, so deleting keys may free nothing on it; ${remedy}`;
 }

@@ -82,6 +82,7 @@ export class HostedGroups implements Member {
   readonly #learning: LearnerGroups;
   readonly #readBudgets: PeerReadBudgets;
   #isDiskStalled = false;
+  #walWaitsForSpace = false;
   /** Whether requests have waited for a slow link in this heartbeat round. */
   #hasDelayedRequests = false;
   #lastRoundMs: number;
@@ -209,6 +210,7 @@ export class HostedGroups implements Member {
       stateStorage: ports.stateStorage,
       flusher: this.#flusher,
       isDiskFull: () => ports.logStorage.isFull,
+      leadsReadOnly: (replica) => this.#leadsReadOnly(replica),
       missedForMs: (peer) => heartbeats.missedForMs(peer),
       isAvailable: (node) => liveness.isAvailable(node),
     });
@@ -338,7 +340,9 @@ export class HostedGroups implements Member {
   get healthy(): boolean {
     return (
       this.isNamed &&
-      [...this.replicas.values()].every(({ healthy, members }) => healthy || !members.includes(this.self))
+      [...this.replicas.values()].every(
+        (replica) => (replica.healthy && !this.#leadsReadOnly(replica)) || !replica.members.includes(this.self),
+      )
     );
   }
 
@@ -530,7 +534,7 @@ export class HostedGroups implements Member {
     this.#options.peerCommits.save();
     const hungReadMs = this.#hungReadMs;
     const stalled = this.#loop.onHeartbeatRound() || hungReadMs !== undefined;
-    const waitsForSpace = this.#ports.logStorage.isFull && hungReadMs === undefined;
+    this.#walWaitsForSpace = stalled && this.#ports.logStorage.isFull && hungReadMs === undefined;
     const hungFlushMs = this.#hungFlushMs;
     const isDiskSound = !stalled && hungFlushMs === undefined;
     this.#isDiskStalled = !isDiskSound || this.#ports.logStorage.isFull;
@@ -557,9 +561,7 @@ export class HostedGroups implements Member {
         this.#hasDelayedRequests ||= leader === this.self && !slowLinks.hasPromptMajority(members, answers);
         answers = slowLinks.withoutFloodedLeader(term.node, members, answers);
       }
-      // No other node can take over from a sole member, which still serves reads while it waits for disk space.
-      const keepsLeading = waitsForSpace && replica.hosts.length === 1 && replica.leader === this.self;
-      replica.onHeartbeatRound(answers, stalled && !keepsLeading, nowMs, delayed);
+      replica.onHeartbeatRound(answers, stalled && !this.#leadsReadOnly(replica), nowMs, delayed);
     }
     this.#balancer.onHeartbeatRound();
     this.router.onHeartbeatRound();
@@ -573,6 +575,11 @@ export class HostedGroups implements Member {
     this.#establish();
     this.#options.control?.onHeartbeatRound();
     this.#options.access?.onHeartbeatRound();
+  }
+
+  /** No other node can take over from a sole member, so it keeps serving reads while its WAL waits for disk space. */
+  #leadsReadOnly(replica: GroupReplica): boolean {
+    return this.#walWaitsForSpace && replica.hosts.length === 1 && replica.leader === this.self;
   }
 
   /** A read that hangs stops no heartbeat, so it must make the node unfit to lead as a WAL write does. */

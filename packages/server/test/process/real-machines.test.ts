@@ -56,7 +56,8 @@ describe.runIf(has('cc'))('a volume', () => {
       return (await server.status()).diskStalled;
     });
     await server.logged(/^low disk space/);
-    await expect(client.put('refused', 'v')).rejects.toThrow('not enough disk space');
+    // The message depends on whether a flush or the WAL has met the quota.
+    await expect(client.put('refused', 'v', 3000)).rejects.toThrow(/not enough disk space|serves only reads/);
     expect((await client.get('before'))?.value).toBe('kept');
     rmSync(quota);
     await server.logged(/writes resume$/);

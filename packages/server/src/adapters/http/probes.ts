@@ -124,13 +124,19 @@ function nameGroups(groups: readonly GroupHealth[]): string {
   return `group${groups.length === 1 ? '' : 's'} ${groups.map(({ group }) => group).join(', ')}`;
 }
 
-export function healthChecks(healthy: boolean, groups: readonly GroupHealth[], node?: Membership): readonly Check[] {
+export function healthChecks(
+  healthy: boolean,
+  groups: readonly GroupHealth[],
+  node?: Membership & Pick<NodeStatus, 'diskFull'>,
+): readonly Check[] {
   if (node?.state === 'removed') return [{ name: 'leaders', trouble: troubleOfState(node) }];
   const leaderless = groups.filter(({ leader }) => leader === 0);
   const isLearner = groups.some(({ learner }) => learner === true);
   const other = isLearner
     ? 'the node is recovering lost state from its peers'
-    : 'the node is not a member of a cluster yet';
+    : node?.diskFull === true
+      ? 'the disk is full'
+      : 'the node is not a member of a cluster yet';
   const trouble = [leaderless.length === 0 ? other : `no leader in ${nameGroups(leaderless)}`, node?.joinProblem ?? []]
     .flat()
     .join('; ');

@@ -11,6 +11,7 @@
  * 6. Deletes are delayed as `busy` while their tombstones would take the space that a member needs for its compaction.
  *    Expiry and revocations pause likewise, and proceed in small steps while a member has little to spare (expiry-pacer.ts).
  * 7. History gives way first: a group's budget shrinks with the space of its fullest member, and ends before any other rule applies.
+ * 8. A sole member whose WAL waits for space serves only reads. Despite rule 1, other requests get a retryable refusal.
  *
  * State: the peers' last reports, and the bytes of the growing writes that were admitted and that have completed.
  */
@@ -46,6 +47,8 @@ export interface DiskGuardHost {
   layout(): Layout;
   /** Whether a write is waiting for disk space. */
   isDiskFull?(): boolean;
+  /** Whether this node is the sole member of the group, and its WAL waits for disk space. */
+  leadsReadOnly?(replica: GroupReplica): boolean;
   isAlive(peer: NodeId): boolean;
   /** For how long the peer has been suspected; 0 while it is not. */
   missedForMs(peer: NodeId): number;
@@ -122,6 +125,13 @@ export class DiskGuard {
   }
 
   submit(replica: GroupReplica, request: GroupRequest, waiter: Waiter): void {
+    if (
+      (request.type === 'execute' || request.type === 'open-session') &&
+      this.#host.leadsReadOnly?.(replica) === true
+    ) {
+      const cause = `the disk of ${nodeName(this.#host.self)} is full, so group ${request.group} serves only reads`;
+      return waiter.reply(refusal('unavailable', `${cause}; free disk space or raise the quota`));
+    }
     const isWatched = !this.#isAmple || this.isLow || this.#reports.size > 0;
     if (!isWatched || this.#host.space === undefined || request.type !== 'execute' || request.group === METADATA_GROUP)
       return replica.submit(request, waiter);

@@ -1,0 +1,18 @@
+/** A single node whose WAL waits for disk space. */
+import { expect, it } from 'vitest';
+import { ANONYMOUS, Caller, OPEN, read, toGroup } from './access/secured-cluster.ts';
+import { MemoryCluster } from './changes/memory-cluster.ts';
+
+it('serves reads, refuses writes and is not healthy, until there is space', () => {
+  const cluster = MemoryCluster.form(1, OPEN);
+  const { node, logStorage } = cluster.server(1);
+  const caller = new Caller(cluster, 1, ANONYMOUS);
+  const outcomesWith = (isFull: boolean) => {
+    Object.assign(logStorage, { isFull });
+    cluster.run(1000);
+    return [caller.outcome(read), caller.outcome(toGroup({ type: 'open-session', group: 1 })), node.healthy];
+  };
+  expect(outcomesWith(false)).toEqual(['value', 'session', true]);
+  expect(outcomesWith(true)).toEqual(['value', 'unavailable', false]);
+  expect(outcomesWith(false)).toEqual(['value', 'session', true]);
+});
