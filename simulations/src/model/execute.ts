@@ -29,6 +29,7 @@ export function expireNamed(model: GroupModel, command: Command): void {
     for (const { lease } of model.queueOf(decodeUtf8(name)).reverse()) model.expireOutOfTurn(lease);
   };
   if (command.type === 'idempotent') return expireNamed(model, command.command);
+  if (command.type === 'distributed') return;
   if (KEY_COMMANDS.includes(command.type)) model.expireOutOfTurn(decodeUtf8(command.key));
   if (command.type === 'lock') expireClaims(command.key);
   if ('lease' in command) model.expireOutOfTurn(command.lease);

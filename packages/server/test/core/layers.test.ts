@@ -3,55 +3,73 @@ import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
 
-const CORE = fileURLToPath(new URL('../../src/core', import.meta.url));
+/** From the bottom up, as in docs/internals/architecture.md and state.md. */
+const LAYERS = {
+  core: [
+    'storage',
+    'state',
+    'versions',
+    'layout',
+    'replication',
+    'requests',
+    'transactions',
+    'snapshots',
+    'watch',
+    'peers',
+    'membership',
+    'changes',
+    'access',
+    'hosted-groups.ts',
+    'lifecycle',
+    'node.ts',
+    'lab',
+  ],
+  'core/state': [
+    'key-value',
+    'expiry',
+    'history',
+    'idempotency',
+    'intents',
+    'keyspace.ts',
+    'leases',
+    'overdue.ts',
+    'tables.ts',
+    'commands',
+    'coordination-machine.ts',
+  ],
+};
 
-/** From the bottom up, as in docs/internals/architecture.md. */
-const LAYERS = [
-  'storage',
-  'state',
-  'versions',
-  'layout',
-  'replication',
-  'requests',
-  'transactions',
-  'snapshots',
-  'watch',
-  'peers',
-  'membership',
-  'changes',
-  'access',
-  'hosted-groups.ts',
-  'lifecycle',
-  'node.ts',
-  'lab',
-];
-
-/** A unit is a folder of the core, or a file at its top. */
+/** A unit is a folder of the root, or a file at its top. */
 const unitOf = (file: string): string => file.split(path.sep)[0] as string;
 
-/** The other units that each unit imports, types included. */
-const imports = new Map<string, Set<string>>();
-for (const file of readdirSync(CORE, { recursive: true, encoding: 'utf8' }).filter((name) => name.endsWith('.ts'))) {
-  const units = imports.get(unitOf(file)) ?? new Set();
-  const source = readFileSync(path.join(CORE, file), 'utf8');
-  for (const [, target = ''] of source.matchAll(/(?:from |import[ (])'(\.[^']*)'/g))
-    units.add(unitOf(path.join(path.dirname(file), target)));
-  units.delete(unitOf(file));
-  imports.set(unitOf(file), units);
+/** The other units below the root that each unit imports, types included. */
+function importsIn(root: string): Map<string, Set<string>> {
+  const imports = new Map<string, Set<string>>();
+  for (const file of readdirSync(root, { recursive: true, encoding: 'utf8' }).filter((name) => name.endsWith('.ts'))) {
+    const units = imports.get(unitOf(file)) ?? new Set();
+    const source = readFileSync(path.join(root, file), 'utf8');
+    for (const [, target = ''] of source.matchAll(/(?:from |import[ (])'(\.[^']*)'/g))
+      units.add(unitOf(path.join(path.dirname(file), target)));
+    units.delete(unitOf(file));
+    imports.set(unitOf(file), units);
+  }
+  return imports;
 }
 
-/** For each unit that `start` depends on, a shortest chain of imports that leads there. */
-function dependenciesOf(start: string): Map<string, string> {
-  const chains = new Map([...(imports.get(start) ?? [])].map((unit) => [unit, `${start} -> ${unit}`]));
-  for (const [unit, chain] of chains)
-    for (const next of imports.get(unit) ?? []) if (!chains.has(next)) chains.set(next, `${chain} -> ${next}`);
-  return chains;
-}
+describe.each(Object.entries(LAYERS))('%s', (folder, layers) => {
+  const imports = importsIn(fileURLToPath(new URL(`../../src/${folder}`, import.meta.url)));
 
-describe("the server's core", () => {
+  /** For each unit that `start` depends on, a shortest chain of imports that leads there. */
+  function dependenciesOf(start: string): Map<string, string> {
+    const chains = new Map([...(imports.get(start) ?? [])].map((unit) => [unit, `${start} -> ${unit}`]));
+    for (const [unit, chain] of chains)
+      for (const next of imports.get(unit) ?? []) if (!chains.has(next)) chains.set(next, `${chain} -> ${next}`);
+    return chains;
+  }
+
   it('has a layer for each folder', () => {
     const isFolder = (unit: string): boolean => !unit.endsWith('.ts');
-    expect([...imports.keys()].filter(isFolder).sort()).toEqual(LAYERS.filter(isFolder).sort());
+    expect([...imports.keys()].filter(isFolder).sort()).toEqual(layers.filter(isFolder).sort());
   });
 
   it('has no cycle among its folders and the files at its top', () => {
@@ -59,8 +77,8 @@ describe("the server's core", () => {
   });
 
   it('has no layer that depends on a higher one', () => {
-    const upward = LAYERS.flatMap((layer, level) =>
-      LAYERS.slice(level + 1).flatMap((higher) => dependenciesOf(layer).get(higher) ?? []),
+    const upward = layers.flatMap((layer, level) =>
+      layers.slice(level + 1).flatMap((higher) => dependenciesOf(layer).get(higher) ?? []),
     );
     expect(upward).toEqual([]);
   });

@@ -6,7 +6,7 @@ function mutant(name, wrong, at, find, replace, more) {
   return { area: 'transactions', scenario: 'chaos-transactions', breaks: 'safety', name, wrong, edits, ...fields };
 }
 
-const commands = { module: 'intents/two-phase-commands' };
+const commands = { module: 'commands/two-phase-commands' };
 const atLateMembers = { scenario: 'transactions-unheard', seconds: 4 };
 const leftBehind = { breaks: 'liveness', bound: 'left behind' };
 
@@ -116,14 +116,14 @@ export const transactionBugs = [
     'put-passes-intent',
     'The fast path of a plain put does not look at the locks.',
     'CoordinationMachine.apply',
-    '&& intents.size === 0',
-    '',
+    'intents.size === 0 ||',
+    'true ||',
   ),
   mutant(
     'prefix-delete-passes-intent',
     'A prefix delete removes locked keys.',
-    'locksOfCommand',
-    'rangeLock({ start: command.key, end: command.end }, true)',
+    'onRange',
+    'rangeLock({ start: key, end }, true)',
     'undefined',
   ),
   mutant(

@@ -29,7 +29,7 @@ import type { ReplySink } from '../replies.ts';
 import { refusal } from '../replies.ts';
 import { tablesOf } from '../state/coordination-machine.ts';
 import type { GroupState } from '../state/group-state.ts';
-import { conflictOfRead } from '../state/intents/conflicts.ts';
+import { conflictOfRead } from '../state/commands/conflicts.ts';
 import type { LogTime, QueryTime } from '../state/state-machine.ts';
 import { COLD, isWarm } from '../storage/cold-read.ts';
 import { Prefetcher } from '../storage/prefetcher.ts';

@@ -6,7 +6,7 @@
 import type { GroupId, GroupReply, OrderedRecords, Served } from '@kvorum/common';
 import { answerQuery } from '@kvorum/common';
 import { refusal } from '../replies.ts';
-import type { Overdue } from '../state/expiry/overdue.ts';
+import type { Overdue } from '../state/overdue.ts';
 import type { Intent } from '../state/intents/intent-record.ts';
 import type { KeyRecord } from '../state/key-value/key-record.ts';
 import { withLifetime } from '../state/key-value/key-record.ts';

@@ -20,16 +20,15 @@ import type { StateRecord } from '../storage/storage-ports.ts';
 import { CorruptRecord } from '../storage/storage-ports.ts';
 import type { ChangeSink } from './change-sink.ts';
 import { unwatched } from './change-sink.ts';
-import { probeCommand } from './command-reads.ts';
-import { answer, execute } from './executors.ts';
-import { expireNamed } from './expiry/expire-named.ts';
-import { OverdueTable } from './expiry/overdue.ts';
+import { answer, execute, executorOf } from './commands/executors.ts';
+import { OverdueTable } from './overdue.ts';
 import { HistoryTable } from './history/history-table.ts';
 import { ResultTable } from './idempotency/result-table.ts';
 import { DecisionTable } from './intents/decision-table.ts';
 import { IntentTable } from './intents/intent-table.ts';
+import { keyLock } from './intents/lock-set.ts';
 import { decodeKeyRecord } from './key-value/key-record.ts';
-import { Keyspace } from './key-value/keyspace.ts';
+import { Keyspace } from './keyspace.ts';
 import type { RecordCache } from './key-value/record-cache.ts';
 import { LeaseTable } from './leases/lease-table.ts';
 import type { Probe } from './probe.ts';
@@ -38,6 +37,9 @@ import { flushAll } from './side-records.ts';
 import type { ApplyContext, Execution, LogTime, QueryTime, StateMachine, Table } from './state-machine.ts';
 import { ENTRY_WORK_BYTES_MAX, tooMuchWork } from './state-machine.ts';
 import type { Tables } from './tables.ts';
+
+/** A longer command may name many keys. */
+const SHORT_COMMAND_BYTES = 512;
 
 export interface MachineOptions {
   readonly cache: RecordCache;
@@ -82,6 +84,10 @@ function workBytesMax(type: Command['type']): number {
   return definitionOf(type).hasPriority === true ? 8 * ENTRY_WORK_BYTES_MAX : ENTRY_WORK_BYTES_MAX;
 }
 
+function keyOf({ bytes, keyStart, keyEnd }: CommandCursor): Uint8Array {
+  return bytes.subarray(keyStart, keyEnd);
+}
+
 export class CoordinationMachine implements StateMachine {
   readonly #load: () => LoadedTables;
   #tables: LoadedTables;
@@ -100,19 +106,26 @@ export class CoordinationMachine implements StateMachine {
     // A put is not decoded, so that it allocates nothing.
     const { keys, intents, history } = this.#tables;
     history.author = context.author;
-    if (cursor.type === 'put' && intents.size === 0) return applyEncodedCommand(keys, cursor, version);
+    if (cursor.type === 'put' && (intents.size === 0 || !intents.isLocked(keyLock(keyOf(cursor)))))
+      return applyEncodedCommand(keys, cursor, version);
     if (context.workBytes > workBytesMax(cursor.type)) return { type: 'not-executed', ...tooMuchWork };
     return execute(this.#tables, cursor.decode(), version, context);
   }
 
   expireNamed(cursor: CommandCursor, context: ApplyContext): void {
     // Beyond this much work, `apply` refuses the command.
-    if (this.#tables.overdue.mayExist && context.workBytes <= workBytesMax(cursor.type))
-      expireNamed(this.#tables, cursor.decode(), context);
+    if (!this.#tables.overdue.mayExist || context.workBytes > workBytesMax(cursor.type)) return;
+    const command = cursor.decode();
+    executorOf(command).expire?.(this.#tables, command, context);
   }
 
   probe(cursor: CommandCursor, principal: number, probe: Probe): void {
-    probeCommand(this.#tables, cursor, principal, probe);
+    const { type, start, end } = cursor;
+    if (type === 'put' && !this.#tables.history.hasPrefixes && !this.#tables.overdue.mayExist) return;
+    const readsMany = type === 'delete-range' || (!isBasicType(type) && end - start > SHORT_COMMAND_BYTES);
+    if (!readsMany && !probe.takeSample()) return;
+    const command = cursor.decode();
+    executorOf(command).probe?.(this.#tables, command, probe, principal);
   }
 
   probeExpiry(context: ApplyContext, probe: Probe): void {

@@ -1,11 +1,11 @@
 /** The tables of a group with a log, as commands and queries see them. */
 import type { GroupId } from '@kvorum/common';
-import type { OverdueTable } from './expiry/overdue.ts';
+import type { OverdueTable } from './overdue.ts';
 import type { HistoryTable } from './history/history-table.ts';
 import type { ResultTable } from './idempotency/result-table.ts';
 import type { DecisionTable } from './intents/decision-table.ts';
 import type { IntentTable } from './intents/intent-table.ts';
-import type { Keyspace } from './key-value/keyspace.ts';
+import type { Keyspace } from './keyspace.ts';
 import type { LeaseTable } from './leases/lease-table.ts';
 
 export interface Tables {

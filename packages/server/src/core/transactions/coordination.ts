@@ -27,7 +27,7 @@ import { mark } from '../marks.ts';
 import type { GroupReplica, Waiter } from '../replication/group-replica.ts';
 import { nodeRequest, soleOutcome } from '../replication/sole-command.ts';
 import { notLeader, refusal } from '../replies.ts';
-import { mergeOutcomes } from '../state/intents/merge-outcomes.ts';
+import { mergeOutcomes } from '../state/commands/merge-outcomes.ts';
 import type { Finisher } from './finisher.ts';
 import type { Share, Shares } from './shares.ts';
 import { divide, homeOrOthers, withoutHome } from './shares.ts';

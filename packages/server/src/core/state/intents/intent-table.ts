@@ -8,7 +8,7 @@ import type { Version } from '@kvorum/common';
 import { bytesToMapKey } from '@kvorum/common';
 import { INTENT_BYTES_PER_GROUP_MAX, INTENTS_PER_GROUP_MAX } from '@kvorum/common/internal';
 import type { Flush } from '../../storage/record-span.ts';
-import { leasedKeyBytes } from '../leases/leased-keys.ts';
+import { leasedKeyBytes } from '../key-value/leased-keys.ts';
 import type { GroupStorage } from '../side-records.ts';
 import { numberToName, SideRecords, storedRecords } from '../side-records.ts';
 import type { Table } from '../state-machine.ts';
@@ -68,6 +68,10 @@ export class IntentTable implements Table {
   /** The names of the keys that the intents write with this lease. Some may have it already. */
   namesOf(lease: number): Iterable<string> {
     return this.#namesByLease.get(lease) ?? [];
+  }
+
+  isLocked(name: string): boolean {
+    return this.#locks.isLocked(name);
   }
 
   /** The revision of the oldest intent that conflicts with these locks; Infinity if none does. */

@@ -60,6 +60,10 @@ export class LockSet {
     for (const name of exclusive) removeHolder(this.#exclusive, name, owner);
   }
 
+  isLocked(name: string): boolean {
+    return this.#exclusive.has(name) || this.#shared.has(name);
+  }
+
   /** The oldest owner of a lock that conflicts with the wanted ones; Infinity if there is none. */
   blockerOf(wanted: Locks): number {
     if ('start' in wanted)

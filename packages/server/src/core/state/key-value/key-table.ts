@@ -10,7 +10,6 @@ import { bytesToMapKey, mapKeyToBytes } from '@kvorum/common';
 import { keyAfter } from '../../storage/key-order.ts';
 import type { Flush } from '../../storage/record-span.ts';
 import { SkipBudget } from '../../storage/skip-budget.ts';
-import type { Overdue } from '../expiry/overdue.ts';
 import type { GroupStorage } from '../side-records.ts';
 import type { Table } from '../state-machine.ts';
 import { MACHINE_RECORD } from '../state-machine.ts';
@@ -29,6 +28,11 @@ const CHANGE_BYTES = 32;
 const EMPTY_RANGE_TOMBSTONES_MIN = 16;
 
 export type KeyAndRecord = { readonly key: Uint8Array } & KeyRecord;
+
+/** Tells which stored keys count as absent. */
+export interface OverdueKeys {
+  hasKey(key: Uint8Array, lifetime: Lifetime): boolean;
+}
 
 export interface LiveKeys extends OrderedRecords {
   get(key: Uint8Array): KeyRecord | undefined;
@@ -71,7 +75,7 @@ export class KeyTable implements Table {
   }
 
   /** The view for queries while keys may be overdue. It does without the cache, which knows no lifetimes. */
-  without(overdue: Overdue | undefined): LiveKeys {
+  without(overdue: OverdueKeys | undefined): LiveKeys {
     return {
       get: (key) => {
         const found = this.get(key);
@@ -117,7 +121,7 @@ export class KeyTable implements Table {
     asked: KeyRange,
     reverse: boolean,
     onPause?: (next: Uint8Array) => void,
-    overdue?: Overdue,
+    overdue?: OverdueKeys,
   ): Iterable<KeyAndRecord> {
     const range = this.#emptyRanges.narrow(asked, reverse);
     if (range === undefined) return;

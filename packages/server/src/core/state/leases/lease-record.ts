@@ -84,11 +84,3 @@ export const leaseRecords: RecordKind<Lease> = {
     return { ...part, claim, heldSinceMs: kind === LABELLED_CLAIM && reader.bool() ? reader.uint() : undefined };
   },
 };
-
-/** Named by the key: the id of its lease. */
-export const leasedKeyRecords: RecordKind<number> = {
-  prefix: [SIDE_RECORD, sideKinds.leasedKey],
-  what: () => 'the lease of a key',
-  write: (writer, id) => void writer.uint(id),
-  read: (reader) => reader.uint(),
-};

@@ -14,7 +14,7 @@ import { DeadlineQueue } from '../expiry/deadline-queue.ts';
 import type { IntentTable } from '../intents/intent-table.ts';
 import { leaseLock } from '../intents/lock-set.ts';
 import type { Lifetime } from '../key-value/key-record.ts';
-import type { Keyspace } from '../key-value/keyspace.ts';
+import type { Keyspace } from '../keyspace.ts';
 import type { GroupStorage } from '../side-records.ts';
 import { numberToName, SideRecords, storedRecords } from '../side-records.ts';
 import type { ApplyContext, LogTime, Table } from '../state-machine.ts';
@@ -22,7 +22,7 @@ import { KEY_WORK_BYTES } from '../state-machine.ts';
 import { chargeLease, tombstoneBytes } from '../tombstone-limit.ts';
 import type { Claim, Lease } from './lease-record.ts';
 import { leaseRecords } from './lease-record.ts';
-import { leasedKeyBytes } from './leased-keys.ts';
+import { leasedKeyBytes } from '../key-value/leased-keys.ts';
 import { LockTable, stateIn } from './lock-table.ts';
 
 /** About the memory that a link takes. */

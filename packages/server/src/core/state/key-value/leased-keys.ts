@@ -6,10 +6,17 @@
  */
 import { bytesToMapKey, fnv1a, mapKeyToBytes } from '@kvorum/common';
 import type { Flush } from '../../storage/record-span.ts';
-import type { GroupStorage } from '../side-records.ts';
-import { SideRecords, storedRecords } from '../side-records.ts';
+import type { GroupStorage, RecordKind } from '../side-records.ts';
+import { SIDE_RECORD, sideKinds, SideRecords, storedRecords } from '../side-records.ts';
 import type { Table } from '../state-machine.ts';
-import { leasedKeyRecords } from './lease-record.ts';
+
+/** Named by the key: the id of its lease. */
+const leasedKeyRecords: RecordKind<number> = {
+  prefix: [SIDE_RECORD, sideKinds.leasedKey],
+  what: () => 'the lease of a key',
+  write: (writer, id) => void writer.uint(id),
+  read: (reader) => reader.uint(),
+};
 
 /** About the memory that a key takes here besides its name. */
 const KEY_OVERHEAD_BYTES = 128;

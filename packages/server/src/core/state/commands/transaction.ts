@@ -30,8 +30,8 @@ import type { Write } from '../intents/intent-record.ts';
 import type { LeaseTable } from '../leases/lease-table.ts';
 import type { ApplyContext } from '../state-machine.ts';
 import { applyUpdate } from './key-commands.ts';
-import type { KeyRecord, Lifetime } from './key-record.ts';
-import type { Keyspace } from './keyspace.ts';
+import type { KeyRecord, Lifetime } from '../key-value/key-record.ts';
+import type { Keyspace } from '../keyspace.ts';
 
 /** What a transaction will do. It is plain data that refers to no table, so it can be stored and committed later. */
 export interface Draft {

@@ -1,17 +1,16 @@
 /**
- * The locks that each command and read needs, and the refusal of one that meets an intent. Only `prepare` keeps its locks. Stateless.
+ * The locks that transactions and reads need, and the refusal of a command or read that meets an intent. Only `prepare` keeps its locks. Stateless.
  *
  * A step on a leased key and a guard also lock the lease, shared. So whatever ends a lease needs only that one lock.
  */
 import type { Command, GetBlock, Problem, Query, ReadReply } from '@kvorum/common';
 import { bytesToMapKey, GetCursor } from '@kvorum/common';
 import type { Steps } from '@kvorum/common/internal';
-import type { Work } from '../key-value/transaction.ts';
-import { failsChecks } from '../key-value/transaction.ts';
-import { hasLostPart } from '../leases/lease-commands.ts';
+import type { Work } from './transaction.ts';
+import { failsChecks } from './transaction.ts';
 import type { Tables } from '../tables.ts';
-import type { Locks, NamedLocks } from './lock-set.ts';
-import { EVERYTHING, keyLock, leaseLock, rangeLock } from './lock-set.ts';
+import type { Locks, NamedLocks } from '../intents/lock-set.ts';
+import { keyLock, leaseLock, rangeLock } from '../intents/lock-set.ts';
 
 /** A refusal after which the request may wait for `wanted`, which is never encoded. */
 export interface Blocked extends Problem {
@@ -23,9 +22,13 @@ const NONE: readonly never[] = [];
 /** Ends an attempt of a transaction. Its coordinator tries again, so no client sees it. */
 export const CONFLICT: Problem = { code: 'conflict', message: 'the transaction conflicts with another one' };
 
-/** Returns undefined if no intent is in the command's way. The values that it reads count as work of `entry`, also if one is. */
-export function conflictOfCommand(tables: Tables, command: Command, entry: Work): Blocked | Problem | undefined {
-  const blocked = blockedBy(tables, locksOfCommand(tables, command, entry));
+/** Returns undefined if no intent is in the command's way. */
+export function conflictOfCommand(
+  tables: Tables,
+  command: Command,
+  wanted: Locks | undefined,
+): Blocked | Problem | undefined {
+  const blocked = blockedBy(tables, wanted);
   // These hold locks in other groups, taken in no particular order, so waiting could deadlock.
   const mustNotWait = command.type === 'decide' || (command.type === 'prepare' && command.ageMs === undefined);
   return blocked !== undefined && mustNotWait ? CONFLICT : blocked;
@@ -65,43 +68,6 @@ function blockedBy({ intents, group }: Tables, wanted: Locks | undefined): Block
     `a transaction across partitions has locked this data in group ${group} and has not finished; ` +
     'retry later, and check with "kvorum status" that every partition has a quorum';
   return { code: 'busy', message, wanted };
-}
-
-function locksOfCommand(tables: Tables, command: Command, entry: Work): Locks | undefined {
-  switch (command.type) {
-    case 'put':
-    case 'cas':
-    case 'cas-version':
-    case 'delete':
-    case 'add':
-      return { shared: NONE, exclusive: [keyLock(command.key)] };
-    case 'atomic':
-    case 'prepare':
-    case 'decide':
-      return locksOfSteps(tables, command, entry);
-    case 'delete-range':
-      return rangeLock({ start: command.key, end: command.end }, true);
-    case 'lease-revoke':
-    case 'lease-break':
-      return { shared: NONE, exclusive: [leaseLock(command.lease)] };
-    case 'lease-link':
-      return hasLostPart(tables.leases.get(command.lease), command.part)
-        ? { shared: NONE, exclusive: [leaseLock(command.lease)] }
-        : undefined;
-    case 'fence':
-      return EVERYTHING;
-    case 'lease-grant':
-    case 'lease-renew':
-    case 'lease-list':
-    case 'lock':
-    case 'idempotent':
-    case 'distributed':
-    case 'finish':
-    case 'resolve':
-    case 'forget':
-    case 'history-set':
-      return undefined;
-  }
 }
 
 function locksOfRead(query: Query | GetBlock, reply: ReadReply): Locks | undefined {

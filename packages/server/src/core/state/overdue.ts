@@ -1,20 +1,20 @@
 /**
  * The keys and leases whose deadline has passed, and which expiry has not removed yet. From cluster version 4 they count as absent:
- * queries skip them, and a command first removes those that it names (expire-named.ts).
+ * queries skip them, and a command first removes those that it names (commands/footprints.ts).
  *
  * State: the time of the last applied entry. It is stored from the first entry of cluster version 4 on, so the rule then holds under
  * any leader. Invariants: what counts as absent never returns; what an intent has locked counts as present, because its transaction may still commit.
  */
-import type { Flush } from '../../storage/record-span.ts';
-import type { IntentTable } from '../intents/intent-table.ts';
-import { keyLock, leaseLock, LockSet } from '../intents/lock-set.ts';
-import type { Lifetime } from '../key-value/key-record.ts';
-import type { Lease } from '../leases/lease-record.ts';
-import type { LeaseTable } from '../leases/lease-table.ts';
-import type { GroupStorage, RecordKind } from '../side-records.ts';
-import { SIDE_RECORD, sideKinds, SingleRecord } from '../side-records.ts';
-import type { ApplyContext, LogTime, QueryTime, Table } from '../state-machine.ts';
-import type { TimerIndex } from './timer-index.ts';
+import type { Flush } from '../storage/record-span.ts';
+import type { IntentTable } from './intents/intent-table.ts';
+import { keyLock, leaseLock, LockSet } from './intents/lock-set.ts';
+import type { Lifetime } from './key-value/key-record.ts';
+import type { Lease } from './leases/lease-record.ts';
+import type { LeaseTable } from './leases/lease-table.ts';
+import type { GroupStorage, RecordKind } from './side-records.ts';
+import { SIDE_RECORD, sideKinds, SingleRecord } from './side-records.ts';
+import type { ApplyContext, LogTime, QueryTime, Table } from './state-machine.ts';
+import type { TimerIndex } from './expiry/timer-index.ts';
 
 const timeRecord: RecordKind<LogTime> = {
   prefix: [SIDE_RECORD, sideKinds.expiryTime],
@@ -80,10 +80,10 @@ export class OverdueTable implements Table {
 export class Overdue {
   readonly #time: LogTime;
   readonly #leases: { get(id: number): Lease | undefined };
-  readonly #locks: Pick<LockSet, 'blockerOf'>;
+  readonly #locks: Pick<LockSet, 'isLocked'>;
   readonly #query: QueryTime | undefined;
 
-  constructor(time: LogTime, leases: Pick<LeaseTable, 'get'>, locks: Pick<LockSet, 'blockerOf'>, query?: QueryTime) {
+  constructor(time: LogTime, leases: Pick<LeaseTable, 'get'>, locks: Pick<LockSet, 'isLocked'>, query?: QueryTime) {
     this.#time = time;
     this.#leases = leases;
     this.#locks = locks;
@@ -92,20 +92,16 @@ export class Overdue {
 
   hasKey(key: Uint8Array, { deadlineMs, lease }: Lifetime): boolean {
     if (lease !== undefined) return this.hasLease(lease);
-    return this.#hasPassed(deadlineMs, 'logMs') && !this.#isLocked(keyLock(key));
+    return this.#hasPassed(deadlineMs, 'logMs') && !this.#locks.isLocked(keyLock(key));
   }
 
   hasLease(id: number): boolean {
-    return this.#hasPassed(this.#leases.get(id)?.deadlineMs, 'leaseMs') && !this.#isLocked(leaseLock(id));
+    return this.#hasPassed(this.#leases.get(id)?.deadlineMs, 'leaseMs') && !this.#locks.isLocked(leaseLock(id));
   }
 
   #hasPassed(deadlineMs = Infinity, clock: keyof LogTime): boolean {
     if (deadlineMs <= this.#time[clock]) return true;
     if (this.#query?.horizon !== undefined && deadlineMs <= this.#query.horizon[clock]) this.#query.needsTick = true;
     return false;
-  }
-
-  #isLocked(name: string): boolean {
-    return this.#locks.blockerOf({ shared: [], exclusive: [name] }) !== Infinity;
   }
 }

@@ -7,22 +7,22 @@
  */
 import type { Counter, Metrics, Records, Version } from '@kvorum/common';
 import { bytesToMapKey, mapKeyToBytes, NO_KEY } from '@kvorum/common';
-import type { ChangeSink } from '../change-sink.ts';
-import { TimerIndex } from '../expiry/timer-index.ts';
-import type { Timer } from '../expiry/timer-records.ts';
-import type { HistoryTable } from '../history/history-table.ts';
-import { DELETE, EXPIRED, PUT } from '../history/segment.ts';
-import type { Write } from '../intents/intent-record.ts';
-import type { IntentTable } from '../intents/intent-table.ts';
-import { keyLock } from '../intents/lock-set.ts';
-import { LeasedKeys } from '../leases/leased-keys.ts';
-import type { Probe } from '../probe.ts';
-import type { GroupStorage } from '../side-records.ts';
-import type { ApplyContext } from '../state-machine.ts';
-import type { KeyRecord, Lifetime } from './key-record.ts';
-import { KeyTable } from './key-table.ts';
-import type { RecordCache } from './record-cache.ts';
-import { RestoreTable } from './restore-table.ts';
+import type { ChangeSink } from './change-sink.ts';
+import { TimerIndex } from './expiry/timer-index.ts';
+import type { Timer } from './expiry/timer-records.ts';
+import type { HistoryTable } from './history/history-table.ts';
+import { DELETE, EXPIRED, PUT } from './history/segment.ts';
+import type { Write } from './intents/intent-record.ts';
+import type { IntentTable } from './intents/intent-table.ts';
+import { keyLock } from './intents/lock-set.ts';
+import { LeasedKeys } from './key-value/leased-keys.ts';
+import type { Probe } from './probe.ts';
+import type { GroupStorage } from './side-records.ts';
+import type { ApplyContext } from './state-machine.ts';
+import type { KeyRecord, Lifetime } from './key-value/key-record.ts';
+import { KeyTable } from './key-value/key-table.ts';
+import type { RecordCache } from './key-value/record-cache.ts';
+import { RestoreTable } from './key-value/restore-table.ts';
 
 /** Why a key is removed. A fence or a recovery drops keys without an event. */
 type Removal = 'delete' | 'expired' | 'dropped';

@@ -3,8 +3,8 @@ import { PAGE_BYTES_MAX, PAGE_BYTES_READ_MAX } from '@kvorum/common';
 import type { HistoryAnswer, HistoryPosition, HistoryQuery, PastChange } from '@kvorum/common/internal';
 import { pastChangeBytes } from '@kvorum/common/internal';
 import { COLD, overlap } from '../../storage/cold-read.ts';
-import type { HistoryTable } from './history-table.ts';
-import { SegmentCursor } from './segment.ts';
+import type { HistoryTable } from '../history/history-table.ts';
+import { SegmentCursor } from '../history/segment.ts';
 
 /** An offset behind every change of a segment. */
 const END = 2 ** 31;

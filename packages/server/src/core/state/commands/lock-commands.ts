@@ -3,13 +3,13 @@ import type { CommandResult, LockCommand, LockStateAnswer, LockStateQuery, Versi
 import { bytesToMapKey, copyBytes, mapKeyToBytes, PAGE_BYTES_MAX } from '@kvorum/common';
 import type { ListedHolder, ListedLock, LockListAnswer, LockListQuery } from '@kvorum/common/internal';
 import { listedLockBytes } from '@kvorum/common/internal';
-import type { Overdue } from '../expiry/overdue.ts';
+import type { Overdue } from '../overdue.ts';
 import type { ApplyContext, LogTime } from '../state-machine.ts';
 import { failed } from '../state-machine.ts';
 import { granted } from './lease-commands.ts';
-import type { Claim } from './lease-record.ts';
-import type { LeaseTable } from './lease-table.ts';
-import { stateIn } from './lock-table.ts';
+import type { Claim } from '../leases/lease-record.ts';
+import type { LeaseTable } from '../leases/lease-table.ts';
+import { stateIn } from '../leases/lock-table.ts';
 
 /** A command that is repeated with the same lease, for instance in a new session, finds its claim and keeps its place. */
 export function claimLock(

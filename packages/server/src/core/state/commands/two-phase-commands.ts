@@ -12,13 +12,13 @@ import type {
   ResolveCommand,
   Settled,
 } from '@kvorum/common/internal';
-import { commit, outcomeOf, prepare } from '../key-value/transaction.ts';
+import { commit, outcomeOf, prepare } from './transaction.ts';
 import type { ApplyContext, Execution } from '../state-machine.ts';
 import { KEY_WORK_BYTES } from '../state-machine.ts';
 import type { Tables } from '../tables.ts';
 import { CONFLICT, locksOfSteps } from './conflicts.ts';
-import type { Intent, Write } from './intent-record.ts';
-import { lockedBy } from './lock-set.ts';
+import type { Intent, Write } from '../intents/intent-record.ts';
+import { lockedBy } from '../intents/lock-set.ts';
 import { mergeOutcomes } from './merge-outcomes.ts';
 
 const DONE: Settled = { type: 'settled', commit: [], abort: [] };

@@ -1,13 +1,13 @@
 /** The commands on leases, which leases.ts in @kvorum/common describes. Stateless. Invariant: no command moves a deadline closer. */
 import type { CommandResult, GroupId, LeaseCommand, LeasePart, LeaseStatus, Version } from '@kvorum/common';
 import { homeOfLease, LEASE_PARTS_MAX, LEASES_PER_COMMAND_MAX, LEASES_PER_GROUP_MAX } from '@kvorum/common';
-import type { Overdue } from '../expiry/overdue.ts';
+import type { Overdue } from '../overdue.ts';
 import type { ApplyContext, Execution } from '../state-machine.ts';
 import { failed, KEY_WORK_BYTES } from '../state-machine.ts';
 import { chargeLease } from '../tombstone-limit.ts';
-import type { Lease } from './lease-record.ts';
-import type { LeaseTable } from './lease-table.ts';
-import { LINK_BYTES } from './lease-table.ts';
+import type { Lease } from '../leases/lease-record.ts';
+import type { LeaseTable } from '../leases/lease-table.ts';
+import { LINK_BYTES } from '../leases/lease-table.ts';
 
 type Of<Type extends LeaseCommand['type']> = Extract<LeaseCommand, { type: Type }>;
 

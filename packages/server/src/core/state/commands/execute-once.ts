@@ -9,8 +9,8 @@ import type { CommandResult, IdempotentCommand, WrappedCommand } from '@kvorum/c
 import { copyBytes, decodeAll, equalBytes, readCommandResult, writeCommandResult, Writer } from '@kvorum/common';
 import type { ApplyContext, Execution } from '../state-machine.ts';
 import { failed, KEY_WORK_BYTES } from '../state-machine.ts';
-import { resultName } from './result-records.ts';
-import type { ResultTable } from './result-table.ts';
+import { resultName } from '../idempotency/result-records.ts';
+import type { ResultTable } from '../idempotency/result-table.ts';
 
 /** A result is encoded and decoded several times. At this weight, those of one entry also fit into a frame. */
 const RESULT_WORK_PER_BYTE = 4;

@@ -1,11 +1,11 @@
 /** The commands on keys that are neither transactions nor plain writes. Stateless. */
 import type { BasicCommand, CommandResult, DeleteRangeCommand, RangeDeleted, Version, Versioned } from '@kvorum/common';
 import { applyCommand, DELETE_RANGE_BYTES_MAX, DELETE_RANGE_KEYS_MAX, NO_KEY } from '@kvorum/common';
-import type { Overdue } from '../expiry/overdue.ts';
+import type { Overdue } from '../overdue.ts';
 import type { ApplyContext } from '../state-machine.ts';
 import { KEY_WORK_BYTES } from '../state-machine.ts';
-import type { KeyAndRecord } from './key-table.ts';
-import type { Keyspace } from './keyspace.ts';
+import type { KeyAndRecord } from '../key-value/key-table.ts';
+import type { Keyspace } from '../keyspace.ts';
 
 type Update = Extract<BasicCommand, { type: 'add' | 'delete' }>;
 

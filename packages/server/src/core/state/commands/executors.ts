@@ -1,0 +1,137 @@
+/** What each command and query does with the tables of a group. The compiler demands an entry for every type. Stateless. */
+import type { Answer, Command, CommandResult, FenceCommand, KeyLifetime, Query, Version } from '@kvorum/common';
+import { answerQuery, applyCommand, FENCE_REVISION_JUMP } from '@kvorum/common';
+import { resultName } from '../idempotency/result-records.ts';
+import type { Footprint } from './footprints.ts';
+import { onGroup, onIntents, onKey, onLease, onLock, onRange, onSteps } from './footprints.ts';
+import { historyPage } from './history-page.ts';
+import { executeOnce } from './execute-once.ts';
+import { CONFLICT, conflictOfCommand } from './conflicts.ts';
+import { decide, finish, forget, prepareShare, resolve } from './two-phase-commands.ts';
+import { compareVersion, deleteRange, hasKeys, updateKey } from './key-commands.ts';
+import type { KeyRecord } from '../key-value/key-record.ts';
+import { commit, prepare } from './transaction.ts';
+import { grant, link, list, renew, revoke } from './lease-commands.ts';
+import { claimLock, listLocks, lockState } from './lock-commands.ts';
+import type { ApplyContext, Execution, LogTime, QueryTime } from '../state-machine.ts';
+import { failed } from '../state-machine.ts';
+import type { Tables } from '../tables.ts';
+
+interface Executor<C> extends Footprint<C> {
+  run(tables: Tables, command: C, revision: Version, context: ApplyContext): Execution;
+}
+
+const executors: { readonly [T in Command['type']]: Executor<Extract<Command, { type: T }>> } = {
+  put: { ...onKey, run: ({ keys }, command, revision) => applyCommand(keys, command, revision) },
+  cas: { ...onKey, run: ({ keys }, command, revision) => applyCommand(keys, command, revision) },
+  'cas-version': { ...onKey, run: ({ keys }, command, revision) => compareVersion(keys, command, revision) },
+  delete: { ...onKey, run: ({ keys }, command, revision) => updateKey(keys, command, revision) },
+  add: { ...onKey, run: ({ keys }, command, revision) => updateKey(keys, command, revision) },
+  atomic: {
+    ...onSteps,
+    run: ({ keys, leases }, command, revision, context) => {
+      const prepared = prepare(keys, leases, command, revision, context);
+      return prepared.type === 'draft' ? commit(keys, prepared) : prepared;
+    },
+  },
+  'delete-range': { ...onRange, run: ({ keys, overdue }, ...rest) => deleteRange(keys, overdue.view(), ...rest) },
+  'lease-grant': { ...onLease, run: ({ leases }, ...rest) => grant(leases, ...rest) },
+  'lease-link': { ...onLease, run: ({ leases }, ...rest) => link(leases, ...rest) },
+  'lease-renew': { run: ({ leases, overdue }, command, _, context) => renew(leases, overdue.view(), command, context) },
+  'lease-revoke': { ...onLease, run: ({ leases }, ...rest) => revoke(leases, ...rest) },
+  'lease-break': { ...onLease, run: ({ leases }, ...rest) => revoke(leases, ...rest) },
+  'lease-list': {
+    run: ({ leases, overdue, group }, command, _, context) => list(leases, overdue.view(), command, group, context),
+  },
+  lock: { ...onLock, run: ({ leases }, ...rest) => claimLock(leases, ...rest) },
+  fence: { ...onGroup, run: (tables, command, _, context) => fence(tables, command, context) },
+  idempotent: {
+    probe: (tables, { idempotency, command }, probe, principal) => {
+      probe.read(() => tables.results.probe(resultName(principal, idempotency.key)));
+      executorOf(command).probe?.(tables, command, probe, principal);
+    },
+    expire: (tables, { command }, context) => executorOf(command).expire?.(tables, command, context),
+    run: (tables, command, revision, context) =>
+      executeOnce(tables.results, command, context, (wrapped) => execute(tables, wrapped, revision, context)),
+  },
+  // Its coordinator logs it only to look up a stored result.
+  distributed: { run: () => ({ type: 'not-executed', ...CONFLICT }) },
+  prepare: { ...onSteps, run: prepareShare },
+  decide: { ...onSteps, run: decide },
+  finish: { ...onIntents, run: (tables, command, _, context) => finish(tables, command, context) },
+  resolve: { run: resolve },
+  forget: { run: forget },
+  'history-set': { run: ({ history }, command, revision) => history.configure(command, revision) },
+};
+
+export function executorOf(command: Command): Executor<Command> {
+  return executors[command.type];
+}
+
+export function execute(tables: Tables, command: Command, revision: Version, context: ApplyContext): Execution {
+  const executor = executorOf(command);
+  const wanted = tables.intents.size === 0 ? undefined : executor.locks?.(tables, command, context);
+  const conflict = conflictOfCommand(tables, command, wanted);
+  return conflict === undefined
+    ? executor.run(tables, command, revision, context)
+    : { type: 'not-executed', ...conflict };
+}
+
+export function answer(tables: Tables, query: Query, now: QueryTime): Answer {
+  const { keys, leases } = tables;
+  const overdue = tables.overdue.view(now);
+  const live = overdue && keys.table.without(overdue);
+  switch (query.type) {
+    case 'get':
+      if (query.key.length === 0) return { type: 'value', found: keys.restore.marker };
+      return answerQuery(live ?? keys.table.forQueries, query);
+    case 'scan':
+      return answerQuery(live ?? keys.table.forQueries, query);
+    case 'ttl':
+      return { type: 'ttl', found: lifetimeOf(leases, (live ?? keys).get(query.key), now) };
+    case 'record': {
+      const found = (live ?? keys).get(query.key);
+      const { expiresInMs } = lifetimeOf(leases, found, now) ?? {};
+      return { type: 'record', found: found && { version: found.version, value: found.value }, expiresInMs };
+    }
+    case 'lock-state':
+      return lockState(leases, overdue, query);
+    case 'lock-list':
+      return listLocks(leases, overdue, query, now);
+    case 'removals':
+      // An overdue key counts as removed.
+      return { type: 'removals', versionMax: Math.max(keys.removedVersionMax, overdue ? keys.expiringVersionMax : 0) };
+    case 'history':
+      return historyPage(tables.history, query);
+  }
+}
+
+/** A fence looks at every lease. */
+const FENCE_WORK_BYTES = 1024 * 1024;
+
+function fence(tables: Tables, { after, force }: FenceCommand, context: ApplyContext): CommandResult {
+  context.workBytes += FENCE_WORK_BYTES;
+  if (!force && isInUse(tables, context.principal)) return failed('forbidden');
+  const version = context.nextRevision(after + FENCE_REVISION_JUMP);
+  tables.leases.endAll(version);
+  tables.keys.changes.reset(version, 'fenced');
+  tables.history.reset(version, 'fenced');
+  return { type: 'fenced', version };
+}
+
+/** Whether the group has keys, or leases of other principals. */
+function isInUse({ keys, leases }: Tables, sender: number): boolean {
+  return hasKeys(keys) || leases.inOrder(({ principal }) => principal !== sender).length > 0;
+}
+
+function lifetimeOf(
+  leases: Tables['leases'],
+  found: KeyRecord | undefined,
+  { logMs, leaseMs }: LogTime,
+): KeyLifetime | undefined {
+  if (found === undefined) return undefined;
+  const { version, deadlineMs, lease } = found;
+  const part = lease === undefined ? undefined : leases.get(lease);
+  const leftMs = deadlineMs === undefined ? part && part.deadlineMs - leaseMs : deadlineMs - logMs;
+  return { version, expiresInMs: leftMs && Math.max(0, leftMs), lease };
+}

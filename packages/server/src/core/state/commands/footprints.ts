@@ -1,0 +1,116 @@
+/**
+ * What each kind of command touches besides its own effect: the locks that it needs, the stored records that it reads, and the keys and
+ * leases that must expire before it. executors.ts gives every command one of these. Stateless.
+ */
+import type { BasicCommand, Command, DeleteRangeCommand, LeaseCommand, LockCommand } from '@kvorum/common';
+import { bytesToMapKey } from '@kvorum/common';
+import type { FinishCommand, Steps } from '@kvorum/common/internal';
+import type { Locks } from '../intents/lock-set.ts';
+import { EVERYTHING, keyLock, leaseLock, lockedBy, rangeLock } from '../intents/lock-set.ts';
+import type { Probe } from '../probe.ts';
+import type { ApplyContext } from '../state-machine.ts';
+import { KEY_WORK_BYTES } from '../state-machine.ts';
+import type { Tables } from '../tables.ts';
+import { locksOfSteps } from './conflicts.ts';
+import { firstKeysOf, hasKeys } from './key-commands.ts';
+import { hasLostPart } from './lease-commands.ts';
+import type { Work } from './transaction.ts';
+import { isBlind } from './transaction.ts';
+
+export interface Footprint<C> {
+  /** What no intent may hold while the command runs. The values that this reads count as work of `entry`. */
+  locks?(tables: Tables, command: C, entry: Work): Locks | undefined;
+  /** Reads the stored records that the command will read. One that is missing here is still read correctly, but on the event loop. */
+  probe?(tables: Tables, command: C, probe: Probe, principal: number): void;
+  /**
+   * Expires the overdue keys, leases and claims that the command names, each at a revision of its own, before the command takes its
+   * revision. Watches thus get the expiry first. A command that can cover too much for that skips what is overdue instead.
+   */
+  expire?(tables: Tables, command: C, context: ApplyContext): void;
+}
+
+const NONE: readonly never[] = [];
+const exclusive = (name: string): Locks => ({ shared: NONE, exclusive: [name] });
+
+export const onKey: Footprint<BasicCommand> = {
+  locks: (_, { key }) => exclusive(keyLock(key)),
+  probe: ({ keys, overdue, history }, { type, key }, probe) => {
+    if (type === 'delete' || type === 'add' || overdue.mayExist) keys.probe(key, true, probe);
+    else if (type !== 'put' || history.willKeepPrevious(key)) probe.read(() => keys.get(key));
+  },
+  expire: (tables, { key }, context) => expireKey(tables, key, context),
+};
+
+export const onSteps: Footprint<Steps> = {
+  locks: locksOfSteps,
+  probe: ({ keys, overdue: { mayExist } }, { checks, operations }, probe) => {
+    for (const { type, key } of checks) {
+      if (type === 'lock') continue;
+      if (mayExist) keys.probe(key, true, probe);
+      else probe.read(() => keys.get(key));
+    }
+    for (const operation of operations) keys.probe(operation.key, mayExist || !isBlind(operation), probe);
+  },
+  expire: (tables, { checks, operations }, context) => {
+    for (const step of [...checks, ...operations]) {
+      if (step.type === 'lock') expireClaims(tables, step.key, context);
+      else expireKey(tables, step.key, context);
+      if ('expiry' in step && step.expiry.type === 'lease') tables.leases.expireIfDue(step.expiry.lease, context);
+    }
+  },
+};
+
+export const onRange: Footprint<DeleteRangeCommand> = {
+  locks: (_, { key, end }) => rangeLock({ start: key, end }, true),
+  probe: ({ keys }, command, probe) =>
+    probe.read(() => firstKeysOf(keys, command).batch.forEach(({ key }) => keys.probe(key, false, probe))),
+};
+
+/** Only a command that ends the lease needs its lock. */
+export const onLease: Footprint<Extract<LeaseCommand, { lease: number }>> = {
+  locks: ({ leases }, command) => {
+    if (command.type === 'lease-grant') return undefined;
+    const endsLease = command.type !== 'lease-link' || hasLostPart(leases.get(command.lease), command.part);
+    return endsLease ? exclusive(leaseLock(command.lease)) : undefined;
+  },
+  expire: ({ leases }, { lease }, context) => leases.expireIfDue(lease, context),
+};
+
+export const onLock: Footprint<LockCommand> = {
+  expire: (tables, { key, lease }, context) => {
+    expireClaims(tables, key, context);
+    tables.leases.expireIfDue(lease, context);
+  },
+};
+
+export const onGroup: Footprint<Command> = {
+  locks: () => EVERYTHING,
+  probe: ({ keys }, _, probe) => probe.read(() => hasKeys(keys)),
+};
+
+export const onIntents: Footprint<FinishCommand> = {
+  probe: ({ keys, intents, history }, { commit, abort }, probe) => {
+    for (const revision of abort) probe.read(() => history.probeAbort(revision));
+    for (const revision of commit)
+      for (const { key, record } of intents.get(revision)?.writes ?? NONE)
+        keys.probe(key, record?.version !== revision, probe);
+    for (const revision of [...commit, ...abort])
+      for (const locked of intents.get(revision)?.overdue.map(lockedBy) ?? NONE)
+        if (typeof locked !== 'number') keys.probe(locked, true, probe);
+  },
+};
+
+/** The key of an overdue lease goes alone, so that a short command cannot cause the work of many large leases. */
+function expireKey({ keys, leases }: Tables, key: Uint8Array, context: ApplyContext): void {
+  const { revision } = context;
+  const lease = keys.leased.leaseOf(bytesToMapKey(key));
+  if (lease === undefined) keys.expireIfDue(key, context);
+  else if (leases.mustExpire(lease, context)) keys.remove(key, 'expired', context.nextRevision());
+  if (context.revision > revision) context.workBytes += KEY_WORK_BYTES;
+}
+
+/** From the last to the first, so that no overdue waiter gets the lock. */
+function expireClaims({ leases }: Tables, name: Uint8Array, context: ApplyContext): void {
+  if (leases.dueInMs(context) > 0) return;
+  for (const { lease } of leases.locks.queueOf(bytesToMapKey(name)).toReversed()) leases.expireIfDue(lease, context);
+}
