@@ -28,6 +28,8 @@ import type { FlusherHost } from './replication/flusher.ts';
 import { Flusher } from './replication/flusher.ts';
 import type { ReplicaHost } from './replication/group-replica.ts';
 import { GroupReplica } from './replication/group-replica.ts';
+import type { NodeServices } from './replication/node-services.ts';
+import { noServices } from './replication/node-services.ts';
 import { ReplicaSet } from './replication/replica-set.ts';
 import type { ReplicaEvent } from './replication/replication-protocol.ts';
 import { UnknownProtocol } from './replication/replication-protocol.ts';
@@ -478,24 +480,24 @@ export class HostedGroups implements Member {
       logStorage,
       stateStorage,
       createMachine,
-      expiryBudget: this.#expiryBudget,
-      workBudget: this.#workBudget,
     };
     const host: ReplicaHost = {
       wake: (id) => this.#loop.wake(id),
       wakeToWrite: (id) => this.#loop.wakeToWrite(id),
       onEvent: (id, event) => this.#onEvent(id, event),
     };
-    const isObserved = (): boolean => this.watches.isWatched(group);
-    const shouldPaceExpiry = (): boolean => this.#diskGuard.shouldPaceDeletes(group);
-    const stamp = (): Stamp | undefined => this.#stampOf(group);
-    const replica =
-      group === METADATA_GROUP
-        ? new GroupReplica(protocol, context, host)
-        : this.watches.openGroup(
-            group,
-            (changes) => new GroupReplica(protocol, { ...context, changes, isObserved, shouldPaceExpiry, stamp }, host),
-          );
+    const budgets = { ...noServices, expiryBudget: this.#expiryBudget, workBudget: this.#workBudget };
+    const open = (services: NodeServices): GroupReplica => new GroupReplica(protocol, { ...context, services }, host);
+    const openDataGroup = (changes: NodeServices['changes']): GroupReplica =>
+      open({
+        ...budgets,
+        changes,
+        isObserved: () => this.watches.isWatched(group),
+        shouldPaceExpiry: () => this.#diskGuard.shouldPaceDeletes(group),
+        spareForHistory: () => this.#diskGuard.spareForHistory(group),
+        stamp: () => this.#stampOf(group),
+      });
+    const replica = group === METADATA_GROUP ? open(budgets) : this.watches.openGroup(group, openDataGroup);
     this.#balancer.onOpened(replica);
     return replica;
   }

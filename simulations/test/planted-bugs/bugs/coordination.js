@@ -82,14 +82,14 @@ export const coordinationBugs = [
     name: 'outdated-token-accepted',
     wrong: 'A guard passes if a later claim holds the lock.',
     bound: 'token was outdated',
-    edits: [{ at: 'LockTable.stateOf', find: 'claim?.token !== token', replace: 'claim === undefined' }],
+    edits: [{ at: 'stateIn', find: 'claim?.token !== token', replace: 'claim === undefined' }],
   },
   {
     ...common,
     name: 'one-holder-too-many',
     wrong: 'The first waiter counts as a holder.',
     bound: 'was granted',
-    edits: [{ at: 'LockTable.stateOf', find: 'place < claim.permits', replace: 'place <= claim.permits' }],
+    edits: [{ at: 'stateIn', find: 'place < claim.permits', replace: 'place <= claim.permits' }],
   },
   {
     ...common,

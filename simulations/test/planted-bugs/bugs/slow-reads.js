@@ -25,8 +25,8 @@ export const slowReadBugs = [
   mutant(
     'add-not-probed',
     'The record that an add reads is not prefetched.',
-    'probeDecoded',
-    'return keys.probe(command.key, true, probe);',
+    'onKey',
+    'keys.probe(key, true, probe);',
     'return;',
     { breaks: 'safety', bound: 'its probe did not read' },
   ),

@@ -10,9 +10,9 @@ export const turnBugs = [
     edits: [
       {
         at: 'LogReplica.#onProposalOutcomes',
-        find: 'this.#replyAll(this.#proposals.refused(outcome.ticket), this.#refusalFor(outcome.refusal));',
+        find: 'this.#replyAll(this.#proposals.refused(outcome.ticket), refusalOfLog(outcome.refusal, this.#seat, this.leader));',
         replace:
-          'this.#replyAll(this.#proposals.refused(outcome.ticket).slice(0, 1), this.#refusalFor(outcome.refusal));',
+          'this.#replyAll(this.#proposals.refused(outcome.ticket).slice(0, 1), refusalOfLog(outcome.refusal, this.#seat, this.leader));',
       },
     ],
   },

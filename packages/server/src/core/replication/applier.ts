@@ -17,13 +17,13 @@ import type { GroupState } from '../state/group-state.ts';
 import { Prefetcher } from '../storage/prefetcher.ts';
 import { LookAhead } from './look-ahead.ts';
 import type { Proposals } from './proposals.ts';
-import type { ReplicaSeat } from './replication-protocol.ts';
+import type { LogSeat } from './replication-protocol.ts';
 
 /** A replica whose decided entries have waited for the disk for so long is lagging. */
 const LAG_MS_MAX = 500;
 
 export class Applier<T extends LogTypes> {
-  readonly #seat: ReplicaSeat;
+  readonly #seat: LogSeat;
   readonly #log: ReplicatedLog<T>;
   readonly #state: GroupState;
   readonly #proposals: Proposals;
@@ -36,14 +36,14 @@ export class Applier<T extends LogTypes> {
   /** Since this time, the entries before this position have waited for the disk. */
   #wait: { readonly sinceMs: number; readonly end: number } | undefined;
 
-  constructor(seat: ReplicaSeat, log: ReplicatedLog<T>, state: GroupState, proposals: Proposals, sink: ReplySink) {
+  constructor(seat: LogSeat, log: ReplicatedLog<T>, state: GroupState, proposals: Proposals, sink: ReplySink) {
     this.#seat = seat;
     this.#log = log;
     this.#state = state;
     this.#proposals = proposals;
     this.#sink = sink;
     this.#duration = seat.metrics.histogram('stage_duration_seconds', { stage: 'apply' });
-    this.#prefetcher = new Prefetcher(seat.stateStorage, () => seat.wake?.(), true);
+    this.#prefetcher = new Prefetcher(seat.stateStorage, seat.services.wake, true);
     this.#lookAhead = new LookAhead(seat.stateStorage, log, state);
   }
 

@@ -10,7 +10,7 @@ import type { LoggedCommand } from '../state/batch.ts';
 import { loggedBytes, loggedCount } from '../state/batch.ts';
 import type { GroupState } from '../state/group-state.ts';
 import { Prefetcher } from '../storage/prefetcher.ts';
-import type { ReplicaSeat } from './replication-protocol.ts';
+import type { LogSeat } from './replication-protocol.ts';
 
 interface Held {
   readonly ticket: number;
@@ -22,7 +22,7 @@ interface Held {
 }
 
 export class ColdWrites {
-  readonly #seat: ReplicaSeat;
+  readonly #seat: LogSeat;
   readonly #limits: Limits;
   readonly #state: GroupState;
   readonly #onWarm: (ticket: number, command: LoggedCommand) => void;
@@ -31,7 +31,7 @@ export class ColdWrites {
   #bytes = 0;
   #commands = 0;
 
-  constructor(seat: ReplicaSeat, state: GroupState, onWarm: (ticket: number, command: LoggedCommand) => void) {
+  constructor(seat: LogSeat, state: GroupState, onWarm: (ticket: number, command: LoggedCommand) => void) {
     this.#seat = seat;
     this.#limits = seat.settings.limits;
     this.#state = state;
@@ -55,7 +55,7 @@ export class ColdWrites {
     const queue = command.session || -ticket;
     const prefetcher = new Prefetcher(this.#seat.stateStorage, () => {
       this.#loaded.push(held);
-      this.#seat.wake?.();
+      this.#seat.services.wake();
     });
     const held: Held = { ticket, command, queue, prefetcher, isWarm: false };
     if (this.#queues.get(queue)?.push(held) === undefined) this.#queues.set(queue, [held]);

@@ -2,11 +2,12 @@
  * What a replicated log must say of itself to become a protocol of groups: its name, its codec, how it is created; and how
  * what it keeps on disk is written and found again.
  */
-import type { GroupId, NodeId, Reader, Writer as WriterType } from '@kvorum/common';
+import type { GroupId, GroupReply, NodeId, Reader, Writer as WriterType } from '@kvorum/common';
 import { decodeAll, DecodeError, Writer } from '@kvorum/common';
-import type { LogCodec, LogLimits, LogTypes, RecoveredLog, ReplicatedLog } from '@kvorum/consensus';
+import type { Effects, LogCodec, LogLimits, LogTypes, RecoveredLog, ReplicatedLog } from '@kvorum/consensus';
+import { notLeader, refusal } from '../replies.ts';
 import type { GroupState } from '../state/group-state.ts';
-import type { StoredLog } from '../storage/storage-ports.ts';
+import type { LogWrite, StoredLog } from '../storage/storage-ports.ts';
 import { CorruptRecord, UnknownFormat } from '../storage/storage-ports.ts';
 import { isTombstone } from '../storage/tombstone.ts';
 import type { ReplicaSeat } from './replication-protocol.ts';
@@ -35,6 +36,45 @@ export interface LogProtocol<T extends LogTypes> extends HardStateFormat<T['hard
     /** For a learner, a number that it never had before; undefined for a member that remembers everything. */
     readonly learnerRun: number | undefined;
   }): ReplicatedLog<T>;
+}
+
+/** Starts the seat's log from what is on disk. Throws CorruptRecord or UnknownFormat. */
+export function openLog<T extends LogTypes>(
+  protocol: LogProtocol<T>,
+  seat: ReplicaSeat,
+  state: GroupState,
+): ReplicatedLog<T> {
+  const { self, members, configuration = 0, settings, isLearner, incarnation } = seat;
+  const { messageEntryBytesMax, acceptsInFlightMax } = settings.limits;
+  const { stalledAcceptRoundsMax, quorumLostRoundsMax } = settings.timings;
+  return protocol.create({
+    self,
+    members,
+    established: configuration,
+    limits: { messageEntryBytesMax, acceptsInFlightMax, stalledAcceptRoundsMax, quorumLostRoundsMax },
+    recovered: recoverLog(protocol, seat, state),
+    learnerRun: isLearner ? incarnation : undefined,
+  });
+}
+
+export function logWriteOf<T extends LogTypes>(
+  protocol: LogProtocol<T>,
+  group: GroupId,
+  { hardState, compactedIndex, append }: NonNullable<Effects<T>['persist']>,
+): LogWrite {
+  const encoded = hardState === undefined ? undefined : writeHardState(protocol, hardState);
+  return { group, hardState: encoded, compactedIndex, append };
+}
+
+/** The reply to a proposal or a read that the log has refused. */
+export function refusalOfLog(
+  reason: 'not-leader' | 'no-quorum' | 'stopped',
+  { group, self }: ReplicaSeat,
+  leader: NodeId,
+): GroupReply {
+  if (reason === 'not-leader') return notLeader(group, leader === self ? 0 : leader);
+  if (reason === 'stopped') return refusal('unavailable', `the configuration of group ${group} has ended`);
+  return refusal('unavailable', `the leader of group ${group} cannot reach a quorum`);
 }
 
 export function encodeOpaque(write: (writer: WriterType) => void): Uint8Array {

@@ -1,116 +1,58 @@
 /**
  * A replica of a group whose protocol is a replicated log. Each step decodes the turn's inputs, proposes the queued writes, steps the
- * `ReplicatedLog`, applies the decided entries and serves reads. A leader with nothing to propose may tick (ticker.ts).
+ * `ReplicatedLog`, applies the decided entries and serves reads. A leader with nothing to propose may tick (tick-schedule.ts).
  * `ColdWrites`, `Proposals`, `Applier` and `ReadQueue` hold the requests meanwhile. Inputs that nobody waits for get no step of their own (deferral.ts).
  *
  * State: the inputs and effects of the current step, and an election or leadership transfer in progress. Invariant: each proposal is
  * answered once. It gets its result if this replica led without interruption until the proposal was decided, or transferred leadership
  * and still saw it decided. Otherwise it gets `outcome-unknown`.
  */
-import type {
-  Answer,
-  ExecuteRequest,
-  GroupLayout,
-  GroupReply,
-  GroupRequest,
-  Limits,
-  LogFields,
-  NodeId,
-  PageEntry,
-  Query,
-  Served,
-  Version,
-  Writer,
-} from '@kvorum/common';
-import { Arena, decodeAll, DecodeError, operationsIn, allOperationTypes } from '@kvorum/common';
-import type {
-  Ballot,
-  Configuration,
-  Effects,
-  Entry,
-  Input,
-  LogCodec,
-  LogEvent,
-  LogTypes,
-  ReplicatedLog,
-  Term,
-} from '@kvorum/consensus';
+import type { GroupLayout, GroupReply, GroupRequest, LogFields, NodeId, Served, Writer } from '@kvorum/common';
+import { Arena, decodeAll, DecodeError, operationsIn } from '@kvorum/common';
+import type { Effects, Input, LogCodec, LogEvent, LogTypes, ReplicatedLog, Term } from '@kvorum/consensus';
+import { extended } from '../extended.ts';
 import { mark } from '../marks.ts';
 import type { ReplySink } from '../replies.ts';
-import { notLeader, refusal } from '../replies.ts';
+import { refusal } from '../replies.ts';
 import type { LoggedCommand } from '../state/batch.ts';
-import type { Elapsed } from '../state/batch.ts';
-import { isBlank } from '../state/batch.ts';
-import { tablesOf } from '../state/coordination-machine.ts';
-import { GroupState, storedApplied } from '../state/group-state.ts';
-import { isRepeat } from '../state/growing-commands.ts';
-import type { LogTime } from '../state/state-machine.ts';
-import type { Tables } from '../state/tables.ts';
-import type { LogWrite, StateRecord } from '../storage/storage-ports.ts';
+import { GroupState } from '../state/group-state.ts';
+import { AppliedView } from './applied-view.ts';
 import { Applier } from './applier.ts';
 import { assign } from './assignment.ts';
 import { ColdWrites } from './cold-writes.ts';
 import { Deferral } from './deferral.ts';
-import { ExpiryPacer } from './expiry-pacer.ts';
 import { HeldMessages } from './held-messages.ts';
-import { LogClock } from './log-clock.ts';
 import type { LogProtocol } from './log-protocol.ts';
-import { encodeOpaque, recoverLog, writeHardState } from './log-protocol.ts';
+import { encodeOpaque, logWriteOf, openLog, refusalOfLog } from './log-protocol.ts';
 import { compactionIndex } from './log-retention.ts';
+import { logViewOf } from './log-view.ts';
+import { noServices } from './node-services.ts';
 import { PeerHeartbeats } from './peer-heartbeats.ts';
-import { canLoad, checkEntry } from './peer-input.ts';
-import { noTime, Proposals } from './proposals.ts';
+import { checkEntry } from './peer-input.ts';
+import { Proposals } from './proposals.ts';
 import { ReadQueue } from './read-queue.ts';
 import { RedundantRounds } from './redundant-rounds.ts';
-import type {
-  AppliedState,
-  LogPosition,
-  LogView,
-  Outcome,
-  Replica,
-  ReplicaEffects,
-  ReplicaEvent,
-  ReplicaInput,
-  ReplicaSeat,
-  Traits,
-  Urgency,
-} from './replication-protocol.ts';
-import type { Pace } from './ticker.ts';
-import { dueAfterMs, readHorizon, silenceMsMax, tickInMs } from './ticker.ts';
-import { TimeEstimate } from './time-estimate.ts';
-
-export const logTraits: Traits = {
-  operations: allOperationTypes,
-  order: 'log',
-  leader: 'one',
-  sessions: true,
-  levels: ['linearizable', 'bounded', 'sequential', 'causal', 'session', 'eventual'],
-};
+import type { LogPosition, LogSeat, LogView, Outcome, Replica, ReplicaEffects } from './replication-protocol.ts';
+import type { ReplicaEvent, ReplicaInput, ReplicaSeat, Urgency } from './replication-protocol.ts';
+import { TickSchedule } from './tick-schedule.ts';
 
 /** The usual reason for an unknown outcome. */
 const LEADER_CHANGED = 'the leader changed';
 
 const none: readonly never[] = [];
 
-export class LogReplica<T extends LogTypes> implements Replica, AppliedState, LogView {
-  /** @internal */
-  readonly expiryPacer = new ExpiryPacer({
-    appliedIndex: () => this.#state.applied.index,
-    logLength: () => this.#log.logLength,
-    needsPause: () => this.#seat.shouldPaceExpiry?.() === true,
-  });
-  /** @internal */
+export class LogReplica<T extends LogTypes> implements Replica {
+  readonly applied: AppliedView<T>;
+  readonly log: LogView;
   isPaused = false;
-  readonly #seat: ReplicaSeat;
-  readonly #limits: Limits;
+  readonly #seat: LogSeat;
   readonly #protocol: LogProtocol<T>;
   readonly #codec: LogCodec<T>;
   readonly #log: ReplicatedLog<T>;
   readonly #state: GroupState;
-  readonly #clock: LogClock;
+  readonly #time: TickSchedule<T>;
   readonly #deferral: Deferral<T>;
   readonly #rounds: RedundantRounds;
-  readonly #now = new TimeEstimate();
   readonly #proposals: Proposals;
   readonly #applier: Applier<T>;
   readonly #reads: ReadQueue;
@@ -119,58 +61,54 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
   /** Holds the payloads of the log's entries. */
   readonly #arena = new Arena({ inOrder: true });
   readonly #heartbeats: PeerHeartbeats<T>;
-  readonly #pace: Pace = {
-    isPaused: () => this.expiryPacer.isPaused,
-    intervalMs: () => this.#seat.expiryBudget?.intervalMs() ?? 0,
-  };
 
   #isLearner: boolean;
   /** While this replica is a candidate: the heartbeat rounds for which requests still wait for its election. Otherwise 0. */
   #electionRoundsLeft = 0;
   /** The target of a leadership transfer that began in this heartbeat round, or 0. */
   #successor: NodeId = 0;
+  /** The time of the next tick, as of the last step. */
+  #tickAtMs = Infinity;
 
   // Collected during a step.
   #inputs: Input<T>[] = [];
   readonly #outcomes: Outcome[] = [];
   readonly #events: ReplicaEvent[] = [];
 
-  constructor(protocol: LogProtocol<T>, seat: ReplicaSeat) {
-    const { group, self, members, settings, metrics, stateStorage, isLearner, incarnation } = seat;
+  constructor(protocol: LogProtocol<T>, given: ReplicaSeat) {
+    const seat = extended(given, { services: given.services ?? noServices });
+    const { changes } = seat.services;
+    const { group, settings, metrics, stateStorage } = seat;
     this.#seat = seat;
-    this.#limits = settings.limits;
     this.#proposals = new Proposals(settings.limits, metrics, this.#arena, (elapsedMs, commands) =>
-      this.#expiryLimitOf(elapsedMs, commands),
+      this.#time.expiryLimit(elapsedMs, commands),
     );
     this.#protocol = protocol;
     this.#codec = protocol.codec;
-    this.#state = new GroupState(group, stateStorage, seat.createMachine(group, stateStorage, seat.changes), seat);
-    const recovered = recoverLog(protocol, seat, this.#state);
-    const { messageEntryBytesMax, acceptsInFlightMax } = settings.limits;
-    const { stalledAcceptRoundsMax, quorumLostRoundsMax } = settings.timings;
-    const limits = { messageEntryBytesMax, acceptsInFlightMax, stalledAcceptRoundsMax, quorumLostRoundsMax };
-    this.#isLearner = isLearner;
-    const learnerRun = isLearner ? incarnation : undefined;
-    this.#log = protocol.create({ self, members, established: seat.configuration ?? 0, limits, recovered, learnerRun });
-    this.#clock = new LogClock(settings.timings, seat.clock.monotonicMs());
+    const machine = seat.createMachine(group, stateStorage, changes);
+    this.#state = new GroupState(group, stateStorage, machine, { settings, metrics, changes });
+    this.#isLearner = seat.isLearner;
+    this.#log = openLog(protocol, seat, this.#state);
+    this.#time = new TickSchedule(seat, this.#log, this.#state);
     this.#deferral = new Deferral(this.#log, this.#codec, () => this.#isAwaited);
     this.#heartbeats = new PeerHeartbeats(this.#codec);
     this.#rounds = new RedundantRounds(settings.timings, {
       isSteady: () => this.#isSteady,
-      isIdle: () => this.#isSteady && !this.#hasDeadlines && this.#log.isSettled === true,
+      isIdle: () => this.#isSteady && !this.#time.hasDeadlines && this.#log.isSettled === true,
       decidedIndex: () => this.#log.decidedIndex,
       hasSameVote: (from, body) => this.#heartbeats.hasSameVote(from, body),
     });
     const sink: ReplySink = { served: () => this.#served(), reply: (ticket, reply) => this.#reply(ticket, reply) };
     this.#applier = new Applier(seat, this.#log, this.#state, this.#proposals, sink);
-    this.#reads = new ReadQueue(seat, this.#state, sink, this.#now);
+    this.#reads = new ReadQueue(seat, this.#state, sink, this.#time.estimate);
     this.#coldWrites = new ColdWrites(seat, this.#state, (ticket, command) => this.#queueWrite(ticket, command));
+    const parts = { state: this.#state, log: this.#log, codec: this.#codec, time: this.#time };
+    this.applied = new AppliedView(seat, { ...parts, applier: this.#applier, coldWrites: this.#coldWrites });
+    this.log = logViewOf(this.#log);
     // The node may have crashed after installing a snapshot and before the log recorded it.
     if (this.#state.installedProof !== undefined) mark('installed-record-at-start');
     this.#reportInstalledSnapshot();
   }
-
-  // ---- Replica ----
 
   get serves(): boolean {
     return this.#log.leading && this.#successor === 0;
@@ -216,16 +154,14 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
   }
 
   position(answers: ReadonlyMap<NodeId, Uint8Array>): LogPosition | undefined {
-    const leaderIndex = this.#leaderIndex(answers);
-    return leaderIndex === undefined ? undefined : { leaderIndex, appliedIndex: this.#state.applied.index };
-  }
-
-  #leaderIndex(answers: ReadonlyMap<NodeId, Uint8Array>): number | undefined {
     if (!this.healthy) return undefined;
-    if (this.#log.leading || this.#protocol.leaderIndexIn === undefined) return this.#log.decidedIndex;
-    const body = answers.get(this.leader);
-    const heartbeat = body && this.#heartbeats.peek(body);
-    return heartbeat === undefined ? undefined : this.#protocol.leaderIndexIn(heartbeat, this.#log);
+    let leaderIndex: number | undefined = this.#log.decidedIndex;
+    if (!this.#log.leading && this.#protocol.leaderIndexIn !== undefined) {
+      const body = answers.get(this.leader);
+      const heartbeat = body && this.#heartbeats.peek(body);
+      leaderIndex = heartbeat === undefined ? undefined : this.#protocol.leaderIndexIn(heartbeat, this.#log);
+    }
+    return leaderIndex === undefined ? undefined : { leaderIndex, appliedIndex: this.#state.applied.index };
   }
 
   describe(): LogFields {
@@ -237,173 +173,18 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
       appliedIndex: this.#state.applied.index,
       logLength: this.#log.logLength,
       compactedIndex: this.#log.compactedIndex,
-      revision: this.revision,
+      revision: this.applied.revision,
       sessions: this.#state.sessions.size,
       pendingBytes: this.#proposals.pendingBytes,
-      ...this.#state.machine.describe?.(),
-      ...this.#describeTransactions(),
+      ...this.applied.describe(),
       ...(this.#isLearner && { learner: true }),
     };
-  }
-
-  #describeTransactions(): LogFields {
-    if (this.tables === undefined) return {};
-    const { intents, decisions } = this.tables;
-    const [oldest] = intents.all;
-    return {
-      ...(oldest && {
-        intents: intents.size,
-        oldestIntentAgeMs: Math.max(0, this.#now.logMsAt(this.#seat.clock.monotonicMs()) - oldest.logMs),
-        oldestIntentHome: oldest.home,
-      }),
-      ...(decisions.size > 0 && { commitRecords: decisions.size }),
-    };
-  }
-
-  get applied(): AppliedState {
-    return this;
-  }
-
-  get log(): LogView {
-    return this;
-  }
-
-  // ---- LogView, for checkers ----
-
-  get decidedIndex(): number {
-    return this.#log.decidedIndex;
-  }
-
-  get compactedIndex(): number {
-    return this.#log.compactedIndex;
-  }
-
-  get logLength(): number {
-    return this.#log.logLength;
-  }
-
-  get configuration(): Configuration | undefined {
-    return this.#log.reconfiguration?.configuration;
-  }
-
-  get isConfigurationDurable(): boolean {
-    return this.#log.applicableIndex >= (this.configuration?.startIndex ?? 0);
-  }
-
-  get acceptedBallot(): Ballot | undefined {
-    return this.#log.reconfiguration?.acceptedBallot;
-  }
-
-  entries(from: number, to: number): ReturnType<LogView['entries']> {
-    return this.#log.entries(from, to);
-  }
-
-  // ---- AppliedState, for flushes and snapshots ----
-
-  get isBehind(): boolean {
-    return this.#applier.isBehind;
-  }
-
-  /** @internal */
-  get hasOverdue(): boolean {
-    return (this.#state.machine.dueInMs?.(this.#state.applied) ?? Infinity) <= 0;
-  }
-
-  get hasUnflushed(): boolean {
-    return this.#state.hasUnflushed;
-  }
-
-  get unflushedBytes(): number {
-    return this.hasUnflushed ? this.#state.machine.unflushedBytes : 0;
-  }
-
-  storedIndex(): number {
-    return storedApplied(this.#seat.group, this.#seat.stateStorage).index;
-  }
-
-  /** @internal */
-  get durableIndex(): number {
-    return this.#state.durableIndex;
-  }
-
-  startFlush(): ReturnType<AppliedState['startFlush']> {
-    return this.#state.startFlush();
-  }
-
-  get isBeingReplaced(): boolean {
-    return this.#state.isBeingReplaced;
-  }
-
-  get isStoredOutdated(): boolean {
-    return this.#state.durableIndex < (this.configuration?.startIndex ?? 0);
-  }
-
-  snapshotProof(): Uint8Array {
-    return encodeOpaque((writer) => this.#codec.writeProof(writer, this.#log.snapshotProof()));
-  }
-
-  checkSnapshotRecord(record: StateRecord): void {
-    this.#state.checkSnapshotRecord(record);
-  }
-
-  entryOf(record: StateRecord): PageEntry & { readonly deadlineMs?: number } {
-    return this.#state.machine.entryOf(record);
-  }
-
-  get revision(): Version {
-    return this.#state.applied.revision;
-  }
-
-  /** @internal */
-  get index(): number {
-    return this.#state.applied.index;
-  }
-
-  get logMs(): number {
-    return this.#now.logMs;
-  }
-
-  query(query: Query): Answer {
-    return this.#state.query(query, this.#now);
-  }
-
-  /** @internal */
-  get tables(): Tables | undefined {
-    return tablesOf(this.#state.machine);
-  }
-
-  isRepeat(request: ExecuteRequest): boolean {
-    const { compactedIndex, logLength } = this.#log;
-    const from = Math.min(Math.max(this.#state.applied.index, compactedIndex), logLength);
-    return isRepeat(request, this.#state, this.#log.entries(from, logLength), this.#coldWrites.held);
-  }
-
-  canInstall(index: number, proof: Uint8Array, records: readonly StateRecord[]): boolean {
-    return this.#isPlausible(proof, index) && canLoad(this.#seat, index, records);
-  }
-
-  beginReplacement(index: number, proof: Uint8Array): boolean {
-    if (this.#log.decidedIndex >= index || !this.#isPlausible(proof)) return false;
-    this.#state.beginReplacement();
-    return true;
-  }
-
-  #isPlausible(proof: Uint8Array, index?: number): boolean {
-    try {
-      return this.#log.isPlausible(
-        decodeAll(proof, (reader) => this.#codec.readProof(reader)),
-        index,
-      );
-    } catch (error) {
-      if (error instanceof DecodeError) return false;
-      throw error;
-    }
   }
 
   // ---- One step ----
 
   step(inputs: readonly ReplicaInput[], nowMs: number, share = 1): ReplicaEffects {
-    this.#clock.onTurn(nowMs);
+    this.#time.clock.onTurn(nowMs);
     this.#coldWrites.resume();
     if (!this.#heldMessages.isEmpty && !this.#isLagging(nowMs))
       for (const { from, body } of this.#heldMessages.takeAll()) this.#onMessage(from, body);
@@ -411,14 +192,14 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
     if (!this.#isParking) this.#propose(nowMs);
     const effects = this.#log.step(this.#inputs);
     this.#inputs = [];
-    this.#accountTime(effects, nowMs);
+    this.#time.onEffects(effects, nowMs);
     this.#onProposalOutcomes(effects);
     for (const event of effects.events) this.#onEvent(event);
     this.#onReadOutcomes(effects);
     const canApplyLater = !this.#isApplying && this.#deferral.canApplyLater(inputs, this.#state.applied.index);
     if (!canApplyLater) this.#apply(nowMs, share);
-    this.#clock.onTurnEnd(this.#log.hasQuorum || this.#followsServingLeader(nowMs));
-    this.#now.update(this.#state.applied, nowMs);
+    const { leader } = this;
+    this.#time.onStepEnd(leader !== 0 && leader !== this.#seat.self, nowMs);
     this.#reads.serve();
     if (this.#state.installedProof !== undefined && this.#log.applicableIndex >= this.#state.applied.index) {
       this.#state.noteInstalled();
@@ -436,8 +217,8 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
 
   /** Whether reads or flushes cannot keep up. The margin lets a follower with a sound disk take whatever its leader admits. */
   #isLagging(nowMs: number): boolean {
-    const { unflushedBytesMax, flushBytesPerNode } = this.#limits;
-    return this.#applier.isLagging(nowMs) || this.unflushedBytes > unflushedBytesMax + flushBytesPerNode;
+    const { unflushedBytesMax, flushBytesPerNode } = this.#seat.settings.limits;
+    return this.#applier.isLagging(nowMs) || this.applied.unflushedBytes > unflushedBytesMax + flushBytesPerNode;
   }
 
   #holdsBack(input: ReplicaInput, nowMs: number): boolean {
@@ -447,14 +228,14 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
   }
 
   #apply(nowMs: number, share: number): void {
-    const { group, workBudget } = this.#seat;
+    const { group, services } = this.#seat;
     const { applied, totalWorkBytes } = this.#state;
     const mayWait = !this.#proposals.isAwaited && !this.#reads.isWaiting && !this.#isApplying;
-    if (mayWait && workBudget?.postpones(group, this.#log.applicableIndex - applied.index) === true) return;
+    if (mayWait && services.workBudget.postpones(group, this.#log.applicableIndex - applied.index)) return;
     if (!this.#applier.apply(nowMs, share)) return;
     this.#events.push({ type: 'applied' });
     const workBytes = this.#state.totalWorkBytes - totalWorkBytes;
-    if (workBytes > 0) workBudget?.charge(workBytes, workBytes * this.#applier.msPerByte);
+    if (workBytes > 0) services.workBudget.charge(workBytes, workBytes * this.#applier.msPerByte);
   }
 
   urgencyOf(input: ReplicaInput): Urgency {
@@ -470,27 +251,24 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
     return !this.#isCandidate && this.#successor === 0 && !countsRounds && this.#log.isSteady === true;
   }
 
-  /** Then steps keep the account of outages by which leases are extended, and the estimate of log time. */
-  get #hasDeadlines(): boolean {
-    return silenceMsMax(this.#state.machine, this.#state.applied) > 0;
-  }
-
   /** Whether a reader, a watch, a deadline or a proposal from before a leadership transfer waits for this follower to apply entries. */
   get #isAwaited(): boolean {
     const isRead = this.#reads.hasLocalReaders || this.#reads.isWaiting;
-    return isRead || this.#proposals.pendingBytes > 0 || (this.#seat.isObserved?.() ?? true) || this.#hasDeadlines;
+    return isRead || this.#proposals.pendingBytes > 0 || this.#seat.services.isObserved() || this.#time.hasDeadlines;
   }
 
   /** Hands the queued reads and writes to the log. */
   #propose(nowMs: number): void {
     if (this.#reads.hasQueued)
-      this.#inputs.push({ type: 'read', ticket: this.#reads.closeBatch(this.#readHorizon(nowMs)) });
-    // A replica that becomes leader in this step may adopt entries that have told the same time already.
-    const passed = this.#log.leading ? this.#clock.peek(nowMs) : noTime;
+      this.#inputs.push({
+        type: 'read',
+        ticket: this.#reads.closeBatch(this.#time.readHorizon(this.#proposals, nowMs)),
+      });
     const hasQueued = this.#hasProposals;
-    if (!hasQueued && this.#tickInMs(nowMs) > 0) return;
-    const tombstoneLimit = this.#tombstoneLimit(passed, nowMs);
-    const stamp = this.#seat.stamp?.();
+    if (!hasQueued && (nowMs < this.#tickAtMs || this.#tickInMs(nowMs) > 0)) return;
+    const passed = this.#time.passed(nowMs);
+    const tombstoneLimit = this.#time.tombstoneLimit(this.#proposals, passed, nowMs);
+    const stamp = this.#seat.services.stamp();
     const proposals = hasQueued
       ? this.#proposals.propose(passed, nowMs, this.#state.applied.revision, tombstoneLimit, stamp)
       : [this.#proposals.tick(passed, nowMs, tombstoneLimit, stamp)];
@@ -499,57 +277,16 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
     }
   }
 
-  /** Undefined unless a deadline may lie between the applied time and the horizon. */
-  #readHorizon(nowMs: number): LogTime | undefined {
-    const { tables } = this;
-    if (tables === undefined || tables.keys.timers.size + tables.leases.size === 0) return undefined;
-    const horizon = readHorizon(this.#state.applied, this.#proposals.pendingTime(this.#clock.peek(nowMs)));
-    return tables.overdue.mayExistAt(horizon) ? horizon : undefined;
-  }
-
   get #hasProposals(): boolean {
     return this.#proposals.hasQueued && !this.isPaused;
   }
 
-  #tombstoneLimit(passed: Elapsed, nowMs: number): number | undefined {
-    if (this.expiryPacer.bytesMax === undefined) return undefined;
-    const { machine, applied } = this.#state;
-    const hasUse = dueAfterMs(machine, applied, passed) <= 0 || this.#proposals.hasQueuedRevocation;
-    return this.expiryPacer.take(hasUse, nowMs);
-  }
-
-  #expiryLimitOf(elapsedMs: number, commands: readonly LoggedCommand[]): number | undefined {
-    const { machine, applied } = this.#state;
-    return this.#seat.expiryBudget?.limitOf(machine.dueInMs?.(applied) ?? Infinity, elapsedMs, commands);
-  }
-
   /** Only a leader that has applied its whole log knows what is due. That also keeps a second tick from following an undecided one. */
   #tickInMs(nowMs: number): number {
-    const { machine, applied, isBeingReplaced } = this.#state;
+    const { applied, isBeingReplaced } = this.#state;
     const mayTick = this.serves && this.#log.hasQuorum && !this.#isParking && !isBeingReplaced;
     if (!mayTick || this.isPaused || applied.index < this.#log.logLength) return Infinity;
-    if (this.#reads.needsTick || (this.#clock.isUnshared && this.#hasDeadlines)) return 0;
-    const passed = this.#clock.peek(nowMs);
-    const stamp = this.#seat.stamp?.();
-    const historyMs = stamp && this.tables?.history.tickInMs(applied.logMs, passed.elapsedMs, stamp);
-    return Math.min(tickInMs(machine, applied, passed, this.#pace), historyMs ?? Infinity);
-  }
-
-  /** Restarts the clock if the log got an entry that tells the time. A refused proposal leaves its time to the next one. */
-  #accountTime({ proposals, persist }: Effects<T>, nowMs: number): void {
-    if (proposals.some((outcome) => 'index' in outcome)) this.#clock.take(nowMs);
-    else if (persist?.append?.entries.some((entry) => this.#tellsTime(entry)) === true) this.#clock.onReceived(nowMs);
-  }
-
-  /** Neither a stop-sign does, nor the blank entry with which the leaders of some protocols begin their term. */
-  #tellsTime({ kind, payload }: Entry): boolean {
-    return kind === 'command' && !(this.#log.leading && isBlank(payload));
-  }
-
-  #followsServingLeader(nowMs: number): boolean {
-    const { machine, applied, isBeingReplaced } = this.#state;
-    if (this.leader === 0 || this.leader === this.#seat.self || isBeingReplaced) return false;
-    return this.#clock.peek(nowMs).elapsedMs < silenceMsMax(machine, applied);
+    return this.#reads.needsTick ? 0 : this.#time.tickInMs(nowMs);
   }
 
   #onEvent(event: LogEvent): void {
@@ -577,7 +314,7 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
         this.#coldWrites.releaseAll();
         return;
       case 'reconfigured':
-        this.#clock.isUnshared = true;
+        this.#time.clock.isUnshared = true;
         this.#electionRoundsLeft = 0;
         this.#successor = 0;
         this.#abortPending(LEADER_CHANGED);
@@ -632,7 +369,7 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
         return;
       case 'snapshot-installed':
         this.#state.reload();
-        this.#clock.onReceived(this.#seat.clock.monotonicMs());
+        this.#time.clock.onReceived(this.#seat.clock.monotonicMs());
         this.#reportInstalledSnapshot();
         return;
     }
@@ -677,7 +414,7 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
   }
 
   #queueWrite(ticket: number, command: LoggedCommand): void {
-    const isFlushKeepingUp = this.#state.machine.unflushedBytes <= this.#limits.unflushedBytesMax;
+    const isFlushKeepingUp = this.#state.machine.unflushedBytes <= this.#seat.settings.limits.unflushedBytesMax;
     if (isFlushKeepingUp && this.#proposals.take(ticket, command)) return;
     this.#refuseAsBusy(ticket, isFlushKeepingUp ? 'undecided commands' : 'unflushed changes');
   }
@@ -698,7 +435,7 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
   /** Compacts the log after a flush of the applied state. */
   #compact(retainFrom: number, dropsStart: boolean): void {
     const { durableIndex } = this.#state;
-    let index = compactionIndex(this.#log, durableIndex, retainFrom, this.#limits);
+    let index = compactionIndex(this.#log, durableIndex, retainFrom, this.#seat.settings.limits);
     if (dropsStart && this.#log.compactedIndex === 0 && Math.min(durableIndex, retainFrom) > 0) index ??= 1;
     if (index === undefined) return;
     if (this.#log.compactedIndex <= retainFrom && retainFrom < index) this.#events.push({ type: 'retention-exceeded' });
@@ -708,14 +445,15 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
   #onProposalOutcomes(effects: Effects<T>): void {
     for (const outcome of effects.proposals) {
       if ('index' in outcome) this.#proposals.ordered(outcome.ticket, outcome.index);
-      else this.#replyAll(this.#proposals.refused(outcome.ticket), this.#refusalFor(outcome.refusal));
+      else
+        this.#replyAll(this.#proposals.refused(outcome.ticket), refusalOfLog(outcome.refusal, this.#seat, this.leader));
     }
   }
 
   #onReadOutcomes(effects: Effects<T>): void {
     for (const outcome of effects.reads) {
       if ('index' in outcome) this.#reads.confirm(outcome.ticket, outcome.index);
-      else this.#reads.refuse(outcome.ticket, this.#refusalFor(outcome.refusal));
+      else this.#reads.refuse(outcome.ticket, refusalOfLog(outcome.refusal, this.#seat, this.leader));
     }
   }
 
@@ -730,18 +468,6 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
 
   #served(): Served {
     return { node: this.#seat.self, ballot: this.#log.term.number, revision: this.#state.applied.revision };
-  }
-
-  #refusalFor(reason: 'not-leader' | 'no-quorum' | 'stopped'): GroupReply {
-    const { group, self } = this.#seat;
-    switch (reason) {
-      case 'not-leader':
-        return notLeader(group, this.leader === self ? 0 : this.leader);
-      case 'no-quorum':
-        return refusal('unavailable', `the leader of group ${group} cannot reach a quorum`);
-      case 'stopped':
-        return refusal('unavailable', `the configuration of group ${group} has ended`);
-    }
   }
 
   #reply(ticket: number, reply: GroupReply): void {
@@ -760,17 +486,16 @@ export class LogReplica<T extends LogTypes> implements Replica, AppliedState, Lo
     const isAtSeal = this.#log.reconfiguration?.onApplied(this.#state.applied.index) === true;
     const canRelease = !this.#heldMessages.isEmpty && !this.#isLagging(nowMs);
     const again = canPropose || canRelease || isAtSeal || this.#applier.isBehind || this.#reads.isBehind;
-    const persist = effects.persist && { write: this.#logWrite(effects.persist), receipt: effects.persist.receipt };
+    const persist = effects.persist && {
+      write: logWriteOf(this.#protocol, this.#seat.group, effects.persist),
+      receipt: effects.persist.receipt,
+    };
     const { send, sendAfterPersist } = effects;
-    return { persist, send, sendAfterPersist, outcomes, events, again, wakeAtMs: nowMs + this.#tickInMs(nowMs) };
+    this.#tickAtMs = nowMs + this.#tickInMs(nowMs);
+    return { persist, send, sendAfterPersist, outcomes, events, again, wakeAtMs: this.#tickAtMs };
   }
 
   writeMessage(writer: Writer, message: unknown): void {
     this.#codec.writeMessage(writer, message);
-  }
-
-  #logWrite({ hardState, compactedIndex, append }: NonNullable<Effects<T>['persist']>): LogWrite {
-    const encoded = hardState === undefined ? undefined : writeHardState(this.#protocol, hardState);
-    return { group: this.#seat.group, hardState: encoded, compactedIndex, append };
   }
 }

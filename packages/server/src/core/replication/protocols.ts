@@ -2,14 +2,22 @@
  * Sequence Paxos as a `ReplicationProtocol`: the production protocol. The alternatives are wired in lab/protocols.ts.
  */
 import type { GroupId } from '@kvorum/common';
-import { METADATA_PROTOCOL } from '@kvorum/common';
+import { allOperationTypes, METADATA_PROTOCOL } from '@kvorum/common';
 import type { ChainTypes, LogTypes } from '@kvorum/consensus';
 import { chainCodec, ConfigurationChain, sameBallot, ZERO_BALLOT } from '@kvorum/consensus';
 import type { StoredLog } from '../storage/storage-ports.ts';
 import type { LogProtocol } from './log-protocol.ts';
 import { readHardState } from './log-protocol.ts';
-import { LogReplica, logTraits } from './log-replica.ts';
-import type { ReplicationProtocol } from './replication-protocol.ts';
+import { LogReplica } from './log-replica.ts';
+import type { ReplicationProtocol, Traits } from './replication-protocol.ts';
+
+const logTraits: Traits = {
+  operations: allOperationTypes,
+  order: 'log',
+  leader: 'one',
+  sessions: true,
+  levels: ['linearizable', 'bounded', 'sequential', 'causal', 'session', 'eventual'],
+};
 
 /** Adapts a replicated log by putting the state machine and sessions on top of it. */
 export function logProtocol<T extends LogTypes>(protocol: LogProtocol<T>): ReplicationProtocol {

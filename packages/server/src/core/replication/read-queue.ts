@@ -33,7 +33,7 @@ import { conflictOfRead } from '../state/commands/conflicts.ts';
 import type { LogTime, QueryTime } from '../state/state-machine.ts';
 import { COLD, isWarm } from '../storage/cold-read.ts';
 import { Prefetcher } from '../storage/prefetcher.ts';
-import type { ReplicaSeat } from './replication-protocol.ts';
+import type { LogSeat } from './replication-protocol.ts';
 
 interface Read {
   readonly ticket: number;
@@ -78,7 +78,7 @@ const READ_BYTES_MIN: Partial<Record<Query['type'], number>> = {
 };
 
 export class ReadQueue {
-  readonly #seat: ReplicaSeat;
+  readonly #seat: LogSeat;
   readonly #limits: Limits;
   readonly #state: GroupState;
   readonly #sink: ReplySink;
@@ -102,7 +102,7 @@ export class ReadQueue {
   #bytesThisTurn = 0;
   #isBehind = false;
 
-  constructor(seat: ReplicaSeat, state: GroupState, sink: ReplySink, now: LogTime) {
+  constructor(seat: LogSeat, state: GroupState, sink: ReplySink, now: LogTime) {
     this.#seat = seat;
     this.#limits = seat.settings.limits;
     this.#state = state;
@@ -114,7 +114,7 @@ export class ReadQueue {
   #newPrefetcher(): Prefetcher {
     return new Prefetcher(this.#seat.stateStorage, () => {
       this.#hasLoaded = true;
-      this.#seat.wake?.();
+      this.#seat.services.wake();
     });
   }
 
@@ -278,7 +278,7 @@ export class ReadQueue {
   /** Returns false if the read must wait for the next turn. */
   #serveRead(read: Read, served: Served, prefetcher = this.#prefetcher): boolean {
     const request = this.#seat.awaited(read.ticket);
-    const budget = this.#seat.budgetOf?.(read.ticket);
+    const budget = this.#seat.services.budgetOf(read.ticket);
     if (request === undefined) this.#finish(read);
     else if (!('query' in request)) {
       if (this.#isEarly(read)) return this.#awaitTick(read);

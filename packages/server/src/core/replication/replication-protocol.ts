@@ -26,15 +26,11 @@ import type {
 } from '@kvorum/common';
 import { METADATA_GROUP, METADATA_PROTOCOL, operationTypes } from '@kvorum/common';
 import type { Ballot, Configuration, Entry, Term } from '@kvorum/consensus';
-import type { ReadBudget } from '../read-budget.ts';
 import type { StateMachineFactory } from '../state/state-machine.ts';
 import type { Tables } from '../state/tables.ts';
 import type { Flush } from '../storage/record-span.ts';
 import type { AppliedStateStorage, LogWrite, ReplicatedLogStorage, StateRecord } from '../storage/storage-ports.ts';
-import type { Stamp } from '../state/batch.ts';
-import type { ChangeSink } from '../state/change-sink.ts';
-import type { ExpiryBudget } from './expiry-budget.ts';
-import type { WorkBudget } from './work-budget.ts';
+import type { NodeServices } from './node-services.ts';
 
 /**
  * What a read promises about how fresh it is. `bounded`: it sees what was acknowledged so long before; `sequential`: all operations
@@ -116,8 +112,6 @@ export function unknownProtocol(layout: Layout, node: NodeId, known: ProtocolTab
 
 /** What a replica is given: its place in the group and the storage it starts from. It writes through its effects only. */
 export interface ReplicaSeat {
-  /** Whether something on this node follows the applied state, so that a follower must apply entries at once. Default: true. @internal */
-  readonly isObserved?: () => boolean;
   readonly group: GroupId;
   readonly self: NodeId;
   /** In order of preference as leader. This node is among them, unless it is a newcomer to the group. */
@@ -133,24 +127,15 @@ export interface ReplicaSeat {
   readonly logStorage: Pick<ReplicatedLogStorage, 'readLog' | 'readRecords'>;
   readonly stateStorage: AppliedStateStorage;
   readonly createMachine: StateMachineFactory;
-  /** Takes the changes of the applied state. Default: `unwatched`. @internal */
-  readonly changes?: ChangeSink | undefined;
   readonly clock: Pick<Clock, 'monotonicMs'>;
-  /** Asks for a step without an input, because data has been loaded. @internal */
-  readonly wake?: () => void;
   /** The request of the ticket; undefined when nobody waits for its outcome any more. */
   awaited(ticket: number): GroupRequest | undefined;
-  /** The budget that the reply to a read is charged to; undefined if there is none. @internal */
-  budgetOf?(ticket: number): ReadBudget | undefined;
-  /** Whether the tombstones of a mass expiry would use up a disk reserve. @internal */
-  readonly shouldPaceExpiry?: () => boolean;
-  /** What an entry that is proposed now tells the history. Without a stamp, the group keeps none. @internal */
-  readonly stamp?: () => Stamp | undefined;
-  /** Limits what the entries of this replica expire. Default: they have no limit of their own. @internal */
-  readonly expiryBudget?: Pick<ExpiryBudget, 'limitOf' | 'intervalMs'>;
-  /** Spreads costly entries of the node's groups over turns. Default: nothing is postponed. @internal */
-  readonly workBudget?: Pick<WorkBudget, 'postpones' | 'charge'>;
+  /** Default: `noServices`. @internal */
+  readonly services?: NodeServices;
 }
+
+/** The seat as the parts of a log replica get it. @internal */
+export type LogSeat = ReplicaSeat & { readonly services: NodeServices };
 
 export type ReplicaInput =
   /** Serve this. `ticket` comes back with the outcome, in this step or a later one. */

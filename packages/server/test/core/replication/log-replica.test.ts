@@ -18,6 +18,7 @@ import type { LogProtocol } from '../../../src/core/replication/log-protocol.ts'
 import type { ReadBudget } from '../../../src/core/read-budget.ts';
 import { OVER_BUDGET } from '../../../src/core/read-budget.ts';
 import { LogReplica } from '../../../src/core/replication/log-replica.ts';
+import { noServices } from '../../../src/core/replication/node-services.ts';
 import type { ApplyContext } from '../../../src/core/state/state-machine.ts';
 import { ColdStorage } from '../cold-storage.ts';
 import { add, b, put, seatOf, text } from '../values.ts';
@@ -136,8 +137,7 @@ class Rig {
         metrics,
         clock,
         awaited,
-        budgetOf,
-        wake: () => (this.wakes += 1),
+        services: { ...noServices, budgetOf, wake: () => (this.wakes += 1) },
       }),
     );
     return this.replica;
@@ -198,7 +198,7 @@ describe('writes', () => {
       { type: 'session', session: 3, served: { node: 1, ballot: 5, revision: 3 } },
     ]);
     expect(events).toEqual([{ type: 'applied' }]);
-    expect(rig.replica.query({ type: 'get', key: b('k') })).toMatchObject({ found: { value: b('b') } });
+    expect(rig.replica.applied.query({ type: 'get', key: b('k') })).toMatchObject({ found: { value: b('b') } });
   });
 
   it('are timed while they are applied', () => {
@@ -260,7 +260,7 @@ describe('writes', () => {
 
   it('are not applied while a snapshot replaces the stored state', () => {
     const rig = new Rig().lead();
-    expect(rig.replica.beginReplacement(5, new Writer().text('proof').finish())).toBe(true);
+    expect(rig.replica.applied.beginReplacement(5, new Writer().text('proof').finish())).toBe(true);
     rig.decide();
     rig.step(rig.put('a'));
     expect(rig.replica.describe()).toMatchObject({ decidedIndex: 1, appliedIndex: 0 });
@@ -360,7 +360,7 @@ describe('writes', () => {
     Object.assign(rig.log, { decidedIndex: 3, applicableIndex: 3 });
     const steps = [0, 1, 2, 3].map(() => {
       const { again } = rig.step();
-      return { again, isBehind: rig.replica.isBehind, applied: rig.replica.describe()['appliedIndex'] };
+      return { again, isBehind: rig.replica.applied.isBehind, applied: rig.replica.describe()['appliedIndex'] };
     });
     expect(steps).toEqual([
       { again: true, isBehind: true, applied: 1 },
@@ -387,20 +387,20 @@ describe('writes', () => {
     rig.decide();
     rig.step(rig.put('a'));
     expect(replies(rig.step(rig.put('b')))).toEqual([[2, 'busy']]);
-    rig.replica.startFlush()?.flushed();
+    rig.replica.applied.startFlush()?.flushed();
     rig.decide();
     expect(replies(rig.step(rig.put('c')))).toEqual([[3, 'results']]);
   });
 
   it('count as what can be flushed: not while a fetched state takes the place of what would be written', () => {
     const rig = new Rig({ unflushedBytesMax: 1 }).lead();
-    expect(rig.replica.unflushedBytes).toBe(0);
+    expect(rig.replica.applied.unflushedBytes).toBe(0);
     rig.decide();
     rig.step(rig.put('a'));
-    expect(rig.replica.unflushedBytes).toBeGreaterThan(0);
-    expect(rig.replica.beginReplacement(9, rig.replica.snapshotProof())).toBe(true);
-    expect([rig.replica.startFlush(), rig.replica.unflushedBytes]).toEqual([undefined, 0]);
-    expect(rig.replica.isBeingReplaced).toBe(true);
+    expect(rig.replica.applied.unflushedBytes).toBeGreaterThan(0);
+    expect(rig.replica.applied.beginReplacement(9, rig.replica.applied.snapshotProof())).toBe(true);
+    expect([rig.replica.applied.startFlush(), rig.replica.applied.unflushedBytes]).toEqual([undefined, 0]);
+    expect(rig.replica.applied.isBeingReplaced).toBe(true);
   });
 });
 
@@ -598,7 +598,7 @@ describe('what is on disk', () => {
     const rig = new Rig().lead();
     rig.decide();
     rig.step(rig.put('a'));
-    const flush = rig.replica.startFlush();
+    const flush = rig.replica.applied.startFlush();
     rig.stateStorage.write(1, flush?.records ?? []);
     expect(() => rig.open()).toThrow('the state of group 1 has 1 entries applied, but its log holds 0 to 0');
   });
@@ -617,7 +617,7 @@ describe('a flush', () => {
       return rig.log.steps.at(-1);
     };
     expect(compactedTo(Infinity)).toEqual([]);
-    rig.replica.startFlush()?.flushed();
+    rig.replica.applied.startFlush()?.flushed();
     expect(compactedTo(Infinity)).toEqual([{ type: 'compact', index: 8 }]);
     expect(compactedTo(6)).toEqual([{ type: 'compact', index: 4 }]);
     expect(compactedTo(3)).toEqual([]);
@@ -640,10 +640,10 @@ it('shows what the log says, to the node and to checks from outside', () => {
   rig.step(rig.put('a'));
   const { replica } = rig;
   expect([replica.serves, replica.leader, replica.healthy, replica.term.number]).toEqual([true, 1, true, 5]);
-  expect([replica.decidedIndex, replica.logLength, replica.compactedIndex]).toEqual([1, 1, 0]);
+  expect([replica.log.decidedIndex, replica.log.logLength, replica.log.compactedIndex]).toEqual([1, 1, 0]);
   expect(replica.describe()).toMatchObject({ leader: 1, ballot: 5, leading: true, appliedIndex: 1, sessions: 0 });
   expect(text(replica.heartbeat()?.subarray(1) ?? new Uint8Array())).toBe('beat');
-  expect(text(replica.snapshotProof().subarray(1))).toBe('proof');
+  expect(text(replica.applied.snapshotProof().subarray(1))).toBe('proof');
   rig.log.seesLeader = false;
   expect([replica.leader, replica.healthy]).toEqual([0, false]);
   // It led, and does not any more.
@@ -791,7 +791,7 @@ describe('a read that needs no leader', () => {
 
   it('sees nothing while another state takes the place of this one', () => {
     const rig = new Rig();
-    expect(rig.replica.beginReplacement(5, Uint8Array.of(1, 0x78))).toBe(true);
+    expect(rig.replica.applied.beginReplacement(5, Uint8Array.of(1, 0x78))).toBe(true);
     expect(replies(rig.step(local(rig)))).toEqual([]);
   });
 
@@ -855,7 +855,7 @@ describe('on a slow disk', () => {
     const rig = coldRig({ pendingCommandsPerGroupMax: 2 }).lead();
     const writes = [1, 2, 3].map((session) => execute(session, add('a', 1n)));
     expect(replies(rig.step(...writes.map((write) => rig.request(write))))).toEqual([[3, 'busy']]);
-    expect(writes.map((write) => rig.replica.isRepeat(write))).toEqual([true, true, false]);
+    expect(writes.map((write) => rig.replica.applied.isRepeat(write))).toEqual([true, true, false]);
   });
 
   it('a replica that does not lead holds no write', () => {
@@ -873,10 +873,10 @@ describe('on a slow disk', () => {
     expect([rig.step().again, rig.stateStorage.loading]).toEqual([false, ['a', 'b', 'c']]);
     rig.stateStorage.load('b', 'c');
     rig.step();
-    expect([rig.replica.index, rig.wakes]).toEqual([0, 0]);
+    expect([rig.replica.applied.index, rig.wakes]).toEqual([0, 0]);
     rig.stateStorage.load('a');
     rig.step();
-    expect([rig.replica.index, rig.wakes, rig.stateStorage.waits]).toEqual([3, 1, []]);
+    expect([rig.replica.applied.index, rig.wakes, rig.stateStorage.waits]).toEqual([3, 1, []]);
   });
 
   it('a lagging follower delays the messages of its leader only, and keeps a bounded number', () => {
@@ -905,7 +905,7 @@ describe('on a slow disk', () => {
     Object.assign(rig.log, { leading: false, term: { number: 6, node: 2 } });
     rig.step({ type: 'message', from: 2, body: new Writer().text('more').finish() });
     expect(inputsOf(rig, 'message')).toEqual([]);
-    rig.replica.startFlush()?.flushed();
+    rig.replica.applied.startFlush()?.flushed();
     rig.step();
     expect(inputsOf(rig, 'message')).toMatchObject([{ message: 'more' }]);
   });
@@ -941,7 +941,7 @@ describe('on a slow disk', () => {
   it('a cold read is not served while a snapshot replaces the state', () => {
     const rig = coldRig();
     rig.step(rig.request(localGet('a')));
-    expect(rig.replica.beginReplacement(10, new Writer().text('proof').finish())).toBe(true);
+    expect(rig.replica.applied.beginReplacement(10, new Writer().text('proof').finish())).toBe(true);
     rig.stateStorage.load();
     expect(replies(rig.step())).toEqual([]);
     expect(replies(rig.step({ type: 'snapshot-installed' }))).toEqual([[1, 'value']]);

@@ -10,7 +10,6 @@ import type { HistoryPolicy, HistoryPolicyResult, HistorySetCommand } from '@kvo
 import { compareKey } from '../../storage/key-order.ts';
 import type { Flush } from '../../storage/record-span.ts';
 import type { StateRecord } from '../../storage/storage-ports.ts';
-import type { Stamp } from '../batch.ts';
 import type { GroupStorage } from '../side-records.ts';
 import { flushAll, SideRecords, SingleRecord } from '../side-records.ts';
 import type { ApplyContext, Table } from '../state-machine.ts';
@@ -115,12 +114,12 @@ export class HistoryTable implements Table {
 
   /**
    * The time until the group needs an entry for its history: at most 0 if it does now. The last entry was `elapsedMs` ago, at `logMs`, and
-   * the next would have `stamp`. Entries also come at an interval, which bounds the log time that a restart loses.
+   * the next would have `spareBytes` in its stamp. Entries also come at an interval, which bounds the log time that a restart loses.
    */
-  tickInMs(logMs: number, elapsedMs: number, stamp: Stamp): number {
-    const { spans, policy, firstStored, openNumber } = this.#summary;
+  tickInMs(logMs: number, elapsedMs: number, spareBytes: number | undefined): number {
+    const { spans, policy, stamp, firstStored, openNumber } = this.#summary;
     const [oldest] = spans;
-    if (firstStored < (oldest?.first ?? openNumber) || this.#bytes > budgetOf(policy, stamp))
+    if (firstStored < (oldest?.first ?? openNumber) || this.#bytes > budgetOf(policy, stamp.shares, spareBytes))
       return TICK_MS_MIN - elapsedMs;
     if (oldest === undefined) return Infinity;
     const dueMs = Math.min(oldest.toLogMs + policy.ageMs - logMs + 1, Math.ceil(policy.ageMs / SPANS));
@@ -257,7 +256,7 @@ export class HistoryTable implements Table {
   #trim(revision: Version): void {
     const summary = this.#summary;
     const { spans, policy } = summary;
-    const budget = budgetOf(policy, summary.stamp);
+    const budget = budgetOf(policy, summary.stamp.shares, summary.stamp.spareBytes);
     while (spans[0] !== undefined && this.#logMs - spans[0].toLogMs >= policy.ageMs) {
       this.#dropOldest();
       this.#endedThrough = summary.floor;
@@ -304,7 +303,7 @@ export class HistoryTable implements Table {
 }
 
 /** The group's share of the policy's size. It shrinks to nothing with the space that the fullest member has to spare. */
-function budgetOf({ isEnabled, bytes }: HistoryPolicy, { shares, spareBytes = Infinity }: Stamp): number {
+function budgetOf({ isEnabled, bytes }: HistoryPolicy, shares: number, spareBytes = Infinity): number {
   if (!isEnabled || shares === 0) return 0;
   return Math.floor((bytes * Math.min(1, spareBytes / Math.min(bytes, AMPLE_BYTES))) / shares);
 }

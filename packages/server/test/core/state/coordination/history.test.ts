@@ -140,9 +140,9 @@ describe('trimming', () => {
     rig.run(put('a', ''));
     let ticks = 0;
     for (; ticks < 100 && bytesOf(rig) > 0; ticks += 1)
-      rig.tick(tableOf(rig).tickInMs(rig.state.applied.logMs, 0, STAMP));
+      rig.tick(tableOf(rig).tickInMs(rig.state.applied.logMs, 0, undefined));
     expect([ticks, rig.state.applied.logMs]).toEqual([64, 24 * HOUR_MS]);
-    expect([tableOf(rig).tickInMs(24 * HOUR_MS, 0, STAMP), storedOf(rig, sideKinds.historySegment)]).toEqual([
+    expect([tableOf(rig).tickInMs(24 * HOUR_MS, 0, undefined), storedOf(rig, sideKinds.historySegment)]).toEqual([
       Infinity,
       [],
     ]);
@@ -163,7 +163,7 @@ describe('trimming', () => {
     const rig = recording();
     for (let count = 0; count < 100; count += 1) rig.runAll([put('k', 'v'.repeat(1000))], 0, HOUR_MS / 10);
     const short = { ...STAMP, spareBytes: 50_000 };
-    expect(tableOf(rig).tickInMs(rig.state.applied.logMs, 100, short)).toBeLessThan(0);
+    expect(tableOf(rig).tickInMs(rig.state.applied.logMs, 100, short.spareBytes)).toBeLessThan(0);
     rig.stamp = short;
     rig.tick(0);
     expect(bytesOf(rig)).toSatisfy((bytes: number) => bytes > 40_000 && bytes <= 50_000);

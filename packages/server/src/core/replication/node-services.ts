@@ -1,0 +1,41 @@
+/** What a node does for a log replica beyond its public seat: watches, budgets, and what the entries say about the cluster. */
+import type { ReadBudget } from '../read-budget.ts';
+import type { Stamp } from '../state/batch.ts';
+import type { ChangeSink } from '../state/change-sink.ts';
+import { unwatched } from '../state/change-sink.ts';
+import type { ExpiryBudget } from './expiry-budget.ts';
+import type { WorkBudget } from './work-budget.ts';
+
+export interface NodeServices {
+  /** Takes the changes of the applied state. */
+  readonly changes: ChangeSink;
+  /** Whether something on this node follows the applied state, so that a follower must apply entries at once. */
+  readonly isObserved: () => boolean;
+  /** Asks for a step without an input, because data has been loaded. */
+  readonly wake: () => void;
+  /** The budget that the reply to a read is charged to; undefined if there is none. */
+  readonly budgetOf: (ticket: number) => ReadBudget | undefined;
+  /** The stamp of an entry that is proposed now. Without stamps, the group keeps no history. */
+  readonly stamp: () => Stamp | undefined;
+  /** The `spareBytes` of that stamp. */
+  readonly spareForHistory: () => number | undefined;
+  /** Whether the tombstones of a mass expiry would use up a disk reserve. */
+  readonly shouldPaceExpiry: () => boolean;
+  /** Limits what the entries of this replica expire. */
+  readonly expiryBudget: Pick<ExpiryBudget, 'limitOf' | 'intervalMs'>;
+  /** Spreads costly entries of the node's groups over turns. */
+  readonly workBudget: Pick<WorkBudget, 'postpones' | 'charge'>;
+}
+
+/** For a replica outside a node: it has no limits, no history and no watches, and applies entries at once. */
+export const noServices: NodeServices = {
+  changes: unwatched,
+  isObserved: () => true,
+  wake: () => undefined,
+  budgetOf: () => undefined,
+  stamp: () => undefined,
+  spareForHistory: () => undefined,
+  shouldPaceExpiry: () => false,
+  expiryBudget: { limitOf: () => undefined, intervalMs: () => 0 },
+  workBudget: { postpones: () => false, charge: () => undefined },
+};

@@ -1,0 +1,107 @@
+/**
+ * Log time at one replica: the time that its next entry tells, the limits on that entry's expiry, and when a leader must tick.
+ * ticker.ts has the rules.
+ *
+ * State: the replica's clock, and its estimate of the present log time.
+ */
+import type { Effects, Entry, LogTypes, ReplicatedLog } from '@kvorum/consensus';
+import type { Elapsed, LoggedCommand } from '../state/batch.ts';
+import { isBlank } from '../state/batch.ts';
+import { tablesOf } from '../state/coordination-machine.ts';
+import type { GroupState } from '../state/group-state.ts';
+import type { LogTime } from '../state/state-machine.ts';
+import { ExpiryPacer } from './expiry-pacer.ts';
+import { LogClock } from './log-clock.ts';
+import type { NodeServices } from './node-services.ts';
+import type { Proposals } from './proposals.ts';
+import { noTime } from './proposals.ts';
+import type { LogSeat } from './replication-protocol.ts';
+import type { Pace } from './ticker.ts';
+import { dueAfterMs, readHorizon, silenceMsMax, tickInMs } from './ticker.ts';
+import { TimeEstimate } from './time-estimate.ts';
+
+export class TickSchedule<T extends LogTypes> {
+  readonly clock: LogClock;
+  readonly estimate = new TimeEstimate();
+  readonly expiryPacer: ExpiryPacer;
+  readonly #services: NodeServices;
+  readonly #log: ReplicatedLog<T>;
+  readonly #state: GroupState;
+  readonly #pace: Pace;
+
+  constructor({ services, settings, clock }: LogSeat, log: ReplicatedLog<T>, state: GroupState) {
+    this.#services = services;
+    this.#log = log;
+    this.#state = state;
+    this.clock = new LogClock(settings.timings, clock.monotonicMs());
+    this.expiryPacer = new ExpiryPacer({
+      appliedIndex: () => state.applied.index,
+      logLength: () => log.logLength,
+      needsPause: services.shouldPaceExpiry,
+    });
+    this.#pace = { isPaused: () => this.expiryPacer.isPaused, intervalMs: () => services.expiryBudget.intervalMs() };
+  }
+
+  /** Then steps keep the account of outages by which leases are extended, and the estimate of log time. */
+  get hasDeadlines(): boolean {
+    return silenceMsMax(this.#state.machine, this.#state.applied) > 0;
+  }
+
+  /** The time for the next entry. A replica that becomes leader in this step may adopt entries that have told the same time already. */
+  passed(nowMs: number): Elapsed {
+    return this.#log.leading ? this.clock.peek(nowMs) : noTime;
+  }
+
+  /** For a leader that has applied its whole log: the time until it must tick, at most 0 if it must now. */
+  tickInMs(nowMs: number): number {
+    if (this.clock.isUnshared && this.hasDeadlines) return 0;
+    const { machine, applied } = this.#state;
+    const passed = this.clock.peek(nowMs);
+    const spareBytes = this.#services.spareForHistory();
+    const historyMs = tablesOf(machine)?.history.tickInMs(applied.logMs, passed.elapsedMs, spareBytes);
+    return Math.min(tickInMs(machine, applied, passed, this.#pace), historyMs ?? Infinity);
+  }
+
+  /** Undefined unless a deadline may lie between the applied time and the horizon of a read that arrives now. */
+  readHorizon(proposals: Proposals, nowMs: number): LogTime | undefined {
+    const tables = tablesOf(this.#state.machine);
+    if (tables === undefined || tables.keys.timers.size + tables.leases.size === 0) return undefined;
+    const horizon = readHorizon(this.#state.applied, proposals.pendingTime(this.clock.peek(nowMs)));
+    return tables.overdue.mayExistAt(horizon) ? horizon : undefined;
+  }
+
+  /** The `tombstoneBytesMax` of the next entry. */
+  tombstoneLimit(proposals: Proposals, passed: Elapsed, nowMs: number): number | undefined {
+    if (this.expiryPacer.bytesMax === undefined) return undefined;
+    const { machine, applied } = this.#state;
+    return this.expiryPacer.take(dueAfterMs(machine, applied, passed) <= 0 || proposals.hasQueuedRevocation, nowMs);
+  }
+
+  /** The `expiredKeysMax` of an entry. */
+  expiryLimit(elapsedMs: number, commands: readonly LoggedCommand[]): number | undefined {
+    const { machine, applied } = this.#state;
+    return this.#services.expiryBudget.limitOf(machine.dueInMs?.(applied) ?? Infinity, elapsedMs, commands);
+  }
+
+  /** Restarts the clock if the log got an entry that tells the time. A refused proposal leaves its time to the next one. */
+  onEffects({ proposals, persist }: Effects<T>, nowMs: number): void {
+    if (proposals.some((outcome) => 'index' in outcome)) this.clock.take(nowMs);
+    else if (persist?.append?.entries.some((entry) => this.#tellsTime(entry)) === true) this.clock.onReceived(nowMs);
+  }
+
+  /** Called once the step has applied its entries. `isFollowing`: the replica sees another node as the leader. */
+  onStepEnd(isFollowing: boolean, nowMs: number): void {
+    this.clock.onTurnEnd(this.#log.hasQuorum || (isFollowing && this.#isLeaderTicking(nowMs)));
+    this.estimate.update(this.#state.applied, nowMs);
+  }
+
+  /** Neither a stop-sign does, nor the blank entry with which the leaders of some protocols begin their term. */
+  #tellsTime({ kind, payload }: Entry): boolean {
+    return kind === 'command' && !(this.#log.leading && isBlank(payload));
+  }
+
+  #isLeaderTicking(nowMs: number): boolean {
+    const { machine, applied, isBeingReplaced } = this.#state;
+    return !isBeingReplaced && this.clock.peek(nowMs).elapsedMs < silenceMsMax(machine, applied);
+  }
+}
