@@ -204,7 +204,7 @@ export const storageBugs = [
     edits: [
       {
         at: 'Flusher.onApplied',
-        find: 'isOutdated || this.#unflushedBytes(group) > this.#worthBytes',
+        find: 'isOutdated || this.#costOf(group) > this.#worthBytes',
         replace: 'isOutdated',
       },
     ],

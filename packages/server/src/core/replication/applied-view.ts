@@ -78,6 +78,10 @@ export class AppliedView<T extends LogTypes> implements AppliedState {
     return this.hasUnflushed ? this.#state.machine.unflushedBytes : 0;
   }
 
+  get historyBytes(): number {
+    return this.hasUnflushed ? (this.tables?.history.unflushedBytes ?? 0) : 0;
+  }
+
   storedIndex(): number {
     return storedApplied(this.#seat.group, this.#seat.stateStorage).index;
   }

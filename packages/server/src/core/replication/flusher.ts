@@ -1,9 +1,12 @@
 /**
- * Writes applied state to the state storage in the background. What changes often is best written seldom: a group waits until
- * it has much, or most of all that have much together, or until nothing was applied to it for an interval, or its changes are old. Until then a restart applies it again from the log, which is trimmed
- * behind what was written.
+ * Writes applied state to the state storage in the background. The longer a group waits, the more overwrites cancel, and the more of its
+ * log a restart must replay. So flushes follow the _cost_ of a group's unflushed changes, which is their size without the history.
  *
- * State: the groups that are due, of which one transaction after the other takes as many as make a good size together.
+ * 1. A group is due when its cost exceeds `flushBytes`, after an interval without entries, or when its changes are old.
+ * 2. The costliest groups are due when the cost of all exceeds `flushBytesPerNode`.
+ * 3. History adds nothing to a replay, but takes memory. So the cost is at least half of the size with the history.
+ *
+ * State: the due groups, and the one transaction in flight, which takes as many of them as cost `flushBytes` together.
  */
 import type { CancelTimer, Clock, GroupId, Histogram, NodeId, Settings } from '@kvorum/common';
 import type { AppliedStateStorage, StateMutation } from '../storage/storage-ports.ts';
@@ -37,9 +40,11 @@ export class Flusher {
   /** So much is worth a transaction. */
   readonly #worthBytes: number;
   readonly #nodeBytes: number;
-  /** What each group had to write when that was last looked at, and the sum of it. */
+  /** The size and the cost of each group's unflushed changes when they were last counted, and their sums. */
   readonly #bytes: number[] = [];
+  readonly #costs: number[] = [];
   #allBytes = 0;
+  #allCost = 0;
   /** Of the transaction in flight. */
   #writingBytes = 0;
   #writingSinceMs: number | undefined;
@@ -72,7 +77,7 @@ export class Flusher {
     // The members of a group would otherwise all flush at the same moment, and leave it no quick quorum.
     this.#ageMsMax = timings.flushAgeMsMax * (1 - ((host.self ?? 0) % 3) / 5);
     // In time before writes are refused.
-    this.#worthBytes = Math.min(limits.flushBytes, limits.unflushedBytesMax / 2);
+    this.#worthBytes = Math.min(limits.flushBytes, limits.unflushedBytesMax / 4);
     this.#nodeBytes = limits.flushBytesPerNode;
     this.#stalledMs = STALL_FACTOR * timings.stalledCommitRoundsMax * timings.heartbeatRoundMs;
     this.#duration = duration;
@@ -101,15 +106,18 @@ export class Flusher {
     this.#active.add(group);
     this.#beginInterval();
     const isOutdated = this.#host.replicas.get(group)?.applied?.isStoredOutdated === true;
-    if (isOutdated || this.#unflushedBytes(group) > this.#worthBytes) this.#add(group);
+    if (isOutdated || this.#costOf(group) > this.#worthBytes) this.#add(group);
     this.#count(group);
-    if (this.#allBytes > this.#nodeBytes && !this.#isBusy) this.#addLargest();
+    if (this.#allCost > this.#nodeBytes && !this.#isBusy) this.#addLargest();
   }
 
   #count(group: GroupId): void {
-    const bytes = this.#unflushedBytes(group);
+    const bytes = this.#host.replicas.get(group)?.applied?.unflushedBytes ?? 0;
+    const cost = this.#costOf(group);
     this.#allBytes += bytes - (this.#bytes[group] ?? 0);
+    this.#allCost += cost - (this.#costs[group] ?? 0);
     this.#bytes[group] = bytes;
+    this.#costs[group] = cost;
   }
 
   /** So many that a transaction is worth it. None while logs are still being applied, which clients wait for. */
@@ -117,9 +125,9 @@ export class Flusher {
     if ([...this.#host.replicas.values()].some(({ applied }) => applied?.isBehind === true)) return;
     for (const group of this.#bytes.keys()) this.#count(group);
     let bytes = 0;
-    for (const group of this.#unflushed().sort((a, b) => this.#unflushedBytes(b) - this.#unflushedBytes(a))) {
+    for (const group of this.#unflushed().sort((a, b) => this.#costOf(b) - this.#costOf(a))) {
       this.#add(group);
-      bytes += this.#unflushedBytes(group);
+      bytes += this.#costOf(group);
       if (bytes > this.#worthBytes / 2) return;
     }
   }
@@ -142,8 +150,9 @@ export class Flusher {
       .map(({ group }) => group);
   }
 
-  #unflushedBytes(group: GroupId): number {
-    return this.#host.replicas.get(group)?.applied?.unflushedBytes ?? 0;
+  #costOf(group: GroupId): number {
+    const { unflushedBytes = 0, historyBytes = 0 } = this.#host.replicas.get(group)?.applied ?? {};
+    return Math.max(unflushedBytes - historyBytes, unflushedBytes >> 1);
   }
 
   #beginInterval(): void {
@@ -174,7 +183,7 @@ export class Flusher {
     for (const [group, sinceMs] of this.#unflushedSinceMs) {
       if (nowMs - sinceMs < this.#ageMsMax || bytes > this.#worthBytes / 4) return;
       this.#add(group);
-      bytes += this.#unflushedBytes(group);
+      bytes += this.#costOf(group);
     }
   }
 
@@ -191,12 +200,12 @@ export class Flusher {
     const flushed: (() => void)[] = [];
     let bytes = 0;
     for (const group of this.#due) {
-      bytes += this.#unflushedBytes(group);
+      bytes += this.#costOf(group);
       if (mutations.length > 0 && bytes > this.#worthBytes) break;
-      this.#writingBytes = bytes;
       this.#due.delete(group);
       this.#unflushedSinceMs.delete(group);
       const replica = this.#host.replicas.get(group);
+      this.#writingBytes += replica?.applied?.unflushedBytes ?? 0;
       const flush = replica?.applied?.startFlush();
       this.#count(group);
       const served = this.#waiting.filter(({ groups }) => groups.has(group));

@@ -94,7 +94,7 @@ export function writeHardState<H>(protocol: HardStateFormat<H>, hardState: H): U
 const NAME_BYTES_MAX = 64;
 
 /** The log as it was on disk; what was applied from it was decided, even where the disk does not say so. */
-export function recoverLog<T extends LogTypes>(
+function recoverLog<T extends LogTypes>(
   protocol: LogProtocol<T>,
   seat: ReplicaSeat,
   state: GroupState,

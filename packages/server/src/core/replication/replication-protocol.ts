@@ -289,6 +289,8 @@ export interface AppliedState {
   readonly hasUnflushed: boolean;
   /** About how much was changed since the last flush began. */
   readonly unflushedBytes: number;
+  /** The part of that which is history. @internal */
+  readonly historyBytes?: number;
   /** Log entries whose effects are in the storage, as that says itself: a flush is there a moment before it is known to be. */
   storedIndex(): number;
   /** The same, as of the last flush whose `flushed` was called. @internal */

@@ -91,6 +91,8 @@ function keyOf({ bytes, keyStart, keyEnd }: CommandCursor): Uint8Array {
 export class CoordinationMachine implements StateMachine {
   readonly #load: () => LoadedTables;
   #tables: LoadedTables;
+  /** Undefined from each change until it is asked for. */
+  #unflushedBytes: number | undefined;
 
   /** Throws CorruptRecord or UnknownFormat. */
   constructor(group: GroupId, storage: GroupStorage['storage'], options: MachineOptions) {
@@ -106,6 +108,7 @@ export class CoordinationMachine implements StateMachine {
     // A put is not decoded, so that it allocates nothing.
     const { keys, intents, history } = this.#tables;
     history.author = context.author;
+    this.#unflushedBytes = undefined;
     if (cursor.type === 'put' && (intents.size === 0 || !intents.isLocked(keyLock(keyOf(cursor)))))
       return applyEncodedCommand(keys, cursor, version);
     if (context.workBytes > workBytesMax(cursor.type)) return { type: 'not-executed', ...tooMuchWork };
@@ -139,12 +142,11 @@ export class CoordinationMachine implements StateMachine {
   }
 
   get unflushedBytes(): number {
-    let bytes = 0;
-    for (const table of this.#tables.all) bytes += table.unflushedBytes ?? 0;
-    return bytes;
+    return (this.#unflushedBytes ??= this.#tables.all.reduce((sum, table) => sum + (table.unflushedBytes ?? 0), 0));
   }
 
   startFlush(): Flush {
+    this.#unflushedBytes = undefined;
     return flushAll(this.#tables.all);
   }
 
@@ -155,6 +157,7 @@ export class CoordinationMachine implements StateMachine {
   expire(context: ApplyContext): void {
     const { history, overdue, timed } = this.#tables;
     const { revision } = context;
+    this.#unflushedBytes = undefined;
     history.begin(context);
     overdue.begin(context);
     for (const table of timed) table.expire?.(context);
@@ -190,6 +193,7 @@ export class CoordinationMachine implements StateMachine {
   }
 
   restore(): void {
+    this.#unflushedBytes = undefined;
     this.#tables = this.#load();
   }
 }

@@ -182,18 +182,18 @@ it('a transfer stays at its position once the queued changes would exceed their 
 });
 
 it.each([
-  ['no history', { isEnabled: false }, { writesMax: 600, bytesMax: 1.2 * 60_000 }],
+  ['no history', { isEnabled: false }, { flushBytes: 2000, writesMax: 600, bytesMax: 1.2 * 60_000 }],
   // Only what was written before the copy reached the history is copied at its pace.
-  ['a history that grows faster than it', {}, { writesMax: 1000, bytesMax: 300_000 }],
+  ['a history that grows faster than it', {}, { flushBytes: 1000, writesMax: 1000, bytesMax: 300_000 }],
 ])(
   'a move finishes with a short log, although its copy outlasts the retention many times, with %s',
-  (_, history, { writesMax, bytesMax }) => {
+  (_, history, { flushBytes, writesMax, bytesMax }) => {
     expectMark('snapshot-followed-flush');
     const log = {
       retainedEntriesMax: 2,
       retainedBytesMax: 1000,
       retainedForSnapshotBytesMax: 30_000,
-      flushBytes: 2000,
+      flushBytes,
     };
     const limits = { ...log, snapshotChunkBytes: 1000, snapshotBytesPerSecond: 10_000 };
     const cluster = MemoryCluster.form(3, { partitions: 1, settings: settingsWith({ limits }) });

@@ -10,7 +10,7 @@ import { RecordSpan } from '../../../core/index.ts';
 import { Block, BlockWriter } from '../lsm-tree/block.ts';
 
 /** Holds a usual flush. The system allocates only the pages that are used. */
-const SHARED_BYTES = 6 * 1024 * 1024;
+const SHARED_BYTES = 12 * 1024 * 1024;
 /** The main thread makes at most one block per turn. */
 const BLOCK_BYTES = 256 * 1024;
 /** Small records make a block slow to fill. So the thread also pauses after this time, or after as long as its last pause took. */
