@@ -132,7 +132,7 @@ export const atomicCommand: CommandDefinition<AtomicCommand> = {
 const VERSION_2_TTL_MS_MAX = 365 * 24 * 60 * 60 * 1000;
 
 function hasShortTtl(step: TransactionOperation): boolean {
-  return 'expiry' in step && 'ttlMs' in step.expiry && step.expiry.ttlMs < KEY_TTL_MS_MIN;
+  return 'expiry' in step && 'ttlMs' in step.expiry && step.expiry.ttlMs > 0 && step.expiry.ttlMs < KEY_TTL_MS_MIN;
 }
 
 /** Names what the step needs cluster version 3 for. */
