@@ -45,6 +45,7 @@ import { expired } from './snapshots/snapshot-host.ts';
 import { fitToVolume } from './storage/fit-to-volume.ts';
 import { Coordinator } from './transactions/coordinator.ts';
 import type { Stamp } from './state/batch.ts';
+import { supports } from './versions/features.ts';
 import { WatchHub } from './watch/watch-hub.ts';
 
 /** Each incarnation numbers its snapshot transfers and its disk shortages within its own range of this size. */
@@ -197,7 +198,7 @@ export class HostedGroups implements Member {
       replicas,
       retainFrom: (group) => this.#sender.retainFrom(group),
       onWritten: (mutation) => {
-        if (clusterVersionOf(layout()) >= 3) this.#sender.onFlushed(mutation);
+        if (supports(layout(), 'transfersFollowFlushes')) this.#sender.onFlushed(mutation);
       },
     };
     this.#flusher = new Flusher(clock, stateStorage, flusherHost, settings, measures.checkpointDuration);
@@ -504,11 +505,11 @@ export class HostedGroups implements Member {
 
   #stampOf(group: GroupId): Stamp | undefined {
     const { layout } = this;
-    const version = clusterVersionOf(layout);
-    if (version < 3) return undefined;
+    if (!supports(layout, 'history')) return undefined;
     const wallMs = Math.max(0, Math.floor(this.#ports.clock.wallMs()));
     const spareBytes = this.#diskGuard.spareForHistory(group);
-    return { wallMs, shares: layout.groups.length - 1, spareBytes, clusterVersion: version < 4 ? undefined : version };
+    const clusterVersion = supports(layout, 'overdueAbsent') ? clusterVersionOf(layout) : undefined;
+    return { wallMs, shares: layout.groups.length - 1, spareBytes, clusterVersion };
   }
 
   #onClosed(group: GroupId): void {

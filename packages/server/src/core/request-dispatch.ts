@@ -13,6 +13,7 @@ import type { AdmissionHost } from './lifecycle/admission.ts';
 import { admit } from './lifecycle/admission.ts';
 import { refusal, wrongGroup } from './replies.ts';
 import type { ClientLink, Responder } from './requests/gateway.ts';
+import { SINCE } from './versions/features.ts';
 import { finalize } from './versions/finalize.ts';
 
 export interface RequestHandlers extends AdmissionHost {
@@ -92,10 +93,12 @@ export class RequestDispatcher {
   /** Binds a request that uses a session to its sender. The log holds a principal from cluster version 2 on, and its name from 3 on. */
   #withSender(request: GroupRequest, { principal, credential }: ClientLink, layout: Layout): GroupRequest {
     const version = clusterVersionOf(layout);
-    if (principal === 0 || version < 2 || (request.type !== 'execute' && request.type !== 'open-session'))
+    if (principal === 0 || version < SINCE.tokens || (request.type !== 'execute' && request.type !== 'open-session'))
       return request;
     const author =
-      request.type === 'execute' && version >= 3 ? this.#handlers.access.tokenNameOf(credential) : undefined;
+      request.type === 'execute' && version >= SINCE.history
+        ? this.#handlers.access.tokenNameOf(credential)
+        : undefined;
     return extended(request, author === undefined ? { principal } : { principal, author });
   }
 }

@@ -18,7 +18,7 @@ import type {
   Settings,
   Version,
 } from '@kvorum/common';
-import { clusterVersionOf, InvalidSettings, METADATA_GROUP } from '@kvorum/common';
+import { InvalidSettings, METADATA_GROUP } from '@kvorum/common';
 import { readIdentity } from '../membership/identity.ts';
 import type { ThisNode } from '../membership/member.ts';
 import type { NodePorts, SecurityOptions } from '../node-options.ts';
@@ -26,6 +26,7 @@ import { NodeCaller } from '../peers/node-caller.ts';
 import type { Refused } from '../replies.ts';
 import type { ClientLink } from '../requests/gateway.ts';
 import type { NodeRecords } from '../storage/storage-ports.ts';
+import { supports } from '../versions/features.ts';
 import { adminAction, AuditLog } from './audit-log.ts';
 import { Authorizer, UNVERIFIABLE } from './authorizer.ts';
 import { ExpiringTokens } from './expiring-tokens.ts';
@@ -245,7 +246,7 @@ export class AccessControl {
 
   #refresh(): void {
     const { knownLayout: layout, groups } = this.#host.local;
-    if (this.#isRefreshing || layout === undefined || clusterVersionOf(layout) < 2) return;
+    if (this.#isRefreshing || layout === undefined || !supports(layout, 'tokens')) return;
     this.#isRefreshing = true;
     const done = (): void => void (this.#isRefreshing = false);
     if (groups?.isNamed === true) this.#store.refresh(groups, done);

@@ -5,13 +5,13 @@
  * undone; a restart never makes the copy look younger than it is; a table counts only in the cluster that it came from.
  */
 import type { Clock, Timings } from '@kvorum/common';
-import { clusterVersionOf } from '@kvorum/common';
 import { fingerprintOf } from '@kvorum/common/internal';
 import { isReplacement } from '../membership/formation.ts';
 import type { ThisNode } from '../membership/member.ts';
 import type { NodePorts } from '../node-options.ts';
 import { readSealed, seal } from '../storage/sealed-record.ts';
 import type { NodeRecord, NodeRecords } from '../storage/storage-ports.ts';
+import { supports } from '../versions/features.ts';
 import type { Token, TokenTable } from './token-table.ts';
 import { encodeTable, NO_TABLE, readTable } from './token-table.ts';
 
@@ -75,7 +75,7 @@ export class TableCopy {
     if (this.table.version > 0) return true;
     // A node that joined later must assume that the cluster has a table, and has revoked its initial admin token.
     const { knownLayout: layout, identity } = this.#local;
-    if (layout === undefined || clusterVersionOf(layout) < 2) return false;
+    if (layout === undefined || !supports(layout, 'tokens')) return false;
     if (identity.node === 0 || isReplacement(layout, identity.node)) return true;
     // A founder accepts the initial admin token while it waits for its first table, but not for ever.
     this.#missingSinceMs ??= this.#clock.monotonicMs();

@@ -6,7 +6,7 @@
  * layout is durable; each attempt applies the change to the latest known layout, which is safe because changes are idempotent.
  */
 import type { Address, CancelTimer, Clock, ClusterChange, Layout, NodeId, ReplyBody, Timings } from '@kvorum/common';
-import { clusterVersionOf, METADATA_GROUP } from '@kvorum/common';
+import { METADATA_GROUP } from '@kvorum/common';
 import type { ResolvedChange } from '../layout/apply-change.ts';
 import { applyChange } from '../layout/apply-change.ts';
 import type { Spare } from '../layout/roster.ts';
@@ -15,6 +15,7 @@ import { layoutRecord } from '../membership/identity.ts';
 import type { Member, ThisNode } from '../membership/member.ts';
 import type { NodeCaller } from '../peers/node-caller.ts';
 import { refusal } from '../replies.ts';
+import { supports } from '../versions/features.ts';
 import type { Arrivals } from './arrivals.ts';
 import { examineSpare } from './examine-spare.ts';
 import type { Planning } from './planning.ts';
@@ -88,7 +89,7 @@ export class ChangeRequests {
     const { local, caller, address: member } = this.#host;
     const layout = local.groups?.layout;
     // These changes are refused, or do nothing, whatever the servers would answer.
-    if (layout === undefined || clusterVersionOf(layout) < 2 || addresses.length === 0) return done([], []);
+    if (layout === undefined || !supports(layout, 'changes') || addresses.length === 0) return done([], []);
     const results: (Spare | ReplyBody)[] = [];
     let missing = addresses.length;
     addresses.forEach((address, place) => {

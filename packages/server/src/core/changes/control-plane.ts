@@ -5,13 +5,14 @@
  * Invariant: at cluster version 1 it sends and proposes nothing.
  */
 import type { Address, ClusterChange, Layout, Metrics, NodeId, ReplyBody, Settings } from '@kvorum/common';
-import { clusterVersionOf, EPOCH_MAX, formatAddress, METADATA_GROUP } from '@kvorum/common';
+import { EPOCH_MAX, formatAddress, METADATA_GROUP } from '@kvorum/common';
 import type { NodeStatus, OutsiderStatus } from '@kvorum/common/internal';
 import type { Spare } from '../layout/roster.ts';
 import type { Member, ThisNode } from '../membership/member.ts';
 import type { NodeOptions, NodePorts } from '../node-options.ts';
 import type { ControlMessage } from '../peer-protocol.ts';
 import { NodeCaller } from '../peers/node-caller.ts';
+import { supports } from '../versions/features.ts';
 import { Arrivals } from './arrivals.ts';
 import { ChangeLog } from './change-log.ts';
 import { ChangeRequests } from './change-requests.ts';
@@ -159,7 +160,7 @@ export class ControlPlane {
   /** Undefined unless this node is in a layout that can change. */
   get #member(): Member | undefined {
     const { groups } = this.#host.local;
-    return groups?.isNamed === true && clusterVersionOf(groups.layout) >= 2 ? groups : undefined;
+    return groups?.isNamed === true && supports(groups.layout, 'changes') ? groups : undefined;
   }
 
   #tell({ self }: Member, nodes: readonly NodeId[], message: ControlMessage): void {

@@ -6,9 +6,9 @@
  * the oldest latest reply of the witnesses that are up, so a missing reply delays a verdict and never causes one.
  */
 import type { Clock, NodeId, Timings } from '@kvorum/common';
-import { clusterVersionOf } from '@kvorum/common';
 import type { Member } from '../membership/member.ts';
 import type { ControlMessage, Silence } from '../peer-protocol.ts';
+import { supports } from '../versions/features.ts';
 
 /** Stands for a node that has never answered. */
 const SILENCE_MS_MAX = 2 ** 40;
@@ -44,7 +44,7 @@ export class Witnesses {
     const groups = this.#groups;
     const nowMs = this.#clock.monotonicMs();
     const witnesses = groups.layout.nodes.map(({ id }) => id).filter((id) => id !== groups.self && groups.answers(id));
-    if (clusterVersionOf(groups.layout) < 3) {
+    if (!supports(groups.layout, 'witnesses')) {
       // Heartbeats tell less: only of group peers, and only while their sender can lead.
       for (const witness of witnesses) {
         const reached = suspects.filter((node) => groups.heartbeats.answerOf(witness)?.reaches.includes(node));

@@ -2,7 +2,8 @@
  * The outcome of a change, and the refusals that several changes share. Stateless.
  */
 import type { ErrorCode, Layout, NodeId } from '@kvorum/common';
-import { clusterVersionOf, EPOCH_MAX, METADATA_PROTOCOL, nodeName } from '@kvorum/common';
+import { EPOCH_MAX, METADATA_PROTOCOL, nodeName } from '@kvorum/common';
+import { supports } from '../versions/features.ts';
 
 export interface Refused {
   readonly refusal: { readonly code: ErrorCode; readonly message: string };
@@ -25,7 +26,7 @@ export function refuseUnsupported(layout: Layout): Refused | undefined {
     );
   }
   if (layout.epoch >= EPOCH_MAX) return refuse('the layout has reached its last epoch', 'out-of-range');
-  if (clusterVersionOf(layout) >= 2) return undefined;
+  if (supports(layout, 'changes')) return undefined;
   return refuse(
     'changing the members needs cluster version 2, but this cluster is at version 1; upgrade every member, then run "kvorum cluster finalize"',
     'unsupported-version',

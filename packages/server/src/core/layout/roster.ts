@@ -4,7 +4,8 @@
  * Invariant: a node id is never used twice, because `nodeIds` is recorded before any node is removed.
  */
 import type { Address, Layout, NodeId, NodeLayout } from '@kvorum/common';
-import { clusterVersionOf, EPOCH_MAX, NODES_MAX } from '@kvorum/common';
+import { EPOCH_MAX, NODES_MAX } from '@kvorum/common';
+import { supports } from '../versions/features.ts';
 import type { IsDown } from './moves.ts';
 import { without } from './moves.ts';
 
@@ -41,7 +42,7 @@ export function addNode(layout: Layout, { instance, address, zone }: Spare): Lay
 export function removeNodes(layout: Layout, ids: ReadonlySet<NodeId>): Layout {
   if (ids.size === 0) return layout;
   const shrunk = { ...layout, nodes: layout.nodes.filter(({ id }) => !ids.has(id)) };
-  if (clusterVersionOf(layout) < 3) return shrunk;
+  if (!supports(layout, 'removedNodes')) return shrunk;
   const latest = layout.nodes.flatMap(({ id, instance, leaving: reason }) =>
     ids.has(id) && reason ? { instance, reason } : [],
   );

@@ -5,11 +5,11 @@
  * Invariant: a node whose binary is too old is rejected before its request changes anything.
  */
 import type { CheckInState, ReplyBody } from '@kvorum/common';
-import { clusterVersionOf } from '@kvorum/common';
 import type { ControlPlane } from '../changes/control-plane.ts';
 import { isRetired } from '../layout/roster.ts';
 import type { CheckIn } from '../membership/formation.ts';
 import type { NodeOptions } from '../node-options.ts';
+import { supports } from '../versions/features.ts';
 import type { Bootstrap } from './bootstrap.ts';
 import type { Joiner } from './join.ts';
 import type { LocalNode } from './local-node.ts';
@@ -52,7 +52,7 @@ function updateLayout(
   if (groups === undefined) return undefined;
   const isMember = groups.layout.nodes.some((node) => node.instance === instance);
   // A layout of cluster version 1 has no zones. The node records its own after the upgrade.
-  const sender = { instance, address, ...(zone !== undefined && clusterVersionOf(groups.layout) >= 2 && { zone }) };
+  const sender = { instance, address, ...(zone !== undefined && supports(groups.layout, 'changes') && { zone }) };
   if (!isMember && replaces !== undefined) return groups.replaceNode(replaces, sender);
   if (!isMember && (volunteers === true || isRetired(groups.layout, instance))) control.onSpare(sender);
   groups.noteAddress(instance, address);

@@ -3,10 +3,11 @@
  * learner in these groups.
  */
 import type { GroupId, Layout, NodeId } from '@kvorum/common';
-import { clusterVersionOf, PARTITIONS_MAX } from '@kvorum/common';
+import { PARTITIONS_MAX } from '@kvorum/common';
 import type { ProtocolTable } from '../replication/replication-protocol.ts';
 import { readSealed, seal } from '../storage/sealed-record.ts';
 import type { NodeRecord, NodeRecords } from '../storage/storage-ports.ts';
+import { supports } from '../versions/features.ts';
 import { groupsOf, isReplacement } from './formation.ts';
 import type { Identity } from './identity.ts';
 import { identityRecord, readIdentity, readStoredLayout } from './identity.ts';
@@ -44,7 +45,7 @@ export function afterLoss(identity: Identity, layout: Layout, heard: number): { 
   // The same copy may take the place of the data again: what others have heard tells one time from the next.
   const losses = 1 + Math.floor(heard / COMMITS_MAX);
   // Where replicas can move, the node may have voted in groups that this layout does not assign to it.
-  const groups = clusterVersionOf(layout) > 1 ? layout.groups : groupsOf(layout, identity.node);
+  const groups = supports(layout, 'changes') ? layout.groups : groupsOf(layout, identity.node);
   return {
     identity: { ...identity, incarnation: identity.incarnation + losses * STARTS_MAX },
     lost: { learning: groups.map(({ id }) => id), commits: heard + COMMITS_MAX },
@@ -66,7 +67,7 @@ export function lostBefore(layout: Layout, node: NodeId): LostData {
 
 /** A data directory from before an upgrade cannot tell that replicas have moved since. Recovery covers all groups once that is possible. */
 export function learningUnder(layout: Layout, former: Layout, learning: readonly GroupId[]): readonly GroupId[] {
-  const isUpgrade = clusterVersionOf(former) === 1 && clusterVersionOf(layout) > 1;
+  const isUpgrade = !supports(former, 'changes') && supports(layout, 'changes');
   return isUpgrade && learning.length > 0 ? layout.groups.map(({ id }) => id) : learning;
 }
 

@@ -8,11 +8,12 @@
  * cluster version 4.
  */
 import type { Clock, Layout, Logger, NodeId } from '@kvorum/common';
-import { clusterVersionOf, nodeName } from '@kvorum/common';
+import { nodeName } from '@kvorum/common';
 import { CLOCK_OFFSET_MS_MAX, CLOCK_REMEDY, describeClockOffset } from '@kvorum/common/internal';
 import type { Instant } from '../instant.ts';
 import { elapsedMsAtMost, instantOf } from '../instant.ts';
 import type { PeerMessage, PeerMessageOf } from '../peer-protocol.ts';
+import { supports } from '../versions/features.ts';
 
 const PROBE_INTERVAL_MS = 10_000;
 /** An offset is no longer reported this long after its measurement. */
@@ -49,7 +50,7 @@ export class ClockWatch {
   /** Probes follow the replies to heartbeats, which every live peer sends in turn, so they need no timer. */
   onHeartbeat(peer: NodeId): void {
     const lastMs = this.#probes.get(peer)?.monotonicMs ?? -Infinity;
-    if (this.#clock.monotonicMs() - lastMs < PROBE_INTERVAL_MS || clusterVersionOf(this.#host.layout()) < 4) return;
+    if (this.#clock.monotonicMs() - lastMs < PROBE_INTERVAL_MS || !supports(this.#host.layout(), 'clockProbes')) return;
     const sent = instantOf(this.#clock);
     this.#probes.set(peer, sent);
     this.#host.send(peer, { type: 'clock-request', probe: onWire(sent.wallMs) });

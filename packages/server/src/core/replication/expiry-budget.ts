@@ -9,9 +9,9 @@
  * 5. Entries have no limit of their own in a group without deadlines, and before cluster version 3.
  */
 import type { GroupId, Layout, Limits } from '@kvorum/common';
-import { clusterVersionOf } from '@kvorum/common';
 import type { LoggedCommand } from '../state/batch.ts';
 import { deadlinesMaxOf } from '../state/growing-commands.ts';
+import { supports } from '../versions/features.ts';
 
 /** Rule 1. A much smaller entry would cost more to replicate than to apply. */
 const FULL_ENTRY = { ms: 1.5, shareMin: 1 / 8 };
@@ -52,7 +52,7 @@ export class ExpiryBudget {
   }
 
   get #isInForce(): boolean {
-    return clusterVersionOf(this.#host.layout()) >= 3;
+    return supports(this.#host.layout(), 'expiryLimits');
   }
 
   /** A full entry, as a share of `expiriesPerTurnMax`. */

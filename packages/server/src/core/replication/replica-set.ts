@@ -7,7 +7,7 @@
  * deletes all its data, but only after it has set aside what may hold writes that a recovery lost.
  */
 import type { CancelTimer, Clock, GroupId, GroupLayout, Layout, Logger, NodeId } from '@kvorum/common';
-import { clusterVersionOf, hostsOf } from '@kvorum/common';
+import { hostsOf } from '@kvorum/common';
 import { reconcile } from '../layout/reconcile.ts';
 import { isRecoveredSince } from '../layout/recover.ts';
 import { removalOf } from '../layout/roster.ts';
@@ -15,6 +15,7 @@ import { storedApplied } from '../state/group-state.ts';
 import type { Disposal } from '../storage/disposal.ts';
 import type { AppliedStateStorage, ReplicatedLogStorage } from '../storage/storage-ports.ts';
 import { isTombstone, tombstoneWrite } from '../storage/tombstone.ts';
+import { supports } from '../versions/features.ts';
 import type { GroupReplica } from './group-replica.ts';
 import { storedConfiguration } from './protocols.ts';
 
@@ -144,7 +145,7 @@ export class ReplicaSet {
 
   /** Before cluster version 3, a removed node cannot tell why it was removed, and keeps its data. */
   get #isReleased(): boolean {
-    return this.#isRemoved && clusterVersionOf(this.#layout) >= 3;
+    return this.#isRemoved && supports(this.#layout, 'removedNodes');
   }
 
   /** Sets the data of a removed node aside, unless the cluster is known to have all its writes. Returns false if that fails. */

@@ -16,7 +16,7 @@
  * State: the peers' last reports, and the bytes of the growing writes that were admitted and that have completed.
  */
 import type { ExecuteRequest, GroupId, GroupReply, GroupRequest, Layout, NodeId } from '@kvorum/common';
-import { clusterVersionOf, METADATA_GROUP, nodeName } from '@kvorum/common';
+import { METADATA_GROUP, nodeName } from '@kvorum/common';
 import { DISK_REFUSAL } from '@kvorum/common/internal';
 import type { PeerMessageOf } from '../peer-protocol.ts';
 import { refusal } from '../replies.ts';
@@ -26,6 +26,7 @@ import { growingCommands, onlyDeletes } from '../state/growing-commands.ts';
 import { describeBytes } from '../storage/describe-bytes.ts';
 import { Prefetcher } from '../storage/prefetcher.ts';
 import type { AppliedStateStorage, DiskSpace } from '../storage/storage-ports.ts';
+import { supports } from '../versions/features.ts';
 
 type SpaceReport = PeerMessageOf<'disk-space'>;
 
@@ -172,7 +173,7 @@ export class DiskGuard {
     this.#limitEntries(spareBytes);
     if (this.#isAmple) return;
     if ((spareBytes === 0 && !isLow) || this.#isCrowded(0)) this.#flush();
-    if (clusterVersionOf(this.#host.layout()) < 3) return;
+    if (!supports(this.#host.layout(), 'diskReports')) return;
     const peers = new Set([...this.#host.replicas.values()].flatMap(({ members }) => members));
     peers.delete(this.#host.self);
     const isBacklogged = this.#isBacklogged(this.#host.self) || this.#isCrowded(0);
@@ -203,7 +204,7 @@ export class DiskGuard {
   /** Rules 6 and 7. Every member may lead groups, so each takes only its share of the space for tombstones. */
   #limitEntries(spareBytes: number): void {
     this.#spareForHistory.clear();
-    const canLimit = clusterVersionOf(this.#host.layout()) >= 3;
+    const canLimit = supports(this.#host.layout(), 'diskReports');
     for (const { group, members, applied } of this.#host.replicas.values()) {
       if (applied?.expiryPacer === undefined || group === METADATA_GROUP) continue;
       let peerBytes = Infinity;
@@ -234,7 +235,7 @@ export class DiskGuard {
     const { members } = replica;
     // Without their reports, only their ability to lead shows that the others have space. It also lapses while they catch up.
     const canGoOn =
-      this.isLow && clusterVersionOf(this.#host.layout()) < 3
+      this.isLow && !supports(this.#host.layout(), 'diskReports')
         ? this.shouldHandOver(replica)
         : isMajority(members, (node) => this.#host.missedForMs(node) < BRIEF_SUSPICION_MS && !this.#isLow(node));
     return canGoOn ? [] : members.filter((node) => this.#isLow(node));

@@ -5,11 +5,11 @@
  * State: none of its own; see `Forwarder` and `FollowerReads`. Invariant: each request is answered once, and never dropped silently.
  */
 import type { GroupReply, GroupRequest, NodeId } from '@kvorum/common';
-import { clusterVersionOf } from '@kvorum/common';
 import { isLayoutRead } from '../layout/replicated-layout.ts';
 import type { PeerMessage } from '../peer-protocol.ts';
 import type { Waiter } from '../replication/group-replica.ts';
 import { notLeader } from '../replies.ts';
+import { supports } from '../versions/features.ts';
 import { FollowerReads } from './follower-reads.ts';
 import { Forwarder } from './forwarder.ts';
 import type { RouterHost } from './router-host.ts';
@@ -84,7 +84,7 @@ export class Router {
   #mayUseTokenTable(peer: NodeId, request: GroupRequest): boolean {
     if (this.#host.mayUseTokenTable?.(peer, request) !== true) return false;
     const layout = this.#host.layout();
-    return layout !== undefined && clusterVersionOf(layout) >= 2;
+    return layout !== undefined && supports(layout, 'tokens');
   }
 
   #route(request: GroupRequest, hops: number, waiter: Waiter): void {

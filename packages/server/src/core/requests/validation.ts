@@ -38,6 +38,7 @@ import { definitionOf, groupsOfSteps } from '@kvorum/common/internal';
 import { soleCommand } from '../replication/sole-command.ts';
 import { refusal, wrongGroup } from '../replies.ts';
 import { gate, gateOperation, RESTORE_MARKER } from '../versions/feature-gate.ts';
+import { supports } from '../versions/features.ts';
 import type { RouterHost } from './router-host.ts';
 
 const NOT_RAISED = refusal('unavailable', 'this node does not know yet that the cluster version has been raised');
@@ -59,7 +60,7 @@ export class RequestValidator {
     if (request.group === METADATA_GROUP) return refusal('bad-request', 'group 0 holds the layout, not keys');
     if (request.group >= layout.groups.length) return wrongGroup(layout, `there is no group ${request.group}`);
     if (request.type === 'revision') return undefined;
-    if ('principal' in request && clusterVersionOf(layout) < 2) return NOT_RAISED;
+    if ('principal' in request && !supports(layout, 'tokens')) return NOT_RAISED;
     if (request.type === 'open-session') return this.#checkSupported(request.group, layout, request.type);
     if (request.type === 'execute') return this.#checkCommands(request, layout);
     const { query, group } = request;
@@ -75,7 +76,7 @@ export class RequestValidator {
     const command = request.type === 'execute' && request.session === 0 ? soleCommand(request)?.decode() : undefined;
     if (command === undefined || !BETWEEN_NODES.has(command.type) || layout === undefined || group === METADATA_GROUP)
       return this.check(request);
-    return clusterVersionOf(layout) < 3 ? NOT_RAISED : this.#checkOperation(command, group, layout);
+    return !supports(layout, 'distributedTransactions') ? NOT_RAISED : this.#checkOperation(command, group, layout);
   }
 
   /** One invalid command refuses the batch. The client can resend the others without it. */
@@ -92,7 +93,7 @@ export class RequestValidator {
       if (type === 'distributed' && commands.length > 1)
         return refusal('bad-request', 'a transaction across partitions needs a request of its own');
       // A client sends it only after it has seen the cluster version.
-      if (type === 'distributed' && clusterVersionOf(layout) < 3) return NOT_RAISED;
+      if (type === 'distributed' && !supports(layout, 'distributedTransactions')) return NOT_RAISED;
       const problem = this.#checkOperation(decoded, group, layout);
       if (problem !== undefined) return problem;
     }
@@ -177,7 +178,7 @@ export class RequestValidator {
 function spanProblem(layout: Layout, operation: Command | Query): Problem | undefined {
   const command = unwrapped(operation);
   if (command.type !== 'atomic') return undefined;
-  const isInOneGroup = clusterVersionOf(layout) >= 3 && groupsOfSteps(layout, command).size === 1;
+  const isInOneGroup = supports(layout, 'distributedTransactions') && groupsOfSteps(layout, command).size === 1;
   return isInOneGroup ? undefined : tagProblem(layout, command);
 }
 

@@ -5,14 +5,19 @@ import type { Command, GroupReply, Query } from '@kvorum/common';
 import type { Feature } from '@kvorum/common/internal';
 import { definitionOf } from '@kvorum/common/internal';
 import { refusal } from '../replies.ts';
+import { SINCE } from './features.ts';
 
-/** A binary of cluster version 1 would store a restore marker as a key. */
-export const RESTORE_MARKER: Feature = { clusterVersion: 2, displayName: 'a resumable restore' };
-export const TOKENS: Feature = { clusterVersion: 2, displayName: 'token management' };
-/** After a rollback, no client of that release could read a backup with tokens. */
-export const TOKEN_BACKUP: Feature = { clusterVersion: 3, displayName: 'a backup or restore of tokens' };
-export const CLUSTER_SNAPSHOT: Feature = { clusterVersion: 3, displayName: 'a snapshot of the cluster' };
-export const WATCH: Feature = { clusterVersion: 2, displayName: 'watch' };
+export const RESTORE_MARKER: Feature = { clusterVersion: SINCE.restoreMarker, displayName: 'a resumable restore' };
+export const TOKENS: Feature = { clusterVersion: SINCE.tokens, displayName: 'token management' };
+export const TOKEN_BACKUP: Feature = {
+  clusterVersion: SINCE.tokenBackup,
+  displayName: 'a backup or restore of tokens',
+};
+export const CLUSTER_SNAPSHOT: Feature = {
+  clusterVersion: SINCE.clusterSnapshots,
+  displayName: 'a snapshot of the cluster',
+};
+export const WATCH: Feature = { clusterVersion: SINCE.watch, displayName: 'watch' };
 
 /** Returns the refusal of a feature that the cluster does not support yet. */
 export function gate(feature: Feature, clusterVersion: number): GroupReply | undefined {
