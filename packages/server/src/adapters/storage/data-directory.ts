@@ -21,6 +21,7 @@ import { isOutOfDescriptors } from './descriptors.ts';
 import { DirectoryUnusable } from './directory-unusable.ts';
 import { refuseOtherFormats } from './format-file.ts';
 import { SpaceMeter } from './free-space.ts';
+import { elsewhere } from './other-directory.ts';
 import { removeSpareFiles } from './start-space.ts';
 import { makeDirectory } from './sync-directory.ts';
 import { isOutOfSpace, systemErrorOf } from './system-error.ts';
@@ -146,7 +147,7 @@ function describeFault(directory: string, error: NodeJS.ErrnoException): string 
 }
 
 function unusable(directory: string, reason: string, remedy?: string): string {
-  const advice = remedy === undefined ? 'choose another --data-dir' : `${remedy}, or choose another --data-dir`;
+  const advice = remedy === undefined ? elsewhere(directory) : `${remedy}, or ${elsewhere(directory)}`;
   return `the data directory ${directory} cannot be used: ${reason}; ${advice}`;
 }
 

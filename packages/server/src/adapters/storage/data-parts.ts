@@ -31,7 +31,7 @@ export function checkParts(directory: string): void {
         'Mount its volume, or correct the link',
       );
     }
-    if (!stats.isDirectory()) throw refusal(`${part} is not a directory`, 'Move it away, or choose another --data-dir');
+    if (!stats.isDirectory()) throw refusal(`${part} is not a directory`, 'Move it away');
     const inode = `${stats.dev}:${stats.ino}`;
     const twin = partsByInode.get(inode);
     // The parts use the same file names, and would overwrite each other. Some network file systems report inode 0 for all files.

@@ -63,7 +63,7 @@ export function readDataFormat(directory: string): number | undefined {
   // Without its records the node would start as a new one, on top of whatever the other files are.
   const remedy = hasNodeRecords(directory)
     ? `Copy ${NAME} from another node of the same cluster, or from a copy of this directory`
-    : 'This version of Kvorum does not recognise the contents; start the version that wrote them, or choose an empty --data-dir';
+    : 'This version of Kvorum does not recognise the contents; start the version that wrote them';
   throw new DirectoryUnusable(`${file} ${fault}. ${remedy}`);
 }
 
@@ -125,7 +125,7 @@ function refuseOrphanedFiles(directory: string): void {
   if (orphan === undefined) return;
   throw new DirectoryUnusable(
     `the data directory ${directory} holds ${orphan} but no node records, so a new node would start on top of other data; ` +
-      `nothing was changed. ${mountAdvice(directory)}Put the complete directory back, or choose an empty --data-dir`,
+      `nothing was changed. ${mountAdvice(directory)}Put the complete directory back, or replace the node: start it with an empty --data-dir and --replace NODE`,
   );
 }
 
