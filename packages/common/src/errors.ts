@@ -59,7 +59,7 @@ export type ErrorCode =
   | 'limit-exceeded'
   /** A value does not fit the codec or schema of its bucket. */
   | 'invalid-value'
-  /** A watch cursor is malformed, belongs to another cluster, or is ahead of this cluster. */
+  /** A watch cursor is malformed, is ahead of this cluster, or belongs to another cluster and this one was not restored from a backup. */
   | 'bad-cursor'
   /** The idempotency key was used for a different request in the last ten minutes. That request was executed. */
   | 'idempotency-conflict'
